@@ -142,6 +142,9 @@ func keyBytes(key []byte) (raw, rest []byte, err error) {
 }
 
 func fixedKeyText(dt arrow.DataType, b []byte) string {
+	if coltype.Infinity(dt) != 0 && coltype.InfinitySign(dt, keyInt(b)) != 0 {
+		return coltype.InfinityText(keyInt(b))
+	}
 	switch t := dt.(type) {
 	case *arrow.TimestampType:
 		return timestampText(t, keyInt(b))

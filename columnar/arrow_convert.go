@@ -356,7 +356,9 @@ func representTimestamp(v *Vector, want *arrow.TimestampType, mismatch error) (*
 	out := make([]int64, v.Len)
 	for i, x := range Values[int64](v) {
 		y := x * max(from/to, 1) / max(to/from, 1)
-		if y*max(to/from, 1)/max(from/to, 1) != x && !v.IsNull(i) {
+		if coltype.InfinitySign(t, x) != 0 && coltype.Infinity(want) != 0 {
+			y = x
+		} else if y*max(to/from, 1)/max(from/to, 1) != x && !v.IsNull(i) {
 			return nil, sqlstate.New(sqlstate.DatetimeOverflow, "timestamp %d of %s at row %d cannot be held as %s without loss", x, t, i, want)
 		}
 		out[i] = y

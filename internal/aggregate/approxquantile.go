@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/i128"
 )
 
@@ -87,7 +88,11 @@ func (s *tDigest) Update(b *columnar.Batch, ids []int32) error {
 		vals := columnar.Values[float64](v)
 		forEachValue(v, b, ids, func(row int, id int32) { s.add(id, centroid{vals[row], 1}) })
 	default:
-		forEachValue(v, b, ids, func(row int, id int32) { s.add(id, centroid{fromInteger(integerAt(v.Data, width, row)).hi, 1}) })
+		forEachValue(v, b, ids, func(row int, id int32) {
+			if x := integerAt(v.Data, width, row); coltype.InfinitySign(v.Type, int64(x.Lo)) == 0 {
+				s.add(id, centroid{fromInteger(x).hi, 1})
+			}
+		})
 	}
 	return nil
 }

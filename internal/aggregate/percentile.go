@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
@@ -220,6 +221,13 @@ func appendInterpolated(out *columnar.Vector, values *rowstore.Column, i, j int3
 		return err
 	default:
 		a, b := integerAt(data, values.Width(), int(i)), integerAt(data, values.Width(), int(j))
+		if from, to := coltype.InfinitySign(values.Type(), int64(a.Lo)), coltype.InfinitySign(values.Type(), int64(b.Lo)); from*to < 0 {
+			return calendar.InfinityError("cannot interpolate between -infinity and infinity")
+		} else if from != 0 {
+			b = a
+		} else if to != 0 {
+			a = b
+		}
 		if share > 0.5 { // the step must fit 128 bits
 			a, b, share = b, a, 1-share
 		}

@@ -146,12 +146,7 @@ func SplitDay(ts, unitsPerDay int64) (days, rest int64) {
 
 // JoinDay is the inverse of SplitDay; it fails outside the type's range.
 func JoinDay(days, rest, unitsPerDay int64) (int64, error) {
-	t := i128.Mul64(days, unitsPerDay).Add(i128.From64(rest))
-	v, ok := t.Int64()
-	if !ok || v == math.MinInt64 {
-		return 0, TimestampRangeError()
-	}
-	return v, nil
+	return ToTimestamp(i128.Mul64(days, unitsPerDay).Add(i128.From64(rest)), unitsPerDay/SecondsPerDay)
 }
 
 // TimestampRangeError returns the error for a timestamp that is out of range.
@@ -166,18 +161,21 @@ func IntervalRangeError() error {
 	return sqlstate.New(sqlstate.DatetimeOverflow, "interval out of range")
 }
 
-// ToDate converts days since the epoch to a date value. It fails if the date is out of
+// ToDate converts days since the epoch to a finite date. It fails if the date is out of
 // range.
 func ToDate(days int64) (int32, error) {
-	if days < math.MinInt32 || days > math.MaxInt32 {
+	if days <= -math.MaxInt32 || days >= math.MaxInt32 {
 		return 0, dateRange()
 	}
 	return int32(days), nil
 }
 
 // AddInterval adds an interval to a timestamp of the given resolution: months
-// first, then days, then time.
+// first, then days, then time. An infinite timestamp stays as it is.
 func AddInterval(ts int64, iv arrow.MonthDayNanoInterval, sign int64, perSecond int64) (int64, error) {
+	if IsInfinite(ts, perSecond) {
+		return ts, nil
+	}
 	perDay := perSecond * SecondsPerDay
 	days, rest := SplitDay(ts, perDay)
 	if iv.Months != 0 {
@@ -189,11 +187,7 @@ func AddInterval(ts int64, iv arrow.MonthDayNanoInterval, sign int64, perSecond 
 		return 0, err
 	}
 	units := iv.Nanoseconds / (1_000_000_000 / perSecond)
-	r, ok := i128.From64(t).Add(i128.Mul64(units, sign)).Int64()
-	if !ok {
-		return 0, TimestampRangeError()
-	}
-	return r, nil
+	return ToTimestamp(i128.From64(t).Add(i128.Mul64(units, sign)), perSecond)
 }
 
 // ISOWeek returns the ISO 8601 year and week number of a day.

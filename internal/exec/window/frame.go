@@ -215,6 +215,9 @@ type rangeKey struct {
 	f  float64
 }
 
+// infiniteKey is the high word of an infinite date or timestamp. No offset leads to it or away from it.
+const infiniteKey = math.MaxInt64
+
 // rangeKeys is the order key of a partition's rows; those with NULLs are at
 // one end.
 type rangeKeys struct {
@@ -282,7 +285,13 @@ func (r *framer) load(p *partition) (*rangeKeys, error) {
 			sel := p.w.iota[lo:min(lo+len(words), k.e)]
 			hashing.LoadWords(words[:len(sel)], v, sel)
 			for i, x := range words[:len(sel)] {
-				k.keys[lo-p.lo+i] = wideKeyOf(int64(x) * unit)
+				key := wideKeyOf(int64(x) * unit)
+				if sign := coltype.InfinitySign(r.typ, int64(x)); sign != 0 {
+					key = rangeKey{hi: sign * infiniteKey}
+				} else if unit > 1 && max(int64(x), -int64(x)) > math.MaxInt64/calendar.MicrosPerDay {
+					return nil, calendar.TimestampRangeError()
+				}
+				k.keys[lo-p.lo+i] = key
 			}
 		}
 	}
@@ -330,12 +339,15 @@ func (r *framer) shiftTime(k rangeKey, iv arrow.MonthDayNanoInterval, sign int64
 	default:
 		return k, sqlstate.New(sqlstate.FeatureNotSupported, "RANGE with an interval is not supported for an order key of type %s", r.typ)
 	}
+	if k.hi == infiniteKey || k.hi == -infiniteKey {
+		return k, nil
+	}
 	add := calendar.AddInterval
 	if r.zone != nil {
 		add = r.zone.Shift
 	}
 	moved, err := add(int64(k.lo), iv, sign, per)
-	if err != nil { // out of range: beyond all keys
+	if err != nil { // out of range: beyond all finite keys
 		return rangeKey{hi: sign << 62}, nil
 	}
 	return wideKeyOf(moved), nil

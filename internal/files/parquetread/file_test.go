@@ -147,12 +147,13 @@ func fixtureNames() (names []string) {
 	return names
 }
 
-func TestInfiniteDatesAreRefused(t *testing.T) {
+func TestInfinityIsRefusedOnlyInNanoseconds(t *testing.T) {
 	f := vectest.Must(Open(t.Context(), source.Memory("t", fixture("infinity.refused"))))
-	for column, want := range []sqlstate.Code{sqlstate.FeatureNotSupported, sqlstate.FeatureNotSupported, ""} {
+	for column, want := range []sqlstate.Code{"", "", sqlstate.FeatureNotSupported} {
 		rows := vectest.Must(f.Read(t.Context(), []int{0}, []int{column}, 1))
 		b, err := rows.Next()
-		if sqlstate.CodeOf(err) != want || err == nil && columnar.Values[int32](b.Cols[0])[0] != 19723 {
+		if sqlstate.CodeOf(err) != want || column == 0 && columnar.Values[int32](b.Cols[0])[0] != coltype.InfiniteDate ||
+			column == 1 && columnar.Values[int64](b.Cols[0])[0] != -coltype.InfiniteTimestamp {
 			t.Errorf("column %d: %v, %v", column, b, err)
 		}
 		if err := rows.Close(); err != nil {

@@ -146,7 +146,7 @@ func (b *schemaBuilder) value(e element, at place) (*node, error) {
 		l := &leaf{node: &node{levels: at.levels, first: len(b.leaves), end: len(b.leaves) + 1}, element: e, path: strings.Join(at.path, ".")}
 		b.leaves = append(b.leaves, l)
 		err := l.chooseType(at.stored.temporalType(), b.spark)
-		if err == nil && b.duckdb && l.convert == nil && (e.kind == logicalDate || e.kind == logicalTimestamp) {
+		if err == nil && b.duckdb && l.convert == nil && e.kind == logicalTimestamp && e.unit == arrow.Nanosecond {
 			l.convert = refuseInfinity
 		}
 		return l.node, err

@@ -148,18 +148,12 @@ func convertNull(_ *leaf, _, stored *columnar.Vector) error {
 	return nil
 }
 
-// refuseInfinity copies the dates or timestamps of DuckDB, which stores infinity as the
-// largest integer and its negation.
+// refuseInfinity copies DuckDB's timestamps in nanoseconds. DuckDB stores infinity as the
+// largest integer and its negation, which are finite in this type.
 func refuseInfinity(l *leaf, dst, stored *columnar.Vector) error {
-	infinite := false
-	if l.width == 4 {
-		infinite = slices.ContainsFunc(columnar.Values[int32](stored), func(x int32) bool { return x == math.MaxInt32 || x == -math.MaxInt32 })
-	} else {
-		infinite = slices.ContainsFunc(columnar.Values[int64](stored), func(x int64) bool { return x == math.MaxInt64 || x == -math.MaxInt64 })
-	}
-	if infinite {
+	if slices.ContainsFunc(columnar.Values[int64](stored), func(x int64) bool { return x == math.MaxInt64 || x == -math.MaxInt64 }) {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "infinity is not supported for type %s", catalog.TypeName(l.typ)).
-			WithHint("Write the file with NULL or a distant value in its place.")
+			WithHint("Write the file with timestamps in microseconds.")
 	}
 	dst.Data = append(dst.Data, stored.Data[:stored.Len*l.width]...)
 	dst.Len += stored.Len

@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
@@ -125,6 +126,10 @@ func appendSmallInts(dst []byte, v *columnar.Vector) ([]byte, error) {
 
 func appendSeconds(dst []byte, v *columnar.Vector) ([]byte, error) {
 	for i, x := range columnar.Values[int64](v)[:v.Len] {
+		if coltype.InfinitySign(v.Type, x) != 0 {
+			dst = binary.LittleEndian.AppendUint64(dst, uint64(x))
+			continue
+		}
 		if x > math.MaxInt64/1000 || x < math.MinInt64/1000 {
 			return nil, sqlstate.New(sqlstate.DatetimeOverflow, "timestamp %s is out of range for Parquet", casts.Appender(v.Type)(nil, v, i)).
 				WithHint("Cast the column to TEXT, or write Arrow.")

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
+	"skein/internal/base/coltype"
 	"skein/planner/internal/logical"
 )
 
@@ -281,7 +282,7 @@ func nullShare(e logical.Expr, columns []Column) float64 {
 func number(v any, dt arrow.DataType) (float64, bool) {
 	switch v := v.(type) {
 	case int64:
-		return float64(v), true
+		return float64(v), coltype.InfinitySign(dt, v) == 0
 	case float64:
 		return v, !math.IsNaN(v) && !math.IsInf(v, 0)
 	case decimal128.Num:

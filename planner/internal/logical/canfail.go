@@ -93,7 +93,7 @@ var safeFuncs = func() map[string]bool {
 	for _, name := range strings.Fields(`and or not = <> < <= > >= coalesce nullif greatest least let any all map
 		|| concat lower upper length octet_length btrim ltrim rtrim left right reverse replace position strpos
 		starts_with ends_with contains md5 -> ->> #> #>> @> <@ && ? json_typeof jsonb_typeof cardinality array_length
-		value_digest try_cast`) {
+		value_digest try_cast isfinite isinf`) {
 		set[name] = true
 	}
 	return set
@@ -111,21 +111,24 @@ func safeCall(c *Call) bool {
 	case "floor", "ceil", "round", "trunc", "abs", "sign":
 		return len(c.Args) == 1 && arrow.IsFloating(c.Args[0].Type().ID())
 	case "extract", "date_part":
-		return len(c.Args) == 2 && hasField(c.Args[1].Type(), c.Args[0])
+		return len(c.Args) == 2 && hasField(c.Args[1].Type(), c.Args[0], c.Func == "extract")
 	case "substring":
 		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
 	}
 	return safeFuncs[c.Func] || strings.HasPrefix(c.Func, "is ") || strings.HasPrefix(c.Func, "try ")
 }
 
-// hasField reports whether field names a part that every value of a type has.
-func hasField(dt arrow.DataType, field Expr) bool {
+// hasField reports whether field names a part that every value of a type has. An exact number
+// cannot hold the year of infinity.
+func hasField(dt arrow.DataType, field Expr, exact bool) bool {
 	l, ok := field.(*Literal)
 	if !ok {
 		return false
 	}
 	switch name, _ := l.Value.(string); strings.ToLower(name) {
-	case "year", "quarter", "month", "week", "day", "dow", "isodow", "doy":
+	case "year":
+		return !exact && (dt.ID() == arrow.DATE32 || dt.ID() == arrow.TIMESTAMP)
+	case "quarter", "month", "week", "day", "dow", "isodow", "doy":
 		return dt.ID() == arrow.DATE32 || dt.ID() == arrow.TIMESTAMP
 	case "hour", "minute":
 		return dt.ID() == arrow.TIMESTAMP

@@ -217,6 +217,9 @@ func (e *Literal) String() string {
 
 // integerString prints a value whose int64 means what the type says.
 func (e *Literal) integerString(v int64) string {
+	if coltype.InfinitySign(e.DataType, v) != 0 {
+		return catalog.TypeName(e.DataType) + " " + quote(coltype.InfinityText(v))
+	}
 	switch t := e.DataType.(type) {
 	case *arrow.Date32Type:
 		return "date " + quote(datedText(time.Unix(v*86400, 0).UTC(), ""))

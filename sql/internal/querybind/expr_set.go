@@ -26,6 +26,9 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 		}
 		return b.types.Series(args, f.Location)
 	}
+	if name == "range" {
+		return b.rangeCall(f, c, false)
+	}
 	e, err := b.funcCall(f, c)
 	switch fn := scalar.Lookup(name); {
 	case err != nil:
@@ -36,6 +39,24 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 		return b.setOf(e, c, f.Location)
 	}
 	return e, nil
+}
+
+// fromCall binds a function that is an entry of FROM, where range returns rows.
+func (b *ExprBinder) fromCall(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
+	if f := n.GetFuncCall(); f != nil {
+		if name, _ := b.functionName(f); name == "range" { // Expr reports a bad name
+			return b.rangeCall(f, c, true)
+		}
+	}
+	return b.Expr(n, c)
+}
+
+func (b *ExprBinder) rangeCall(f *pgquery.FuncCall, c *ExprContext, rows bool) (planner.Expr, error) {
+	args, err := b.exprs(f.Args, c)
+	if err = cmp.Or(b.OnlyFields(f, "funcname", "args"), err); err != nil {
+		return nil, err
+	}
+	return b.types.Range(args, rows, f.Location)
 }
 
 // setOf returns the set of the elements of a list.

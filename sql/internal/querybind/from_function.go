@@ -63,7 +63,7 @@ func (b *Binder) functionEntry(r *pgquery.RangeFunction, s *Scope) (*functionEnt
 			name = r.Alias.Aliasname
 		}
 		for _, call := range calls {
-			e, err := b.Scalar.Expr(call, &ExprContext{Scope: s, Clause: "FROM", Subqueries: true, Sets: true, record: record})
+			e, err := b.Scalar.fromCall(call, &ExprContext{Scope: s, Clause: "FROM", Subqueries: true, Sets: true, record: record})
 			if err == nil && record != nil {
 				e, err = b.asRecord(e, record, location)
 			}

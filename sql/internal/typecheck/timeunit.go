@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/coltype"
 	"skein/planner"
 )
 
@@ -37,7 +38,7 @@ func finerThan(e planner.Expr, unit arrow.TimeUnit) bool {
 		return v.Nanoseconds%int64(unit.Multiplier()) != 0
 	case int64:
 		t, ok := l.DataType.(*arrow.TimestampType)
-		return ok && t.Unit > unit && v%int64(unit.Multiplier()/t.Unit.Multiplier()) != 0
+		return ok && t.Unit > unit && coltype.InfinitySign(t, v) == 0 && v%int64(unit.Multiplier()/t.Unit.Multiplier()) != 0
 	}
 	return false
 }

@@ -119,7 +119,7 @@ func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Tab
 	}
 	defer upload.Abort()
 	sum, size := sha256.New(), &counter{meter: b.meter}
-	if f.Rows, err = b.writeRows(io.MultiWriter(upload, sum, size), coltype.StorageSchema(t.ArrowSchema()), r); err != nil {
+	if err = b.writeRows(&f, io.MultiWriter(upload, sum, size), coltype.StorageSchema(t.ArrowSchema()), r); err != nil {
 		return f, err
 	}
 	if f.Rows != k.rows {
@@ -143,28 +143,29 @@ func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Tab
 	return f, nil
 }
 
-// writeRows writes a result as an Arrow IPC file with the names of schema.
-func (b *backup) writeRows(to io.Writer, schema *arrow.Schema, r *client.Result) (rows int64, _ error) {
+// writeRows writes a result as an Arrow IPC file with the names of schema, and describes its rows in f.
+func (b *backup) writeRows(f *file, to io.Writer, schema *arrow.Schema, r *client.Result) error {
 	buffered := bufio.NewWriterSize(to, bufferBytes)
 	w, err := ipc.NewFileWriter(buffered, ipc.WithSchema(schema), ipc.WithZstd())
 	if err != nil {
-		return 0, err
+		return err
 	}
 	for {
 		batch, err := r.Next()
 		if err != nil {
-			return 0, err
+			return err
 		}
 		if batch == nil {
-			return rows, errors.Join(w.Close(), buffered.Flush())
+			return errors.Join(w.Close(), buffered.Flush())
 		}
 		named := array.NewRecordBatch(schema, batch.Columns(), batch.NumRows())
 		err = w.Write(named)
 		named.Release()
 		if err != nil {
-			return 0, err
+			return err
 		}
-		rows += batch.NumRows()
+		f.Rows += batch.NumRows()
+		f.Infinite = f.Infinite || slices.ContainsFunc(batch.Columns(), hasInfinity)
 		b.meter.rows.Add(batch.NumRows())
 	}
 }

@@ -18,7 +18,7 @@ import (
 
 // format is the version of the manifest and of the layout around it. It changes with the JSON of
 // the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention,
-// ttl and the role pg_backup. A backup that mentions none of them has format 1.
+// infinity, ttl and the role pg_backup. A backup that mentions none of them has format 1.
 const format = 2
 
 // manifest describes one complete backup.
@@ -50,6 +50,8 @@ type file struct {
 	Rows   int64  `json:"rows"`
 	Bytes  int64  `json:"bytes"`
 	SHA256 string `json:"sha256"`
+	// Infinite says that a date or timestamp is infinite. A reader of format 1 would take it for a distant one.
+	Infinite bool `json:"infinite,omitempty"`
 }
 
 // key identifies the rows of a file. Files with one key may differ in the order of the rows.
@@ -84,6 +86,7 @@ func formatOf(m *manifest, body []byte) int {
 	policy := m.Catalog.Policy.OrInitial()
 	_, retains := m.Catalog.Settings[catalog.HistoryRetentionSetting]
 	if retains || len(policy.Settings) > 0 || slices.ContainsFunc(m.Catalog.Users, func(u consensus.User) bool { return u.ConnectionLimit != nil }) ||
+		slices.ContainsFunc(m.files(), func(f file) bool { return f.Infinite }) ||
 		bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) ||
 		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return t.TTL != nil || t.HistoryRetention != nil }) ||
 		slices.ContainsFunc(policy.Members, func(m privilege.Membership) bool { return m.Role == privilege.Backup || m.Member == privilege.Backup }) {

@@ -25,6 +25,8 @@ import (
 // Unnest. Its argument is the list, or the length of a series.
 const SetValue = "set_value"
 
+const maxSeriesRows = 1 << 40
+
 func init() {
 	flat := scalar.ResultRule{Name: "element[]", Of: func(args []arrow.DataType) (arrow.DataType, error) {
 		leaf, _ := coltype.Leaf(args[0])
@@ -47,7 +49,7 @@ func init() {
 			}},
 		&scalar.Function{Name: "generate_series", SetReturning: true,
 			Doc:       "One row for each step from start to stop. It also takes integers or decimals, with a default step of 1.",
-			Overloads: []scalar.Overload{timeForm(scalar.Timestamp), timeForm(scalar.TimestampTZ), timeForm(scalar.TimestampTZ, scalar.Text)}},
+			Overloads: timeForms(true)},
 	)
 }
 
@@ -113,7 +115,7 @@ func seriesLength(f *kernel.Frame, b *columnar.Builder, i int) error {
 			steps = n.Uint64()
 		}
 	}
-	if steps >= 1<<40 {
+	if steps >= maxSeriesRows {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "generate_series has more than 2^40 rows")
 	}
 	columnar.AppendFixed(b, int64(steps+1))
@@ -136,10 +138,16 @@ func seriesValue(f *kernel.Frame) error {
 	return nil
 }
 
+// timeForms are the series of timestamps, which may end with their stop if they are inclusive.
+func timeForms(inclusive bool) []scalar.Overload {
+	build := stateful(lists, func() rowFunc { return timeSeries(inclusive) })
+	return []scalar.Overload{timeForm(build, scalar.Timestamp), timeForm(build, scalar.TimestampTZ), timeForm(build, scalar.TimestampTZ, scalar.Text)}
+}
+
 // timeForm is a series of timestamps in microseconds, with an optional time zone.
-func timeForm(kind scalar.Kind, zone ...scalar.Kind) scalar.Overload {
+func timeForm(build maker, kind scalar.Kind, zone ...scalar.Kind) scalar.Overload {
 	params := append([]scalar.Kind{kind, kind, scalar.Interval}, zone...)
-	return scalar.Overload{Params: params, Result: scalar.Returns(arrow.ListOf(scalar.TypeOfKind(kind))), Make: stateful(lists, timeSeries),
+	return scalar.Overload{Params: params, Result: scalar.Returns(arrow.ListOf(scalar.TypeOfKind(kind))), Make: build,
 		Match: func(args []arrow.DataType) []arrow.DataType {
 			args = slices.Clone(args)
 			for i, a := range args[:2] {
@@ -152,7 +160,7 @@ func timeForm(kind scalar.Kind, zone ...scalar.Kind) scalar.Overload {
 }
 
 // timeSeries adds the step repeatedly, because months and days vary in length.
-func timeSeries() rowFunc {
+func timeSeries(inclusive bool) rowFunc {
 	const perSecond = 1_000_000
 	add, zoneName := calendar.AddInterval, ""
 	return func(f *kernel.Frame, b *columnar.Builder, i int) error {
@@ -170,7 +178,10 @@ func timeSeries() rowFunc {
 		if direction == 0 {
 			return zeroStepError()
 		}
-		for cmp.Compare(at, stop) != direction {
+		if cmp.Compare(at, stop) != direction && (calendar.IsInfinite(at, perSecond) || calendar.IsInfinite(stop, perSecond)) {
+			return calendar.InfinityError("a series cannot have an infinite start or stop")
+		}
+		for cmp.Compare(at, stop) != direction && (inclusive || at != stop) {
 			columnar.AppendFixed(b, at)
 			next, err := add(at, step, 1, perSecond)
 			if err = cmp.Or(err, f.Fits(0)); err != nil {

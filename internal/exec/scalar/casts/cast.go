@@ -127,6 +127,9 @@ func castOther(from arrow.DataType, f, t scalar.Kind) kernel.Func {
 	case t == scalar.Time && scalar.IsDatetime(f):
 		per := calendar.UnitsPerSecond(from)
 		return kernel.PerRow(func(x int64) (int64, error) {
+			if calendar.IsInfinite(x, per) {
+				return 0, calendar.InfinityError("an infinite timestamp has no time of day")
+			}
 			_, rest := calendar.SplitDay(x, per*calendar.SecondsPerDay)
 			return RescaleUnits(rest, per, 1_000_000) % calendar.MicrosPerDay, nil
 		})
@@ -166,30 +169,36 @@ func castDatetime(from, to arrow.DataType) kernel.Func {
 	case f == scalar.Date && t == scalar.Date:
 		return scalar.Identity
 	case f == scalar.Date:
-		return kernel.PerRow(func(x int32) (int64, error) { return calendar.JoinDay(int64(x), 0, perTo*calendar.SecondsPerDay) })
+		return kernel.PerRow(func(x int32) (int64, error) { return calendar.OnDate(x, 0, perTo) })
 	case t == scalar.Date && perFrom == 1e6: // every such timestamp has a date
 		return kernel.UnaryLoop(func(a []int64, out []int32) bool {
 			for i, x := range a {
 				out[i] = int32(x/calendar.MicrosPerDay + x%calendar.MicrosPerDay>>63)
+				if calendar.IsInfinite(x, 1e6) {
+					out[i] = calendar.InfiniteDate(x)
+				}
 			}
 			return false
 		}, noCheck[int64])
 	case t == scalar.Date:
 		return kernel.PerRow(func(x int64) (int32, error) {
+			if calendar.IsInfinite(x, perFrom) {
+				return calendar.InfiniteDate(x), nil
+			}
 			days, _ := calendar.SplitDay(x, perFrom*calendar.SecondsPerDay)
 			return calendar.ToDate(days)
 		})
 	case perFrom == perTo:
 		return scalar.Identity
-	case perFrom > perTo:
-		return kernel.PerRow(func(x int64) (int64, error) { return RescaleUnits(x, perFrom, perTo), nil })
 	}
 	return kernel.PerRow(func(x int64) (int64, error) {
-		r, ok := i128.Mul64(x, perTo/perFrom).Int64()
-		if !ok {
-			return 0, calendar.TimestampRangeError()
+		switch {
+		case calendar.IsInfinite(x, perFrom):
+			return calendar.InfiniteTimestamp(x, perTo)
+		case perFrom > perTo:
+			return RescaleUnits(x, perFrom, perTo), nil
 		}
-		return r, nil
+		return calendar.ToTimestamp(i128.Mul64(x, perTo/perFrom), perTo)
 	})
 }
 

@@ -25,9 +25,19 @@ func OffsetRangeError(text []byte) error {
 	return sqlstate.New(sqlstate.InvalidZoneDisplacement, "time zone displacement out of range: %q", text)
 }
 
-func infinityError(typeName string) error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "infinity is not supported for type %s", typeName).
-		WithHint("Arrow has no such value. Use NULL or a distant value.")
+// infinitySign returns 1 for the text of infinity, -1 for that of -infinity, and else 0.
+func infinitySign(text []byte) int64 {
+	if len(text) == 0 || IsDigit(text[0]) {
+		return 0
+	}
+	s, sign := Scanner{trimSpace(text)}, int64(1)
+	if !s.Accept('+') && s.Accept('-') {
+		sign = -1
+	}
+	if s.Spaces(); s.AcceptWord("infinity") && s.Done() {
+		return sign
+	}
+	return 0
 }
 
 // dateWords maps the names of months to their numbers, and ignored words to 0.
@@ -174,9 +184,6 @@ func (p *datetimeParser) readNumber() {
 func (p *datetimeParser) readOffset() error {
 	ahead := Scanner{p.Rest[1:]}
 	ahead.Spaces()
-	if ahead.AcceptWord("infinity") && !p.timeOnly {
-		return infinityError(p.typeName)
-	}
 	if !IsDigit(ahead.Peek(0)) {
 		return invalidDatetime(p.typeName, p.text)
 	}
@@ -216,10 +223,6 @@ func (p *datetimeParser) readWord() (err error) {
 		if p.Peek(0) == '.' {
 			p.found(partClock)
 			p.time.nanos = p.fraction(14) * calendar.SecondsPerDay / 100_000
-		}
-	case "infinity":
-		if p.malformed = p.timeOnly; !p.timeOnly {
-			return infinityError(p.typeName)
 		}
 	case "now", "today", "tomorrow", "yesterday":
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%q as a value of type %s is not supported here", p.text, p.typeName).
@@ -316,6 +319,9 @@ func ParseDate(text []byte) (int32, error) {
 	if days, ok := ISODate(text); ok {
 		return days, nil
 	}
+	if sign := infinitySign(text); sign != 0 {
+		return calendar.InfiniteDate(sign), nil
+	}
 	p := datetimeParser{text: text, typeName: "date"}
 	if err := p.parse(); err != nil {
 		return 0, err
@@ -330,6 +336,9 @@ func ParseTimestamp(text []byte, perSecond int64, zone bool) (int64, error) {
 		utc := FixedZone(0)
 		return ParseZoned(text, perSecond, &utc)
 	}
+	if sign := infinitySign(text); sign != 0 {
+		return calendar.InfiniteTimestamp(sign, perSecond)
+	}
 	p := datetimeParser{text: text, typeName: "timestamp"}
 	if err := p.parse(); err != nil {
 		return 0, err
@@ -339,6 +348,9 @@ func ParseTimestamp(text []byte, perSecond int64, zone bool) (int64, error) {
 
 // ParseZoned reads an instant at a resolution. It uses z unless the text has a zone.
 func ParseZoned(text []byte, perSecond int64, z *Zone) (int64, error) {
+	if sign := infinitySign(text); sign != 0 {
+		return calendar.InfiniteTimestamp(sign, perSecond)
+	}
 	p := datetimeParser{text: text, typeName: "timestamp with time zone"}
 	if err := p.parse(); err != nil {
 		return 0, err

@@ -85,7 +85,11 @@ func temporalAppender(dt arrow.DataType) func(dst []byte, v *columnar.Vector, i 
 	switch scalar.KindOf(dt) {
 	case scalar.Date:
 		return func(dst []byte, v *columnar.Vector, i int) []byte {
-			dst, bc := AppendDate(dst, int64(kernel.At[int32](v, i)))
+			d := kernel.At[int32](v, i)
+			if calendar.IsInfiniteDate(d) {
+				return append(dst, coltype.InfinityText(int64(d))...)
+			}
+			dst, bc := AppendDate(dst, int64(d))
 			return AppendEra(dst, bc)
 		}
 	case scalar.Time:
@@ -96,7 +100,11 @@ func temporalAppender(dt arrow.DataType) func(dst []byte, v *columnar.Vector, i 
 		per := calendar.UnitsPerSecond(dt)
 		zone := scalar.KindOf(dt) == scalar.TimestampTZ
 		return func(dst []byte, v *columnar.Vector, i int) []byte {
-			days, rest := calendar.SplitDay(kernel.At[int64](v, i), per*calendar.SecondsPerDay)
+			t := kernel.At[int64](v, i)
+			if calendar.IsInfinite(t, per) {
+				return append(dst, coltype.InfinityText(t)...)
+			}
+			days, rest := calendar.SplitDay(t, per*calendar.SecondsPerDay)
 			dst, bc := AppendDate(dst, days)
 			dst = AppendClock(append(dst, ' '), rest, per)
 			if zone {

@@ -139,9 +139,8 @@ func parseInterval(text []byte) (arrow.MonthDayNanoInterval, error) {
 // counts the unit last. With minutesFirst, "4:05" means minutes and seconds.
 func ParseInterval(text []byte, last Unit, minutesFirst bool) (iv arrow.MonthDayNanoInterval, err error) {
 	p := intervalParser{Scanner: Scanner{trimSpace(text)}}
-	unsigned := p.Scanner
-	if unsigned.Sign(); unsigned.AcceptWord("infinity") {
-		return iv, infinityError("interval")
+	if infinitySign(text) != 0 {
+		return iv, sqlstate.New(sqlstate.FeatureNotSupported, "infinity is not supported for type interval").WithHint("Use NULL or a long interval.")
 	}
 	ok := len(p.Rest) <= maxDatetimeText
 	if ok && p.AcceptWord("p") {

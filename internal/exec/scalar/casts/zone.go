@@ -170,20 +170,22 @@ func (z *Zone) AheadAt(local int64) int64 {
 
 // Local is what the zone's clocks show at a timestamp, both at a resolution.
 func (z *Zone) Local(t, perSecond int64) (int64, error) {
+	if calendar.IsInfinite(t, perSecond) {
+		return t, nil
+	}
 	return moved(t, z.Ahead(calendar.FloorDiv(t, perSecond)), perSecond)
 }
 
 // Utc is the timestamp at which the zone's clocks show a time.
 func (z *Zone) Utc(local, perSecond int64) (int64, error) {
+	if calendar.IsInfinite(local, perSecond) {
+		return local, nil
+	}
 	return moved(local, -z.AheadAt(calendar.FloorDiv(local, perSecond)), perSecond)
 }
 
 func moved(t, seconds, perSecond int64) (int64, error) {
-	v, ok := i128.From64(t).Add(i128.Mul64(seconds, perSecond)).Int64()
-	if !ok || v == math.MinInt64 {
-		return 0, calendar.TimestampRangeError()
-	}
-	return v, nil
+	return calendar.ToTimestamp(i128.From64(t).Add(i128.Mul64(seconds, perSecond)), perSecond)
 }
 
 // AppendOffset prints an offset from UTC as +hh[:mm[:ss]].
@@ -222,6 +224,9 @@ func (z *Zone) Shift(t int64, iv arrow.MonthDayNanoInterval, sign, per int64) (i
 }
 
 func (z *Zone) Cut(t, per int64, trunc func(int64) (int64, error), days bool) (int64, error) {
+	if calendar.IsInfinite(t, per) {
+		return t, nil
+	}
 	ahead := z.Ahead(calendar.FloorDiv(t, per))
 	local, err := moved(t, ahead, per)
 	if err == nil {

@@ -77,6 +77,9 @@ func (c *call) scalarText(v *columnar.Vector, i int) []byte {
 // appendTimestamp appends a local time in ISO 8601. offset is in seconds ahead of UTC.
 func appendTimestamp(dst []byte, local int64, dt arrow.DataType, offset int64) []byte {
 	per := calendar.UnitsPerSecond(dt)
+	if calendar.IsInfinite(local, per) {
+		return append(dst, coltype.InfinityText(local)...)
+	}
 	days, rest := calendar.SplitDay(local, per*calendar.SecondsPerDay)
 	dst, bc := casts.AppendDate(dst, days)
 	dst = casts.AppendClock(append(dst, 'T'), rest, per)

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -39,6 +40,8 @@ func NarrowComparison(c *planner.Call) (planner.Expr, bool) {
 	from, to := scalar.KindOf(cast.Arg.Type()), scalar.KindOf(cast.DataType)
 	exact := true
 	switch {
+	case from == scalar.Date && coltype.InfinitySign(cast.DataType, value) != 0:
+		value = int64(calendar.InfiniteDate(value))
 	case from == scalar.Date && (to == scalar.Timestamp || to == scalar.TimestampTZ) && !overflowsUnit(cast.DataType):
 		days, rest := calendar.SplitDay(value, calendar.UnitsPerSecond(cast.DataType)*calendar.SecondsPerDay)
 		value, exact = days, rest == 0

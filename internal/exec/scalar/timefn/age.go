@@ -7,33 +7,20 @@ import (
 	"skein/internal/exec/scalar"
 )
 
-func init() { scalar.Register(calendarFunctions()...) }
-
-// calendarFunctions are age and isfinite.
-func calendarFunctions() []*scalar.Function {
-	return []*scalar.Function{
-		{Name: "age", Doc: "The difference of two timestamps in years, months, days and time.", Overloads: []scalar.Overload{
-			{Params: []scalar.Kind{scalar.Timestamp, scalar.Timestamp}, Result: scalar.Returns(catalog.Interval), Make: makeAge},
-			{Params: []scalar.Kind{scalar.TimestampTZ, scalar.TimestampTZ}, Result: scalar.Returns(catalog.Interval), Make: makeAge}}},
-		{Name: "isfinite", Doc: "Always true, because Skein has no infinite dates, timestamps or intervals.", Overloads: []scalar.Overload{
-			{Params: []scalar.Kind{scalar.Date}, Result: scalar.Returns(catalog.Boolean), Make: scalar.Plain(alwaysTrue)},
-			{Params: []scalar.Kind{scalar.Timestamp}, Result: scalar.Returns(catalog.Boolean), Make: scalar.Plain(alwaysTrue)},
-			{Params: []scalar.Kind{scalar.TimestampTZ}, Result: scalar.Returns(catalog.Boolean), Make: scalar.Plain(alwaysTrue)},
-			{Params: []scalar.Kind{scalar.Interval}, Result: scalar.Returns(catalog.Boolean), Make: scalar.Plain(alwaysTrue)}}},
-	}
-}
-
-func alwaysTrue(f *kernel.Frame) error {
-	out := kernel.FixedOut[byte](f)
-	for i := range out {
-		out[i] = 1
-	}
-	return nil
+func init() {
+	scalar.Register(&scalar.Function{Name: "age", Doc: "The difference of two timestamps in years, months, days and time.", Overloads: []scalar.Overload{
+		form(catalog.Interval, makeAge, scalar.Timestamp, scalar.Timestamp),
+		form(catalog.Interval, makeAge, scalar.TimestampTZ, scalar.TimestampTZ)}})
 }
 
 func makeAge(site *kernel.CallSite) (kernel.Func, error) {
 	perA, perB := calendar.UnitsPerSecond(site.Args[0]), calendar.UnitsPerSecond(site.Args[1])
-	return kernel.PerRow2(func(a, b int64) (monthDayNano, error) { return ageOf(a, perA, b, perB), nil }), nil
+	return kernel.PerRow2(func(a, b int64) (monthDayNano, error) {
+		if calendar.IsInfinite(a, perA) || calendar.IsInfinite(b, perB) {
+			return monthDayNano{}, infiniteDifferenceError()
+		}
+		return ageOf(a, perA, b, perB), nil
+	}), nil
 }
 
 // ageOf subtracts field by field, borrowing days from the month that begins at

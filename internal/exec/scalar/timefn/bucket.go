@@ -45,8 +45,10 @@ func makeTimeBucket(site *kernel.CallSite) (kernel.Func, error) {
 			origin, err = origins.at(f, i)
 		}
 		switch {
-		case err != nil:
+		case err != nil, m.infinity != 0:
 			return m, err
+		case origin.infinity != 0:
+			return m, infiniteOriginError()
 		case third == scalar.Text:
 			return zonedBucketOf(width, m)
 		case third == scalar.Interval:
@@ -62,6 +64,9 @@ func makeTimeBucket(site *kernel.CallSite) (kernel.Func, error) {
 			if err != nil {
 				return 0, err
 			}
+			if m.infinity != 0 {
+				return calendar.InfiniteDate(m.infinity), nil
+			}
 			return calendar.ToDate(m.days)
 		}), nil
 	}
@@ -69,6 +74,9 @@ func makeTimeBucket(site *kernel.CallSite) (kernel.Func, error) {
 		m, err := start(f, i)
 		if err != nil {
 			return 0, err
+		}
+		if m.infinity != 0 {
+			return calendar.InfiniteTimestamp(m.infinity, values.per)
 		}
 		return calendar.JoinDay(m.days, m.nanos/(1e9/values.per)-m.offset*values.per, values.per*calendar.SecondsPerDay)
 	})), nil

@@ -82,7 +82,7 @@ func datetimeOverloads(op string) []scalar.Overload {
 func dateInterval(sign int64, date, interval int) func(*kernel.CallSite) (kernel.Func, error) {
 	return func(*kernel.CallSite) (kernel.Func, error) {
 		move := func(d int32, iv monthDayNano) (int64, error) {
-			t, err := calendar.JoinDay(int64(d), 0, calendar.MicrosPerDay)
+			t, err := calendar.OnDate(d, 0, 1e6)
 			if err != nil {
 				return 0, err
 			}
@@ -98,6 +98,9 @@ func dateInterval(sign int64, date, interval int) func(*kernel.CallSite) (kernel
 func makeDateShift[T int32 | int64](sign int64) maker {
 	const beyond = 1 << 33 // out of range from any date, and far from overflow
 	return scalar.Plain(kernel.PerRow2(func(d int32, n T) (int32, error) {
+		if calendar.IsInfiniteDate(d) {
+			return d, nil
+		}
 		return calendar.ToDate(int64(d) + sign*min(max(int64(n), -beyond), beyond))
 	}))
 }
@@ -115,11 +118,14 @@ func commuted(make maker) maker {
 }
 
 func makeDateTime(*kernel.CallSite) (kernel.Func, error) {
-	return kernel.PerRow2(func(d int32, t int64) (int64, error) { return calendar.JoinDay(int64(d), t, calendar.MicrosPerDay) }), nil
+	return kernel.PerRow2(func(d int32, t int64) (int64, error) { return calendar.OnDate(d, t, 1e6) }), nil
 }
 
 func makeDateDifference(*kernel.CallSite) (kernel.Func, error) {
 	return kernel.PerRow2(func(a, b int32) (int32, error) {
+		if calendar.IsInfiniteDate(a) || calendar.IsInfiniteDate(b) {
+			return 0, infiniteDifferenceError()
+		}
 		n := int64(a) - int64(b)
 		if n != int64(int32(n)) {
 			return 0, kernel.IntRangeError[int32]()
@@ -153,6 +159,9 @@ func timeInterval(sign int64) func(*kernel.CallSite) (kernel.Func, error) {
 func makeStampDifference(site *kernel.CallSite) (kernel.Func, error) {
 	perA, perB := calendar.UnitsPerSecond(site.Args[0]), calendar.UnitsPerSecond(site.Args[1])
 	return kernel.PerRow2(func(a, b int64) (monthDayNano, error) {
+		if calendar.IsInfinite(a, perA) || calendar.IsInfinite(b, perB) {
+			return monthDayNano{}, infiniteDifferenceError()
+		}
 		nanos := i128.Mul64(a, 1_000_000_000/perA).Sub(i128.Mul64(b, 1_000_000_000/perB))
 		q, r := nanos.DivMod64(calendar.NanosPerDay)
 		days, ok := q.Int64()

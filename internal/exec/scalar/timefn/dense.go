@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -170,7 +171,7 @@ func denseExtract(site *kernel.CallSite, fraction bool, general kernel.Func) ker
 	case !ok || len(site.Args) > 2 || field.fractional() != fraction:
 		return general
 	case field == fieldEpoch && inMicros(site.Args[1]):
-		return kernel.Speculate(1, func(a, out []int64) bool { copy(out, a); return true }, general)
+		return kernel.Speculate(1, func(a, out []int64) bool { copy(out, a); return !hasMagnitude(a, coltype.InfiniteTimestamp) }, general)
 	default:
 		return denseField[int64](site, 1, field, general)
 	}

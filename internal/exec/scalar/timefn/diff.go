@@ -11,16 +11,16 @@ import (
 
 func init() {
 	scalar.Register(
-		&scalar.Function{Name: "date_diff", Aliases: []string{"datediff"}, Overloads: differenceForms(boundariesBetween),
+		&scalar.Function{Name: "date_diff", Aliases: []string{"datediff"}, MayBeNull: true, Overloads: differenceForms(boundariesBetween),
 			Doc: "The number of boundaries of a unit between a start and an end. Weeks are counted as 7 days."},
-		&scalar.Function{Name: "date_sub", Aliases: []string{"datesub"}, Overloads: differenceForms(unitsBetween),
+		&scalar.Function{Name: "date_sub", Aliases: []string{"datesub"}, MayBeNull: true, Overloads: differenceForms(unitsBetween),
 			Doc: "The number of complete units between a start and an end."})
 }
 
 func differenceForms(count func(unit casts.Unit, from, to moment) i128.Int) []scalar.Overload {
 	build := func(site *kernel.CallSite) (kernel.Func, error) {
 		starts, ends, units := newMomentArg(site, 1, 3), newMomentArg(site, 2, 3), lastUsed[casts.Unit]{compile: unitOf}
-		return perRow(func(f *kernel.Frame, i int) (int64, error) {
+		return nullIfInfinite(perRow(func(f *kernel.Frame, i int) (int64, error) {
 			unit, err := units.of(f.Args[0].BytesAt(i))
 			if err != nil {
 				return 0, err
@@ -37,7 +37,7 @@ func differenceForms(count func(unit casts.Unit, from, to moment) i128.Int) []sc
 				return 0, err
 			}
 			return toBigInt(count(unit, from, to))
-		}), nil
+		})), nil
 	}
 	var forms []scalar.Overload
 	for _, k := range []scalar.Kind{scalar.Date, scalar.Timestamp, scalar.TimestampTZ, scalar.Time} {

@@ -98,11 +98,11 @@ func extractFunctions() []*scalar.Function {
 		return append(all, form(result, make, scalar.Text, scalar.TimestampTZ, scalar.Text))
 	}
 	return []*scalar.Function{
-		{Name: "extract", Doc: "An integer field: microseconds, minute, hour, day, week, month, quarter, year, decade, century, millennium, dow, isodow, doy, isoyear, julian, timezone, timezone_hour, timezone_minute.",
+		{Name: "extract", MayBeNull: true, Doc: "An integer field: microseconds, minute, hour, day, week, month, quarter, year, decade, century, millennium, dow, isodow, doy, isoyear, julian, timezone, timezone_hour, timezone_minute.",
 			Overloads: forms(catalog.BigInt, makeExtract(false))},
-		{Name: "extract_fraction", Doc: "A field that may have a fraction: second, milliseconds, epoch.",
+		{Name: "extract_fraction", MayBeNull: true, Doc: "A field that may have a fraction: second, milliseconds, epoch.",
 			Overloads: forms(extractDecimal, makeExtract(true))},
-		{Name: "date_part", Aliases: []string{"datepart"}, Doc: "Any field of extract, as double precision.", Overloads: forms(catalog.Double, makeDatePart)},
+		{Name: "date_part", Aliases: []string{"datepart"}, MayBeNull: true, Doc: "Any field of extract, as double precision.", Overloads: forms(catalog.Double, makeDatePart)},
 	}
 }
 
@@ -306,7 +306,7 @@ type resolvedField struct {
 
 // extractKernel computes the field of each row, taken as a value of type dt. convert gets
 // it scaled by 10^6 if it is fractional, together with the time of day.
-func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, convert func(field datetimeField, x i128.Int, rest int64) (R, error)) kernel.Func {
+func extractKernel[R int64 | float64](site *kernel.CallSite, dt arrow.DataType, convert func(field datetimeField, x i128.Int, rest int64) (R, error)) kernel.Func {
 	fields := lastUsed[resolvedField]{compile: func(name string) (r resolvedField, err error) {
 		r.field, err = fieldOf(name)
 		if err == nil && r.field != fieldEpoch && (r.field < fieldZone || scalar.KindOf(dt) != scalar.TimestampTZ) {
@@ -316,13 +316,16 @@ func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, convert func
 	}}
 	zoned, constant := newMomentArg(site, 1, 2), site.Consts[0] != nil
 	return func(f *kernel.Frame) error {
-		out, read := kernel.FixedOut[R](f), sourceReader(f.Args[1])
+		out, read, infinite := kernel.FixedOut[R](f), sourceReader(f.Args[1]), mayBeInfinite(f.Args[1])
 		return f.Each(func(i int) (err error) {
 			r := fields.value
 			if !constant || !fields.valid {
 				if r, err = fields.of(f.Args[0].BytesAt(i)); err != nil {
 					return err
 				}
+			}
+			if infinite && infinityAt(f.Args[1], i) != 0 {
+				return setInfiniteField(f, out, i, r.field, infinityAt(f.Args[1], i))
 			}
 			days, rest, iv := read(i)
 			offset := int64(0)

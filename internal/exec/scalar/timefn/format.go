@@ -5,6 +5,8 @@ import (
 	"strconv"
 
 	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
@@ -16,7 +18,7 @@ import (
 func init() {
 	toChar := makeFormat(compilePattern, 0, 1)
 	scalar.Register(&scalar.Function{
-		Name: "to_char", Doc: "Formats a date, timestamp, time or interval with a pattern such as YYYY-MM-DD HH24:MI:SS.",
+		Name: "to_char", MayBeNull: true, Doc: "Formats a date, timestamp, time or interval with a pattern such as YYYY-MM-DD HH24:MI:SS.",
 		Overloads: []scalar.Overload{
 			form(catalog.Text, toChar, scalar.Timestamp, scalar.Text),
 			form(catalog.Text, toChar, scalar.TimestampTZ, scalar.Text),
@@ -53,6 +55,13 @@ func makeFormat(compile func(string) ([]patternNode, error), value, pattern int)
 				} else {
 					p.moment, err = arg.at(f, i)
 					p.year, p.month, p.day = calendar.Civil(p.days)
+				}
+				if p.infinity != 0 { // PostgreSQL's to_char gives NULL, and DuckDB's strftime the word.
+					if site.Name == "to_char" {
+						columnar.ClearBit(f.WritableValid(), i)
+						return dst, nil
+					}
+					return append(dst, coltype.InfinityText(p.infinity)...), nil
 				}
 				for k := 0; k < len(nodes) && err == nil; k++ {
 					dst, err = nodes[k].append(dst, &p)

@@ -27,6 +27,9 @@ func init() {
 }
 
 func timestampOfEpoch(seconds float64) (int64, error) {
+	if math.IsInf(seconds, 0) {
+		return calendar.InfiniteTimestamp(int64(math.Copysign(1, seconds)), 1e6)
+	}
 	if !(seconds >= -210866803200 && seconds < math.MaxInt64/1_000_000) {
 		return 0, sqlstate.New(sqlstate.DatetimeOverflow, "timestamp out of range: \"%g\"", seconds)
 	}

@@ -52,6 +52,7 @@ type moment struct {
 	days, nanos int64
 	offset      int64       // seconds ahead of UTC
 	zone        *casts.Zone // nil if the type has no zone
+	infinity    int64       // the sign of an infinite value, whose other fields are empty
 }
 
 // localNanos counts from 1970-01-01 on the local clock.
@@ -88,11 +89,18 @@ func newMomentArg(site *kernel.CallSite, index, zoneIndex int) *momentArg {
 
 func (a *momentArg) at(f *kernel.Frame, i int) (m moment, err error) {
 	if a.kind == scalar.Date {
-		return moment{days: int64(kernel.At[int32](f.Args[a.index], i))}, nil
+		d := kernel.At[int32](f.Args[a.index], i)
+		if calendar.IsInfiniteDate(d) {
+			return moment{infinity: int64(d>>31 | 1)}, nil
+		}
+		return moment{days: int64(d)}, nil
 	}
 	t := kernel.At[int64](f.Args[a.index], i)
 	if a.kind == scalar.Time {
 		return moment{nanos: t * 1000}, nil
+	}
+	if calendar.IsInfinite(t, a.per) {
+		return moment{infinity: t>>63 | 1}, nil
 	}
 	m.days, m.nanos = calendar.SplitDay(t, a.per*calendar.SecondsPerDay)
 	m.nanos *= 1e9 / a.per

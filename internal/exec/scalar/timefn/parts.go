@@ -39,7 +39,7 @@ func init() {
 		unary("epoch_us", "Microseconds since 1970.", catalog.BigInt, makeEpochUnits(1e3), temporalKinds...),
 		unary("epoch_ns", "Nanoseconds since 1970.", catalog.BigInt, makeEpochUnits(1), temporalKinds...),
 		unary("epoch", "Seconds since 1970, or the length of an interval in seconds.", catalog.Double, makeEpochSeconds, temporalKinds...),
-		unary("extract_epoch", "extract(epoch FROM x) in a type that holds every result.", catalog.Decimal(38, 6),
+		unary("extract_epoch", "extract(epoch FROM x) in a type that holds every finite result.", catalog.Decimal(38, 6),
 			makeEpoch(func(micros i128.Int) i128.Int { return micros }), temporalKinds...),
 		unary("dayname", "The English name of the weekday.", catalog.Text, makeName(fieldDow, calendar.DayNames, 0), datetimeKinds...),
 		unary("monthname", "The English name of the month.", catalog.Text, makeName(fieldMonth, calendar.MonthNames, 1), datetimeKinds...),
@@ -49,8 +49,9 @@ func init() {
 		})), datetimeKinds...))
 }
 
+// unary declares a function of one argument that is NULL for an infinite value.
 func unary(name, doc string, result arrow.DataType, make maker, kinds ...scalar.Kind) *scalar.Function {
-	f := &scalar.Function{Name: name, Doc: doc}
+	f := &scalar.Function{Name: name, Doc: doc, MayBeNull: true}
 	for _, k := range kinds {
 		f.Overloads = append(f.Overloads, form(result, make, k))
 	}
@@ -59,13 +60,13 @@ func unary(name, doc string, result arrow.DataType, make maker, kinds ...scalar.
 
 // perSource returns a kernel over the parts that sourceReader gives of the only argument.
 func perSource[R any](fn func(days, rest int64, iv monthDayNano) (R, error)) kernel.Func {
-	return func(f *kernel.Frame) error {
+	return nullIfInfinite(func(f *kernel.Frame) error {
 		out, read := kernel.FixedOut[R](f), sourceReader(f.Args[0])
 		return f.Each(func(i int) (err error) {
 			out[i], err = fn(read(i))
 			return err
 		})
-	}
+	})
 }
 
 func makePart(field datetimeField) maker {
@@ -81,10 +82,10 @@ func makePart(field datetimeField) maker {
 
 func makeName(field datetimeField, names []string, first int64) maker {
 	x := dayField(field)
-	return scalar.Plain(func(f *kernel.Frame) error {
+	return scalar.Plain(nullIfInfinite(func(f *kernel.Frame) error {
 		read := sourceReader(f.Args[0])
 		return f.Text(func(dst []byte, i int) ([]byte, error) { return append(dst, names[x(read(i))-first]...), nil })
-	})
+	}))
 }
 
 func makeEpoch[R any](convert func(micros i128.Int) R) maker {

@@ -39,6 +39,13 @@ func makeDateBin(site *kernel.CallSite) (kernel.Func, error) {
 			if err != nil {
 				return err
 			}
+			if infinityAt(f.Args[1], i) != 0 {
+				out[i] = kernel.At[int64](f.Args[1], i)
+				return nil
+			}
+			if infinityAt(f.Args[2], i) != 0 {
+				return infiniteOriginError()
+			}
 			t := i128.Mul64(kernel.At[int64](f.Args[1], i), unit)
 			_, past := t.Sub(i128.Mul64(kernel.At[int64](f.Args[2], i), originUnit)).DivMod64(uint64(stride))
 			if past < 0 {
@@ -48,12 +55,8 @@ func makeDateBin(site *kernel.CallSite) (kernel.Func, error) {
 			if rest < 0 {
 				start = start.Sub(i128.From64(1))
 			}
-			n, ok := start.Int64()
-			if !ok {
-				return sqlstate.New(sqlstate.DatetimeOverflow, "timestamp out of range")
-			}
-			out[i] = n
-			return nil
+			out[i], err = calendar.ToTimestamp(start, 1e9/unit)
+			return err
 		})
 	}), nil
 }
@@ -90,7 +93,9 @@ func makeDateTrunc(site *kernel.CallSite) (kernel.Func, error) {
 					return err
 				}
 			}
-			out[i], err = fn(kernel.At[int64](f.Args[1], i))
+			if out[i] = kernel.At[int64](f.Args[1], i); !calendar.IsInfinite(out[i], per) {
+				out[i], err = fn(out[i])
+			}
 			return err
 		})
 	}

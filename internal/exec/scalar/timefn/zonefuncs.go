@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -209,6 +210,9 @@ func makeZonedText(site *kernel.CallSite) (kernel.Func, error) {
 				return dst, err
 			}
 			t := kernel.At[int64](f.Args[0], i)
+			if calendar.IsInfinite(t, per) {
+				return append(dst, coltype.InfinityText(t)...), nil
+			}
 			local, err := z.Local(t, per)
 			if err != nil {
 				return dst, err

@@ -222,6 +222,6 @@ expect("duckdb", db.sql("FROM t").to_arrow_table())
 for version in ("v1", "v2"):
     db.execute(f"COPY t TO 'duckdb.{version}.parquet' (PARQUET_VERSION {version})")
 db.execute(
-    """COPY (SELECT 'infinity'::DATE AS d, '-infinity'::TIMESTAMP AS t, DATE '2024-01-01' AS finite)
+    """COPY (SELECT 'infinity'::DATE AS d, '-infinity'::TIMESTAMP AS t, 'infinity'::TIMESTAMP_NS AS n)
     TO 'infinity.refused' (FORMAT parquet)"""
 )

@@ -1,0 +1,106 @@
+package timefn
+
+import (
+	"math"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/coltype"
+	"skein/internal/exec/calendar"
+	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
+	"skein/sqlstate"
+)
+
+func init() {
+	test := func(name, doc string, finite bool, kinds ...scalar.Kind) *scalar.Function {
+		f := unary(name, doc, catalog.Boolean, scalar.Plain(perRow(func(f *kernel.Frame, i int) (byte, error) {
+			return kernel.BoolToByte(infinityAt(f.Args[0], i) == 0 == finite), nil
+		})), kinds...)
+		f.MayBeNull = false
+		return f
+	}
+	scalar.Register(test("isfinite", "Whether a value is neither infinity nor -infinity.", true, scalar.Date, scalar.Timestamp, scalar.TimestampTZ, scalar.Interval))
+	isinf := test("isinf", "Also for dates and timestamps.", false, datetimeKinds...)
+	for i, kind := range datetimeKinds { // An argument without a type is a float.
+		isinf.Overloads[i].Match = func(args []arrow.DataType) []arrow.DataType {
+			if scalar.KindOf(args[0]) != kind {
+				return nil
+			}
+			return args
+		}
+	}
+	scalar.Extend(isinf)
+}
+
+// infinityAt returns 1 if row i of a vector of any type is infinity, -1 for -infinity, and else 0.
+func infinityAt(v *columnar.Vector, i int) int64 {
+	switch coltype.Infinity(v.Type) {
+	case coltype.InfiniteDate:
+		return coltype.InfinitySign(v.Type, int64(kernel.At[int32](v, i)))
+	case coltype.InfiniteTimestamp:
+		return coltype.InfinitySign(v.Type, kernel.At[int64](v, i))
+	}
+	return 0
+}
+
+// mayBeInfinite reports whether any row of a vector is infinite, also one that is NULL or not selected.
+func mayBeInfinite(v *columnar.Vector) bool {
+	switch coltype.Infinity(v.Type) {
+	case coltype.InfiniteDate:
+		return hasMagnitude(columnar.Values[int32](v), coltype.InfiniteDate)
+	case coltype.InfiniteTimestamp:
+		return hasMagnitude(columnar.Values[int64](v), coltype.InfiniteTimestamp)
+	}
+	return false
+}
+
+func hasMagnitude[T int32 | int64](values []T, magnitude T) bool {
+	for _, x := range values {
+		if x == magnitude || x == -magnitude {
+			return true
+		}
+	}
+	return false
+}
+
+// nullIfInfinite returns a kernel that gives NULL where an argument is infinite, and leaves the
+// other rows to finite. Its function must be declared with MayBeNull.
+func nullIfInfinite(finite kernel.Func) kernel.Func {
+	return func(f *kernel.Frame) error {
+		for _, v := range f.Args {
+			for i, some := 0, mayBeInfinite(v); some && i < f.N; i++ {
+				if infinityAt(v, i) != 0 {
+					columnar.ClearBit(f.WritableValid(), i)
+				}
+			}
+		}
+		return finite(f)
+	}
+}
+
+// setInfiniteField sets row i of a result to a field of an infinite value. As in PostgreSQL, a field
+// that grows with time is infinite, and one that repeats is NULL.
+func setInfiniteField[R int64 | float64](f *kernel.Frame, out []R, i int, field datetimeField, sign int64) error {
+	switch field {
+	case fieldYear, fieldDecade, fieldCentury, fieldMillennium, fieldIsoYear, fieldEpoch, fieldJulian, fieldYearWeek:
+		if _, exact := any(R(0)).(int64); exact {
+			return sqlstate.New(sqlstate.DatetimeOverflow, "this field of %s is infinite, which the type of extract cannot hold", coltype.InfinityText(sign)).
+				WithHint("Use date_part, or test the value with isfinite first.")
+		}
+		out[i] = R(math.Inf(int(sign)))
+	default:
+		columnar.ClearBit(f.WritableValid(), i)
+	}
+	return nil
+}
+
+func infiniteDifferenceError() error {
+	return calendar.InfinityError("cannot subtract infinite dates or timestamps")
+}
+
+func infiniteOriginError() error {
+	return calendar.InfinityError("the origin of a bucket cannot be infinite")
+}
