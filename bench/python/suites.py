@@ -34,6 +34,7 @@ SUITES = {
     "web": "Web analytics",
     "mixed": "Sensors, logs, graph, ledger",
     "joins": "Joins without one equality",
+    "asof": "ASOF joins",
     "parquet": "TPC-H over Parquet",
     "writes": "Writes",
 }
@@ -43,6 +44,7 @@ GENERATED = {
     "web": ("web", "queries.sql"),
     "writes": ("web", "writes.sql"),
     "mixed": ("mixed", "queries.sql"),
+    "asof": ("asof", "queries.sql"),
     "joins": ("mixed", "joins.sql"),
 }
 

@@ -87,7 +87,7 @@ func Parse(text string) ([]*Statement, error) {
 		}
 		at, edit := rewritten.Trace(byteOffset(rewritten.SQL, position))
 		hint := ""
-		if extended || s.opening(at).Form == dialect.Undrop {
+		if extended || s.asOf || s.opening(at).Form == dialect.Undrop {
 			message, hint = s.asWritten(message, at, edit)
 		}
 		return nil, refusal(message).At(characters(text, at)).WithHint("%s", cmp.Or(s.opening(at).hint(), hint))
@@ -111,6 +111,9 @@ func Parse(text string) ([]*Statement, error) {
 			Text: text, rewritten: rewritten,
 			Start: rewritten.Original(int(raw.StmtLocation)), End: end, Parameterized: s.numbered || len(s.placeholders) > 0,
 		})
+		if s.asOf {
+			statements[len(statements)-1].resolveAsOfJoins()
+		}
 		if reshaped {
 			statements[len(statements)-1].reshape()
 		}

@@ -34,6 +34,7 @@ type scanner struct {
 	numbered     bool  // the text has a $n parameter
 	database     bool  // the text may name the database
 	longNames    bool  // the text has a name of more than MaxNameBytes
+	asOf         bool  // the text has the word ASOF
 	operands     operands
 	frames       []frame
 	depth        int
@@ -80,6 +81,9 @@ func scan(text string) (*scanner, error) {
 				At(characters(text, t.Start)).
 				WithHint("Simplify the expression, or split the statement.")
 		}
+	}
+	if s.asOf {
+		s.edits = append(s.edits, dialect.AsOfJoins(text, s.placeholders)...)
 	}
 	return s, nil
 }
@@ -146,6 +150,9 @@ func (s *scanner) keyword(word string, t sqllex.Token) {
 		if last := lower(s.operands.last); last == "union" || last == "all" || last == "distinct" {
 			top.unions.branches = 0 // BY NAME is not associative with a union by position.
 		}
+	case "asof":
+		s.asOf = true
+		s.link()
 	case "join":
 		s.separate()
 		top.joins += 2

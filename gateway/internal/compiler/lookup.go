@@ -33,6 +33,13 @@ func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.T
 // NoteBackup implements bind.BackupCatalog.
 func (c bindCatalog) NoteBackup() { c.saw.backup = true }
 
+// Notice adds a notice of the binder to the statement.
+func (c bindCatalog) Notice(text string) {
+	if !c.saw.bound {
+		c.saw.notices = new(notice.List).Add(append(c.saw.notices, text)...)
+	}
+}
+
 func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
 	c.saw.files = true
 	set, schema, err := c.compiler.files.Files(ctx, r)

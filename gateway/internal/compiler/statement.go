@@ -86,7 +86,7 @@ func (st *Statement) ReadsFiles() bool { return st.reads.files }
 // ReadsForBackup reports whether the statement reads stored rows, as a backup does.
 func (st *Statement) ReadsForBackup() bool { return st.reads.backup }
 
-// Notices returns what the inspection of the statement's files has guessed.
+// Notices returns what the binder and the inspection of the statement's files have guessed.
 func (st *Statement) Notices() []string { return st.reads.notices }
 
 // EncodedSchema returns the result schema in its wire encodings, with the statement's notices.

@@ -63,7 +63,7 @@ func (s *sqlService) CreatePreparedStatement(ctx context.Context, req flightsql.
 // mayHaveNotices reports whether the execution of a statement can add notices.
 func mayHaveNotices(stmt *compiler.Statement) bool {
 	_, undrops := stmt.Bound.Statement.(*bind.UndropTable)
-	return undrops || stmt.ReadsFiles()
+	return undrops || stmt.ReadsFiles() || len(stmt.Notices()) > 0
 }
 
 func isADBC(ctx context.Context) bool {

@@ -25,7 +25,7 @@ func (b *Binder) Cross(left, right *Source) (*Source, error) {
 // join binds a JOIN of any spelling. Unless before is nil, its first entry is
 // crossed with that.
 func (b *Binder) join(j *pgquery.JoinExpr, before *Source) (*Source, error) {
-	if err := b.OnlyFields(j, "jointype", "is_natural", "larg", "rarg", "using_clause", "quals"); err != nil {
+	if err := b.OnlyFields(j, "jointype", "is_natural", "larg", "rarg", "using_clause", "quals", "rtindex"); err != nil {
 		return nil, err
 	}
 	kind := planner.InnerJoin
@@ -43,6 +43,9 @@ func (b *Binder) join(j *pgquery.JoinExpr, before *Source) (*Source, error) {
 	left, err := b.firstItem(j.Larg, before)
 	if err != nil {
 		return nil, err
+	}
+	if b.isAsOf(j, left) {
+		return b.asOfJoin(kind, left, j)
 	}
 	if isLateral(j.Rarg) {
 		return b.lateral(kind, left, j.Rarg, j)
@@ -65,9 +68,9 @@ func (b *Binder) joinSources(kind planner.JoinKind, left, right *Source, j *pgqu
 				names = append(names, c.Name)
 			}
 		}
-		return b.joinUsing(kind, left, right, names, fromLocation(j.Rarg))
+		return b.joinUsing(kind, left, right, names, fromLocation(j.Rarg), false)
 	case len(names) > 0:
-		return b.joinUsing(kind, left, right, names, fromLocation(j.Rarg))
+		return b.joinUsing(kind, left, right, names, fromLocation(j.Rarg), false)
 	case j.Quals != nil:
 		return b.JoinOn(kind, left, right, j.Quals)
 	}
@@ -174,8 +177,8 @@ func (s *Scope) filledBy(kind planner.JoinKind, width int) *Scope {
 
 // joinUsing joins on the equality of like-named columns, which stand first
 // and once in the result: the left one's, the right one's of a right join, and
-// whichever there is of a full join.
-func (b *Binder) joinUsing(kind planner.JoinKind, left, right *Source, names []string, location int32) (*Source, error) {
+// whichever there is of a full join. An ASOF join compares the last pair with >=.
+func (b *Binder) joinUsing(kind planner.JoinKind, left, right *Source, names []string, location int32, asOf bool) (*Source, error) {
 	s, err := b.Joined(left.Scope, right.Scope, left.Width)
 	if err != nil {
 		return nil, err
@@ -198,14 +201,23 @@ func (b *Binder) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 		}
 		r.Index += left.Width
 		b.Scalar.dependOn(s, l, r)
-		equal, err := b.Types.Compare("=", b.Scalar.Column(l, location), b.Scalar.Column(r, location), location)
+		op := "="
+		if asOf && len(conds) == len(names)-1 {
+			op = ">="
+		}
+		cond, err := b.Types.Compare(op, b.Scalar.Column(l, location), b.Scalar.Column(r, location), location)
 		if err != nil {
 			return nil, err
 		}
-		conds = append(conds, equal)
+		conds = append(conds, cond)
 		pairs = append(pairs, [2]ScopeColumn{l, r})
 	}
-	out := &Source{b.Build.Join(kind, left.Node, right.Node, conds), s.filledBy(kind, left.Width), left.Width + right.Width}
+	out := &Source{Scope: s.filledBy(kind, left.Width), Width: left.Width + right.Width}
+	if !asOf {
+		out.Node = b.Build.Join(kind, left.Node, right.Node, conds)
+	} else if out.Node, err = b.Decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, location); err != nil {
+		return nil, err
+	}
 	var merged []ScopeColumn
 	for _, pair := range pairs {
 		column, err := b.mergedColumn(kind, out, pair[0], pair[1], location)

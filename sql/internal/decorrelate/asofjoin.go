@@ -1,0 +1,102 @@
+package decorrelate
+
+import (
+	"math"
+	"slices"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sqlstate"
+)
+
+// AsOfJoin builds an inner or left join that gives each left row only the nearest of the right
+// rows that satisfy conds. One of them is an inequality between the inputs, and says what is near.
+func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node, conds []planner.Expr, location int32) (planner.Node, error) {
+	width := ir.Width(left)
+	var o ordered // The inner operands read the right input alone, and the outer ones the left.
+	var filters []planner.Expr
+	separable := !slices.ContainsFunc(conds, ir.Volatile)
+	for _, cond := range conds {
+		switch c := acrossInputs(cond, width); {
+		case HasSubquery(cond):
+			return nil, d.report.Unsupported(location, "a subquery in the condition of an ASOF JOIN").WithHint("Move it into an input of the join.")
+		case ir.ReadsOnly(cond, 0, width):
+			o.outer = append(o.outer, cond)
+		case ir.ReadsOnly(cond, width, math.MaxInt):
+			filters = append(filters, ir.ShiftColumns(cond, -width))
+		case mirrored[c.op] != "":
+			o.thresholds = append(o.thresholds, threshold{c, c.op[0] == '<'})
+		case c.op == "=" || c.op == "is not distinct from":
+			o.keys = append(o.keys, c)
+		default:
+			separable = false
+		}
+	}
+	if len(o.thresholds) != 1 {
+		return nil, d.report.ErrorAt(sqlstate.SyntaxError, location, "an ASOF JOIN needs exactly one inequality between its inputs, and this one has %d", len(o.thresholds)).
+			WithHint("Compare a value of each input with >=, >, <= or <, as in ON a.key = b.key AND a.time >= b.time. Put further bounds in WHERE.")
+	}
+	t, rightWidth := o.thresholds[0], ir.Width(right)
+	if !separable {
+		return d.nearestPairs(kind, left, right, conds, t), nil
+	}
+	if filters != nil {
+		right = &planner.Filter{Input: right, Predicate: planner.And(filters...)}
+	}
+	n := &neighbours{input: ir.Identity(right)}
+	n.window.Input = n.input
+	for _, k := range o.keys {
+		n.window.PartitionBy = append(n.window.PartitionBy, n.column(k.inner))
+	}
+	// NULLs sort last, so they follow the last value as a missing neighbour does.
+	n.window.OrderBy = []planner.SortKey{{Column: n.column(t.inner), Descending: !t.upper}}
+	n.shift(planner.Lead, t.inner, 1)
+	columns := columnsOf(&n.window)
+	paired := func(column int) planner.Expr { return ir.ShiftColumns(columns[column], width) }
+	on := append(o.outer, t.holds(paired(n.column(t.inner))), t.fails(paired(len(columns)-1)))
+	for _, k := range o.keys {
+		on = append(on, compare(k.op, k.outer, paired(n.column(k.inner))))
+	}
+	return ir.FirstColumns(d.build.Join(kind, left, &n.window, on), width+rightWidth), nil
+}
+
+// acrossInputs takes apart a call with one operand from each input of a join, of which the left has
+// width columns. The operator is empty for another condition.
+func acrossInputs(cond planner.Expr, width int) correlation {
+	call, ok := cond.(*planner.Call)
+	if !ok || len(call.Args) != 2 {
+		return correlation{}
+	}
+	c := correlation{call.Func, call.Args[0], call.Args[1]}
+	if ir.ReadsOnly(c.inner, 0, width) {
+		if c.inner, c.outer = c.outer, c.inner; mirrored[c.op] != "" {
+			c.op = mirrored[c.op]
+		}
+	}
+	if !ir.ReadsOnly(c.outer, 0, width) || !ir.ReadsOnly(c.inner, width, math.MaxInt) {
+		return correlation{}
+	}
+	c.inner = ir.ShiftColumns(c.inner, -width)
+	return c
+}
+
+// nearestPairs is AsOfJoin for any conditions. It numbers the left rows, finds all pairs, and keeps
+// the nearest pair of each number.
+func (d *Decorrelator) nearestPairs(kind planner.JoinKind, left, right planner.Node, conds []planner.Expr, t threshold) planner.Node {
+	width, on := ir.Width(left), make([]planner.Expr, len(conds))
+	for i, cond := range conds {
+		on[i] = ir.MapColumns(cond, func(c *planner.Column) planner.Expr {
+			if c.Index >= width {
+				return ir.ShiftColumn(c, 1)
+			}
+			return c
+		})
+	}
+	joined := d.build.Join(kind, &planner.Window{Input: left, Calls: []planner.WindowCall{ir.RowNumber()}}, right, on)
+	columns := columnsOf(joined)
+	pairs, key := withColumn(joined, ir.MapColumns(t.inner, func(c *planner.Column) planner.Expr { return columns[width+1+c.Index] }))
+	ranked := &planner.Window{Input: pairs, PartitionBy: []int{width}, OrderBy: []planner.SortKey{{Column: key, Descending: t.upper}},
+		Calls: []planner.WindowCall{ir.RowNumber()}}
+	first := &planner.Filter{Input: ranked, Predicate: d.build.WithinLimit(columnsOf(ranked)[ir.Width(pairs)], 1, 0)}
+	return pickColumns(first, append(interval(0, width), interval(width+1, len(columns))...))
+}

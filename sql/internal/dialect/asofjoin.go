@@ -1,0 +1,58 @@
+package dialect
+
+import (
+	"slices"
+	"strings"
+
+	"skein/internal/base/sqllex"
+)
+
+// AsOfMarker is the name of the table that stands for the word ASOF.
+const AsOfMarker = "ASOF"
+
+var (
+	// beforeAsOfName are the reserved tokens after which asof is a name.
+	beforeAsOfName = strings.Fields(`( [ , : select distinct all returning as from join only using on and or not like ilike to collate`)
+	joinKinds      = strings.Fields("inner left right full")
+)
+
+// AsOfJoins returns the edits that rewrite
+//
+//	a ASOF LEFT JOIN b    a CROSS JOIN "ASOF" LEFT JOIN b
+//
+// They apply to every text, because the grammar may accept the word as an alias of a. Only the
+// tree tells which of both it is, so the caller must replace each marker. placeholders has the
+// sorted offsets of the question marks that are no operators.
+func AsOfJoins(sql string, placeholders []int) []Edit {
+	x := tokenize(sql)
+	for i, t := range x.keywords() {
+		if _, found := slices.BinarySearch(placeholders, t.End()-1); found && isOperator(t) {
+			x.tokens[i].Kind = sqllex.Parameter
+		}
+		if x.beginsAsOfJoin(i) {
+			x.replace(t, `CROSS JOIN "`+AsOfMarker+`"`)
+		}
+	}
+	return x.edits
+}
+
+// beginsAsOfJoin reports whether a token is the word ASOF between a FROM entry and a join.
+func (x *text) beginsAsOfJoin(i int) bool {
+	if x.word(i) != "asof" {
+		return false
+	}
+	next := i + 1
+	if slices.Contains(joinKinds, x.word(next)) {
+		if next++; x.word(next) == "outer" {
+			next++
+		}
+	}
+	switch previous := x.at(i - 1); {
+	case x.word(next) != "join", isOperator(previous), x.are(i-3, "at", "time", "zone"):
+		return false
+	case previous.word == "escape": // a table, or the keyword of LIKE
+		return x.word(i-2) == "." || slices.Contains(beforeAsOfName, x.word(i-2))
+	default:
+		return isName(previous) && x.word(i-2) == "." || !slices.Contains(beforeAsOfName, previous.word)
+	}
+}

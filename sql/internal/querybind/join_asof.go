@@ -1,0 +1,65 @@
+package querybind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sql/parse"
+)
+
+// noticeCatalog is a Catalog that passes notices on to the client.
+type noticeCatalog interface {
+	Notice(text string)
+}
+
+// isAsOf reports whether j, whose left input is bound, is an ASOF JOIN. A plain join that looks
+// like one gives a notice.
+func (b *Binder) isAsOf(j *pgquery.JoinExpr, left *Source) bool {
+	location, alias := parse.AsOfWord(j)
+	if location == 0 {
+		return false
+	}
+	// The name of the table may stand for a struct column, and then does not rule out the alias.
+	namesakes := find(left.Scope.Columns, parse.NameBeforeAsOf(j))
+	if !alias && slices.ContainsFunc(namesakes, func(c ScopeColumn) bool { return c.Type.ID() == arrow.STRUCT }) {
+		last := left.Scope.Relations[len(left.Scope.Relations)-1]
+		last.Alias, last.Schema, alias = "asof", "", true
+	}
+	if client, ok := b.Tables.(noticeCatalog); ok && alias {
+		client.Notice("ASOF is read as an alias of the table before it, so this is a plain join: " +
+			"for an ASOF JOIN give that table an alias, as in FROM trades t ASOF JOIN quotes q; for the alias write AS asof")
+	}
+	return !alias
+}
+
+// asOfJoin binds the right input and the condition of an ASOF JOIN.
+func (b *Binder) asOfJoin(kind planner.JoinKind, left *Source, j *pgquery.JoinExpr) (*Source, error) {
+	location, _ := parse.AsOfWord(j)
+	if kind != planner.InnerJoin && kind != planner.LeftJoin {
+		return nil, b.Unsupported(location, "ASOF with a RIGHT or FULL JOIN").WithHint("Use ASOF JOIN or ASOF LEFT JOIN.")
+	}
+	if j.Rarg.GetRangeSubselect().GetLateral() || j.Rarg.GetRangeFunction().GetLateral() {
+		return nil, b.Unsupported(location, "LATERAL in an ASOF JOIN").WithHint("Use a lateral subquery with ORDER BY and LIMIT 1.")
+	}
+	right, err := b.FromItem(j.Rarg)
+	if err != nil {
+		return nil, err
+	}
+	if j.Quals == nil {
+		return b.joinUsing(kind, left, right, syntax.Strings(j.UsingClause), location, true)
+	}
+	s, err := b.Joined(left.Scope, right.Scope, left.Width)
+	if err != nil {
+		return nil, err
+	}
+	conds, err := b.joinCondition(s, j.Quals, kind)
+	if err != nil {
+		return nil, err
+	}
+	node, err := b.Decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, location)
+	return &Source{node, s.filledBy(kind, left.Width), left.Width + right.Width}, err
+}
