@@ -31,9 +31,10 @@ type (
 	UnlockTable    = meta.UnlockTable
 )
 
-// Wire names of the commands about views and comments.
+// Wire names of the commands about views, functions, types and comments.
 const (
 	MetaCreateView    = meta.CmdCreateView
+	MetaDefineObject  = meta.CmdDefineObject
 	MetaDropRelations = meta.CmdDropRelations
 	MetaComment       = meta.CmdComment
 )
@@ -41,6 +42,7 @@ const (
 // The requests of these commands.
 type (
 	CreateView    = meta.CreateView
+	DefineObject  = meta.DefineObject
 	DropRelations = meta.DropRelations
 	Comment       = meta.Comment
 )

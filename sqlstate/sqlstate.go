@@ -95,6 +95,8 @@ const (
 	SequenceLimitExceeded   Code = "2200H"
 	ReservedName            Code = "42939"
 	AmbiguousFunction       Code = "42725"
+	DuplicateFunction       Code = "42723"
+	InvalidFunction         Code = "42P13"
 	DiskFull                Code = "53100"
 	OutOfMemory             Code = "53200"
 	TooManyConnections      Code = "53300"

@@ -115,6 +115,10 @@ func (p Policy) WithoutRole(role string) *Policy {
 
 // WithDefault returns the policy with a default granted or revoked.
 func (p Policy) WithDefault(d Default, revoke bool) (*Policy, *sqlstate.Error) {
+	if revoke && d.Kind.Open() && d.Grantee == Public && d.Schema == "" {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "revoking the default %s from PUBLIC is not supported", d.Kind.All()).
+			WithHint("Revoke it in the transaction that creates the %s.", d.Kind)
+	}
 	p.Defaults = slices.Clone(p.Defaults)
 	at := slices.IndexFunc(p.Defaults, func(old Default) bool {
 		return old.Grantor == d.Grantor && old.Grantee == d.Grantee && old.Kind == d.Kind && old.Schema == d.Schema
@@ -144,6 +148,9 @@ func (p Policy) WithoutDefaults(match func(Default) bool) *Policy {
 // NewACL returns the ACL of an object that owner creates in a schema.
 func (p *Policy) NewACL(k Kind, owner, schema string) *ACL {
 	grants := []Grant{{Grantee: owner, Grantor: owner, Privileges: k.All()}}
+	if k.Open() {
+		grants = append(grants, Grant{Grantee: Public, Grantor: owner, Privileges: k.All()})
+	}
 	for _, d := range p.Defaults {
 		if d.Grantor == owner && d.Kind == k && (d.Schema == "" || d.Schema == schema) {
 			grants = add(grants, d.Grant)

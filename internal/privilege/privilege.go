@@ -21,12 +21,13 @@ const (
 	Create
 	Temporary
 	Connect
+	Execute
 )
 
 // names and letters are in the order of the bits. The letters are those of PostgreSQL's aclitem.
-var names = strings.Fields("INSERT SELECT UPDATE DELETE TRUNCATE REFERENCES TRIGGER USAGE CREATE TEMPORARY CONNECT")
+var names = strings.Fields("INSERT SELECT UPDATE DELETE TRUNCATE REFERENCES TRIGGER USAGE CREATE TEMPORARY CONNECT EXECUTE")
 
-const letters = "arwdDxtUCTc"
+const letters = "arwdDxtUCTcX"
 
 // Named returns the privilege with a name in any case, or 0.
 func Named(name string) Set {
@@ -72,6 +73,8 @@ const (
 	Sequence Kind = "sequence"
 	Schema   Kind = "schema"
 	Database Kind = "database"
+	Function Kind = "function"
+	Type     Kind = "type"
 	// Files stands for all files on the server. Select reads them and Insert writes them.
 	// They have no ACL: only predefined roles give these privileges.
 	Files Kind = "files"
@@ -90,16 +93,23 @@ func (k Kind) All() Set {
 		return Usage | Create
 	case Database:
 		return Create | Temporary | Connect
+	case Function:
+		return Execute
+	case Type:
+		return Usage
 	case Files:
 		return Select | Insert
 	}
 	return 0
 }
 
+// Open reports whether PUBLIC has all privileges on a new object of the kind.
+func (k Kind) Open() bool { return k == Function || k == Type }
+
 // Object names something that has privileges.
 type Object struct {
 	Kind Kind `json:"kind"`
-	// ID is that of a table or sequence. In a Change, 0 stands for all of them in Name.
+	// ID is that of a table, sequence, function or type. In a Change, 0 stands for all of them in Name.
 	ID uint64 `json:"id,omitempty"`
 	// Name is that of a schema or a role.
 	Name string `json:"name,omitempty"`

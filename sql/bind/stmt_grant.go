@@ -32,6 +32,7 @@ func (c *ChangeAccess) substitute(*substitution) (Statement, error) { return c, 
 var privilegeKinds = map[pgquery.ObjectType]privilege.Kind{
 	pgquery.ObjectType_OBJECT_TABLE: privilege.Table, pgquery.ObjectType_OBJECT_SEQUENCE: privilege.Sequence,
 	pgquery.ObjectType_OBJECT_SCHEMA: privilege.Schema, pgquery.ObjectType_OBJECT_DATABASE: privilege.Database,
+	pgquery.ObjectType_OBJECT_TYPE: privilege.Type,
 }
 
 func (b *ddlBinder) roleName(role *pgquery.RoleSpec) string {
@@ -58,7 +59,7 @@ func (b *ddlBinder) grantClauses(stmt *pgquery.GrantStmt, action privilege.Actio
 	kind, ok := privilegeKinds[stmt.Objtype]
 	if !ok {
 		return nil, "", b.Unsupported(-1, "a privilege on a %s", syntax.ObjectName(stmt.Objtype)).
-			WithHint("Tables, views, sequences, schemas and the database have privileges.")
+			WithHint("Tables, views, sequences, functions, types, schemas and the database have privileges.")
 	}
 	c := privilege.Change{
 		Action: action, Revoke: !stmt.IsGrant, Option: stmt.GrantOption,
@@ -90,6 +91,8 @@ func (b *ddlBinder) grant(stmt *pgquery.GrantStmt) (*ChangeAccess, error) {
 		var o privilege.Object
 		if r := n.GetRangeVar(); r != nil {
 			o, err = b.securedRelation(r, stmt.Objtype)
+		} else if n.GetString_() == nil {
+			o, err = b.securedObject(n)
 		} else {
 			o, err = b.securedByName(kind, n.GetString_().GetSval())
 		}

@@ -37,7 +37,7 @@ func (s *State) comment(r *Comment) response {
 	var err *sqlstate.Error
 	switch {
 	case len(r.Text) > maxCommentBytes:
-		err = sqlstate.New(sqlstate.ProgramLimitExceeded, "the comment has %d bytes, the limit is %d", len(r.Text), maxCommentBytes)
+		err = commentTooLong(r.Text)
 	case r.Sequence != 0:
 		err = s.commentOnSequence(r.Sequence, r.Text)
 	case r.Relation != 0:
@@ -50,6 +50,10 @@ func (s *State) comment(r *Comment) response {
 	}
 	s.counters.Version++
 	return s.accepted(nil)
+}
+
+func commentTooLong(text string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the comment has %d bytes, the limit is %d", len(text), maxCommentBytes)
 }
 
 // commentOnRelation keeps the relation's version, so running plans and writes go on.

@@ -227,6 +227,10 @@ func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
 			if q := s.SequenceByID(catalog.SequenceID(n.ID)); q != nil {
 				err = a.Sequence(q, n.Privileges)
 			}
+		case privilege.Function, privilege.Type:
+			if o := s.Object(catalog.ObjectID(n.ID)); o != nil {
+				err = a.Object(o, n.Privileges)
+			}
 		case privilege.Schema:
 			err = a.Schema(n.Name, n.Privileges)
 		case privilege.Files:

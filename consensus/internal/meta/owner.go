@@ -13,7 +13,7 @@ import (
 type securable struct {
 	privilege.Object
 	what   string // its kind and name, for errors
-	schema string // that holds a table or sequence
+	schema string // that holds it, if any
 	hidden bool
 	// follows says that the object is a sequence whose owner is that of its table.
 	follows bool
@@ -36,6 +36,9 @@ func (s *State) securables() []securable {
 		list = append(list, securable{
 			Object: privilege.Object{Kind: privilege.Sequence, ID: uint64(q.ID)}, what: "sequence " + q.QualifiedName(), schema: q.Schema, follows: q.OwnerTable != 0, acl: q.ACL,
 		})
+	}
+	for _, o := range s.objectList() {
+		list = append(list, securable{Object: privilege.Object{Kind: o.Kind(), ID: uint64(o.ID)}, what: o.String(), schema: o.Schema, acl: o.ACL})
 	}
 	return list
 }
@@ -77,6 +80,10 @@ func (s *State) setACL(o privilege.Object, acl *privilege.ACL) {
 		schema := s.schemas[o.Name]
 		schema.ACL = acl
 		s.putSchema(schema)
+	case o.Kind == privilege.Function || o.Kind == privilege.Type:
+		changed := *s.object(catalog.ObjectID(id))
+		changed.ACL = acl
+		s.putObject(&changed)
 	case o.Kind == privilege.Sequence:
 		q := *s.sequences[catalog.SequenceID(id)]
 		q.ACL = acl
@@ -197,6 +204,8 @@ func (s *State) dropOwned(actor privilege.Actor, roles []string, cascade bool) *
 		case o.hidden || !slices.Contains(roles, o.acl.OwnerName()):
 		case o.Kind == privilege.Table:
 			relations.IDs = append(relations.IDs, catalog.TableID(o.ID))
+		case o.Kind == privilege.Function || o.Kind == privilege.Type:
+			relations.Objects = append(relations.Objects, catalog.ObjectID(o.ID))
 		case o.Kind == privilege.Sequence && !o.follows:
 			sequences.IDs = append(sequences.IDs, catalog.SequenceID(o.ID))
 		case o.Kind == privilege.Schema && o.Name != catalog.DefaultSchema:

@@ -34,8 +34,9 @@ type retirement struct {
 	Sequences []*SequenceState `json:"sequences,omitempty"`
 	// Referrers are the foreign keys that other tables have lost with this one.
 	Referrers []ChildKey `json:"referrers,omitempty"`
-	// Views names the views that were dropped with it.
-	Views []string `json:"views,omitempty"`
+	// Views and Functions name those that were dropped with it.
+	Views     []string `json:"views,omitempty"`
+	Functions []string `json:"functions,omitempty"`
 }
 
 // retired lists the records of the retired tables, by id.
@@ -125,7 +126,11 @@ func (s *State) retire(id catalog.TableID, cause RetireCause, heir catalog.Table
 	if cause != TableRewritten { // Its heir has taken the sequences and the foreign keys.
 		end.Sequences, end.Referrers = s.sequencesOf(old.Table), referrers
 		for _, v := range s.readers()[id] {
-			end.Views = append(end.Views, v.QualifiedName())
+			if view := s.tables.relation(v.ID); view != nil {
+				end.Views = append(end.Views, view.QualifiedName())
+			} else {
+				end.Functions = append(end.Functions, s.object(catalog.ObjectID(v.ID)).Signature())
+			}
 		}
 	}
 	s.jobs.RetireTable(id)

@@ -101,6 +101,16 @@ func (s *State) dropSchema(r *DropSchema) response {
 		return rejected(sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %q because sequence %q is in it", r.Name, sequences[0].Name).
 			WithHint("use DROP SCHEMA ... CASCADE to drop it too"))
 	}
+	for _, o := range s.objectList() {
+		if o.Schema != r.Name {
+			continue
+		}
+		if !r.Cascade {
+			return rejected(sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %q because %s is in it", r.Name, o).
+				WithHint("use DROP SCHEMA ... CASCADE to drop it too"))
+		}
+		tables = append(tables, catalog.TableID(o.ID))
+	}
 	s.counters.Version++
 	if s.now == 0 { // The entries of earlier releases replay as they did.
 		s.removeSequences(sequences)

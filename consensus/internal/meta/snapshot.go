@@ -42,6 +42,8 @@ type MetaSnapshot struct {
 	Comments map[string]string `json:"comments,omitempty"`
 	// Sequences are ordered by id.
 	Sequences []*SequenceState `json:"sequences,omitempty"`
+	// Objects are the functions and types, by id.
+	Objects []*catalog.Object `json:"objects,omitempty"`
 	// ClusterID tells clusters of one name apart, "" for those of early releases.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Compatibility is the cluster's version. Writers of a gated format or message ask it.
@@ -229,6 +231,6 @@ func (s *State) Snapshot() *MetaSnapshot {
 	snap.Views, snap.Comments, snap.Policy = s.tables.viewList(), s.comments, s.policy
 	snap.Sequences = s.sequencesWhere(func(*SequenceState) bool { return true })
 	snap.CommitRecords, snap.Dropped = s.commitList(), s.droppedList()
-	snap.Successors = s.tables.successorList()
+	snap.Successors, snap.Objects = s.tables.successorList(), s.objectList()
 	return snap
 }

@@ -39,6 +39,7 @@ const (
 	recordPolicy   = 'g'
 	recordCommit   = 'b'
 	recordDropped  = 'y'
+	recordObject   = 'O'
 )
 
 // State is the metadata in memory. Its methods implement the commands that span
@@ -52,6 +53,7 @@ type State struct {
 	users  userSet
 
 	sequences map[catalog.SequenceID]*SequenceState // replaced, never modified
+	objects   map[catalog.ObjectID]storedObject     // replaced, never modified
 
 	schemas  map[string]Schema
 	leases   map[string]GatewayLease // by gateway
@@ -79,6 +81,7 @@ func NewState() *State {
 	s := &State{
 		journal:   j,
 		sequences: map[catalog.SequenceID]*SequenceState{},
+		objects:   map[catalog.ObjectID]storedObject{},
 		tables:    newTableSet(j),
 		nodes:     membership.NewSet(nodeJournal{j}),
 		users:     newUserSet(j),
@@ -119,6 +122,11 @@ func (s *State) Load(key, value []byte) error {
 		q := &SequenceState{}
 		if err = json.Unmarshal(value, q); err == nil {
 			s.indexSequence(q)
+		}
+	case recordObject:
+		o := &catalog.Object{}
+		if err = json.Unmarshal(value, o); err == nil {
+			s.objects[o.ID] = storedObject{o, len(value)}
 		}
 	case recordFormat:
 		if number > metaFormat5 {

@@ -165,6 +165,9 @@ func (s *State) undropTable(r *UndropTable) response {
 	for _, view := range old.Retired.Views {
 		left.notef("view %s was dropped with the table, and did not come back", view)
 	}
+	for _, function := range old.Retired.Functions {
+		left.notef("function %s was dropped with the table, and did not come back", function)
+	}
 	s.tables.store(&tableRecord{Table: &t, CreatedUnixMS: old.CreatedUnixMS, History: history})
 	s.applySequenceChanges(sequenceChanges{stored: owned})
 	s.historyGrew = true

@@ -127,14 +127,14 @@ func (s *State) createView(r *CreateView) response {
 
 // sameQuery reports whether two definitions compute the same rows. old is nil for a table.
 func sameQuery(old, v *catalog.View) bool {
-	return old != nil && old.Query == v.Query && old.NumericRules == v.NumericRules &&
+	return old != nil && old.Query == v.Query && old.NumericRules == v.NumericRules && slices.Equal(old.Objects, v.Objects) &&
 		slices.EqualFunc(old.Sources, v.Sources, func(a, b catalog.ViewSource) bool { return a.Table == b.Table })
 }
 
 // retypeReaders records the column types of view v in the views that read it.
 func (s *State) retypeReaders(v *catalog.Table) {
-	for _, old := range s.readers()[v.ID] {
-		reader, definition, changed := *old, *old.View, false
+	for _, reader := range s.readers()[v.ID] {
+		definition, changed := *reader.View, false
 		reader.View = &definition
 		definition.Sources = slices.Clone(definition.Sources)
 		for i, source := range definition.Sources {
@@ -150,7 +150,7 @@ func (s *State) retypeReaders(v *catalog.Table) {
 			definition.Sources[i].Columns = columns
 		}
 		if changed {
-			s.tables.update(&reader)
+			s.updateReader(reader)
 		}
 	}
 }
@@ -183,7 +183,7 @@ func (s *State) redefine(old, v *catalog.Table, unchanged bool) *sqlstate.Error 
 		}
 		now.Comment = was.Comment
 	}
-	if slices.ContainsFunc(v.View.Sources, func(source catalog.ViewSource) bool { return slices.Contains(above, source.Table) }) {
+	if viewReader(v).needsAny(above) {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "view %s would depend on itself", old.QualifiedName())
 	}
 	v.ID, v.Comment = old.ID, old.Comment

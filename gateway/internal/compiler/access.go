@@ -34,13 +34,16 @@ func (c bindCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catal
 			schema = []privilege.Need{{Object: privilege.Object{Kind: privilege.Schema, Name: t.Schema}, Privileges: privilege.Usage, Role: c.in.Role}}
 		}
 	}
-	needs := append(schema, need)
+	return c.need(append(schema, need)...)
+}
+
+func (c bindCatalog) need(needs ...privilege.Need) error {
 	for _, n := range needs {
 		if !c.saw.bound && !slices.Contains(c.saw.needs, n) {
 			c.saw.needs = append(c.saw.needs, n)
 		}
 	}
-	return meta.CheckNeeds(needs)
+	return c.in.Catalog(c.compiler.cluster.Current()).CheckNeeds(needs)
 }
 
 func (c bindCatalog) Denials(ctx context.Context, q bind.PrivilegeQuestion) ([][2]any, error) {

@@ -3,13 +3,16 @@ package compiler
 import (
 	"skein/catalog"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/sqlstate"
 )
 
 // resolution is a relation that the binder has found: by a name, or by id if that is empty.
 type resolution struct {
 	schema, name string
 	relation     *catalog.Table
+	object       *catalog.Object // a function or type, in place of the other fields
 }
 
 // resolved records a relation for Verifier. Later timestamps of the gateway are above its definition.
@@ -17,7 +20,7 @@ func (c bindCatalog) resolved(schema, name string, t *catalog.Table) {
 	if t == nil || t.System || c.saw.bound {
 		return
 	}
-	c.saw.relations = append(c.saw.relations, resolution{schema, name, t})
+	c.saw.relations = append(c.saw.relations, resolution{schema, name, t, nil})
 	c.compiler.cluster.Observe(t.Defined)
 	for i := range t.Columns {
 		c.compiler.cluster.Observe(t.Columns[i].Added)
@@ -33,6 +36,12 @@ func (c *Compiler) Verifier(st *Statement) func(at uint64) error {
 	return func(at uint64) error {
 		snap := c.cluster.Current()
 		for _, r := range st.reads.relations {
+			if o := r.object; o != nil {
+				if now := st.Scope.Catalog(snap).Object(o.ID); now == nil || now.Revision != o.Revision {
+					return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "%s %w", o, coordinator.ErrRedefined).WithHint("Run the statement again."))
+				}
+				continue
+			}
 			bound, now := r.relation, r.relation
 			switch {
 			case snap.Version() == st.version:

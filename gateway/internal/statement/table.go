@@ -111,9 +111,9 @@ func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 	if in := txn.From(ctx); in != nil && len(tables) > 0 {
 		return in.Define(ctx, consensus.CatalogChange{Drop: &request})
 	}
-	// A cluster without views, sequences and foreign keys may have workers of a release that lacks this command.
+	// A cluster without views, functions, sequences and foreign keys may have workers of a release that lacks this command.
 	depends := func(t *catalog.Table) bool { return t.View != nil || len(t.ForeignKeys) > 0 }
-	if len(tables) > 0 && (len(e.cluster.Current().Meta.Sequences) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), depends)) {
+	if len(tables) > 0 && (len(e.cluster.Current().Meta.Sequences)+len(e.cluster.Current().Meta.Objects) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), depends)) {
 		return e.cluster.Apply(ctx, consensus.MetaDropRelations, request)
 	}
 	for _, t := range tables {

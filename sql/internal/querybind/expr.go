@@ -33,6 +33,8 @@ type ExprBinder struct {
 	view       *ViewScope              // nil outside the query of a view
 	OpenFrames bool                    // a parameter decides a window frame
 
+	schemaObjects SchemaObjectCatalog // may be nil
+
 	frame *frame // of the subquery that is being bound; nil outside
 	bound int    // expressions so far
 	Clock bool   // an expression reads the time of execution

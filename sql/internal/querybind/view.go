@@ -23,6 +23,7 @@ type ViewCatalog interface {
 // ViewScope holds the sources of the view whose query is being bound.
 type ViewScope struct {
 	Sources []catalog.ViewSource
+	Objects []catalog.ObjectUse
 	// View is the stored view, or nil while it is being defined.
 	View *catalog.Table
 	// Defining says that the view is new. Names then resolve as usual and are recorded.
@@ -104,7 +105,7 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 // ExpandView binds the query of a view that the statement names at a location.
 func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	before := b.FileScans
-	out, err := b.ViewQuery(v.View.Query, &ViewScope{Sources: v.View.Sources, View: v})
+	out, err := b.ViewQuery(v.View.Query, &ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, View: v})
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
 		if cause.Detail == "" {
 			cause = cause.WithDetail("The error is in the query of view %s.", v.QualifiedName())

@@ -89,6 +89,11 @@ func (a Access) Sequence(q *sequences.SequenceState, anyOf privilege.Set) error 
 	return a.require(privilege.Sequence, q.QualifiedName(), q.ACL, anyOf)
 }
 
+// Object checks privileges on a function or type.
+func (a Access) Object(o *catalog.Object, wanted privilege.Set) error {
+	return a.require(o.Kind(), o.Signature(), o.ACL, wanted)
+}
+
 // Schema checks privileges on a schema. Every role may use those of the system and of sessions.
 // A schema that does not exist passes, because its absence is the better error.
 func (a Access) Schema(name string, wanted privilege.Set) error {
@@ -135,6 +140,11 @@ func (a Access) Own(what string, acl *privilege.ACL) error {
 // OwnTable is Own for a table or view.
 func (a Access) OwnTable(t *catalog.Table) error {
 	return cmp.Or(a.outsideStaging(t.Schema), a.Own(DescribeRelation(t), t.ACL))
+}
+
+// OwnObject is Own for a function or type.
+func (a Access) OwnObject(o *catalog.Object) error {
+	return cmp.Or(a.outsideStaging(o.Schema), a.Own(o.String(), o.ACL))
 }
 
 // Create checks that the role may create a relation, or replace the one that has its name.

@@ -1,0 +1,118 @@
+package catalog
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/base/coltype"
+	"skein/internal/privilege"
+)
+
+// ObjectID names an Object for ever. No relation has the same number.
+type ObjectID uint64
+
+// Object is a member of a schema that is not a relation. Exactly one of Function and Enum is set.
+// A stored Object is immutable.
+type Object struct {
+	ID     ObjectID `json:"id"`
+	Schema string   `json:"schema"`
+	Name   string   `json:"name"`
+	// Revision counts the changes to everything but the ACL.
+	Revision uint64 `json:"revision"`
+	Comment  string `json:"comment,omitempty"`
+	// ACL has the owner and the grants. In a request to create the object, only its owner counts.
+	ACL *privilege.ACL `json:"acl,omitempty"`
+
+	Function *Function `json:"function,omitempty"`
+	Enum     *Enum     `json:"enum,omitempty"`
+}
+
+// Enum is the definition of an enum type.
+type Enum struct {
+	Values []coltype.EnumValue `json:"values"`
+}
+
+// Function is the definition of a SQL function. Its types have no modifiers: a decimal stands for
+// all decimals.
+type Function struct {
+	// Params have a Type, and may have a Name and a Default.
+	Params []Column `json:"params,omitempty"`
+	// Results are the OUT parameters or the columns of RETURNS TABLE, or one type without a name.
+	Results []Column `json:"results"`
+	// Set says that the function returns all rows of Body, and not only the first.
+	Set bool `json:"set,omitempty"`
+	// Strict says that a NULL argument gives NULL, or no rows.
+	Strict bool `json:"strict,omitempty"`
+	// Volatility is as declared: immutable, stable or volatile.
+	Volatility string `json:"volatility"`
+	// Body is a query whose names are resolved as those of a view are.
+	Body View `json:"body"`
+}
+
+// ObjectUse is a name in stored SQL that means an Object.
+type ObjectUse struct {
+	Offset int      `json:"offset"` // of the name, in bytes
+	ID     ObjectID `json:"id"`
+}
+
+// Kind returns privilege.Function or privilege.Type.
+func (o *Object) Kind() privilege.Kind {
+	if o.Function != nil {
+		return privilege.Function
+	}
+	return privilege.Type
+}
+
+// QualifiedName is schema.name, quoted where SQL needs it.
+func (o *Object) QualifiedName() string { return quoteTypeWord(o.Schema) + "." + quoteTypeWord(o.Name) }
+
+// Signature tells the object from all others of its kind, as in public.f(integer, text).
+func (o *Object) Signature() string {
+	if o.Function == nil {
+		return o.QualifiedName()
+	}
+	types := make([]string, len(o.Function.Params))
+	for i, p := range o.Function.Params {
+		types[i] = FunctionTypeName(p.Type)
+	}
+	return o.QualifiedName() + "(" + strings.Join(types, ", ") + ")"
+}
+
+// String names the object in messages, as in "type public.mood".
+func (o *Object) String() string { return string(o.Kind()) + " " + o.Signature() }
+
+// FunctionTypeName spells the type of a parameter or a result.
+func FunctionTypeName(dt arrow.DataType) string {
+	if leaf, dims := coltype.Leaf(dt); arrow.IsDecimal(leaf.ID()) {
+		return "numeric" + strings.Repeat("[]", dims)
+	}
+	return QualifiedTypeName(dt)
+}
+
+// SameSignature reports whether two objects of one schema would collide.
+func (o *Object) SameSignature(other *Object) bool {
+	return o.Name == other.Name && o.Kind() == other.Kind() && (o.Function == nil || SameTypes(o.Function.Params, other.Function.Params))
+}
+
+// SameTypes reports whether two lists of columns have the same types.
+func SameTypes(a, b []Column) bool {
+	return slices.EqualFunc(a, b, func(a, b Column) bool { return arrow.TypeEqual(a.Type, b.Type) })
+}
+
+// Uses returns the objects that the function depends on, with repeats.
+func (f *Function) Uses() []ObjectID { return f.Body.Uses(slices.Concat(f.Params, f.Results)) }
+
+// Uses returns the objects that the query names or that are types of its columns, with repeats.
+func (v *View) Uses(columns []Column) (ids []ObjectID) {
+	for _, use := range v.Objects {
+		ids = append(ids, use.ID)
+	}
+	for i := range columns {
+		for _, t := range coltype.Enums(columns[i].Type) {
+			ids = append(ids, ObjectID(t.Object))
+		}
+	}
+	return ids
+}

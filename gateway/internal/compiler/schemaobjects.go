@@ -1,0 +1,42 @@
+package compiler
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+)
+
+var _ bind.SchemaObjectCatalog = bindCatalog{}
+
+func (c bindCatalog) ObjectsNamed(kind privilege.Kind, schema, name string) (found []*catalog.Object, _ error) {
+	meta := c.in.Catalog(c.compiler.cluster.Current())
+	for _, in := range c.in.Schemas(schema) {
+		for _, o := range meta.Objects {
+			if o.Name != name || o.Schema != in || o.Kind() != kind || slices.ContainsFunc(found, o.SameSignature) {
+				continue
+			}
+			if err := meta.AccessOf(c.in.Role).Schema(in, privilege.Usage); err == nil {
+				found = append(found, o)
+			} else if schema != "" {
+				return nil, err
+			}
+		}
+	}
+	return found, nil
+}
+
+func (c bindCatalog) Object(id catalog.ObjectID) *catalog.Object {
+	return c.in.Catalog(c.compiler.cluster.Current()).Object(id)
+}
+
+func (c bindCatalog) RequireObject(o *catalog.Object, wanted privilege.Set) error {
+	if !c.saw.bound && !slices.Contains(c.saw.relations, resolution{object: o}) {
+		c.saw.relations = append(c.saw.relations, resolution{object: o})
+	}
+	if c.in.Role == privilege.System || wanted == 0 {
+		return nil
+	}
+	return c.need(privilege.Need{Object: privilege.Object{Kind: o.Kind(), ID: uint64(o.ID)}, Privileges: wanted, Role: c.in.Role})
+}

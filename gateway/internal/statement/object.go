@@ -1,0 +1,54 @@
+package statement
+
+import (
+	"context"
+
+	"skein/consensus"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/txn"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+)
+
+func init() {
+	register(handler[*bind.DefineObject]{kind: "ddl", transactional: true, exec: defineObject})
+	register(handler[*bind.DropObjects]{kind: "ddl", transactional: true, exec: dropObjects})
+}
+
+func defineObject(ctx context.Context, e *Executor, b *bind.DefineObject) error {
+	request, in := consensus.DefineObject{RequestID: cluster.NewID(), Object: b.Object}, txn.From(ctx)
+	err := e.check(ctx, func(a consensus.Access) error {
+		o := &request.Object
+		o.ACL = privilege.OwnedBy(a.Name)
+		if old := e.txns.Catalog(in).Object(o.ID); old != nil { // The meta group reports one that is gone.
+			if err := a.OwnObject(old); err != nil || old.Schema == o.Schema && old.Name == o.Name {
+				return err
+			}
+		}
+		return a.Schema(o.Schema, privilege.Create)
+	})
+	switch {
+	case err != nil:
+		return err
+	case in != nil:
+		return in.Define(ctx, consensus.CatalogChange{Object: &request})
+	}
+	return e.cluster.Apply(ctx, consensus.MetaDefineObject, request)
+}
+
+func dropObjects(ctx context.Context, e *Executor, b *bind.DropObjects) error {
+	request := consensus.DropRelations{RequestID: cluster.NewID(), IfExists: b.IfExists, Cascade: b.Cascade}
+	for _, o := range b.Objects {
+		if err := e.check(ctx, func(a consensus.Access) error { return e.mayDrop(a, o.String(), o.Schema, o.ACL) }); err != nil {
+			return err
+		}
+		request.Objects = append(request.Objects, o.ID)
+	}
+	switch in := txn.From(ctx); {
+	case len(b.Objects) == 0:
+		return nil
+	case in != nil:
+		return in.Define(ctx, consensus.CatalogChange{Drop: &request})
+	}
+	return e.cluster.Apply(ctx, consensus.MetaDropRelations, request)
+}

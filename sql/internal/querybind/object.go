@@ -1,0 +1,61 @@
+package querybind
+
+import (
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// SchemaObjectCatalog is a Catalog that has functions and types.
+type SchemaObjectCatalog interface {
+	// ObjectsNamed returns the objects of a name. An empty schema stands for the search path, on
+	// which an object hides the later ones of its signature.
+	ObjectsNamed(kind privilege.Kind, schema, name string) ([]*catalog.Object, error)
+	// Object returns the object with an id, or nil.
+	Object(catalog.ObjectID) *catalog.Object
+	// RequireObject records that the statement depends on an object. It fails unless the session's
+	// role has the privileges, which may be none.
+	RequireObject(o *catalog.Object, wanted privilege.Set) error
+}
+
+// FindObjects returns the objects that a name may mean. In stored SQL that is the one that it meant
+// when the SQL was stored.
+func (b *ExprBinder) FindObjects(kind privilege.Kind, name []string, location int32) ([]*catalog.Object, error) {
+	if b.schemaObjects == nil {
+		return nil, nil
+	}
+	if b.view != nil && !b.view.Defining {
+		at := slices.IndexFunc(b.view.Objects, func(u catalog.ObjectUse) bool { return u.Offset == b.Statement().Offset(location) })
+		if at < 0 {
+			return nil, nil
+		}
+		o := b.schemaObjects.Object(b.view.Objects[at].ID)
+		if o == nil {
+			return nil, b.ErrorAt(sqlstate.UndefinedObject, location, "%s %q was dropped", kind, strings.Join(name, "."))
+		}
+		return slices.DeleteFunc([]*catalog.Object{o}, func(o *catalog.Object) bool { return o.Kind() != kind }), nil
+	}
+	schema, n := "", len(name)
+	if n > 3 || n == 3 && name[0] != parse.Database {
+		return nil, nil
+	} else if n > 1 {
+		schema = name[n-2]
+	}
+	found, err := b.schemaObjects.ObjectsNamed(kind, schema, name[n-1])
+	return found, b.WithLocation(err, location)
+}
+
+// UseObject records that the name at a location means an object. It checks EXECUTE on a function.
+func (b *ExprBinder) UseObject(o *catalog.Object, location int32) error {
+	if b.view != nil && b.view.Defining {
+		use := catalog.ObjectUse{Offset: b.Statement().Offset(location), ID: o.ID}
+		if at, known := slices.BinarySearchFunc(b.view.Objects, use, func(a, b catalog.ObjectUse) int { return a.Offset - b.Offset }); !known {
+			b.view.Objects = slices.Insert(b.view.Objects, at, use)
+		}
+	}
+	return b.WithLocation(b.schemaObjects.RequireObject(o, o.Kind().All()&privilege.Execute), location)
+}
