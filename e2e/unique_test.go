@@ -13,10 +13,15 @@ import (
 // Clients compete for few values through paths that lock them and paths that do not.
 func TestConcurrentWritersKeepAnIndexUnique(t *testing.T) {
 	t.Parallel()
+	t.Run("plain", func(t *testing.T) { competeForValues(t, "(v)") })
+	t.Run("computed", func(t *testing.T) { competeForValues(t, "(abs(v)) WHERE v >= 0") })
+}
+
+func competeForValues(t *testing.T, key string) {
 	server, ctx := harness.StartDev(t, ":memory:"), harness.Context(t)
 	admin := harness.Dial(t, server.Flight)
-	harness.MustExec(t, admin, "CREATE TABLE t (id INT PRIMARY KEY, v INT UNIQUE) WITH (tablets = 3)")
-	harness.MustExec(t, admin, "CREATE TABLE counts (name INT UNIQUE, n INT)")
+	harness.MustExec(t, admin, "CREATE TABLE t (id INT PRIMARY KEY, v INT) WITH (tablets = 3); CREATE UNIQUE INDEX ON t "+key)
+	harness.MustExec(t, admin, "CREATE TABLE counts (v INT, n INT); CREATE UNIQUE INDEX ON counts "+key)
 	const clients, rounds = 6, 40
 	var inserted atomic.Int64
 	var all sync.WaitGroup
@@ -39,7 +44,7 @@ func TestConcurrentWritersKeepAnIndexUnique(t *testing.T) {
 				}
 				for _, statement := range []string{
 					"UPDATE t SET id = id + 1000 WHERE v = %d", // The row moves to another tablet.
-					"INSERT INTO counts VALUES (%d, 1) ON CONFLICT (name) DO UPDATE SET n = counts.n + 1",
+					"INSERT INTO counts VALUES (%d, 1) ON CONFLICT " + key + " DO UPDATE SET n = counts.n + 1",
 				} {
 					if _, err := c.Exec(ctx, fmt.Sprintf(statement, round)); err != nil {
 						t.Errorf("%s: %v", statement, err)

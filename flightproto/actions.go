@@ -57,6 +57,8 @@ type TabletStatus struct {
 	Bytes   uint64           `json:"bytes"`            // encoded
 	// HistoryBytes estimates the encoded size of the deleted rows that the replica keeps.
 	HistoryBytes uint64 `json:"history_bytes,omitempty"`
+	// IndexBytes has the size of the stored pages of each secondary index, by its name.
+	IndexBytes map[string]int64 `json:"index_bytes,omitempty"`
 	// Oldest is the least timestamp at which the replica can be read. It is 0 if no history is gone.
 	Oldest uint64 `json:"oldest,omitempty"`
 	// Failure is why the replica serves nothing, "" if it works. Its sizes are then unknown.

@@ -45,7 +45,7 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 			return nil, err
 		}
 	}
-	if system.ShowsHealth(scan.Table) {
+	if system.ShowsHealth(scan.Table) || system.ShowsLiveRows(scan.Table) {
 		s.snap = s.gw.cluster.Polled(ctx)
 	}
 	in, err := s.gw.sessions.Scope(cluster.WithoutConfirm(ctx))

@@ -61,6 +61,9 @@ func (t *Tablet) compact(stop <-chan struct{}) (done bool, err error) {
 	return done && indexed, t.collect()
 }
 
+// IndexBytes returns the size of the pages that each secondary index has so far, by its name.
+func (t *Tablet) IndexBytes() map[string]int64 { return t.indexes.Bytes() }
+
 // buildIndexes takes one turn of index builds, and reports whether none is left.
 func (t *Tablet) buildIndexes(stop <-chan struct{}) (done bool, err error) {
 	v, table := t.view.Load(), t.Table()

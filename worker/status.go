@@ -60,6 +60,7 @@ func describe(entry *flightproto.TabletStatus, tablet Tablet, now uint64) {
 	entry.Rows = tablet.Rows()
 	if stored, ok := tablet.(realTablet); ok {
 		entry.HistoryBytes, entry.Oldest = stored.HistoryBytes(), stored.OldestTimestamp()
+		entry.Bytes, entry.IndexBytes = stored.LiveBytes(), stored.IndexBytes()
 	}
 	snapshot, err := tablet.Snapshot(now)
 	if err != nil {

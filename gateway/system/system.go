@@ -92,7 +92,7 @@ type tableName struct{ schema, name string }
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
 	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, functionsTable},
-	informationTables, storedTables, viewTables, accessTables, roleSettingTables, pgTables, []table{pgSequences},
+	informationTables, storedTables, viewTables, accessTables, roleSettingTables, pgTables, statisticsTables, []table{pgSequences},
 ))
 
 func byName(all []table) map[tableName]table {

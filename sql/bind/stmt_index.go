@@ -42,7 +42,7 @@ func (b *ddlBinder) createIndex(stmt *pgquery.IndexStmt) (*CreateIndex, error) {
 		return nil, err
 	}
 	for _, n := range stmt.IndexParams {
-		if err := b.OnlyFields(n.GetIndexElem(), "name", "expr", "ordering", "nulls_ordering"); err != nil {
+		if err := b.OnlyFields(n.GetIndexElem(), "name", "expr", "collation", "ordering", "nulls_ordering"); err != nil {
 			return nil, err
 		}
 	}

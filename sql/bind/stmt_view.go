@@ -47,6 +47,13 @@ type AlterView struct {
 	Kind     catalog.RelationKind
 	IfExists bool
 	Action   AlterAction
+
+	origin *binder
+}
+
+// OfTable returns the statement as an ALTER TABLE, which also adapts the indexes of a materialized view.
+func (a *AlterView) OfTable() *AlterTable {
+	return &AlterTable{Name: a.Name, IfExists: a.IfExists, Actions: []AlterAction{a.Action}, origin: a.origin}
 }
 
 func (a *AlterView) substitute(*substitution) (Statement, error) { return a, nil }
@@ -155,7 +162,7 @@ func (b *ddlBinder) setViewSchema(stmt *pgquery.AlterObjectSchemaStmt) (*AlterVi
 }
 
 func (b *ddlBinder) alterView(r *pgquery.RangeVar, object pgquery.ObjectType, ifExists bool, action AlterAction) (*AlterView, error) {
-	return &AlterView{Name: TableName{r.Schemaname, r.Relname}, Kind: relationKinds[object], IfExists: ifExists, Action: action}, b.CheckTableRef(r)
+	return &AlterView{Name: TableName{r.Schemaname, r.Relname}, Kind: relationKinds[object], IfExists: ifExists, Action: action, origin: b.lookup}, b.CheckTableRef(r)
 }
 
 // queryText returns what follows AS in a CREATE VIEW, without WITH [NO] DATA and

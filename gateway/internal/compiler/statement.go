@@ -69,6 +69,8 @@ type sources struct {
 	files     bool
 	notices   []string // of the inspection of the files
 	settings  bool
+	directory bool                        // of objects, which must be current in each execution
+	status    []*flightproto.WorkerStatus // that sizes were taken from
 	backup    bool
 	past      pastReads
 	needs     []privilege.Need
@@ -78,7 +80,9 @@ type sources struct {
 
 // unversioned reports whether the statement holds something that can change while the
 // metadata version and the scope stay the same.
-func (s sources) unversioned() bool { return s.files || s.settings || !s.past.now.IsZero() }
+func (s sources) unversioned() bool {
+	return s.files || s.settings || s.directory || !s.past.now.IsZero()
+}
 
 // ReadsFiles reports whether the statement holds a listing of files.
 func (st *Statement) ReadsFiles() bool { return st.reads.files }

@@ -34,6 +34,9 @@ func alterView(ctx context.Context, e *Executor, b *bind.AlterView) error {
 	if view == nil {
 		return err
 	}
+	if len(view.Indexes) > 0 {
+		return alterTable(ctx, e, b.OfTable())
+	}
 	if err := e.mayAlter(ctx, view, b.Action); err != nil {
 		return err
 	}

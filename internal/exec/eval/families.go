@@ -7,6 +7,7 @@ import (
 	_ "skein/internal/exec/scalar/jsonfn"
 	_ "skein/internal/exec/scalar/listfn"
 	_ "skein/internal/exec/scalar/mathfn"
+	_ "skein/internal/exec/scalar/objectfn"
 	_ "skein/internal/exec/scalar/operators"
 	_ "skein/internal/exec/scalar/regexfn"
 	_ "skein/internal/exec/scalar/seqfn"

@@ -56,6 +56,12 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	if _, ok := privilegeFuncs[name]; ok {
 		return b.privilegeCall(name, f)
 	}
+	if _, ok := sizeFuncs[name]; ok {
+		return b.sizeCall(name, f)
+	}
+	if classFoundBy(name) != "" {
+		return b.referenceCall(name, f)
+	}
 	return b.objectCall(name, f)
 }
 
@@ -64,5 +70,11 @@ func IsFunction(name string) bool {
 	_, server := infoFuncs(name)
 	_, asks := privilegeFuncs[name]
 	_, describes := objectFuncs[name]
-	return server || asks || describes
+	return server || asks || describes || ReadsDirectory(name)
+}
+
+// ReadsDirectory reports whether a function looks an object up in each execution.
+func ReadsDirectory(name string) bool {
+	_, measures := sizeFuncs[name]
+	return measures || classFoundBy(name) != ""
 }

@@ -163,24 +163,27 @@ func (b *Binder) chooseText(texts []ObjectText, args []planner.Expr, location in
 	return shared.Around(b.At(out, location)), b.operands.Step(len(texts))
 }
 
-// withOID replaces 'name'::regclass and 'name'::regnamespace by the object's identifier,
-// also under a cast to oid. It returns other nodes as they are.
+// withOID replaces a reference by the object's identifier, also under a cast to oid. That of a
+// named table or schema is a constant, so the plan can be cached. It returns other nodes as they are.
 func (b *Binder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
 	cast := n.GetTypeCast()
 	if cast == nil {
-		return n, nil
+		return asOID(n), nil
 	}
 	names := syntax.Strings(cast.TypeName.Names)
 	switch name, text := names[len(names)-1], cast.Arg.GetAConst().GetSval(); {
 	case name == "oid":
 		return b.withOID(cast.Arg)
 	case text != nil && (name == "regclass" || name == "regnamespace"):
-		return b.namedOID(name, text.Sval, syntax.Location(cast.Arg))
+		oid, err := b.namedOID(name, text.Sval, syntax.Location(cast.Arg))
+		if _, more := b.env.Objects.(DirectoryCatalog); !more || sqlstate.CodeOf(err) != sqlstate.UndefinedTable { // or it names an index
+			return oid, err
+		}
 	}
-	return n, nil
+	return asOID(n), nil
 }
 
-// ComparedOIDs replaces the regclass and regnamespace constants on both sides of = or <>.
+// ComparedOIDs replaces the references on both sides of =, <> or IN by identifiers.
 func (b *Binder) ComparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err error) {
 	if op := e.Name[0].GetString_().GetSval(); op != "=" && op != "<>" {
 		return e, nil
@@ -188,6 +191,13 @@ func (b *Binder) ComparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err error) 
 	out := &pgquery.A_Expr{Kind: e.Kind, Name: e.Name, Location: e.Location}
 	if out.Lexpr, err = b.withOID(e.Lexpr); err == nil {
 		out.Rexpr, err = b.withOID(e.Rexpr)
+	}
+	if items := e.Rexpr.GetList().GetItems(); slices.ContainsFunc(items, func(n *pgquery.Node) bool { return referenceOf(n).class != "" }) {
+		items = slices.Clone(items)
+		for i := 0; i < len(items) && err == nil; i++ {
+			items[i], err = b.withOID(items[i])
+		}
+		out.Rexpr = pgquery.MakeListNode(items)
 	}
 	return out, err
 }

@@ -235,6 +235,9 @@ func (b *ExprBinder) booleanTest(t *pgquery.BooleanTest, c *ExprContext) (planne
 }
 
 func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr, error) {
+	if e, err := b.info(c).ReferenceCast(t); e != nil || err != nil {
+		return e, err
+	}
 	target, err := sqltype.Resolve(b.Reporter, t.TypeName)
 	if err != nil {
 		return nil, err

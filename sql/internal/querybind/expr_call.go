@@ -18,8 +18,8 @@ import (
 // foreignFunctions are PostgreSQL functions that need what the language does
 // not have; saying so helps more than "does not exist".
 var foreignFunctions = []string{
-	"setseed", "to_ascii", "hashtext", "to_regclass",
-	"pg_relation_size", "pg_table_size", "pg_total_relation_size", "pg_database_size",
+	"setseed", "to_ascii", "hashtext",
+	"to_regprocedure", "to_regoper", "to_regoperator", "to_regcollation", "to_regtypemod", "pg_column_size", "pg_tablespace_size",
 	"pg_sleep", "pg_sleep_for", "pg_sleep_until", "xmlexists",
 }
 

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/planner"
+	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
@@ -19,7 +20,7 @@ import (
 	"skein/sqlstate"
 )
 
-// selfContained refuses parameters, subqueries and settings in an expression of a definition.
+// selfContained refuses parameters, subqueries, settings and catalog lookups in an expression of a definition.
 func (b *Binder) selfContained(n *pgquery.Node, what string) error {
 	if found := parse.FindAll[*pgquery.ParamRef](n); found != nil {
 		return b.ErrorAt(sqlstate.UndefinedParameter, found[0].Location, "%s cannot have parameters", what)
@@ -28,8 +29,8 @@ func (b *Binder) selfContained(n *pgquery.Node, what string) error {
 		return b.Unsupported(found[0].Location, "a subquery in %s", what)
 	}
 	for _, f := range parse.FindAll[*pgquery.FuncCall](n) {
-		if slices.Contains(syntax.Strings(f.Funcname), "current_setting") {
-			return b.Unsupported(f.Location, "current_setting in %s", what)
+		if name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval(); name == "current_setting" || infobind.ReadsDirectory(name) {
+			return b.Unsupported(f.Location, "%s in %s", name, what)
 		}
 	}
 	return nil

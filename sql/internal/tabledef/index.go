@@ -111,6 +111,9 @@ func (c *creation) likeIndexes(source *catalog.Table, location int32) error {
 func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
 	var columns []string
 	for _, n := range stmt.IndexParams {
+		if _, err := a.elementExpr(n.GetIndexElem(), -1); err != nil {
+			return err
+		}
 		columns = append(columns, n.GetIndexElem().GetName())
 	}
 	if stmt.WhereClause == nil && !slices.Contains(columns, "") {

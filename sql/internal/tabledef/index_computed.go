@@ -63,9 +63,12 @@ func BindIndex(ctx context.Context, t *catalog.Table, x catalog.Index) (out Boun
 // elementExpr returns an element of an index or of ON CONFLICT as an expression.
 func (c *creation) elementExpr(elem *pgquery.IndexElem, location int32) (*pgquery.Node, error) {
 	if elem.Expr != nil {
-		return elem.Expr, nil
+		return elem.Expr, sqltype.CheckCollation(c.Reporter, elem.Collation, nil, location)
 	}
 	at, err := c.ordinal(elem.Name, location)
+	if err == nil {
+		err = sqltype.CheckCollation(c.Reporter, elem.Collation, c.table.Columns[at].Type, location)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ func (b *Binder) InferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 func (c *creation) conflictTarget(infer *pgquery.InferClause) (target BoundIndex, err error) {
 	target.Parts = make([]planner.Expr, len(infer.IndexElems))
 	for i, elem := range infer.IndexElems {
-		if err := c.OnlyFields(elem.GetIndexElem(), "name", "expr", "ordering", "nulls_ordering"); err != nil {
+		if err := c.OnlyFields(elem.GetIndexElem(), "name", "expr", "collation", "ordering", "nulls_ordering"); err != nil {
 			return target, err
 		}
 		n, err := c.elementExpr(elem.GetIndexElem(), -1) // The grammar keeps no location for a name.

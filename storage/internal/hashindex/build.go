@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -33,25 +34,26 @@ const (
 // hashKey is a list of columns, or a computed key, that segments have hash indexes on.
 type hashKey struct {
 	id       uint64 // derived from the columns' ids
+	index    string // the name of the first index that needs the key
 	ordinals []int
 	computed *ComputedKey // in place of ordinals
 }
 
 // hashKeys returns all columns of each plain index, and then its first column alone.
 func hashKeys(table *catalog.Table) (keys []hashKey) {
-	add := func(ids []int) {
+	add := func(index string, ids []int) {
 		var text []byte
 		for _, id := range ids {
 			text = binary.AppendUvarint(text, uint64(id))
 		}
 		if id := xxhash.Sum64(text); !slices.ContainsFunc(keys, func(k hashKey) bool { return k.id == id }) {
-			keys = append(keys, hashKey{id: id, ordinals: table.Ordinals(ids)})
+			keys = append(keys, hashKey{id: id, index: index, ordinals: table.Ordinals(ids)})
 		}
 	}
 	for _, x := range table.Indexes {
 		if !x.Computed() {
-			add(x.Columns)
-			add(x.Columns[:1])
+			add(x.Name, x.Columns)
+			add(x.Name, x.Columns[:1])
 		}
 	}
 	return keys
@@ -93,7 +95,22 @@ type Tablet struct {
 // each. The zero value is ready for use, by one goroutine at a time.
 type Builder struct {
 	instance uint64
-	pages    map[segmentIndex]int
+	pages    map[segmentIndex]stored
+	bytes    atomic.Pointer[map[string]int64]
+}
+
+// stored measures the pages of one hash index.
+type stored struct {
+	count int
+	bytes int64
+}
+
+// Bytes returns the size of each index after the last Build. Any goroutine may call it, and none may change the result.
+func (b *Builder) Bytes() map[string]int64 {
+	if bytes := b.bytes.Load(); bytes != nil {
+		return *bytes
+	}
+	return nil
 }
 
 // Build builds missing hash indexes and deletes those that are no longer needed. It
@@ -107,12 +124,12 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 	done = true
 	keys := hashKeys(table)
 	for _, key := range t.Computed {
-		keys = append(keys, hashKey{id: key.ID, computed: &key})
+		keys = append(keys, hashKey{id: key.ID, index: key.Index, computed: &key})
 	}
 	for _, key := range keys {
 		for _, seg := range t.Segments {
 			x := segmentIndex{seg.ID, key.id}
-			if wanted[x] = key.covers(table, seg.Meta); !wanted[x] || b.pages[x] == segment.HashPages(seg.Meta.Rows) {
+			if wanted[x] = key.covers(table, seg.Meta); !wanted[x] || b.pages[x].count == segment.HashPages(seg.Meta.Rows) {
 				continue
 			}
 			if done = done && rows < indexTurnRows && !kv.Stopped(stop); !done {
@@ -124,8 +141,10 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 			rows += seg.Meta.Rows
 		}
 	}
-	for x := range b.pages {
+	bytes := map[string]int64{}
+	for x, pages := range b.pages {
 		if wanted[x] {
+			bytes[keys[slices.IndexFunc(keys, func(k hashKey) bool { return k.id == x.key })].index] += pages.bytes
 			continue
 		}
 		if err := t.DB.DeleteKeys(context.Background(), t.Space.Key(x.prefix()), nil); err != nil {
@@ -133,6 +152,7 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 		}
 		delete(b.pages, x)
 	}
+	b.bytes.Store(&bytes)
 	return done, nil
 }
 
@@ -141,11 +161,12 @@ func (b *Builder) list(t Tablet) error {
 	if b.pages != nil && b.instance == t.Instance {
 		return nil
 	}
-	txn, pages := t.DB.Badger().NewTransaction(false), map[segmentIndex]int{}
+	txn, pages := t.DB.Badger().NewTransaction(false), map[segmentIndex]stored{}
 	defer txn.Discard()
-	err := t.Space.ScanKeys(txn, []byte{PageTag}, func(key []byte) error {
+	err := t.Space.ScanSizes(txn, []byte{PageTag}, func(key []byte, bytes int64) error {
 		r := wire.NewReader(key[1:])
-		pages[segmentIndex{r.BigEndian64(), r.BigEndian64()}]++
+		x := segmentIndex{r.BigEndian64(), r.BigEndian64()}
+		pages[x] = stored{pages[x].count + 1, pages[x].bytes + bytes}
 		return r.Err()
 	})
 	if err == nil {
@@ -182,8 +203,10 @@ func (b *Builder) build(t Tablet, seg *manifest.Entry, key hashKey) error {
 	}
 	x, batch := segmentIndex{seg.ID, key.id}, t.DB.NewBulkBatch()
 	defer batch.Discard()
-	b.pages[x] = 0 // A failure may leave some pages behind.
+	b.pages[x] = stored{}                                    // A failure may leave some pages behind.
+	built := stored{count: segment.HashPages(seg.Meta.Rows)} // A key that could not be computed is not tried again.
 	for i, page := range pages {
+		built.bytes += int64(len(page))
 		if err := batch.Set(t.Space.Key(x.pageKey(i)), page); err != nil {
 			return disk.WrapError(err, "indexing segment %d", seg.ID)
 		}
@@ -191,6 +214,6 @@ func (b *Builder) build(t Tablet, seg *manifest.Entry, key hashKey) error {
 	if err := batch.Commit(); err != nil {
 		return disk.WrapError(err, "indexing segment %d", seg.ID)
 	}
-	b.pages[x] = segment.HashPages(seg.Meta.Rows) // A key that could not be computed is not tried again.
+	b.pages[x] = built
 	return nil
 }

@@ -14,6 +14,8 @@ import (
 type ComputedKey struct {
 	// ID names the pages. Keys with one ID must have the same value for every row.
 	ID uint64
+	// Index is the name of the index.
+	Index string
 	// Columns are the ordinals of the columns that Encode reads.
 	Columns []int
 	// Encode passes the encoded key of each indexed row to add. The batch has a place for each column

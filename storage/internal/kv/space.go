@@ -195,13 +195,18 @@ func (sp *Space) Scan(txn *badger.Txn, prefix []byte, read func(key, value []byt
 
 // ScanKeys is Scan without the values.
 func (sp *Space) ScanKeys(txn *badger.Txn, prefix []byte, read func(key []byte) error) error {
+	return sp.ScanSizes(txn, prefix, func(key []byte, _ int64) error { return read(key) })
+}
+
+// ScanSizes is ScanKeys with the size of each value.
+func (sp *Space) ScanSizes(txn *badger.Txn, prefix []byte, read func(key []byte, bytes int64) error) error {
 	opts := badger.DefaultIteratorOptions
 	opts.Prefix = sp.Key(prefix)
 	opts.PrefetchValues = false
 	it := txn.NewIterator(opts)
 	defer it.Close()
 	for it.Rewind(); it.Valid(); it.Next() {
-		if err := read(it.Item().Key()[len(sp.prefix):]); err != nil {
+		if err := read(it.Item().Key()[len(sp.prefix):], it.Item().ValueSize()); err != nil {
 			return err
 		}
 	}

@@ -72,7 +72,7 @@ func ComputedKeys(table *catalog.Table, defaultOf func(*catalog.Table, int) (*co
 			}
 			return key.Encode(ctx, exec.NewBudget("index build", indexBuildBytes, nil), rows, add)
 		}
-		list = append(list, storage.ComputedKey{ID: keyID(key), Columns: key.Columns, Encode: encode})
+		list = append(list, storage.ComputedKey{ID: keyID(key), Index: key.Index.Name, Columns: key.Columns, Encode: encode})
 	}
 	return list, err
 }

@@ -18,7 +18,8 @@ import (
 
 // format is the version of the manifest and of the layout around it. It changes with the JSON of
 // the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention,
-// infinity, ttl and the role pg_backup. A backup that mentions none of them has format 1.
+// infinity, ttl, computed indexes, indexes of materialized views and the role pg_backup.
+// A backup that mentions none of them has format 1.
 const format = 2
 
 // manifest describes one complete backup.
@@ -85,7 +86,10 @@ func seal(format int, body []byte) []byte {
 func formatOf(m *manifest, body []byte) int {
 	policy := m.Catalog.Policy.OrInitial()
 	_, retains := m.Catalog.Settings[catalog.HistoryRetentionSetting]
-	if retains || len(policy.Settings) > 0 || slices.ContainsFunc(m.Catalog.Users, func(u consensus.User) bool { return u.ConnectionLimit != nil }) ||
+	newIndexes := slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool {
+		return t.View != nil && len(t.Indexes) > 0 || slices.ContainsFunc(t.Indexes, catalog.Index.Computed)
+	})
+	if retains || newIndexes || len(policy.Settings) > 0 || slices.ContainsFunc(m.Catalog.Users, func(u consensus.User) bool { return u.ConnectionLimit != nil }) ||
 		slices.ContainsFunc(m.files(), func(f file) bool { return f.Infinite }) ||
 		bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) ||
 		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return t.TTL != nil || t.HistoryRetention != nil }) ||

@@ -1,0 +1,33 @@
+package compiler
+
+import (
+	"context"
+
+	"skein/gateway/system"
+	"skein/internal/exec/scalar/objectfn"
+)
+
+// Directory includes what other gateways have just created or dropped.
+func (c bindCatalog) Directory(ctx context.Context, class objectfn.Class) (objectfn.Directory, error) {
+	if !c.saw.directory {
+		if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
+			return objectfn.Directory{}, err
+		}
+		if !c.saw.bound {
+			c.saw.directory = true
+		}
+	}
+	return system.Directory(c.state(), class, c.in.Schemas(""))
+}
+
+// Sizes asks the workers once for each statement.
+func (c bindCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
+	state := c.state()
+	if state.Status = c.saw.status; state.Status == nil {
+		state.Status = c.compiler.cluster.Polled(ctx).Status()
+	}
+	if !c.saw.bound {
+		c.saw.status = state.Status
+	}
+	return system.Sizes(state)
+}

@@ -1,0 +1,55 @@
+package infobind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/exec/scalar/objectfn"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// sizeFuncs are the functions that measure an object. Each counts its own bytes, and those of its indexes, once or not at all.
+var sizeFuncs = map[string]struct {
+	class        objectfn.Class
+	arguments    int
+	own, indexes int64
+}{
+	"pg_relation_size":       {objectfn.Relation, 2, 1, 0},
+	"pg_table_size":          {objectfn.Relation, 1, 1, 0},
+	"pg_indexes_size":        {objectfn.Relation, 1, 0, 1},
+	"pg_total_relation_size": {objectfn.Relation, 1, 1, 1},
+	"pg_database_size":       {objectfn.Database, 1, 1, 1},
+}
+
+// sizeCall binds one of sizeFuncs.
+func (b *Binder) sizeCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	fn := sizeFuncs[name]
+	if err := b.plainCall(name, f, fn.arguments); err != nil {
+		return nil, err
+	}
+	if len(f.Args) == 2 {
+		switch f.Args[1].GetAConst().GetSval().GetSval() {
+		case "main":
+		case "fsm", "vm", "init": // No relation has these files.
+			fn.own = 0
+		default:
+			return nil, b.ErrorAt(sqlstate.InvalidParameter, f.Location, "the fork of %s must be one of the constants 'main', 'fsm', 'vm' and 'init'", name)
+		}
+	}
+	objects, err := b.directories(f.Location)
+	if err != nil {
+		return nil, err
+	}
+	var own, indexes map[int64]int64
+	digits, err := b.find(reference{fn.class, f.Args[0], true, f.Location}, false, func(oid int64) int64 {
+		if own == nil { // The sizes must not be older than the directory.
+			own, indexes = objects.Sizes(b.ctx)
+		}
+		return fn.own*own[oid] + fn.indexes*indexes[oid]
+	})
+	if err != nil {
+		return nil, err
+	}
+	return b.At(&planner.Cast{Arg: digits, DataType: catalog.BigInt}, f.Location), nil
+}
