@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"skein/sql/internal/dialect"
 	"skein/sqlstate"
 )
 
@@ -20,6 +21,20 @@ func TestDialectKeepsErrorPositions(t *testing.T) {
 		"SELECT 1 FROM t AS OF SYSTEM TIME '-1m' x ^(a, b c)":                          `"("`,
 		"SELECT 1 FROM (SELECT 1) s ^AS OF SYSTEM TIME '-1m'":                          `"AS"`,
 		"SELECT 1 FROM t AS OF SYSTEM TIME '-1m' ^AS OF SYSTEM TIME '-2m'":             `"AS"`,
+		"FROM t SELECT * EXCLUDE (é,), {'a': [?]}.a[1] + ^WHERE true":                  `"WHERE"`,
+		"FROM t SELECT a ^FROM u":                                                      `"FROM"`,
+		"FROM t WHERE true ^SELECT a":                                                  `"SELECT"`,
+		"FROM t SELECT a + -- comment^":                                                "end of input",
+		"FROM t PIVOT (sum(a) FOR k IN (1 ^2))":                                        `"2"`,
+		"FROM t UNION ALL BY NAME ^3":                                                  `"3"`,
+		"SELECT {'a': 1, ^b}":                                                          `"b"`,
+		"SELECT {'a': 1^)":                                                             `")"`,
+		"SELECT [1 + ^]":                                                               `"]"`,
+		"SELECT f(a)[1^, 2]":                                                           `","`,
+		"SELECT a,^, FROM t":                                                           `","`,
+		"SELECT INTERVAL (1 +^) DAYS":                                                  `")"`,
+		"INSERT OR IGNORE INTO t VALUES (1) ^ON CONFLICT DO NOTHING":                   `"ON"`,
+		"DROP TABLE a,^":                                                               "end of input",
 		"UNDROP TABLE t AS u^, DROP a":                                                 `","`,
 		"UNDROP TABLE t^, u":                                                           `","`,
 		"UNDROP TABLE t AS ^":                                                          "end of input",
@@ -55,6 +70,39 @@ func TestAsOfFindsTheEndOfItsTime(t *testing.T) {
 	}
 }
 
+// lookalikes are PostgreSQL's statements that resemble the dialect.
+var lookalikes = []string{
+	"SELECT a * replace(b, c, d), (a) * exclude(b), t.* exclude, t.all * rename(c) FROM t pivot (a), unpivot(b)",
+	"SELECT trim(FROM a), extract(day FROM b), a IS NOT DISTINCT FROM b, 1 AS from, 2 AS union FROM t",
+	"SELECT interval '1' days, interval $1 weeks, interval - 1 days, a::interval(3) hours, interval '1' day",
+	"SELECT by[1], between[1], value[1], t.select[1], a[1][2:], (a)[1], $1[1], ARRAY[[1], []], a::numeric(3)[4], b::int ARRAY[3]",
+	"SELECT DISTINCT ON (a) (b)[1], a NOT BETWEEN (b)[1] AND (c).d, a AT TIME ZONE (b).c, a LIKE b ESCAPE (c)[1] ORDER BY (a)[1]",
+	"SELECT sum(a) OVER (ROWS (b)[1] PRECEDING), sum(a) OVER (ORDER BY a DESC ROWS BETWEEN (b).c PRECEDING AND CURRENT ROW)",
+	"SELECT a, values, set, insert OR replace FROM t ORDER BY a, values",
+	"WITH a AS (SELECT) DELETE FROM t USING u, values",
+	"UPDATE t SET a[1] = (b), set = 1, values = 2 FROM u",
+	"INSERT INTO t (a[1]) VALUES (1) ON CONFLICT (a) DO UPDATE SET b = c IS DISTINCT FROM d",
+}
+
+func TestDialectLeavesLookalikes(t *testing.T) {
+	for _, text := range lookalikes {
+		if _, message, _, err := guardedParse(text); message != "" || err != nil {
+			t.Fatalf("%s: %s %v", text, message, err)
+		}
+		if got := dialect.Clauses(dialect.Rewritten{SQL: text}, func(int) bool { return false }).SQL; got != text {
+			t.Errorf("%s\nbecomes %s", text, got)
+		}
+	}
+}
+
+func TestDialectCountsTowardsNesting(t *testing.T) {
+	for _, level := range []string{"{a: 1, b: ", "[1, ", "PIVOT (f() FOR k IN (1)) JOIN u ON a AND b "} {
+		if _, err := Parse("FROM t " + strings.Repeat(level, 400)); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
+			t.Errorf("%s: %v", level, err)
+		}
+	}
+}
+
 func TestUndropHasItsNames(t *testing.T) {
 	statements, err := Parse(`undrop table t; UNDROP TABLE skein.s."T" AS r.u; REINDEX TABLE t`)
 	if err != nil {
@@ -78,6 +126,13 @@ func FuzzDialect(f *testing.F) {
 	f.Add("SELECT system, time AS of, undrop restore FROM t AS of, system time")
 	f.Add("SELECT TRY_CAST(? AS int) FROM skein.s.t GROUP BY ALL QUALIFY rank() OVER w = ?;DESCRIBE t; SELECT 1 ORDER BY ALL")
 	f.Add("SELECT (SELECT 1 QUALIFY a WINDOW w AS ()) qualify FROM t WINDOW w AS () QUALIFY b -- end")
+	f.Add("FROM t SELECT DISTINCT t.* EXCLUDE (a,) REPLACE b + ? AS b RENAME (c AS d), UNION ALL BY NAME (FROM u); DESCRIBE FROM t")
+	f.Add("FROM t PIVOT (sum(a) s FOR k IN (1 AS 'x') l IN (b) GROUP BY c) p UNPIVOT INCLUDE NULLS ((v, w) FOR n IN ((a, b)))")
+	f.Add("INSERT OR REPLACE INTO t VALUES ({'a': [1, []]}.a[1:], f(x) OVER w[-1], a IN [INTERVAL (?) DAYS]), RETURNING *")
+	f.Add("GRANT select, insert, select ON t TO u; SET a = b, on; COPY t (a) FROM 'f'")
+	for _, text := range lookalikes {
+		f.Add(text)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		statements, err := Parse(text)
 		if e := (*sqlstate.Error)(nil); errors.As(err, &e) && e.Position > len([]rune(text))+1 {

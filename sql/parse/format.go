@@ -49,8 +49,11 @@ func withoutLocations(n *pgquery.Node) *pgquery.Node {
 }
 
 // parenthesized wraps each operation inside an expression in a row of one value, which is
-// printed as a pair of parentheses.
+// printed as a pair of parentheses. It also quotes the names of arguments, which the library does not.
 func parenthesized(n *pgquery.Node) *pgquery.Node {
+	for _, named := range FindAll[*pgquery.NamedArgExpr](n) {
+		named.Name = `"` + strings.ReplaceAll(named.Name, `"`, `""`) + `"`
+	}
 	for _, inner := range FindAll[*pgquery.Node](n)[1:] {
 		switch inner.Node.(type) {
 		case *pgquery.Node_AExpr, *pgquery.Node_BoolExpr, *pgquery.Node_NullTest, *pgquery.Node_BooleanTest,

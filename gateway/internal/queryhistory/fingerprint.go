@@ -87,7 +87,7 @@ func (s shape) addConstant(spaced bool) shape {
 	} else if last >= 0 && len(s[last].text) > 1 && strings.HasSuffix(s[last].text, "-") { // as in a=-1
 		s[last].text = strings.TrimSuffix(s[last].text, "-")
 	}
-	if s.endsWith("in", "(", "", ",") || s.endsWith("array", "[", "", ",") {
+	if s.endsWith("in", "(", "", ",") || s.endsWith("array", "[", "", ",") || s.endsWith("in", "[", "", ",") || s.endsWith("any", "(", "[", "", ",") {
 		s[len(s)-2].repeated = true
 		return s[:len(s)-1]
 	}

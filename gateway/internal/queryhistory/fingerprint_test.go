@@ -17,6 +17,7 @@ func TestShapes(t *testing.T) {
 		{"SELECT a - $1, $2 - $3", "SELECT a - 1, 2 - 3"},
 		{"SELECT a IS NULL", "SELECT a IS NULL"},
 		{"SELECT a IS TRUE", "SELECT a IS TRUE"},
+		{"FROM t WHERE k IN [$1 /*, ... */] OR k = ANY ([$2 /*, ... */])", "FROM t WHERE k IN [1, 2] OR k = ANY ([3, 4])", "FROM t WHERE k IN [5] OR k = ANY ([6])"},
 		{"SELECT k IN ($1 /*, ... */), ARRAY[$2 /*, ... */]", "SELECT k IN (1, -2, NULL), ARRAY['a', 'b']", "SELECT k IN (1), ARRAY[2]",
 			"SELECT k IN (" + strings.Repeat("1, ", 3*maxTokens) + "1), ARRAY[2]"},
 		{"SELECT (a, b) IN (($1, $2) /*, ... */)", "SELECT (a, b) IN ((1, 2), (3, 4), (5, 6))"},

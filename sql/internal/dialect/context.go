@@ -118,7 +118,12 @@ func (x *text) endsOperand(i int) bool {
 		return !x.are(i-2, "at", "time")
 	case "first", "next":
 		return previous != "fetch"
-	case "between", "escape", "value", "passing", "return", "rows", "range", "groups":
+	case "rows", "range", "groups":
+		return x.word(t.scope-1) != "over" && x.at(t.scope).clause != "window" || previous == "by" || previous == ","
+	case "between", "escape", "value", "passing", "return":
+		if previous == "rows" || previous == "range" || previous == "groups" {
+			return false
+		}
 		if previous == "not" {
 			return !x.endsOperand(i - 2)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -36,12 +37,14 @@ func (b *Binder) StructPack(f *pgquery.FuncCall) (planner.Expr, error) {
 	return b.types.Struct(values, names, f.Location)
 }
 
-// nestedCall binds the constructors of lists, and the subscripts of structs and documents. It
+// nestedCall binds the constructors of lists, and the subscripts of texts, structs and documents. It
 // returns nil for all other calls.
 func (b *Binder) nestedCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
 	switch {
 	case name == "list_value", name == "list_pack":
 		return b.types.List(args, location)
+	case (name == "list_extract" && len(args) == 2 || name == "list_slice" && len(args) == 3) && sqltype.IsText(args[0].Type()):
+		return b.textSlice(args, location)
 	case len(args) != 2:
 	case name == "struct_extract", name == "list_extract" && args[0].Type().ID() == arrow.STRUCT:
 		at, err := b.types.FieldByKey(args[0], args[1], location)
@@ -57,4 +60,24 @@ func (b *Binder) nestedCall(name string, args []planner.Expr, location int32) (p
 		return b.types.Call("jsonb_extract_path", []planner.Expr{args[0], key}, location)
 	}
 	return nil, nil
+}
+
+// textSlice applies a subscript or two bounds to the list of a text's characters.
+func (b *Binder) textSlice(args []planner.Expr, location int32) (planner.Expr, error) {
+	shared, bounds := b.types.Let(), args[1:]
+	if len(bounds) == 1 {
+		position := shared.Share(bounds[0], 2)
+		bounds = []planner.Expr{position, position}
+	}
+	e, err := b.types.Call("string_to_array", []planner.Expr{shared.Share(args[0], 2), typecheck.UntypedNull()}, location)
+	if err == nil {
+		e, err = b.types.Call("list_slice", []planner.Expr{e, bounds[0], bounds[1]}, location)
+	}
+	if err == nil {
+		e, err = b.types.Call("array_to_string", []planner.Expr{e, typecheck.UntypedString("")}, location)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return shared.Around(e), nil
 }

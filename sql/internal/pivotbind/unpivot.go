@@ -36,7 +36,7 @@ func (c *Clause) Unpivot(types *typecheck.Checker, p *planner.Project, rows []Ro
 		if elements, _, err = types.Unify("UNPIVOT", elements); err != nil {
 			return nil, err
 		}
-		list, err := types.Array(elements, c.Location)
+		list, err := types.List(elements, c.Location)
 		if err != nil {
 			return nil, err
 		}

@@ -48,6 +48,11 @@ func (c *Checker) Array(elements []planner.Expr, location int32) (planner.Expr, 
 		return nil, c.report.ErrorAt(sqlstate.IndeterminateDatatype, location, "the type of an empty array is unknown").
 			WithHint("Cast it, as in ARRAY[]::integer[].")
 	}
+	return c.arrayOf(elements, false, location)
+}
+
+// arrayOf builds an array with at least one element. ragged lets its subarrays differ in length.
+func (c *Checker) arrayOf(elements []planner.Expr, ragged bool, location int32) (planner.Expr, error) {
 	elements, dt, err := c.Unify("ARRAY", elements)
 	if err != nil {
 		return nil, err
@@ -56,7 +61,11 @@ func (c *Checker) Array(elements []planner.Expr, location int32) (planner.Expr, 
 	if dt, err = c.arrayType(leaf, dims+1, location); err != nil {
 		return nil, err
 	}
-	array, err := c.construct("array", dt, false, location, elements...)
+	function := "array"
+	if ragged && dims > 0 {
+		function = "ragged array"
+	}
+	array, err := c.construct(function, dt, false, location, elements...)
 	if err == nil && c.reals[elements[0]] {
 		c.markWidened(array)
 	}

@@ -14,7 +14,7 @@ import (
 // integer[].
 func (c *Checker) List(elements []planner.Expr, location int32) (planner.Expr, error) {
 	if len(elements) > 0 {
-		return c.Array(elements, location)
+		return c.arrayOf(elements, true, location)
 	}
 	return c.markNested(c.report.At(EmptyArray(arrow.ListOf(catalog.Integer)), location)), nil
 }

@@ -21,6 +21,7 @@ func init() {
 	array, element := scalar.List, scalar.Same
 	scalar.Register(
 		internal("array", true, lists(construct)),
+		internal("ragged array", true, lists(constructRagged)),
 		&scalar.Function{Name: "array_cat", NonStrict: true, Doc: "Concatenates two arrays. A NULL array counts as empty.",
 			Overloads: []scalar.Overload{form(joined, values(concat), array, array)}},
 		&scalar.Function{Name: "array_append", NonStrict: true, NeverNull: true, Doc: "Adds an element at the end.",
@@ -54,6 +55,16 @@ func construct(f *kernel.Frame, b *columnar.Builder, i int) error {
 			continue
 		}
 		if err := cmp.Or(b.AppendRow(v, i), f.Fits(0)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// constructRagged is construct for subarrays that may be NULL or differ in length.
+func constructRagged(f *kernel.Frame, b *columnar.Builder, i int) error {
+	for _, a := range f.Args {
+		if err := cmp.Or(b.AppendRow(a, i), f.Fits(0)); err != nil {
 			return err
 		}
 	}
