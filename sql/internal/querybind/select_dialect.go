@@ -114,6 +114,9 @@ func (s *Selection) filterWindows() (err error) {
 // maxAliasDepth bounds a chain of aliases in which each names the one before it.
 const maxAliasDepth = 64
 
+// aliasCost is what one use of an alias counts towards maxBoundExprs. Uses can double at each level.
+const aliasCost = 64
+
 // selectAlias binds the expression whose alias is the first part of a name, as if it stood in
 // the name's place. It returns nil if neither this query nor one around it has that alias.
 func (b *ExprBinder) selectAlias(ref *pgquery.ColumnRef, c *ExprContext) (planner.Expr, error) {
@@ -135,6 +138,9 @@ func (b *ExprBinder) selectAlias(ref *pgquery.ColumnRef, c *ExprContext) (planne
 	case len(b.aliasUses) == maxAliasDepth:
 		return nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, ref.Location, "aliases refer to each other more than %d levels deep", maxAliasDepth).
 			WithHint("Compute some of them in a subquery in FROM.")
+	}
+	if err := b.step(aliasCost); err != nil {
+		return nil, err
 	}
 	earlier := *c
 	earlier.aliases, earlier.outputs = c.aliases[:at], nil

@@ -21,6 +21,9 @@ func (c *Checker) Unify(what string, exprs []planner.Expr) ([]planner.Expr, arro
 // unify is Unify with a function that may replace the common type of the typed expressions.
 func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.DataType) arrow.DataType) ([]planner.Expr, arrow.DataType, error) {
 	var common arrow.DataType
+	if err := c.checkStructLiterals(what, exprs); err != nil {
+		return nil, nil, err
+	}
 	exprs = c.retypeRows(exprs...)
 	decimals := anyDecimal(exprs)
 	for _, e := range exprs {

@@ -54,6 +54,28 @@ func (c *Checker) retypeEmptyLists(exprs ...planner.Expr) []planner.Expr {
 	return out
 }
 
+// sameFieldNames reports whether the struct type b has the distinct field names of a, in any order.
+func sameFieldNames(a, b arrow.DataType) bool {
+	fields, other := a.(*arrow.StructType).Fields(), b.(*arrow.StructType)
+	return len(fields) == other.NumFields() && !slices.ContainsFunc(fields, func(f arrow.Field) bool {
+		_, found := other.FieldIdx(f.Name)
+		return !found
+	})
+}
+
+// checkStructLiterals refuses to combine a struct literal with a struct of other field names. They
+// would pair by position, and one would lose its names.
+func (c *Checker) checkStructLiterals(what string, exprs []planner.Expr) error {
+	at := slices.IndexFunc(exprs, func(e planner.Expr) bool { return c.nested[e] && !c.isEmptyList(e) })
+	for i := 0; at >= 0 && i < len(exprs); i++ {
+		if dt := exprs[i].Type(); dt.ID() == arrow.STRUCT && !isConstructor(dt) && !sameFieldNames(exprs[at].Type(), dt) {
+			return c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(exprs[i]), "the structs of %s have different field names", what).
+				WithHint("Write every field in each struct, with NULL for a missing value.")
+		}
+	}
+	return nil
+}
+
 // FieldByKey returns the position of the field in s['name'].
 func (c *Checker) FieldByKey(row, key planner.Expr, location int32) (int, error) {
 	name, ok := key.(*untyped)

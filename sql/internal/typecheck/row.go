@@ -65,6 +65,13 @@ func (c *Checker) retypeRow(e planner.Expr, dt arrow.DataType) planner.Expr {
 	if written == nil || dt.ID() != arrow.STRUCT || len(parts) != len(written) {
 		return e
 	}
+	if c.nested[e] && sameFieldNames(e.Type(), dt) { // a literal keeps its own order
+		for i, f := range e.Type().(*arrow.StructType).Fields() {
+			partner, _ := dt.(*arrow.StructType).FieldByName(f.Name)
+			parts[i] = partner.Type
+		}
+		dt = e.Type()
+	}
 	if !pairsByPosition(e.Type(), dt) && !isConstructor(e.Type()) { // a whole row pairs by name
 		return e
 	}
