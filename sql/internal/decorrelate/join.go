@@ -48,7 +48,7 @@ func (d *Decorrelator) filterBySubquery(node planner.Node, cond planner.Expr) (p
 	if not, ok := cond.(*planner.Call); ok && not.Func == "not" {
 		ref, negated = not.Args[0], true
 	}
-	if s, ok := ref.(*subqueryRef); ok && s.kind != scalarSubquery && !argsHaveSubquery(s) {
+	if s, ok := ref.(*subqueryRef); ok && s.kind != scalarSubquery && !argsHaveSubquery(s) && !ir.Volatile(s) {
 		if out, err := d.filterJoin(node, s, negated); out != nil || err != nil {
 			return out, err
 		}
@@ -172,6 +172,7 @@ func (d *Decorrelator) value(node planner.Node, s *subqueryRef, g guard) (planne
 		}
 		return node, planner.BoolLiteral(false), nil
 	}
+	node, s = fixOperands(node, s, g)
 	p, err := d.pairUp(node, s, g, forValue)
 	if err != nil {
 		return nil, nil, err
@@ -186,6 +187,27 @@ func (d *Decorrelator) value(node planner.Node, s *subqueryRef, g guard) (planne
 		node, value = d.markValue(s, p)
 	}
 	return node, p.withErrors(value), nil
+}
+
+// fixOperands makes the volatile operands of IN, ANY and ALL columns of node. In the condition of
+// a join, they would be evaluated for each pair of rows.
+func fixOperands(node planner.Node, s *subqueryRef, g guard) (planner.Node, *subqueryRef) {
+	if s.cond == nil || !ir.Volatile(s.cond) {
+		return node, s
+	}
+	fixed := *s
+	fixed.cond = ir.Replace(s.cond, func(e planner.Expr) planner.Expr {
+		if !ir.Volatile(e) || ir.Contains(e, func(x planner.Expr) bool { _, inner := x.(*innerRef); return inner }) {
+			return nil
+		}
+		for _, reached := range g.conditions() {
+			e = &planner.Case{Whens: []planner.When{{Cond: reached, Then: e}}, Else: &planner.Literal{DataType: e.Type()}, DataType: e.Type()}
+		}
+		var at int
+		node, at = withColumn(node, e)
+		return planner.ColumnOf(node.Schema(), at)
+	})
+	return node, &fixed
 }
 
 // markValue adds the marks for EXISTS and IN.
