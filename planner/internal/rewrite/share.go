@@ -2,6 +2,7 @@ package rewrite
 
 import (
 	"context"
+	"hash/maphash"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -253,6 +254,9 @@ func (t *treeShapes) add(n logical.Node) (hash uint64, shareable bool) {
 	mix(uint64(logical.OutputWidth(n)))
 	shareable = logical.SameOperation(n, n) && !slices.ContainsFunc(logical.NodeExprs(n), logical.IsVolatile)
 	mix(uint64(len(n.Inputs())))
+	for _, e := range logical.NodeExprs(n) { // The branches of a wide union often differ only in constants.
+		mix(hashConstants(e))
+	}
 	works := false
 	switch n := n.(type) {
 	case *logical.Scan:
@@ -276,6 +280,24 @@ func (t *treeShapes) add(n logical.Node) (hash uint64, shareable bool) {
 		t.trees[hash] = append(t.trees[hash], n)
 	}
 	return hash, shareable
+}
+
+var constantSeed = maphash.MakeSeed()
+
+// hashConstants returns a number that is the same for equal expressions.
+func hashConstants(e logical.Expr) (hash uint64) {
+	logical.Walk(e, func(x logical.Expr) {
+		if in, ok := x.(*logical.InList); ok && len(in.List) > 0 {
+			x = in.List[0]
+		}
+		switch x := x.(type) {
+		case *logical.Literal:
+			hash = hash*31 + maphash.String(constantSeed, x.String())
+		case *logical.Param:
+			hash = hash*31 + uint64(x.Ordinal)
+		}
+	})
+	return hash
 }
 
 // sameNode reports whether two subtrees yield the same rows under the same

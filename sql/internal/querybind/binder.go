@@ -46,6 +46,8 @@ type Binder struct {
 	unionRefs int
 	// targetAlias is the name by which expressions refer to the table that is being changed.
 	targetAlias string
+	// untyped has the results of untypedColumns for set operations.
+	untyped map[*pgquery.SelectStmt][]bool
 	// operandTypes are the types that retyped found for an operand of a set operation.
 	operandTypes map[*pgquery.SelectStmt][]arrow.DataType
 	Limits       map[*planner.Limit]LimitExprs

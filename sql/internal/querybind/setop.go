@@ -48,8 +48,14 @@ func (b *Binder) combine(stmt *pgquery.SelectStmt, name string, left, right *Out
 		return nil, err
 	}
 	node := b.combined(stmt.Op, stmt.All, l, r)
-	out, err := b.orderedRows(stmt, node)
-	if err != nil {
+	out := &Output{Node: node}
+	if name == "UNION" && len(stmt.SortClause) == 0 && stmt.LimitCount == nil && stmt.LimitOffset == nil {
+		// The schema of the node would visit all earlier branches again.
+		out.Fields = slices.Clone(left.fieldsAs(l))
+		for i, f := range right.fieldsAs(r) {
+			out.Fields[i].Nullable = out.Fields[i].Nullable || f.Nullable
+		}
+	} else if out, err = b.orderedRows(stmt, node); err != nil {
 		return nil, err
 	}
 	out.places = make([]int, len(left.Fields))
@@ -57,6 +63,14 @@ func (b *Binder) combine(stmt *pgquery.SelectStmt, name string, left, right *Out
 		out.places[i] = max(b.neededPlaces(left, i), b.neededPlaces(right, i))
 	}
 	return out, nil
+}
+
+// fieldsAs returns the columns of n, which is the query's node or a projection of it.
+func (o *Output) fieldsAs(n planner.Node) []arrow.Field {
+	if n == o.Node {
+		return o.Fields
+	}
+	return n.Schema().Fields()
 }
 
 // neededPlaces returns the places that a column of a query may not give up in a UNION.
@@ -72,7 +86,7 @@ func (b *Binder) neededPlaces(query *Output, column int) int {
 func (b *Binder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (left, right *Output, err error) {
 	first, second := &left, &right
 	sides := [2]*pgquery.SelectStmt{stmt.Larg, stmt.Rarg}
-	if slices.Contains(untypedColumns(sides[0]), true) && !slices.Contains(untypedColumns(sides[1]), true) {
+	if slices.Contains(b.untypedColumns(sides[0]), true) && !slices.Contains(b.untypedColumns(sides[1]), true) {
 		first, second = second, first
 		sides[0], sides[1] = sides[1], sides[0]
 	}
@@ -82,7 +96,7 @@ func (b *Binder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (le
 	}
 	refs, unionRefs = b.refs-refs, b.unionRefs-unionRefs
 	types := typesOf((*first).Fields)
-	for i, open := range untypedColumns(sides[0]) {
+	for i, open := range b.untypedColumns(sides[0]) {
 		if open && i < len(types) {
 			types[i] = nil
 		}
@@ -97,7 +111,7 @@ func (b *Binder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (le
 		return nil, nil, err
 	}
 	smaller := min(refs, b.refs-before)
-	if found := retyped(sides, (*first).Fields, (*second).Fields, wanted); found != nil {
+	if found := b.retyped(sides, (*first).Fields, (*second).Fields, wanted); found != nil {
 		// An enclosing operation may bind this one again. It then starts from these types,
 		// or each level would double the work.
 		if b.operandTypes == nil {
@@ -127,11 +141,11 @@ func overlaid(base, top []arrow.DataType) []arrow.DataType {
 
 // retyped returns the types that the untyped constants of a set operation's first
 // side take from the other side. It returns nil if they have these types already.
-func retyped(sides [2]*pgquery.SelectStmt, first, other []arrow.Field, wanted []arrow.DataType) []arrow.DataType {
+func (b *Binder) retyped(sides [2]*pgquery.SelectStmt, first, other []arrow.Field, wanted []arrow.DataType) []arrow.DataType {
 	types := make([]arrow.DataType, len(other))
 	again := false
-	typed := untypedColumns(sides[1])
-	for i, open := range untypedColumns(sides[0]) {
+	typed := b.untypedColumns(sides[1])
+	for i, open := range b.untypedColumns(sides[0]) {
 		if !open || i >= len(other) || i < len(typed) && typed[i] || i < len(wanted) && wanted[i] != nil {
 			continue
 		}
@@ -146,17 +160,24 @@ func retyped(sides [2]*pgquery.SelectStmt, first, other []arrow.Field, wanted []
 
 // untypedColumns tells which columns of a query are plain constants without a
 // type.
-func untypedColumns(stmt *pgquery.SelectStmt) []bool {
+func (b *Binder) untypedColumns(stmt *pgquery.SelectStmt) []bool {
 	if stmt.Op != pgquery.SetOperation_SETOP_NONE {
 		if len(stmt.TargetList) > 0 { // BY NAME
 			return nil
 		}
-		out := untypedColumns(stmt.Larg)
-		for i, open := range untypedColumns(stmt.Rarg) {
+		if known, ok := b.untyped[stmt]; ok {
+			return known
+		}
+		out := slices.Clone(b.untypedColumns(stmt.Larg))
+		for i, open := range b.untypedColumns(stmt.Rarg) {
 			if i < len(out) {
 				out[i] = out[i] && open
 			}
 		}
+		if b.untyped == nil {
+			b.untyped = make(map[*pgquery.SelectStmt][]bool)
+		}
+		b.untyped[stmt] = out
 		return out
 	}
 	untyped := func(n *pgquery.Node) bool {
@@ -205,10 +226,10 @@ func (b *Binder) sameColumns(what string, left, right *Output) (l, r planner.Nod
 		changed[1] = changed[1] || right.Fields[i].Name != left.Fields[i].Name
 	}
 	l, r = projections[0], projections[1]
-	if !changed[0] && left.Node.Schema().NumFields() == width {
+	if !changed[0] && ir.Width(left.Node) == width {
 		l = left.Node
 	}
-	if !changed[1] && right.Node.Schema().NumFields() == width {
+	if !changed[1] && ir.Width(right.Node) == width {
 		r = right.Node
 	}
 	return l, r, nil
@@ -218,7 +239,7 @@ func (b *Binder) sameColumns(what string, left, right *Output) (l, r planner.Nod
 // semi and anti joins that take NULLs as equal; with ALL, the copies of a row are
 // numbered, so that each finds one partner.
 func (b *Binder) combined(op pgquery.SetOperation, all bool, l, r planner.Node) planner.Node {
-	width := l.Schema().NumFields()
+	width := ir.Width(l)
 	if op == pgquery.SetOperation_SETOP_UNION {
 		node := planner.Node(&planner.Union{Branches: slices.Concat(unionBranches(l, all), unionBranches(r, all))})
 		if !all {
@@ -267,7 +288,7 @@ func isDistinct(a *planner.Aggregate) bool {
 			return false
 		}
 	}
-	return len(a.Calls) == 0 && len(a.GroupBy) == a.Input.Schema().NumFields()
+	return len(a.Calls) == 0 && len(a.GroupBy) == ir.Width(a.Input)
 }
 
 // numbered adds a column that tells equal rows apart.
