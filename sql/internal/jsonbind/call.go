@@ -49,8 +49,6 @@ func (b *Binder) Call(name string, f *pgquery.FuncCall) (planner.Expr, error) {
 		return b.jsonVariadicPath("#>>", f)
 	case rest == "_object" && len(f.Args) == 1 && nestedArrayText.MatchString(f.Args[0].GetAConst().GetSval().GetSval()):
 		return b.jsonObjectOfPairs(name, f)
-	case strings.HasPrefix(rest, "_path_"):
-		return nil, b.Unsupported(f.Location, "the jsonpath function %s", name)
 	case rest == "_populate_record_valid", rest == "_to_tsvector":
 		return nil, b.Unsupported(f.Location, "function %s", name)
 	}

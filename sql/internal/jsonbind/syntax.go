@@ -56,7 +56,7 @@ func (b *Binder) Syntax(n *pgquery.Node) (planner.Expr, error) {
 	case *pgquery.Node_JsonArrayQueryConstructor:
 		return b.jsonArrayQuery(e.JsonArrayQueryConstructor)
 	case *pgquery.Node_JsonFuncExpr:
-		return nil, b.Unsupported(e.JsonFuncExpr.Location, "the jsonpath function %s", strings.TrimSuffix(e.JsonFuncExpr.Op.String(), "_OP"))
+		return b.queryFunction(e.JsonFuncExpr)
 	}
 	return nil, b.UnsupportedNode(n, "")
 }

@@ -216,9 +216,9 @@ func (b *Binder) within(e, low, high planner.Expr, negate bool, location int32) 
 // nil for all others.
 func (b *Binder) jsonOperator(name string, left, right planner.Expr, location int32) (planner.Expr, error) {
 	switch {
-	case left.Type() != catalog.JSONB && right.Type() != catalog.JSONB:
 	case name == "@?" || name == "@@":
-		return nil, b.Unsupported(location, "the jsonpath operator %s", name)
+		return b.types.Call(name, []planner.Expr{left, right}, location)
+	case left.Type() != catalog.JSONB && right.Type() != catalog.JSONB:
 	case name == "||" && (typecheck.IsUntyped(left) || typecheck.IsUntyped(right)):
 		left, right, err := b.types.InferOperands(left, right)
 		if err != nil {

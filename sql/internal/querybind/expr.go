@@ -11,6 +11,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/jsonbind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -122,6 +123,9 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	case *pgquery.Node_BoolExpr:
 		return b.boolExpr(e.BoolExpr, c)
 	case *pgquery.Node_TypeCast:
+		if jsonbind.IsPathType(e.TypeCast.TypeName) {
+			return b.json(c).PathCast(e.TypeCast)
+		}
 		return b.typeCast(e.TypeCast, c)
 	case *pgquery.Node_FuncCall:
 		return b.repeatable(b.callOrSet(e.FuncCall, c))

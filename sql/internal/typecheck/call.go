@@ -66,6 +66,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	if isDecimalArithmetic(signature) {
 		return c.decimalArithmetic(signature.Name, converted[0], converted[1], location)
 	}
+	if err := c.jsonPathArguments(signature.Name, converted); err != nil {
+		return nil, err
+	}
 	if err := c.jsonInZone(signature, converted, location); err != nil {
 		return nil, err
 	}

@@ -9,6 +9,8 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/coltype"
+	"skein/internal/exec/jsonpath"
+	"skein/internal/exec/scalar/jsonfn"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"
@@ -26,6 +28,25 @@ func (c *Checker) jsonInZone(s exec.Signature, args []planner.Expr, location int
 		}
 	}
 	return err
+}
+
+// jsonPathArguments checks the constant path of a function that takes a jsonpath, and replaces a
+// default time zone by the session's.
+func (c *Checker) jsonPathArguments(function string, args []planner.Expr) error {
+	if function != "jsonpath" {
+		if !strings.HasPrefix(function, "jsonb_path_") && function != "@?" && function != "@@" && function != jsonfn.QueryFunc {
+			return nil
+		}
+		args = args[1:]
+	}
+	if zone, ok := args[len(args)-1].(*planner.Literal); ok && zone.Value == "" && strings.HasSuffix(function, "_tz") {
+		args[len(args)-1] = c.Zone()
+	}
+	if path, ok := args[0].(*planner.Literal); ok && path.Value != nil {
+		_, err := jsonpath.Parse(path.Value.(string))
+		return c.report.WithLocation(err, c.report.LocationOf(path))
+	}
+	return nil
 }
 
 func containsZoned(dt arrow.DataType) bool {

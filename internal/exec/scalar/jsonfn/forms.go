@@ -44,6 +44,7 @@ type call struct {
 	value      []byte   // the text of one SQL value
 	path       [][]byte // nil for a NULL element
 	steps      int
+	paths      *pathState // of a function that runs a jsonpath
 }
 
 // form returns an overload whose kernel is run.
