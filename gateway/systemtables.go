@@ -75,6 +75,10 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	if settings, err := s.gw.sessions.Settings(ctx); err == nil { // The call has reported an ended session already.
 		state.Isolation = settings.DefaultIsolation
 	}
+	asking, _ := s.gw.sessions.Session(ctx)
+	for _, p := range asking.AllPrepared() {
+		state.Prepared = append(state.Prepared, system.PreparedStatement{Name: p.Name, Text: p.Text, At: p.At, ParamTypes: p.ParamTypes, ResultTypes: p.ResultTypes})
+	}
 	for _, q := range s.gw.queries.List() {
 		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started})
 	}

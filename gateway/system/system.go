@@ -58,6 +58,8 @@ type State struct {
 	Isolation string
 	// Temporary marks the tables of the session that asks; nil if it has none.
 	Temporary *catalog.Temporary
+	// Prepared are the statements of the session that asks.
+	Prepared []PreparedStatement
 	// Recent lists the ended statements that the user may see. It may be nil.
 	Recent func() []RecentQuery
 	// Stats has the size of a table as workers last told it.
@@ -92,7 +94,7 @@ type tableName struct{ schema, name string }
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
 	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, functionsTable},
-	informationTables, storedTables, viewTables, accessTables, roleSettingTables, pgTables, statisticsTables, []table{pgSequences},
+	informationTables, storedTables, viewTables, accessTables, roleSettingTables, pgTables, statisticsTables, []table{pgPreparedStatements, pgSequences},
 ))
 
 func byName(all []table) map[tableName]table {

@@ -68,6 +68,11 @@ func firstOperand(stmt *pgquery.SelectStmt) *pgquery.SelectStmt {
 }
 
 func (b *binder) createTableAs(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs, error) {
+	if execute := stmt.Query.GetExecuteStmt(); execute != nil {
+		return bindPrepared(b, execute, func(query *pgquery.Node) (*CreateTableAs, error) {
+			return b.createTableAs(&pgquery.CreateTableAsStmt{Query: query, Into: stmt.Into, IfNotExists: stmt.IfNotExists})
+		})
+	}
 	query := stmt.Query.GetSelectStmt()
 	if query == nil {
 		return nil, b.UnsupportedNode(stmt.Query, "CREATE TABLE AS ")

@@ -33,6 +33,13 @@ type Statement struct {
 	rewritten dialect.Rewritten // what the grammar saw
 }
 
+// WithTree returns a copy for a statement that is part of this one.
+func (s *Statement) WithTree(tree *pgquery.Node) *Statement {
+	part := *s
+	part.Tree = tree
+	return &part
+}
+
 // Position converts a location of the tree to a 1-based character of Text; a
 // negative location is unknown and yields 0.
 func (s *Statement) Position(location int32) int {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -36,7 +37,7 @@ var unknownResult = arrow.NewSchema([]arrow.Field{{Name: "?column?", Type: catal
 // script compiles a request with several statements. It runs none of them.
 func (c *Compiler) script(ctx context.Context, in *sessionctx.Scope, statements []*sql.Statement) (*Statement, error) {
 	last := len(statements) - 1
-	if statements[last].Parameterized {
+	if slices.ContainsFunc(statements, takesParameters) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "a request with several statements cannot have parameters").
 			WithHint("Send the statements one by one.")
 	}
@@ -48,7 +49,7 @@ func (c *Compiler) script(ctx context.Context, in *sessionctx.Scope, statements 
 	}
 	st := &Statement{Script: s, Bound: &sql.BoundStatement{}, Scope: in}
 	switch {
-	case !returnsRows(statements[last]):
+	case !c.endsWithRows(ctx, statements):
 	case defines:
 		st.Result, s.SchemaUnknown = unknownResult, true
 	default:

@@ -165,6 +165,18 @@ func (m *Manager) temporary(ctx context.Context) (*session.Session, *catalog.Tem
 	return opened, m.temporaryOf(opened), nil
 }
 
+// DropTemporary drops the temporary objects of a session that continues.
+func (m *Manager) DropTemporary(ctx context.Context, s *session.Session) error {
+	if !s.Temporary() {
+		return nil
+	}
+	if err := m.keeper.end(ctx, s.Name); err != nil {
+		return err
+	}
+	_, err := m.cluster.Fresh(ctx)
+	return err
+}
+
 // CheckOwner fails if a session ended while its temporary table was being created.
 // It then schedules the table's removal. Owner may be nil.
 func (m *Manager) CheckOwner(owner *session.Session) error {

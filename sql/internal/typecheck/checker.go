@@ -22,6 +22,8 @@ type Checker struct {
 	Now func(location int32) planner.Expr
 	// Rules are the numeric rules of the text that is being bound.
 	Rules catalog.NumericRules
+	// Arguments replace the parameters in the statement that an EXECUTE names.
+	Arguments []planner.Expr
 
 	report   *syntax.Reporter
 	build    *ir.Builder
@@ -59,6 +61,9 @@ func (c *Checker) Param(p *pgquery.ParamRef) (planner.Expr, error) {
 	n := int(p.Number)
 	if n < 1 || n > parse.MaxParams {
 		return nil, c.report.ErrorAt(sqlstate.UndefinedParameter, p.Location, "there is no parameter $%d", n)
+	}
+	if n <= len(c.Arguments) {
+		return c.Arguments[n-1], nil
 	}
 	for len(c.params) < n {
 		c.params = append(c.params, nil)

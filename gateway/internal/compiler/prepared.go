@@ -1,0 +1,51 @@
+package compiler
+
+import (
+	"context"
+	"slices"
+
+	"skein/sql"
+	"skein/sql/bind"
+)
+
+var _ bind.PreparedCatalog = bindCatalog{}
+
+// Prepared keeps the statement that is being bound out of the plan cache, as a setting does.
+func (c bindCatalog) Prepared(ctx context.Context, name string) (*bind.Prepare, error) {
+	c.saw.settings = true
+	return c.compiler.prepared(ctx, name)
+}
+
+func (c *Compiler) prepared(ctx context.Context, name string) (*bind.Prepare, error) {
+	s, err := c.sessions.Session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.Prepared(name)
+}
+
+// endsWithRows reports whether the last statement of a script returns rows.
+func (c *Compiler) endsWithRows(ctx context.Context, statements []*sql.Statement) bool {
+	last := statements[len(statements)-1]
+	execute := last.Tree.GetExecuteStmt()
+	if execute == nil {
+		return returnsRows(last)
+	}
+	for _, s := range slices.Backward(statements) {
+		if p := s.Tree.GetPrepareStmt(); p.GetName() == execute.Name {
+			return returnsRows(s.WithTree(p.Query))
+		}
+	}
+	p, err := c.prepared(ctx, execute.Name) // EXECUTE reports the error in its turn.
+	return err == nil && p.ResultTypes != nil
+}
+
+// takesParameters reports whether a statement of a script has parameters for the client to bind.
+// Those in a PREPARE get their values from EXECUTE.
+func takesParameters(s *sql.Statement) bool {
+	if !s.Parameterized || s.Tree.GetPrepareStmt() != nil {
+		return false
+	}
+	alone, err := sql.Parse(s.Text[s.Start:s.End])
+	return err != nil || alone[0].Parameterized
+}

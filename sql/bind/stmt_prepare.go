@@ -1,0 +1,202 @@
+package bind
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/exec"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/jsonbind"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+func init() {
+	register((*binder).prepare)
+	register((*binder).execute)
+	register((*binder).deallocate)
+	register((*binder).discard)
+}
+
+// PreparedCatalog is a Catalog that knows the prepared statements of a session.
+type PreparedCatalog interface {
+	// Prepared returns a statement, or an error if the session has none of that name. What is
+	// bound with the answer is valid for one execution in that session.
+	Prepared(ctx context.Context, name string) (*Prepare, error)
+}
+
+// Prepare is PREPARE. A session keeps it, and each EXECUTE binds its text again.
+type Prepare struct {
+	Name string
+	Text string // of the whole PREPARE statement
+	// ParamTypes and ResultTypes are SQL names. ResultTypes is nil without a result set.
+	ParamTypes, ResultTypes, ResultNames []string
+}
+
+func (p *Prepare) substitute(*substitution) (Statement, error) { return p, nil }
+
+// Deallocate removes a prepared statement, or all of them if Name is empty.
+type Deallocate struct{ Name string }
+
+func (d *Deallocate) substitute(*substitution) (Statement, error) { return d, nil }
+
+// Discard drops state of the session. All implies the others. DISCARD PLANS sets no field.
+type Discard struct{ All, Sequences, Temporary bool }
+
+func (d *Discard) substitute(*substitution) (Statement, error) { return d, nil }
+
+func (b *binder) deallocate(stmt *pgquery.DeallocateStmt) (*Deallocate, error) {
+	return &Deallocate{Name: stmt.Name}, nil
+}
+
+func (b *binder) discard(stmt *pgquery.DiscardStmt) (*Discard, error) {
+	all := stmt.Target == pgquery.DiscardMode_DISCARD_ALL
+	return &Discard{
+		All:       all,
+		Sequences: all || stmt.Target == pgquery.DiscardMode_DISCARD_SEQUENCES,
+		Temporary: all || stmt.Target == pgquery.DiscardMode_DISCARD_TEMP,
+	}, nil
+}
+
+func (b *binder) prepare(*pgquery.PrepareStmt) (*Prepare, error) {
+	p, _, err := b.checkPrepare(b.Statement())
+	return p, err
+}
+
+// checkPrepare binds a PREPARE with open parameters, and also returns their types.
+func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, params []sqltype.Type, err error) {
+	stmt := s.Tree.GetPrepareStmt()
+	var declared []arrow.DataType
+	for _, n := range stmt.Argtypes {
+		var t sqltype.Type
+		if name := n.GetTypeName(); jsonbind.IsPathType(name) {
+			t.DataType = catalog.Text
+		} else if name.Names[0].GetString_().GetSval() != "unknown" {
+			if t, err = sqltype.Resolve(b.Reporter, name); err != nil {
+				return nil, nil, err
+			}
+			t = b.Types.Declared(t)
+		}
+		declared = append(declared, t.DataType)
+	}
+	bound, err := Bind(b.Ctx, s.WithTree(stmt.Query), b.Session, b.Tables, declared)
+	if err != nil {
+		return nil, nil, err
+	}
+	p := &Prepare{Name: stmt.Name, Text: strings.Clone(strings.TrimSpace(s.Text[s.Start:s.End]))}
+	for _, dt := range bound.Params {
+		// As in PostgreSQL, a parameter has no length, precision or scale.
+		params = append(params, sqltype.Type{DataType: dt, Unbounded: sqltype.IsDecimal(dt)})
+		p.ParamTypes = append(p.ParamTypes, plainTypeName(dt))
+	}
+	for _, f := range resultFields(bound.Statement) {
+		p.ResultTypes, p.ResultNames = append(p.ResultTypes, plainTypeName(f.Type)), append(p.ResultNames, f.Name)
+	}
+	return p, params, nil
+}
+
+func plainTypeName(dt arrow.DataType) string {
+	if sqltype.IsDecimal(dt) {
+		return "numeric"
+	}
+	return catalog.TypeName(dt)
+}
+
+func resultFields(s Statement) []arrow.Field {
+	switch s := s.(type) {
+	case *Query:
+		return s.Schema.Fields()
+	case *LockRows:
+		return s.Schema.Fields()
+	case *ModifyingWith:
+		return resultFields(s.Steps[s.Main].Statement)
+	}
+	if _, returning := (Step{Statement: s}).Target(); returning != nil {
+		return returning.Schema.Fields()
+	}
+	return nil
+}
+
+func (b *binder) execute(stmt *pgquery.ExecuteStmt) (Statement, error) {
+	return bindPrepared(b, stmt, b.statement)
+}
+
+// bindPrepared calls bind with the statement that EXECUTE names. Its parameters stand for the arguments.
+func bindPrepared[S Statement](b *binder, stmt *pgquery.ExecuteStmt, bind func(*pgquery.Node) (S, error)) (none S, _ error) {
+	session, ok := b.Tables.(PreparedCatalog)
+	if !ok {
+		return none, b.Unsupported(-1, "EXECUTE outside a session")
+	}
+	kept, err := session.Prepared(b.Ctx, stmt.Name)
+	if err != nil {
+		return none, err
+	}
+	parsed, err := parse.Parse(kept.Text)
+	if err != nil {
+		return none, kept.locate(err)
+	}
+	now, params, err := b.checkPrepare(parsed[0])
+	if err != nil {
+		return none, kept.locate(err)
+	}
+	if !slices.Equal(now.ResultTypes, kept.ResultTypes) || !slices.Equal(now.ResultNames, kept.ResultNames) {
+		return none, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
+			WithHint("The result columns of %q have changed. DEALLOCATE it, and prepare it again.", stmt.Name)
+	}
+	if len(stmt.Params) != len(params) {
+		return none, sqlstate.New(sqlstate.SyntaxError, "prepared statement %q takes %d parameters, but got %d", stmt.Name, len(params), len(stmt.Params))
+	}
+	args, err := b.Scalar.Constants(stmt.Params, "an argument of EXECUTE")
+	for i := 0; i < len(args) && err == nil; i++ {
+		args[i], err = b.executeArgument(args[i], i+1, params[i])
+	}
+	if err != nil {
+		return none, err
+	}
+	parsed[0].ReplacesTable = b.ReplacesTable()
+	defer b.Enter(parsed[0])()
+	b.Types.Arguments = args
+	bound, err := bind(parsed[0].Tree.GetPrepareStmt().Query)
+	return bound, kept.locate(err)
+}
+
+// locate names the prepared statement in an error, in place of a position in its text.
+func (p *Prepare) locate(err error) error {
+	cause, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok {
+		return err
+	}
+	told := *cause
+	told.Message, told.Position = told.Message+`, in prepared statement "`+p.Name+`"`, 0
+	return &told
+}
+
+// executeArgument converts an argument to an expression that has one value in an execution.
+func (b *binder) executeArgument(e planner.Expr, ordinal int, t sqltype.Type) (planner.Expr, error) {
+	location := b.LocationOf(e)
+	switch {
+	case !typecheck.IsUntyped(e) && !sqltype.Assignable(e.Type(), t.DataType):
+		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "parameter $%d is of type %s, but its argument is of type %s",
+			ordinal, plainTypeName(t.DataType), plainTypeName(e.Type())).WithHint("Cast the argument.")
+	case querybind.NeedsSession(e):
+		return nil, b.Unsupported(location, "a sequence function in an argument of EXECUTE").WithHint("Call it in the prepared statement.")
+	case ir.Volatile(e) && (b.Statement().Parameterized || ir.HasParam(e)):
+		return nil, b.Unsupported(location, "a random value beside placeholders or the current time in EXECUTE").WithHint("Compute it in the prepared statement.")
+	}
+	e, err := b.Types.ExplicitCast(e, t, location)
+	if err != nil || ir.HasParam(e) {
+		return e, err
+	}
+	value, err := exec.EvalConst(e)
+	return value, b.WithLocation(err, location)
+}
