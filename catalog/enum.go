@@ -73,3 +73,24 @@ func parseEnum(s string) (arrow.DataType, error) {
 	}
 	return coltype.NewEnum(id, words[1], words[2], values), nil
 }
+
+// EnumName is an enum type, or the type of its arrays, as a session's pg_type has it.
+type EnumName struct {
+	Type  *Object
+	OID   int64
+	Array bool
+	// Visible says that the search path finds the type.
+	Visible bool
+}
+
+// String spells the type as format_type does.
+func (n EnumName) String() string {
+	name := n.Type.QualifiedName()
+	if n.Visible {
+		name = quoteTypeWord(n.Type.Name)
+	}
+	if n.Array {
+		name += "[]"
+	}
+	return name
+}

@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/consensus/internal/hlc"
 	"skein/consensus/internal/meta"
+	"skein/internal/base/coltype"
 	"skein/sqlstate"
 )
 
@@ -19,11 +22,18 @@ func (m *Meta) CreateTable(ctx context.Context, r meta.CreateTable) (meta.TableR
 		if c.Type == nil {
 			continue // rejected with its position by the meta group
 		}
-		if _, err := catalog.ParseType(catalog.TypeName(c.Type)); err != nil {
+		if !storable(c.Type) {
 			return meta.TableReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "column %q: type %s cannot be stored", c.Name, catalog.TypeName(c.Type))
 		}
 	}
 	return m.command(ctx, meta.CmdCreateTable, r)
+}
+
+// storable reports whether CREATE TABLE can spell a type. It cannot spell an enum inside a struct.
+func storable(dt arrow.DataType) bool {
+	leaf, _ := coltype.Leaf(dt)
+	_, err := catalog.ParseType(catalog.TypeName(dt))
+	return err == nil || coltype.IsEnum(leaf)
 }
 
 // PublishTable makes a hidden table visible.
@@ -48,7 +58,7 @@ func (m *Meta) AlterTable(ctx context.Context, r meta.AlterTable) (meta.TableRep
 		if a.Column == nil || a.Column.Type == nil {
 			continue // rejected by the meta group where it is needed
 		}
-		if _, err := catalog.ParseType(catalog.TypeName(a.Column.Type)); err != nil {
+		if !storable(a.Column.Type) {
 			return meta.TableReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "column %q: type %s cannot be stored", a.Column.Name, catalog.TypeName(a.Column.Type))
 		}
 	}

@@ -38,6 +38,9 @@ func Comments(s State) (list []bind.ObjectText) {
 			add("pg_class", tableOID(t), i+1, t.Columns[i].Comment)
 		}
 	}
+	for _, o := range s.enums() {
+		add("pg_type", enumOIDs+int64(o.ID), 0, o.Comment)
+	}
 	for _, q := range s.Meta.Sequences {
 		add("pg_class", sequenceOID(q), 0, q.Comment)
 	}

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -102,7 +103,7 @@ func fillInformationColumns(s *State, r *rows) {
 			}
 			r.add(Catalog, t.Schema, t.Name, c.Name, i+1, orNull(c.DeclaredDefault()), yesNo(c.Nullable), kind.name,
 				length, octets, precision, radix, scale, digits, nil, nil,
-				nil, nil, nil, nil, nil, nil, nil, nil, nil, Catalog, ImplicitSchema, kind.udt, nil, nil, nil, nil,
+				nil, nil, nil, nil, nil, nil, nil, nil, nil, Catalog, cmp.Or(kind.schema, ImplicitSchema), kind.udt, nil, nil, nil, nil,
 				strconv.Itoa(i+1), "NO", yesNo(c.Identity != ""), g.identity, g.start, g.increment, g.maximum, g.minimum,
 				yesNo(g.cycle), g.generated, orNull(c.Generated), yesNo(!t.ReadOnly()))
 		}

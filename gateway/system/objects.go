@@ -79,6 +79,7 @@ func keyOID(t *catalog.Table) int64 { return keyOIDs + tableOID(t) }
 type sqlType struct {
 	name     string // of the standard, as information_schema has it
 	udt      string // PostgreSQL's name
+	schema   string // of an enum type
 	oid      int64
 	item     int64  // the identifier of an array's elements
 	length   int64  // of values in bytes, -1 if they differ
@@ -125,6 +126,8 @@ func typeOf(c *catalog.Column) sqlType {
 		}
 		out.digits = 3 * int64(t.Unit)
 		return out
+	case *coltype.EnumType:
+		return enumType(t)
 	case *coltype.JSONType:
 		if c.Type == catalog.JSONB {
 			return jsonbType
@@ -157,7 +160,8 @@ func itemOf(c *catalog.Column) *catalog.Column {
 
 // arrayOf is the type of the arrays of a type, of any number of dimensions.
 func arrayOf(item sqlType) sqlType {
-	return sqlType{udt: "_" + item.udt, oid: catalog.PostgresArrayOID(item.oid), item: item.oid, length: -1, category: "A"}
+	oid := cmp.Or(catalog.PostgresArrayOID(item.oid), enumArrayOIDs+item.oid)
+	return sqlType{udt: "_" + item.udt, schema: item.schema, oid: oid, item: item.oid, length: -1, category: "A"}
 }
 
 // allTypes are the types of pg_type, by identifier.

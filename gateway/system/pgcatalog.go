@@ -49,7 +49,7 @@ var pgTables = []table{
 	defineIn(ImplicitSchema, "pg_stat_activity", fillActivity, slices.Concat(texts("datname usename application_name state query_id query"), []catalog.Column{moment("query_start")})...),
 	defineIn(ImplicitSchema, "pg_description", fillDescription, slices.Concat(numbers("objoid classoid objsubid"), texts("description"))...),
 	defineIn(ImplicitSchema, "pg_shdescription", fillSharedDescription, slices.Concat(numbers("objoid classoid"), texts("description"))...),
-	defineIn(ImplicitSchema, "pg_enum", noRows, slices.Concat(numbers("oid enumtypid enumsortorder"), texts("enumlabel"))...),
+	defineIn(ImplicitSchema, "pg_enum", fillEnum, slices.Concat(numbers("oid enumtypid enumsortorder"), texts("enumlabel"))...),
 	defineIn(ImplicitSchema, "pg_inherits", noRows, numbers("inhrelid inhparent inhseqno")...),
 	defineIn(ImplicitSchema, "pg_depend", fillDepend, slices.Concat(numbers("classid objid objsubid refclassid refobjid refobjsubid"), texts("deptype"))...),
 	defineIn(ImplicitSchema, "pg_trigger", noRows, slices.Concat(numbers("oid tgrelid tgfoid"), texts("tgname tgenabled"))...),
@@ -152,6 +152,7 @@ func fillType(s *State, r *rows) {
 		r.add(t.oid, t.udt, catalogOID, ownerOID, t.length, t.length > 0 && t.length <= 8, "b", t.category, false, true, ",",
 			0, t.item, catalog.PostgresArrayOID(t.oid), t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
 	}
+	fillEnumTypes(s, r)
 	for _, t := range s.relations() {
 		r.add(rowTypeOIDs+tableOID(t), t.Name, schemaOID(t.Schema), roleOID(t.ACL.OwnerName()), -1, false, "c", "C", false, true, ",",
 			tableOID(t), 0, 0, "record_in", "record_out", false, 0, -1, 0, 0, nil)

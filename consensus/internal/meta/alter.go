@@ -94,7 +94,7 @@ func (s *State) alterTable(r *AlterTable) response {
 	if !changed {
 		return s.accepted(record.Table)
 	}
-	if err := cmp.Or(tablecheck.Table(&t), s.checkTTL(r.ID, &t)); err != nil {
+	if err := cmp.Or(tablecheck.Table(&t), s.checkTTL(r.ID, &t), s.updateEnums(&t)); err != nil {
 		return rejected(err)
 	}
 	children, err := s.followParent(r.ID, &t, r.Definition != nil && r.Definition.Cascade)

@@ -38,6 +38,9 @@ func (s *State) dropRelations(r *DropRelations) response {
 			return rejected(sqlstate.New(sqlstate.UndefinedObject, "another statement has dropped the function or type"))
 		}
 	}
+	if err := s.restrictEnums(ids); err != nil {
+		return rejected(err)
+	}
 	if err := s.restrict(ids...); err != nil && !r.Cascade {
 		return rejected(err)
 	}

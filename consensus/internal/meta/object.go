@@ -81,6 +81,9 @@ func (s *State) defineObject(r *DefineObject) response {
 	if err := cmp.Or(tablecheck.Name(string(o.Kind()), o.Name), s.checkSchema(&catalog.Table{Schema: o.Schema}), s.checkObject(&o)); err != nil {
 		return rejected(err)
 	}
+	if err := s.followEnum(old, &o); err != nil {
+		return rejected(err)
+	}
 	if o.ID == 0 {
 		o.ID = catalog.ObjectID(s.counters.NextTable)
 		s.counters.NextTable++

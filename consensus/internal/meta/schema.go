@@ -111,6 +111,9 @@ func (s *State) dropSchema(r *DropSchema) response {
 		}
 		tables = append(tables, catalog.TableID(o.ID))
 	}
+	if err := s.restrictEnums(tables); err != nil {
+		return rejected(err)
+	}
 	s.counters.Version++
 	if s.now == 0 { // The entries of earlier releases replay as they did.
 		s.removeSequences(sequences)

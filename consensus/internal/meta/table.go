@@ -72,6 +72,11 @@ func (s *State) createTable(r *CreateTable) response {
 	if t.View != nil && (!t.View.Materialized || !r.Hidden) {
 		return rejected(sqlstate.New(sqlstate.InvalidTableDefinition, "table %s has a query, but is no hidden materialized view", t.QualifiedName()))
 	}
+	if !r.Hidden {
+		if err := s.updateEnums(&t); err != nil {
+			return rejected(err)
+		}
+	}
 	if t.Keyless() && len(t.Tablets) > 1 {
 		return rejected(sqlstate.New(sqlstate.InvalidTableDefinition, "keyless table %s must be created with one tablet", t.QualifiedName()))
 	}
@@ -122,7 +127,7 @@ func (s *State) publishTable(r *PublishTable) response {
 	}
 	t := *record.Table
 	t.Schema, t.Name = cmp.Or(r.Schema, t.Schema), cmp.Or(r.Name, t.Name)
-	if err := s.checkSchema(&t); err != nil {
+	if err := cmp.Or(s.checkSchema(&t), s.updateEnums(&t)); err != nil {
 		return rejected(err)
 	}
 	name := tableName{t.Schema, t.Name}

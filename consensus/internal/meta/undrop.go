@@ -147,6 +147,10 @@ func (s *State) undropTable(r *UndropTable) response {
 	if err := cmp.Or(tablecheck.Table(&t), s.tables.checkCapacity()); err != nil {
 		return rejected(err)
 	}
+	left := &Undropped{}
+	if err := s.undropEnums(&t, r.Actor, left); err != nil {
+		return rejected(err)
+	}
 	s.counters.Version++
 	if t.ACL.OwnerName() == privilege.Nobody {
 		t.ACL = t.ACL.WithOwner(privilege.Table, r.Actor)
@@ -158,7 +162,6 @@ func (s *State) undropTable(r *UndropTable) response {
 	}
 	// Writers from before the drop have an older epoch.
 	t.Version, t.WriteEpoch, t.Defined = s.counters.Version, s.counters.Version, s.now
-	left := &Undropped{}
 	s.renameIndexes(&t, left)
 	s.sortForeignKeys(&t, old.Retired.Referrers, left)
 	owned := s.relinkSequences(&t, old.Retired.Sequences, left)

@@ -99,7 +99,7 @@ func (s *State) createView(r *CreateView) response {
 	v := *r.View
 	v.Columns = slices.Clone(v.Columns)
 	v.AssignColumnIDs()
-	if err := cmp.Or(tablecheck.Table(&v), s.checkSchema(&v), s.checkSources(&v), s.tables.checkCapacity()); err != nil {
+	if err := cmp.Or(tablecheck.Table(&v), s.checkSchema(&v), s.checkSources(&v), s.updateEnums(&v), s.tables.checkCapacity()); err != nil {
 		return rejected(err)
 	}
 	name := tableName{v.Schema, v.Name}

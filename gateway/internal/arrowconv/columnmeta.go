@@ -48,7 +48,7 @@ func searchable(dt arrow.DataType) bool { return !arrow.IsNested(dt.ID()) }
 // BaseTypeName returns the SQL name of a type without its parameters.
 func BaseTypeName(dt arrow.DataType) string {
 	name := catalog.TypeName(dt)
-	if arrow.IsNested(dt.ID()) {
+	if arrow.IsNested(dt.ID()) || coltype.IsEnum(dt) {
 		return name
 	}
 	name, _, _ = strings.Cut(name, "(")

@@ -102,7 +102,9 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 		if err != nil {
 			return nil, err
 		}
-		return t.At(at), c.requirePast(snap.Meta, t, schema)
+		past := t.At(at)
+		past.Columns = c.in.Catalog(snap).ColumnsWithEnums(t.Columns)
+		return past, c.requirePast(snap.Meta, t, schema)
 	}
 	return nil, cmp.Or(access.Schema(schema, privilege.Usage), missing)
 }

@@ -44,6 +44,11 @@ func dropObjects(ctx context.Context, e *Executor, b *bind.DropObjects) error {
 		}
 		request.Objects = append(request.Objects, o.ID)
 	}
+	if statements := columnDrops(ctx, e, b); statements != nil {
+		return dropWithColumns(ctx, e, statements, func(ctx context.Context) error {
+			return txn.From(ctx).Define(ctx, consensus.CatalogChange{Drop: &request})
+		})
+	}
 	switch in := txn.From(ctx); {
 	case len(b.Objects) == 0:
 		return nil

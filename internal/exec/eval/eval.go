@@ -267,7 +267,9 @@ func (c *compiler) cast(x *planner.Cast) (node, error) {
 	if from.ID() == arrow.NULL {
 		return n, nil // without a kernel the result is NULL
 	}
-	n.fn.Total = coltype.IsEnum(from)
+	if coltype.HasEnum(from) { // The plan has the statement's labels, and a scan may have older ones.
+		from, n.fn.Total = x.Arg.Type(), coltype.IsEnum(from)
+	}
 	if n.fn.Kernel, err = casts.Kernel(from, to); err != nil {
 		return nil, err
 	}

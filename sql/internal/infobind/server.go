@@ -44,7 +44,9 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{2, 3, func(b *Binder, args []planner.Expr, _ int32) (planner.Expr, error) {
 			return b.types.Convert(args[0], catalog.Text)
 		}}, true
-	case "pg_type_is_visible", "pg_function_is_visible":
+	case "pg_type_is_visible":
+		return infoFunc{1, 1, (*Binder).typeIsVisible}, true
+	case "pg_function_is_visible":
 		return infoFunc{1, 1, constantly(true)}, true
 	case "format_type":
 		return infoFunc{2, 2, (*Binder).formatType}, true
@@ -67,6 +69,9 @@ func constantly(value any) func(*Binder, []planner.Expr, int32) (planner.Expr, e
 // ServerCall applies a function about the server or the session to bound arguments. It
 // returns nil for other functions.
 func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
+	if name == "pg_typeof" && len(args) == 1 {
+		return b.enumTypeOf(args[0], location), nil
+	}
 	fn, ok := infoFuncs(name)
 	if !ok {
 		return nil, nil
@@ -129,6 +134,9 @@ func (b *Binder) formatType(args []planner.Expr, location int32) (planner.Expr, 
 		}
 		add(t.OID, "")
 		add(t.ArrayOID, "[]")
+	}
+	for _, n := range b.enumNames() {
+		out.Whens = append(out.Whens, planner.When{Cond: call("=", oid, number(n.OID)), Then: text(n.String())})
 	}
 	if failed != nil {
 		return nil, failed

@@ -62,6 +62,7 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b.Scalar.objects, _ = tables.(infobind.ObjectCatalog)
 	b.Scalar.settings, _ = tables.(infobind.SettingCatalog)
 	b.Scalar.schemaObjects, _ = tables.(SchemaObjectCatalog)
+	b.FindType = b.Scalar.findType
 	b.Scalar.access, _ = tables.(AccessCatalog)
 	b.Decorrelator = decorrelate.New(ctx, b.Reporter, b.Build, func(n *planner.Limit) bool {
 		_, parameterized := b.Limits[n]

@@ -1,6 +1,7 @@
 package querybind
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -14,7 +15,11 @@ import (
 )
 
 // BackupCatalog is a Catalog that wants to know whether a statement reads skein.stored_rows.
-type BackupCatalog interface{ NoteBackup() }
+type BackupCatalog interface {
+	NoteBackup()
+	// WithSnapshotLabels returns a table whose enum types are those of the transaction's snapshot.
+	WithSnapshotLabels(context.Context, *catalog.Table) (*catalog.Table, error)
+}
 
 // storedRowsCall returns the call of a FROM entry skein.stored_rows(table_id), or nil.
 func storedRowsCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
@@ -47,6 +52,10 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 	}
 	if backups, ok := b.Tables.(BackupCatalog); ok {
 		backups.NoteBackup()
+		var err error
+		if t, err = backups.WithSnapshotLabels(b.Ctx, t); err != nil {
+			return nil, err
+		}
 	}
 	_, projection := TableRelation(t, call.Location)
 	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append(projection, planner.TabletColumn, planner.RowIDColumn)}

@@ -1,8 +1,12 @@
 package querybind
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/internal/privilege"
@@ -47,6 +51,19 @@ func (b *ExprBinder) FindObjects(kind privilege.Kind, name []string, location in
 	}
 	found, err := b.schemaObjects.ObjectsNamed(kind, schema, name[n-1])
 	return found, b.WithLocation(err, location)
+}
+
+// findType returns the enum type that a name means, or nil. A definition needs USAGE on it.
+func (b *ExprBinder) findType(name []string, location int32) (arrow.DataType, error) {
+	found, err := b.FindObjects(privilege.Type, name, location)
+	if len(found) == 0 {
+		return nil, err
+	}
+	switch b.Statement().Tree.GetNode().(type) {
+	case *pgquery.Node_CreateStmt, *pgquery.Node_AlterTableStmt, *pgquery.Node_CreateTableAsStmt, *pgquery.Node_ViewStmt, *pgquery.Node_CreateFunctionStmt:
+		err = b.schemaObjects.RequireObject(found[0], privilege.Usage)
+	}
+	return found[0].EnumType(), cmp.Or(err, b.UseObject(found[0], location))
 }
 
 // UseObject records that the name at a location means an object. It checks EXECUTE on a function.

@@ -4,7 +4,9 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
@@ -74,7 +76,7 @@ func (b *ExprBinder) DefaultValue(n *pgquery.Node, column *catalog.Column) (plan
 
 // ColumnValue binds an expression and converts it to the type of a column.
 func (b *ExprBinder) ColumnValue(n *pgquery.Node, column *catalog.Column, c *ExprContext) (planner.Expr, error) {
-	e, err := b.Expr(n, c)
+	e, err := b.storedExpr(n, c, *column)
 	if err != nil {
 		return nil, err
 	}
@@ -84,9 +86,33 @@ func (b *ExprBinder) ColumnValue(n *pgquery.Node, column *catalog.Column, c *Exp
 	return b.build.Fold(e)
 }
 
+// storedExpr binds an expression of a table's definition. Without a catalog, it knows the enum types
+// of the given columns and of the table in its context.
+func (b *ExprBinder) storedExpr(n *pgquery.Node, c *ExprContext, columns ...catalog.Column) (planner.Expr, error) {
+	if b.FindType == nil {
+		b.FindType = func(name []string, location int32) (arrow.DataType, error) {
+			types := catalog.EnumsOf(columns)
+			for _, r := range c.Scope.Relations {
+				types = append(types, catalog.EnumsOf(r.table.Columns)...)
+			}
+			for _, e := range types {
+				if slices.Equal(name, []string{e.Schema, e.TypeName}) {
+					return e, nil
+				}
+			}
+			if len(name) == 1 {
+				return nil, nil
+			}
+			return nil, b.Unsupported(location, "a cast to %s without a column of that type", strings.Join(name, ".")).
+				WithHint("A default may name the enum type of its column. Other expressions may name those of their table.")
+		}
+	}
+	return b.Expr(n, c)
+}
+
 // CheckCondition binds the condition of a CHECK constraint.
 func (b *ExprBinder) CheckCondition(n *pgquery.Node, t *catalog.Table) (planner.Expr, error) {
-	e, err := b.Expr(n, RowContext(t, "a CHECK constraint"))
+	e, err := b.storedExpr(n, RowContext(t, "a CHECK constraint"))
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +121,7 @@ func (b *ExprBinder) CheckCondition(n *pgquery.Node, t *catalog.Table) (planner.
 
 // IndexExpr binds a part of an index's key, or its predicate.
 func (b *ExprBinder) IndexExpr(n *pgquery.Node, t *catalog.Table, predicate bool) (planner.Expr, error) {
-	e, err := b.Expr(n, RowContext(t, "an index"))
+	e, err := b.storedExpr(n, RowContext(t, "an index"))
 	if err == nil && predicate {
 		e, err = b.types.ToBoolean(e, "WHERE")
 	} else if err == nil {

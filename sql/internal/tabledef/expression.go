@@ -66,6 +66,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text strin
 		}
 		call.Args[0] = canonical.GetFuncCall().Args[0]
 	}
+	b.qualifyEnums(n)
 	text, err = parse.FormatExpr(n)
 	return text, false, err
 }
@@ -86,6 +87,7 @@ func (c *creation) rowSQL(n *pgquery.Node) (text string, ids []int, err error) {
 			ids = append(ids, id)
 		}
 	}
+	c.qualifyEnums(n)
 	text, err = parse.FormatExpr(n)
 	return text, ids, err
 }
@@ -124,7 +126,7 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 			WithHint("Use a DEFAULT for a value that does not follow from the row.")
 	}
 	text, ids, err := c.rowSQL(n)
-	if err != nil {
+	if err := cmp.Or(err, c.ignoresLabels(n, e, what)); err != nil {
 		return err
 	}
 	for _, id := range ids {

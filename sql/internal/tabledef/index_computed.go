@@ -127,7 +127,7 @@ func (c *creation) immutable(n *pgquery.Node, predicate bool) (planner.Expr, err
 		return nil, c.ErrorAt(sqlstate.InvalidObjectDefinition, syntax.Location(n), "the expressions of an index must be immutable").
 			WithHint("They cannot read the clock, the session, the catalog or random numbers.")
 	}
-	return e, nil
+	return e, c.ignoresLabels(n, e, "an index")
 }
 
 // checkComputed checks a computed index against the present types of its columns.

@@ -1,0 +1,228 @@
+package catalog
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/base/coltype"
+	"skein/internal/base/sqllex"
+	"skein/sqlstate"
+)
+
+// A column has a copy of its enum type. The SQL in a table's definition spells names and labels as
+// those copies do, so a worker binds it without a catalog, and an outdated descriptor stays consistent.
+
+// EnumType returns the type that an object with an Enum defines.
+func (o *Object) EnumType() *coltype.EnumType {
+	return coltype.NewEnum(uint64(o.ID), o.Schema, o.Name, o.Enum.Values)
+}
+
+// EnumsOf returns the enum types of some columns, each once.
+func EnumsOf(columns []Column) (types []*coltype.EnumType) {
+	for i := range columns {
+		for _, e := range coltype.Enums(columns[i].Type) {
+			if !slices.ContainsFunc(types, func(known *coltype.EnumType) bool { return known.Object == e.Object }) {
+				types = append(types, e)
+			}
+		}
+	}
+	return types
+}
+
+// Enum returns the column's copy of an enum type, or nil.
+func (c *Column) Enum(id ObjectID) *coltype.EnumType {
+	for _, e := range coltype.Enums(c.Type) {
+		if e.Object == uint64(id) {
+			return e
+		}
+	}
+	return nil
+}
+
+// RenamedLabels maps the labels of one version of a type to the different ones that another version
+// has for the same values. It reports false if that version lacks a value.
+func RenamedLabels(was, now []coltype.EnumValue) (renamed map[string]string, ok bool) {
+	renamed = map[string]string{}
+	for _, v := range was {
+		at, found := slices.BinarySearchFunc(now, v.Key, func(v coltype.EnumValue, key string) int { return strings.Compare(v.Key, key) })
+		if !found {
+			return nil, false
+		}
+		if now[at].Label != v.Label {
+			renamed[v.Label] = now[at].Label
+		}
+	}
+	return renamed, true
+}
+
+// ColumnsWithEnum returns a copy of columns that has another version of an enum type. Constant
+// defaults keep their values. Other SQL is not changed.
+func ColumnsWithEnum(columns []Column, now *coltype.EnumType) []Column {
+	columns = slices.Clone(columns)
+	for i := range columns {
+		c := &columns[i]
+		was := c.Enum(ObjectID(now.Object))
+		if was == nil {
+			continue
+		}
+		renamed, _ := RenamedLabels(was.Values, now.Values)
+		c.Default, _ = relabel(c.Default, renamed)
+		c.Missing, _ = relabel(c.Missing, renamed)
+		c.Type = coltype.MapEnums(c.Type, func(e *coltype.EnumType) arrow.DataType {
+			if e.Object == now.Object {
+				return now
+			}
+			return e
+		})
+	}
+	return columns
+}
+
+// WithEnums returns the relation with the present versions of its enum types, or t itself if it has
+// them. It fails if a type is gone, or if an expression may spell a label that was renamed.
+func (t *Table) WithEnums(object func(ObjectID) *Object) (*Table, *sqlstate.Error) {
+	out, names := *t, map[string]string{}
+	for i := range t.Columns {
+		for _, was := range coltype.Enums(t.Columns[i].Type) {
+			o := object(ObjectID(was.Object))
+			if o == nil || o.Enum == nil {
+				return nil, sqlstate.New(sqlstate.UndefinedObject, "type %s of column %q was dropped", TypeName(was), t.Columns[i].Name)
+			}
+			if o.Schema == was.Schema && o.Name == was.TypeName && slices.Equal(o.Enum.Values, was.Values) {
+				continue
+			}
+			renamed, ok := RenamedLabels(was.Values, o.Enum.Values)
+			if !ok {
+				return nil, sqlstate.New(sqlstate.ObjectNotInState, "%s lacks values that column %q may have", o, t.Columns[i].Name)
+			}
+			if err := t.checkLabels(o, renamed); err != nil {
+				return nil, err
+			}
+			if len(names) == 0 {
+				out.Columns = slices.Clone(t.Columns)
+			}
+			out.Columns[i] = ColumnsWithEnum(out.Columns[i:i+1], o.EnumType())[0]
+			names[qualifiedEnumName(was)] = o.QualifiedName()
+		}
+	}
+	if len(names) == 0 {
+		return t, nil
+	}
+	return out.WithTypeNames(names), nil
+}
+
+// WithTypeNames returns a copy of a table whose expressions cast to other types. names maps qualified names.
+func (t *Table) WithTypeNames(names map[string]string) *Table {
+	return t.mapExpressions(func(_ string, _ *Column, sql string) string { return RenameTypes(sql, names) })
+}
+
+// mapExpressions returns a copy of a table in which f has replaced the SQL of each expression.
+// defaultOf is nil unless that is a default.
+func (t *Table) mapExpressions(f func(what string, defaultOf *Column, sql string) string) *Table {
+	out := *t
+	out.Columns, out.Checks, out.Indexes = slices.Clone(t.Columns), slices.Clone(t.Checks), slices.Clone(t.Indexes)
+	for i := range out.Columns {
+		c := &out.Columns[i]
+		c.Default = f("the default of column "+QuoteIdent(c.Name), c, c.Default)
+		c.Generated = f("generated column "+QuoteIdent(c.Name), nil, c.Generated)
+	}
+	for i, check := range out.Checks {
+		out.Checks[i].Expr = f("constraint "+QuoteIdent(check.Name), nil, check.Expr)
+	}
+	for i, x := range out.Indexes {
+		out.Indexes[i], _ = x.Rewritten(func(sql string) (string, error) { return f("index "+QuoteIdent(x.Name), nil, sql), nil })
+	}
+	return &out
+}
+
+func (t *Table) checkLabels(o *Object, renamed map[string]string) (err *sqlstate.Error) {
+	t.mapExpressions(func(what string, defaultOf *Column, sql string) string {
+		if _, constant := relabel(sql, nil); defaultOf == nil || !constant && defaultOf.Enum(o.ID) != nil {
+			err = cmp.Or(err, CheckLabels(sql, what+" of "+t.QualifiedName(), o, renamed))
+		}
+		return sql
+	})
+	return err
+}
+
+// CheckLabels fails if a string in stored SQL may stand for a label that is renamed. what names the SQL's owner.
+func CheckLabels(sql, what string, o *Object, renamed map[string]string) *sqlstate.Error {
+	for _, label := range slices.Sorted(maps.Keys(renamed)) {
+		if spells(sql, label) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "label %q of %s cannot become %q, because %s spells it", label, o, renamed[label], what).
+				WithHint("While the label is %q, drop what spells it. Create that again after the rename.", label)
+		}
+	}
+	return nil
+}
+
+// spells reports whether a string in sql may be a label, or an array or a document that has it.
+func spells(sql, label string) bool {
+	bare := strings.NewReplacer(`'`, "", `"`, "", `\`, "").Replace
+	tokens := tokensOf(sql)
+	for i, t := range tokens {
+		if t.Kind != sqllex.String {
+			continue
+		}
+		text, plain := unquote(t.Text)
+		unicode := i > 0 && tokens[i-1].Text == "&"
+		switch {
+		case (unicode || !plain) && strings.ContainsAny(t.Text, "\\\n"): // escapes and continuations are not decoded
+			return true
+		case plain && text == label, (!plain || strings.ContainsAny(text, "{[(")) && strings.Contains(bare(t.Text), bare(label)):
+			return true
+		}
+	}
+	return false
+}
+
+// relabel renames the labels in a constant default of an enum or an array of enums. It reports
+// false for other SQL, which it returns as it is.
+func relabel(sql string, renamed map[string]string) (_ string, constant bool) {
+	out := sql
+	for _, t := range slices.Backward(tokensOf(sql)) {
+		text, plain := unquote(t.Text)
+		if label, ok := renamed[text]; ok && plain {
+			out = out[:t.Start] + quoteString(label) + out[t.End():]
+		} else if !plain && !slices.Contains([]string{"array", "null", "text", "[", "]", ",", ":"}, t.Text) {
+			return sql, false
+		}
+	}
+	return out, true
+}
+
+// RenameTypes replaces qualified names of types in the casts of an expression.
+func RenameTypes(sql string, names map[string]string) string {
+	tokens := tokensOf(sql)
+	for i := len(tokens) - 3; i > 0; i-- {
+		if before := tokens[i-1].Text; tokens[i+1].Text != "." || before != ":" && !strings.EqualFold(before, "as") {
+			continue
+		}
+		if parts := sqllex.SplitName(tokens[i].Text + "." + tokens[i+2].Text); len(parts) == 2 {
+			if name, ok := names[quoteTypeWord(parts[0])+"."+quoteTypeWord(parts[1])]; ok {
+				sql = sql[:tokens[i].Start] + name + sql[tokens[i+2].End():]
+			}
+		}
+	}
+	return sql
+}
+
+func tokensOf(sql string) (tokens []sqllex.Token) {
+	lexer := sqllex.New(sql)
+	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
+		tokens = append(tokens, t)
+	}
+	return tokens
+}
+
+func quoteString(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+
+// unquote reverses quoteString, and reports false for any other token.
+func unquote(token string) (text string, ok bool) {
+	text = strings.ReplaceAll(strings.TrimSuffix(strings.TrimPrefix(token, "'"), "'"), "''", "'")
+	return text, quoteString(text) == token
+}

@@ -1,0 +1,184 @@
+package meta
+
+import (
+	"cmp"
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/sqlstate"
+)
+
+// Invariant: the columns of visible relations and of functions have the present versions of their
+// enum types. A hidden table may have a transaction's version, and is updated when it is published.
+
+// updateEnums gives a relation that is about to become visible the present versions of its types.
+func (s *State) updateEnums(t *catalog.Table) *sqlstate.Error {
+	current, err := t.WithEnums(s.object)
+	if err == nil {
+		*t = *current
+	}
+	return err
+}
+
+// enumColumn returns the first of some columns that has a type, or -1.
+func enumColumn(columns []catalog.Column, id catalog.ObjectID) int {
+	return slices.IndexFunc(columns, func(c catalog.Column) bool { return c.Enum(id) != nil })
+}
+
+// followEnum updates all that uses a type which is about to become o. After an error, nothing has changed.
+func (s *State) followEnum(old, o *catalog.Object) *sqlstate.Error {
+	if old == nil || o.Enum == nil {
+		return nil
+	}
+	renamed, ok := catalog.RenamedLabels(old.Enum.Values, o.Enum.Values)
+	if !ok {
+		return sqlstate.New(sqlstate.InvalidObjectDefinition, "%s cannot lose a value", o)
+	}
+	users := s.tables.relations(func(r *tableRecord) bool {
+		return (!r.Hidden || r.Retired != nil) && enumColumn(r.Table.Columns, o.ID) >= 0
+	})
+	if err := s.checkReaderLabels(o, renamed, users); err != nil {
+		return err
+	}
+	object := func(id catalog.ObjectID) *catalog.Object {
+		if id == o.ID {
+			return o
+		}
+		return s.object(id)
+	}
+	var changed []tableRecord
+	for _, id := range users {
+		r := *cmp.Or(s.tables.byID[id], s.tables.views[id])
+		switch t, err := r.Table.WithEnums(object); {
+		case err != nil && r.Retired == nil: // UNDROP reports that of a retired table.
+			return err
+		case err == nil && t != r.Table:
+			r.Table = t
+			changed = append(changed, r)
+		}
+	}
+	for _, r := range changed {
+		if len(r.Table.Checks) > 0 && r.Retired == nil { // Only a check can make a worker read its own copy of the labels.
+			r.Table.Version = s.counters.Version + 1
+		}
+		s.tables.store(&r)
+	}
+	if old.QualifiedName() != o.QualifiedName() {
+		for _, r := range changed {
+			s.retypeReaders(r.Table)
+		}
+	}
+	s.retypeFunctions(old, o)
+	return nil
+}
+
+// checkReaderLabels refuses to rename a label that a view or function may spell.
+func (s *State) checkReaderLabels(o *catalog.Object, renamed map[string]string, users []catalog.TableID) *sqlstate.Error {
+	for _, id := range s.withDependents(append([]catalog.TableID{catalog.TableID(o.ID)}, users...)...) {
+		var texts []string
+		if v := s.tables.relation(id); v != nil && v.View != nil {
+			texts = append(texts, v.View.Query)
+		} else if f := s.object(catalog.ObjectID(id)); f != nil && f.Function != nil {
+			texts = append(texts, f.Function.Body.Query)
+			for _, p := range f.Function.Params {
+				texts = append(texts, p.Default)
+			}
+		}
+		for _, text := range texts {
+			if err := catalog.CheckLabels(text, s.describe(id), o, renamed); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// retypeFunctions gives the parameters and results of functions the new version of a type.
+func (s *State) retypeFunctions(old, o *catalog.Object) {
+	for _, stored := range s.objectList() {
+		if stored.Function == nil || enumColumn(slices.Concat(stored.Function.Params, stored.Function.Results), o.ID) < 0 {
+			continue
+		}
+		user, f := *stored, *stored.Function
+		f.Params, f.Results = catalog.ColumnsWithEnum(f.Params, o.EnumType()), catalog.ColumnsWithEnum(f.Results, o.EnumType())
+		for i, p := range f.Params {
+			f.Params[i].Default = catalog.RenameTypes(p.Default, map[string]string{old.QualifiedName(): o.QualifiedName()})
+		}
+		user.Function = &f
+		user.Revision++
+		s.putObject(&user)
+	}
+}
+
+// restrictEnums refuses to drop a type while a table that stays has a column of it. That holds with
+// CASCADE too, because only a gateway knows what else depends on a column.
+func (s *State) restrictEnums(ids []catalog.TableID) *sqlstate.Error {
+	for _, id := range ids {
+		o := s.object(catalog.ObjectID(id))
+		if o == nil || o.Enum == nil {
+			continue
+		}
+		if users := s.tables.matching(func(r *tableRecord) bool {
+			return !r.Hidden && r.Table.View == nil && enumColumn(r.Table.Columns, o.ID) >= 0 && !slices.Contains(ids, r.Table.ID)
+		}); len(users) > 0 {
+			t := s.tables.relation(users[0])
+			return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because column %q of table %s depends on it", o, t.Columns[enumColumn(t.Columns, o.ID)].Name, t.QualifiedName()).
+				WithHint("Use DROP TYPE ... CASCADE to drop the column too, or change the column's type.")
+		}
+	}
+	return nil
+}
+
+// undropEnums is updateEnums for a table that comes back. Its dropped types come back in its schema.
+func (s *State) undropEnums(t *catalog.Table, actor string, left *Undropped) *sqlstate.Error {
+	var revived []*catalog.Object
+	taken := func(name string) bool {
+		return slices.ContainsFunc(append(s.objectList(), revived...), func(o *catalog.Object) bool { return o.Enum != nil && o.Schema == t.Schema && o.Name == name })
+	}
+	owner := t.ACL.OwnerName()
+	if owner == privilege.Nobody {
+		owner = actor
+	}
+	for _, e := range catalog.EnumsOf(t.Columns) {
+		if s.object(catalog.ObjectID(e.Object)) != nil {
+			continue
+		}
+		o := &catalog.Object{
+			ID: catalog.ObjectID(e.Object), Schema: t.Schema, Name: e.TypeName, Revision: s.counters.Version, // above its earlier ones
+			ACL: s.policy.OrInitial().NewACL(privilege.Type, owner, t.Schema), Enum: &catalog.Enum{Values: e.Values},
+		}
+		if taken(o.Name) {
+			o.Name = catalog.DerivedName(t.Name, "enum", taken)
+		}
+		if err := s.checkObject(o); err != nil {
+			return err
+		}
+		revived = append(revived, o)
+		left.notef("type %s was dropped, and came back as %s", catalog.QualifiedTypeName(e), o.QualifiedName())
+	}
+	current, err := t.WithEnums(func(id catalog.ObjectID) *catalog.Object {
+		if at := slices.IndexFunc(revived, func(o *catalog.Object) bool { return o.ID == id }); at >= 0 {
+			return revived[at]
+		}
+		return s.object(id)
+	})
+	if err != nil {
+		return err
+	}
+	*t = *current
+	for _, o := range revived {
+		s.putObject(o)
+	}
+	return nil
+}
+
+// ColumnsWithEnums returns columns with the snapshot's versions of the enum types that it has.
+func (s *MetaSnapshot) ColumnsWithEnums(columns []catalog.Column) []catalog.Column {
+	for _, e := range catalog.EnumsOf(columns) {
+		if o := s.Object(catalog.ObjectID(e.Object)); o != nil {
+			columns = catalog.ColumnsWithEnum(columns, o.EnumType())
+		}
+	}
+	return columns
+}

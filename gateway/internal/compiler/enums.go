@@ -1,0 +1,31 @@
+package compiler
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/gateway/system"
+	"skein/internal/privilege"
+)
+
+func (c bindCatalog) EnumNames() []catalog.EnumName {
+	return system.EnumNames(c.state(), func(o *catalog.Object) bool {
+		found, _ := c.ObjectsNamed(privilege.Type, "", o.Name) // Only a named schema can be refused.
+		return len(found) > 0 && found[0].ID == o.ID
+	})
+}
+
+// WithSnapshotLabels implements bind.BackupCatalog.
+func (c bindCatalog) WithSnapshotLabels(ctx context.Context, t *catalog.Table) (*catalog.Table, error) {
+	in, err := c.compiler.sessions.Transaction(ctx)
+	if len(catalog.EnumsOf(t.Columns)) == 0 {
+		return t, err
+	}
+	c.saw.settings = true // The plan holds for one transaction.
+	if in == nil {
+		return t, err
+	}
+	then := *t
+	then.Columns = in.SnapshotCatalog().ColumnsWithEnums(t.Columns)
+	return &then, nil
+}

@@ -1,0 +1,51 @@
+package statement
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/gateway/internal/txn"
+	"skein/sql/bind"
+)
+
+// columnDrops returns the statements by which DROP TYPE ... CASCADE drops the columns of its types.
+func columnDrops(ctx context.Context, e *Executor, b *bind.DropObjects) (statements []string) {
+	if !b.Cascade {
+		return nil
+	}
+	quote := func(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+	for _, t := range e.txns.Catalog(txn.From(ctx)).Tables {
+		var actions []string
+		for _, c := range t.Columns {
+			if t.View == nil && slices.ContainsFunc(b.Objects, func(o *catalog.Object) bool { return c.Enum(o.ID) != nil }) {
+				actions = append(actions, "DROP COLUMN IF EXISTS "+quote(c.Name)+" CASCADE")
+			}
+		}
+		if actions != nil {
+			statements = append(statements, "ALTER TABLE "+quote(t.Schema)+"."+quote(t.Name)+" "+strings.Join(actions, ", "))
+		}
+	}
+	return statements
+}
+
+// dropWithColumns runs the result of columnDrops and then drop, in one transaction.
+func dropWithColumns(ctx context.Context, e *Executor, statements []string, drop func(context.Context) error) error {
+	all := func(ctx context.Context) error {
+		for _, text := range statements {
+			st, err := e.compiler.Compile(ctx, text)
+			if err == nil {
+				err = alterTable(ctx, e, st.Bound.Statement.(*bind.AlterTable))
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return drop(ctx)
+	}
+	if txn.From(ctx) != nil {
+		return all(ctx)
+	}
+	return e.txns.Implicit(ctx, false, all)
+}

@@ -1,0 +1,50 @@
+package tabledef
+
+import (
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/internal/base/coltype"
+	"skein/internal/exec/eval"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// qualifyEnums adds the schemas to the names of enum types in an expression that is about to be stored.
+func (b *Binder) qualifyEnums(n *pgquery.Node) {
+	for _, name := range parse.FindAll[*pgquery.TypeName](n) {
+		if t, err := sqltype.Resolve(b.Reporter, name); err == nil { // Names such as regclass are no types.
+			for _, e := range coltype.Enums(t.DataType) {
+				name.Names = []*pgquery.Node{pgquery.MakeStrNode(e.Schema), pgquery.MakeStrNode(e.TypeName)}
+			}
+		}
+	}
+}
+
+// ignoresLabels refuses an expression whose stored results ALTER TYPE would make wrong.
+func (b *Binder) ignoresLabels(n *pgquery.Node, e planner.Expr, what string) error {
+	lists := slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](n), func(f *pgquery.FuncCall) bool {
+		return strings.HasPrefix(f.Funcname[len(f.Funcname)-1].GetString_().GetSval(), "enum_")
+	})
+	if lists || ir.Contains(e, convertsLabels) {
+		return b.ErrorAt(sqlstate.InvalidObjectDefinition, syntax.Location(n), "the expression of %s is not immutable, because it reads the labels of an enum type", what).
+			WithHint("Use the enum value itself, and cast constants, as in 'ok'::mood.")
+	}
+	return nil
+}
+
+func convertsLabels(e planner.Expr) bool {
+	var from planner.Expr
+	if cast, ok := e.(*planner.Cast); ok {
+		from = cast.Arg
+	} else if call, ok := e.(*planner.Call); ok && call.Func == eval.TryCast {
+		from = call.Args[0]
+	}
+	return from != nil && len(coltype.Enums(from.Type())) != len(coltype.Enums(e.Type()))
+}
