@@ -49,6 +49,8 @@ type Function struct {
 	Volatility string `json:"volatility"`
 	// Body is a query whose names are resolved as those of a view are.
 	Body View `json:"body"`
+	// Qualifiers are the offsets in Body at which the function's name qualifies a parameter.
+	Qualifiers []int `json:"qualifiers,omitempty"`
 }
 
 // ObjectUse is a name in stored SQL that means an Object.
@@ -99,6 +101,25 @@ func (o *Object) SameSignature(other *Object) bool {
 // SameTypes reports whether two lists of columns have the same types.
 func SameTypes(a, b []Column) bool {
 	return slices.EqualFunc(a, b, func(a, b Column) bool { return arrow.TypeEqual(a.Type, b.Type) })
+}
+
+// BrokenBy names the change by which a function of the same signature would break the callers of f, or returns "".
+func (f *Function) BrokenBy(next *Function) string {
+	same := func(a, b Column) bool {
+		return a.Name == b.Name && QualifiedTypeName(a.Type) == QualifiedTypeName(b.Type)
+	}
+	if f.Set != next.Set || !slices.EqualFunc(f.Results, next.Results, same) {
+		return "change the return type"
+	}
+	for i, was := range f.Params {
+		switch {
+		case was.Name != "" && was.Name != next.Params[i].Name:
+			return "change the name of a parameter"
+		case was.Default != "" && next.Params[i].Default == "":
+			return "remove a parameter default"
+		}
+	}
+	return ""
 }
 
 // Uses returns the objects that the function depends on, with repeats.

@@ -41,6 +41,9 @@ func Comments(s State) (list []bind.ObjectText) {
 	for _, o := range s.enums() {
 		add("pg_type", enumOIDs+int64(o.ID), 0, o.Comment)
 	}
+	for _, o := range s.functions() {
+		add("pg_proc", FunctionOID(o), 0, o.Comment)
+	}
 	for _, q := range s.Meta.Sequences {
 		add("pg_class", sequenceOID(q), 0, q.Comment)
 	}

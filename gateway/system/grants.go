@@ -2,6 +2,7 @@ package system
 
 import (
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/consensus"
@@ -43,6 +44,9 @@ func (s *State) securedObjects() []secured {
 	}
 	for _, q := range s.Meta.Sequences {
 		list = append(list, secured{privilege.Sequence, "sequence", q.Schema, q.Name, sequenceOID(q), q.ACL})
+	}
+	for _, o := range s.functions() {
+		list = append(list, secured{privilege.Function, "function", o.Schema, o.Name + strings.TrimPrefix(o.Signature(), o.QualifiedName()), FunctionOID(o), o.ACL})
 	}
 	return list
 }

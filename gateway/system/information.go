@@ -35,8 +35,6 @@ var informationTables = []table{
 		is_insertable_into is_trigger_updatable is_trigger_deletable is_trigger_insertable_into`)...),
 	defineIn(informationSchema, "sequences", fillInformationSequences, slices.Concat(texts(`sequence_catalog sequence_schema sequence_name data_type`),
 		numbers(`numeric_precision numeric_precision_radix numeric_scale`), texts(`start_value minimum_value maximum_value increment cycle_option`))...),
-	defineIn(informationSchema, "routines", noRows, texts(`specific_catalog specific_schema specific_name routine_catalog routine_schema
-		routine_name routine_type data_type routine_definition`)...),
 	defineIn(informationSchema, "triggers", noRows, texts(`trigger_catalog trigger_schema trigger_name event_manipulation event_object_catalog
 		event_object_schema event_object_table action_statement action_orientation action_timing`)...),
 	defineIn(informationSchema, "character_sets", fillCharacterSets, texts(`character_set_catalog character_set_schema character_set_name

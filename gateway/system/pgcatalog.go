@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/exec"
 	"skein/internal/base/coltype"
 	"skein/internal/privilege"
 	"skein/sql"
@@ -45,7 +44,6 @@ var pgTables = []table{
 	defineIn(ImplicitSchema, "pg_roles", fillRoles, slices.Concat(numbers("oid"), texts("rolname"), flags("rolsuper rolinherit rolcreaterole rolcreatedb rolcanlogin rolreplication rolbypassrls"), numbers("rolconnlimit"), []catalog.Column{textArray("rolconfig")})...),
 	defineIn(ImplicitSchema, "pg_user", fillUser, slices.Concat(texts("usename"), numbers("usesysid"), flags("usecreatedb usesuper userepl usebypassrls"), []catalog.Column{textArray("useconfig")})...),
 	defineIn(ImplicitSchema, "pg_am", fillAccessMethods, slices.Concat(numbers("oid"), texts("amname amtype"))...),
-	defineIn(ImplicitSchema, "pg_proc", fillProc, slices.Concat(numbers("oid"), texts("proname"), numbers("pronamespace proowner"), texts("prokind proargnames prosrc"))...),
 	defineIn(ImplicitSchema, "pg_stat_activity", fillActivity, slices.Concat(texts("datname usename application_name state query_id query"), []catalog.Column{moment("query_start")})...),
 	defineIn(ImplicitSchema, "pg_description", fillDescription, slices.Concat(numbers("objoid classoid objsubid"), texts("description"))...),
 	defineIn(ImplicitSchema, "pg_shdescription", fillSharedDescription, slices.Concat(numbers("objoid classoid"), texts("description"))...),
@@ -234,12 +232,6 @@ func fillSettings(s *State, r *rows) {
 func fillAccessMethods(_ *State, r *rows) {
 	r.add(amHeap, "heap", "t")
 	r.add(amBtree, "btree", "i")
-}
-
-func fillProc(_ *State, r *rows) {
-	for _, d := range exec.FunctionDocs() {
-		r.add(hashOID(d.Name), d.Name, catalogOID, ownerOID, "f", nil, nil)
-	}
 }
 
 func fillActivity(s *State, r *rows) {

@@ -15,12 +15,14 @@ var viewTables = []table{
 		table_catalog table_schema table_name column_name`)...),
 }
 
-func (s *State) viewQuery(v *catalog.Table) string { return bind.FormatViewQuery(v, s.Meta.Relation) }
+func (s *State) viewQuery(v *catalog.Table) string {
+	return bind.FormatViewQuery(bind.WithObjectNames(v, s.Meta.Object), s.Meta.Relation)
+}
 
 // definition is the statement that creates a table or view.
 func (s *State) definition(t *catalog.Table) string {
 	if t.View != nil {
-		return bind.FormatCreateView(t, s.Meta.Relation)
+		return bind.FormatCreateView(bind.WithObjectNames(t, s.Meta.Object), s.Meta.Relation)
 	}
 	return bind.FormatCreateTableIn(t, s.Meta.Relation)
 }

@@ -194,3 +194,19 @@ const (
 	DefaultBuckets = tabledef.DefaultBuckets
 	MaxColumns     = tabledef.MaxColumns
 )
+
+// FunctionText is the SQL of a function and of its parts.
+type FunctionText = ddltext.FunctionText
+
+// FormatFunction spells a function. relation and object find what its body names.
+func FormatFunction(o *catalog.Object, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object) FunctionText {
+	return ddltext.FormatFunction(o, relation, object)
+}
+
+// FormatSignature names an object as ALTER, DROP and GRANT do.
+func FormatSignature(o *catalog.Object) string { return ddltext.FormatSignature(o) }
+
+// WithObjectNames returns a view whose query has the current names of its functions and types. It is for printing.
+func WithObjectNames(v *catalog.Table, object func(catalog.ObjectID) *catalog.Object) *catalog.Table {
+	return ddltext.WithObjectNames(v, object)
+}

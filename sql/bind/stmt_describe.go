@@ -70,7 +70,7 @@ func (b *binder) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		}
 		ddl := FormatCreateTableIn(t, b.RelationByID)
 		if t.View != nil {
-			ddl = FormatCreateView(t, b.RelationByID)
+			ddl = FormatCreateView(WithObjectNames(t, b.ObjectByID), b.RelationByID)
 		}
 		return constants([]arrow.Field{{Name: "ddl", Type: catalog.Text}}, [][]any{{ddl}}), nil
 	}

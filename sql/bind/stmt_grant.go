@@ -32,7 +32,7 @@ func (c *ChangeAccess) substitute(*substitution) (Statement, error) { return c, 
 var privilegeKinds = map[pgquery.ObjectType]privilege.Kind{
 	pgquery.ObjectType_OBJECT_TABLE: privilege.Table, pgquery.ObjectType_OBJECT_SEQUENCE: privilege.Sequence,
 	pgquery.ObjectType_OBJECT_SCHEMA: privilege.Schema, pgquery.ObjectType_OBJECT_DATABASE: privilege.Database,
-	pgquery.ObjectType_OBJECT_TYPE: privilege.Type,
+	pgquery.ObjectType_OBJECT_TYPE: privilege.Type, pgquery.ObjectType_OBJECT_FUNCTION: privilege.Function, pgquery.ObjectType_OBJECT_ROUTINE: privilege.Function,
 }
 
 func (b *ddlBinder) roleName(role *pgquery.RoleSpec) string {

@@ -111,7 +111,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 		schema = ""
 	}
 	slices.SortFunc(recorded.Sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
-	v := &catalog.Table{Schema: schema, Name: name.Relname, View: &catalog.View{Query: text, Sources: recorded.Sources, NumericRules: b.Session.NumericRules}}
+	v := &catalog.Table{Schema: schema, Name: name.Relname, View: &catalog.View{Query: text, Sources: recorded.Sources, Objects: recorded.Objects, NumericRules: b.Session.NumericRules}}
 	origins := planner.Origins(second.Build.WithCTEs(out.Node))
 	for i, f := range out.Fields {
 		c := catalog.Column{Name: f.Name, Type: f.Type, Nullable: true}

@@ -28,6 +28,7 @@ const bracketLevels = 4
 type scanner struct {
 	text         string
 	lexer        sqllex.Lexer
+	splitter     sqllex.Splitter
 	openings     []opening // in order
 	edits        []dialect.Edit
 	placeholders []int // offsets of the lone `?`s, which are among the edits
@@ -68,6 +69,7 @@ func scan(text string) (*scanner, error) {
 	s := &scanner{text: text, lexer: sqllex.New(text), frames: []frame{{}}}
 	s.begin(0)
 	for t := s.lexer.Next(); t.Kind != sqllex.EOF; t = s.lexer.Next() {
+		s.splitter.Ends(t)
 		s.token(t)
 		s.operands.add(t)
 		s.database = s.database || isDatabase(t)
@@ -111,7 +113,7 @@ func (s *scanner) token(t sqllex.Token) {
 	case sqllex.QuotedName:
 		s.link()
 	case sqllex.Parameter:
-		s.numbered = true
+		s.numbered = s.numbered || !s.splitter.InFunction() // A function has its own parameters.
 	case sqllex.Operator:
 		s.operator(t.Text, t.Start)
 	case sqllex.Punctuation:

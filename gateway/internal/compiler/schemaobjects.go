@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/gateway/system"
 	"skein/internal/privilege"
 	"skein/sql/bind"
 )
@@ -39,4 +40,10 @@ func (c bindCatalog) RequireObject(o *catalog.Object, wanted privilege.Set) erro
 		return nil
 	}
 	return c.need(privilege.Need{Object: privilege.Object{Kind: o.Kind(), ID: uint64(o.ID)}, Privileges: wanted, Role: c.in.Role})
+}
+
+func (c bindCatalog) FunctionOID(o *catalog.Object) int64 { return system.FunctionOID(o) }
+
+func (c bindCatalog) FunctionTexts(describer string) []bind.ObjectText {
+	return system.FunctionTexts(c.state(), describer)
 }

@@ -145,6 +145,16 @@ func (d *Decorrelator) AttachUnless(node planner.Node, e planner.Expr, skips []p
 		if !HasSubquery(x) {
 			return x, nil
 		}
+		if values, body := sharedWithSubquery(x); body != nil {
+			for i := range values {
+				value, err := walk(g.inlineLets(values[i]), g)
+				if err != nil {
+					return nil, err
+				}
+				node, values[i] = computeOnce(node, value, g)
+			}
+			return walk(guard{lets: values}.inlineLets(body), g)
+		}
 		built, err := g.rebuild(x, walk)
 		if err != nil {
 			return nil, err

@@ -13,7 +13,8 @@ import (
 // OuterRefs collects the values that one subquery reads from the enclosing query. The
 // zero value is empty.
 type OuterRefs struct {
-	args []planner.Expr // over the columns of the enclosing query
+	args   []planner.Expr // over the columns of the enclosing query
+	origin origin
 }
 
 // Ref returns an outer reference to value. Equal values share one reference.
@@ -58,6 +59,8 @@ type outerRef struct {
 	name  string
 	dt    arrow.DataType
 	null  bool
+
+	argument bool // see OuterRefs.Argument
 }
 
 // Type is the column's type.
@@ -135,7 +138,8 @@ func (s *subqueryRef) String() string { return "(subquery)" }
 // Equal reports whether other is the same subquery.
 func (s *subqueryRef) Equal(other planner.Expr) bool {
 	y, ok := other.(*subqueryRef)
-	return ok && s.kind == y.kind && s.scope == y.scope && slices.EqualFunc(s.args, y.args, ir.Equal) &&
+	return ok && s.kind == y.kind && (s.scope == y.scope || s.scope.origin != origin{} && s.scope.origin == y.scope.origin) &&
+		slices.EqualFunc(s.args, y.args, ir.Equal) &&
 		(s.cond == nil || ir.Equal(s.cond, y.cond))
 }
 
@@ -172,7 +176,8 @@ func HasSubquery(e planner.Expr) bool {
 
 // OnlyOuter reports whether exprs read outer references, and no column of their own query.
 func OnlyOuter(exprs []planner.Expr) bool {
-	return slices.ContainsFunc(exprs, hasOuter) && !slices.ContainsFunc(exprs, ir.HasColumn)
+	outerColumn := func(x planner.Expr) bool { ref, ok := x.(*outerRef); return ok && !ref.argument }
+	return slices.ContainsFunc(exprs, func(e planner.Expr) bool { return ir.Contains(e, outerColumn) }) && !slices.ContainsFunc(exprs, ir.HasColumn)
 }
 
 func hasOuter(e planner.Expr) bool {

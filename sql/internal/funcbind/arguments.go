@@ -14,25 +14,34 @@ import (
 	"skein/sqlstate"
 )
 
-// Arguments binds the arguments of a scalar function in the order of its parameters. It
-// resolves named arguments and supplies defaults.
-func (b *Binder) Arguments(function string, f *pgquery.FuncCall) ([]planner.Expr, error) {
-	args := make([]planner.Expr, len(f.Args))
-	names := make([]string, len(f.Args))
-	types := make([]arrow.DataType, len(f.Args))
+// NamedArguments binds the arguments of a call as they are written. A positional one has the name "".
+func (b *Binder) NamedArguments(f *pgquery.FuncCall) (args []planner.Expr, names []string, err error) {
+	args, names = make([]planner.Expr, len(f.Args)), make([]string, len(f.Args))
 	for i, n := range f.Args {
 		if named := n.GetNamedArgExpr(); named != nil {
 			if slices.Contains(names[:i], named.Name) {
-				return nil, b.ErrorAt(sqlstate.SyntaxError, named.Location, "argument name %q is used more than once", named.Name)
+				return nil, nil, b.ErrorAt(sqlstate.SyntaxError, named.Location, "argument name %q is used more than once", named.Name)
 			}
 			names[i], n = named.Name, named.Arg
 		} else if i > 0 && names[i-1] != "" {
-			return nil, b.ErrorAt(sqlstate.SyntaxError, syntax.Location(n), "a positional argument cannot follow a named argument")
+			return nil, nil, b.ErrorAt(sqlstate.SyntaxError, syntax.Location(n), "a positional argument cannot follow a named argument")
 		}
-		var err error
 		if args[i], err = b.operands.Expr(n); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
+	}
+	return args, names, nil
+}
+
+// Arguments binds the arguments of a scalar function in the order of its parameters. It
+// resolves named arguments and supplies defaults.
+func (b *Binder) Arguments(function string, f *pgquery.FuncCall) ([]planner.Expr, error) {
+	args, names, err := b.NamedArguments(f)
+	if err != nil {
+		return nil, err
+	}
+	types := make([]arrow.DataType, len(args))
+	for i := range args {
 		types[i] = args[i].Type()
 	}
 	sources, err := scalar.Arrange(function, names, types)

@@ -3,7 +3,6 @@ package infobind
 import (
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -54,6 +53,8 @@ var objectFuncs = map[string]struct {
 }{
 	"obj_description": {1, 2, catalog.Text}, "shobj_description": {2, 2, catalog.Text}, "col_description": {2, 2, catalog.BigInt},
 	"pg_get_indexdef": {1, 3, catalog.BigInt}, "pg_get_partkeydef": {1, 1, catalog.Text}, "pg_table_is_visible": {1, 1, catalog.Text},
+	"pg_get_functiondef": {1, 1, nil}, "pg_get_function_result": {1, 1, nil},
+	"pg_get_function_arguments": {1, 1, nil}, "pg_get_function_identity_arguments": {1, 1, nil},
 	"pg_get_viewdef": {1, 2, nil}, "pg_get_constraintdef": {1, 2, nil}, "pg_get_userbyid": {1, 2, nil},
 }
 
@@ -112,9 +113,11 @@ func (b *Binder) isVisible(oid planner.Expr, location int32) planner.Expr {
 
 // objectTexts lists the results that a function can have.
 func (b *Binder) objectTexts(function string) []ObjectText {
-	switch {
+	switch functions, ok := b.env.Objects.(FunctionCatalog); {
 	case b.env.Objects == nil:
 		return nil
+	case ok && strings.HasPrefix(function, "pg_get_function"):
+		return functions.FunctionTexts(function)
 	case function == "pg_get_userbyid":
 		return b.env.Objects.RoleNames()
 	case function == "pg_get_indexdef":
@@ -172,6 +175,8 @@ func (b *Binder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
 	}
 	names := syntax.Strings(cast.TypeName.Names)
 	switch name, text := names[len(names)-1], cast.Arg.GetAConst().GetSval(); {
+	case text != nil && name == "regprocedure":
+		return b.signatureOID(text.Sval, syntax.Location(cast.Arg))
 	case name == "oid":
 		return b.withOID(cast.Arg)
 	case text != nil && (name == "regclass" || name == "regnamespace"):
@@ -222,6 +227,5 @@ func (b *Binder) namedOID(typeName, text string, location int32) (*pgquery.Node,
 	default:
 		oid, err = b.env.Objects.RelationOID(b.ctx, name.Schemaname, name.Relname)
 	}
-	number := &pgquery.A_Const{Location: location, Val: &pgquery.A_Const_Fval{Fval: &pgquery.Float{Fval: strconv.FormatInt(oid, 10)}}}
-	return &pgquery.Node{Node: &pgquery.Node_AConst{AConst: number}}, b.WithLocation(err, location)
+	return oidConstant(oid, location), b.WithLocation(err, location)
 }

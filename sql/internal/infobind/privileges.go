@@ -36,7 +36,7 @@ type PrivilegeQuestion struct {
 var privilegeFuncs = map[string]privilege.Kind{
 	"has_table_privilege": privilege.Table, "has_column_privilege": privilege.Table, "has_any_column_privilege": privilege.Table,
 	"has_sequence_privilege": privilege.Sequence, "has_schema_privilege": privilege.Schema,
-	"has_database_privilege": privilege.Database, "pg_has_role": privilege.Role,
+	"has_database_privilege": privilege.Database, "pg_has_role": privilege.Role, "has_function_privilege": privilege.Function,
 }
 
 // privilegeCall binds one of privilegeFuncs. The denials become constants, because a plan lasts
@@ -48,6 +48,11 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 	}
 	if len(nodes) != 2 && len(nodes) != 3 {
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s with %d arguments does not exist", name, len(f.Args))
+	}
+	if text := nodes[len(nodes)-2].GetAConst().GetSval(); text != nil && privilegeFuncs[name] == privilege.Function {
+		if nodes[len(nodes)-2], err = b.signatureOID(text.Sval, f.Location); err != nil {
+			return nil, err
+		}
 	}
 	if nodes[len(nodes)-2], err = b.withOID(nodes[len(nodes)-2]); err != nil {
 		return nil, err
@@ -79,6 +84,9 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 		} else if ok {
 			constants[i] = l.Value
 		}
+	}
+	if q.Kind == privilege.Function && !q.ByOID[1] {
+		return nil, b.Unsupported(f.Location, "%s of a computed signature", name).WithHint("Pass the oid.")
 	}
 	if text, ok := constants[2].(string); ok {
 		q.Privileges = &text

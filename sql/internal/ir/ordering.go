@@ -41,3 +41,24 @@ func Ordering(n planner.Node) (planner.Node, []planner.SortKey) {
 	}
 	return n, nil
 }
+
+// FirstRow limits a query to the first row of its order. Further columns may follow its own.
+func (b *Builder) FirstRow(n planner.Node) planner.Node {
+	if b.AtMostOneRow(n) {
+		return n
+	}
+	n, keys := Ordering(n)
+	if _, sorted := n.(*planner.Sort); keys != nil && !sorted {
+		n = &planner.Sort{Input: n, Keys: keys, Limit: -1}
+	}
+	return &planner.Limit{Input: n, Limit: 1}
+}
+
+// WithOrdinality adds a column that numbers the rows of a query in their order.
+func WithOrdinality(n planner.Node) planner.Node {
+	rows, keys := Ordering(n)
+	numbered := &planner.Window{Input: rows, OrderBy: keys, Calls: []planner.WindowCall{RowNumber()}}
+	p := Identity(&planner.Sort{Input: numbered, Keys: []planner.SortKey{{Column: Width(rows)}}, Limit: -1})
+	p.Exprs, p.Names = append(p.Exprs[:Width(n)], p.Exprs[Width(rows)]), append(p.Names[:Width(n)], "ordinality")
+	return p
+}

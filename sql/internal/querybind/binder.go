@@ -61,6 +61,7 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b.Types.Now, b.Types.Rules = b.Scalar.now, session.NumericRules
 	b.Scalar.objects, _ = tables.(infobind.ObjectCatalog)
 	b.Scalar.settings, _ = tables.(infobind.SettingCatalog)
+	b.Scalar.inliner = &inliner{Binder: b}
 	b.Scalar.schemaObjects, _ = tables.(SchemaObjectCatalog)
 	b.FindType = b.Scalar.findType
 	b.Scalar.access, _ = tables.(AccessCatalog)

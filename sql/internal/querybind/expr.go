@@ -34,6 +34,7 @@ type ExprBinder struct {
 	view       *ViewScope              // nil outside the query of a view
 	OpenFrames bool                    // a parameter decides a window frame
 
+	inliner       *inliner            // nil without a catalog
 	schemaObjects SchemaObjectCatalog // may be nil
 
 	frame *frame // of the subquery that is being bound; nil outside
@@ -84,6 +85,8 @@ type ExprContext struct {
 	Sets bool
 	// record is the column definition list of a function in FROM, or nil.
 	record *arrow.StructType
+	// stored says that the expression belongs to a definition, which is bound again without a catalog.
+	stored bool
 	// noColumns, when not empty, is why columns cannot be named here.
 	noColumns string
 }
@@ -96,6 +99,9 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	switch e := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
 		if c.noColumns != "" {
+			if arg, err := b.namedArgument(e.ColumnRef, c); arg != nil || err != nil {
+				return arg, err
+			}
 			return nil, b.ErrorAt(sqlstate.InvalidColumnReference, e.ColumnRef.Location, "%s must not refer to columns", c.noColumns)
 		}
 		if c.outputs != nil {
@@ -113,6 +119,9 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	case *pgquery.Node_AConst:
 		return b.constant(e.AConst)
 	case *pgquery.Node_ParamRef:
+		if b.inFunction() {
+			return b.argument(int(e.ParamRef.Number), c, e.ParamRef.Location)
+		}
 		return b.types.Param(e.ParamRef)
 	case *pgquery.Node_AExpr:
 		operation, err := b.info(c).ComparedOIDs(e.AExpr)

@@ -34,7 +34,7 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if e, err := b.json(c).Call(name, f); e != nil || err != nil {
 		return e, err
 	}
-	if b.view != nil && (name == "nextval" || name == "currval" || name == "setval") {
+	if b.view != nil && (!b.inFunction() || b.view.View != nil) && (name == "nextval" || name == "currval" || name == "setval") {
 		// The name of the sequence is resolved at run time, so it could change its meaning.
 		return nil, b.Unsupported(f.Location, "function %s in a view", name)
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // reference binds a dotted name. It is a column, else the whole row of a FROM entry, else
-// a column followed by struct fields, else an alias of the select list.
+// a column followed by struct fields, else a function's parameter, else an alias of the select list.
 func (b *ExprBinder) reference(ref *pgquery.ColumnRef, c *ExprContext) (planner.Expr, error) {
 	e, missing := b.columnRef(ref, c.Scope)
 	if code := sqlstate.CodeOf(missing); missing == nil || code == sqlstate.AmbiguousColumn || code == sqlstate.AmbiguousAlias {
@@ -40,6 +40,9 @@ func (b *ExprBinder) reference(ref *pgquery.ColumnRef, c *ExprContext) (planner.
 		if err == nil && column.Type().ID() == arrow.STRUCT {
 			return b.path(column, name[n:], c, ref.Location)
 		}
+	}
+	if e, err := b.namedArgument(ref, c); e != nil || err != nil {
+		return e, err
 	}
 	if e, err := b.selectAlias(ref, c); err != nil {
 		return nil, err

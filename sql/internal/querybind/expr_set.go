@@ -15,6 +15,9 @@ import (
 // callOrSet binds a function call. For a set-returning function, the result stands for
 // each row of the set in turn.
 func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+	if e, err := b.userCall(f, c); e != nil || err != nil {
+		return e, err
+	}
 	name, _ := b.functionName(f) // funcCall reports a bad name
 	if name == "generate_series" {
 		if err := cmp.Or(b.OnlyFields(f, "funcname", "args"), b.checkSetAllowed(c, f.Location)); err != nil {

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/exec/scalar"
 	"skein/planner"
+	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -33,6 +34,9 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 	}
 	if call := storedRowsCall(r); call != nil {
 		return b.storedRows(r, call)
+	}
+	if from, err := b.tableFunction(r); from != nil || err != nil {
+		return from, err
 	}
 	entry, err := b.functionEntry(r, &Scope{})
 	if err != nil {
@@ -164,6 +168,9 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 // joinFunctions joins a function entry to left, whose columns its arguments may read. j
 // is nil for a comma.
 func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, r *pgquery.RangeFunction, j *pgquery.JoinExpr) (*Source, error) {
+	if b.tableCall(r) != nil {
+		return b.joinAsSubquery(kind, left, r, j)
+	}
 	entry, err := b.functionEntry(r, left.Scope)
 	if err != nil {
 		return nil, err
@@ -179,23 +186,12 @@ func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, r *pgquery.R
 			return nil, err
 		}
 		return b.joinSources(kind, left, right, j)
-	case kind == planner.RightJoin || kind == planner.FullJoin:
-		return nil, b.ErrorAt(sqlstate.InvalidColumnReference, location, "a function on the right of a RIGHT or FULL JOIN cannot read the left side").
-			WithHint("Use an INNER or LEFT JOIN.")
-	case j.GetIsNatural() || len(j.GetUsingClause()) > 0:
-		return nil, b.Unsupported(location, "LATERAL in a join with USING or NATURAL")
+	case b.checkLateral(kind, j, location) != nil:
+		return nil, b.checkLateral(kind, j, location)
 	case quals == nil || quals.GetAConst().GetBoolval().GetBoolval():
 		return b.planFunctions(entry, left, kind == planner.LeftJoin)
 	case kind == planner.LeftJoin: // the condition decides which rows are null-extended
-		var right *Source
-		_, outer, err := b.Scalar.nested(&ExprContext{Scope: left.Scope, Clause: "FROM"}, func() (_ *Output, err error) {
-			right, err = b.rangeFunction(r)
-			return nil, err
-		})
-		if err != nil {
-			return nil, err
-		}
-		return b.joinLateral(kind, left, right, outer, quals)
+		return b.joinAsSubquery(kind, left, r, j)
 	}
 	out, err := b.planFunctions(entry, left, false)
 	if err != nil {
@@ -210,4 +206,35 @@ func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, r *pgquery.R
 	}
 	out.Node = ir.FirstColumns(out.Node, out.Width)
 	return out, nil
+}
+
+// checkLateral refuses the joins in which a function cannot read the left side.
+func (b *Binder) checkLateral(kind planner.JoinKind, j *pgquery.JoinExpr, location int32) error {
+	switch {
+	case kind == planner.RightJoin || kind == planner.FullJoin:
+		return b.ErrorAt(sqlstate.InvalidColumnReference, location, "a function on the right of a RIGHT or FULL JOIN cannot read the left side").
+			WithHint("Use an INNER or LEFT JOIN.")
+	case j.GetIsNatural() || len(j.GetUsingClause()) > 0:
+		return b.Unsupported(location, "LATERAL in a join with USING or NATURAL")
+	}
+	return nil
+}
+
+// joinAsSubquery joins a function entry as it would a LATERAL subquery.
+func (b *Binder) joinAsSubquery(kind planner.JoinKind, left *Source, r *pgquery.RangeFunction, j *pgquery.JoinExpr) (*Source, error) {
+	var right *Source
+	_, outer, err := b.Scalar.nested(&ExprContext{Scope: left.Scope, Clause: "FROM"}, func() (_ *Output, err error) {
+		right, err = b.rangeFunction(r)
+		return nil, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if !decorrelate.Correlated(right.Node) {
+		return b.joinSources(kind, left, right, j)
+	}
+	if err := b.checkLateral(kind, j, right.Scope.Relations[0].Location); err != nil {
+		return nil, err
+	}
+	return b.joinLateral(kind, left, right, outer, j.GetQuals())
 }

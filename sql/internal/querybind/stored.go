@@ -71,7 +71,7 @@ func (b *Binder) ColumnDefault(c *catalog.Column) (planner.Expr, error) {
 
 // DefaultValue binds a DEFAULT expression.
 func (b *ExprBinder) DefaultValue(n *pgquery.Node, column *catalog.Column) (planner.Expr, error) {
-	return b.ColumnValue(n, column, &ExprContext{Scope: &Scope{}, Clause: "DEFAULT expressions", noColumns: "a DEFAULT expression"})
+	return b.ColumnValue(n, column, &ExprContext{Scope: &Scope{}, Clause: "DEFAULT expressions", noColumns: "a DEFAULT expression", stored: true})
 }
 
 // ColumnValue binds an expression and converts it to the type of a column.
@@ -140,7 +140,7 @@ func RowContext(t *catalog.Table, clause string) *ExprContext {
 	for i := range rel.Columns {
 		rel.Columns[i].Null = true
 	}
-	return &ExprContext{Scope: &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, Clause: clause}
+	return &ExprContext{Scope: &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, Clause: clause, stored: true}
 }
 
 // CheckWritable refuses an explicit value for a column that is always generated.

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/inline"
 	"skein/sql/internal/ir"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -20,15 +21,24 @@ type ViewCatalog interface {
 	Relation(catalog.TableID) *catalog.Table
 }
 
-// ViewScope holds the sources of the view whose query is being bound.
+// ViewScope holds the sources of the view or function whose query is being bound.
 type ViewScope struct {
 	Sources []catalog.ViewSource
 	Objects []catalog.ObjectUse
-	// View is the stored view, or nil while it is being defined.
+	// View is the stored view, whose owner reads the sources, or nil.
 	View *catalog.Table
 	// Defining says that the view is new. Names then resolve as usual and are recorded.
 	Defining  bool
 	Temporary bool // a recorded source is temporary
+
+	call *inline.Call // whose body the query is, or nil
+}
+
+func (v *ViewScope) kind() string {
+	if v.call != nil {
+		return "function"
+	}
+	return "view"
 }
 
 func (v *ViewScope) source(offset int) *catalog.ViewSource {
@@ -84,6 +94,19 @@ func (b *ExprBinder) dependOnExpr(s *Scope, e planner.Expr) {
 
 // ViewQuery binds the text of a view, which sees nothing of the statement around it.
 func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
+	stmt, err := parseQuery(text)
+	if err != nil {
+		return nil, err
+	}
+	rules := b.Types.Rules
+	if view.View != nil {
+		rules = view.View.View.NumericRules
+	}
+	defer b.enterStored(stmt, view, rules)()
+	return b.SelectStmt(stmt.Tree.GetSelectStmt(), nil)
+}
+
+func parseQuery(text string) (*parse.Statement, error) {
 	statements, err := parse.Parse(text)
 	if err != nil {
 		return nil, err
@@ -91,15 +114,21 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	if len(statements) != 1 || statements[0].Tree.GetSelectStmt() == nil {
 		return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "the definition of a view must be one query")
 	}
-	defer b.Enter(statements[0])()
-	ctes, frame, outer := b.ctes, b.Scalar.frame, b.Scalar.view
-	defer func() { b.ctes, b.Scalar.frame, b.Scalar.view = ctes, frame, outer }()
-	b.ctes, b.Scalar.frame, b.Scalar.view = nil, nil, view
-	if view.View != nil {
-		defer func(rules catalog.NumericRules) { b.Types.Rules = rules }(b.Types.Rules)
-		b.Types.Rules = view.View.View.NumericRules
+	return statements[0], nil
+}
+
+// enterStored hides the statement behind the query of a view or function, until leave is called.
+func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules catalog.NumericRules) (leave func()) {
+	s, leaveText := b.Scalar, b.Enter(stmt)
+	ctes, frame, outer, ownRules, refreshed := b.ctes, s.frame, s.view, b.Types.Rules, s.inliner.refreshed
+	b.ctes, s.frame, s.view, b.Types.Rules = nil, nil, scope, rules
+	if scope.View != nil && scope.View.View.Materialized {
+		s.inliner.refreshed = scope.View
 	}
-	return b.SelectStmt(statements[0].Tree.GetSelectStmt(), nil)
+	return func() {
+		b.ctes, s.frame, s.view, b.Types.Rules, s.inliner.refreshed = ctes, frame, outer, ownRules, refreshed
+		leaveText()
+	}
 }
 
 // ExpandView binds the query of a view that the statement names at a location.
@@ -133,6 +162,14 @@ func (b *Binder) RelationByID(id catalog.TableID) *catalog.Table {
 	return nil
 }
 
+// ObjectByID returns a function or type, or nil.
+func (b *Binder) ObjectByID(id catalog.ObjectID) *catalog.Object {
+	if b.Scalar.schemaObjects == nil {
+		return nil
+	}
+	return b.Scalar.schemaObjects.Object(id)
+}
+
 // resolve finds the relation of a FROM entry. In a stored view it also returns what the
 // entry meant when the view was created.
 func (b *Binder) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catalog.ViewSource, err error) {
@@ -140,7 +177,7 @@ func (b *Binder) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catalog
 	if view == nil || view.Defining {
 		if t, err = b.Table(r); err == nil && view != nil {
 			if t.System && (!catalog.ReservedSchema(t.Schema) || t.Temporary != nil) {
-				return nil, nil, b.Unsupported(r.Location, "reading a sequence in a view")
+				return nil, nil, b.Unsupported(r.Location, "reading a sequence in a %s", view.kind())
 			}
 			view.record(t, offset, r.Alias != nil)
 		}

@@ -1,6 +1,8 @@
 package tabledef
 
 import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"skein/catalog"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -28,4 +30,10 @@ func New(b *querybind.Binder, sequence SequenceFinder) *Binder {
 // Ordinal resolves the name of a column of t. An unquoted name may differ from it in case.
 func (b *Binder) Ordinal(t *catalog.Table, name string, location int32) (int, error) {
 	return (&creation{Binder: b, table: t}).ordinal(name, location)
+}
+
+// Default checks the default of a function's parameter, and returns its stored form.
+func (b *Binder) Default(n *pgquery.Node, param *catalog.Column) (string, error) {
+	text, _, err := b.defaultSQL(n, param)
+	return text, err
 }

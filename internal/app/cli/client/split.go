@@ -11,8 +11,9 @@ import (
 // whether there was one.
 func NextStatement(script string) (statement, rest string, ended bool) {
 	lexer := sqllex.New(script)
+	var splitter sqllex.Splitter
 	for empty := true; ; empty = false {
-		if t := lexer.Next(); t.Kind == sqllex.EOF || t.Text == ";" {
+		if t := lexer.Next(); splitter.Ends(t) {
 			if !empty {
 				statement = strings.TrimSpace(script[:t.Start])
 			}

@@ -1,0 +1,143 @@
+package ddltext
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/sqllex"
+	"skein/sql/internal/sqltype"
+)
+
+// FunctionText is the SQL of a function and of its parts, written with current names.
+type FunctionText struct {
+	Create, Body, Result string
+	// Arguments has the defaults, and IdentityArguments lacks them.
+	Arguments, IdentityArguments string
+}
+
+// FormatFunction spells a function. relation and object find what its body names.
+func FormatFunction(o *catalog.Object, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object) (text FunctionText) {
+	f := o.Function
+	var plain, full, results []string
+	for _, p := range f.Params {
+		plain, full = append(plain, parameter(p)), append(full, strings.TrimSuffix(parameter(p)+" DEFAULT "+p.Default, " DEFAULT "))
+	}
+	for _, r := range f.Results {
+		if results = append(results, parameter(r)); r.Name != "" && !f.Set {
+			plain, full = append(plain, "OUT "+parameter(r)), append(full, "OUT "+parameter(r))
+		}
+	}
+	switch text.Result = functionType(f.Results[0].Type); {
+	case f.Set && f.Results[0].Name != "":
+		text.Result = "TABLE(" + strings.Join(results, ", ") + ")"
+	case f.Set:
+		text.Result = "SETOF " + text.Result
+	case len(results) > 1:
+		text.Result = "record"
+	}
+	edits := objectEdits(&f.Body, object)
+	for _, at := range f.Qualifiers {
+		lexer := sqllex.New(f.Body.Query[at:])
+		edits = append(edits, edit{at, lexer.Next().End(), quoteWord(o.Name)})
+	}
+	text.Body, text.Arguments, text.IdentityArguments = currentQuery(edited(f.Body, edits), relation), strings.Join(full, ", "), strings.Join(plain, ", ")
+	options, quote := "", "$function"
+	if f.Volatility != "volatile" {
+		options = " " + strings.ToUpper(f.Volatility)
+	}
+	if f.Strict {
+		options += " STRICT"
+	}
+	if options != "" {
+		options += "\n"
+	}
+	for strings.Contains(text.Body, quote) {
+		quote += "x"
+	}
+	text.Create = fmt.Sprintf("CREATE OR REPLACE FUNCTION %s(%s)\n RETURNS %s\n LANGUAGE sql\n%sAS %s$%s%[5]s$\n", o.QualifiedName(), text.Arguments, text.Result, options, quote, text.Body)
+	return text
+}
+
+// FormatSignature names an object as ALTER, DROP and GRANT do.
+func FormatSignature(o *catalog.Object) string {
+	if o.Function == nil {
+		return o.QualifiedName()
+	}
+	var types []string
+	for _, p := range o.Function.Params {
+		types = append(types, functionType(p.Type))
+	}
+	return o.QualifiedName() + "(" + strings.Join(types, ", ") + ")"
+}
+
+func parameter(p catalog.Column) string {
+	if p.Name == "" {
+		return functionType(p.Type)
+	}
+	return quoteWord(p.Name) + " " + functionType(p.Type)
+}
+
+func functionType(dt arrow.DataType) string {
+	if leaf, _ := coltype.Leaf(dt); leaf.ID() == arrow.STRUCT {
+		return sqltype.FormatStruct(dt)
+	}
+	return catalog.FunctionTypeName(dt)
+}
+
+// quoteWord also quotes the keywords that may name a column, but no function or parameter.
+func quoteWord(name string) string {
+	if sqllex.IsRestricted(name) {
+		return `"` + name + `"`
+	}
+	return QuoteIdent(name)
+}
+
+// edit replaces a part of a query.
+type edit struct {
+	at, length int
+	text       string
+}
+
+// objectEdits qualifies the names of functions and types that the default search path would not find as written.
+func objectEdits(view *catalog.View, object func(catalog.ObjectID) *catalog.Object) (edits []edit) {
+	for _, use := range view.Objects {
+		o, length := object(use.ID), nameLength(view.Query[use.Offset:])
+		if o != nil && (o.Schema != catalog.DefaultSchema || !slices.Equal(sqllex.SplitName(view.Query[use.Offset:][:length]), []string{o.Name})) {
+			edits = append(edits, edit{use.Offset, length, o.QualifiedName()})
+		}
+	}
+	return edits
+}
+
+// edited returns a definition with an edited query, in which the sources keep their places.
+func edited(view catalog.View, edits []edit) *catalog.View {
+	view.Sources, view.Objects = slices.Clone(view.Sources), nil
+	slices.SortFunc(edits, func(a, b edit) int { return b.at - a.at })
+	for _, e := range edits {
+		view.Query = view.Query[:e.at] + e.text + view.Query[e.at+e.length:]
+		for i := range view.Sources {
+			if view.Sources[i].Offset > e.at {
+				view.Sources[i].Offset += len(e.text) - e.length
+			}
+		}
+	}
+	return &view
+}
+
+// WithObjectNames returns a view whose query has the current names of its functions and types. It is for printing.
+func WithObjectNames(stored *catalog.Table, object func(catalog.ObjectID) *catalog.Object) *catalog.Table {
+	v, edits := *stored, objectEdits(stored.View, object)
+	v.View = edited(*stored.View, edits)
+	for _, e := range edits {
+		was := sqllex.SplitName(stored.View.Query[e.at:][:e.length])
+		if n := len(was); n > 0 && !slices.Contains(sqllex.SplitName(e.text)[1:], was[n-1]) && slices.Contains(v.View.Outputs, was[n-1]) {
+			v.View.Outputs = nil // A column list restores the name.
+		}
+	}
+	return &v
+}

@@ -1,0 +1,88 @@
+package decorrelate
+
+import (
+	"slices"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+)
+
+// Argument is Ref for the argument of an inlined function. Unlike a column, it does not make an
+// aggregate belong to the enclosing query.
+func (o *OuterRefs) Argument(value planner.Expr, name string) planner.Expr {
+	ref := o.Ref(value, name).(*outerRef)
+	ref.argument = true
+	return ref
+}
+
+// origin identifies a subquery in the body of a function. Its zero value is that of other subqueries.
+type origin struct{ body, ordinal int }
+
+// MarkBody makes the subqueries of e equal to those of other bindings of the same body, so that
+// GROUP BY and DISTINCT recognize a repeated call.
+func MarkBody(e planner.Expr, body int) {
+	ordinal := 0
+	ir.Contains(e, func(x planner.Expr) bool {
+		if s, ok := x.(*subqueryRef); ok {
+			ordinal++
+			s.scope.origin = origin{body, ordinal}
+		}
+		return false
+	})
+}
+
+// HasVolatileSubquery reports whether a subquery of e calls a volatile function.
+func (d *Decorrelator) HasVolatileSubquery(e planner.Expr) bool {
+	return ir.Contains(e, func(x planner.Expr) bool {
+		s, ok := x.(*subqueryRef)
+		return ok && d.Volatile(s.plan)
+	})
+}
+
+// Volatile reports whether a plan, or a WITH query that it reads, calls a volatile function.
+func (d *Decorrelator) Volatile(plan planner.Node) bool {
+	seen := map[planner.CommonID]bool{}
+	var volatile func(planner.Node) bool
+	volatile = func(n planner.Node) bool {
+		if scan, ok := n.(*planner.CommonScan); ok && !seen[scan.ID] {
+			seen[scan.ID] = true
+			return volatile(d.build.CTE(scan.ID).Input)
+		}
+		return slices.ContainsFunc(planner.NodeExprs(n), ir.Volatile) || slices.ContainsFunc(n.Inputs(), volatile)
+	}
+	return volatile(plan)
+}
+
+// sharedWithSubquery returns the parts of a let expression whose values a subquery reads, or nil. The
+// join that computes the subquery cannot see those values.
+func sharedWithSubquery(e planner.Expr) (values []planner.Expr, body planner.Expr) {
+	let, ok := e.(*planner.Call)
+	if !ok || let.Func != planner.LetFunc {
+		return nil, nil
+	}
+	last := len(let.Args) - 1
+	if !ir.Contains(let.Args[last], func(x planner.Expr) bool { _, ok := x.(*subqueryRef); return ok && ir.Contains(x, isLetValue) }) {
+		return nil, nil
+	}
+	return slices.Clone(let.Args[:last]), let.Args[last]
+}
+
+func isLetValue(e planner.Expr) bool {
+	call, ok := e.(*planner.Call)
+	return ok && call.Func == planner.LetValueFunc
+}
+
+// computeOnce makes a volatile or large value a column of node. The rows that g skips have NULL there.
+func computeOnce(node planner.Node, value planner.Expr, g guard) (planner.Node, planner.Expr) {
+	switch {
+	case g.never:
+		return node, &planner.Literal{DataType: value.Type()}
+	case !ir.Volatile(value) && planner.ExprSize(value) <= maxInlinedTerms:
+		return node, value
+	}
+	for _, cond := range g.conditions() {
+		value = &planner.Case{Whens: []planner.When{{Cond: cond, Then: value}}, Else: &planner.Literal{DataType: value.Type()}, DataType: value.Type()}
+	}
+	node, at := withColumn(node, value)
+	return node, planner.ColumnOf(node.Schema(), at)
+}

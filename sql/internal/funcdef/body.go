@@ -1,0 +1,108 @@
+package funcdef
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/base/sqllex"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// body checks the body, and stores it as one query.
+func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error {
+	s, as := b.Statement(), option(stmt.Options, "as")
+	strs := syntax.Strings(as.GetArg().GetList().GetItems())
+	var written string
+	switch {
+	case (as == nil) == (stmt.SqlBody == nil) || len(strs) > 1:
+		return b.ErrorAt(sqlstate.InvalidFunction, -1, "a function needs exactly one body").WithHint("Write AS $$ query $$, RETURN expression, or BEGIN ATOMIC query; END.")
+	case as != nil && option(stmt.Options, "language") == nil:
+		return b.ErrorAt(sqlstate.InvalidFunction, -1, "no language specified").WithHint("Add LANGUAGE sql.")
+	case as != nil:
+		written = trimmed(strs[0])
+		o.Function.Body.Query = written
+	default:
+		written = trimmed(standardBody(s.Text[s.Start:s.End]))
+		o.Function.Body.Query = written
+		if lexer := sqllex.New(written); strings.EqualFold(lexer.Next().Text, "return") {
+			o.Function.Body.Query = "SELECT" + written[len("return"):] // of the same length
+		}
+	}
+	err := b.checkQuery(o)
+	cause, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok || cause.Position == 0 {
+		return err
+	}
+	if at := strings.LastIndex(s.Text[:s.End], written); at >= 0 {
+		return cause.At(cause.Position + utf8.RuneCountInString(s.Text[:at]))
+	}
+	return cause.At(s.Position(as.GetLocation())) // The string has escapes.
+}
+
+// checkQuery binds the body. Positions in its errors are those of the stored query.
+func (b Binder) checkQuery(o *catalog.Object) error {
+	statements, err := parse.Parse(o.Function.Body.Query)
+	switch {
+	case err != nil:
+		return err
+	case len(statements) == 0:
+		return sqlstate.New(sqlstate.InvalidFunction, "the body of the function is empty")
+	case len(statements) > 1:
+		return b.Unsupported(-1, "a function with several statements").WithHint("The body is one query, which is inlined.")
+	}
+	s := statements[0]
+	if s.Tree.GetSelectStmt() == nil || s.Describes != parse.Nothing || s.Verb != "" {
+		return b.Unsupported(-1, "a function whose body is not a query").WithHint("A function cannot change rows or definitions.")
+	}
+	checker := querybind.New(b.Ctx, s, b.Session, b.Tables, nil)
+	checker.ReadsNoRows = true
+	err = checker.DefineBody(o)
+	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code == sqlstate.UndefinedFunction &&
+		slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](s.Tree), func(f *pgquery.FuncCall) bool {
+			return s.Position(f.Location) == cause.Position && syntax.Strings(f.Funcname)[len(f.Funcname)-1] == o.Name
+		}) {
+		return b.Unsupported(-1, "a recursive function").At(cause.Position).WithHint("Use WITH RECURSIVE in its body.")
+	}
+	return err
+}
+
+// standardBody returns RETURN with its expression, or what stands between BEGIN ATOMIC and END.
+func standardBody(statement string) string {
+	statement = trimmed(statement)
+	lexer, depth, last := sqllex.New(statement), 0, ""
+	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
+		word := strings.ToLower(t.Text)
+		switch {
+		case word == "(":
+			depth++
+		case word == ")":
+			depth--
+		case depth > 0 || slices.Contains([]string{"function", "returns", "setof", "."}, last): // a name
+		case word == "return":
+			return statement[t.Start:]
+		case word == "atomic" && last == "begin":
+			return statement[t.End():max(t.End(), len(statement)-len("end"))]
+		}
+		last = word
+	}
+	return ""
+}
+
+// trimmed removes the space, comments and semicolons around SQL.
+func trimmed(text string) string {
+	lexer, from, to := sqllex.New(text), len(text), len(text)
+	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
+		if t.Text != ";" {
+			from, to = min(from, t.Start), t.End()
+		}
+	}
+	return text[from:to]
+}

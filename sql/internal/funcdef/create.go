@@ -1,0 +1,89 @@
+package funcdef
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/tabledef"
+	"skein/sqlstate"
+)
+
+// Binder binds one statement about a function.
+type Binder struct {
+	*querybind.Binder
+	// Definitions binds the defaults of parameters.
+	Definitions *tabledef.Binder
+}
+
+// Create gives a named object its function. If that replaces one, the object takes its identity.
+func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error {
+	if stmt.IsProcedure {
+		return b.Unsupported(-1, "CREATE PROCEDURE")
+	}
+	f := &catalog.Function{Volatility: "volatile", Body: catalog.View{NumericRules: b.Session.NumericRules}}
+	if err := b.Options(f, stmt.Options); err != nil {
+		return err
+	}
+	if err := b.signature(stmt, f); err != nil {
+		return err
+	}
+	o.Function = f
+	others, err := b.Scalar.FindObjects(privilege.Function, []string{o.Schema, o.Name}, -1)
+	if err = cmp.Or(err, b.body(stmt, o)); err != nil {
+		return err
+	}
+	at := slices.IndexFunc(others, o.SameSignature)
+	if at < 0 || !stmt.Replace {
+		return nil
+	}
+	old := others[at]
+	if change := old.Function.BrokenBy(f); change != "" {
+		return b.ErrorAt(sqlstate.InvalidFunction, -1, "cannot %s of existing %s", change, old).WithHint("Use DROP FUNCTION %s first.", old.Signature())
+	}
+	o.ID, o.Revision, o.Comment = old.ID, old.Revision, old.Comment
+	return nil
+}
+
+// Options applies the options of CREATE FUNCTION or ALTER FUNCTION.
+func (b Binder) Options(f *catalog.Function, options []*pgquery.Node) error {
+	for i, n := range options {
+		def := n.GetDefElem()
+		if option(options[:i], def.Defname) != nil {
+			return b.ErrorAt(sqlstate.SyntaxError, def.Location, "conflicting or redundant options")
+		}
+		switch word := def.Arg.GetString_().GetSval(); def.Defname {
+		case "language":
+			if !strings.EqualFold(word, "sql") {
+				return b.Unsupported(def.Location, "language %q", word).WithHint("Write the function as one query, with LANGUAGE sql.")
+			}
+		case "volatility":
+			f.Volatility = word
+		case "strict":
+			f.Strict = def.Arg.GetBoolean().GetBoolval()
+		case "security":
+			if def.Arg.GetBoolean().GetBoolval() {
+				return b.Unsupported(def.Location, "SECURITY DEFINER").WithHint("Let the function read a view, which has the privileges of its owner.")
+			}
+		case "as", "parallel", "cost", "rows", "leakproof": // The planner sees the body, and needs no hints.
+		default:
+			return b.Unsupported(def.Location, "the function option %s", strings.ToUpper(def.Defname))
+		}
+	}
+	return nil
+}
+
+// option returns the option of a name, or nil.
+func option(options []*pgquery.Node, name string) *pgquery.DefElem {
+	for _, n := range options {
+		if def := n.GetDefElem(); def.Defname == name {
+			return def
+		}
+	}
+	return nil
+}

@@ -1,0 +1,161 @@
+package funcdef
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/sql/internal/inline"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/internal/tabledef"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// maxParams is PostgreSQL's bound.
+const maxParams = 100
+
+var pseudoTypes = strings.Fields("anyelement anyarray anynonarray anyenum anycompatible anycompatiblearray anycompatiblenonarray trigger event_trigger")
+
+// Find returns the function that a name means, with or without the types of its parameters.
+func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
+	name := strings.Join(syntax.Strings(n.Objname), ".")
+	found, err := b.Scalar.FindObjects(privilege.Function, syntax.Strings(n.Objname), -1)
+	if err != nil {
+		return nil, err
+	}
+	if !n.ArgsUnspecified {
+		params, shown := make([]catalog.Column, len(n.Objargs)), make([]string, len(n.Objargs))
+		for i, arg := range n.Objargs {
+			if params[i].Type, err = b.valueType(arg.GetTypeName()); err != nil {
+				return nil, err
+			}
+			shown[i] = catalog.FunctionTypeName(params[i].Type)
+		}
+		name += "(" + strings.Join(shown, ", ") + ")"
+		found = slices.DeleteFunc(found, func(o *catalog.Object) bool { return !catalog.SameTypes(o.Function.Params, params) })
+	}
+	switch len(found) {
+	case 0:
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, -1, "function %s does not exist", name).WithHint("information_schema.routines lists the user-defined functions.")
+	case 1:
+		return found[0], nil
+	}
+	return nil, b.ErrorAt(sqlstate.AmbiguousFunction, -1, "function name %q is not unique", name).WithHint("Add the types of its parameters, as in %s.", found[0].Signature())
+}
+
+// valueType resolves the type of a parameter or of one result.
+func (b Binder) valueType(t *pgquery.TypeName) (arrow.DataType, error) {
+	resolved, err := sqltype.Resolve(b.Reporter, t)
+	switch name := strings.Join(syntax.Strings(t.Names), "."); {
+	case err == nil:
+		return inline.Unmodified(resolved.DataType), nil
+	case t.PctType:
+		return nil, b.Unsupported(t.Location, "%%TYPE").WithHint("Write the type of the column.")
+	case slices.Contains(pseudoTypes, name):
+		return nil, b.Unsupported(t.Location, "the pseudo-type %s", name)
+	case b.rowType(t) != nil:
+		return nil, b.Unsupported(t.Location, "a parameter of the row type %s", name).WithHint("Pass the columns.")
+	}
+	return nil, err
+}
+
+// rowType returns the columns of the relation that a type names, or nil.
+func (b Binder) rowType(t *pgquery.TypeName) (columns []catalog.Column) {
+	name := append([]string{""}, syntax.Strings(t.Names)...)
+	table, err := b.Tables.Table(b.Ctx, name[len(name)-2], name[len(name)-1])
+	if err != nil || table == nil || len(name) > 3 || t.PctType || len(t.ArrayBounds)+len(t.Typmods) > 0 {
+		return nil // The caller reports the type.
+	}
+	for _, c := range table.Columns {
+		columns = append(columns, catalog.Column{Name: c.Name, Type: inline.Unmodified(c.Type), Nullable: true})
+	}
+	return columns
+}
+
+// signature binds the parameters and the results.
+func (b Binder) signature(stmt *pgquery.CreateFunctionStmt, f *catalog.Function) error {
+	for _, n := range stmt.Parameters {
+		if err := b.parameter(n.GetFunctionParameter(), f); err != nil {
+			return err
+		}
+	}
+	if stmt.ReturnType == nil {
+		if f.Results == nil {
+			return b.ErrorAt(sqlstate.InvalidFunction, -1, "the function needs a RETURNS clause or OUT parameters")
+		}
+		return nil
+	}
+	t := proto.CloneOf(stmt.ReturnType)
+	f.Set, t.Setof = t.Setof, false
+	record := syntax.Strings(t.Names)[len(t.Names)-1] == "record"
+	dt, err := b.valueType(t)
+	switch {
+	case record && f.Results == nil:
+		return b.Unsupported(t.Location, "RETURNS record without OUT parameters").WithHint("Use RETURNS TABLE.")
+	case record && len(f.Results) > 1, err == nil && len(f.Results) == 1 && arrow.TypeEqual(dt, f.Results[0].Type):
+	case f.Results != nil:
+		return b.ErrorAt(sqlstate.InvalidFunction, t.Location, "the return type does not match the OUT parameters").WithHint("Omit RETURNS.")
+	case err == nil:
+		f.Results = []catalog.Column{{Type: dt, Nullable: true}}
+	default:
+		if f.Results = b.rowType(t); f.Results == nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parameter adds a parameter to the inputs, the results or both.
+func (b Binder) parameter(p *pgquery.FunctionParameter, f *catalog.Function) error {
+	dt, err := b.valueType(p.ArgType)
+	if err != nil {
+		return err
+	}
+	c, location := catalog.Column{Name: p.Name, Type: dt, Nullable: true}, p.ArgType.Location
+	in := p.Mode != pgquery.FunctionParameterMode_FUNC_PARAM_OUT && p.Mode != pgquery.FunctionParameterMode_FUNC_PARAM_TABLE
+	out := !in || p.Mode == pgquery.FunctionParameterMode_FUNC_PARAM_INOUT
+	sameName := func(other catalog.Column) bool { return p.Name != "" && other.Name == p.Name }
+	switch {
+	case p.Mode == pgquery.FunctionParameterMode_FUNC_PARAM_VARIADIC:
+		return b.Unsupported(location, "a VARIADIC parameter").WithHint("Take an array.")
+	case out && p.Name == "":
+		return b.Unsupported(location, "an OUT parameter without a name")
+	case in && len(f.Params) == maxParams, out && len(f.Results) == tabledef.MaxColumns:
+		return b.ErrorAt(sqlstate.ProgramLimitExceeded, location, "a function has at most %d parameters and %d results", maxParams, tabledef.MaxColumns)
+	case in && slices.ContainsFunc(f.Params, sameName), out && slices.ContainsFunc(f.Results, sameName):
+		return b.ErrorAt(sqlstate.InvalidFunction, location, "parameter name %q is used more than once", p.Name)
+	case !in && p.Defexpr != nil:
+		return b.ErrorAt(sqlstate.InvalidFunction, location, "only input parameters can have defaults")
+	case in && p.Defexpr == nil && len(f.Params) > 0 && f.Params[len(f.Params)-1].Default != "":
+		return b.ErrorAt(sqlstate.InvalidFunction, location, "a parameter after one with a default needs a default too")
+	}
+	if out {
+		f.Results = append(f.Results, c)
+	}
+	if p.Defexpr != nil {
+		err = b.setDefault(&c, p.Defexpr)
+	}
+	if in {
+		f.Params = append(f.Params, c)
+	}
+	return err
+}
+
+func (b Binder) setDefault(c *catalog.Column, n *pgquery.Node) (err error) {
+	for call := range querybind.SequenceNames(n) {
+		return b.Unsupported(call.Location, "a sequence in the default of a parameter")
+	}
+	if c.Default, err = b.Definitions.Default(n, c); err == nil && sqltype.IsDecimal(c.Type) { // It keeps its digits.
+		c.NumericRules = b.Session.NumericRules
+		c.Default, err = parse.FormatExpr(n)
+	}
+	return err
+}

@@ -1,0 +1,65 @@
+package infobind
+
+import (
+	"strconv"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/sql/internal/inline"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// FunctionCatalog is an ObjectCatalog that has user-defined functions.
+type FunctionCatalog interface {
+	// ObjectsNamed returns the objects of a name. An empty schema stands for the search path.
+	ObjectsNamed(kind privilege.Kind, schema, name string) ([]*catalog.Object, error)
+	// FunctionOID returns the identifier of a function in pg_proc.
+	FunctionOID(*catalog.Object) int64
+	// FunctionTexts lists the results of pg_get_functiondef, or of a function like it.
+	FunctionTexts(describer string) []ObjectText
+}
+
+// signatureOID returns the identifier of the function that a text such as f(integer) names, as a constant.
+func (b *Binder) signatureOID(text string, location int32) (*pgquery.Node, error) {
+	functions, ok := b.env.Objects.(FunctionCatalog)
+	if !ok || b.env.InView {
+		return nil, b.Unsupported(location, "the signature of a function in a definition")
+	}
+	var named *pgquery.ObjectWithArgs
+	if statements, err := parse.Parse("ALTER FUNCTION " + text + "\nRENAME TO x"); err == nil && len(statements) == 1 {
+		named = statements[0].Tree.GetRenameStmt().GetObject().GetObjectWithArgs()
+	}
+	if named == nil || named.ArgsUnspecified || len(named.Objname) > 2 {
+		return nil, b.ErrorAt(sqlstate.InvalidName, location, "%q is not the signature of a function", text).WithHint("Write it as in f(integer, text).")
+	}
+	params := make([]catalog.Column, len(named.Objargs))
+	for i, n := range named.Objargs {
+		n.GetTypeName().Location = location
+		t, err := sqltype.Resolve(b.Reporter, n.GetTypeName())
+		if err != nil {
+			return nil, err
+		}
+		params[i].Type = inline.Unmodified(t.DataType)
+	}
+	name := append([]string{""}, syntax.Strings(named.Objname)...)
+	found, err := functions.ObjectsNamed(privilege.Function, name[len(name)-2], name[len(name)-1])
+	if err != nil {
+		return nil, b.WithLocation(err, location)
+	}
+	for _, o := range found {
+		if catalog.SameTypes(o.Function.Params, params) {
+			return oidConstant(functions.FunctionOID(o), location), nil
+		}
+	}
+	return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "user-defined function %q does not exist", text)
+}
+
+func oidConstant(oid int64, location int32) *pgquery.Node {
+	number := &pgquery.A_Const{Location: location, Val: &pgquery.A_Const_Fval{Fval: &pgquery.Float{Fval: strconv.FormatInt(oid, 10)}}}
+	return &pgquery.Node{Node: &pgquery.Node_AConst{AConst: number}}
+}
