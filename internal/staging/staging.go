@@ -34,6 +34,11 @@ func IsSchema(name string) bool {
 type Request struct {
 	// Table is a table or view of a backup, in its staging schema.
 	Table *catalog.Table `json:"table"`
+	// Object is a function or type in place of Table. Only skein.stage_definition takes one.
+	Object *catalog.Object `json:"object,omitempty"`
+	// Objects has today's kinds and signatures of the functions and types that either uses, by
+	// their ids in the backup.
+	Objects map[catalog.ObjectID]string `json:"objects,omitempty"`
 	// Relations has today's names of the relations that Table's foreign keys and query refer to,
 	// by their ids in the backup.
 	Relations map[catalog.TableID]Name `json:"relations,omitempty"`

@@ -54,13 +54,15 @@ func (e *Executor) dumpCatalog(ctx context.Context) (*consensus.MetaSnapshot, er
 		}
 		now = e.cluster.Current().Meta
 		same := func(a, b *catalog.Table) bool { return a.ID == b.ID && a.Version == b.Version }
-		if before.Timestamp > at || !slices.EqualFunc(lasting(before.Tables), lasting(now.Tables), same) || !slices.EqualFunc(lasting(before.Views), lasting(now.Views), same) {
+		sameObject := func(a, b *catalog.Object) bool { return a.ID == b.ID && a.Revision == b.Revision }
+		if before.Timestamp > at || !slices.EqualFunc(before.Objects, now.Objects, sameObject) ||
+			!slices.EqualFunc(lasting(before.Tables), lasting(now.Tables), same) || !slices.EqualFunc(lasting(before.Views), lasting(now.Views), same) {
 			return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was defined while the snapshot was taken").WithHint("Roll back, and run the transaction again.")
 		}
 	}
 	dump := &consensus.MetaSnapshot{
 		Version: now.Version, ClusterID: now.ClusterID, Tables: lasting(now.Tables), Views: lasting(now.Views), Schemas: now.Schemas,
-		Comments: now.Comments, Settings: now.Settings, Users: now.Users, Policy: now.Policy, Nodes: now.InUse(),
+		Comments: now.Comments, Settings: now.Settings, Users: now.Users, Policy: now.Policy, Nodes: now.InUse(), Objects: now.Objects,
 		Sequences: slices.DeleteFunc(slices.Clone(now.Sequences), func(q *consensus.SequenceState) bool {
 			return q.Temporary != nil || q.OwnerTable != 0 && !slices.ContainsFunc(now.Tables, func(t *catalog.Table) bool { return t.ID == q.OwnerTable })
 		}),

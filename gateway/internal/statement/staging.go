@@ -19,14 +19,18 @@ import (
 	"skein/sqlstate"
 )
 
-// stage runs the procedures by which a restore puts back a table or view. The caller is a superuser.
+// stage runs the procedures by which a restore puts back a relation, function or type. The caller is a superuser.
 func (e *Executor) stage(ctx context.Context, call *bind.Call) error {
 	if txn.From(ctx) != nil {
 		return ddl.NotInTransaction()
 	}
 	var r staging.Request
 	text, _ := call.Args[0].(*planner.Literal).Value.(string)
-	if err := json.Unmarshal([]byte(text), &r); err != nil || r.Table == nil || !staging.IsSchema(r.Table.Schema) {
+	err := json.Unmarshal([]byte(text), &r)
+	if err == nil && call.Procedure == bind.StageDefinition && r.Object != nil && staging.IsSchema(r.Object.Schema) {
+		return e.stageObject(ctx, r)
+	}
+	if err != nil || r.Table == nil || !staging.IsSchema(r.Table.Schema) {
 		return sqlstate.New(sqlstate.InvalidParameter, "%s takes the JSON of a relation in a staging schema", call.Procedure).
 			WithHint("Run skein restore, which calls it.")
 	}
@@ -107,6 +111,36 @@ func (e *Executor) stageDefinition(ctx context.Context, r staging.Request) error
 	})
 }
 
+// stageObject creates a function or a type. It binds no SQL.
+func (e *Executor) stageObject(ctx context.Context, r staging.Request) error {
+	snap, err := e.cluster.Fresh(ctx)
+	if err != nil {
+		return err
+	}
+	if f := r.Object.Function; f != nil { // Its references are those of a view.
+		if len(f.Results) == 0 {
+			return sqlstate.New(sqlstate.InvalidFunction, "%s has no result", r.Object)
+		}
+		r.Table = &catalog.Table{Name: r.Object.Name, Columns: slices.Concat(f.Params, f.Results), View: &f.Body}
+		v, err := withCurrentIDs(snap.Meta, r)
+		if err != nil {
+			return err
+		}
+		f.Params, f.Results, f.Body = v.Columns[:len(f.Params)], v.Columns[len(f.Params):], *v.View
+	}
+	r.Object.ID = 0
+	return defineObject(ctx, e, &bind.DefineObject{Object: *r.Object})
+}
+
+// currentObject returns this cluster's function or type for an id in the backup.
+func currentObject(meta *consensus.MetaSnapshot, r staging.Request, id catalog.ObjectID) (*catalog.Object, error) {
+	at := slices.IndexFunc(meta.Objects, func(o *catalog.Object) bool { return o.String() == r.Objects[id] })
+	if at < 0 {
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "%q needs %s, which does not exist", r.Table.Name, cmp.Or(r.Objects[id], "a function or type"))
+	}
+	return meta.Objects[at], nil
+}
+
 // withCurrentIDs returns a copy of the request's relation that refers to others by their ids in this cluster.
 func withCurrentIDs(meta *consensus.MetaSnapshot, r staging.Request) (_ *catalog.Table, err error) {
 	t := *r.Table
@@ -129,7 +163,14 @@ func withCurrentIDs(meta *consensus.MetaSnapshot, r staging.Request) (_ *catalog
 	}
 	if t.View != nil {
 		t.View = new(*t.View)
-		t.View.Sources = slices.Clone(t.View.Sources)
+		t.View.Sources, t.View.Objects = slices.Clone(t.View.Sources), slices.Clone(t.View.Objects)
+		for i, use := range t.View.Objects {
+			o, err := currentObject(meta, r, use.ID)
+			if err != nil {
+				return nil, err
+			}
+			t.View.Objects[i].ID = o.ID
+		}
 		for i := range t.View.Sources {
 			current(&t.View.Sources[i].Table)
 		}

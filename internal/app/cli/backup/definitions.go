@@ -56,13 +56,17 @@ func record(stored *catalog.Table) *catalog.Table {
 // checkSizes fails if a definition has grown, change by change, beyond what one statement can restore.
 func checkSizes(c *consensus.MetaSnapshot) error {
 	const margin = 32 << 10 // for the rest of the request
-	for _, t := range slices.Concat(c.Tables, c.Views) {
-		text, err := json.Marshal(record(t))
+	for _, id := range members(c) {
+		var definition any = c.Object(catalog.ObjectID(id))
+		if t := c.Relation(id); t != nil {
+			definition = record(t)
+		}
+		text, err := json.Marshal(definition)
 		if err != nil {
 			return err
 		}
 		if size := len(literal(string(text))); size > parse.MaxTextBytes-margin {
-			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition of %s has %d bytes, and a restore takes at most %d", described(t), size, parse.MaxTextBytes-margin).
+			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition of %s has %d bytes, and a restore takes at most %d", describedMember(c, id), size, parse.MaxTextBytes-margin).
 				WithHint("Drop columns with long defaults, or use --exclude.")
 		}
 	}
@@ -92,37 +96,39 @@ func (r *restore) request(placed *catalog.Table) staging.Request {
 	for i := range t.Columns {
 		t.Columns[i].Default = r.toStaged.Replace(t.Columns[i].Default)
 	}
-	request := staging.Request{Table: t, Relations: map[catalog.TableID]staging.Name{}}
-	refer := func(id catalog.TableID) {
-		if other := r.placed[id]; other != nil {
-			request.Relations[id] = staging.Name{Schema: r.staging(other.Schema), Name: other.Name}
-		} else if other = r.source.Relation(id); other != nil {
-			request.Relations[id] = staging.Name{Schema: other.Schema, Name: other.Name}
-		}
-	}
 	t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, r.leadsOutside)
-	for _, key := range t.ForeignKeys {
-		refer(key.Parent)
-	}
 	if t.View != nil {
-		t.View = new(*t.View)
-		t.View.Sources, t.View.Unpopulated = slices.Clone(t.View.Sources), t.View.Unpopulated || r.needsRefresh(placed)
-		for i, read := range t.View.Sources {
-			if refer(read.Table); read.Table != 0 && r.placed[read.Table] == nil {
-				t.View.Sources[i], _ = r.inTarget(read)
-			}
-		}
+		t.View = new(r.stagedQuery(*t.View))
+		t.View.Unpopulated = t.View.Unpopulated || r.needsRefresh(placed)
 	}
+	request := r.references(t.ID)
+	request.Table = t
 	return request
 }
 
-// call runs a staging procedure for a selected relation.
-func call(ctx context.Context, c *client.Client, procedure bind.Procedure, placed *catalog.Table, request staging.Request) error {
+// stagedQuery gives the sources that are not restored the column ids that they have in the target.
+func (r *restore) stagedQuery(query catalog.View) catalog.View {
+	query.Sources = slices.Clone(query.Sources)
+	for i, read := range query.Sources {
+		if read.Table != 0 && r.placed[read.Table] == nil {
+			query.Sources[i], _ = r.inTarget(read)
+		}
+	}
+	return query
+}
+
+// send runs a staging procedure.
+func send(ctx context.Context, c *client.Client, procedure bind.Procedure, request staging.Request) error {
 	text, err := json.Marshal(request)
 	if err == nil {
 		_, err = c.Exec(ctx, fmt.Sprintf("CALL %s(%s)", procedure, literal(string(text))))
 	}
-	if err != nil {
+	return err
+}
+
+// call runs a staging procedure for a selected relation.
+func call(ctx context.Context, c *client.Client, procedure bind.Procedure, placed *catalog.Table, request staging.Request) error {
+	if err := send(ctx, c, procedure, request); err != nil {
 		return blame(ctx, placed, fmt.Errorf("defining %s: %w", described(placed), err))
 	}
 	return nil
@@ -150,7 +156,7 @@ func (r *restore) createTables(ctx context.Context) error {
 		if len(r.source.Nodes) < 3 || t.Replicas > len(r.target.Nodes) {
 			t.Replicas = 0
 		}
-		return r.tolerate(call(ctx, c, bind.StageTable, placed, staging.Request{Table: t}))
+		return r.tolerate(call(ctx, c, bind.StageTable, placed, staging.Request{Table: t, Objects: r.references(t.ID).Objects}))
 	})
 }
 
@@ -175,15 +181,24 @@ func (r *restore) define(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	relations := slices.Concat(r.tables, r.views)
-	for _, t := range relations {
-		if request := r.request(t); t.View != nil || len(request.Table.ForeignKeys) > 0 {
+	for _, t := range r.tables {
+		if request := r.request(t); len(request.Table.ForeignKeys) > 0 {
 			if err := call(ctx, r.client, bind.StageDefinition, t, request); err != nil {
 				return err
 			}
 		}
 	}
-	for _, t := range relations {
+	for _, id := range r.queries {
+		if v := r.placed[id]; v != nil {
+			err = call(ctx, r.client, bind.StageDefinition, v, r.request(v))
+		} else {
+			err = r.createObject(ctx, catalog.ObjectID(id))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, t := range slices.Concat(r.tables, r.views) {
 		if err := r.run(ctx, r.properties(t)...); err != nil {
 			return blame(ctx, t, err)
 		}

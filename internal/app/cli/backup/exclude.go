@@ -70,18 +70,16 @@ func excluded(c *consensus.MetaSnapshot, patterns []Pattern, holder string, note
 }
 
 // exclude removes relations from the catalog of a new backup, together with what cannot exist
-// without them. It returns the names of the removed relations.
+// without them. It returns the names of the removed relations and functions.
 func exclude(c *consensus.MetaSnapshot, ids map[catalog.TableID]bool, note func(string, ...any)) (names []string) {
 	all := slices.Concat(c.Tables, c.Views)
 	for before := 0; before != len(ids); {
 		before = len(ids)
-		for _, v := range all {
-			if v.View == nil || ids[v.ID] {
-				continue
-			}
-			if at := slices.IndexFunc(v.View.Sources, func(s catalog.ViewSource) bool { return ids[s.Table] }); at >= 0 {
-				ids[v.ID] = true
-				note("%s is left out, because it reads %s", described(v), c.Relation(v.View.Sources[at].Table).QualifiedName())
+		for _, id := range members(c) {
+			needed := needs(c, id)
+			if at := slices.IndexFunc(needed, func(other catalog.TableID) bool { return ids[other] }); at >= 0 && !ids[id] {
+				ids[id] = true
+				note("%s is left out, because it reads %s", describedMember(c, id), memberName(c, needed[at]))
 			}
 		}
 	}
@@ -97,6 +95,12 @@ func exclude(c *consensus.MetaSnapshot, ids map[catalog.TableID]bool, note func(
 			return ids[k.Parent]
 		})
 	}
+	c.Objects = slices.DeleteFunc(c.Objects, func(o *catalog.Object) bool {
+		if ids[catalog.TableID(o.ID)] {
+			names = append(names, o.Signature())
+		}
+		return ids[catalog.TableID(o.ID)]
+	})
 	gone := func(t *catalog.Table) bool { return ids[t.ID] }
 	c.Tables, c.Views = slices.DeleteFunc(c.Tables, gone), slices.DeleteFunc(c.Views, gone)
 	c.Sequences = slices.DeleteFunc(c.Sequences, func(q *consensus.SequenceState) bool {

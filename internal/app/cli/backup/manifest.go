@@ -18,7 +18,7 @@ import (
 
 // format is the version of the manifest and of the layout around it. It changes with the JSON of
 // the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention,
-// infinity, ttl, computed indexes, indexes of materialized views and the role pg_backup.
+// infinity, ttl, functions, types, computed indexes, indexes of materialized views and the role pg_backup.
 // A backup that mentions none of them has format 1.
 const format = 2
 
@@ -89,7 +89,8 @@ func formatOf(m *manifest, body []byte) int {
 	newIndexes := slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool {
 		return t.View != nil && len(t.Indexes) > 0 || slices.ContainsFunc(t.Indexes, catalog.Index.Computed)
 	})
-	if retains || newIndexes || len(policy.Settings) > 0 || slices.ContainsFunc(m.Catalog.Users, func(u consensus.User) bool { return u.ConnectionLimit != nil }) ||
+	objects := len(m.Catalog.Objects) > 0 || slices.ContainsFunc(policy.Defaults, func(d privilege.Default) bool { return d.Kind.Open() })
+	if retains || objects || newIndexes || len(policy.Settings) > 0 || slices.ContainsFunc(m.Catalog.Users, func(u consensus.User) bool { return u.ConnectionLimit != nil }) ||
 		slices.ContainsFunc(m.files(), func(f file) bool { return f.Infinite }) ||
 		bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) ||
 		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return t.TTL != nil || t.HistoryRetention != nil }) ||
@@ -128,5 +129,5 @@ func decodeManifest(text []byte) (*manifest, error) {
 	if sealed.Format != 1 && sealed.Format != formatOf(m, sealed.Backup) {
 		return nil, fmt.Errorf("it does not have format %d, which it states", sealed.Format)
 	}
-	return m, nil
+	return m, checkObjects(m.Catalog)
 }

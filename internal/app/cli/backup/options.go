@@ -82,6 +82,7 @@ func dumpCatalog(ctx context.Context, c *client.Client) (*consensus.MetaSnapshot
 	dump.Tables, dump.Views = slices.DeleteFunc(dump.Tables, staged), slices.DeleteFunc(dump.Views, staged)
 	dump.Schemas = slices.DeleteFunc(dump.Schemas, func(s consensus.Schema) bool { return staging.IsSchema(s.Name) })
 	dump.Sequences = slices.DeleteFunc(dump.Sequences, func(q *consensus.SequenceState) bool { return staging.IsSchema(q.Schema) })
+	dump.Objects = slices.DeleteFunc(dump.Objects, func(o *catalog.Object) bool { return staging.IsSchema(o.Schema) })
 	return dump, nil
 }
 

@@ -13,13 +13,14 @@ import (
 // plan decides what the restore creates and replaces, given what is excluded and skipped. Skipping
 // spreads to the views on a relation, and to what its old version in the target depends on.
 func (r *restore) plan() (err error) {
-	for before := -1; before != len(r.excluded)+len(r.skipped); {
-		before = len(r.excluded) + len(r.skipped)
-		r.selection, err = selectObjects(r.manifest.Catalog, r.Options, func(id catalog.TableID) bool { return r.excluded[id] || r.skipped[id] != "" })
+	decisions := func() int { return len(r.excluded) + len(r.skipped) + len(r.creates) }
+	for before := -1; before != decisions(); {
+		before = decisions()
+		r.selection, err = r.selectObjects()
 		if err == nil {
 			err = r.checkViewSources()
 		}
-		if err == nil && before == len(r.excluded)+len(r.skipped) {
+		if err == nil && before == decisions() {
 			err = r.findReplaced()
 		}
 		if err != nil {
@@ -29,26 +30,28 @@ func (r *restore) plan() (err error) {
 	return nil
 }
 
-// checkViewSources leaves out the views whose sources are left out. It fails if a view reads
+// checkViewSources leaves out the views and functions whose sources are left out. It fails if one reads
 // another relation that neither the selection nor the target provides.
 func (r *restore) checkViewSources() error {
-	for _, v := range r.views {
-		for _, read := range v.View.Sources {
-			t := r.source.Relation(read.Table)
-			if t == nil || r.placed[t.ID] != nil {
-				continue
+	for _, id := range r.queries {
+		query, _ := definitionOf(r.source, id)
+		for _, needed := range needs(r.source, id) {
+			lack := ""
+			for _, read := range query.Sources {
+				if read.Table == needed && r.source.Relation(needed) != nil && r.placed[needed] == nil && lack == "" {
+					_, lack = r.inTarget(read)
+				}
 			}
-			_, lack := r.inTarget(read)
 			switch {
-			case r.skipped[t.ID] != "":
-				r.skipped[v.ID] = "it reads " + t.QualifiedName()
+			case r.skipped[needed] != "":
+				r.skipped[id] = "it reads " + memberName(r.source, needed)
+			case r.excluded[needed] && (lack != "" || r.source.Relation(needed) == nil):
+				r.excluded[id] = true
+				r.note("%s is left out, because it reads %s", describedMember(r.source, id), memberName(r.source, needed))
 			case lack == "":
 				continue
-			case r.excluded[t.ID]:
-				r.excluded[v.ID] = true
-				r.note("%s is left out, because it reads %s", described(v), t.QualifiedName())
 			default:
-				return sqlstate.New(sqlstate.UndefinedTable, "nothing was restored, because %s reads %s, %s", described(v), t.QualifiedName(), lack).
+				return sqlstate.New(sqlstate.UndefinedTable, "nothing was restored, because %s reads %s, %s", describedMember(r.source, id), memberName(r.source, needed), lack).
 					WithHint("Name that with --table too.")
 			}
 			break
@@ -85,55 +88,71 @@ func (r *restore) inTarget(read catalog.ViewSource) (_ catalog.ViewSource, lack 
 // findReplaced finds what the target has under the names of the selection. It fails if that may
 // not be dropped.
 func (r *restore) findReplaced() error {
-	r.old = nil
-	replacement := map[catalog.TableID]*catalog.Table{}
+	r.old, r.oldObjects = nil, nil
+	replacement := map[catalog.TableID]catalog.TableID{} // from the target's ids to the backup's
+	var taken []string
 	for _, t := range slices.Concat(r.tables, r.views) {
 		if existing := relationNamed(r.target, t.Schema, t.Name); existing != nil {
-			r.old, replacement[existing.ID] = append(r.old, existing), t
+			r.old, taken, replacement[existing.ID] = append(r.old, existing), append(taken, existing.QualifiedName()), t.ID
 		}
 	}
-	taken := slices.Clone(r.old)
+	for _, o := range r.objects {
+		if existing := namesake(r.target, o, cmp.Or(r.Into, o.Schema)); existing != nil {
+			r.oldObjects, taken = append(r.oldObjects, existing), append(taken, existing.String())
+			replacement[catalog.TableID(existing.ID)] = catalog.TableID(o.ID)
+		}
+	}
 	for _, q := range r.sequences {
 		if schema := r.sequenceSchema(q); !r.shared[q.ID] && r.target.SequenceNamed(schema, q.Name) != nil {
-			taken = append(taken, &catalog.Table{Schema: schema, Name: q.Name})
+			taken = append(taken, r.target.SequenceNamed(schema, q.Name).QualifiedName())
 		}
 	}
 	if len(taken) > 0 && !r.Replace {
-		return sqlstate.New(sqlstate.DuplicateTable, "nothing was restored, because the cluster already has %s", nameList(taken)).
+		return sqlstate.New(sqlstate.DuplicateTable, "nothing was restored, because the cluster already has %s", firstNames(taken)).
 			WithHint("Overwrite with --replace, or restore single tables beside them with --table and --into.")
 	}
-	spared := map[*catalog.Table]bool{} // the old versions of what is skipped
+	return r.checkDependents(replacement)
+}
+
+// checkDependents fails if a member of the target stays and depends on one that is replaced.
+func (r *restore) checkDependents(replacement map[catalog.TableID]catalog.TableID) error {
+	spared := map[catalog.TableID]bool{} // the old versions of what is skipped
 	for id := range r.skipped {
-		t := r.source.Relation(id)
-		spared[relationNamed(r.target, cmp.Or(r.Into, t.Schema), t.Name)] = true
+		if t, o := r.source.Relation(id), r.source.Object(catalog.ObjectID(id)); t != nil {
+			if t = relationNamed(r.target, cmp.Or(r.Into, t.Schema), t.Name); t != nil {
+				spared[t.ID] = true
+			}
+		} else if o = namesake(r.target, o, cmp.Or(r.Into, o.Schema)); o != nil {
+			spared[catalog.TableID(o.ID)] = true
+		}
 	}
-	var dependents []*catalog.Table
-	for _, t := range slices.Concat(r.target.Tables, r.target.Views) {
-		if replacement[t.ID] != nil {
-			continue
-		}
-		needed := slices.DeleteFunc(dependencies(r.target, t), func(id catalog.TableID) bool { return replacement[id] == nil })
-		if len(needed) > 0 && !spared[t] {
-			dependents = append(dependents, t)
-			continue
-		}
-		for _, id := range needed {
-			r.skipped[replacement[id].ID] = fmt.Sprintf("it cannot be replaced, because the cluster's %s stays and depends on it", described(t))
+	var dependents []string
+	for _, id := range members(r.target) {
+		for _, needed := range dependencies(r.target, id) {
+			by := replacement[needed]
+			switch o := r.source.Object(catalog.ObjectID(by)); {
+			case by == 0 || replacement[id] != 0:
+			case r.reconcile(id, needed, by):
+				return nil // The caller plans again.
+			case spared[id] && (o == nil || o.Enum == nil):
+				r.skipped[by] = fmt.Sprintf("it cannot be replaced, because the cluster's %s stays and depends on it", describedMember(r.target, id))
+			default:
+				dependents = append(dependents, memberName(r.target, id))
+			}
 		}
 	}
 	if len(dependents) > 0 {
-		return sqlstate.New(sqlstate.DependentObjects, "nothing was restored, because what would be replaced is used by %s", nameList(dependents)).
+		return sqlstate.New(sqlstate.DependentObjects, "nothing was restored, because what would be replaced is used by %s", firstNames(slices.Compact(dependents))).
 			WithHint("Restore those too, drop their dependency, or restore beside them with --table and --into.")
 	}
 	return nil
 }
 
-// dependencies lists the relations that cannot be dropped while t exists.
-func dependencies(c *consensus.MetaSnapshot, t *catalog.Table) (ids []catalog.TableID) {
-	if t.View != nil {
-		for _, read := range t.View.Sources {
-			ids = append(ids, read.Table)
-		}
+// dependencies lists the members that cannot be dropped while one exists.
+func dependencies(c *consensus.MetaSnapshot, id catalog.TableID) []catalog.TableID {
+	ids, t := needs(c, id), c.Relation(id)
+	if t == nil {
+		return ids
 	}
 	for _, key := range t.ForeignKeys {
 		ids = append(ids, key.Parent)

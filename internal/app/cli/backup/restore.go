@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"skein/consensus"
 	"skein/internal/app/cli/client"
 	"skein/internal/staging"
+	"skein/sql/bind"
 )
 
 // restore is one run of Restore.
@@ -26,6 +28,10 @@ type restore struct {
 	client   *client.Client
 	target   *consensus.MetaSnapshot // before the restore
 	old      []*catalog.Table        // that are replaced
+	// oldObjects are the functions and types that are replaced.
+	oldObjects []*catalog.Object
+	// creates overrides whether an object is restored, or the target's stands in for it.
+	creates map[catalog.ObjectID]bool
 	// adopts says that the backup decides what belongs to the whole cluster, such as settings.
 	adopts bool
 	// stagings are the staging schemas, and toStaged points a default to the staged sequences.
@@ -40,7 +46,7 @@ type restore struct {
 // Restore restores a backup, or some of its tables. It builds the tables and views in staging schemas,
 // and moves them into place in one transaction. A failure before that changes none of them.
 func Restore(ctx context.Context, o Options) (err error) {
-	r := &restore{Options: o, skipped: map[catalog.TableID]string{}}
+	r := &restore{Options: o, skipped: map[catalog.TableID]string{}, creates: map[catalog.ObjectID]bool{}}
 	if r.from, err = openLocation(ctx, o, false); err != nil {
 		return err
 	}
@@ -125,13 +131,16 @@ func (r *restore) staging(schema string) string {
 	return staging.Schema(fmt.Appendln(nil, r.source.ClusterID, r.Tables, r.Into, schema))
 }
 
-// schemas lists the schemas that receive relations or sequences.
+// schemas lists the schemas that receive relations, objects or sequences.
 func (r *restore) schemas() (names []string) {
 	for _, t := range slices.Concat(r.tables, r.views) {
 		names = append(names, t.Schema)
 	}
 	for _, q := range r.sequences {
 		names = append(names, r.sequenceSchema(q))
+	}
+	for _, o := range r.objects {
+		names = append(names, cmp.Or(r.Into, o.Schema))
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -238,7 +247,7 @@ func (r *restore) stage(ctx context.Context) error {
 	if err := r.run(ctx, s...); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{r.createTables, r.loadRows} {
+	for _, step := range []func(context.Context) error{r.createTypes, r.createTables, r.loadRows} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -266,7 +275,14 @@ func (r *restore) dropStaging(ctx context.Context) error {
 // swap drops what is replaced and moves the staged relations into place.
 func (r *restore) swap(ctx context.Context) error {
 	s := script{"BEGIN"}
-	var oldTables []string
+	var oldTables, oldTypes []string
+	for _, o := range r.oldObjects {
+		if o.Enum != nil {
+			oldTypes = append(oldTypes, o.QualifiedName())
+		} else {
+			s.add("DROP FUNCTION IF EXISTS %s CASCADE", bind.FormatSignature(o))
+		}
+	}
 	for _, t := range r.old {
 		if t.View == nil {
 			oldTables = append(oldTables, qualified(t.Schema, t.Name))
@@ -276,6 +292,12 @@ func (r *restore) swap(ctx context.Context) error {
 	}
 	if oldTables != nil {
 		s.add("DROP TABLE %s", strings.Join(oldTables, ", "))
+	}
+	if oldTypes != nil {
+		s.add("DROP TYPE %s", strings.Join(oldTypes, ", "))
+	}
+	for _, o := range slices.Backward(r.objects) { // A signature names the staged types.
+		s.add("ALTER %s %s SET SCHEMA %s", o.Kind(), bind.FormatSignature(r.stagedObject(o.ID)), ident(cmp.Or(r.Into, o.Schema)))
 	}
 	for _, t := range slices.Concat(r.tables, r.views) {
 		s.add("ALTER %s %s SET SCHEMA %s", t.Kind(), r.stagedName(t), ident(t.Schema))

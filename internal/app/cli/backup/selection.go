@@ -18,6 +18,12 @@ type selection struct {
 	source *consensus.MetaSnapshot
 	tables []*catalog.Table
 	views  []*catalog.Table // also materialized ones, each after those that it reads
+	// objects are the backup's own functions and types, each after those that it uses.
+	objects []*catalog.Object
+	// standIns are the target's objects that are used in place of the backup's.
+	standIns map[catalog.ObjectID]*catalog.Object
+	// queries are the views and functions, each after those that it needs.
+	queries []catalog.TableID
 	// sequences are the backup's own. See sequenceSchema.
 	sequences []*consensus.SequenceState
 	placed    map[catalog.TableID]*catalog.Table
@@ -28,8 +34,10 @@ type selection struct {
 	into     string
 }
 
-// selectObjects selects what the options name, or everything, except the relations that are left out.
-func selectObjects(source *consensus.MetaSnapshot, o Options, leftOut func(catalog.TableID) bool) (*selection, error) {
+// selectObjects selects what the options name, with the functions and types that it needs, or
+// everything. It omits what is excluded or skipped.
+func (r *restore) selectObjects() (*selection, error) {
+	source, o := r.manifest.Catalog, r.Options
 	s := &selection{source: source, placed: map[catalog.TableID]*catalog.Table{}, shared: map[catalog.SequenceID]bool{}, orphaned: map[catalog.SequenceID]bool{}, into: o.Into}
 	chosen := slices.Concat(source.Tables, source.Views)
 	if len(o.Tables) > 0 {
@@ -46,24 +54,42 @@ func selectObjects(source *consensus.MetaSnapshot, o Options, leftOut func(catal
 			chosen = append(chosen, t)
 		}
 	}
-	var place func(*catalog.Table)
-	place = func(t *catalog.Table) {
-		if !slices.Contains(chosen, t) || s.placed[t.ID] != nil || leftOut(t.ID) {
+	s.standIns = map[catalog.ObjectID]*catalog.Object{}
+	seen := map[catalog.TableID]bool{}
+	var place func(catalog.TableID)
+	place = func(id catalog.TableID) {
+		t, object := source.Relation(id), source.Object(catalog.ObjectID(id))
+		if seen[id] || object == nil && !slices.Contains(chosen, t) || r.excluded[id] || r.skipped[id] != "" {
+			return
+		}
+		if seen[id] = true; object != nil {
+			if s.standIns[object.ID] = r.standIn(object); s.standIns[object.ID] != nil {
+				return
+			}
+		}
+		for _, needed := range needs(source, id) {
+			place(needed)
+		}
+		if object != nil {
+			if s.objects = append(s.objects, object); object.Function != nil {
+				s.queries = append(s.queries, id)
+			}
 			return
 		}
 		placed := *t
-		placed.Schema, s.placed[t.ID] = cmp.Or(o.Into, t.Schema), &placed
-		if t.View == nil {
+		if placed.Schema, s.placed[id] = cmp.Or(o.Into, t.Schema), &placed; t.View == nil {
 			s.tables = append(s.tables, &placed)
-			return
+		} else {
+			s.views, s.queries = append(s.views, &placed), append(s.queries, id)
 		}
-		for _, read := range t.View.Sources {
-			place(source.Relation(read.Table))
-		}
-		s.views = append(s.views, &placed)
 	}
 	for _, t := range chosen {
-		place(t)
+		place(t.ID)
+	}
+	for _, object := range source.Objects {
+		if len(o.Tables) == 0 || r.creates[object.ID] {
+			place(catalog.TableID(object.ID))
+		}
 	}
 	for _, q := range source.Sequences {
 		uses := func(t *catalog.Table) bool { return usesSequence(t, q) }

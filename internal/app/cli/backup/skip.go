@@ -12,7 +12,7 @@ import (
 	"skein/internal/app/cli/client"
 )
 
-// relationError is a failure that concerns one table or view.
+// relationError is a failure that concerns one table, view or function.
 type relationError struct {
 	id catalog.TableID
 	error
@@ -64,7 +64,7 @@ func (r *restore) skipDamaged(damaged damage) error {
 func (r *restore) skippedError() error {
 	var lines []string
 	for _, id := range slices.Sorted(maps.Keys(r.skipped)) {
-		lines = append(lines, fmt.Sprintf("  %s: %s", described(r.source.Relation(id)), r.skipped[id]))
+		lines = append(lines, fmt.Sprintf("  %s: %s", describedMember(r.source, id), r.skipped[id]))
 	}
 	if lines == nil {
 		return nil

@@ -1,0 +1,215 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/internal/base/coltype"
+	"skein/internal/staging"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// Relations, functions and types draw their ids from one counter. A TableID names any of them in a
+// graph of dependencies.
+
+// members lists the relations and objects of a catalog.
+func members(c *consensus.MetaSnapshot) (ids []catalog.TableID) {
+	for _, t := range slices.Concat(c.Tables, c.Views) {
+		ids = append(ids, t.ID)
+	}
+	for _, o := range c.Objects {
+		ids = append(ids, catalog.TableID(o.ID))
+	}
+	return ids
+}
+
+// definitionOf returns the query of a member, which is empty for a table or type, and its typed columns.
+func definitionOf(c *consensus.MetaSnapshot, id catalog.TableID) (*catalog.View, []catalog.Column) {
+	if t := c.Relation(id); t != nil {
+		return cmp.Or(t.View, &catalog.View{}), t.Columns
+	}
+	if o := c.Object(catalog.ObjectID(id)); o != nil && o.Function != nil {
+		return &o.Function.Body, slices.Concat(o.Function.Params, o.Function.Results)
+	}
+	return &catalog.View{}, nil
+}
+
+// needs lists the members that one reads, calls or has as a type.
+func needs(c *consensus.MetaSnapshot, id catalog.TableID) (ids []catalog.TableID) {
+	query, columns := definitionOf(c, id)
+	for _, read := range query.Sources {
+		if read.Table != 0 {
+			ids = append(ids, read.Table)
+		}
+	}
+	for _, used := range query.Uses(columns) {
+		ids = append(ids, catalog.TableID(used))
+	}
+	return ids
+}
+
+// memberName names a member for messages. Only a relation comes without its kind.
+func memberName(c *consensus.MetaSnapshot, id catalog.TableID) string {
+	if t := c.Relation(id); t != nil {
+		return t.QualifiedName()
+	}
+	return c.Object(catalog.ObjectID(id)).String()
+}
+
+// describedMember is described for any member.
+func describedMember(c *consensus.MetaSnapshot, id catalog.TableID) string {
+	if t := c.Relation(id); t != nil {
+		return described(t)
+	}
+	return memberName(c, id)
+}
+
+// namesake returns the object of a catalog that o would collide with in a schema, or nil.
+func namesake(c *consensus.MetaSnapshot, o *catalog.Object, schema string) *catalog.Object {
+	moved := *o
+	moved.Schema = schema
+	for _, other := range c.Objects {
+		if other.Name == o.Name && other.String() == moved.String() {
+			return other
+		}
+	}
+	return nil
+}
+
+// serves reports whether what uses an object of the backup can use one of the target, which may be nil.
+func serves(existing, o *catalog.Object) bool {
+	if existing == nil {
+		return false
+	}
+	if o.Function != nil {
+		return o.Function.BrokenBy(existing.Function) == ""
+	}
+	missing := o.Enum.Values // They must keep their order.
+	for _, v := range existing.Enum.Values {
+		if len(missing) > 0 && missing[0].Label == v.Label {
+			missing = missing[1:]
+		}
+	}
+	return len(missing) == 0
+}
+
+// standIn returns the target's object that the restore uses in place of one of the backup, or nil. A
+// function that goes into another schema is copied there, so that it reads the restored tables.
+func (r *restore) standIn(o *catalog.Object) *catalog.Object {
+	if creates, decided := r.creates[o.ID]; creates || !decided && len(r.Tables) == 0 {
+		return nil
+	}
+	if existing := namesake(r.target, o, cmp.Or(r.Into, o.Schema)); serves(existing, o) {
+		return existing
+	}
+	if existing := namesake(r.target, o, o.Schema); o.Enum != nil && serves(existing, o) {
+		return existing
+	}
+	return nil
+}
+
+// reconcile tries to settle that a member of the target, which stays, needs another that is replaced by
+// one of the backup. A type may stay too, and a function may be restored too.
+func (r *restore) reconcile(stays, needed, by catalog.TableID) bool {
+	if o := r.source.Object(catalog.ObjectID(by)); o != nil && o.Enum != nil && !r.creates[o.ID] && serves(r.target.Object(catalog.ObjectID(needed)), o) {
+		r.creates[o.ID] = false
+		return true
+	}
+	existing := r.target.Object(catalog.ObjectID(stays))
+	for _, o := range r.source.Objects {
+		if existing != nil && len(r.Tables) > 0 && !r.creates[o.ID] && o.Name == existing.Name && namesake(r.target, o, cmp.Or(r.Into, o.Schema)) == existing {
+			r.note("%s is restored too, because it depends on %s", existing, memberName(r.target, needed))
+			r.creates[o.ID] = true
+			return true
+		}
+	}
+	return false
+}
+
+// stagedObject returns an object of the backup under the signature that the target knows it by before the swap.
+func (r *restore) stagedObject(id catalog.ObjectID) *catalog.Object {
+	if existing := r.standIns[id]; existing != nil {
+		return existing
+	}
+	o := *r.source.Object(id)
+	if o.Schema = r.staging(cmp.Or(r.Into, o.Schema)); o.Function == nil {
+		return &o
+	}
+	o.Function = &catalog.Function{Params: slices.Clone(o.Function.Params)}
+	for i, p := range o.Function.Params {
+		o.Function.Params[i].Type = coltype.MapEnums(p.Type, func(t *coltype.EnumType) arrow.DataType {
+			staged := r.stagedObject(catalog.ObjectID(t.Object))
+			return coltype.NewEnum(t.Object, staged.Schema, staged.Name, t.Values)
+		})
+	}
+	return &o
+}
+
+// references returns a request that has today's names of what a member needs.
+func (r *restore) references(id catalog.TableID) staging.Request {
+	request := staging.Request{Relations: map[catalog.TableID]staging.Name{}, Objects: map[catalog.ObjectID]string{}}
+	for _, other := range dependencies(r.source, id) {
+		if t := r.placed[other]; t != nil {
+			request.Relations[other] = staging.Name{Schema: r.staging(t.Schema), Name: t.Name}
+		} else if t = r.source.Relation(other); t != nil {
+			request.Relations[other] = staging.Name{Schema: t.Schema, Name: t.Name}
+		} else if o := r.source.Object(catalog.ObjectID(other)); o != nil {
+			request.Objects[o.ID] = r.stagedObject(o.ID).String()
+		}
+	}
+	return request
+}
+
+// createTypes creates the staged types. A later plan cannot do without them.
+func (r *restore) createTypes(ctx context.Context) error {
+	for _, o := range r.objects {
+		if o.Enum != nil {
+			r.creates[o.ID] = true
+			if err := r.createObject(ctx, o.ID); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// createObject creates a staged function or type with its comment, its owner and its grants.
+func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
+	stored, staged, request := r.source.Object(id), r.stagedObject(id), r.references(catalog.TableID(id))
+	request.Object = &catalog.Object{Schema: staged.Schema, Name: stored.Name, Comment: stored.Comment, Enum: stored.Enum}
+	if stored.Function != nil {
+		request.Object.Function = new(*stored.Function)
+		request.Object.Function.Body = r.stagedQuery(stored.Function.Body)
+	}
+	var s script
+	s.add("REVOKE ALL ON %s %s FROM PUBLIC", staged.Kind(), bind.FormatSignature(staged))
+	r.addACL(&s, staged.Kind(), bind.FormatSignature(staged), stored.String(), nil, stored.ACL)
+	err := send(ctx, r.client, bind.StageDefinition, request)
+	if err == nil {
+		err = r.run(ctx, s...)
+	}
+	if err == nil {
+		return nil
+	}
+	if err = fmt.Errorf("defining %s: %w", stored, err); stored.Enum != nil || concernsAll(ctx, err) {
+		return err
+	}
+	return &relationError{catalog.TableID(id), err}
+}
+
+// checkObjects fails if a member needs one that the catalog lacks.
+func checkObjects(c *consensus.MetaSnapshot) error {
+	for _, id := range members(c) {
+		if query, columns := definitionOf(c, id); slices.ContainsFunc(query.Uses(columns), func(used catalog.ObjectID) bool { return c.Object(used) == nil }) {
+			return sqlstate.New(sqlstate.UndefinedObject, "%s needs a function or type that the catalog lacks", describedMember(c, id))
+		}
+	}
+	return nil
+}
