@@ -8,6 +8,7 @@ import (
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rangeindex"
+	"skein/internal/exec/vec"
 )
 
 // This file is range joins: an index of the build side answers the inequalities of the residual
@@ -117,6 +118,9 @@ func (j *joinOp) matchRange(ctx context.Context) (*columnar.Batch, error) {
 		return nil, j.matchAnyInRange(ctx, condition)
 	}
 	for j.cur.at < j.cur.count && j.pairs.len() < columnar.BatchRows {
+		if j.spec.pairs && j.pairSole() {
+			continue
+		}
 		if err := j.pairFound(ctx, columnar.BatchRows-j.pairs.len()); err != nil {
 			return nil, err
 		}
@@ -162,6 +166,22 @@ func (j *joinOp) matchAnyInRange(ctx context.Context, condition *eval.Evaluator)
 	}
 	j.endSearch()
 	return nil
+}
+
+// pairSole moves past the next probe rows that are known to have one partner or none, and pairs them.
+// It reports whether there were any.
+func (j *joinOp) pairSole() bool {
+	sole, probe, build, from := j.search.Sole(), j.pairs.probe, j.pairs.build, j.cur.at
+	at := from
+	for ; at < len(sole) && len(build) < columnar.BatchRows; at++ {
+		if sole[at] >= 0 {
+			probe, build = append(probe, int32(vec.RowAt(j.cur.sel, at))), append(build, sole[at])
+		} else if !j.search.Finished(at) {
+			break
+		}
+	}
+	j.pairs.probe, j.pairs.build, j.cur.at = probe, build, at
+	return at > from
 }
 
 // pairFound pairs the current probe row with at most n more rows of its search.

@@ -30,11 +30,12 @@ type Rows struct {
 // Index holds stored rows in the order of their group and first bound. Several goroutines may
 // search it at once. Its memory belongs to the account that built it.
 type Index struct {
-	bounds []indexedBound
-	starts []int32  // group g has the positions from starts[g] up to starts[g+1]
-	rows   []int32  // by position
-	sorted []uint64 // by position: the word of the first bound
-	tree   tree
+	bounds    []indexedBound
+	starts    []int32   // group g has the positions from starts[g] up to starts[g+1]
+	rows      []int32   // by position
+	sorted    []uint64  // by position: the word of the first bound
+	directory directory // of sorted
+	tree      tree
 	// reach is, by position, the least word of the tree's first dimension from the start of the
 	// group up to there. It is nil if no bound has a dimension.
 	reach []uint64
@@ -71,6 +72,10 @@ func Build(ctx context.Context, rows Rows, bounds []planner.RangeBound, acct *me
 		x.exact = x.exact && !fails
 	}
 	if err := x.sort(ctx, rows, columns, acct); err != nil {
+		return nil, err
+	}
+	var err error
+	if x.directory, err = newDirectory(x.starts, x.sorted, acct); err != nil {
 		return nil, err
 	}
 	return x, x.buildTree(columns, acct)

@@ -23,6 +23,8 @@ type Search struct {
 	acct     *mem.Account // of keys
 
 	index  *Index
+	groups []int32  // by probe row
+	sole   []int32  // by probe row
 	spans  []span   // by probe row
 	limits []uint64 // by probe row, one for each dimension of the tree
 	exact  bool
@@ -67,11 +69,9 @@ func (s *Search) Start(ctx context.Context, x *Index, b *columnar.Batch, groups 
 	s.spans, s.words, s.states = vec.Resize(s.spans, n), vec.Resize(s.words, n), vec.Resize(s.states, n)
 	s.limits = vec.Resize(s.limits, n*x.tree.width)
 	clear(s.limits)
-	for i := range s.spans {
-		g := int32(0)
-		if groups != nil {
-			g = groups[i]
-		}
+	s.groups, s.sole = vec.Resize(s.groups, n), vec.Resize(s.sole, n)
+	clear(s.groups[copy(s.groups, groups):])
+	for i, g := range s.groups {
 		s.spans[i] = span{x.starts[g], x.starts[g+1]}
 	}
 	for i := range x.bounds {
@@ -80,7 +80,7 @@ func (s *Search) Start(ctx context.Context, x *Index, b *columnar.Batch, groups 
 		}
 		s.apply(&x.bounds[i])
 	}
-	if x.reach != nil {
+	if s.findSole(); x.reach != nil {
 		s.skipUnreached()
 	}
 	return nil
@@ -129,7 +129,7 @@ func (s *Search) apply(b *indexedBound) {
 		s.words[i] = limit
 	}
 	if b.dimension < 0 {
-		x.cut(s.spans, s.words, b.Above != x.bounds[0].Above)
+		x.cut(s.spans, s.groups, s.words, b.Above != x.bounds[0].Above)
 		return
 	}
 	for i, limit := range s.words {
@@ -143,27 +143,34 @@ const lockstep = 32
 
 // cut narrows each span to the positions whose sorted word is at most its limit. With reversed
 // it tests the complement of the word, and so keeps the end of the span.
-func (x *Index) cut(spans []span, limits []uint64, reversed bool) {
+func (x *Index) cut(spans []span, groups []int32, limits []uint64, reversed bool) {
 	var at, left [lockstep]int32
 	var below [lockstep]uint64
-	for from := 0; from < len(spans) && len(x.sorted) > 0; from += lockstep {
-		spans, limits, longest := spans[from:min(from+lockstep, len(spans))], limits[from:], int32(0)
-		for i, s := range spans {
-			at[i], left[i], below[i] = min(s.at, int32(len(x.sorted)-1)), s.end-s.at, limits[i]
-			if longest = max(longest, left[i]); reversed {
+	sorted, d := x.sorted, &x.directory
+	for from := 0; from < len(spans) && len(sorted) > 0; from += lockstep {
+		spans, groups, limits, longest := spans[from:min(from+lockstep, len(spans))], groups[from:], limits[from:], int32(0)
+		for i := range spans {
+			if below[i] = limits[i]; reversed {
 				below[i] = ^limits[i] - 1
 			}
+			at[i] = d.groups[groups[i]].of(below[i])
+		}
+		for i, bucket := range at[:len(spans)] {
+			// An empty bucket borrows the position before it, or else the first one.
+			end := max(d.starts[bucket+1], 1)
+			at[i] = min(d.starts[bucket], end-1)
+			left[i] = end - at[i]
+			longest = max(longest, left[i])
 		}
 		for ; longest > 1; longest -= longest >> 1 {
 			for i := range spans {
 				half := left[i] >> 1
-				at[i] += half & -int32(kernel.BoolToInt(x.sorted[at[i]+half] <= below[i]))
+				at[i] += half & -int32(kernel.BoolToInt(sorted[at[i]+half] <= below[i]))
 				left[i] -= half
 			}
 		}
-		for i := range spans {
-			switch border := at[i] + int32(kernel.BoolToInt(x.sorted[at[i]] <= below[i])); {
-			case left[i] == 0:
+		for i, s := range spans {
+			switch border := min(max(at[i]+int32(kernel.BoolToInt(sorted[at[i]] <= below[i])), s.at), s.end); {
 			case !reversed:
 				spans[i].end = border
 			case limits[i] != math.MaxUint64:
@@ -173,11 +180,36 @@ func (x *Index) cut(spans []span, limits []uint64, reversed bool) {
 	}
 }
 
+// findSole finds the probe rows that match only the last position of their span, as a point does
+// among disjoint intervals. Its short loops let the cache misses of many rows overlap.
+func (s *Search) findSole() {
+	x, sole := s.index, s.sole
+	for i, span := range s.spans {
+		switch sole[i] = -1; {
+		case x.tree.width == 0 && span.end-span.at == 1,
+			x.tree.width == 1 && x.reach != nil && span.end-span.at > 1 && x.reach[span.end-1] <= s.limits[i] && x.reach[span.end-2] > s.limits[i]:
+			sole[i] = span.end - 1
+		}
+	}
+	for i, at := range sole {
+		if at >= 0 {
+			sole[i] = x.rows[at]
+		}
+	}
+}
+
+// Sole returns, by probe row, the only stored row that Next would find. It is -1 where that is unknown.
+func (s *Search) Sole() []int32 { return s.sole }
+
 // skipUnreached moves the start of each span past the positions that cannot be within its first
 // limit. Among intervals that overlap little, few positions remain.
 func (s *Search) skipUnreached() {
 	x := s.index
 	for i := range s.spans {
+		if s.sole[i] >= 0 {
+			s.spans[i].at = s.spans[i].end - 1
+			continue
+		}
 		span, limit := &s.spans[i], s.limits[i*x.tree.width]
 		for back := 1; back <= int(span.end-span.at); back *= 2 {
 			if at := span.end - int32(back); x.reach[at] > limit {
