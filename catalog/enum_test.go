@@ -26,3 +26,21 @@ func FuzzEnumDefinition(f *testing.F) {
 		}
 	})
 }
+
+func TestStoredSQLThatMaySpellALabel(t *testing.T) {
+	for sql, want := range map[string]bool{
+		`m = 'it''s'`: true, `m = $$it's$$`: true, `m = E'\x69t\'s'`: true, `m = U&'\0069t''s'`: true, "m = 'it'\n'''s'": true,
+		`m = ANY ('{a,"it''s"}')`: true, `m = 'it''s not' -- 'it''s'`: false, `"it's" ~ '\d'`: false,
+	} {
+		if got := spells(sql, "it's"); got != want {
+			t.Errorf("spells(%s) = %v", sql, got)
+		}
+	}
+}
+
+func TestRenameTypesChangesOnlyCasts(t *testing.T) {
+	got := RenameTypes(`s.a::s.a = CAST('::s.a' AS "s".b[])`, map[string]string{"s.a": "s.b", "s.b": `s."C"`})
+	if want := `s.a::s.b = CAST('::s.a' AS s."C"[])`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

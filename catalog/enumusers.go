@@ -171,7 +171,8 @@ func spells(sql, label string) bool {
 		text, plain := unquote(t.Text)
 		unicode := i > 0 && tokens[i-1].Text == "&"
 		switch {
-		case (unicode || !plain) && strings.ContainsAny(t.Text, "\\\n"): // escapes and continuations are not decoded
+		// Escapes and continued strings are not decoded.
+		case (unicode || !plain) && strings.ContainsAny(t.Text, "\\\n"), i > 0 && tokens[i-1].Kind == sqllex.String:
 			return true
 		case plain && text == label, (!plain || strings.ContainsAny(text, "{[(")) && strings.Contains(bare(t.Text), bare(label)):
 			return true

@@ -45,7 +45,7 @@ func encodeColumn(e *planner.Column) (*pb.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := EncodeType(e.DataType)
+	t, err := encodeLeafType(e.DataType)
 	if err != nil {
 		return nil, fmt.Errorf("column %q: %w", e.Name, err)
 	}
@@ -57,7 +57,7 @@ func encodeParam(e *planner.Param) (*pb.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := EncodeType(e.DataType)
+	t, err := encodeLeafType(e.DataType)
 	if err != nil {
 		return nil, fmt.Errorf("parameter $%d: %w", e.Ordinal, err)
 	}
@@ -167,7 +167,7 @@ func encodeLiteral(l *planner.Literal) (*pb.Literal, error) {
 	if l == nil {
 		return nil, fmt.Errorf("encoding an expression: a literal is missing")
 	}
-	t, err := EncodeType(l.DataType)
+	t, err := encodeLeafType(l.DataType)
 	if err != nil {
 		return nil, err
 	}

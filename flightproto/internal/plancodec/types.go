@@ -2,12 +2,14 @@ package plancodec
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/internal/base/coltype"
 	"skein/sqlstate"
 )
 
@@ -23,6 +25,21 @@ func EncodeType(dt arrow.DataType) (*pb.Type, error) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "values of type %s cannot be sent between nodes", dt)
 	}
 	return t, nil
+}
+
+// encodeLeafType is EncodeType for a column, parameter or literal, of which a plan may have
+// thousands. No text is parsed as such a type, so an enum needs only what prints its values.
+func encodeLeafType(dt arrow.DataType) (*pb.Type, error) {
+	if enum, ok := dt.(*coltype.EnumType); ok {
+		var renamed []coltype.EnumValue
+		for _, v := range enum.Values {
+			if _, first, _ := strings.Cut(v.Key, " "); first != v.Label {
+				renamed = append(renamed, v)
+			}
+		}
+		dt = coltype.NewEnum(enum.Object, enum.Schema, enum.TypeName, renamed)
+	}
+	return EncodeType(dt)
 }
 
 // DecodeType reverses EncodeType.

@@ -36,7 +36,7 @@ func (e *Executor) stage(ctx context.Context, call *bind.Call) error {
 	}
 	r.Table.AssignColumnIDs()
 	if call.Procedure == bind.StageTable {
-		return e.stageTable(ctx, r.Table)
+		return e.stageTable(ctx, r)
 	}
 	return e.cluster.Retry(ctx, alterAttempts, alterDoublings, func() (bool, error) {
 		err := e.stageDefinition(ctx, r)
@@ -47,7 +47,15 @@ func (e *Executor) stage(ctx context.Context, call *bind.Call) error {
 // stageTable creates a table that takes any row with the right types and a new primary key. It keeps
 // the column ids, by which constraints and views refer to columns. It keeps no history, so a
 // failed restore frees its space at once.
-func (e *Executor) stageTable(ctx context.Context, stored *catalog.Table) error {
+func (e *Executor) stageTable(ctx context.Context, r staging.Request) error {
+	snap, err := e.cluster.Fresh(ctx)
+	if err != nil {
+		return err
+	}
+	stored, err := withCurrentEnums(snap.Meta, r)
+	if err != nil {
+		return err
+	}
 	t := &catalog.Table{
 		Schema: stored.Schema, Name: stored.Name, NextColumnID: stored.NextColumnID, PrimaryKey: stored.PrimaryKey,
 		KeyName: stored.KeyName, KeyComment: stored.KeyComment, Partitioning: stored.Partitioning, Tablets: stored.Tablets,
@@ -62,7 +70,7 @@ func (e *Executor) stageTable(ctx context.Context, stored *catalog.Table) error 
 	if err := e.claim(ctx, t, false); err != nil {
 		return err
 	}
-	_, err := e.ddl.CreateTable(ctx, t, false)
+	_, err = e.ddl.CreateTable(ctx, t, false)
 	return err
 }
 
@@ -143,6 +151,9 @@ func currentObject(meta *consensus.MetaSnapshot, r staging.Request, id catalog.O
 
 // withCurrentIDs returns a copy of the request's relation that refers to others by their ids in this cluster.
 func withCurrentIDs(meta *consensus.MetaSnapshot, r staging.Request) (_ *catalog.Table, err error) {
+	if r.Table, err = withCurrentEnums(meta, r); err != nil {
+		return nil, err
+	}
 	t := *r.Table
 	current := func(id *catalog.TableID) {
 		if *id == 0 { // the table itself, or a system table
@@ -173,6 +184,7 @@ func withCurrentIDs(meta *consensus.MetaSnapshot, r staging.Request) (_ *catalog
 		}
 		for i := range t.View.Sources {
 			current(&t.View.Sources[i].Table)
+			nameCurrentEnums(meta, &t.View.Sources[i])
 		}
 	}
 	return &t, err

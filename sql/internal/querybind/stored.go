@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/internal/ir"
@@ -92,8 +93,8 @@ func (b *ExprBinder) storedExpr(n *pgquery.Node, c *ExprContext, columns ...cata
 	if b.FindType == nil {
 		b.FindType = func(name []string, location int32) (arrow.DataType, error) {
 			types := catalog.EnumsOf(columns)
-			for _, r := range c.Scope.Relations {
-				types = append(types, catalog.EnumsOf(r.table.Columns)...)
+			for _, column := range c.Scope.Columns {
+				types = append(types, coltype.Enums(column.Type)...)
 			}
 			for _, e := range types {
 				if slices.Equal(name, []string{e.Schema, e.TypeName}) {

@@ -57,7 +57,7 @@ func listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks
 		hash = "skein_hash(" + hash + ", " + strings.Join(part, ", ") + ")"
 	}
 	for _, c := range t.Columns {
-		fmt.Fprintf(columns, "%q %s\n", c.Name, catalog.TypeName(c.Type))
+		fmt.Fprintf(columns, "%q %s\n", c.Name, catalog.TypeDefinition(c.Type))
 	}
 	r, err := c.Run(ctx, fmt.Sprintf("SELECT tablet, row_id / %d, count(*), sum(%s::decimal(19, 0))::text FROM skein.stored_rows(%d) GROUP BY 1, 2 ORDER BY 1, 2", chunkRows, hash, t.ID))
 	if err != nil {

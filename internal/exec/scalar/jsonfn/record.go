@@ -38,9 +38,9 @@ type decoder struct {
 func newDecoder(site *kernel.CallSite, dt arrow.DataType) (d *decoder, err error) {
 	input := columnar.NewConst(text, nil, 1)
 	d = &decoder{frame: kernel.Frame{N: 1, Args: []*columnar.Vector{input}, Out: new(columnar.Vector), Scratch: new(kernel.Scratch)}}
-	switch nested, ok := dt.(arrow.NestedType); {
-	case ok:
-		for _, f := range nested.Fields() {
+	switch {
+	case coltype.IsNested(dt):
+		for _, f := range dt.(arrow.NestedType).Fields() {
 			child, err := newDecoder(site, f.Type)
 			if err != nil {
 				return nil, err
