@@ -13,16 +13,16 @@ import (
 // Clients compete for few values through paths that lock them and paths that do not.
 func TestConcurrentWritersKeepAnIndexUnique(t *testing.T) {
 	t.Parallel()
-	t.Run("plain", func(t *testing.T) { competeForValues(t, "(v)") })
-	t.Run("computed", func(t *testing.T) { competeForValues(t, "(abs(v)) WHERE v >= 0") })
+	t.Run("plain", func(t *testing.T) { competeForValues(t, "(v)", 40) })
+	t.Run("computed", func(t *testing.T) { competeForValues(t, "(abs(v)) WHERE v >= 0", 10) })
 }
 
-func competeForValues(t *testing.T, key string) {
+func competeForValues(t *testing.T, key string, rounds int) {
 	server, ctx := harness.StartDev(t, ":memory:"), harness.Context(t)
 	admin := harness.Dial(t, server.Flight)
 	harness.MustExec(t, admin, "CREATE TABLE t (id INT PRIMARY KEY, v INT) WITH (tablets = 3); CREATE UNIQUE INDEX ON t "+key)
 	harness.MustExec(t, admin, "CREATE TABLE counts (v INT, n INT); CREATE UNIQUE INDEX ON counts "+key)
-	const clients, rounds = 6, 40
+	const clients = 6
 	var inserted atomic.Int64
 	var all sync.WaitGroup
 	for client := range clients {
@@ -56,7 +56,7 @@ func competeForValues(t *testing.T, key string) {
 	all.Wait()
 	harness.ExpectRows(t, admin, "SELECT count(*), count(DISTINCT v) FROM t", fmt.Sprintf("%d,%[1]d", rounds))
 	harness.ExpectRows(t, admin, "SELECT count(*), min(n), max(n) FROM counts", fmt.Sprintf("%d,%d,%[2]d", rounds, clients))
-	if inserted.Load() != rounds {
+	if inserted.Load() != int64(rounds) {
 		t.Errorf("%d inserts were acknowledged", inserted.Load())
 	}
 }

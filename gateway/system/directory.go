@@ -3,6 +3,7 @@ package system
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -76,6 +77,9 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 			entry.Names, entry.Value = append(entry.Names, []string{o.name}), quoted(o.name)
 		}
 		if class == objectfn.Type {
+			if item, ok := strings.CutPrefix(o.name, "_"); ok && count[tableName{o.schema, item}] > 0 {
+				entry.Value = strings.TrimSuffix(entry.Value, quoted(o.name)) + quoted(item) + "[]"
+			}
 			entry.Value = cmp.Or(standardTypeName(o.oid), entry.Value)
 		}
 		d.Objects = append(d.Objects, entry)

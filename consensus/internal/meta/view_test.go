@@ -66,3 +66,25 @@ func TestTemporaryViewEndsWithItsSession(t *testing.T) {
 		t.Errorf("%d views and %d tables are left", len(snap.Views), len(snap.Tables))
 	}
 }
+
+// A refresh has not checked its rows against a unique index that was created meanwhile.
+func TestRefreshAndConcurrentIndex(t *testing.T) {
+	s := stateWithNodes(t, 1)
+	fill := func(request string) catalog.TableID {
+		v := consensustest.PlainTable("m", 1)
+		v.View = &catalog.View{Query: "q", Materialized: true}
+		return mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: request, Table: v, Hidden: true})).Table.ID
+	}
+	v := mustAccept(t, applyTo(t, s, CmdPublishTable, PublishTable{RequestID: "2", ID: fill("1")})).Table
+	index := func(request string, unique bool) {
+		d := &Definition{Version: v.Version, Columns: v.Columns, Indexes: []catalog.Index{{Name: "x", Columns: []int{2}, Unique: unique}}}
+		v = mustAccept(t, applyTo(t, s, CmdAlterTable, AlterTable{RequestID: request, ID: v.ID, Definition: d})).Table
+	}
+	refreshed := fill("3")
+	index("4", true)
+	mustReject(t, applyTo(t, s, CmdPublishTable, PublishTable{RequestID: "5", ID: refreshed, Replace: true}), sqlstate.SerializationFailure)
+	index("6", false)
+	if v = mustAccept(t, applyTo(t, s, CmdPublishTable, PublishTable{RequestID: "7", ID: refreshed, Replace: true})).Table; v.IndexNamed("x") < 0 {
+		t.Error("the refresh has lost an index")
+	}
+}

@@ -3,6 +3,7 @@ package backup
 import (
 	"testing"
 
+	"skein/catalog"
 	"skein/consensus"
 )
 
@@ -23,4 +24,18 @@ func FuzzDecodeManifest(f *testing.F) {
 			t.Errorf("%q: %v", text, err)
 		}
 	})
+}
+
+// A release that reads only format 1 would take a computed index for a key of its columns.
+func TestFormatOfIndexes(t *testing.T) {
+	plain := []catalog.Index{{Columns: []int{1}}}
+	for table, want := range map[*catalog.Table]int{
+		{Name: "plain", Indexes: plain}:                                             1,
+		{Name: "view", Indexes: plain, View: &catalog.View{Materialized: true}}:     2,
+		{Name: "computed", Indexes: []catalog.Index{{Parts: []string{"lower(a)"}}}}: 2,
+	} {
+		if got := formatOf(&manifest{Catalog: &consensus.MetaSnapshot{Tables: []*catalog.Table{table}}}, nil); got != want {
+			t.Errorf("%s has format %d, want %d", table.Name, got, want)
+		}
+	}
 }

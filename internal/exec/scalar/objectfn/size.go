@@ -19,8 +19,8 @@ import (
 
 func init() {
 	scalar.Register(
-		&scalar.Function{Name: "pg_size_pretty", Total: true, Doc: "A number of bytes with a unit, such as 12 MB.", Overloads: []scalar.Overload{
-			scalar.TextForm(prettySize, scalar.Int8), scalar.TextForm(prettySize, scalar.Decimal),
+		&scalar.Function{Name: "pg_size_pretty", Doc: "A number of bytes with a unit, such as 12 MB.", Overloads: []scalar.Overload{
+			scalar.TextForm(prettySize, scalar.Int8), scalar.TextForm(prettySize, scalar.Decimal), scalar.TextForm(prettySize, scalar.Double),
 		}},
 		&scalar.Function{Name: "pg_size_bytes", Doc: "The bytes of a size with a unit, such as '1.5 GB'.", Overloads: []scalar.Overload{{
 			Params: []scalar.Kind{scalar.Text}, Result: scalar.Returns(catalog.BigInt), Make: scalar.Plain(func(f *kernel.Frame) error {
@@ -40,9 +40,14 @@ var units = []string{"bytes", "kB", "MB", "GB", "TB", "PB"}
 // prettySize uses the first unit in which the rounded size is below 10,240.
 func prettySize(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 	size, places := new(big.Rat), 0
-	if v := args[0]; v.Type.ID() == arrow.DECIMAL128 {
+	switch v := args[0]; v.Type.ID() {
+	case arrow.DECIMAL128:
 		size.SetInt(kernel.At[decimal128.Num](v, i).BigInt())
-	} else {
+	case arrow.FLOAT64: // such as an average
+		if size.SetFloat64(kernel.At[float64](v, i)) == nil {
+			return nil, sqlstate.New(sqlstate.NumericOutOfRange, "pg_size_pretty needs a finite size")
+		}
+	default:
 		size.SetInt64(kernel.At[int64](v, i))
 	}
 	if decimal, ok := args[0].Type.(arrow.DecimalType); ok {
