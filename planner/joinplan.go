@@ -31,6 +31,8 @@ func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 		schema: arrow.NewSchema(logical.JoinFields(n.Kind, left.schema.Fields(), right.schema.Fields()), nil),
 		est:    left.est.Join(n.Kind, right.est, n.On, n.Residual),
 	}
+	p.accompany(left, right)
+	p.accompany(right, left)
 	l, r := left.coordinator(), right.coordinator()
 	switch {
 	case l != nil && r != nil:

@@ -44,6 +44,13 @@ func (p *distributor) finishesInPlace(s *stage) bool {
 	return s.coordinator() != nil || p.inPacked && len(s.producers) == 1
 }
 
+// accompany moves one input of a join in a packed branch from the coordinator to the other input.
+func (p *distributor) accompany(s, other *stage) {
+	if c := s.coordinator(); p.inPacked && c != nil && other.coordinator() == nil && len(other.producers) == 1 && p.movable(c) {
+		p.move(s, other.producers[0].Assignment.Tablet)
+	}
+}
+
 // pack replaces the branches on workers by one stage of few fragments.
 func (p *distributor) pack(branches []*stage) (out []*stage) {
 	var groups [][]*building

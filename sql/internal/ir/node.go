@@ -12,6 +12,9 @@ func Width(n planner.Node) int {
 	if p, ok := n.(*planner.Project); ok {
 		return len(p.Exprs)
 	}
+	if u, ok := n.(*planner.Union); ok {
+		return Width(u.Branches[0])
+	}
 	return n.Schema().NumFields()
 }
 

@@ -174,7 +174,9 @@ func (b *Binder) unionByName(stmt *pgquery.SelectStmt, wanted []arrow.DataType) 
 	var result []arrow.Field
 	var untyped []bool
 	ordinals := map[string]int{}
+	var refs [2]int // before each side
 	for k, operand := range []*pgquery.SelectStmt{stmt.Larg, stmt.Rarg} {
+		refs[k] = b.refs
 		if sides[k], err = b.SelectStmt(operand, nil); err != nil {
 			return nil, err
 		}
@@ -193,6 +195,9 @@ func (b *Binder) unionByName(stmt *pgquery.SelectStmt, wanted []arrow.DataType) 
 				result[at].Type, untyped[at] = f.Type, open
 			}
 		}
+	}
+	if err := b.discountBranch(min(refs[1]-refs[0], b.refs-refs[1])); err != nil {
+		return nil, err
 	}
 	var open []int
 	for i := range result {
