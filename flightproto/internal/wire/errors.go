@@ -178,7 +178,7 @@ func grpcCode(code sqlstate.Code) codes.Code {
 			return codes.InvalidArgument
 		}
 		return codes.Unavailable
-	case "22", "23", "3F", "42":
+	case "22", "23", "26", "3F", "42":
 		return codes.InvalidArgument
 	case "25", "3B":
 		return codes.FailedPrecondition

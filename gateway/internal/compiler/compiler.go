@@ -142,7 +142,7 @@ func (c *Compiler) Rebind(ctx context.Context, st *Statement, attempt int, cause
 	if err != nil {
 		return nil, err
 	}
-	if !fresh.Schema().Equal(st.Schema()) || !fresh.ParameterSchema().Equal(st.ParameterSchema()) {
+	if !fresh.Schema().Equal(st.Schema()) || !fresh.ParameterSchema().Equal(st.ParameterSchema()) || fresh.Prepared() != st.Prepared() {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
 			WithHint("a table of the statement was changed: run or prepare it again")
 	}

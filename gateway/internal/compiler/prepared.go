@@ -13,8 +13,15 @@ var _ bind.PreparedCatalog = bindCatalog{}
 // Prepared keeps the statement that is being bound out of the plan cache, as a setting does.
 func (c bindCatalog) Prepared(ctx context.Context, name string) (*bind.Prepare, error) {
 	c.saw.settings = true
-	return c.compiler.prepared(ctx, name)
+	p, err := c.compiler.prepared(ctx, name)
+	if err == nil {
+		c.saw.prepared = p.Text
+	}
+	return p, err
 }
+
+// Prepared returns the text of the PREPARE that an EXECUTE was bound to, and "" for other statements.
+func (st *Statement) Prepared() string { return st.reads.prepared }
 
 func (c *Compiler) prepared(ctx context.Context, name string) (*bind.Prepare, error) {
 	s, err := c.sessions.Session(ctx)

@@ -97,7 +97,7 @@ func readsOnly(b bind.Statement) bool {
 
 // meaning hashes the result schema and all that affects how a text and its parameters are read.
 func meaning(ctx context.Context, st *compiler.Statement) uint64 {
-	return encoder(nil).number(fingerprint(st.Schema())).text(st.Scope.Key).flag(len(st.Params()) > 0 && isJava(ctx)).hash()
+	return encoder(nil).number(fingerprint(st.Schema())).text(st.Scope.Key + st.Prepared()).flag(len(st.Params()) > 0 && isJava(ctx)).hash()
 }
 
 // issue signs a ticket that is valid for HandleTTL from now.
