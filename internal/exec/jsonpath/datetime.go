@@ -73,7 +73,7 @@ func (m moment) appendSQL(dst []byte, zone *casts.Zone) []byte {
 }
 
 func datetimeMethod(to parts, args int) *method {
-	return &method{args: args, apply: func(e *Evaluator, n *node, it Item) (Item, error) { return e.toDatetime(n, it, to) }}
+	return &method{args: args, temporal: true, apply: func(e *Evaluator, n *node, it Item) (Item, error) { return e.toDatetime(n, it, to) }}
 }
 
 // toDatetime reads a string as a type. If that is 0, the text or the template decides.

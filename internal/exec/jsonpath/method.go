@@ -17,6 +17,7 @@ type method struct {
 	apply      func(e *Evaluator, n *node, it Item) (Item, error)
 	args       int  // at most
 	takesArray bool // lax mode does not unwrap its input
+	temporal   bool // it yields a date or a time
 }
 
 var methods = map[string]*method{

@@ -13,6 +13,7 @@ import (
 type parser struct {
 	lexer
 	filters, subscripts int // that are open
+	temporal            bool
 }
 
 // Parse reads a path.
@@ -28,6 +29,7 @@ func Parse(text string) (*Path, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
+	path.Temporal = p.temporal
 	return path, nil
 }
 
@@ -279,6 +281,7 @@ func (p *parser) methodCall(name string) *node {
 		p.fail(sqlstate.SyntaxError, "unknown method "+strconv.Quote(name))
 		return n
 	}
+	p.temporal = p.temporal || n.method.temporal
 	for p.need("("); len(n.args) < n.method.args && !p.is(")") && (n.args == nil || p.take(",")); {
 		sign := "+"
 		if name == "decimal" && (p.is("+") || p.is("-")) {

@@ -14,6 +14,9 @@ import (
 
 // Path is a parsed path. It is not safe for concurrent use.
 type Path struct {
+	// Temporal says that the path has a date or time method.
+	Temporal bool
+
 	strict bool
 	root   *node
 }

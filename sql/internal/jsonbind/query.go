@@ -62,7 +62,7 @@ func (b *Binder) queryFunction(f *pgquery.JsonFuncExpr) (planner.Expr, error) {
 	}
 	document, documentErr := b.jsonInput(f.ContextItem.RawExpr, catalog.JSONB)
 	path, pathErr := b.operands.Expr(f.Pathspec)
-	vars, err := b.passing(f)
+	vars, temporal, err := b.passing(f)
 	if err := cmp.Or(documentErr, pathErr, err); err != nil {
 		return nil, err
 	}
@@ -72,28 +72,40 @@ func (b *Binder) queryFunction(f *pgquery.JsonFuncExpr) (planner.Expr, error) {
 	if path, err = b.types.Convert(path, catalog.Text); err != nil {
 		return nil, err
 	}
-	args := []planner.Expr{document, path, vars, planner.BoolLiteral(behavior(f.OnError) != "ERROR"), b.types.Zone()}
+	args := []planner.Expr{document, path, vars, planner.BoolLiteral(behavior(f.OnError) != "ERROR"), b.zoneFor(path, temporal)}
 	if f.Op == pgquery.JsonExprOp_JSON_EXISTS_OP {
 		return b.exists(f, args)
 	}
 	return b.query(f, args)
 }
 
-// passing binds the variables as an object. Of two with one name, the first counts.
-func (b *Binder) passing(f *pgquery.JsonFuncExpr) (planner.Expr, error) {
+// zoneFor returns the session's time zone, unless a call has no use for it. An index can then hold the call.
+func (b *Binder) zoneFor(path planner.Expr, temporalVars bool) planner.Expr {
+	if l, ok := path.(*planner.Literal); ok && l.Value != nil && !temporalVars {
+		if parsed, err := jsonpath.Parse(l.Value.(string)); err == nil && !parsed.Temporal {
+			return textLiteral("UTC")
+		}
+	}
+	return b.types.Zone()
+}
+
+// passing binds the variables as an object. Of two with one name, the first counts. temporal says
+// that one is a date or a time.
+func (b *Binder) passing(f *pgquery.JsonFuncExpr) (vars planner.Expr, temporal bool, err error) {
 	var members []planner.Expr
 	for _, n := range slices.Backward(f.Passing) {
 		name := n.GetJsonArgument().Name
 		value, err := b.operands.Expr(jsonValue(n.GetJsonArgument().Val))
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		if id := value.Type().ID(); id == arrow.DATE32 || id == arrow.TIME64 || id == arrow.TIMESTAMP {
-			name = jsonpath.DatetimePrefix + name
+			name, temporal = jsonpath.DatetimePrefix+name, true
 		}
 		members = append(members, textLiteral(name), value)
 	}
-	return b.types.Call("jsonb_build_object", members, f.Location)
+	vars, err = b.types.Call("jsonb_build_object", members, f.Location)
+	return vars, temporal, err
 }
 
 func (b *Binder) exists(f *pgquery.JsonFuncExpr, args []planner.Expr) (planner.Expr, error) {
@@ -170,6 +182,7 @@ func (b *Binder) query(f *pgquery.JsonFuncExpr, args []planner.Expr) (planner.Ex
 		convert = b.types.ExplicitCast
 	}
 	if t.ID() == arrow.LIST && options&jsonfn.Unquote == 0 {
+		options |= jsonfn.ArrayOnly
 		convert = func(text planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
 			return b.arrayOf(text, t, behavior(f.OnError) != "ERROR", location)
 		}

@@ -26,6 +26,7 @@ const (
 	NullAsNull                            // JSON's null gives NULL
 	ErrorOnEmpty                          // no item is an error
 	Tagged                                // the result starts with a tag; otherwise only a value is not NULL
+	ArrayOnly                             // the result becomes a SQL array
 )
 
 // The tags of a result.
@@ -81,6 +82,8 @@ func queryText(c *call, dst []byte, i int) ([]byte, error) {
 		return fail(scalarRequired, "yields an array or an object, which needs JSON_QUERY")
 	case options&NullAsNull != 0 && jsondoc.KindOf(items[0].JSON) == jsondoc.Null:
 		return c.null(dst, i)
+	case options&ArrayOnly != 0 && jsondoc.KindOf(items[0].JSON) != jsondoc.Array:
+		return fail(sqlstate.InvalidText, "yields no array")
 	default:
 		out = c.appendItem(out, items[0], options)
 	}
