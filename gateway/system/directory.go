@@ -81,6 +81,9 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 				entry.Value = strings.TrimSuffix(entry.Value, quoted(o.name)) + quoted(item) + "[]"
 			}
 			entry.Value = cmp.Or(standardTypeName(o.oid), entry.Value)
+			if enum := s.Meta.Object(catalog.ObjectID(o.oid - enumArrayOIDs - enumOIDs)); enum != nil {
+				entry.Value = catalog.EnumName{Type: enum, Array: true, Visible: len(entry.Names) > 1}.String()
+			}
 		}
 		d.Objects = append(d.Objects, entry)
 	}

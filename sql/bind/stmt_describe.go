@@ -39,9 +39,20 @@ func (b *binder) describe(n *pgquery.Node) (*Query, error) {
 		if err := b.OnlyFields(s.ReindexStmt, "kind", "relation"); err != nil {
 			return nil, err
 		}
+		if s.ReindexStmt.Kind == pgquery.ReindexObjectType_REINDEX_OBJECT_INDEX {
+			return b.showCreateType(s.ReindexStmt.Relation)
+		}
 		return b.describeTable(s.ReindexStmt.Relation)
 	}
 	return nil, b.Unsupported(-1, "DESCRIBE of this statement")
+}
+
+func (b *binder) showCreateType(r *pgquery.RangeVar) (*Query, error) {
+	o, err := b.ddl().typeNamed(slices.DeleteFunc([]string{r.Catalogname, r.Schemaname, r.Relname}, func(part string) bool { return part == "" }))
+	if err != nil {
+		return nil, err
+	}
+	return constants([]arrow.Field{{Name: "ddl", Type: catalog.Text}}, [][]any{{ddltext.FormatCreateType(o)}}), nil
 }
 
 func describeQuery(q *Query) *Query {

@@ -16,7 +16,7 @@ const (
 	// Columns is DESCRIBE and SHOW COLUMNS. The tree is a REINDEX TABLE of the table,
 	// or the query.
 	Columns
-	// Definition is SHOW CREATE TABLE. The tree is a REINDEX TABLE of the table.
+	// Definition is SHOW CREATE TABLE. The tree is a REINDEX TABLE of the table, or a REINDEX INDEX of a type.
 	Definition
 )
 

@@ -221,7 +221,11 @@ func (s *State) dropOwned(actor privilege.Actor, roles []string, cascade bool) *
 	}
 	for _, answer := range answers {
 		if r := answer.Rejected; r != nil {
-			return &sqlstate.Error{Code: r.Code, Message: r.Message, Detail: r.Detail, Hint: "Use DROP OWNED BY ... CASCADE."}
+			hint := "Use DROP OWNED BY ... CASCADE."
+			if cascade {
+				hint = r.Hint
+			}
+			return &sqlstate.Error{Code: r.Code, Message: r.Message, Detail: r.Detail, Hint: hint}
 		}
 	}
 	return nil

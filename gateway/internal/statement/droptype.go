@@ -11,9 +11,10 @@ import (
 )
 
 // columnDrops returns the statements by which DROP TYPE ... CASCADE drops the columns of its types.
-func columnDrops(ctx context.Context, e *Executor, b *bind.DropObjects) (statements []string) {
-	if !b.Cascade {
-		return nil
+func columnDrops(ctx context.Context, e *Executor, b *bind.DropObjects) (statements []string, _ error) {
+	in, err := e.sessions.Scope(ctx)
+	if err != nil || !b.Cascade {
+		return nil, err
 	}
 	quote := func(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 	for _, t := range e.txns.Catalog(txn.From(ctx)).Tables {
@@ -23,11 +24,11 @@ func columnDrops(ctx context.Context, e *Executor, b *bind.DropObjects) (stateme
 				actions = append(actions, "DROP COLUMN IF EXISTS "+quote(c.Name)+" CASCADE")
 			}
 		}
-		if actions != nil {
+		if actions != nil && in.Visible(t) { // The meta group reports another session's table.
 			statements = append(statements, "ALTER TABLE "+quote(t.Schema)+"."+quote(t.Name)+" "+strings.Join(actions, ", "))
 		}
 	}
-	return statements
+	return statements, nil
 }
 
 // dropWithColumns runs the result of columnDrops and then drop, in one transaction.

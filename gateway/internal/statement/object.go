@@ -44,7 +44,11 @@ func dropObjects(ctx context.Context, e *Executor, b *bind.DropObjects) error {
 		}
 		request.Objects = append(request.Objects, o.ID)
 	}
-	if statements := columnDrops(ctx, e, b); statements != nil {
+	statements, err := columnDrops(ctx, e, b)
+	if err != nil {
+		return err
+	}
+	if statements != nil {
 		return dropWithColumns(ctx, e, statements, func(ctx context.Context) error {
 			return txn.From(ctx).Define(ctx, consensus.CatalogChange{Drop: &request})
 		})

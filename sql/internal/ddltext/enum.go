@@ -1,0 +1,17 @@
+package ddltext
+
+import (
+	"strings"
+
+	"skein/catalog"
+	"skein/sql/internal/sqltype"
+)
+
+// FormatCreateType returns the statement that creates an enum type.
+func FormatCreateType(o *catalog.Object) string {
+	labels := make([]string, len(o.Enum.Values))
+	for i, v := range o.Enum.Values {
+		labels[i] = sqltype.Quote(v.Label)
+	}
+	return "CREATE TYPE " + o.QualifiedName() + " AS ENUM (" + strings.Join(labels, ", ") + ")"
+}
