@@ -120,6 +120,9 @@ func (e *Evaluator) variable(n *node) (Item, error) {
 		case !v.Exists():
 		case v.Kind() == jsondoc.Null:
 			return itemOf(v), nil
+		case v.IsString([]byte("infinity")), v.IsString([]byte("-infinity")):
+			return Item{}, sqlstate.New(sqlstate.FeatureNotSupported, "an infinite value of jsonpath variable %q is not supported", n.text).
+				WithHint("Compare it with the result of JSON_VALUE instead.")
 		default:
 			return e.toDatetime(n, itemOf(v), 0)
 		}
