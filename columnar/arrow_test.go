@@ -252,7 +252,7 @@ func TestIngestWanted(t *testing.T) {
 		{"finer", seconds, micros, stamps(1), "", "40420f0000000000"},
 		{"coarser", micros, seconds, stamps(2_000_000), "", "0200000000000000"},
 		{"coarser with loss", micros, seconds, stamps(1), sqlstate.DatetimeOverflow, ""},
-		{"finer beyond", seconds, micros, stamps(math.MaxInt64), sqlstate.DatetimeOverflow, ""},
+		{"finer beyond", seconds, micros, stamps(math.MaxInt64 - 1), sqlstate.DatetimeOverflow, ""},
 		{"real as double", arrow.PrimitiveTypes.Float32, arrow.PrimitiveTypes.Float64, text("1.5"), "", "000000000000f83f"},
 		{"double as real", arrow.PrimitiveTypes.Float64, arrow.PrimitiveTypes.Float32, text("1.5"), sqlstate.DatatypeMismatch, ""},
 		{"text as int", arrow.BinaryTypes.String, arrow.PrimitiveTypes.Int32, text("1"), sqlstate.DatatypeMismatch, ""},

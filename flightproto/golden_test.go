@@ -158,6 +158,7 @@ func everyOperator() *planner.Fragment {
 			&planner.WindowOp{Schema: schema, Calls: []planner.WindowCall{{
 				Func: "array_agg", Args: []int{3}, Distinct: true, OrderBy: keys, DataType: catalog.BigInt,
 			}}},
+			&planner.WindowOp{Schema: schema, Calls: []planner.WindowCall{{Func: planner.LastValue, Args: []int{3}, IgnoreNulls: true, DataType: catalog.BigInt}}},
 			&planner.UnionAll{Inputs: 2, Schema: schema},
 			&planner.MergeSort{Keys: keys, Limit: 11, Sorted: true},
 			&planner.TopK{K: 12, Keys: keys, Ties: keys, First: 6, Refill: true},
