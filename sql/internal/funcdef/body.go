@@ -37,6 +37,10 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 		}
 	}
 	err := b.checkQuery(o)
+	if err == nil && as != nil { // What was trimmed may be an open comment.
+		written = strs[0]
+		_, err = parse.Parse(written)
+	}
 	cause, ok := errors.AsType[*sqlstate.Error](err)
 	if !ok || cause.Position == 0 {
 		return err

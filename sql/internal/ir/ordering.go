@@ -44,7 +44,7 @@ func Ordering(n planner.Node) (planner.Node, []planner.SortKey) {
 
 // FirstRow limits a query to the first row of its order. Further columns may follow its own.
 func (b *Builder) FirstRow(n planner.Node) planner.Node {
-	if b.AtMostOneRow(n) {
+	if b.AtMostOneRow(n) || isKeyLookup(n) {
 		return n
 	}
 	n, keys := Ordering(n)
@@ -52,6 +52,34 @@ func (b *Builder) FirstRow(n planner.Node) planner.Node {
 		n = &planner.Sort{Input: n, Keys: keys, Limit: -1}
 	}
 	return &planner.Limit{Input: n, Limit: 1}
+}
+
+// isKeyLookup reports whether a query reads one table and fixes its whole primary key.
+func isKeyLookup(n planner.Node) bool {
+	if p, ok := n.(*planner.Project); ok {
+		return isKeyLookup(p.Input)
+	}
+	filter, ok := n.(*planner.Filter)
+	if !ok {
+		return false
+	}
+	scan, ok := filter.Input.(*planner.Scan)
+	if !ok || len(scan.Table.PrimaryKey) == 0 {
+		return false
+	}
+	open := slices.Clone(scan.Table.PrimaryKey)
+	for _, cond := range Conjuncts(filter.Predicate) {
+		equal, ok := cond.(*planner.Call)
+		if !ok || equal.Func != "=" || Volatile(equal) {
+			continue
+		}
+		for side, operand := range equal.Args {
+			if c, ok := operand.(*planner.Column); ok && !HasColumn(equal.Args[1-side]) {
+				open = slices.DeleteFunc(open, func(key int) bool { return key == scan.Projection[c.Index] })
+			}
+		}
+	}
+	return len(open) == 0
 }
 
 // WithOrdinality adds a column that numbers the rows of a query in their order.

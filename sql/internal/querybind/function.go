@@ -3,6 +3,7 @@ package querybind
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -32,6 +33,9 @@ type inliner struct {
 	*Binder
 	parsed map[catalog.ObjectID]*parse.Statement
 	bodies []inline.Call // the different ones that have subqueries
+	// builtIn has the calls that a built-in function has won. Without it, nested ones would take exponential time.
+	builtIn map[*pgquery.FuncCall]bool
+	probed  map[string]bool // the results of isBuiltIn, by signature
 	// depth counts the bodies that are being bound, and inner the calls within the outermost one.
 	depth, inner int
 	// refreshed is the materialized view whose query is being bound, or nil. Its owner is the caller.
@@ -74,12 +78,22 @@ func (b *ExprBinder) userCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 // none of that name, or if a built-in function takes the arguments.
 func (b *ExprBinder) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call, error) {
 	candidates, err := b.FindObjects(privilege.Function, syntax.Strings(f.Funcname), f.Location)
-	if len(candidates) == 0 || err != nil || b.inliner == nil {
+	if len(candidates) == 0 || err != nil || b.inliner == nil || b.inliner.builtIn[f] {
 		return nil, err
 	}
+	if s := b.Statement(); s.Offset(f.Location) == s.Offset(f.Location+1) {
+		return nil, nil // A rewrite has inserted the call, possibly at the offset of a user's.
+	}
 	args, names, err := b.functions(c).NamedArguments(f)
-	if pinned := b.view != nil && !b.view.Defining; err != nil || !pinned && b.isBuiltIn(f, args, names) {
+	if err != nil {
 		return nil, err
+	}
+	if pinned := b.view != nil && !b.view.Defining; !pinned && b.isBuiltIn(f, args, names) {
+		if b.inliner.builtIn == nil {
+			b.inliner.builtIn = map[*pgquery.FuncCall]bool{}
+		}
+		b.inliner.builtIn[f] = true
+		return nil, nil
 	}
 	call, err := inline.Resolve(candidates, args, names)
 	switch {
@@ -138,8 +152,15 @@ func (b *ExprBinder) isBuiltIn(f *pgquery.FuncCall, args []planner.Expr, names [
 	if name, _ := b.functionName(f); windowFuncs[name] != "" {
 		return f.Over != nil || f.AggWithinGroup
 	}
-	_, err := newExprBinder(b.Ctx, b.Statement(), b.session, types, nil).callOrSet(probe, &ExprContext{Scope: &Scope{}, aggregates: &aggregates{}, Sets: true})
-	return sqlstate.CodeOf(err) != sqlstate.UndefinedFunction
+	signature := fmt.Sprintf("%q %q %v %v", syntax.Strings(f.Funcname), names, types, f.AggStar)
+	if b.inliner.probed == nil {
+		b.inliner.probed = map[string]bool{}
+	}
+	if _, known := b.inliner.probed[signature]; !known {
+		_, err := newExprBinder(b.Ctx, b.Statement(), b.session, types, nil).callOrSet(probe, &ExprContext{Scope: &Scope{}, aggregates: &aggregates{}, Sets: true})
+		b.inliner.probed[signature] = sqlstate.CodeOf(err) != sqlstate.UndefinedFunction
+	}
+	return b.inliner.probed[signature]
 }
 
 // inBody runs bind on the body of a function, which sees nothing of the statement around it.
