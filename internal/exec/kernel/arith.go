@@ -264,6 +264,20 @@ func FloatArith[T Float](op string) Func {
 			}
 			return CheckFloat(x/y, x, y)
 		})
+	case "%":
+		return binaryLoop(func(a, b, out []T) bool {
+			bad := false
+			for i, x := range a {
+				out[i] = T(math.Mod(float64(x), float64(b[i])))
+				bad = bad || b[i] == 0
+			}
+			return bad
+		}, func(x, y T) error {
+			if y == 0 && x == x {
+				return DivisionByZero()
+			}
+			return nil
+		})
 	}
 	return nil
 }

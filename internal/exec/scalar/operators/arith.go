@@ -39,9 +39,6 @@ func arithmeticFunctions() []*scalar.Function {
 func arithmeticResult(op string) scalar.ResultRule {
 	return scalar.ResultRule{Name: "number", Of: func(args []arrow.DataType) (arrow.DataType, error) {
 		if scalar.KindOf(args[0]) != scalar.Decimal {
-			if op == "%" && !scalar.KindOf(args[0]).IsInteger() {
-				return nil, scalar.Undefined(op, args)
-			}
 			return args[0], nil
 		}
 		if scalar.KindOf(args[1]) != scalar.Decimal {
