@@ -196,6 +196,8 @@ lint: ## Check formatting, vet and staticcheck, of the nested modules too
 # The environment in which the Python package is tested. It cannot hold mypy, whose dependencies conflict with dbt's.
 CLIENT_VENV := .cache/venv/clients/python/tests
 PYTEST      := $(CURDIR)/$(CLIENT_VENV)/bin/pytest -q -p no:cacheprovider
+PIP         := pip --quiet --disable-pip-version-check
+ALL_EXTRAS  := sqlalchemy,dbt,ibis
 
 .PHONY: lint-python
 lint-python: .cache/venv/.ci/installed $(CLIENT_VENV)/installed ## Run ruff and mypy; also needs python3 with venv
@@ -205,18 +207,38 @@ lint-python: .cache/venv/.ci/installed $(CLIENT_VENV)/installed ## Run ruff and 
 	cd clients/python && $(CURDIR)/$(<D)/bin/mypy --cache-dir $(CURDIR)/.cache/mypy-client --python-executable $(CURDIR)/$(CLIENT_VENV)/bin/python src
 
 # The tests use the package as pip installs it.
+.PHONY: python-wheel
+python-wheel: $(CLIENT_VENV)/installed
+	rm -rf .cache/wheel
+	$(<D)/bin/$(PIP) wheel --no-deps --wheel-dir .cache/wheel ./clients/python
+
+# $(call install-wheel,EXTRAS) installs it in the environment of the first prerequisite. That
+# fails if the pinned versions do not satisfy the package.
+install-wheel = $(<D)/bin/$(PIP) install --no-index --no-deps --force-reinstall .cache/wheel/*.whl && \
+	$(<D)/bin/$(PIP) install --no-index "skein-client[$(1)]"
+
 .PHONY: python-package
-python-package: $(CLIENT_VENV)/installed
-	$(<D)/bin/pip install --quiet --disable-pip-version-check "./clients/python[sqlalchemy,dbt]"
+python-package: $(CLIENT_VENV)/installed python-wheel
+	$(call install-wheel,$(ALL_EXTRAS))
 
 .PHONY: test-python
-test-python: build python-package ## Run the quick tests of the Python package; also needs python3 with venv
+test-python: build python-package test-python-oldest ## Run the quick tests of the Python package; also needs python3 with venv
 	cd clients/python && $(PYTEST)
+
+# Each of these directories of clients/python/suites has an environment of its own.
+PYTHON_SUITES := $(addprefix test-python-,oldest superset ibis dlt marimo)
+
+.PHONY: $(PYTHON_SUITES)
+$(PYTHON_SUITES): test-python-%: .cache/venv/clients/python/suites/%/installed build python-wheel
+	$(call install-wheel,$(if $(filter ibis,$*),ibis,sqlalchemy))
+	set -e; for file in $$(find clients/python/suites/$* -name pytest.ini); do \
+	  (cd $$(dirname $$file) && $(CURDIR)/$(<D)/bin/pytest -q -p no:cacheprovider); \
+	done
 
 # One Python environment for each requirements.txt.
 .cache/venv/%/installed: %/requirements.txt
 	python3 -m venv $(@D)
-	$(@D)/bin/pip install --quiet --disable-pip-version-check -r $<
+	$(@D)/bin/$(PIP) install --no-compile -r $<
 	touch $@
 
 .PHONY: apidiff
@@ -327,7 +349,7 @@ bench-clients: build $(ADBC_LIBRARY) ## Loading from Python against Go, 5 M rows
 	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein --library $(ADBC_LIBRARY) $(BENCH_FLAGS)
 
 .PHONY: test-clients
-test-clients: test-python test-adbc ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy and dbt against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
+test-clients: test-python test-adbc $(PYTHON_SUITES) ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy, dbt, Superset, Ibis, dlt and marimo against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
 	./examples/run.sh
 	cd clients/python/suites/sqlalchemy && $(PYTEST)
 	cd clients/python/suites/dbt && $(PYTEST)

@@ -1,7 +1,11 @@
+import os
+
 import pytest
 import servers
 
 import skein
+
+os.environ["RUNTIME__DLTHUB_TELEMETRY"] = "false"
 
 
 @pytest.fixture(scope="session")
@@ -24,3 +28,12 @@ def schema(address, request):
 def connection(address, schema):
     with skein.connect(address, settings={"search_path": schema}) as c:
         yield c
+
+
+@pytest.fixture
+def engine(address, schema):
+    import sqlalchemy as sa  # The environment of Ibis lacks it.
+
+    engine = sa.create_engine(f"skein://{address}?search_path={schema}")
+    yield engine
+    engine.dispose()

@@ -9,15 +9,17 @@ from alembic.config import Config
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
 from sqlalchemy import Column
+from sqlalchemy.dialects import postgresql
 
 from skein.sqlalchemy import JSONB
 
 ENV = """
 from alembic import context
-from sqlalchemy import NullPool, create_engine
+from sqlalchemy.dialects import postgresql
+from sqlalchemy import create_engine, pool
 
 url, model = context.config.attributes["url"], context.config.attributes["model"]
-with create_engine(url, poolclass=NullPool).connect() as connection:
+with create_engine(url, poolclass=pool.NullPool).connect() as connection:
     context.configure(connection, target_metadata=model, compare_server_default=True)
     with context.begin_transaction():
         context.run_migrations()
@@ -27,7 +29,7 @@ with create_engine(url, poolclass=NullPool).connect() as connection:
 @pytest.fixture
 def engine(address, schema):
     url = f"skein://{address}?search_path={schema}"
-    return sa.create_engine(url, poolclass=sa.NullPool)
+    return sa.create_engine(url, poolclass=sa.pool.NullPool, future=True)
 
 
 @pytest.fixture
@@ -59,7 +61,7 @@ def model(second):
         Column("colour", sa.Enum("grey", "white", name="colour")),
         Column("tags", sa.ARRAY(sa.String(5))),
         Column("doc", JSONB, server_default="{}"),
-        Column("token", sa.Uuid, server_default=sa.func.gen_random_uuid()),
+        Column("token", postgresql.UUID, server_default=sa.func.gen_random_uuid()),
         Column("rest", sa.Interval),
         Column("added", sa.Date, index=True) if second else Column("dropped", sa.Text),
         *([sa.UniqueConstraint("name", name="one_name")] if second else []),
@@ -131,7 +133,9 @@ def test_operations_that_autogenerate_does_not_write(engine, schema):
         op.bulk_insert(t, [{"a": "1"}, {"a": "2"}])
         op.rename_table("t", "u", schema=schema)
         op.alter_column("u", "a", type_=sa.Integer, postgresql_using="a::integer")
-        op.alter_column("u", "a", server_default=sa.Identity(start=3))
+        op.alter_column(
+            "u", "a", server_default=sa.Identity(start=3), existing_server_default=None
+        )
         with op.batch_alter_table("u") as batch:
             batch.alter_column("a", new_column_name="id")
             batch.create_primary_key("key", ["id"])

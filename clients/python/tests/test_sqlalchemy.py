@@ -19,13 +19,6 @@ from skein.sqlalchemy.url import connect_arguments
 
 
 @pytest.fixture
-def engine(address, schema):
-    engine = sa.create_engine(f"skein://{address}?search_path={schema}")
-    yield engine
-    engine.dispose()
-
-
-@pytest.fixture
 def c(engine):
     with engine.connect() as c:
         yield c
@@ -314,25 +307,6 @@ def test_integer_beyond_bigint(c):
 def test_value_without_a_sql_type(c):
     with pytest.raises(sa.exc.ProgrammingError, match="type object has no SQL type"):
         c.execute(sa.text("SELECT :v"), {"v": object()})
-
-
-@pytest.mark.parametrize("name", ["""a'b"c, d.e""", "50% ? $1 :x \\", "%(x)s \\ %s"])
-def test_names_and_values_stay_text(c, name):
-    t = create(
-        c,
-        Column("id " + name, Integer, primary_key=True, key="id"),
-        Column(name, Text, server_default=name, comment=name, key="v", unique=True),
-        name=name,
-        comment=name,
-    )
-    assert c.execute(t.insert()).inserted_primary_key == (1,)
-    c.execute(t.insert().returning(t), [{"v": name + "1"}, {"v": name + "2"}])
-    inline = sa.literal(name, literal_execute=True)
-    query = t.select().where(t.c.v.in_([name]), t.c.v == inline, t.c.id == 1)
-    assert c.execute(query).all() == [(1, name)]
-    found = Table(name, sa.MetaData(), autoload_with=c)
-    assert (found.comment, found.c[name].comment) == (name, name)
-    assert c.execute(found.select().where(found.c[name] == name)).all() == [(1, name)]
 
 
 def test_fetch_with_ties(c):

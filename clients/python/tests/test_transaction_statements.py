@@ -92,3 +92,19 @@ def test_commit_through_sqlalchemy(address, schema, cursor):
         c.execute(sa.text(f"INSERT INTO {schema}.t VALUES (2)"))
     engine.dispose()
     assert kept(cursor) == [1]
+
+
+def test_the_end_of_a_function_is_no_commit(connection):
+    function = "CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT CASE WHEN true THEN 7 END; END"
+    assert controls(function) == []
+    assert controls(f"{function}; END") == [None, "commit"]
+    with connection.execute(function) as cursor:
+        assert cursor.execute("SELECT f()").fetchall() == [(7,)]
+
+
+def test_prepare_and_from_first(cursor):
+    cursor.execute("PREPARE put (int) AS INSERT INTO t VALUES ($1)")
+    assert cursor.execute("EXECUTE put (4)").rowcount == 1
+    assert cursor.execute("FROM t").fetchall() == [(4,)]
+    cursor.connection.rollback()
+    assert kept(cursor) == []

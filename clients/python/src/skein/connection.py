@@ -18,7 +18,7 @@ from adbc_driver_manager import (
 )
 
 from .cursor import Cursor
-from .errors import CONNECTION_FAILURE, error, refuse_nul, translated
+from .errors import CONNECTION_FAILURE, driver_text, error, translated
 from .frames import called_by_frames
 from .to_sql import Clearing
 from .transaction import Transaction
@@ -64,14 +64,15 @@ class Connection(dbapi.Connection):
 
     def adbc_get_objects(self, **filters: Any) -> pa.RecordBatchReader:
         """List the schemas, tables and columns that pass ADBC's filters."""
-        refuse_nul(*filters.values())
+        filters = {name: driver_text(value) for name, value in filters.items()}
         self._transaction.renew()
         with self._transaction.watched():
             return super().adbc_get_objects(**filters)
 
     def adbc_get_table_schema(self, table_name: str, **filters: Any) -> pa.Schema:
         """Return the columns of a table."""
-        refuse_nul(table_name, *filters.values())
+        table_name = driver_text(table_name)
+        filters = {name: driver_text(value) for name, value in filters.items()}
         self._transaction.renew()
         with self._transaction.watched():
             return super().adbc_get_table_schema(table_name, **filters)
@@ -198,9 +199,14 @@ def connect(
     )
 
 
+def default_address() -> str:
+    """Return the gateways of a connection that names none."""
+    return os.environ.get("SKEIN_ADDR", "127.0.0.1")
+
+
 def _uris(address: str | Sequence[str] | None, tls: bool) -> list[str]:
     if address is None:
-        address = os.environ.get("SKEIN_ADDR", "127.0.0.1")
+        address = default_address()
     uris = []
     for one in address.split(",") if isinstance(address, str) else address:
         scheme, _, host = one.strip().removesuffix("/").rpartition("://")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
+from itertools import islice
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 import pyarrow as pa
@@ -11,8 +12,9 @@ from adbc_driver_manager import dbapi
 
 from . import notices
 from .batches import reader_of
-from .errors import refuse_nul
+from .errors import driver_text
 from .frames import checked
+from .infinity import python_value
 from .parameters import parameter_batches, parameter_sets
 from .to_sql import DELETE, DROP, Clearing, calling_to_sql
 
@@ -79,7 +81,7 @@ class Cursor(dbapi.Cursor):
     def execute(self, operation: bytes | str, parameters: Any = None) -> Cursor:
         """Run a statement. Parameters are written ? or $1."""
         self._conn._clearing = None
-        refuse_nul(operation)
+        operation = driver_text(operation)
         clears = isinstance(operation, str) and operation.startswith((DROP, DELETE))
         if clears and (call := calling_to_sql()):
             self._conn._clearing = Clearing(call, str(operation))
@@ -136,7 +138,7 @@ class Cursor(dbapi.Cursor):
 
     def executemany(self, operation: bytes | str, seq_of_parameters: Any) -> None:
         """Run a statement once for each set of parameters, all or none."""
-        refuse_nul(operation)
+        operation = driver_text(operation)
         executemany, given = super().executemany, seq_of_parameters
         if given is None or _is_arrow(given):
             self._statement(lambda: executemany(operation, _bindable(given)), operation)
@@ -164,7 +166,7 @@ class Cursor(dbapi.Cursor):
 
     def executescript(self, operation: str) -> None:
         """Commit, and then run several statements that each commit by themselves."""
-        refuse_nul(operation)
+        operation = driver_text(operation)
         self._last_query = None
         try:
             with (
@@ -192,7 +194,9 @@ class Cursor(dbapi.Cursor):
     ) -> int:
         """Load a frame or a stream of any size, also an empty one, and count its rows."""
         held, self._conn._clearing = self._conn._clearing, None
-        refuse_nul(table_name, catalog_name, db_schema_name)
+        table_name = driver_text(table_name)
+        catalog_name = driver_text(catalog_name)
+        db_schema_name = driver_text(db_schema_name)
         call = calling_to_sql()
         clearing = held.statement if held and held.call is call else ""
         if clearing.startswith(DROP):
@@ -217,7 +221,7 @@ class Cursor(dbapi.Cursor):
         self, operation: bytes | str, parameters: Any = None
     ) -> tuple[list[bytes], pa.Schema]:
         """Plan a query whose parts adbc_read_partition reads."""
-        refuse_nul(operation)
+        operation = driver_text(operation)
         partitions = super().adbc_execute_partitions
         parts, schema = self._with_parameters(
             partitions, operation, parameters, operation
@@ -229,13 +233,13 @@ class Cursor(dbapi.Cursor):
         self, operation: bytes | str, parameters: Any = None
     ) -> pa.Schema:
         """Return the columns of a query without running it."""
-        refuse_nul(operation)
+        operation = driver_text(operation)
         schema = super().adbc_execute_schema
         return self._with_parameters(schema, operation, parameters)
 
     def adbc_prepare(self, operation: bytes | str) -> pa.Schema | None:
         """Prepare a statement, and return the types of its parameters."""
-        refuse_nul(operation)
+        operation = driver_text(operation)
         with self._watched():
             return super().adbc_prepare(operation)
 
@@ -251,20 +255,33 @@ class Cursor(dbapi.Cursor):
         with self._watched():
             return super().description or None
 
+    def _next_row(self) -> tuple[Any, ...] | None:
+        try:
+            return super().fetchone()
+        except OverflowError:  # ADBC has stopped at a row that may hold an infinity.
+            rows: Any = self._results
+            row = tuple(
+                python_value(c[rows._next_row]) for c in rows._current_batch.columns
+            )
+            rows._next_row += 1
+            rows.rownumber += 1
+            return row
+
     def fetchone(self) -> tuple[Any, ...] | None:
         """Return the next row, or None."""
         with self._watched():
-            return super().fetchone()
+            return self._next_row()
 
     def fetchmany(self, size: int | None = None) -> list[tuple[Any, ...]]:
         """Return up to size rows."""
         with self._watched():
-            return super().fetchmany(size)
+            size = self.arraysize if size is None else max(size, 0)
+            return list(islice(iter(self._next_row, None), size))
 
     def fetchall(self) -> list[tuple[Any, ...]]:
         """Return the remaining rows."""
         with self._watched():
-            return super().fetchall()
+            return list(iter(self._next_row, None))
 
     def fetch_arrow_table(self) -> pa.Table:
         """Return the rows as an Arrow table."""

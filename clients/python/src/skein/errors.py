@@ -3,9 +3,12 @@
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import TypeVar, cast
 
 import adbc_driver_manager as adbc
 import pyarrow as pa
+
+T = TypeVar("T")
 
 CONNECTION_FAILURE = "08006"
 
@@ -28,15 +31,21 @@ def error(sqlstate: str, message: str) -> adbc.DatabaseError:
     return _error(sqlstate, message, adbc.AdbcStatusCode.INVALID_STATE)
 
 
-def refuse_nul(*texts: object) -> None:
-    """Raise 22021 for SQL or a name with a NUL, at which the driver would cut it off."""
-    for text in texts:
-        if isinstance(text, str) and (at := text.find("\0")) >= 0:
-            raise error(
-                "22021",
-                f"the text that begins with {text[:40]!r} has a NUL character "
-                f"(SQLSTATE 22021, at character {at + 1}). Hint: Remove it.",
-            )
+def driver_text(text: T) -> T:
+    """Return SQL or a name as a plain str, because the driver refuses subclasses.
+
+    A NUL, at which the driver would cut the text off, raises 22021. Other values pass.
+    """
+    if not isinstance(text, str):
+        return text
+    plain = str.__str__(text)  # str() of a string enumeration is its name.
+    if (at := plain.find("\0")) >= 0:
+        raise error(
+            "22021",
+            f"the text that begins with {plain[:40]!r} has a NUL character "
+            f"(SQLSTATE 22021, at character {at + 1}). Hint: Remove it.",
+        )
+    return cast(T, plain)
 
 
 def _error(sqlstate: str, message: str, status: int) -> adbc.DatabaseError:

@@ -40,17 +40,27 @@ def controls(sql: object) -> list[Control | None]:
 def _beginnings(sql: str) -> Iterator[list[str]]:
     """Yield the first words of each statement."""
     words: list[str] = []
-    at = 0
+    at, previous, in_body = 0, "", False
     while token := _TOKEN.search(sql, at):
-        text, at = token[0], token.end()
+        text, at = token[0].lower(), token.end()
         if text == "/*":
             at = _comment_end(sql, at)
+        if text.startswith(("/*", "--")):
+            continue
+        if in_body:  # The END of a function's BEGIN ATOMIC is no commit.
+            in_body = not (text == "end" and previous == ";")
+        elif (previous, text) == ("begin", "atomic") and words[1:2] in (
+            ["function"],
+            ["or"],
+        ):
+            in_body = True
         elif text == ";":
             if words:
                 yield words
             words = []
-        elif len(words) < _WORDS and not text.startswith("--"):
-            words.append(text.lower())
+        elif len(words) < _WORDS:
+            words.append(text)
+        previous = text
     if words:
         yield words
 

@@ -68,7 +68,8 @@ class Transaction:
         self._set_up()
         self._session_ended = False
 
-    def _begin(self) -> None:
+    def begin(self) -> None:
+        """Begin a transaction, unless one is open or autocommit is on."""
         if self._failure:
             raise error(
                 "25P02",
@@ -89,7 +90,7 @@ class Transaction:
         """
         if found := controls(sql):
             return self._run_controls(statement, found)
-        self._begin()
+        self.begin()
         try:
             result = statement()
         except Error as refusal:
@@ -121,7 +122,7 @@ class Transaction:
             self._failure = ""
         elif found[0] == "commit" and (self._failure or self._commit_failed):
             self.commit()  # This reports the loss.
-        self._begin()
+        self.begin()
         try:
             with self._following(found):
                 return statement()
@@ -179,7 +180,7 @@ class Transaction:
         Without autocommit it rolls the whole transaction back, because a caller may have
         dropped the old table.
         """
-        self._begin()
+        self.begin()
         try:
             with self.atomic() if first and self.autocommit else nullcontext():
                 if first:
@@ -215,7 +216,7 @@ class Transaction:
         if self.autocommit:
             if found[:1] == ["rollback"]:
                 self._failure = ""
-            self._begin()
+            self.begin()
         else:
             self._commit_failed = False
             if found[:1] == ["rollback"]:
@@ -228,7 +229,7 @@ class Transaction:
     def _commit(self) -> None:
         if self._failure:
             try:
-                self._begin()
+                self.begin()
             finally:
                 self._failure = ""
         if self.open:

@@ -5,7 +5,7 @@ the classes, and the others are left out for the time that they take. Three suit
 not apply:
 
 - python_model: Skein runs no Python.
-- functions: Skein has no user-defined functions.
+- functions: The adapter does not build functions.
 - catalog_integrations: Skein has no external catalogs.
 """
 

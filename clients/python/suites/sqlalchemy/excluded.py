@@ -7,18 +7,11 @@ expected to fail or to skip itself. The run fails if one passes, or if any other
 
 EXCLUDED = {
     # Features that Skein lacks.
-    "Skein has no collations. Text sorts in byte order.": [
-        "CollateTest.test_collate_order_by",
+    "All text sorts in byte order, so a column does not store its collation.": [
         "ComponentReflectionTest.test_column_collation_reflection",
-    ],
-    "Skein has no indexes on expressions.": [
-        "ComponentReflectionTestExtra.test_reflect_expression_based_indexes",
     ],
     "Skein has no indexes with INCLUDE.": [
         "ComponentReflectionTestExtra.test_reflect_covering_index",
-    ],
-    "The suite's one switch for materialized views also indexes them, which Skein refuses.": [
-        "TableViaSelectTest.test_create_drop_materialized_view",
     ],
     "Skein has no TIME WITH TIME ZONE.": ["TimeTZTest"],
     "A table needs at least one column.": ["TableNoColumnsTest"],

@@ -30,11 +30,15 @@ supports_distinct_on table_ddl_if_exists table_value_constructor
 temp_table_comment_reflection temp_table_names temporary_views time_timezone
 timestamp_microseconds tuple_in unicode_ddl unique_constraints_reflect_as_index
 update_from uuid_data_type views window_functions window_range window_range_non_numeric
-window_range_numeric
+window_range_numeric indexes_with_expressions reflect_indexes_with_expressions
+materialized_views
 """
 
 
 class Requirements(SuiteRequirements):
+    def get_order_by_collation(self, config):
+        return "C"
+
     def get_isolation_levels(self, config):
         levels = ["AUTOCOMMIT", "REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED"]
         return {"default": "REPEATABLE READ", "supported": levels}

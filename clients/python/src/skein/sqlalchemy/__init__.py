@@ -2,10 +2,16 @@
 
 from importlib import import_module
 from importlib.util import find_spec
+from typing import TYPE_CHECKING
 
 from sqlalchemy.dialects.postgresql import ARRAY, JSONB, Insert, insert
 
-from .dialect import SkeinDialect
+from .version import IS_1_4
+
+if IS_1_4 and not TYPE_CHECKING:
+    from .dialect14 import SkeinDialect14 as SkeinDialect
+else:
+    from .dialect import SkeinDialect
 
 __all__ = ["ARRAY", "JSONB", "Insert", "SkeinDialect", "insert"]
 

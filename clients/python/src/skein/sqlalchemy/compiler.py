@@ -10,6 +10,8 @@ from sqlalchemy.dialects.postgresql.base import (
     PGIdentifierPreparer,
 )
 
+from .version import IS_1_4
+
 # Each is an argument of Table, with the prefix skein_.
 TABLE_OPTIONS = (
     "tablets",
@@ -23,7 +25,8 @@ TABLE_OPTIONS = (
 
 def _hide_placeholders(quoted: str) -> str:
     """Escape a quoted name or string in which SQLAlchemy would see %(parameter)s."""
-    if "%(" not in quoted or quoted[0] not in "'\"":
+    # Version 1.4 doubles the percent sign itself.
+    if IS_1_4 or "%(" not in quoted or quoted[0] not in "'\"":
         return quoted
     return "U&" + quoted.replace("\\", "\\\\").replace("%(", "\\0025(")
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from ..cursor import Cursor
 from ..errors import translated
-from .values import Row, rows_of
+from ..values import Row, rows_of
 
 
 class RowCursor:

@@ -1,14 +1,18 @@
 # mypy: allow-untyped-calls
 """The dialect: connections, transactions and the features that the server has."""
 
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from importlib import import_module
+from importlib.util import find_spec
 from types import ModuleType
 from typing import Any
 
-from sqlalchemy import URL, Table
+from sqlalchemy import Table
 from sqlalchemy.dialects.postgresql.base import PGExecutionContext
-from sqlalchemy.sql.compiler import InsertmanyvaluesSentinelOpts
+from sqlalchemy.engine import URL, Engine
+from sqlalchemy.sql import compiler
 
 import skein
 
@@ -22,7 +26,8 @@ from .cursor import RowCursor
 from .reflection import ReflectingDialect
 from .to_sql import ToSQLDialect
 from .types import COLSPECS, SkeinTypeCompiler
-from .url import connect_arguments
+from .url import DATABASE, connect_arguments
+from .version import IS_1_4
 
 # The successor of an ended session lacks what the pool's connect events have set.
 _SESSION_ENDED = "57P05"
@@ -50,6 +55,13 @@ def _without_begin(connection: Any) -> Iterator[None]:
             connection.autocommit = before
 
 
+def _support_dlt() -> None:
+    """Register with dlt, unless its release has no registry of dialects."""
+    destination = "dlt.destinations.impl.sqlalchemy"
+    if destination in sys.modules and find_spec(f"{destination}.dialect"):
+        import_module("skein.dlt")
+
+
 class SkeinDialect(ToSQLDialect, ReflectingDialect):
     """Skein through its DB-API module."""
 
@@ -59,13 +71,18 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
 
     # A numbered parameter can occur twice, as in a select list and its GROUP BY.
     default_paramstyle = "numeric_dollar"
+    # Superset and offline scripts write constants with a dialect that has never connected.
+    _backslash_escapes = False
     supports_native_decimal = True
     supports_native_enum = False
     supports_server_side_cursors = True
     supports_virtual_generated_columns = False
     # The rows of VALUES draw their keys in order. PostgreSQL's INSERT ... SELECT would
     # make the server check unique columns against the whole table.
-    insertmanyvalues_implicit_sentinel = InsertmanyvaluesSentinelOpts.ANY_AUTOINCREMENT
+    if not IS_1_4:
+        insertmanyvalues_implicit_sentinel = (
+            compiler.InsertmanyvaluesSentinelOpts.ANY_AUTOINCREMENT
+        )
 
     colspecs = COLSPECS
     construct_arguments = _TABLE_ARGUMENTS
@@ -78,6 +95,13 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
 
     def __init__(self, paramstyle: str | None = None, **kw: Any) -> None:
         super().__init__(paramstyle=paramstyle or self.default_paramstyle, **kw)
+        # dlt makes a dialect just before it looks the dialect's capabilities up.
+        _support_dlt()
+
+    @classmethod
+    def engine_created(cls, engine: Engine) -> None:
+        # Tools such as marimo take the name of the database from the URL.
+        engine.url = engine.url.set(database=DATABASE)
 
     @classmethod
     def import_dbapi(cls) -> ModuleType:

@@ -6,7 +6,6 @@ from typing import Any
 
 from alembic.ddl import base, postgresql
 from sqlalchemy import (
-    Inspector,
     Table,
     Text,
     cast,
@@ -15,6 +14,7 @@ from sqlalchemy import (
     literal_column,
     select,
 )
+from sqlalchemy.engine.reflection import Inspector
 from sqlalchemy.ext.compiler import compiles
 
 _NOT_IN_TRANSACTION = re.compile(
@@ -46,6 +46,8 @@ class SkeinImpl(postgresql.PostgresqlImpl):
 
     def static_output(self, text: str) -> None:
         """Put a statement that no transaction can hold between two, in an offline script."""
+        if self.dialect.paramstyle == "pyformat":  # No driver will undo this escape.
+            text = text.replace("%%", "%")
         between = self._in_script_transaction and _NOT_IN_TRANSACTION.match(text)
         if between:
             self.emit_commit()

@@ -3,24 +3,28 @@
 PostgreSQL's dialect supplies the names of objects and the queries of views.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterable, Sequence
+from enum import Flag
 from typing import Any
 
-from sqlalchemy import Connection, Integer, Row
+from sqlalchemy import Enum, Integer
+from sqlalchemy.dialects.postgresql import ARRAY
 from sqlalchemy.dialects.postgresql.base import PGDialect
-from sqlalchemy.engine.reflection import ObjectKind, ObjectScope, cache
+from sqlalchemy.engine import Connection, Row
+from sqlalchemy.engine.reflection import cache
 from sqlalchemy.exc import NoSuchTableError
+from sqlalchemy.types import NullType
 
-from .types import reflected_type
+from .types import element_type
+from .version import IS_1_4
 
 Reflected = Iterable[tuple[tuple[str | None, str], Any]]
 
-_KINDS = {
-    ObjectKind.TABLE: "r",
-    ObjectKind.VIEW: "v",
-    ObjectKind.MATERIALIZED_VIEW: "m",
-}
-_PERSISTENCES = {ObjectScope.DEFAULT: "p", ObjectScope.TEMPORARY: "t"}
+# The members of ObjectKind and ObjectScope, which version 1.4 lacks.
+_KINDS = {"TABLE": "r", "VIEW": "v", "MATERIALIZED_VIEW": "m"}
+_PERSISTENCES = {"DEFAULT": "p", "TEMPORARY": "t"}
 _ACTIONS = {"r": "RESTRICT", "c": "CASCADE", "n": "SET NULL", "d": "SET DEFAULT"}
 _IDENTITY = ("always", "start", "increment", "minvalue", "maxvalue", "cache", "cycle")
 
@@ -29,8 +33,13 @@ _COLUMNS = """
 SELECT attrelid AS relation, attnum AS position, attname AS name, attnotnull, attidentity,
     attgenerated, format_type(atttypid, atttypmod) AS type, attndims, adbin, description,
     attidentity = 'a' AS always, seqstart AS start, seqincrement AS increment,
-    seqmin AS minvalue, seqmax AS maxvalue, seqcache AS cache, seqcycle AS cycle
+    seqmin AS minvalue, seqmax AS maxvalue, seqcache AS cache, seqcycle AS cycle,
+    enum_name, labels
 FROM pg_attribute
+LEFT JOIN (
+    SELECT unnest(ARRAY[t.oid, typarray]) AS enum_oid, typname AS enum_name,
+        ARRAY(SELECT enumlabel FROM pg_enum WHERE enumtypid = t.oid ORDER BY enumsortorder) AS labels
+    FROM pg_type t WHERE typtype = 'e') e ON enum_oid = atttypid
 LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
 LEFT JOIN pg_description d ON (d.objoid, d.objsubid) = (attrelid, attnum)
 LEFT JOIN pg_depend ON (refobjid, refobjsubid, deptype) = (attrelid, attnum, 'i')
@@ -68,11 +77,20 @@ WHERE contype = '{kind}'"""
 
 _INDEXES = f"""
 SELECT indrelid AS relation, relname AS position, relname AS name, indisunique, conname,
-    {_names("indrelid", "string_to_array(indkey, ' ')")} AS columns
+    {_names("indrelid", "string_to_array(indkey, ' ')")} AS columns, indkey, indpred,
+    ARRAY(SELECT pg_get_indexdef(attrelid, attnum, true) FROM pg_attribute
+        WHERE attrelid = indexrelid ORDER BY attnum) AS expressions
 FROM pg_index
 JOIN pg_class c ON c.oid = indexrelid
 LEFT JOIN pg_constraint ON conindid = indexrelid AND contype = 'u'
 WHERE NOT indisprimary"""
+
+
+def _codes(codes: dict[str, str], chosen: Flag | None) -> list[str]:
+    """Return the catalog's codes of the chosen flags. None chooses all."""
+    return [
+        c for name, c in codes.items() if chosen is None or type(chosen)[name] in chosen
+    ]
 
 
 def _reflect(
@@ -81,15 +99,12 @@ def _reflect(
     connection: Connection,
     schema: str | None,
     filter_names: Sequence[str] | None,
-    scope: ObjectScope,
-    kind: ObjectKind,
+    scope: Flag | None,
+    kind: Flag | None,
     **_: Any,
 ) -> list[tuple[tuple[str | None, str], list[Any]]]:
     """Return each chosen relation with one entry for each of its rows in a query."""
-    parameters: list[Any] = [
-        [code for member, code in _KINDS.items() if member in kind],
-        [code for member, code in _PERSISTENCES.items() if member in scope],
-    ]
+    parameters: list[Any] = [_codes(_KINDS, kind), _codes(_PERSISTENCES, scope)]
     if schema is None:
         chosen = "pg_table_is_visible(c.oid) AND nspname <> 'pg_catalog'"
     else:
@@ -104,7 +119,9 @@ def _reflect(
         LEFT JOIN ({query}) q ON q.relation = c.oid
         WHERE relkind = ANY (?) AND relpersistence = ANY (?) AND {chosen}
         ORDER BY c.relname, q.position""",
-        tuple(parameters),
+        [
+            tuple(parameters)
+        ],  # Version 1.4 would take a tuple of lists for several sets.
     )
     found: dict[str, list[Any]] = {}
     for row in rows:
@@ -115,7 +132,13 @@ def _reflect(
 
 
 def _column(row: Row[Any]) -> dict[str, Any]:
-    kind = reflected_type(row.type, row.attndims, row.name)
+    kind = (
+        Enum(*row.labels, name=row.enum_name)
+        if row.enum_name
+        else element_type(row.type, row.name)
+    )
+    if row.attndims and not isinstance(kind, NullType):
+        kind = ARRAY(kind, dimensions=row.attndims if row.attndims > 1 else None)
     draws = bool(row.attidentity) or (row.adbin or "").startswith("nextval(")
     column = {
         "name": row.name,
@@ -133,11 +156,23 @@ def _column(row: Row[Any]) -> dict[str, Any]:
 
 
 def _constraint(row: Row[Any], **details: Any) -> dict[str, Any]:
-    return {"name": row.name, "comment": row.description, **details}
+    if not IS_1_4:  # Its constraints have no comments.
+        details["comment"] = row.description
+    return {"name": row.name, **details}
 
 
 def _index(row: Row[Any]) -> dict[str, Any]:
     index = {"name": row.name, "column_names": row.columns, "unique": row.indisunique}
+    if "0" in (numbers := row.indkey.split()):  # An expression has the number 0.
+        names = iter(row.columns)
+        columns = index["column_names"] = [
+            None if n == "0" else next(names) for n in numbers
+        ]
+        index["expressions"] = [
+            c or e for c, e in zip(columns, row.expressions, strict=True)
+        ]
+    if row.indpred:
+        index["dialect_options"] = {"postgresql_where": row.indpred}
     if row.conname:
         index["duplicates_constraint"] = row.conname
     return index
@@ -152,6 +187,26 @@ def _table_options(row: Row[Any]) -> dict[str, Any]:
             value = int(value)
         options[f"skein_{name}"] = value
     return options
+
+
+def of_one_table(of_many: Callable[..., Reflected]) -> Any:
+    """Return the dialect's method for one table, given its method for many."""
+
+    def method(
+        self: PGDialect,
+        connection: Connection,
+        table_name: str,
+        schema: str | None = None,
+        **kw: Any,
+    ) -> Any:
+        kw.update(schema=schema, filter_names=[table_name], scope=None, kind=None)
+        for _, found in of_many(self, connection, **kw):
+            return found
+        raise NoSuchTableError(table_name)
+
+    method.__name__ = of_many.__name__.replace("_multi", "")  # It is the cache's key.
+    method.__annotations__ = {}  # The decorator of version 1.4 cannot copy them.
+    return cache(method)
 
 
 class ReflectingDialect(PGDialect):
@@ -216,20 +271,4 @@ class ReflectingDialect(PGDialect):
             for table, options in _reflect(_OPTIONS, _table_options, *args, **kw)
         ]
 
-    @cache
-    def get_table_options(
-        self,
-        connection: Connection,
-        table_name: str,
-        schema: str | None = None,
-        **kw: Any,
-    ) -> dict[str, Any]:
-        for _, options in self.get_multi_table_options(
-            connection,
-            schema=schema,
-            filter_names=[table_name],
-            scope=ObjectScope.ANY,
-            kind=ObjectKind.ANY,
-        ):
-            return dict(options)
-        raise NoSuchTableError(table_name)
+    get_table_options = of_one_table(get_multi_table_options)

@@ -1,5 +1,7 @@
 """SQLAlchemy's types as Skein spells, returns and reflects them."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Callable
 from decimal import Decimal
@@ -9,10 +11,11 @@ import pyarrow as pa
 from sqlalchemy import types, util
 from sqlalchemy.dialects import postgresql
 from sqlalchemy.dialects.postgresql.base import PGDialect, PGTypeCompiler
+from sqlalchemy.dialects.postgresql.json import JSONPathType
 from sqlalchemy.engine import Dialect
 
 
-class _Numeric(types.Numeric[Any]):
+class _Numeric(types.Numeric):  # type: ignore[type-arg]  # Not generic in 1.4.
     """Returns the Python type that the column asks for, whichever the server computed."""
 
     def result_processor(
@@ -26,8 +29,10 @@ class _Numeric(types.Numeric[Any]):
         return None
 
 
-class _JSONPath(postgresql.JSONPATH):
+class _JSONPath(JSONPathType):
     """Sends a path as an array, so that a key may contain commas and quotes."""
+
+    __visit_name__ = "JSONPATH"
 
     def bind_processor(self, dialect: Dialect) -> Callable[[Any], Any]:
         return lambda path: path if isinstance(path, str) else list(map(str, path))
@@ -77,10 +82,8 @@ class SkeinTypeCompiler(PGTypeCompiler):
 _FORMATTED = re.compile(r"([a-z ]+)(?:\(([\d,]+)\))?([a-z ]*)(?:\[\])?")
 
 
-def reflected_type(
-    formatted: str, dimensions: int, column: str
-) -> types.TypeEngine[Any]:
-    """Return the type that the server's format_type() names."""
+def element_type(formatted: str, column: str) -> types.TypeEngine[Any]:
+    """Return the type that the server's format_type() names, without its dimensions."""
     parts = _FORMATTED.fullmatch(formatted)
     kind: Any = parts and PGDialect.ischema_names.get(parts[1] + parts[3])
     if not parts or not kind:
@@ -90,8 +93,4 @@ def reflected_type(
     if kind is postgresql.TIMESTAMP:
         numbers.insert(0, formatted.count("with time zone") > 0)
     element: types.TypeEngine[Any] = kind(*numbers)
-    if dimensions:
-        return postgresql.ARRAY(
-            element, dimensions=dimensions if dimensions > 1 else None
-        )
     return element

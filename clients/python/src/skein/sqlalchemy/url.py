@@ -3,9 +3,11 @@
 from collections.abc import Callable
 from typing import Any
 
-from sqlalchemy import URL, exc
+from sqlalchemy import exc
+from sqlalchemy.engine import URL
 from sqlalchemy.util import asbool
 
+DATABASE = "skein"
 _ARGUMENTS: dict[str, Callable[[str], Any]] = {
     "user": str,
     "password": str,
@@ -18,7 +20,7 @@ _ARGUMENTS: dict[str, Callable[[str], Any]] = {
 
 def connect_arguments(url: URL) -> dict[str, Any]:
     """Return the arguments. An option that is none of them is a session setting."""
-    if url.database not in (None, "", "skein"):
+    if url.database not in (None, "", DATABASE):
         raise exc.ArgumentError(
             f"the only database is 'skein', not {url.database!r}. "
             "Choose a schema with ?search_path=NAME."

@@ -7,29 +7,30 @@ from uuid import UUID
 
 import pyarrow as pa
 
-from ..parameters import map_leaves
+from .infinity import python_values
+from .parameters import map_leaves
 
 Row = tuple[Any, ...]
 
 
 def rows_of(batch: pa.RecordBatch) -> Iterator[Row]:
     """Return the rows of a batch, with UUIDs and intervals as Python's own types."""
-    return zip(*map(_python_values, batch.columns), strict=True)
+    return zip(*map(_values, batch.columns), strict=True)
 
 
-def _python_values(column: pa.Array) -> list[Any]:
+def _values(column: pa.Array) -> list[Any]:
     leaf = column.type
     while pa.types.is_list(leaf):
         leaf = leaf.value_type
-    values: list[Any] = column.to_pylist()
+    values = python_values(column)
     if pa.types.is_interval(leaf):
-        return [map_leaves(value, _timedelta) for value in values]
+        return [map_leaves(value, as_timedelta) for value in values]
     if leaf == pa.binary(16):
         return [map_leaves(value, lambda b: UUID(bytes=b)) for value in values]
     return values
 
 
-def _timedelta(interval: pa.MonthDayNano) -> timedelta:
+def as_timedelta(interval: pa.MonthDayNano) -> timedelta:
     """Count a year as 365 days and a month as 30, as PostgreSQL's drivers do."""
     years, months = divmod(abs(interval.months), 12)
     days = (365 * years + 30 * months) * (-1 if interval.months < 0 else 1)

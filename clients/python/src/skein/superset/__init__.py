@@ -1,0 +1,1 @@
+"""Support for Apache Superset, which finds the engine spec by its entry point."""

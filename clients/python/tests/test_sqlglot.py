@@ -1,0 +1,40 @@
+"""A query means the same after SQLGlot has parsed and written it."""
+
+import pytest
+import sqlglot
+
+from skein.sqlglot import Skein
+
+TABLE = "WITH t (n, s, v) AS (VALUES (1, 'a', 10), (2, '7', NULL), (3, 'a', 30)) "
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "SELECT lag(v IGNORE NULLS) OVER w, lead(v) IGNORE NULLS OVER w FROM t WINDOW w AS (ORDER BY n)",
+        "SELECT a.n, b.n FROM t a ASOF LEFT JOIN t b ON a.s = b.s AND a.n > b.n",
+        "SELECT n FROM t QUALIFY row_number() OVER (PARTITION BY s ORDER BY n) = 1",
+        "SELECT * EXCLUDE (s) REPLACE (n + 1 AS n) FROM t",
+        "SELECT * FROM t PIVOT (sum(v) FOR s IN ('a', '7'))",
+        "SELECT * FROM t UNPIVOT (x FOR k IN (n, v))",
+        "SELECT n FROM t UNION ALL BY NAME SELECT s, n FROM t",
+        "FROM t",
+        "SELECT [n, v], {'A b': n}, struct_pack(a := n), string_to_array(s, ',')[1] FROM t",
+        "SELECT try_cast(s AS int), n / 2, log2(n), round(n / 3e0::float8, 12) FROM t",
+        "SELECT s, median(n), arg_max(n, v), count_if(v > 10), count() FROM t GROUP BY ALL",
+        "SELECT string_agg(DISTINCT s, ',' ORDER BY s), first(n ORDER BY v DESC) FROM t",
+        "SELECT date_diff('month', DATE '2024-01-31', DATE '2024-01-31' + INTERVAL 7 DAY)",
+        "SELECT strftime(DATE '2024-01-31', '%d %b'), to_char(1234.5, '9G999D0')",
+        "SELECT s NOT LIKE ALL (ARRAY['a', 'b']), s NOT ILIKE ANY (ARRAY['a', 'b']) FROM t",
+        "SELECT (n, v) IS NOT NULL, NOT (n, v) IS NULL FROM t",
+        "SELECT j -> n, j ->> -1, j -> 0, json_extract(j, '$[1]') FROM t, to_jsonb(ARRAY[4, 5]) j",
+        "SELECT * FROM range(1, 4)",
+    ],
+)
+def test_round_trip(connection, query):
+    def rows(sql):
+        with connection.execute(sql) as cursor:
+            return sorted(map(repr, cursor.fetchall()))
+
+    (written,) = sqlglot.transpile(TABLE + query, read=Skein)
+    assert rows(written) == rows(TABLE + query), written

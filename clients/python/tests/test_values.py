@@ -1,0 +1,45 @@
+"""Subclasses of str on the way in, and infinities on the way out."""
+
+import enum
+from datetime import date, datetime, timezone
+
+import pyarrow as pa
+import pytest
+
+
+class Text(str, enum.Enum):
+    QUERY = "SELECT n FROM t WHERE n > ?"
+    INSERT = "INSERT INTO t VALUES (?)"
+    DELETE = "DELETE FROM t WHERE n = 3"
+    TABLE = "t"
+
+
+def test_subclasses_of_str(connection):
+    with connection.cursor() as cursor:
+        cursor.adbc_ingest(Text.TABLE, pa.table({"n": [1]}))
+        cursor.executemany(Text.INSERT, [(2,), (3,)])
+        cursor.executescript(Text.DELETE)
+        assert len(cursor.adbc_prepare(Text.INSERT)) == 1
+        assert cursor.adbc_execute_schema(Text.QUERY, [1]).names == ["n"]
+    with connection.execute(Text.QUERY, [1]) as cursor:
+        assert cursor.fetchall() == [(2,)]
+    assert connection.adbc_get_table_schema(Text.TABLE).names == ["n"]
+
+
+def test_infinities_are_the_extremes_of_python(connection, engine):
+    query = """SELECT v::date, v::timestamp(0), ARRAY[v::timestamptz, NULL], ROW(v::date)
+        FROM unnest(ARRAY['infinity', '2024-01-02', '-infinity']) AS v ORDER BY 1"""
+    rows = [
+        (t.date(), t, [t.replace(tzinfo=timezone.utc), None], {"f1": t.date()})
+        for t in map(
+            datetime.fromisoformat,
+            ["0001-01-01", "2024-01-02", "9999-12-31 23:59:59.999999"],
+        )
+    ]
+    with connection.execute(query) as cursor:
+        assert [cursor.fetchone(), *cursor.fetchmany(1), *cursor.fetchall()] == rows
+        assert cursor.rownumber == 3
+        with pytest.raises(OverflowError):
+            cursor.execute("SELECT ?::date + 1", [date.max]).fetchall()
+    with engine.connect() as c:
+        assert c.exec_driver_sql(query).all() == rows
