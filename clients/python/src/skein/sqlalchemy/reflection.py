@@ -171,8 +171,7 @@ def _index(row: Row[Any]) -> dict[str, Any]:
         index["expressions"] = [
             c or e for c, e in zip(columns, row.expressions, strict=True)
         ]
-    if row.indpred:
-        index["dialect_options"] = {"postgresql_where": row.indpred}
+    index["dialect_options"] = {"postgresql_where": row.indpred} if row.indpred else {}
     if row.conname:
         index["duplicates_constraint"] = row.conname
     return index
