@@ -17,7 +17,9 @@ _BY_CLASS: dict[str, type[adbc.DatabaseError]] = {
     "23": adbc.IntegrityError,
     "XX": adbc.InternalError,
     **dict.fromkeys(["21", "22"], adbc.DataError),
-    **dict.fromkeys(["0L", "25", "2B", "3B", "3D", "3F", "42"], adbc.ProgrammingError),
+    **dict.fromkeys(
+        ["0L", "25", "26", "2B", "3B", "3D", "3F", "42"], adbc.ProgrammingError
+    ),
 }
 _IN_TEXT = re.compile(r"\(SQLSTATE ([0-9A-Z]{5})[,)]")
 _DRIVER_PREFIX = re.compile(r"^(?:[A-Z_]+: )?\[FlightSQL\] ")

@@ -7,6 +7,7 @@ dialect would drop IGNORE NULLS and PIVOT, and replace the functions that Postgr
 from typing import Any, ClassVar
 
 from sqlglot import exp, generator, transforms
+from sqlglot.dialects.dialect import rename_func
 from sqlglot.dialects.postgres import Postgres
 
 # Functions whose arguments have a syntax of their own. All others stay as they are written.
@@ -70,6 +71,9 @@ class Skein(Postgres):
                 for k, v in Postgres.Generator.TRANSFORMS.items()
                 if k not in _NATIVE
             },
+            # Ibis adds these to PostgreSQL's dialect, but may be imported later.
+            exp.DateFromParts: rename_func("make_date"),
+            exp.RegexpSplit: rename_func("regexp_split_to_array"),
             exp.JSONExtract: _arrow(exp.JSONExtract, "->"),
             exp.JSONExtractScalar: _arrow(exp.JSONExtractScalar, "->>"),
             exp.Select: transforms.preprocess(

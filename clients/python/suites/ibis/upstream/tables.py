@@ -27,6 +27,7 @@ _CHOICES = {
     "yearID": [*range(1871, 1878), 1980, 1981, 2000, *range(2010, 2016)],
     "lgID": ["AL", "NL", "ML"],
     "stint": [1, 2, 3],
+    "RBI": range(12),
     "cut": ["Fair", "Good", "Very Good", "Premium", "Ideal"],
     "color": "DEFGHIJ",
     "tie": ["Y", None],
