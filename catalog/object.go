@@ -21,7 +21,9 @@ type Object struct {
 	Name   string   `json:"name"`
 	// Revision counts the changes to everything but the ACL.
 	Revision uint64 `json:"revision"`
-	Comment  string `json:"comment,omitempty"`
+	// Relabeled is the metadata version at which a type last renamed a label. The meta group sets it.
+	Relabeled uint64 `json:"relabeled,omitempty"`
+	Comment   string `json:"comment,omitempty"`
 	// ACL has the owner and the grants. In a request to create the object, only its owner counts.
 	ACL *privilege.ACL `json:"acl,omitempty"`
 

@@ -69,7 +69,10 @@ func (s *State) followEnum(old, o *catalog.Object) *sqlstate.Error {
 			s.retypeReaders(r.Table)
 		}
 	}
-	s.retypeFunctions(old, o)
+	if len(renamed) > 0 {
+		o.Relabeled = s.counters.Version + 1
+	}
+	s.retypeFunctions(o.ID, object)
 	return nil
 }
 
@@ -95,20 +98,64 @@ func (s *State) checkReaderLabels(o *catalog.Object, renamed map[string]string, 
 }
 
 // retypeFunctions gives the parameters and results of functions the new version of a type.
-func (s *State) retypeFunctions(old, o *catalog.Object) {
+func (s *State) retypeFunctions(id catalog.ObjectID, object func(catalog.ObjectID) *catalog.Object) {
 	for _, stored := range s.objectList() {
-		if stored.Function == nil || enumColumn(slices.Concat(stored.Function.Params, stored.Function.Results), o.ID) < 0 {
+		if stored.Function == nil || enumColumn(slices.Concat(stored.Function.Params, stored.Function.Results), id) < 0 {
 			continue
 		}
-		user, f := *stored, *stored.Function
-		f.Params, f.Results = catalog.ColumnsWithEnum(f.Params, o.EnumType()), catalog.ColumnsWithEnum(f.Results, o.EnumType())
-		for i, p := range f.Params {
-			f.Params[i].Default = catalog.RenameTypes(p.Default, map[string]string{old.QualifiedName(): o.QualifiedName()})
-		}
-		user.Function = &f
+		user := *stored
+		user.Function = functionWithEnums(*stored.Function, object)
 		user.Revision++
 		s.putObject(&user)
 	}
+}
+
+// functionWithEnums returns a function with the present versions of those of its types that exist.
+func functionWithEnums(f catalog.Function, object func(catalog.ObjectID) *catalog.Object) *catalog.Function {
+	names := map[string]string{}
+	f.Params = slices.Clone(f.Params)
+	for _, was := range catalog.EnumsOf(slices.Concat(f.Params, f.Results)) {
+		if o := object(catalog.ObjectID(was.Object)); o != nil && o.Enum != nil {
+			f.Params, f.Results = catalog.ColumnsWithEnum(f.Params, o.EnumType()), catalog.ColumnsWithEnum(f.Results, o.EnumType())
+			names[catalog.QualifiedTypeName(was)] = o.QualifiedName()
+		}
+	}
+	for i, p := range f.Params {
+		f.Params[i].Default = catalog.RenameTypes(p.Default, names)
+	}
+	return &f
+}
+
+// relabeledTypes returns the types that have ever renamed a label.
+func (s *State) relabeledTypes() []*catalog.Object {
+	return slices.DeleteFunc(s.objectList(), func(o *catalog.Object) bool { return o.Relabeled == 0 })
+}
+
+// checkRelabeled refuses a view or function that depends on one of some types, if that has renamed a
+// label after c.Since. The rename could not see the new SQL, whose strings may now mean other values.
+func (s *State) checkRelabeled(c CatalogChange, types []*catalog.Object) *sqlstate.Error {
+	var defined reader
+	switch hidden := s.tables.active(c.Creates()); {
+	case c.View != nil && c.View.View != nil && c.View.View.View != nil:
+		defined = viewReader(c.View.View)
+	case c.Object != nil && c.Object.Object.Function != nil:
+		defined = functionReader(&c.Object.Object)
+	case c.Publish != nil && !c.Publish.Replace && hidden != nil && hidden.Table.View != nil:
+		defined, c.Since = viewReader(hidden.Table), cmp.Or(c.Since, hidden.Table.Version)
+	default:
+		return nil
+	}
+	for _, o := range types {
+		if o.Relabeled <= c.Since {
+			continue
+		}
+		users := s.tables.relations(func(r *tableRecord) bool { return enumColumn(r.Table.Columns, o.ID) >= 0 })
+		if defined.needsAny(s.withDependents(append(users, catalog.TableID(o.ID))...)) {
+			return sqlstate.New(sqlstate.SerializationFailure, "another statement renamed a label of %s while %q was defined", o, defined.name).
+				WithHint("Run the transaction again.")
+		}
+	}
+	return nil
 }
 
 // restrictEnums refuses to drop a type while a table that stays has a column of it. That holds with

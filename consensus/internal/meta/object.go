@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/access"
 	"skein/consensus/internal/meta/tablecheck"
 	"skein/internal/privilege"
 	"skein/sqlstate"
@@ -24,7 +25,7 @@ func init() {
 const maxObjectBytes = 8 << 20
 
 // DefineObject creates an object if its ID is 0. Otherwise it replaces everything but the ACL,
-// provided that the Revision is still current.
+// provided that the Revision is still current. The owner in the request's ACL is the caller.
 type DefineObject struct {
 	RequestID string         `json:"request_id"`
 	Object    catalog.Object `json:"object"`
@@ -72,11 +73,16 @@ func (s *State) defineObject(r *DefineObject) response {
 	case o.Name == "" || (o.Function == nil) == (o.Enum == nil):
 		return rejected(sqlstate.New(sqlstate.InvalidObjectDefinition, "an object has a name, and is either a function or a type"))
 	case o.ID == 0:
-		o.ACL = s.policy.OrInitial().NewACL(o.Kind(), o.ACL.OwnerName(), o.Schema)
+		o.ACL, o.Relabeled = s.policy.OrInitial().NewACL(o.Kind(), o.ACL.OwnerName(), o.Schema), 0
 	case old == nil || old.Revision != o.Revision || old.Kind() != o.Kind():
 		return rejected(sqlstate.New(sqlstate.SerializationFailure, "another statement has changed or dropped %s", &o).WithHint("Run the statement again."))
+	case !s.actor(o.ACL.OwnerName()).Owns(old.ACL):
+		return rejected(access.NotOwner(old.String(), old.ACL))
 	default:
-		o.ACL = old.ACL
+		o.ACL, o.Relabeled = old.ACL, old.Relabeled
+	}
+	if o.Function != nil {
+		o.Function = functionWithEnums(*o.Function, s.object)
 	}
 	if err := cmp.Or(tablecheck.Name(string(o.Kind()), o.Name), s.checkSchema(&catalog.Table{Schema: o.Schema}), s.checkObject(&o)); err != nil {
 		return rejected(err)

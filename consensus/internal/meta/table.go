@@ -21,7 +21,7 @@ const (
 
 func init() {
 	register(CmdCreateTable, remote, (*State).createTable)
-	register(CmdPublishTable, remote, (*State).publishTable)
+	register(CmdPublishTable, remote, (*State).publishAlone)
 	register(CmdDropTable, remote, (*State).dropTable)
 }
 
@@ -115,6 +115,14 @@ func (s *State) createTable(r *CreateTable) response {
 	s.tables.put(&tableRecord{Table: &t, Hidden: r.Hidden, CreatedUnixMS: r.CreatedUnixMS})
 	s.applySequenceChanges(sequences)
 	return s.accepted(s.tables.byID[t.ID].Table)
+}
+
+// publishAlone publishes a table outside a transaction.
+func (s *State) publishAlone(r *PublishTable) response {
+	if err := s.checkRelabeled(CatalogChange{Publish: r}, s.relabeledTypes()); err != nil {
+		return rejected(err)
+	}
+	return s.publishTable(r)
 }
 
 func (s *State) publishTable(r *PublishTable) response {

@@ -38,6 +38,8 @@ type CatalogChange struct {
 	Copy catalog.TableID `json:"copy,omitempty"`
 	// ViewID is the id that a Preview has reserved for View or Object.
 	ViewID catalog.TableID `json:"view_id,omitempty"`
+	// Since is a metadata version from before the change was bound.
+	Since uint64 `json:"since,omitempty"`
 }
 
 // Creates returns the hidden table that the change makes visible, or 0.
@@ -95,7 +97,11 @@ func (s *State) applyChanges(changes []CatalogChange) response {
 			return rejected(err)
 		}
 	}
+	relabeled := s.relabeledTypes() // without the renames among the changes
 	for _, c := range changes {
+		if err := s.checkRelabeled(c, relabeled); err != nil {
+			return rejected(err)
+		}
 		answer := rejected(sqlstate.New(sqlstate.InvalidParameter, "a transaction cannot make this change"))
 		switch {
 		case c.Unlock != nil:

@@ -102,8 +102,13 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 		if err != nil {
 			return nil, err
 		}
-		past := t.At(at)
-		past.Columns = c.in.Catalog(snap).ColumnsWithEnums(t.Columns)
+		past, meta := t.At(at), c.in.Catalog(snap)
+		columns := &catalog.Table{Schema: t.Schema, Name: t.Name, Columns: t.Columns}
+		if current, err := columns.WithEnums(meta.Object); err == nil {
+			past.Columns = current.Columns
+		} else { // A query evaluates no expression of the table.
+			past.Columns, past.EnumConflict = meta.ColumnsWithEnums(t.Columns), err.Message
+		}
 		return past, c.requirePast(snap.Meta, t, schema)
 	}
 	return nil, cmp.Or(access.Schema(schema, privilege.Usage), missing)

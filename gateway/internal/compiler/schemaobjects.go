@@ -32,14 +32,18 @@ func (c bindCatalog) Object(id catalog.ObjectID) *catalog.Object {
 	return c.in.Catalog(c.compiler.cluster.Current()).Object(id)
 }
 
-func (c bindCatalog) RequireObject(o *catalog.Object, wanted privilege.Set) error {
+func (c bindCatalog) RequireObject(o *catalog.Object, wanted privilege.Set, view *catalog.Table) error {
 	if !c.saw.bound && !slices.Contains(c.saw.relations, resolution{object: o}) {
 		c.saw.relations = append(c.saw.relations, resolution{object: o})
 	}
-	if c.in.Role == privilege.System || wanted == 0 {
+	if c.in.Role == privilege.System && view == nil || wanted == 0 {
 		return nil
 	}
-	return c.need(privilege.Need{Object: privilege.Object{Kind: o.Kind(), ID: uint64(o.ID)}, Privileges: wanted, Role: c.in.Role})
+	need := privilege.Need{Object: privilege.Object{Kind: o.Kind(), ID: uint64(o.ID)}, Privileges: wanted, Role: c.in.Role}
+	if view != nil {
+		need.View = uint64(view.ID)
+	}
+	return c.need(need)
 }
 
 func (c bindCatalog) FunctionOID(o *catalog.Object) int64 { return system.FunctionOID(o) }

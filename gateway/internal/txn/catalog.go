@@ -27,6 +27,7 @@ func (d definition) publishes(id catalog.TableID) bool {
 // table that it publishes is dropped if the change is undone. The caller runs inside Write.
 func (t *Transaction) Define(ctx context.Context, change consensus.CatalogChange) error {
 	var reply consensus.TableReply
+	change.Since = t.since
 	request := consensus.PreviewChanges{RequestID: cluster.NewID(), Changes: append(t.changes(), change)}
 	if err := t.manager.cluster.Meta(ctx, consensus.MetaPreviewChanges, request, &reply); err != nil {
 		return err

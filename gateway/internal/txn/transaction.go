@@ -28,6 +28,7 @@ type Transaction struct {
 	id, user string
 	handle   string // guarded by the Manager's mutex
 	started  time.Time
+	since    uint64 // the metadata version at its start
 
 	// turn has a token while the fields down to mu are in use.
 	turn        chan struct{}
@@ -76,7 +77,7 @@ func (m *Manager) Start(ctx context.Context) (*Transaction, error) {
 		manager: m, user: m.cluster.Caller(ctx).User, started: now, idleSince: now, isolation: session.RepeatableRead,
 		id:   fmt.Sprintf("%014x%s", now.UnixMicro(), cluster.NewID()), // ids sort by age
 		turn: make(chan struct{}, 1), levels: []*level{{}}, locked: map[lockSite]bool{},
-		layers: map[catalog.TableID][]*tableWrites{}, shares: map[*pb.Subtransaction]int{},
+		layers: map[catalog.TableID][]*tableWrites{}, shares: map[*pb.Subtransaction]int{}, since: m.cluster.Current().Version(),
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

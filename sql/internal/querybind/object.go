@@ -22,8 +22,8 @@ type SchemaObjectCatalog interface {
 	// Object returns the object with an id, or nil.
 	Object(catalog.ObjectID) *catalog.Object
 	// RequireObject records that the statement depends on an object. It fails unless the session's
-	// role has the privileges, which may be none.
-	RequireObject(o *catalog.Object, wanted privilege.Set) error
+	// role has the privileges, which may be none. If view is not nil, its owner needs them instead.
+	RequireObject(o *catalog.Object, wanted privilege.Set, view *catalog.Table) error
 }
 
 // FindObjects returns the objects that a name may mean. In stored SQL that is the one that it meant
@@ -61,7 +61,7 @@ func (b *ExprBinder) findType(name []string, location int32) (arrow.DataType, er
 	}
 	switch b.Statement().Tree.GetNode().(type) {
 	case *pgquery.Node_CreateStmt, *pgquery.Node_AlterTableStmt, *pgquery.Node_CreateTableAsStmt, *pgquery.Node_ViewStmt, *pgquery.Node_CreateFunctionStmt:
-		err = b.schemaObjects.RequireObject(found[0], privilege.Usage)
+		err = b.schemaObjects.RequireObject(found[0], privilege.Usage, nil)
 	}
 	return found[0].EnumType(), cmp.Or(err, b.UseObject(found[0], location))
 }
@@ -74,5 +74,9 @@ func (b *ExprBinder) UseObject(o *catalog.Object, location int32) error {
 			b.view.Objects = slices.Insert(b.view.Objects, at, use)
 		}
 	}
-	return b.WithLocation(b.schemaObjects.RequireObject(o, o.Kind().All()&privilege.Execute), location)
+	var refreshed *catalog.Table
+	if b.inliner != nil {
+		refreshed = b.inliner.refreshed
+	}
+	return b.WithLocation(b.schemaObjects.RequireObject(o, o.Kind().All()&privilege.Execute, refreshed), location)
 }

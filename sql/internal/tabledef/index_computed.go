@@ -106,7 +106,11 @@ func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (c
 	if where != nil {
 		x.Where, err = store(where, true)
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", x.Parts, x.Where, x.Zone, x.NumericRules))
+	meaning := fmt.Appendf(nil, "%q %q %q %q", x.Parts, x.Where, x.Zone, x.NumericRules)
+	for _, e := range catalog.EnumsOf(c.table.Columns) { // After a rename, the same label may mean another value.
+		meaning = append(meaning, catalog.TypeDefinition(e)...)
+	}
+	sum := sha256.Sum256(meaning)
 	x.Digest = hex.EncodeToString(sum[:12])
 	return x, err
 }

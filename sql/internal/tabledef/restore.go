@@ -10,10 +10,12 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/parse"
+	"skein/sqlstate"
 )
 
 // Restoration is what RESTORE TABLE makes the new definition of one table from.
@@ -48,6 +50,10 @@ type restorer struct {
 
 // Plan returns the rewrite that restores the table, and notices of what the table loses by it.
 func (r Restoration) Plan(ctx context.Context) (*AlterPlan, []string, error) {
+	if conflict := r.Past.EnumConflict; conflict != "" {
+		return nil, nil, sqlstate.New(sqlstate.ObjectNotInState, "cannot restore table %s: %s", r.Now.QualifiedName(), conflict).
+			WithHint("Copy the rows with CREATE TABLE AS and AS OF SYSTEM TIME. Cast a column of a dropped type to text.")
+	}
 	t := *r.Now
 	t.Columns, t.Checks, t.Indexes, t.ForeignKeys = slices.Clone(t.Columns), nil, nil, nil
 	t.AssignColumnIDs()
@@ -192,7 +198,7 @@ func (p *restorer) constraints() error {
 func (p *restorer) take(from origin, wanted func(ids []int) bool) (err error) {
 	for _, check := range from.Checks {
 		ids, ok := p.ids(from, check.Columns)
-		if !ok || !wanted(ids) || p.hasConstraint(check.Name) || p.violated(check.Name) {
+		if !ok || !wanted(ids) || p.hasConstraint(check.Name) || p.violated(check.Name) || p.relabeled(from, check.Name, check.Expr) {
 			continue
 		}
 		if check.Expr, err = p.renamed(from, check.Expr); err != nil {
@@ -213,9 +219,13 @@ func (p *restorer) take(from origin, wanted func(ids []int) bool) (err error) {
 	return nil
 }
 
-// renamed returns a stored expression of an origin with the column names of the restored table.
+// renamed returns a stored expression of an origin with the column and type names of the restored table.
 func (p *restorer) renamed(from origin, text string) (string, error) {
-	_, n, err := querybind.ParseStored(text)
+	names := map[string]string{}
+	for was, now := range p.enums(from) {
+		names[catalog.QualifiedTypeName(was)] = catalog.QualifiedTypeName(now)
+	}
+	_, n, err := querybind.ParseStored(catalog.RenameTypes(text, names))
 	if err != nil {
 		return "", err
 	}
@@ -230,7 +240,7 @@ func (p *restorer) renamed(from origin, text string) (string, error) {
 
 func (p *restorer) takeIndex(from origin, x catalog.Index, wanted func(ids []int) bool) {
 	ids, ok := p.ids(from, x.Columns)
-	if !ok || !wanted(ids) {
+	if !ok || !wanted(ids) || p.relabeled(from, x.Name, strings.Join(x.Parts, ", ")+", "+x.Where) {
 		return
 	}
 	if taken := func(name string) bool { return p.hasConstraint(name) || p.IndexTaken(name) }; taken(x.Name) {
@@ -239,6 +249,31 @@ func (p *restorer) takeIndex(from origin, x catalog.Index, wanted func(ids []int
 	if x.Columns = ids; !p.violated(x.Name) {
 		p.table.Indexes = append(p.table.Indexes, x)
 	}
+}
+
+// enums maps the enum types of an origin to their versions in the restored table.
+func (p *restorer) enums(from origin) map[*coltype.EnumType]*coltype.EnumType {
+	versions := map[*coltype.EnumType]*coltype.EnumType{}
+	for _, was := range catalog.EnumsOf(from.Columns) {
+		for _, now := range catalog.EnumsOf(p.table.Columns) {
+			if now.Object == was.Object {
+				versions[was] = now
+			}
+		}
+	}
+	return versions
+}
+
+// relabeled reports whether the SQL of a former constraint may spell a renamed label, and notes that it is left out.
+func (p *restorer) relabeled(from origin, name, sql string) bool {
+	for was, now := range p.enums(from) {
+		renamed, _ := catalog.RenamedLabels(was.Values, now.Values)
+		if catalog.CheckLabels(sql, name, &catalog.Object{Schema: now.Schema, Name: now.TypeName}, renamed) != nil {
+			p.notef("its former constraint %q does not come back, because it spells an enum label that was renamed", name)
+			return true
+		}
+	}
+	return false
 }
 
 // violated reports whether a former constraint is left out, and notes that.
