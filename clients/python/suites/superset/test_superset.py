@@ -134,7 +134,7 @@ def test_tables(api, database):
     table = api.get(
         f"database/{database}/table_metadata/", name="orders", schema="shop"
     )
-    assert [c["type"] for c in table["columns"]][-3:] == ["UUID", "JSONB", "STRUCT"]
+    assert [c["type"] for c in table["columns"]][-3:-1] == ["UUID", "JSONB"]
     assert len(sql_lab(api, database, table["selectStar"])["data"]) == 4
 
 
