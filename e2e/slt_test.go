@@ -53,6 +53,8 @@ func dropEverything(t *testing.T, c *client.Client) {
 		`SELECT 'SCHEMA', quote_ident(schema_name) FROM information_schema.schemata WHERE schema_name NOT IN ('public', 'skein', 'pg_catalog', 'information_schema') AND schema_name NOT LIKE 'pg_temp%'`,
 		`SELECT replace(table_type, 'BASE ', ''), quote_ident(table_name) FROM information_schema.tables WHERE table_schema = 'public'`,
 		`SELECT 'SEQUENCE', quote_ident(sequence_name) FROM information_schema.sequences WHERE sequence_schema = 'public'`,
+		`SELECT 'FUNCTION', quote_ident(proname) || '(' || pg_get_function_identity_arguments(oid) || ')' FROM pg_proc WHERE pronamespace = 'public'::regnamespace`,
+		`SELECT 'TYPE', quote_ident(typname) FROM pg_type WHERE typtype = 'e' AND typnamespace = 'public'::regnamespace`,
 	} {
 		found, err := flightDatabase{c}.Run(harness.Context(t), objects)
 		harness.NoError(t, err)

@@ -104,10 +104,7 @@ func (b *ExprBinder) inOwningQuery(name string, location int32, c *ExprContext,
 	bind func(*ExprContext) (operands []planner.Expr, err error), result func(*aggregates) (planner.Expr, error),
 ) (planner.Expr, error) {
 	around := b.frame
-	var refs []decorrelate.OuterRefs
-	for f := around; f != nil; f = f.outer {
-		refs = append(refs, f.refs)
-	}
+	rewind := around.mark()
 	operands, err := bind(c)
 	if err != nil && (around != nil || c.aggregates != nil) {
 		return nil, err
@@ -115,9 +112,7 @@ func (b *ExprBinder) inOwningQuery(name string, location int32, c *ExprContext,
 	var value planner.Expr
 	switch {
 	case around != nil && decorrelate.OnlyOuter(operands):
-		for i, f := 0, around; f != nil; i, f = i+1, f.outer {
-			f.refs = refs[i] // the subquery reads the result instead of the columns
-		}
+		rewind() // the subquery reads the result instead of the columns
 		b.frame = around.outer
 		if value, err = b.inOwningQuery(name, location, around.context, bind, result); err == nil {
 			value = around.refs.Ref(value, name)

@@ -23,6 +23,19 @@ type frame struct {
 	refs    decorrelate.OuterRefs
 }
 
+// mark returns a function that forgets the outer references which f and the frames around it
+// gain from now on. f may be nil.
+func (f *frame) mark() (rewind func()) {
+	if f == nil {
+		return func() {}
+	}
+	refs, outer := f.refs, f.outer.mark()
+	return func() {
+		f.refs = refs
+		outer()
+	}
+}
+
 // nested runs bind for a query that may refer to the columns visible in c. It also
 // returns the outer references that the query made.
 func (b *ExprBinder) nested(c *ExprContext, bind func() (*Output, error)) (*Output, *decorrelate.OuterRefs, error) {

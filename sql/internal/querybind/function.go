@@ -84,6 +84,7 @@ func (b *ExprBinder) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.C
 	if s := b.Statement(); s.Offset(f.Location) == s.Offset(f.Location+1) {
 		return nil, nil // A rewrite has inserted the call, possibly at the offset of a user's.
 	}
+	rewind := b.frame.mark()
 	args, names, err := b.functions(c).NamedArguments(f)
 	if err != nil {
 		return nil, err
@@ -93,6 +94,7 @@ func (b *ExprBinder) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.C
 			b.inliner.builtIn = map[*pgquery.FuncCall]bool{}
 		}
 		b.inliner.builtIn[f] = true
+		rewind() // The arguments are bound again, possibly as those of an outer query's aggregate.
 		return nil, nil
 	}
 	call, err := inline.Resolve(candidates, args, names)
