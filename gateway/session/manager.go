@@ -45,8 +45,8 @@ type Session struct {
 	User string // whose it is
 
 	settings    atomic.Pointer[Settings]
-	set         sync.Mutex // held while settings change; guards drawn and prepared
-	prepared    []Prepared
+	set         sync.Mutex // held while settings or prepared change; guards drawn
+	prepared    atomic.Pointer[[]Prepared]
 	drawn       *Drawn
 	transaction atomic.Pointer[Transaction]
 	// temporary says that the session may have temporary tables.

@@ -35,17 +35,17 @@ func (s *Session) Prepare(p *bind.Prepare) error {
 	}
 	s.set.Lock()
 	defer s.set.Unlock()
-	bytes := added.bytes
-	for _, kept := range s.prepared {
+	all, bytes := s.AllPrepared(), added.bytes
+	for _, kept := range all {
 		if bytes += kept.bytes; kept.Name == p.Name {
 			return sqlstate.New(duplicatePrepared, "prepared statement %q already exists", p.Name).WithHint("DEALLOCATE it first.")
 		}
 	}
-	if len(s.prepared) >= maxPrepared || bytes > maxPreparedBytes {
+	if len(all) >= maxPrepared || bytes > maxPreparedBytes {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a session can have %d prepared statements of %d MiB in all", maxPrepared, maxPreparedBytes>>20).
 			WithHint("DEALLOCATE those that are not needed.")
 	}
-	s.prepared = append(s.prepared, added)
+	s.prepared.Store(new(append(all, added)))
 	return nil
 }
 
@@ -54,9 +54,10 @@ func (s *Session) AllPrepared() []Prepared {
 	if s == nil {
 		return nil
 	}
-	s.set.Lock()
-	defer s.set.Unlock()
-	return s.prepared
+	if all := s.prepared.Load(); all != nil {
+		return *all
+	}
+	return nil
 }
 
 // Prepared finds a prepared statement. The session may be nil.
@@ -78,7 +79,7 @@ func (s *Session) Deallocate(name string) error {
 	if s != nil {
 		s.set.Lock()
 		defer s.set.Unlock()
-		s.prepared = slices.DeleteFunc(slices.Clone(s.prepared), func(p Prepared) bool { return name == "" || p.Name == name })
+		s.prepared.Store(new(slices.DeleteFunc(slices.Clone(s.AllPrepared()), func(p Prepared) bool { return name == "" || p.Name == name })))
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ type sources struct {
 	files     bool
 	notices   []string // of the inspection of the files
 	settings  bool
-	prepared  string // the text of the PREPARE that an EXECUTE names
+	prepared  string                      // the text of the PREPARE that an EXECUTE names
 	directory bool                        // of objects, which must be current in each execution
 	status    []*flightproto.WorkerStatus // that sizes were taken from
 	backup    bool
