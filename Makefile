@@ -20,7 +20,7 @@ PACKAGE   := skein$(if $(VERSION),-$(VERSION))
 SHA256    := $(if $(shell command -v sha256sum),sha256sum,shasum -a 256)
 CA_FILE   ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
 
-RELEASES := 5dc2c47 fe1c4ab
+RELEASES := 5dc2c47 fe1c4ab 512b66b
 SHELL    := bash
 
 # Without the checkout's path, all checkouts and all targets share one build cache.

@@ -9,6 +9,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/app/cli/client"
+	"skein/internal/base/compat"
 	"skein/internal/testing/testtier"
 )
 
@@ -61,7 +62,7 @@ func (u *upgrade) login(i int, user, password string) *client.Client {
 
 // refusal is what every refusal says, besides the given names.
 func refusal(names ...string) []string {
-	return append(names, "has compatibility version 3", "has version 2 (release fe1c4ab)", "Finish the upgrade")
+	return append(names, fmt.Sprint("has compatibility version ", compat.Version), "has version 2 (release fe1c4ab)", "Finish the upgrade")
 }
 
 func (u *upgrade) expectError(c *client.Client, statement string, texts ...string) {

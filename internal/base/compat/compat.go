@@ -23,7 +23,7 @@ import (
 var Version, _ = strconv.Atoi(version)
 
 // version is text so that the tests of upgrades can link a program with another one.
-var version = "3"
+var version = "4"
 
 // Unannounced is the version of a node that announces none, which is release 5dc2c47.
 const Unannounced = 1
@@ -38,7 +38,7 @@ func Adjacent(peer int) bool {
 }
 
 // releases names the earlier releases by their versions.
-var releases = map[int]string{Unannounced: "5dc2c47", 2: "fe1c4ab"}
+var releases = map[int]string{Unannounced: "5dc2c47", 2: "fe1c4ab", 3: "512b66b"}
 
 // ErrMismatch is in the chain of the errors that this package makes.
 var ErrMismatch = errors.New("nodes of incompatible releases cannot work together")
