@@ -1,0 +1,12 @@
+package compat
+
+// Gate is the compatibility version that introduces a format or a message.
+type Gate int
+
+// Rehearsal gates a tablet log entry and a message that only the test of rolling upgrades
+// writes. It is always one above the default of version, so no release passes it.
+const Rehearsal Gate = 5
+
+// Known reports whether this build reads what is behind the gate. A reader must not ask
+// whether the gate is open, because the writer may have learned that first.
+func (g Gate) Known() bool { return Version >= int(g) }
