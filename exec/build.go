@@ -125,10 +125,9 @@ func (b *builder) after(i int, op planner.Operator) {
 }
 
 func (b *builder) split() {
-	if parts := b.top().parts; vec.HasVariableWidth(parts[0].Schema()) {
-		for i, part := range parts {
-			parts[i] = operator.NewSplit(part)
-		}
+	parts := b.top().parts
+	for i, part := range parts {
+		parts[i] = operator.NewSplit(part)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/growstack"
+	"skein/internal/base/threshold"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -141,10 +142,6 @@ func (s *fragmentService) send(ctx context.Context, f *fragment, to *flightproto
 	return drain(ctx, op.Next, func(b *columnar.Batch) error { return sent(func() error { return to.Write(b) }) })
 }
 
-// queueBatches is how many batches may wait for each consumer of a fragment
-// that fans out, before the others have to wait or rows are put aside.
-const queueBatches = 8
-
 // shared is a running fragment with several consumers. Whoever claims an output
 // waits for ready, uses only its own entry of outputs, closes it, and leaves.
 type shared struct {
@@ -219,11 +216,11 @@ func (s *fragmentService) fanOut(ctx context.Context, f *fragment) (fanout, erro
 		if x.ToWriter {
 			routeToWriters(&by, f.outputs)
 		}
-		fan, err = exec.NewPartitioner(ctx, op, by, queueBatches, env)
+		fan, err = exec.NewPartitioner(ctx, op, by, threshold.QueuedBatches.Int(), env)
 	case planner.SharedExchange:
 		fan, err = exec.NewSpool(ctx, op, len(f.outputs), env)
 	default:
-		fan, err = exec.NewTee(ctx, op, len(f.outputs), queueBatches, env)
+		fan, err = exec.NewTee(ctx, op, len(f.outputs), threshold.QueuedBatches.Int(), env)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("fragment %d of query %s: %w", f.plan.ID, f.query.id, err), op.Close())

@@ -17,6 +17,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/threshold"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/storage"
@@ -123,9 +124,6 @@ func (s *scans) progress() *pb.ScanProgress {
 	return out
 }
 
-// fewBlocks is how much is read in less time than a message is worth.
-const fewBlocks = 8
-
 // scattered reports whether little is read, but in several runs of rows, each of
 // which makes a batch.
 func (s *scans) scattered() bool {
@@ -144,7 +142,7 @@ func (s *scans) scattered() bool {
 		blocks += n
 		parts += scanner.Parts()
 	}
-	return parts > 1 && blocks <= fewBlocks
+	return parts > 1 && blocks <= threshold.ScatteredBlocks.Int()
 }
 
 // scanSchema is the physical schema of a scan's projection.

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -105,12 +106,9 @@ func (s *floatSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
 
 func (s floatSum) plus(o floatSum) floatSum { return floatSum{s.sum + o.sum, s.n + o.n} }
 
-// shortFrame is the length up to which a frame is summed in row order, so that its
-// rounding does not depend on its neighbours.
-const shortFrame = 16
-
 // SlideFrames divides a long frame in two. The rows before mid have suffix sums, and the
 // rows after it one running sum. The suffix sums are rebuilt when the frame passes mid.
+// A short frame is summed in row order, so that its rounding does not depend on its neighbours.
 func (s *floatSumState) SlideFrames(first int, frame FrameFunc) error {
 	var rows, suffix []floatSum
 	defer func() { mem.Free(s.acct, rows); mem.Free(s.acct, suffix) }()
@@ -119,7 +117,7 @@ func (s *floatSumState) SlideFrames(first int, frame FrameFunc) error {
 	}
 	copy(rows, s.sums)
 	var back floatSum // of [mid, end)
-	mid, end := 0, 0
+	mid, end, short := 0, 0, threshold.ShortFrameRows.Int()
 	for i := range s.sums {
 		spans, err := frame(first + i)
 		if err != nil {
@@ -129,7 +127,7 @@ func (s *floatSumState) SlideFrames(first int, frame FrameFunc) error {
 			continue
 		}
 		lo, hi := spans[0].Start-first, spans[0].End-first
-		if lo != mid && (lo >= end || hi-lo <= shortFrame) {
+		if lo != mid && (lo >= end || hi-lo <= short) {
 			back, mid, end, suffix[lo] = floatSum{}, lo, lo, floatSum{}
 		} else if lo > mid {
 			back, mid, suffix[end] = floatSum{}, end, floatSum{}

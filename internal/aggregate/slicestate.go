@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -45,9 +46,9 @@ func (s *sliceState[T]) charge() {
 }
 
 func (s *sliceState[T]) BatchEnd(lo, hi int) (int, error) {
-	size := 0
+	size, most := 0, threshold.BatchBytes.Int()
 	for g := lo; g < hi; g++ {
-		if size += len(columnar.Bytes(s.vals[g])); size > vec.BatchBytes && g > lo {
+		if size += len(columnar.Bytes(s.vals[g])); size > most && g > lo {
 			return g, nil
 		}
 	}

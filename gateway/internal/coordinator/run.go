@@ -18,6 +18,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/files/export"
 	"skein/planner"
@@ -226,10 +227,6 @@ func (r *run) lost(addr string, err error) {
 	}
 }
 
-// maxRiding is the largest start request that a ticket takes along; it is well
-// below what a ticket may have.
-const maxRiding = 32 << 10
-
 // rides is the start request where it needs no round trip of its own but goes
 // with the ticket for an exchange. Keys that the exchange awaits could come first.
 func (r *run) rides() *pb.StartRequest {
@@ -237,7 +234,7 @@ func (r *run) rides() *pb.StartRequest {
 		return nil
 	}
 	for _, s := range r.placed.starts {
-		if req := r.request(s); proto.Size(req) <= maxRiding {
+		if req := r.request(s); proto.Size(req) <= threshold.RidingBytes.Int() {
 			return req
 		}
 	}

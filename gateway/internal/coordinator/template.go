@@ -12,6 +12,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
+	"skein/internal/base/threshold"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -234,9 +235,6 @@ func (t *Template) Bytes() int64 {
 	return total
 }
 
-// briefRows is how many rows a brief plan is expected to have.
-const briefRows = 1000
-
 // brief reports whether the workers' part of a plan is expected to yield few rows
 // and does nothing that goes on without sending rows or looking at its context.
 func brief(plan *planner.Plan) bool {
@@ -244,7 +242,7 @@ func brief(plan *planner.Plan) bool {
 		if f.Assignment == planner.Coordinator {
 			continue
 		}
-		if f.EstimatedRows > briefRows {
+		if f.EstimatedRows > uint64(threshold.BriefRows.Int()) {
 			return false
 		}
 		for _, op := range f.Operators {

@@ -7,6 +7,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -292,24 +293,19 @@ func (a *aggregateOp) fold(b *columnar.Batch, ids []int32) (full bool, err error
 			return false, err
 		}
 	}
-	if !a.final && a.len() >= flushGroups && allRecent(ids, a.len()) {
+	// A partial aggregate whose input is clustered by group lets go of the groups
+	// before they outgrow the cache: they are complete, or nearly so.
+	if !a.final && a.len() >= threshold.FlushGroups.Int() && allRecent(ids, a.len()) {
 		a.clustered = a.bypass == nil || !a.bypass.observeClustered(len(ids), len(a.groups.NewRows()))
 		return true, nil
 	}
 	return a.bypass != nil && a.bypass.observe(len(ids), len(a.groups.NewRows()), a.len()), nil
 }
 
-// A partial aggregate whose input is clustered by group lets go of the groups
-// before they outgrow the cache: they are complete, or nearly so.
-const (
-	flushGroups  = 1 << 14
-	recentGroups = 1 << 13
-)
-
 // allRecent reports whether nearly all rows of a batch fell into groups that
 // are new or were made shortly before.
 func allRecent(ids []int32, groups int) bool {
-	limit := int32(groups - recentGroups)
+	limit := int32(groups - threshold.RecentGroups.Int())
 	old := 0
 	for _, id := range ids {
 		if id < limit {

@@ -6,6 +6,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vec"
@@ -34,21 +35,16 @@ func AllowBypass(partial operator.Operator, sent bool) {
 	}
 }
 
-// A partial aggregate stops grouping at bypassGroups groups if half of the recent rows
-// began a group. Each doubling of the groups halves that share.
-const (
-	bypassGroups = 1 << 16
-	bypassSample = 1 << 13
-	sentSample   = 1 << 11
-)
-
 // observe counts rows, of which fresh began a group. It reports whether to stop grouping.
+// That is at threshold.BypassGroups groups if half of the recent rows began a group. Each
+// doubling of the groups halves that share.
 func (p *bypass) observe(rows, fresh, groups int) bool {
 	if p.sent { // A large table that is still growing may save most rows yet.
 		return false
 	}
-	if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= bypassSample {
-		p.active = groups >= bypassGroups && 2*p.fresh*(groups/bypassGroups) >= p.rows && 8*p.fresh >= p.rows
+	if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= threshold.BypassSampleRows.Int() {
+		many := threshold.BypassGroups.Int()
+		p.active = groups >= many && 2*p.fresh*(groups/many) >= p.rows && 8*p.fresh >= p.rows
 		p.rows, p.fresh = 0, 0
 	}
 	return p.active
@@ -59,7 +55,7 @@ func (p *bypass) observe(rows, fresh, groups int) bool {
 func (p *bypass) observeClustered(rows, fresh int) bool {
 	if !p.sent {
 		p.active = 4*fresh >= 3*rows
-	} else if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= sentSample {
+	} else if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= threshold.SentSampleRows.Int() {
 		p.active = 16*p.fresh >= 15*p.rows
 		p.rows, p.fresh = 0, 0
 	}

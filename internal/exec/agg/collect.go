@@ -8,6 +8,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -195,18 +196,14 @@ func (s *collectState) arrange() error {
 
 func (s *collectState) group(g int) []int32 { return s.rows[s.starts[g]:s.starts[g+1]] }
 
-// collectedRows is how many rows the groups of one output batch have together,
-// unless a single one has more.
-const collectedRows = 16 * columnar.BatchRows
-
 func (s *collectState) BatchEnd(lo, hi int) (int, error) {
 	if err := s.arrange(); err != nil {
 		return 0, err
 	}
-	size := 0
+	size, maxBytes, maxRows := 0, threshold.BatchBytes.Int(), int32(threshold.CollectedRows.Int())
 	for g := lo; g < hi; g++ {
 		size += s.resultBytes(s.group(g))
-		if g > lo && (size > vec.BatchBytes || s.starts[g+1]-s.starts[lo] > collectedRows) {
+		if g > lo && (size > maxBytes || s.starts[g+1]-s.starts[lo] > maxRows) {
 			return g, nil
 		}
 	}

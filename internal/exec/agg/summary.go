@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vec"
 	"skein/planner"
@@ -43,7 +44,7 @@ func (s *summaryOp) Schema() *arrow.Schema { return s.schema }
 func (s *summaryOp) Close() error          { return nil }
 
 func (s *summaryOp) Next(context.Context) (*columnar.Batch, error) {
-	s.out = columnar.Batch{Len: min(len(s.states[0]), columnar.BatchRows)}
+	s.out = columnar.Batch{Len: min(len(s.states[0]), threshold.BatchRows.Int())}
 	if s.out.Len == 0 {
 		return nil, nil
 	}

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
@@ -53,13 +54,10 @@ type failures struct {
 	all            []int32
 }
 
-// probeRows is how many rows are tried together before each is tried alone.
-const probeRows = 16
-
 func (f *failures) find(n node, b *columnar.Batch, sel []int32) error {
 	f.passed, f.failed, f.errs = f.passed[:0], f.failed[:0], f.errs[:0]
 	f.all = vec.AppendRows(f.all[:0], sel, b.Len)
-	for rows := range slices.Chunk(f.all, probeRows) {
+	for rows := range slices.Chunk(f.all, threshold.FailureProbeRows.Int()) {
 		if _, err := n.eval(b, rows); err == nil {
 			f.passed = append(f.passed, rows...)
 			continue

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -61,14 +62,14 @@ func (c *compiler) loopValue(x *planner.Call) (node, error) {
 // run passes the body's results to emit, in order. Result k belongs to row l.rows[k].
 func (l *elementLoop) run(f *kernel.Frame, emit func(results *columnar.Vector) error) error {
 	l.rows, l.positions = l.rows[:0], l.positions[:0]
-	bytes := 0
+	bytes, maxRows, maxBytes := 0, threshold.BatchRows.Int(), threshold.BatchBytes.Int()
 	err := f.Each(func(i int) error {
 		from, to := f.Args[0].Elements(i)
 		row := []int32{int32(i)}
 		width := vec.RowsBytes(f.Args[1:], row) + vec.RowsBytes(f.Args[:1], row)/max(to-from, 1)
 		for at := from; at < to; at++ {
 			l.rows, l.positions = append(l.rows, int32(i)), append(l.positions, int32(at))
-			if bytes += width; len(l.rows) == columnar.BatchRows || bytes > vec.BatchBytes {
+			if bytes += width; len(l.rows) == maxRows || bytes > maxBytes {
 				if err := l.flush(f, emit); err != nil {
 					return err
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
@@ -222,7 +223,7 @@ func (o *fanoutOutput) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 	}
 	from := o.at
-	o.at = min(from+columnar.BatchRows, o.last.batch.Len)
+	o.at = min(from+threshold.BatchRows.Int(), o.last.batch.Len)
 	return o.rows.Rows(&o.last.batch, from, o.at), nil
 }
 

@@ -8,17 +8,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 )
 
-// routedRows is how many rows of a partition are gathered before they are sent:
-// a message between workers costs about as much as moving some thousand rows.
-const routedRows = 2 * columnar.BatchRows
-
-// hashRouter gathers rows per partition and sends batches of about routedRows.
+// hashRouter gathers rows per partition and sends batches of about threshold.RoutedRows.
 type hashRouter struct {
 	in     *arrow.Schema
 	hasher hashing.PartitionHasher
@@ -206,16 +203,11 @@ func (r *hashRouter) settle(f *Fanout, p int, gone bool) error {
 	case gone:
 		r.stores[p].Free()
 		return nil
-	case r.stores[p].Len() < routedRows && r.stores[p].Size() < f.messageBytes():
+	case r.stores[p].Len() < threshold.RoutedRows.Int() && r.stores[p].Size() < f.messageBytes():
 		return nil
 	}
 	return r.send(f, p)
 }
-
-// fewPartitions is up to where going through all rows once for each partition is
-// faster than counting the rows of each first: counters in memory make every row wait
-// for the one before.
-const fewPartitions = 6
 
 // placeRows finds the partition of each row by its hash.
 func (r *hashRouter) placeRows(hashes []uint64) {
@@ -230,7 +222,8 @@ func (r *hashRouter) placeRows(hashes []uint64) {
 // each end.
 func (r *hashRouter) sortRows(b *columnar.Batch) []int32 {
 	r.sel = vec.Resize(r.sel, len(r.parts)+1)
-	if len(r.ends) <= fewPartitions {
+	// Counters in memory make every row wait for the one before.
+	if len(r.ends) <= threshold.FewPartitions.Int() {
 		r.pickRows()
 	} else {
 		r.countRows()
@@ -291,8 +284,8 @@ func (r *hashRouter) send(f *Fanout, p int) error {
 	}
 	next.Pack(f.outputs[p].packs.Load())
 	r.stores[p] = next
-	if fresh && full.Len() >= routedRows {
-		if err := next.Presize(routedRows + columnar.BatchRows); err != nil {
+	if fresh && full.Len() >= threshold.RoutedRows.Int() {
+		if err := next.Presize(threshold.RoutedRows.Int() + threshold.BatchRows.Int()); err != nil {
 			return err
 		}
 	}

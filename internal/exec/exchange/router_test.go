@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/exectest"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
@@ -90,7 +91,7 @@ func TestPartitionerFillsReadBatchesAgain(t *testing.T) {
 	}
 	// At most as many stores of some 30 bytes a row, twice as large as their rows,
 	// as may wait, be filled, read and spare.
-	if most := int64(2 * partitions * (queue + 3) * 2 * 2 * routedRows * 30); budget.Peak() > most {
+	if most := int64(2 * partitions * (queue + 3) * 2 * 2 * threshold.RoutedRows.Int() * 30); budget.Peak() > most {
 		t.Errorf("the exchange took %d bytes, expected at most %d", budget.Peak(), most)
 	}
 	vectest.MustBeEmpty(t, budget)

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/vec"
 )
@@ -18,17 +19,12 @@ type keyRun struct {
 	end  int32
 }
 
-const (
-	runSample = 64 // how many rows of a batch tell whether their keys come in runs
-	longRun   = 32 // how many rows are copied faster in one piece than one by one
-)
-
 // findRuns lists the runs of a batch. It returns false where most keys differ from
 // the one before.
 func (r *hashRouter) findRuns(b *columnar.Batch) bool {
-	sample := columnar.Batch{Cols: b.Cols, Len: min(b.Len, runSample)}
+	sample := columnar.Batch{Cols: b.Cols, Len: min(b.Len, threshold.RunSampleRows.Int())}
 	if b.Sel != nil {
-		sample.Len, sample.Sel = b.Len, b.Sel[:min(len(b.Sel), runSample)]
+		sample.Len, sample.Sel = b.Len, b.Sel[:min(len(b.Sel), threshold.RunSampleRows.Int())]
 	}
 	if !inRuns(r.hasher.Grains(&sample, r.grain)) {
 		return false
@@ -76,7 +72,7 @@ func inRuns(words []uint64) bool {
 // long reports whether the runs of a batch are so long that copying each in one piece
 // is faster. A store compares the dictionary of texts with the last one each time.
 func (r *hashRouter) long(b *columnar.Batch) bool {
-	each := longRun
+	each := threshold.LongRunRows.Int()
 	for _, v := range b.Cols {
 		if v.Dict != nil {
 			each += v.Dict.Len

@@ -6,6 +6,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/simd"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -13,9 +14,6 @@ import (
 // The hash tables probe linearly, from the start of the cache line that a hash selects. That
 // line is the key's bucket. A batch first searches the buckets of all its rows without a
 // branch. Only the rows that this leaves open run a probe loop.
-
-// cachedBytes is the size up to which a table is assumed to be in the cache.
-const cachedBytes = 512 << 10
 
 func asWords[T any](slots []T) []uint64 { return vec.BytesAs[uint64](columnar.Bytes(slots)) }
 
@@ -36,7 +34,7 @@ func foundRows(buf, ids []int32) []int32 {
 func openRows(buf, ids []int32, slots, hashes []uint64, bucket uint64) []int32 {
 	buf = vec.Resize(buf, len(ids))
 	buf = buf[:simd.SelectRange(buf, ids, nil, math.MinInt32, -1)]
-	if len(slots)*8 > cachedBytes {
+	if len(slots)*8 > threshold.CachedTableBytes.Int() {
 		prefetch(buf, ids, slots, hashes, bucket)
 	}
 	return buf

@@ -2,20 +2,14 @@ package hashing
 
 import (
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
 
-// Bounds of a cellCache.
-const (
-	maxCells    = 1 << 19
-	cellsPerRow = 8       // that has been grouped
-	warmUpRows  = 1 << 10 // come before the first attempt
-	trialRows   = 1 << 16 // after this many rows, the cache is kept or given up
-	layoutRows  = 1 << 8  // is the fixed cost of a layout
-	longestRest = 1 << 18 // in rows, after a failure
-)
+// cellsPerRow bounds the cells by the rows that have been grouped.
+const cellsPerRow = 8
 
 // cellCache is a shortcut for keys whose columns each have few values. Every combination of
 // their codes is a cell of an array, which remembers the group. Only the first row of a cell
@@ -38,10 +32,10 @@ type cellCache struct {
 // others. It returns false if the shortcut does not apply.
 func (c *cellCache) load(cols []*columnar.Vector, sel, ids []int32) bool {
 	n := len(ids)
-	if c.seen += n; n == 0 || c.seen < max(c.resumeAt, warmUpRows) {
+	if c.seen += n; n == 0 || c.seen < max(c.resumeAt, threshold.CellWarmUpRows.Int()) {
 		return false
 	}
-	if c.tried >= trialRows || 2*c.wasted > trialRows { // With that much waste, the trial is lost already.
+	if trial := threshold.CellTrialRows.Int(); c.tried >= trial || 2*c.wasted > trial { // With that much waste, the trial is lost already.
 		pays := 2*c.wasted <= c.tried
 		if c.tried, c.wasted = 0, 0; !pays {
 			return c.rest()
@@ -51,7 +45,7 @@ func (c *cellCache) load(cols []*columnar.Vector, sel, ids []int32) bool {
 		if !c.layOut(cols, sel, n, true) && !c.layOut(cols, sel, n, false) || !c.encode(cols, sel, n) {
 			return c.rest()
 		}
-		c.wasted += n/4 + len(c.groups)/32 + layoutRows
+		c.wasted += n/4 + len(c.groups)/32 + threshold.CellLayoutRows.Int()
 	}
 	c.probes, c.places = c.probes[:0], c.places[:0]
 	groups := c.groups
@@ -83,7 +77,7 @@ func (c *cellCache) forget() { c.groups = mem.Free(c.acct, c.groups) }
 // rest suspends the cache for a while. It returns false.
 func (c *cellCache) rest() bool {
 	c.forget()
-	c.resumeAt = c.seen + min(c.seen, longestRest)
+	c.resumeAt = c.seen + min(c.seen, threshold.CellRestRows.Int())
 	return false
 }
 
@@ -111,7 +105,7 @@ func (c *cellCache) layOut(cols []*columnar.Vector, sel []int32, n int, keep boo
 		if !c.domains[i].fit(v, sel, n, keep, &c.scratch) {
 			return false
 		}
-		if size *= int(c.domains[i].size) + 1; size > min(maxCells, cellsPerRow*c.seen) {
+		if size *= int(c.domains[i].size) + 1; size > min(threshold.Cells.Int(), cellsPerRow*c.seen) {
 			return false
 		}
 	}

@@ -1,6 +1,7 @@
 package hashing
 
 import (
+	"math"
 	"math/bits"
 	"slices"
 
@@ -8,6 +9,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/simd"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
@@ -55,7 +57,12 @@ func (t *columnTable) lookUp(cols []*columnar.Vector, rows, ids []int32, insert 
 		return nil
 	}
 	t.hash(cols, rows)
-	simd.ProbeTags(ids, asWords(t.slots), t.hashes)
+	tagMask := uint32(uint64(1)<<threshold.TagBits.Int() - 1)
+	if tagMask == math.MaxUint32 {
+		simd.ProbeTags(ids, asWords(t.slots), t.hashes)
+	} else {
+		vec.FillMissing(ids, len(rows))
+	}
 	t.matched = foundRows(t.matched, ids)
 	t.rows, t.ids = vec.Resize(t.rows, len(t.matched)), vec.Resize(t.ids, len(t.matched))
 	for k, i := range t.matched {
@@ -70,7 +77,7 @@ func (t *columnTable) lookUp(cols []*columnar.Vector, rows, ids []int32, insert 
 	}
 	for open := t.open; len(open) > 0; open = t.compare(cols) {
 		known := len(t.fresh)
-		t.probe(open, rows, ids, insert)
+		t.probe(open, rows, ids, tagMask, insert)
 		if added := t.fresh[known:]; len(added) > 0 {
 			// A second append may have to give up a dictionary, which no reservation covers.
 			if err := mem.Overcommit(t.acct, func() error { return t.keys.Append(cols, added, len(added)) }); err != nil {
@@ -117,14 +124,14 @@ func (t *columnTable) indexStored() error {
 	return nil
 }
 
-// probe moves each open position to the next slot that is empty or has its tag.
-func (t *columnTable) probe(open, rows, ids []int32, insert bool) {
+// probe moves each open position to the next slot that is empty or has its tag, in the bits of tagMask.
+func (t *columnTable) probe(open, rows, ids []int32, tagMask uint32, insert bool) {
 	slots, mask, count := t.slots, uint32(len(t.slots)-1), t.keys.Len()
 	matched, matchedRows, matchedIDs := vec.Resize(t.matched, len(open)), vec.Resize(t.rows, len(open)), vec.Resize(t.ids, len(open))
 	n := 0
 	for _, i := range open {
 		hash, at := t.hashes[i], t.next[i]&mask
-		for slots[at] != 0 && !slots[at].matches(hash) {
+		for slots[at] != 0 && (uint32(slots[at]>>32)^uint32(hash))&tagMask != 0 {
 			at = (at + 1) & mask
 		}
 		ids[i] = slots[at].id()

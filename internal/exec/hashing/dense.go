@@ -5,19 +5,14 @@ import (
 	"math"
 
 	"skein/internal/base/simd"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/planner"
 )
 
-// Bounds of the range of keys that a DenseTable is made for.
-const (
-	DenseSpan   = 1 << 12 // a range of this size is always accepted
-	denseFactor = 8       // as many times the keys
-	// Groups have to be found for every row, so that for many rows an array is
-	// worth more memory than its keys alone would justify.
-	denseRowFactor = 64
-	denseRowSpan   = 1 << 20
-)
+// denseRowFactor is how much each row adds to the range of an array. Groups have to be found for
+// every row, so that for many rows an array is worth more memory than its keys alone would justify.
+const denseRowFactor = 64
 
 // DenseTable is a Table for integer keys in a small range. It is an array indexed by
 // key.
@@ -184,7 +179,8 @@ func (t *groupTable) Reserve(k *KeyEncoder) error {
 		return t.hash.Reserve(k)
 	}
 	t.rows += k.n
-	limit := max(DenseSpan, 2*denseFactor*uint64(t.count+k.n), min(denseRowFactor*uint64(t.rows), denseRowSpan))
+	limit := uint64(max(threshold.DenseSpan.Int(), threshold.DenseSpanPerGroup.Int()*(t.count+k.n),
+		min(denseRowFactor*t.rows, threshold.DenseSpanForRows.Int())))
 	if t.pages != nil {
 		if covered, err := t.pages.cover(k, limit, t.acct); covered || err != nil {
 			return err
@@ -247,7 +243,7 @@ func (t *groupTable) cover(low uint64, span int) error {
 
 // toPages moves the keys from the array to pages if those suit the keys of k, and otherwise to a hash table.
 func (t *groupTable) toPages(k *KeyEncoder, limit uint64) error {
-	if t.count+k.n < pageKeys { // A hash table of so few keys stays in the cache.
+	if t.count+k.n < threshold.PagedGroups.Int() { // A hash table of so few keys stays in the cache.
 		return t.toHash(k, t.entries)
 	}
 	t.pages = &pagedIDs{starts: map[uint64]int{}}

@@ -10,6 +10,7 @@ import (
 	"skein/internal/base/bitmap"
 	"skein/internal/base/coltype"
 	"skein/internal/base/simd"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/vec"
 )
 
@@ -39,7 +40,6 @@ const (
 // Bounds of a domain.
 const (
 	maxConstant = 1 << 10 // bytes
-	maxRange    = 1 << 13
 	maxListed   = 1 << 13
 )
 
@@ -92,7 +92,7 @@ func (d *domain) fitRange(dt arrow.DataType, words []uint64, keep bool) bool {
 	span := uint64(most) - uint64(least)
 	margin := span / 8
 	d.least, d.most, d.low, d.size = least, most, uint64(least)-margin, int32(span+1+2*margin)
-	return span < maxRange
+	return span < uint64(threshold.CellRange.Int())
 }
 
 // addCodes adds stride times the code of each row to its cell. It returns false if the

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
@@ -140,7 +141,7 @@ func (g *Grouper) settle() {
 		return
 	}
 	if len(g.cols) > 1 && !slices.ContainsFunc(g.picked, func(v *columnar.Vector) bool {
-		return columnar.Width(v.Type) == 0 && !v.Const && (v.Dict == nil || v.Dict.Len > rowstore.MaxDictionaryLen)
+		return columnar.Width(v.Type) == 0 && !v.Const && (v.Dict == nil || v.Dict.Len > threshold.DictionaryEntries.Int())
 	}) {
 		if coder := newInternedCoder(g.cols, g.coder.types, g.coder.seed, g.acct); coder != nil {
 			g.coder, g.table = coder, newKeyTable(coder.shape, g.acct)
@@ -152,13 +153,10 @@ func (g *Grouper) settle() {
 	}
 }
 
-// manyGroups is the size at which a table of packed keys may become a columnTable.
-const manyGroups = 1 << 17
-
 // dropPackedKeys stops storing the keys twice, if they are many and seldom found again.
 func (g *Grouper) dropPackedKeys() {
-	n := g.Len()
-	if g.columns != nil || g.coder.shape != wideShape || n < manyGroups || n >= 2*manyGroups ||
+	n, many := g.Len(), threshold.ColumnTableGroups.Int()
+	if g.columns != nil || g.coder.shape != wideShape || n < many || n >= many+max(many, columnar.BatchRows) ||
 		n*len(g.cols) < g.hashed || !comparesByColumn(g.coder.types) {
 		return
 	}

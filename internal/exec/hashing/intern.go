@@ -4,8 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
-	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 )
 
@@ -44,7 +44,7 @@ func (t *interner) number(v *columnar.Vector, sel []int32, n int, add bool) erro
 		n = len(sel)
 	}
 	t.codes = vec.Resize(t.codes, n)
-	if v.Dict == nil || v.Const || v.Dict.Len > rowstore.MaxDictionaryLen {
+	if v.Dict == nil || v.Const || v.Dict.Len > threshold.DictionaryEntries.Int() {
 		return t.look(v, sel, n, t.codes, add)
 	}
 	t.load(v.Dict)
@@ -143,7 +143,7 @@ func (k *KeyEncoder) intern(cols []*columnar.Vector, sel []int32, n int, add boo
 // few are likely to come again. No key may be in use.
 func (k *KeyEncoder) forgetMany() {
 	for _, t := range k.terns {
-		if t != nil && t.table.Len() > rowstore.MaxPoolLen {
+		if t != nil && t.table.Len() > threshold.PoolEntries.Int() {
 			t.reset()
 		}
 	}

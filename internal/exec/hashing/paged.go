@@ -21,7 +21,7 @@ type pagedIDs struct {
 }
 
 // cover adds the pages of a batch's keys. It reports false if the keys change pages too often, or if
-// the pages would have more than limit entries.
+// the pages would have more than limit entries, and more than a few pages.
 func (p *pagedIDs) cover(k *KeyEncoder, limit uint64, acct *mem.Account) (bool, error) {
 	last, changes := ^uint64(0), 0
 	for i, key := range k.words[:k.n] {
@@ -29,7 +29,7 @@ func (p *pagedIDs) cover(k *KeyEncoder, limit uint64, acct *mem.Account) (bool, 
 			continue
 		}
 		last = key >> pageBits
-		if changes++; changes > leastRun+k.n/leastRun || uint64(len(p.ids)) > limit {
+		if changes++; changes > leastRun+k.n/leastRun || uint64(len(p.ids)) > max(limit, 4*pageKeys) {
 			return false, nil
 		}
 		if _, err := p.page(last, acct); err != nil {

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"skein/internal/base/simd"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
@@ -53,7 +54,7 @@ func ReserveKeys(t Table, k *KeyEncoder, n int) error {
 // slotCount is the size of an open-addressing table of n keys: a power of two
 // that they fill by at most 5/8.
 func slotCount(n int) int {
-	size := 64
+	size := threshold.MinSlots.Int()
 	for size*5 < n*8 {
 		size *= 2
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -85,12 +86,14 @@ func (x *indexer) each(ctx context.Context, f func(lo, hi int, sel []int32) erro
 
 // fitsArray reports whether an array over a range of keys is the best index of so many rows. An
 // array with many gaps must fit the processor's cache.
-func fitsArray(span, rows uint64) bool {
-	return span < max(hashing.DenseSpan, 4*rows, min(16*rows, 1<<18))
+func fitsArray(span uint64, rows int) bool {
+	return span < uint64(max(threshold.DenseSpan.Int(), threshold.JoinArraySpan.Int()*rows, min(16*rows, threshold.JoinCachedArraySpan.Int())))
 }
 
 // fitsBitmap is fitsArray for a hashing.RankedTable, which takes a byte for four keys of the range.
-func fitsBitmap(span, rows uint64) bool { return span < max(128*rows, min(1024*rows, 1<<19)) }
+func fitsBitmap(span uint64, rows int) bool {
+	return span < uint64(max(threshold.JoinBitmapSpan.Int()*rows, min(1024*rows, threshold.JoinCachedBitmapSpan.Int())))
+}
 
 // chooseTable returns an empty table: an array or a ranked bitmap where the keys are integers
 // that lie close together, else a hash table.
@@ -106,7 +109,7 @@ func (x *indexer) chooseTable(ctx context.Context) (hashing.Table, error) {
 		if err != nil {
 			return nil, err
 		}
-		switch span, rows := uint64(high)-uint64(low), uint64(s.store.Len()); {
+		switch span, rows := uint64(high)-uint64(low), s.store.Len(); {
 		case low > high:
 		case fitsArray(span, rows):
 			return hashing.NewDenseTable(uint64(low), int(span)+1, s.acct)
@@ -134,12 +137,8 @@ func (x *indexer) rankKeys(ctx context.Context, low uint64, span int) (hashing.T
 	return table, table.Seal()
 }
 
-// A table is sized for all rows at once when most of so many first ones have
-// keys of their own.
-const (
-	sizingRows  = 1 << 16
-	sizingShare = 0.75
-)
+// A table is sized for all rows at once if this share of the first rows have keys of their own.
+const sizingShare = 0.75
 
 // errManyKeys stops a build by one core in favour of one by all.
 var errManyKeys = errors.New("most rows have keys of their own")
@@ -171,10 +170,11 @@ func (x *indexer) fill(ctx context.Context) error {
 // let all cores do it.
 func (x *indexer) fillSerial(ctx context.Context, stop bool) error {
 	s := x.side
-	dense := hashing.IsDense(s.table)
+	sized, sizingRows := hashing.IsDense(s.table), threshold.JoinSizingRows.Int()
 	return x.each(ctx, func(lo, hi int, sel []int32) error {
-		if lo == sizingRows && !dense && float64(s.table.Len()) > sizingShare*sizingRows {
-			if stop && s.store.Len() >= parallelRows && x.coder.FixedWidth() {
+		sizes := !sized && lo >= sizingRows
+		if sized = sized || sizes; sizes && float64(s.table.Len()) > sizingShare*float64(lo) {
+			if stop && s.store.Len() >= threshold.ParallelBuildRows.Int() && x.coder.FixedWidth() {
 				return errManyKeys
 			}
 			if err := hashing.ReserveKeys(s.table, x.coder, s.store.Len()-lo); err != nil {

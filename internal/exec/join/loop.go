@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
@@ -61,14 +62,11 @@ func (j *joinOp) matchProbeBlock(ctx context.Context) (*columnar.Batch, error) {
 	return j.out.emit(b.Cols, j.out.buildView, b.Len, chosen), nil
 }
 
-// maxLoopBlocks bounds how many pairs are tried for one batch of output.
-const maxLoopBlocks = 64
-
 // matchBuildBlocks pairs probe rows, one by one, with blocks of the build side,
 // until the output is about full or the batch ends.
 func (j *joinOp) matchBuildBlocks(ctx context.Context) (*columnar.Batch, error) {
 	plain := j.residual == nil && j.spec.pairs && !j.spec.markBuild && !j.spec.markProbe
-	for range maxLoopBlocks {
+	for range threshold.LoopBlocks.Int() {
 		if err := execerr.Canceled(ctx); err != nil {
 			return nil, err
 		}
@@ -91,7 +89,7 @@ func (j *joinOp) matchBuildBlocks(ctx context.Context) (*columnar.Batch, error) 
 		if !j.spec.pairs && j.spec.markProbe && len(j.chosen) > 0 {
 			hi = j.build.store.Len() // the row has a match, so the other blocks do not matter
 		}
-		if j.advance(hi); j.phase == joinRest || j.pairs.len() >= columnar.BatchRows/2 {
+		if j.advance(hi); j.phase == joinRest || j.pairs.len() >= j.batchRows/2 {
 			break
 		}
 	}
@@ -172,7 +170,7 @@ func (j *joinOp) tail() *columnar.Batch {
 	side := j.build
 	j.rest = j.rest[:0]
 	want := j.spec.kind == planner.SemiJoin
-	for ; int(j.tailAt) < side.store.Len() && len(j.rest) < columnar.BatchRows; j.tailAt++ {
+	for ; int(j.tailAt) < side.store.Len() && len(j.rest) < j.batchRows; j.tailAt++ {
 		if j.spec.kind == planner.MarkJoin || side.hits.has(j.tailAt) == want {
 			j.rest = append(j.rest, j.tailAt)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -26,10 +27,6 @@ import (
 type nullPattern uint64
 
 func patternOfKey(i int) nullPattern { return 1 << min(i, 63) }
-
-// maxIndexesPerRow bounds the entries of all indexes of a build side, which is enough for any
-// six keys. Beyond it, all rows of a group are candidates.
-const maxIndexesPerRow = 64
 
 // nullGroups is the build side by pattern. The first part that needs a piece makes it.
 type nullGroups struct {
@@ -132,7 +129,7 @@ func (s *buildSide) indexGroup(ctx context.Context, g *nullGroup, ignored nullPa
 		return x, nil
 	}
 	n := len(g.all.rows)
-	if n < minRangeCandidates || s.patterns.entries+n > maxIndexesPerRow*s.store.Len() {
+	if n < threshold.IndexedCandidates.Int() || s.patterns.entries+n > threshold.NullIndexesPerRow.Int()*s.store.Len() {
 		return &g.all, nil
 	}
 	columns, coder, err := s.remainingKeys(s.spec.buildKeys, ignored)
@@ -264,10 +261,10 @@ func (j *joinOp) compareGroup(ctx context.Context, b *columnar.Batch, g *nullGro
 // testCandidates pairs each row of j.open with twice as many candidates in each round, until it
 // is decided. The first is usually enough.
 func (j *joinOp) testCandidates(ctx context.Context, x *nullIndex) error {
-	for take := int32(1); len(j.open) > 0; take = min(2*take, columnar.BatchRows) {
+	for take := int32(1); len(j.open) > 0; take = min(2*take, int32(j.batchRows)) {
 		for i := range j.open {
 			c := &j.open[i]
-			if j.pairs.len()+int(take) > columnar.BatchRows {
+			if j.pairs.len()+int(take) > j.batchRows {
 				if err := j.noteNulls(ctx); err != nil {
 					return err
 				}

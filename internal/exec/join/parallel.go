@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/operator"
@@ -14,9 +15,6 @@ import (
 // key's rows all have one owner there is nothing to lock, and they are met in the
 // order of their arrival. The id of a key is its first row. What would have to be
 // placed beyond the end of a range is left for afterwards.
-
-// parallelRows is how many rows are worth starting goroutines for.
-const parallelRows = 1 << 17
 
 // inserter is one goroutine's part of a parallel build.
 type inserter struct {
@@ -30,7 +28,7 @@ type inserter struct {
 func (x *indexer) fillParallel(ctx context.Context) (done bool, err error) {
 	s := x.side
 	workers := s.env.Parallelism
-	if workers < 2 || s.store.Len() < parallelRows || !x.coder.FixedWidth() {
+	if workers < 2 || s.store.Len() < threshold.ParallelBuildRows.Int() || !x.coder.FixedWidth() {
 		return false, nil
 	}
 	for _, k := range s.spec.buildKeys {

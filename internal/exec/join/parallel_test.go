@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/exectest"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
@@ -16,7 +17,7 @@ import (
 // TestJoinBuiltByAllCores compares tables that several goroutines build with
 // those that one does, for keys of both fixed-width shapes, unique and not.
 func TestJoinBuiltByAllCores(t *testing.T) {
-	const rows = parallelRows + 5000
+	rows := threshold.ParallelBuildRows.Int() + 5000
 	schema := vectest.Schema(catalog.BigInt, catalog.BigInt)
 	for _, c := range []struct {
 		on     int // key columns

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
@@ -31,6 +32,8 @@ type joinOp struct {
 	quota    kernel.TextQuota // of all conditions
 	phase    joinPhase
 	closed   bool
+
+	batchRows int // threshold.BatchRows
 
 	searches   []rangeSearch // by range; nil unless the build side has range indexes
 	search     *rangeSearch  // the one that the probe batch is at, or nil before it starts
@@ -67,6 +70,7 @@ const (
 
 // prepare compiles what the part needs for itself.
 func (j *joinOp) prepare() error {
+	j.batchRows = threshold.BatchRows.Int()
 	var err error
 	if len(j.spec.probeKeys) > 0 {
 		if j.coder, err = hashing.NewKeyEncoder(j.spec.probeKeys, j.spec.keyTypes, j.build.seed); err != nil {
@@ -293,7 +297,7 @@ func (j *joinOp) matchChains() {
 // returns false when the output is full before the end.
 func (j *joinOp) pair(rows []int32) bool {
 	rows = rows[j.cur.skip:]
-	room := columnar.BatchRows - j.pairs.len()
+	room := j.batchRows - j.pairs.len()
 	full := len(rows) > room
 	if full {
 		rows = rows[:room]
@@ -320,9 +324,10 @@ func (j *joinOp) settle(ctx context.Context, condition *eval.Evaluator) (*column
 func (j *joinOp) pairsFrom(from int) (probe, build []int32) {
 	probe, build = j.pairs.probe[from:], j.pairs.build[from:]
 	repeats := j.coder == nil || j.build.starts != nil || j.nullable != nil
-	n := vec.Fit(len(probe), vec.BatchBytes, func(k int) int {
+	most := threshold.BatchBytes.Int()
+	n := vec.Fit(len(probe), most, func(k int) int {
 		size := k * j.build.widest
-		if size > vec.BatchBytes/2 {
+		if size > most/2 {
 			size = rowstore.StoredBytes(j.build.store.Cols, build[:k])
 		}
 		if repeats { // otherwise the probe rows are part of one batch

@@ -4,22 +4,18 @@ import (
 	"context"
 	"sync/atomic"
 
-	"skein/columnar"
+	"skein/internal/base/threshold"
 )
 
 // This file is joins that only ask whether a row has a match (EXISTS, IN) where a
 // further condition decides among the candidates with its key. Keys may have very
 // many, so a row that has its answer is not paired again.
 
-// firstCandidates is with how many a probe row is paired at first. Most rows have no
-// more.
-const firstCandidates = 8
-
 // matchAny pairs the probe rows that have no match yet with their next candidates:
 // in each round with as many as they have been paired with before.
 func (j *joinOp) matchAny(ctx context.Context) error {
 	starts := j.build.starts
-	until := j.cur.skip + min(max(j.cur.skip, firstCandidates), columnar.BatchRows)
+	until := j.cur.skip + min(max(j.cur.skip, threshold.FirstCandidates.Int()), j.batchRows)
 	for ; j.cur.at < j.cur.count; j.cur.at++ {
 		id := j.cur.ids[j.cur.at]
 		if id < 0 {
@@ -27,7 +23,7 @@ func (j *joinOp) matchAny(ctx context.Context) error {
 		}
 		candidates := j.build.rows[starts[id]:starts[id+1]]
 		candidates = candidates[j.cur.skip:min(until, len(candidates))]
-		if j.pairs.len()+len(candidates) > columnar.BatchRows {
+		if j.pairs.len()+len(candidates) > j.batchRows {
 			break
 		}
 		j.pairs.addAll(j.cur.row(), candidates)
@@ -52,7 +48,7 @@ func (j *joinOp) matchOpen() {
 		}
 		probe, end := j.cur.row(), side.starts[id+1]
 		for at := side.open(side.starts[id]+int32(j.cur.skip), end); at < end; at = side.open(at+1, end) {
-			if j.pairs.len() == columnar.BatchRows {
+			if j.pairs.len() == j.batchRows {
 				j.cur.skip = int(at - side.starts[id])
 				return
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
@@ -14,10 +15,6 @@ import (
 // This file is range joins: an index of the build side answers the inequalities of the residual
 // condition, so a probe row is paired only with the rows that satisfy them.
 
-// minRangeCandidates is the number of candidates per probe row from which a search is cheaper
-// than a test of each pair.
-const minRangeCandidates = 16
-
 // rowsPerCancelCheck is small because a search with more than two bounds may visit the whole
 // index and find nothing.
 const rowsPerCancelCheck = 16
@@ -25,7 +22,7 @@ const rowsPerCancelCheck = 16
 // indexRange makes the range indexes if the join has ranges and enough candidates. keyOf is the
 // key of each stored row, or nil without keys.
 func (s *buildSide) indexRange(ctx context.Context, keyOf []int32) (err error) {
-	if s.spec.ranged == nil || s.candidatesPerRow() < minRangeCandidates {
+	if s.spec.ranged == nil || s.candidatesPerRow() < threshold.IndexedCandidates.Int() {
 		return nil
 	}
 	rows := rangeindex.Rows{Store: s.store, Schema: s.input.Schema(), Read: s.spec.usedBuild, GroupOf: keyOf, Groups: len(s.starts) - 1}
@@ -117,11 +114,11 @@ func (j *joinOp) matchRange(ctx context.Context) (*columnar.Batch, error) {
 	if !j.spec.pairs && j.spec.markProbe {
 		return nil, j.matchAnyInRange(ctx, condition)
 	}
-	for j.cur.at < j.cur.count && j.pairs.len() < columnar.BatchRows {
+	for j.cur.at < j.cur.count && j.pairs.len() < j.batchRows {
 		if j.spec.pairs && j.pairSole() {
 			continue
 		}
-		if err := j.pairFound(ctx, columnar.BatchRows-j.pairs.len()); err != nil {
+		if err := j.pairFound(ctx, j.batchRows-j.pairs.len()); err != nil {
 			return nil, err
 		}
 		if j.search.Finished(j.cur.at) {
@@ -144,10 +141,10 @@ func (j *joinOp) matchRange(ctx context.Context) (*columnar.Batch, error) {
 func (j *joinOp) matchAnyInRange(ctx context.Context, condition *eval.Evaluator) error {
 	take := 1
 	if condition != nil {
-		take = min(max(j.cur.skip, firstCandidates), columnar.BatchRows)
+		take = min(max(j.cur.skip, threshold.FirstCandidates.Int()), j.batchRows)
 	}
 	undecided := func() bool { return !j.cur.matched[j.cur.row()] && !j.search.Finished(j.cur.at) }
-	for ; j.cur.at < j.cur.count && j.pairs.len()+take <= columnar.BatchRows; j.cur.at++ {
+	for ; j.cur.at < j.cur.count && j.pairs.len()+take <= j.batchRows; j.cur.at++ {
 		if !undecided() {
 			continue
 		}
@@ -173,7 +170,7 @@ func (j *joinOp) matchAnyInRange(ctx context.Context, condition *eval.Evaluator)
 func (j *joinOp) pairSole() bool {
 	sole, probe, build, from := j.search.Sole(), j.pairs.probe, j.pairs.build, j.cur.at
 	at := from
-	for ; at < len(sole) && len(build) < columnar.BatchRows; at++ {
+	for ; at < len(sole) && len(build) < j.batchRows; at++ {
 		if sole[at] >= 0 {
 			probe, build = append(probe, int32(vec.RowAt(j.cur.sel, at))), append(build, sole[at])
 		} else if !j.search.Finished(at) {

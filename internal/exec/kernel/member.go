@@ -7,13 +7,11 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/i128"
 	"skein/internal/exec/vec"
 )
-
-// smallList is up to how many values a list is searched one by one.
-const smallList = 8
 
 // Membership returns the kernel of IN for an argument of type dt. List values that dt
 // cannot represent never match.
@@ -58,7 +56,7 @@ func literalValues[T any](list []*columnar.Vector) []T {
 }
 
 func memberOf[T comparable](list []T) Func {
-	if len(list) <= smallList {
+	if len(list) <= threshold.LinearListValues.Int() {
 		return UnaryLoop(func(a []T, out []byte) bool {
 			out = out[:len(a)]
 			for i, x := range a {

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
@@ -52,7 +53,8 @@ func (c *compactOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		c.held = nil
 		return b, nil
 	}
-	for bytes := 0; !c.done && c.store.Len() < columnar.BatchRows/2; {
+	rows, maxBytes := threshold.CompactedRows.Int(), threshold.BatchBytes.Int()
+	for bytes := 0; !c.done && c.store.Len() < rows; {
 		b, err := c.input.Next(ctx)
 		if err != nil {
 			return nil, err
@@ -61,11 +63,11 @@ func (c *compactOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			c.done = true
 			break
 		}
-		large := b.Rows() >= columnar.BatchRows/4
+		large := b.Rows() >= rows/2
 		if !large {
 			size := vec.VariableBytes(b)
 			bytes += size
-			large = size >= vec.BatchBytes/4 || bytes > vec.BatchBytes
+			large = size >= maxBytes/4 || bytes > maxBytes
 		}
 		if large {
 			if c.store.Len() == 0 {

@@ -8,6 +8,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/simd"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
@@ -41,20 +42,16 @@ type keySet struct {
 	bounds *[2]int64
 }
 
+// The bits per key that an exact set may have.
 const (
-	filterBitsPerKey   = 16
-	filterExactSpan    = 1 << 20 // bits that an exact set may always have
-	filterExactFactor  = 64      // bits per key that it may have
-	filterExactMax     = 1 << 27
-	filterCachedFactor = 512 // bits per key that it may have while it fits the processor's cache
-	filterCachedMax    = 1<<23 - 64
-	filterMaxKeys      = 1 << 23
+	filterExactFactor  = 64
+	filterCachedFactor = 512 // while it fits the processor's cache
 )
 
 // newKeySet makes a set of the non-null values of a stored column, or nil when
 // there is no memory for one.
 func newKeySet(col *rowstore.Column, acct *mem.Account) *keySet {
-	if col.Len() > filterMaxKeys {
+	if col.Len() > threshold.FilterKeys.Int() {
 		return nil
 	}
 	v := &columnar.Vector{Type: col.Type(), Len: col.Len(), Data: col.Fixed(), Valid: col.Valid()}
@@ -96,7 +93,8 @@ func newKeySet(col *rowstore.Column, acct *mem.Account) *keySet {
 // exactSpan is how far the least and the greatest of n keys may lie apart for an
 // exact set.
 func exactSpan(n uint64) uint64 {
-	return max(filterExactSpan, min(n*filterCachedFactor, filterCachedMax), min(n*filterExactFactor, filterExactMax))
+	return max(uint64(threshold.ExactFilterSpan.Int()), min(n*filterCachedFactor, uint64(threshold.CachedFilterSpan.Int())),
+		min(n*filterExactFactor, uint64(threshold.LargestFilterSpan.Int())))
 }
 
 // newExactSet makes an empty set for the keys from low to high, nil if there is no
@@ -112,7 +110,7 @@ func newExactSet(low, high int64, acct *mem.Account) *keySet {
 // bloomWords is the size of a Bloom filter for n keys.
 func bloomWords(n uint64) uint64 {
 	size := uint64(1)
-	for size*64 < n*filterBitsPerKey {
+	for size*64 < n*uint64(threshold.BloomBitsPerKey.Int()) {
 		size *= 2
 	}
 	return size

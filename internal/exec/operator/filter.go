@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
@@ -54,7 +55,7 @@ func (f *filterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			f.quota.DropInput()
 			return nil, err
 		}
-		b := f.rows.Take(f.rows.Left(), vec.BatchBytes)
+		b := f.rows.Take(f.rows.Left(), threshold.BatchBytes.Int())
 		for _, c := range f.reads {
 			f.late.read(c, b.Sel)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/vec"
 )
@@ -109,11 +110,8 @@ type appliedFilter struct {
 
 func (f appliedFilter) passRate() float64 { return float64(f.passed+1) / float64(f.seen+1) }
 
-// A filter is judged after so many rows, by how many of them it lets pass.
-const (
-	filterTrial    = 1 << 15
-	filterPassable = 0.8
-)
+// filterPassable is the share of its trial rows that a filter may let pass.
+const filterPassable = 0.8
 
 func (o *joinFilterOp) Schema() *arrow.Schema { return o.input.Schema() }
 func (o *joinFilterOp) Close() error          { return o.input.Close() }
@@ -130,7 +128,7 @@ func (o *joinFilterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		if o.meter != nil {
 			o.meter.dropped += uint64(b.Rows() - o.out.Rows())
 		}
-		if o.seen += b.Rows(); o.seen >= filterTrial {
+		if o.seen += b.Rows(); o.seen >= threshold.FilterTrialRows.Int() {
 			o.reorder()
 		}
 		if o.out.Rows() > 0 || b.Rows() == 0 {
@@ -162,6 +160,7 @@ func (o *joinFilterOp) apply() {
 
 func (o *joinFilterOp) reorder() {
 	o.seen = 0
-	o.filters = slices.DeleteFunc(o.filters, func(f appliedFilter) bool { return f.seen >= filterTrial && f.passRate() > filterPassable })
+	trial := threshold.FilterTrialRows.Int()
+	o.filters = slices.DeleteFunc(o.filters, func(f appliedFilter) bool { return f.seen >= trial && f.passRate() > filterPassable })
 	slices.SortStableFunc(o.filters, func(a, b appliedFilter) int { return cmp.Compare(a.passRate(), b.passRate()) })
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
@@ -109,7 +110,7 @@ func EvalInPieces(ctx context.Context, budget *mem.Budget, evaluators []*eval.Ev
 			if err := execerr.Canceled(ctx); err != nil {
 				return err
 			}
-			if err := emit(out.Take(out.Left(), vec.BatchBytes)); err != nil {
+			if err := emit(out.Take(out.Left(), threshold.BatchBytes.Int())); err != nil {
 				return err
 			}
 		}

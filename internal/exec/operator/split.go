@@ -2,10 +2,12 @@ package operator
 
 import (
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/vec"
 )
@@ -27,15 +29,22 @@ func fillCursor(ctx context.Context, c *vec.BatchCursor, input Operator) (bool, 
 	return true, nil
 }
 
-// splitOp divides the batches that exceed BatchBytes. It follows the operators that
-// can emit such batches without allocating them: scans, projections and joins.
+// splitOp divides the batches that exceed threshold.BatchBytes, or a shrunk threshold.BatchRows. It follows
+// the operators that can emit such batches without allocating them: scans, projections and joins.
 type splitOp struct {
 	input Operator
 	rows  vec.BatchCursor
+	sel   []int32
+	out   columnar.Batch
 }
 
-// NewSplit returns an operator that divides batches larger than vec.BatchBytes.
-func NewSplit(input Operator) Operator { return &splitOp{input: input} }
+// NewSplit returns an operator that divides large batches, or input if it can have none.
+func NewSplit(input Operator) Operator {
+	if !vec.HasVariableWidth(input.Schema()) && !threshold.Shrunk() {
+		return input
+	}
+	return &splitOp{input: input}
+}
 
 func (s *splitOp) Schema() *arrow.Schema { return s.input.Schema() }
 func (s *splitOp) Close() error          { return s.input.Close() }
@@ -44,5 +53,28 @@ func (s *splitOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if ok, err := fillCursor(ctx, &s.rows, s.input); !ok {
 		return nil, err
 	}
-	return s.rows.Take(s.rows.Left(), vec.BatchBytes), nil
+	if threshold.Shrunk() {
+		return s.slice(s.rows.Take(threshold.BatchRows.Int(), threshold.BatchBytes.Int())), nil
+	}
+	return s.rows.Take(s.rows.Left(), threshold.BatchBytes.Int()), nil
+}
+
+// slice drops the rows before and after a batch's selection, so that the batch looks like a block of a large table.
+func (s *splitOp) slice(b *columnar.Batch) *columnar.Batch {
+	if b.Sel == nil {
+		return b
+	}
+	from, to := slices.Min(b.Sel), slices.Max(b.Sel)+1
+	s.out = columnar.Batch{Cols: s.out.Cols[:0], Len: int(to - from)}
+	for _, v := range b.Cols {
+		s.out.Cols = append(s.out.Cols, v.Slice(int(from), int(to)))
+	}
+	if len(b.Sel) < s.out.Len {
+		s.sel = s.sel[:0]
+		for _, row := range b.Sel {
+			s.sel = append(s.sel, row-from)
+		}
+		s.out.Sel = s.sel
+	}
+	return &s.out
 }

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
@@ -110,7 +111,7 @@ func (u *unnestOp) expandOne() bool {
 	if len(u.elements) > 1 || list.Type.ID() != arrow.LIST || vec.AllNull(list) {
 		return false
 	}
-	const size = columnar.BatchRows
+	size := threshold.BatchRows.Int()
 	rows, picked, positions := vec.Resize(u.rows, size), vec.Resize(u.picked, size), vec.Resize(u.positions, size)
 	u.rows, u.picked, u.positions = rows[:0], picked, positions
 	at, done, n, together := u.at, u.done, 0, true
@@ -129,7 +130,7 @@ func (u *unnestOp) expandOne() bool {
 			at, done = at+1, 0
 		}
 	}
-	if vec.RowsBytes(u.in.Cols[:u.passed], rows[:n])+vec.RowsBytes(list.Children, picked[:n]) > vec.BatchBytes {
+	if vec.RowsBytes(u.in.Cols[:u.passed], rows[:n])+vec.RowsBytes(list.Children, picked[:n]) > threshold.BatchBytes.Int() {
 		return false
 	}
 	u.at, u.done, u.rows = at, done, rows[:n]
@@ -147,8 +148,8 @@ func (u *unnestOp) expandOne() bool {
 
 // fill expands input rows until the output batch is full or the input batch ends.
 func (u *unnestOp) fill() error {
-	lists := u.in.Cols[u.passed:]
-	for room := vec.BatchBytes; u.at < u.in.Rows() && len(u.rows) < columnar.BatchRows && room > 0; {
+	lists, size := u.in.Cols[u.passed:], threshold.BatchRows.Int()
+	for room := threshold.BatchBytes.Int(); u.at < u.in.Rows() && len(u.rows) < size && room > 0; {
 		row, longest := vec.RowAt(u.in.Sel, u.at), 0
 		for _, v := range lists {
 			from, to := elementRange(v, row)
@@ -159,7 +160,7 @@ func (u *unnestOp) fill() error {
 			total = max(total, 1)
 		}
 		width := 1 + vec.RowsBytes(u.in.Cols[:u.passed], []int32{int32(row)})
-		n := min(total-u.done, columnar.BatchRows-len(u.rows), 1+room/width)
+		n := min(total-u.done, size-len(u.rows), 1+room/width)
 		room -= n * width
 		for i, b := range u.elements {
 			before := b.Size()

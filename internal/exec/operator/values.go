@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
@@ -54,7 +55,8 @@ func (v *valuesOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	for len(v.rows) > 0 && store.Len() < columnar.BatchRows && store.Size() < vec.BatchBytes {
+	rows, bytes := threshold.BatchRows.Int(), threshold.BatchBytes.Int()
+	for len(v.rows) > 0 && store.Len() < rows && store.Size() < bytes {
 		if err := v.evalRow(ctx, store); err != nil {
 			return nil, err
 		}

@@ -6,6 +6,8 @@ import (
 	"regexp/syntax"
 	"slices"
 	"unicode/utf8"
+
+	"skein/internal/base/threshold"
 )
 
 // shortSearch is the most work, in bytes of text times bytes of pattern, for one call of
@@ -24,12 +26,9 @@ type linear struct {
 	matcher  *quickMatcher // may be nil
 }
 
-// searchesBeforeQuick is how often a pattern is used before a quickMatcher is worth making.
-const searchesBeforeQuick = 8
-
 // findQuickly is quickMatcher.find, if there is such a matcher.
 func (l *linear) findQuickly(text []byte, from int) (m []int, decided bool) {
-	if l.searches++; l.searches == searchesBeforeQuick {
+	if l.searches++; l.searches == threshold.QuickRegexSearches.Int() {
 		l.matcher = newQuickMatcher(l.re.String(), l.re.NumSubexp())
 	}
 	if l.matcher == nil || !l.short(text) {

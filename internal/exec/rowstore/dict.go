@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -28,16 +29,11 @@ type dictColumn struct {
 	remap   []int32
 }
 
-// Bounds of what is stored as codes.
-const (
-	MaxDictionaryLen = 1 << 10   // most entries of an input dictionary
-	MaxPoolLen       = 1 << 12   // most entries of a column's own dictionary
-	poolEntry        = 64        // bytes that a value takes besides its own
-	maxPoolBytes     = 256 << 10 // of either dictionary
-)
+// poolEntry is the bytes that a value of a column's own dictionary takes besides its own.
+const poolEntry = 64
 
 func smallDictionary(dict *columnar.Vector) bool {
-	return dict.Len <= MaxDictionaryLen && len(dict.Data) <= maxPoolBytes
+	return dict.Len <= threshold.DictionaryEntries.Int() && len(dict.Data) <= threshold.PoolBytes.Int()
 }
 
 func newDictColumn(dt arrow.DataType) *dictColumn {
@@ -48,9 +44,9 @@ func newDictColumn(dt arrow.DataType) *dictColumn {
 func (d *dictColumn) takes(v *columnar.Vector, n int) bool {
 	switch {
 	case v.Dict != nil:
-		return smallDictionary(v.Dict) && len(d.pool.Data) <= maxPoolBytes && d.pool.Len+min(n, v.Dict.Len) <= MaxPoolLen
+		return smallDictionary(v.Dict) && len(d.pool.Data) <= threshold.PoolBytes.Int() && d.pool.Len+min(n, v.Dict.Len) <= threshold.PoolEntries.Int()
 	case v.Const:
-		return d.pool.Len < MaxPoolLen && len(d.pool.Data) <= maxPoolBytes
+		return d.pool.Len < threshold.PoolEntries.Int() && len(d.pool.Data) <= threshold.PoolBytes.Int()
 	}
 	return false
 }
@@ -115,11 +111,11 @@ func (d *dictColumn) value(i int) []byte { return d.pool.BytesAt(int(d.codes[i])
 // EncodeDictionaries dictionary-encodes the text columns of a small store. That makes
 // its rows cheaper to copy.
 func (s *Store) EncodeDictionaries() error {
-	if s.n == 0 || s.n > MaxDictionaryLen {
+	if s.n == 0 || s.n > threshold.DictionaryEntries.Int() {
 		return nil
 	}
 	for _, c := range s.Cols {
-		if !c.isText() || c.dict != nil || len(c.data) > maxPoolBytes {
+		if !c.isText() || c.dict != nil || len(c.data) > threshold.PoolBytes.Int() {
 			continue
 		}
 		d := newDictColumn(c.typ)
@@ -153,7 +149,7 @@ func (d *dictColumn) code(value []byte, acct *mem.Account) int32 {
 	code := int32(longer.Len - 1)
 	d.known[string(value)] = code
 	size := int64(poolEntry + 2*len(value))
-	mem.Charge(acct, size) // bounded by MaxPoolLen, so it is not worth a failure
+	mem.Charge(acct, size) // the pool is bounded, so it is not worth a failure
 	d.bytes += size
 	return code
 }

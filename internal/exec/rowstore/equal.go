@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/bitmap"
 	"skein/internal/base/simd"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
 )
@@ -107,7 +108,7 @@ func (c *Column) markDifferentText(ids []int32, v *columnar.Vector, rows []int32
 //
 //go:noinline
 func (c *Column) prefetchText(rows []int32) (sum byte) {
-	if last := int64(len(c.data) - 1); last > 1<<20 {
+	if last := int64(len(c.data) - 1); last > int64(threshold.CachedTextBytes.Int()) {
 		simd.Prefetch(c.ends, rows)
 		for _, row := range rows {
 			sum += c.data[min(c.startOf(int(row)), last)] + c.data[min(c.ends[row], last)]

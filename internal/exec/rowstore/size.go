@@ -3,7 +3,7 @@ package rowstore
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/vec"
 )
 
@@ -54,12 +54,12 @@ func StoredBytes(cols []*Column, rows []int32) int {
 
 // BatchRows returns the prefix of rows that fits in one batch.
 func BatchRows(cols []*Column, rows []int32) []int32 {
-	return rows[:vec.Fit(min(len(rows), columnar.BatchRows), vec.BatchBytes, func(k int) int { return StoredBytes(cols, rows[:k]) })]
+	return rows[:vec.Fit(min(len(rows), threshold.BatchRows.Int()), threshold.BatchBytes.Int(), func(k int) int { return StoredBytes(cols, rows[:k]) })]
 }
 
 // BatchEnd returns the end of the prefix of rows [lo, hi) that fits in one batch.
 func BatchEnd(cols []*Column, lo, hi int) int {
-	return lo + vec.Fit(min(hi-lo, columnar.BatchRows), vec.BatchBytes, func(k int) int {
+	return lo + vec.Fit(min(hi-lo, threshold.BatchRows.Int()), threshold.BatchBytes.Int(), func(k int) int {
 		total := 0
 		for _, c := range cols {
 			total += c.RangeBytes(lo, lo+k)

@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 )
 
@@ -20,10 +21,8 @@ type sortEntry struct {
 }
 
 const (
-	radixMinimum  = 32      // shorter runs are sorted by insertion
-	radixBits     = 11      // the most that one pass sorts by
-	radixMaxDepth = 6       // words compared by radix before whole keys are
-	radixStep     = 1 << 15 // entries between two cancel checks
+	radixBits = 11      // the most that one pass sorts by
+	radixStep = 1 << 15 // entries between two cancel checks
 )
 
 // sortEntries orders entries, which are in row order, by key and row. keys is
@@ -95,13 +94,14 @@ func (s *entrySorter) steps(entries []sortEntry) iter.Seq[[]sortEntry] {
 // ties orders the runs of equal words by the rest of their keys, of which
 // the first depth words are known to be equal within a run.
 func (s *entrySorter) ties(entries, scratch []sortEntry, depth int) {
+	deep := depth >= threshold.RadixWords.Int()
 	for lo := 0; lo < len(entries) && s.proceed(1); {
 		run := entries[lo:runEnd(entries, lo)]
 		lo += len(run)
 		if len(run) == 1 || s.keys.length(int(run[0].row)) <= depth*8 {
 			continue
 		}
-		if depth >= radixMaxDepth && s.keys.packed == nil {
+		if deep && s.keys.packed == nil {
 			slices.SortFunc(run, func(a, b sortEntry) int {
 				if !s.proceed(1) {
 					return 0 // all are equal: that is soon sorted
@@ -122,7 +122,7 @@ func (s *entrySorter) ties(entries, scratch []sortEntry, depth int) {
 // words orders entries, which are in row order, by word and row. It is a radix sort that
 // begins with the most significant digit.
 func (s *entrySorter) words(entries, scratch []sortEntry) {
-	if len(entries) < radixMinimum {
+	if len(entries) < threshold.RadixRows.Int() {
 		for i := 1; i < len(entries); i++ {
 			e, at := entries[i], i
 			for ; at > 0 && entries[at-1].word > e.word; at-- {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"skein/internal/base/threshold"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
@@ -18,7 +19,7 @@ func TestSortEntries(t *testing.T) {
 	testtier.Sequential(t)
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 3))
-		n := []int{1, 40, radixMinimum, 5000, 3*radixStep + 7}[seed%5]
+		n := []int{1, 40, threshold.RadixRows.Int(), 5000, 3*radixStep + 7}[seed%5]
 		prefix := bytes.Repeat([]byte("p"), random.IntN(80))
 		keys := &Keys{}
 		for range n {

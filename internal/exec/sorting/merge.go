@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"
@@ -96,7 +97,7 @@ func (m *mergeOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	}
 	m.store.Reset()
 	m.perm, m.plain = m.perm[:0], true
-	want := columnar.BatchRows
+	want := threshold.BatchRows.Int()
 	if m.left >= 0 {
 		want = int(min(int64(want), m.left))
 	}
@@ -130,13 +131,13 @@ func (m *mergeOp) unshare() {
 
 // collect copies the next want rows to the store, or as many as fit a batch.
 func (m *mergeOp) collect(ctx context.Context, want int) error {
-	for bytes := 0; len(m.perm)+len(m.turns) < want; {
+	for bytes, most := 0, threshold.BatchBytes.Int(); len(m.perm)+len(m.turns) < want; {
 		input, ok := m.merger.Min()
 		if !ok {
 			break
 		}
 		h := m.heads[input]
-		if bytes > 0 && bytes+h.width > vec.BatchBytes {
+		if bytes > 0 && bytes+h.width > most {
 			break
 		}
 		bytes += h.width

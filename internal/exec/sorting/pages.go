@@ -5,14 +5,12 @@ import (
 	"context"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vec"
 	"skein/planner"
 )
-
-// maxBound is where the bound of a portion is cut short, which leaves it a bound.
-const maxBound = 1 << 10
 
 // Portions is the producing end of a distributed top-k. It sends the rows of a local
 // top-k in pages, each with a bound on the sort keys of the unsent rows. The consumer
@@ -93,5 +91,5 @@ func (p *Portions) bound() ([]byte, error) {
 		return nil, err
 	}
 	key := p.keys.Key(0)
-	return bytes.Clone(key[:min(len(key), maxBound)]), nil
+	return bytes.Clone(key[:min(len(key), threshold.TopKBoundBytes.Int())]), nil // a prefix of a bound is a bound
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/spill"
@@ -15,9 +16,7 @@ import (
 // A merge holds one block of each run. The size of blocks and the fan-in follow from
 // the sort's share of the budget, so that many sorts can merge at once.
 const (
-	maxFanIn      = 64
 	minFanIn      = 4
-	maxRuns       = 2 * maxFanIn // open files of one sort
 	minBlockBytes = 64 << 10
 	// blockCopies is how often a block is in memory while it is merged: compressed,
 	// decoded and as keys.
@@ -39,10 +38,10 @@ func (s *sortOp) spillRun(ctx context.Context) error {
 	s.runs, s.order = append(s.runs, run), nil
 	s.store.Free()
 	s.acct.Close()
-	if len(s.runs) < maxRuns {
+	if len(s.runs) < 2*threshold.MergeFanIn.Int() { // bounds the open files
 		return nil
 	}
-	return s.compactRuns(ctx, min(s.fanIn(), maxFanIn/2))
+	return s.compactRuns(ctx, min(s.fanIn(), threshold.MergeFanIn.Int()/2))
 }
 
 // writeRun writes sorted batches to a new file.
@@ -56,7 +55,7 @@ func (s *sortOp) writeRun(ctx context.Context, next func(context.Context) (*colu
 			err = errors.Join(err, run.Close())
 		}
 	}()
-	limit := int(max(minBlockBytes, min(vec.BatchBytes, mem.FairShare(s.env.Budget, mem.Spillers)/(maxFanIn*blockCopies))))
+	limit := int(max(minBlockBytes, min(vec.BatchBytes, mem.FairShare(s.env.Budget, mem.Spillers)/int64(threshold.MergeFanIn.Int()*blockCopies))))
 	fixed := 0
 	for _, c := range s.store.Cols {
 		fixed += max(4, c.Width())
@@ -84,9 +83,9 @@ func (s *sortOp) writeRun(ctx context.Context, next func(context.Context) (*colu
 func (s *sortOp) fanIn() int {
 	n := mem.FairShare(s.env.Budget, mem.Spillers) / int64(blockCopies*s.block+spill.BufferSize)
 	if s.block > vec.BatchBytes/2 {
-		return int(max(2, min(n, maxFanIn)))
+		return int(max(2, min(n, int64(threshold.MergeFanIn.Int()))))
 	}
-	return int(max(minFanIn, min(n, maxFanIn)))
+	return int(max(minFanIn, min(n, int64(threshold.MergeFanIn.Int()))))
 }
 
 // mergeAll starts the final merge, after as many other merges as its fan-in needs.

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
@@ -12,8 +13,6 @@ import (
 )
 
 const (
-	// selectionEntries is the most rows that a Selector sorts to find one rank.
-	selectionEntries = 8 << 10
 	// sortedShare is how many times fewer rows than it was given a Selector sorts.
 	sortedShare = 16
 	// selectionBits is the most bits of the keys that one counting pass tells apart.
@@ -88,7 +87,9 @@ func (s *Selector) Load(rows []int32, ranks int) error {
 }
 
 // sortedRows is how many of n rows are cheaper to sort than to count again.
-func sortedRows(n int) int { return min(max(n/sortedShare, 2*radixMinimum), selectionEntries) }
+func sortedRows(n int) int {
+	return min(max(n/sortedShare, 2*threshold.RadixRows.Int()), threshold.SelectionRows.Int())
+}
 
 // Nth returns the row of a rank, from 0.
 func (s *Selector) Nth(rank int) int32 {

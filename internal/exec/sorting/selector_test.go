@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vectest"
@@ -24,7 +25,7 @@ func TestSelectorEqualsSorting(t *testing.T) {
 		"skewed":           func() int64 { return random.Int64() >> random.IntN(64) },
 		"one outlier":      func() int64 { return random.Int64N(50_000) | int64(random.IntN(20_000)/19_999)<<62 },
 	} {
-		values := make([]int64, 10*selectionEntries)
+		values := make([]int64, 10*threshold.SelectionRows.Int())
 		rows := make([]int32, len(values))
 		for i := range values {
 			values[i], rows[i] = value(), int32(i)
@@ -35,7 +36,7 @@ func TestSelectorEqualsSorting(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := NewSelector(store.Cols[0], planner.SortKey{}, acct)
-		for _, n := range []int{selectionEntries + 1, 1, len(rows), 2 * radixMinimum, 2*radixMinimum + 1, 700} {
+		for _, n := range []int{threshold.SelectionRows.Int() + 1, 1, len(rows), 2 * threshold.RadixRows.Int(), 2*threshold.RadixRows.Int() + 1, 700} {
 			want := slices.Sorted(slices.Values(values[:n]))
 			for _, ranks := range []int{1, maxSelections + 1} {
 				if err := s.Load(rows[:n], ranks); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"
@@ -82,7 +83,7 @@ func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, 
 	if k <= 0 {
 		return operator.NewLimit(input, 0, 0), nil
 	}
-	if k >= 1<<30 {
+	if k >= int64(threshold.TopKSortRows.Int()) {
 		sorted, err := NewSort(input, keys, env)
 		if err != nil {
 			return nil, err
@@ -141,14 +142,8 @@ func (t *topKOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	return &t.out, nil
 }
 
-// batchSurplus is the multiple of k above which only a batch's own best rows are worth copying.
-const batchSurplus = 4
-
-// minSurplus is the fewest candidates beyond k that are worth a sort.
-const minSurplus = 8
-
 func (t *topKOp) consume(ctx context.Context) error {
-	pruneAt := t.k + max(t.k, minSurplus)
+	pruneAt := t.k + max(t.k, threshold.TopKSurplusRows.Int())
 	for {
 		b, err := t.input.Next(ctx)
 		if err != nil {
@@ -178,7 +173,7 @@ func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
 	if rows == 0 {
 		return nil
 	}
-	if decided && rows <= batchSurplus*t.k {
+	if decided && rows <= threshold.TopKBatchSurplus.Int()*t.k {
 		return t.store.Append(b.Cols, sel, rows)
 	}
 	if t.first != nil && t.threshold != nil {
@@ -204,7 +199,7 @@ func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
 	if len(t.pos) == 0 {
 		return nil
 	}
-	if len(t.pos) > batchSurplus*t.k {
+	if len(t.pos) > threshold.TopKBatchSurplus.Int()*t.k {
 		var err error
 		if t.pos, err = t.best(ctx, &t.scratch, t.pos); err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -199,7 +200,7 @@ func (s *Partitions) append(p int, b *columnar.Batch, sel []int32) error {
 	if err := s.stores[p].Append(b.Cols, sel, len(sel)); err != nil {
 		return err
 	}
-	if s.stores[p].Len() < spillGather && s.stores[p].Size() < spillGatherBytes {
+	if s.stores[p].Len() < threshold.SpilledRows.Int() && s.stores[p].Size() < spillGatherBytes {
 		return nil
 	}
 	return s.flush(p)

@@ -12,19 +12,16 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"
 )
 
-// A log that can spill keeps at most rowLogMemory bytes in memory, and no more
-// than one in rowLogShare of any budget, so that the operators which read it have
-// room, too.
-const (
-	rowLogMemory = 64 << 20
-	rowLogShare  = 4
-)
+// A log that can spill keeps no more than one in rowLogShare bytes of any budget in memory,
+// so that the operators which read it have room, too.
+const rowLogShare = 4
 
 // Log is a list of batches that can be read repeatedly. It keeps batches in memory up to
 // a limit, and spills the rest if it can. It has one writer at a time. Existing batches
@@ -54,7 +51,7 @@ type LogEntry struct {
 func NewLog(name string, schema *arrow.Schema, env *operator.Env) *Log {
 	return &Log{
 		schema: schema, operator: name, acct: env.Budget.Account(name), space: operator.SpillSpace(env),
-		most: min(rowLogMemory, mem.Limit(env.Budget)/rowLogShare),
+		most: min(int64(threshold.RowLogBytes.Int()), mem.Limit(env.Budget)/rowLogShare),
 	}
 }
 

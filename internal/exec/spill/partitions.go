@@ -15,9 +15,7 @@ import (
 const (
 	Fanout   = 16 // number of partitions
 	MaxDepth = 4  // most times that rows are partitioned
-	// spillGather is how many rows of a partition are gathered before they are
-	// written, unless they are large.
-	spillGather      = 1024
+	// spillGatherBytes is how much of a partition is gathered at most before it is written.
 	spillGatherBytes = 64 << 10
 )
 

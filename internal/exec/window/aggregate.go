@@ -9,6 +9,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/agg"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
@@ -148,7 +149,7 @@ func (c *windowCall) cumulate(p *partition, result *rowstore.Column) error {
 		return err
 	}
 	for lo, hi := w.from, 0; lo < w.to; lo = hi {
-		for hi = min(lo+columnar.BatchRows, w.to); hi < w.to && w.bounds[hi] < least; {
+		for hi = min(lo+threshold.BatchRows.Int(), w.to); hi < w.to && w.bounds[hi] < least; {
 			hi++
 		}
 		var err error
@@ -210,8 +211,8 @@ func (c *windowCall) combineRows(ctx context.Context, p *partition, combine func
 	}); err != nil {
 		return err
 	}
-	for lo := 0; lo < n; lo += columnar.BatchRows {
-		hi := min(lo+columnar.BatchRows, n)
+	for lo, step := 0, threshold.BatchRows.Int(); lo < n; lo += step {
+		hi := min(lo+step, n)
 		if err := c.state.EmitResult(lo, hi, &c.value); err != nil {
 			return err
 		}

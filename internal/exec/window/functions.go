@@ -8,6 +8,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/kernel"
@@ -276,8 +277,8 @@ func (c *windowCall) pick(p *partition, picks []int32, result *rowstore.Column) 
 	}
 	defer both.Free()
 	var defaults, order []int32
-	for lo := 0; lo < len(picks); lo += columnar.BatchRows {
-		part := picks[lo:min(lo+columnar.BatchRows, len(picks))]
+	for lo, step := 0, threshold.BatchRows.Int(); lo < len(picks); lo += step {
+		part := picks[lo:min(lo+step, len(picks))]
 		defaults, order = defaults[:0], vec.Resize(order, len(part))
 		for i, row := range part {
 			if order[i] = int32(i); row == pickDefault {

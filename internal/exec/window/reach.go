@@ -1,6 +1,9 @@
 package window
 
-import "skein/planner"
+import (
+	"skein/internal/base/threshold"
+	"skein/planner"
+)
 
 // reach says which rows around a row the functions of a window read.
 type reach struct {
@@ -12,11 +15,8 @@ type reach struct {
 	cut rowBound
 }
 
-// maxReach is the longest frame for which partitions are divided.
-const maxReach = 1 << 12
-
 func reachOf(calls []*windowCall) reach {
-	r := reach{bounded: true}
+	r, maxReach := reach{bounded: true}, threshold.WindowReachRows.Int()
 	for _, c := range calls {
 		switch f := c.frame; {
 		case c.call.Func == planner.RowNumber || c.call.Func == planner.Rank || c.call.Func == planner.DenseRank:

@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/agg"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
@@ -13,20 +14,14 @@ import (
 	"skein/planner"
 )
 
-const (
-	// treeFanout is the number of children of a node of the segment tree.
-	treeFanout = 16
-	// treeGroups is the most nodes or frames that are computed together.
-	treeGroups = 256
-)
-
 // segmentTree computes a decomposable aggregate over any frames. Its leaves are the partial
-// states of single rows, and each higher level merges treeFanout nodes. A frame merges a
+// states of single rows, and each higher level merges 1<<bits nodes. A frame merges a
 // logarithmic number of nodes, from left to right.
 type segmentTree struct {
 	merger aggregate.Accumulator
 	acct   *mem.Account
 	nodes  *rowstore.Store
+	bits   int   // threshold.SegmentTreeBits
 	levels []int // the first node of each level
 	// pending nodes are still to be merged, each into the group that ids gives.
 	pending, ids []int32
@@ -36,7 +31,7 @@ type segmentTree struct {
 
 func newSegmentTree(call planner.AggCall, in *arrow.Schema, acct *mem.Account) (*segmentTree, error) {
 	states := vec.PhysicalSchema(planner.PartialSchema(publicSchema(in), nil, []planner.AggCall{call}))
-	t := &segmentTree{acct: acct, emitted: vec.ForSchema(states), gathered: columnar.Batch{Cols: vec.ForSchema(states)}}
+	t := &segmentTree{acct: acct, bits: threshold.SegmentTreeBits.Int(), emitted: vec.ForSchema(states), gathered: columnar.Batch{Cols: vec.ForSchema(states)}}
 	var err error
 	if t.nodes, err = rowstore.New(states, acct); err != nil {
 		return nil, err
@@ -102,11 +97,11 @@ func (t *segmentTree) store(state aggregate.Accumulator, groups int) error {
 // build adds the levels above the leaves.
 func (t *segmentTree) build() error {
 	t.levels = append(t.levels[:0], 0)
-	for n := t.nodes.Len() / treeFanout; n > 0; n /= treeFanout {
+	for n := t.nodes.Len() >> t.bits; n > 0; n >>= t.bits {
 		below := len(t.levels) - 1
 		t.levels = append(t.levels, t.nodes.Len())
 		if err := t.merge(n, func(i int, id int32) error {
-			t.queue(below, i*treeFanout, (i+1)*treeFanout, id)
+			t.queue(below, i<<t.bits, (i+1)<<t.bits, id)
 			return nil
 		}, func(groups int) error { return t.store(t.merger, groups) }); err != nil {
 			return err
@@ -118,7 +113,7 @@ func (t *segmentTree) build() error {
 // merge computes n states, in batches. choose queues the nodes of state i for group id.
 // emit reads each batch from the merger.
 func (t *segmentTree) merge(n int, choose func(i int, id int32) error, emit func(groups int) error) error {
-	step := min(max(vec.BatchBytes/(t.nodes.MaxRowBytes()+1), 1), treeGroups)
+	step := min(max(threshold.BatchBytes.Int()/(t.nodes.MaxRowBytes()+1), 1), threshold.SegmentTreeGroups.Int())
 	for lo := 0; lo < n; lo += step {
 		groups := min(step, n-lo)
 		if err := t.reserve(t.merger, groups); err != nil {
@@ -142,10 +137,10 @@ func (t *segmentTree) merge(n int, choose func(i int, id int32) error, emit func
 
 // cover queues the fewest nodes that span nodes [lo, hi) of a level.
 func (t *segmentTree) cover(level, lo, hi int, id int32) {
-	if first, end := (lo+treeFanout-1)/treeFanout, hi/treeFanout; first < end {
-		t.queue(level, lo, first*treeFanout, id)
+	if first, end := (lo+1<<t.bits-1)>>t.bits, hi>>t.bits; first < end {
+		t.queue(level, lo, first<<t.bits, id)
 		t.cover(level+1, first, end, id)
-		lo = end * treeFanout
+		lo = end << t.bits
 	}
 	t.queue(level, lo, hi, id)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/kernel"
@@ -46,12 +47,6 @@ type topNOp struct {
 	view, out          columnar.Batch
 }
 
-const (
-	maxTopN         = 1 << 10
-	maxTopNScores   = 1 << 23 // words
-	minCompactBytes = 1 << 20
-)
-
 // NewTopN returns an operator for the input of a window, of which only the rows with a value of
 // rank up to n are needed.
 func NewTopN(input operator.Operator, op *planner.WindowOp, rank planner.WindowFunc, n int64, budget *mem.Budget) (operator.Operator, error) {
@@ -65,7 +60,7 @@ func NewTopN(input operator.Operator, op *planner.WindowOp, rank planner.WindowF
 	if err := execerr.CheckOrdinals("window key", columns, in); err != nil {
 		return nil, err
 	}
-	if n > maxTopN || len(keys) > 0 && !vec.HasPrefixes(in.Field(keys[0].Column).Type) {
+	if n > int64(threshold.TopNRanks.Int()) || len(keys) > 0 && !vec.HasPrefixes(in.Field(keys[0].Column).Type) {
 		return input, nil
 	}
 	if len(keys) > 0 {
@@ -164,9 +159,9 @@ func (t *topNOp) read(ctx context.Context) error {
 	}
 	t.seen += b.Rows()
 	// Rows that tie are all candidates, so only a share of the budget is spent on them.
-	if len(t.best) > maxTopNScores || t.acct.Held() > mem.Limit(mem.BudgetOf(t.acct))/8 {
+	if len(t.best) > threshold.TopNScoreWords.Int() || t.acct.Held() > mem.Limit(mem.BudgetOf(t.acct))/8 {
 		t.at = 0
-	} else if t.store.Len() > 2*len(t.best)/t.scorer.width && t.store.Held() > max(t.compact, minCompactBytes) {
+	} else if t.store.Len() > 2*len(t.best)/t.scorer.width && t.store.Held() > max(t.compact, int64(threshold.TopNCompactBytes.Int())) {
 		return t.dropLosers()
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -163,7 +164,8 @@ func (w *windowOp) emit() *columnar.Batch {
 		}
 		return size
 	}
-	hi = lo + vec.Fit(min(hi-lo, vec.BatchBytes/max(resultBytes(1), 1)+1), vec.BatchBytes, resultBytes)
+	most := threshold.BatchBytes.Int()
+	hi = lo + vec.Fit(min(hi-lo, most/max(resultBytes(1), 1)+1), most, resultBytes)
 	w.at = hi
 	n := len(w.store.Cols)
 	w.store.View(lo, hi, w.out.Cols[:n])
@@ -201,7 +203,7 @@ func (w *windowOp) dropReady() error {
 			return err
 		}
 	}
-	if w.store.Reset(); w.store.Held() > maxSpareBytes {
+	if w.store.Reset(); w.store.Held() > int64(threshold.WindowSpareBytes.Int()) {
 		w.store.Free()
 	}
 	w.store, w.spare = rest, w.store
@@ -216,9 +218,6 @@ func (w *windowOp) dropReady() error {
 	w.ready, w.to, w.at = 0, w.from, w.from
 	return nil
 }
-
-// maxSpareBytes is the most memory that an emptied store keeps for the next rows.
-const maxSpareBytes = 1 << 20
 
 // gather reads until the store has enough rows whose results can be computed.
 func (w *windowOp) gather(ctx context.Context) error {
@@ -238,7 +237,7 @@ func (w *windowOp) gather(ctx context.Context) error {
 		if err := w.add(b); err != nil {
 			return err
 		}
-		if w.store.Len() < columnar.BatchRows && w.store.Size() < vec.BatchBytes {
+		if w.store.Len() < threshold.BatchRows.Int() && w.store.Size() < threshold.BatchBytes.Int() {
 			continue
 		}
 		if w.reach.bounded && w.store.Len() < 4*(w.reach.before+w.reach.after) {
@@ -327,7 +326,7 @@ type windowCall struct {
 	call           *planner.WindowCall
 	out            arrow.DataType
 	frame          *framer
-	narrow         bool                  // of sum and avg: the result of maxReach rows always fits
+	narrow         bool                  // of sum and avg: the result of a frame in reach always fits
 	position, rank int64                 // of the last row that was ranked
 	fn             *aggregate.Func       // of aggregates
 	state          aggregate.Accumulator // of aggregates

@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"slices"
 
+	"skein/internal/base/threshold"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/hashindex"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
-
-// rowsPerProbe is how many rows are scanned in about the time of a look-up.
-const rowsPerProbe = 64
 
 // plan lists the segments that survive the filters, with the rows to read.
 func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOptions) ([]*scanUnit, error) {
@@ -20,7 +18,7 @@ func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOpti
 	}
 	_, _, rows := s.Manifest()
 	// A few rows are read faster than many keys are looked up among them.
-	if probes := segment.KeyProbes(r.Table(), filters); len(probes) == 1 || (probes != nil && uint64(len(probes)*rowsPerProbe) < rows) {
+	if probes := segment.KeyProbes(r.Table(), filters); len(probes) == 1 || (probes != nil && uint64(len(probes)*threshold.RowsPerKeyLookup.Int()) < rows) {
 		return lookUp(s, r, filters, probes)
 	}
 	var units []*scanUnit
@@ -111,13 +109,10 @@ func wantedRows(units []*scanUnit, r *chunks.Reader, seg *manifest.Entry, filter
 	return append(units, newScanUnit(seg, from, to, skip)), nil
 }
 
-// maxSingleRows is up to how many matches in a segment are read one by one, not in blocks.
-const maxSingleRows = 16
-
 // appendMatches appends the rows of a segment that an index has found.
 func appendMatches(units []*scanUnit, seg *manifest.Entry, rows []int) []*scanUnit {
 	count := seg.Meta.Rows
-	if len(rows) > maxSingleRows {
+	if len(rows) > threshold.SingleRowMatches.Int() {
 		skip := slices.Repeat([]bool{true}, (count+segment.BlockRows-1)/segment.BlockRows)
 		for _, row := range rows {
 			skip[row/segment.BlockRows] = false

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar"
@@ -40,9 +41,6 @@ func argumentOf(p aggregate.Param) func(arrow.DataType) arrow.DataType {
 	}
 }
 
-// chunkElements bounds the elements of one update of an accumulator.
-const chunkElements = 4096
-
 // accumulation runs an aggregate with one group per row.
 type accumulation struct {
 	aggregate.Accumulator
@@ -69,6 +67,7 @@ func (a *accumulation) run(f *kernel.Frame) error {
 	if err := a.Reserve(f.N); err != nil {
 		return err
 	}
+	chunkElements := threshold.BatchRows.Int()
 	err := f.Each(func(i int) (err error) {
 		for at, to := f.Args[0].Elements(i); at < to && err == nil; at++ {
 			err = a.chunk.AppendRow(f.Args[0].Children[0], at)

@@ -5,8 +5,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -106,7 +106,7 @@ func dayLoop[A int32 | int64, R any](fn func(days int64) R) func([]A, []R) bool 
 	_, stamps := any(A(0)).(int64)
 	return func(a []A, out []R) bool {
 		if known == nil {
-			if len(a) < columnar.BatchRows/16 {
+			if len(a) < threshold.CachedDayRows.Int() {
 				return false
 			}
 			known = new([size]entry)

@@ -1,0 +1,191 @@
+package threshold
+
+// Batches.
+var (
+	// BatchRows is the most rows that an operator emits at a time. It is at most columnar.BatchRows.
+	BatchRows = Size{4096, 3}
+	// BatchBytes is the most variable-length bytes in a batch of several rows. It is at most vec.BatchBytes.
+	BatchBytes = Size{1 << 20, 256}
+	// CompactedRows is how many rows of small batches are gathered. A batch of half as many passes as it is.
+	CompactedRows = Size{2048, 4}
+	// DictionaryEntries is the most entries of a dictionary that a row store or a grouper keeps as codes.
+	DictionaryEntries = Size{1 << 10, 4}
+	// PoolEntries is the most entries of a stored column's own dictionary. It is at least DictionaryEntries.
+	PoolEntries = Size{1 << 12, 6}
+	// PoolBytes is the most bytes of either dictionary.
+	PoolBytes = Size{256 << 10, 32}
+)
+
+// Hash tables.
+var (
+	// TagBits is how many bits of two hashes must agree before a grouper compares stored key columns. Large tables have false matches.
+	TagBits = Size{32, 0}
+	// MinSlots is the size of the smallest hash table. It is a power of two, and at least one bucket.
+	MinSlots = Size{64, 8}
+	// CachedTableBytes is the size above which a probe prefetches its slots.
+	CachedTableBytes = Size{512 << 10, 0}
+	// CachedTextBytes is the size above which a comparison prefetches stored strings.
+	CachedTextBytes = Size{1 << 20, 0}
+	// ColumnTableGroups is how many packed keys make a grouper compare its stored columns instead.
+	ColumnTableGroups = Size{1 << 17, 1}
+	// DenseSpan is the range of integer keys that always gets an array instead of a hash table.
+	DenseSpan = Size{1 << 12, 2}
+	// DenseSpanPerGroup is how much each group adds to that range.
+	DenseSpanPerGroup = Size{16, 2}
+	// DenseSpanForRows is the range that many rows justify, even if they have few groups.
+	DenseSpanForRows = Size{1 << 20, 0}
+	// PagedGroups is how many groups with distant keys are worth a paged array.
+	PagedGroups = Size{1 << 10, 2}
+	// CellWarmUpRows is how many rows a grouper sees before it tries its cache of cells.
+	CellWarmUpRows = Size{1 << 10, 2}
+	// CellTrialRows is after how many rows that cache is kept or suspended.
+	CellTrialRows = Size{1 << 16, 16}
+	// CellLayoutRows is the fixed cost of laying out the cells, in rows.
+	CellLayoutRows = Size{1 << 8, 0}
+	// CellRestRows is the longest suspension of the cache, in rows.
+	CellRestRows = Size{1 << 18, 64}
+	// Cells is the most cells.
+	Cells = Size{1 << 19, 256}
+	// CellRange is the range of integers below which their offsets are their codes. Others are listed.
+	CellRange = Size{1 << 13, 4}
+)
+
+// Aggregates.
+var (
+	// FlushGroups is how many groups a partial aggregate holds before it emits those of clustered input.
+	FlushGroups = Size{1 << 14, 3}
+	// RecentGroups is how many of the newest groups the rows of clustered input fall into.
+	RecentGroups = Size{1 << 13, 3}
+	// BypassGroups is how many groups a partial aggregate holds before it may emit a state per row.
+	BypassGroups = Size{1 << 16, 2}
+	// BypassSampleRows is how many rows that decision is made on.
+	BypassSampleRows = Size{1 << 13, 2}
+	// SentSampleRows is BypassSampleRows for states that go to another fragment.
+	SentSampleRows = Size{1 << 11, 2}
+	// CollectedRows is the most rows that the groups in one batch of a holistic aggregate have together.
+	CollectedRows = Size{1 << 16, 4}
+)
+
+// Joins.
+var (
+	// JoinArraySpan is the range of keys per build row below which the index is an array.
+	JoinArraySpan = Size{4, 1}
+	// JoinCachedArraySpan is the range up to which an array may have more gaps, because it fits the cache.
+	JoinCachedArraySpan = Size{1 << 18, 0}
+	// JoinBitmapSpan is the range of keys per build row below which the index is a ranked bitmap.
+	JoinBitmapSpan = Size{128, 2}
+	// JoinCachedBitmapSpan is JoinCachedArraySpan for that bitmap.
+	JoinCachedBitmapSpan = Size{1 << 19, 0}
+	// JoinSizingRows is after how many build rows a hash table of mostly unique keys is sized for all rows.
+	JoinSizingRows = Size{1 << 16, 1}
+	// ParallelBuildRows is how many build rows all cores insert together.
+	ParallelBuildRows = Size{1 << 17, 2}
+	// IndexedCandidates is how many candidates per probe row are worth a range index, or an index of rows with NULL keys.
+	IndexedCandidates = Size{16, 1}
+	// NullIndexesPerRow bounds the entries of the latter indexes. Beyond it, all rows of a group are candidates.
+	NullIndexesPerRow = Size{64, 2}
+	// FirstCandidates is how many candidates a probe row that needs one match is paired with at first.
+	FirstCandidates = Size{8, 1}
+	// LoopBlocks is how many blocks of build rows a nested loop tries for one batch of output.
+	LoopBlocks = Size{64, 2}
+)
+
+// Runtime filters.
+var (
+	// FilterKeys is the most build rows that get a filter.
+	FilterKeys = Size{1 << 23, 64}
+	// ExactFilterSpan is the range of keys that always gets a bitmap instead of a Bloom filter.
+	ExactFilterSpan = Size{1 << 20, 2}
+	// CachedFilterSpan is the range up to which a sparse bitmap is accepted, because it fits the cache.
+	CachedFilterSpan = Size{1<<23 - 64, 0}
+	// LargestFilterSpan is the range up to which a dense bitmap is accepted.
+	LargestFilterSpan = Size{1 << 27, 3}
+	// BloomBitsPerKey is the least size of a Bloom filter.
+	BloomBitsPerKey = Size{16, 2}
+	// FilterTrialRows is after how many rows filters are reordered, and dropped if they remove few.
+	FilterTrialRows = Size{1 << 15, 4}
+)
+
+// Sorts and top-k.
+var (
+	// RadixRows is how many rows are sorted by radix instead of by insertion.
+	RadixRows = Size{32, 2}
+	// RadixWords is how many words of the keys are sorted by radix before whole keys are compared.
+	RadixWords = Size{6, 2}
+	// SelectionRows is the most rows that a quantile sorts to find one rank. It is at least 4.
+	SelectionRows = Size{8 << 10, 4}
+	// MergeFanIn is the most spilled runs in one merge. It is at least 4.
+	MergeFanIn = Size{64, 4}
+	// TopKSortRows is the k from which a top-k is a full sort.
+	TopKSortRows = Size{1 << 30, 8}
+	// TopKBatchSurplus is the multiple of k above which only a batch's own best rows are copied.
+	TopKBatchSurplus = Size{4, 1}
+	// TopKSurplusRows is the fewest candidates beyond k that are worth a sort.
+	TopKSurplusRows = Size{8, 1}
+	// TopKBoundBytes is where the bound of a page of a distributed top-k is cut short.
+	TopKBoundBytes = Size{1 << 10, 9}
+)
+
+// Windows.
+var (
+	// WindowReachRows is the longest ROWS frame for which partitions are divided into batches.
+	WindowReachRows = Size{1 << 12, 2}
+	// WindowSpareBytes is the most memory that an emptied store keeps for the next rows.
+	WindowSpareBytes = Size{1 << 20, 0}
+	// ShortFrameRows is the longest frame whose floats are summed in row order, and not from suffix sums.
+	ShortFrameRows = Size{16, 1}
+	// SegmentTreeBits is the binary logarithm of the children of a segment tree's node.
+	SegmentTreeBits = Size{4, 1}
+	// SegmentTreeGroups is the most nodes or frames that are computed together.
+	SegmentTreeGroups = Size{256, 2}
+	// TopNRanks is the highest rank for which the rows of a partition are filtered before the sort.
+	TopNRanks = Size{1 << 10, 3}
+	// TopNScoreWords is how many words of scores that filter holds before it emits and starts afresh.
+	TopNScoreWords = Size{1 << 23, 16}
+	// TopNCompactBytes is the least size at which it drops the candidates that have lost.
+	TopNCompactBytes = Size{1 << 20, 0}
+)
+
+// Expressions.
+var (
+	// LinearListValues is the longest IN list that is searched value by value.
+	LinearListValues = Size{8, 1}
+	// FailureProbeRows is how many rows of a failed batch are tried together before each is tried alone.
+	FailureProbeRows = Size{16, 2}
+	// CachedDayRows is the shortest batch for which calendar fields are cached by day.
+	CachedDayRows = Size{256, 1}
+	// QuickRegexSearches is at which use a pattern gets a backtracking matcher.
+	QuickRegexSearches = Size{8, 1}
+)
+
+// Exchanges and stored rows.
+var (
+	// RoutedRows is how many rows of a partition are gathered before they are sent.
+	RoutedRows = Size{8192, 4}
+	// FewPartitions is up to how many partitions a batch is read once for each, and not sorted by counting.
+	FewPartitions = Size{6, 2}
+	// RunSampleRows is how many rows of a batch tell whether its keys come in runs.
+	RunSampleRows = Size{64, 2}
+	// LongRunRows is how many rows with one key are copied in one piece.
+	LongRunRows = Size{32, 2}
+	// QueuedBatches is how many batches may wait for each consumer of a fragment.
+	QueuedBatches = Size{8, 1}
+	// RowLogBytes is how much of a shared result, or of a recursion's round, stays in memory if it can spill.
+	RowLogBytes = Size{64 << 20, 1 << 10}
+	// SpilledRows is how many rows of a spilled partition are gathered before they are written.
+	SpilledRows = Size{1024, 2}
+)
+
+// Scans and the coordinator.
+var (
+	// RowsPerKeyLookup is how many rows a tablet must have per sought key, for lookups to replace a scan.
+	RowsPerKeyLookup = Size{64, 0}
+	// SingleRowMatches is up to how many matches of an index in a segment are read one by one, and not in blocks.
+	SingleRowMatches = Size{16, 1}
+	// ScatteredBlocks is the most blocks of a query whose batches a worker gathers into one message.
+	ScatteredBlocks = Size{8, 1}
+	// BriefRows is the most estimated rows of a fragment that the gateway treats as brief.
+	BriefRows = Size{1000, 1}
+	// RidingBytes is the largest start request that travels with a ticket. It is well below a ticket's limit.
+	RidingBytes = Size{32 << 10, 0}
+)
