@@ -27,7 +27,8 @@ type release struct {
 var (
 	release5dc2c47 = release{"5dc2c47", "test", []string{"worker1", "worker2", "worker3"}, useTablesOf5dc2c47, "SELECT count(*) FROM keyless", "900"}
 	releaseFe1c4ab = release{"fe1c4ab", "skein", []string{"w0", "w1", "w2"}, useTablesOfFe1c4ab, "SELECT n FROM shop.totals", "2671"}
-	releases       = []release{release5dc2c47, releaseFe1c4ab}
+	release512b66b = release{"512b66b", "test", []string{"worker1", "worker2", "worker3"}, useTablesAndHistoryOf512b66b, "SELECT count(*) FROM people", "301"}
+	releases       = []release{release5dc2c47, releaseFe1c4ab, release512b66b}
 )
 
 // unpack returns a directory of the release's archive.
@@ -89,6 +90,31 @@ func useTablesOfFe1c4ab(t *testing.T, c *client.Client) {
 	harness.ExpectRows(t, c, "SELECT gross FROM shop.orders WHERE id = 9000", "4.00")
 }
 
+func useTablesOf512b66b(t *testing.T, c *client.Client) {
+	t.Helper()
+	for statement, want := range map[string]string{
+		"SELECT count(*), count(*) FILTER (WHERE feels > 'sad'), max(seen) FROM people": "300,200,2026-01-13 12:00:00",
+		"SELECT count(*), sum(id), sum(v), count(DISTINCT label) FROM wide":             "18001,180000000,918005,46",
+		"SELECT mean = 5 FROM average":                                                  "true",
+		"SELECT a FROM report":                                                          "2",
+		"SELECT seen FROM events":                                                       "2024-03-10 02:30:00",
+		"SELECT has_table_privilege('analyst', 'people', 'SELECT')":                     "true",
+	} {
+		harness.ExpectAnswer(t, c, statement, want)
+	}
+	harness.Refused(t, c, "INSERT INTO people (name) VALUES ('p1')", "23505")
+	harness.ExpectRows(t, c, "INSERT INTO people (name, feels) VALUES ('new', 'fine') RETURNING id > 300", "true")
+}
+
+// useTablesAndHistoryOf512b66b also brings back a table, whose history lasts until December 2036.
+func useTablesAndHistoryOf512b66b(t *testing.T, c *client.Client) {
+	t.Helper()
+	useTablesOf512b66b(t, c)
+	harness.MustExec(t, c, "UNDROP TABLE pets")
+	harness.ExpectAnswer(t, c, "SELECT count(*), sum(owner) FROM pets", "50,1275")
+	harness.Refused(t, c, "INSERT INTO pets VALUES (51, 999)", "23503")
+}
+
 func TestReleasedDevDirectory(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
@@ -136,6 +162,8 @@ func TestReleasedBackup(t *testing.T) {
 	server := harness.StartDev(t, ":memory:")
 	succeeds(t, "3 tables", "restore", releaseFe1c4ab.unpack(t, "backup"), "--addr", server.Flight)
 	releaseFe1c4ab.use(t, harness.Dial(t, server.Flight))
+	succeeds(t, "4 tables", "restore", release512b66b.unpack(t, "backup"), "--addr", server.Flight)
+	useTablesOf512b66b(t, harness.Dial(t, server.Flight))
 }
 
 // A start that cannot convert the Raft logs leaves the whole directory to the earlier release.
