@@ -1,0 +1,103 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"skein/e2e/internal/harness"
+	"skein/internal/base/compat"
+	"skein/internal/testing/testtier"
+	"skein/sqlstate"
+)
+
+// TestRollingUpgradeFromRelease mixes this build with a build of the last release, under load.
+func TestRollingUpgradeFromRelease(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const releasedVersion = 3
+	old := harness.BuildRelease(t, release512b66b.commit)
+	u := &rollingUpgrade{Cluster: harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 2)}
+	for i := range u.WorkerArgs {
+		u.WorkerArgs[i] = append(u.WorkerArgs[i], "--history-min-free", "0", "--disk-reserve", "none")
+	}
+	u.Program = old
+	u.StartAll()
+	u.AwaitAll()
+	own, shared := newBankWorkload("own_"), newBankWorkload("shared_")
+	own.create(t, u.client())
+	shared.create(t, u.client())
+	u.loads = []*txnLoad{
+		startTxnLoad(u.Cluster, own, 1, 1, failingOver(u.Cluster)),
+		startTxnLoad(u.Cluster, shared, 2, 2, failingOver(u.Cluster, sqlstate.SerializationFailure, sqlstate.Deadlock)),
+	}
+	step := func(name string) {
+		t.Log(name)
+		u.changeDefinitions(name)
+		u.work()
+	}
+
+	u.replace(harness.Binary, 3)
+	step("new_gateway")
+	u.replace(harness.Binary, 0, 1)
+	u.lead(1)
+	step("mixed_workers")
+	u.replace(harness.Binary, 2, 4)
+	u.expectVersions(releasedVersion, "upgraded,5")
+	step("all_new")
+	backup := filepath.Join(t.TempDir(), "backup")
+	mustRun(t, harness.Binary, "backup", backup, "--addr", u.Flight)
+
+	u.replace(old, 0, 1, 2, 3, 4)
+	u.expectVersions(releasedVersion, "current,5")
+	u.work()
+	u.checkDefinitions("new_gateway", "mixed_workers", "all_new")
+	address := harness.FreePorts(t, 1)[0]
+	harness.StartProgram(t, old, "dev", "--data", ":memory:", "--flight", address, "--http", "", "--disk-reserve", "none")
+	harness.AwaitListener(t, address)
+	mustRun(t, old, "restore", backup, "--addr", address)
+
+	u.replace(harness.Binary, 0, 1, 2, 3, 4)
+	succeeds(t, "the upgrade is finalized", "admin", "upgrade", "finalize", "--addr", u.Flight)
+	u.expectVersions(compat.Version, "current,5")
+	step("finalized")
+	u.checkDefinitions("new_gateway", "mixed_workers", "all_new", "finalized")
+	for _, load := range u.loads {
+		harness.NoError(t, load.check(t, u.client()))
+	}
+	u.StopAll()
+	refusesDirectory(t, old, u.Data[0], "was finalized", u.WorkerArgs[0]...)
+}
+
+// changeDefinitions runs, in a new schema, the statements whose commands differ between the releases.
+func (u *rollingUpgrade) changeDefinitions(schema string) {
+	u.T.Helper()
+	c := u.client()
+	for _, statement := range []string{
+		fmt.Sprintf("CREATE SCHEMA %[1]s; CREATE ROLE %[1]s_reader; SET search_path = %[1]s", schema),
+		"CREATE TABLE parent (id INT PRIMARY KEY, seen TIMESTAMPTZ DEFAULT now(), pay INT) WITH (ttl = '6 hours', history_retention = '30 days')",
+		"CREATE TABLE child (parent INT REFERENCES parent)",
+		"INSERT INTO parent (id, pay) VALUES (1, 10), (2, 20); INSERT INTO child VALUES (1)",
+		"BEGIN; ALTER TABLE parent ADD COLUMN cents BIGINT; UPDATE parent SET cents = pay * 100; COMMIT",
+		"ALTER TABLE parent DROP COLUMN pay; GRANT SELECT ON parent TO " + schema + "_reader",
+		"SET TimeZone = 'America/Los_Angeles'; ALTER TABLE parent ALTER seen TYPE TIMESTAMP",
+		"DROP TABLE child; UNDROP TABLE child",
+		"CREATE TABLE report AS SELECT 1 AS a; CREATE OR REPLACE TABLE report AS SELECT 2 AS a; INSERT INTO report VALUES (3)",
+	} {
+		harness.MustExec(u.T, c, statement)
+	}
+	u.checkDefinitions(schema)
+}
+
+// checkDefinitions checks the tables of changeDefinitions through every gateway.
+func (u *rollingUpgrade) checkDefinitions(schemas ...string) {
+	u.T.Helper()
+	for _, gateway := range u.Flights {
+		c := harness.Dial(u.T, gateway)
+		for _, schema := range schemas {
+			harness.ExpectAnswer(u.T, c, fmt.Sprintf("SELECT sum(cents), (SELECT sum(a) FROM %[1]s.report) FROM %[1]s.parent", schema), "3000,5")
+			harness.ExpectAnswer(u.T, c, fmt.Sprintf("SELECT id + 1, count(*) FROM %s.parent GROUP BY ROLLUP (id) ORDER BY 1", schema), "2,1 3,1 NULL,2")
+			harness.Refused(u.T, c, fmt.Sprintf("INSERT INTO %s.child VALUES (9)", schema), "23503")
+		}
+	}
+}
