@@ -5,6 +5,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/fingerprint"
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -44,8 +46,8 @@ type Options struct {
 // DefaultOptions are the Options to use when nothing else is asked for.
 func DefaultOptions() Options {
 	return Options{
-		BroadcastThreshold: physical.DefaultBroadcastThreshold, GatheredRows: physical.DefaultGatheredRows,
-		MaxSpill: physical.DefaultMaxSpill, AwaitingRows: physical.DefaultAwaitingRows, FrequentRows: physical.DefaultFrequentRows,
+		BroadcastThreshold: threshold.BroadcastBytes.Uint(), GatheredRows: threshold.GatheredRows.Uint(),
+		MaxSpill: physical.DefaultMaxSpill, AwaitingRows: threshold.AwaitingRows.Uint(), FrequentRows: threshold.FrequentRows.Uint(),
 	}
 }
 
@@ -65,6 +67,7 @@ func Distribute(d Description, locator Locator, metadata Metadata) (*Plan, error
 }
 
 // DistributeContext is Distribute, and returns the cause of ctx when that ends.
+// It leaves out the rules that ctx turns off.
 func DistributeContext(ctx context.Context, d Description, locator Locator, metadata Metadata) (*Plan, error) {
 	p, s, err := distribute(ctx, d, locator, metadata)
 	if err != nil {
@@ -79,7 +82,7 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 	if _, err := logical.Validate(d.Root, d.Bind != nil); err != nil {
 		return nil, nil, err
 	}
-	p := &distributor{ctx: ctx, locator: locator, metadata: metadata, options: d.Options, bind: d.Bind}
+	p := &distributor{ctx: ctx, locator: locator, metadata: metadata, options: d.Options, bind: d.Bind, on: rules.From(ctx).On}
 	fresh := *p
 	s, err := p.plan(d.Root)
 	if err == nil && p.needsPacking() {
@@ -97,6 +100,7 @@ type distributor struct {
 	metadata logical.Metadata
 	options  Options
 	bind     physical.Binder
+	on       func(rules.Rule) bool
 
 	fragments []*building
 	edges     []*edge // index: exchange id

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -31,7 +32,7 @@ func (j *joinPlan) stayingSide() (stays logical.BuildSide, keys []int) {
 func (j *joinPlan) cheaperCopied(copied, stays logical.BuildSide) bool {
 	moves := j.side(otherSide(stays))
 	copies := cost.SaturatingMul(j.side(copied).est.NetworkCost(), uint64(len(j.side(otherSide(copied)).producers)))
-	once := cost.SaturatingAdd(moves.est.NetworkCost(), cost.ShuffleOverhead)
+	once := cost.SaturatingAdd(moves.est.NetworkCost(), threshold.ShuffleBytes.Uint())
 	if copied == stays && moves.divided() {
 		once = cost.SaturatingAdd(once, j.est.NetworkCost())
 	}

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"skein/internal/base/rules"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
@@ -35,7 +36,7 @@ func (c *crowd) of(side logical.BuildSide) (spread, copied []*logical.Literal) {
 // worth their copies.
 func (p *distributor) crowdOf(j *joinPlan, fragments int) *crowd {
 	out := &crowd{}
-	if p.options.FrequentRows == 0 || len(j.node.On) != 1 || fragments < 2 || !j.splits() {
+	if p.options.FrequentRows == 0 || !p.on(rules.SpreadFrequentKeys) || len(j.node.On) != 1 || fragments < 2 || !j.splits() {
 		return out
 	}
 	key, n := j.node.On[0], float64(fragments)

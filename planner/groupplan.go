@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -28,7 +29,7 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 		origin = append(origin, -1)
 	}
 	complete := slices.ContainsFunc(n.Calls, func(c logical.AggCall) bool { return !c.Decomposable() })
-	if complete {
+	if complete || !n.Partial && !p.on(rules.PartialAggregation) {
 		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
 		return p.gathered(s, n.GroupBy, []physical.Operator{op}, schema, est, origin), nil
 	}
@@ -41,11 +42,11 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	if n.Partial {
 		return s.inPlace([]physical.Operator{partial}, schema, est, origin), nil
 	}
-	if s.whole(n.GroupBy) || p.finishesInPlace(s) {
+	if p.whole(s, n.GroupBy) || p.finishesInPlace(s) {
 		return s.inPlace([]physical.Operator{partial, final}, schema, est, origin), nil
 	}
 	many := len(groups) > 0 && s.est.KnownGroups(n.GroupBy) > p.options.GatheredRows
-	by := s.dividingKeys(n.GroupBy)
+	by := p.dividingKeys(s, n.GroupBy)
 	if many && s.est.LowReduction(n.GroupBy, len(s.producers)) {
 		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
 		return p.repartitioned(s, pick(n.GroupBy, by), 0).inPlace([]physical.Operator{op}, schema, est, origin), nil
@@ -58,7 +59,7 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	if many {
 		s.est = est
 		var grain uint // It keeps the runs of keys that the final aggregate finds without hashing.
-		if len(groups) == 1 && arrow.IsInteger(schema.Field(0).Type.ID()) {
+		if len(groups) == 1 && p.on(rules.NeighbouringKeys) && arrow.IsInteger(schema.Field(0).Type.ID()) {
 			grain = est.Grain(0, max(len(s.meetingPoints()), 1))
 		}
 		return p.repartitioned(s, by, grain).inPlace([]physical.Operator{final}, schema, est, groups), nil
@@ -77,14 +78,14 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 // dividingKeys are the positions of the group keys by which to repartition. One integer key with
 // many values is cheaper to hash than all keys. It also leaves the groups in place for more of the
 // joins, windows and aggregates above.
-func (s *stage) dividingKeys(groupBy []int) []int {
+func (p *distributor) dividingKeys(s *stage, groupBy []int) []int {
 	var all, integers []int
 	for i, c := range groupBy {
 		if all = append(all, i); arrow.IsInteger(s.schema.Field(c).Type.ID()) {
 			integers = append(integers, i)
 		}
 	}
-	if at, ok := s.est.SpreadingColumn(pick(groupBy, integers), max(len(s.meetingPoints()), 1)); ok {
+	if at, ok := s.est.SpreadingColumn(pick(groupBy, integers), max(len(s.meetingPoints()), 1)); ok && p.on(rules.RepartitionByOneKey) {
 		return integers[at : at+1]
 	}
 	return all
@@ -130,7 +131,7 @@ func (p *distributor) planWindow(n *logical.Window, filter logical.Expr) (*stage
 // gathered runs operators that need all rows which agree on keys in one
 // fragment, bringing them together if they are not.
 func (p *distributor) gathered(s *stage, keys []int, ops []physical.Operator, schema *arrow.Schema, est cost.Estimate, origin []int) *stage {
-	if s.whole(keys) || p.finishesInPlace(s) {
+	if p.whole(s, keys) || p.finishesInPlace(s) {
 		return s.inPlace(ops, schema, est, origin)
 	}
 	if len(keys) == 0 {
@@ -143,11 +144,11 @@ func (p *distributor) gathered(s *stage, keys []int, ops []physical.Operator, sc
 }
 
 // whole reports whether all rows that agree on the keys are in one fragment.
-func (s *stage) whole(keys []int) bool {
+func (p *distributor) whole(s *stage, keys []int) bool {
 	if len(s.producers) == 1 {
 		return len(keys) > 0 || s.coordinator() != nil
 	}
-	if s.placement == nil || len(s.placement.columns) == 0 {
+	if s.placement == nil || len(s.placement.columns) == 0 || !p.on(rules.GroupInPlace) {
 		return false
 	}
 	for _, set := range s.placement.columns {

@@ -6,19 +6,15 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
 )
 
-const (
-	// keySelectivity is how many times the rows that a join keeps, and those that it
-	// stores, must go into the others for the producers of these to wait for keys.
-	keySelectivity = 4
-	// readRows is how many rows a scan reads in the time in which another operator
-	// handles one.
-	readRows = 8
-)
+// readRows is how many rows a scan reads in the time in which another operator handles one.
+const readRows = 8
 
 // HasKeySets reports whether a runtime filter can be made of the values of a
 // physical type.
@@ -50,7 +46,7 @@ type joinPlace struct {
 
 // awaitKeys marks the exchanges of a plan that await keys.
 func (p *distributor) awaitKeys(plan *physical.Plan) {
-	if p.options.AwaitingRows == 0 {
+	if p.options.AwaitingRows == 0 || !p.on(rules.AwaitJoinKeys) {
 		return
 	}
 	s := &keySearch{plan: plan, metadata: p.metadata, least: p.options.AwaitingRows, done: map[joinPlace]bool{}}
@@ -202,7 +198,7 @@ func passedColumns(op *physical.HashJoin, probe []int) []int {
 
 // selective reports whether a join keeps few of the rows that it looks up.
 func selective(kept, stored, probed uint64) bool {
-	return max(kept, stored) <= probed/keySelectivity
+	return cost.SaturatingMul(max(kept, stored), threshold.AwaitedSelectivity.Uint()) <= probed
 }
 
 // mark has the producers of a join's probe side wait for the keys of its stored side,

@@ -4,6 +4,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -15,6 +17,7 @@ type joinPlan struct {
 	left, right *stage
 	schema      *arrow.Schema
 	est         cost.Estimate
+	on          func(rules.Rule) bool
 }
 
 func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
@@ -27,7 +30,7 @@ func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 		return nil, err
 	}
 	j := &joinPlan{
-		node: n, left: left, right: right,
+		node: n, left: left, right: right, on: p.on,
 		schema: arrow.NewSchema(logical.JoinFields(n.Kind, left.schema.Fields(), right.schema.Fields()), nil),
 		est:    left.est.Join(n.Kind, right.est, n.On, n.Residual),
 	}
@@ -49,7 +52,7 @@ func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 // exchange that moves the least.
 func (p *distributor) exchangedJoin(j *joinPlan) (*stage, error) {
 	copied, ok := p.broadcastSide(j)
-	if stays, keys := j.stayingSide(); keys != nil && !(ok && j.cheaperCopied(copied, stays)) && !p.crowds(j, stays) {
+	if stays, keys := j.stayingSide(); keys != nil && p.on(rules.BucketShuffleJoin) && !(ok && j.cheaperCopied(copied, stays)) && !p.crowds(j, stays) {
 		return p.followingJoin(j, stays, keys), nil
 	}
 	keyed := len(j.node.On) > 0 && j.splits()
@@ -62,15 +65,9 @@ func (p *distributor) exchangedJoin(j *joinPlan) (*stage, error) {
 	return p.gatherBoth(j), nil
 }
 
-// A repartition replaces a broadcast only within these bounds. It adds a stage, whose
-// fragments count against the query's limit.
-const (
-	minRepartitionedRows      = 1 << 14
-	maxRepartitionedProducers = 32
-)
-
-// uncachedRows is from where on a row costs more to insert into a hash table than to send.
-const uncachedRows = 1 << 17
+// maxRepartitionedProducers bounds the stages whose broadcast a repartition replaces. It adds a
+// stage, whose fragments count against the query's limit.
+const maxRepartitionedProducers = 32
 
 // cheaperRepartitioned reports whether the copies of a side, each of which is hashed where
 // it arrives, are far more rows than both sides have. For a large hash table, it is enough
@@ -78,16 +75,12 @@ const uncachedRows = 1 << 17
 func (j *joinPlan) cheaperRepartitioned(copied logical.BuildSide) bool {
 	small, big := j.side(copied), j.side(otherSide(copied))
 	copies := cost.SaturatingMul(small.est.Rows, uint64(len(big.producers)))
-	if small.est.Rows < minRepartitionedRows || len(big.producers) > maxRepartitionedProducers {
+	if small.est.Rows < threshold.RepartitionedRows.Uint() || len(big.producers) > maxRepartitionedProducers {
 		return false
 	}
 	return copies/2 > cost.SaturatingAdd(small.est.Rows, big.est.Rows) ||
-		small.est.Rows >= uncachedRows && j.smaller() == copied && copies-min(copies, small.est.Rows) > big.est.Rows
+		small.est.Rows >= threshold.UncachedRows.Uint() && j.smaller() == copied && copies-min(copies, small.est.Rows) > big.est.Rows
 }
-
-// maxPulledRows is the most rows that move to the coordinator for a join without keys,
-// however well they are compressed. No runtime filter can drop them on the way.
-const maxPulledRows = 1 << 16
 
 // joinWithGathered joins an input on the coordinator with one on tablets. It
 // runs on the coordinator if little has to move there; else the coordinator's
@@ -99,7 +92,7 @@ func (p *distributor) joinWithGathered(j *joinPlan) (*stage, error) {
 		there, here = j.right, j.left
 	}
 	little := there.est.Bytes <= max(p.options.BroadcastThreshold, here.est.Bytes) &&
-		(len(j.node.On) > 0 || there.est.Rows <= max(maxPulledRows, here.est.Rows))
+		(len(j.node.On) > 0 || there.est.Rows <= max(threshold.PulledRows.Uint(), here.est.Rows))
 	if little || !p.movable(here.producers[0]) {
 		return p.gatheredJoin(j), nil
 	}
@@ -177,7 +170,7 @@ func (p *distributor) broadcastSide(j *joinPlan) (logical.BuildSide, bool) {
 		return "", false
 	}
 	must := len(j.node.On) == 0 || !j.splits()
-	return side, must || j.side(side).est.Bytes <= p.options.BroadcastThreshold
+	return side, must || p.on(rules.BroadcastJoin) && j.side(side).est.Bytes <= p.options.BroadcastThreshold
 }
 
 // operator is the join itself.
@@ -190,7 +183,7 @@ func (j *joinPlan) operator(strategy physical.JoinStrategy, build logical.BuildS
 
 // grain is the Grain of an exchange of both sides by the join's keys.
 func (j *joinPlan) grain(partitions int) uint {
-	if len(j.node.On) != 1 {
+	if len(j.node.On) != 1 || !j.on(rules.NeighbouringKeys) {
 		return 0
 	}
 	k := j.node.On[0]
@@ -202,7 +195,7 @@ func (j *joinPlan) grain(partitions int) uint {
 
 // smaller is the side to build the hash table from; the right one in a tie.
 func (j *joinPlan) smaller() logical.BuildSide {
-	if j.right.est.HashedBytes() <= j.left.est.HashedBytes() {
+	if !j.on(rules.SmallerBuildSide) || j.right.est.HashedBytes() <= j.left.est.HashedBytes() {
 		return logical.BuildRight
 	}
 	return logical.BuildLeft
@@ -259,7 +252,7 @@ func (p *distributor) gatheredJoin(j *joinPlan) *stage {
 // next to the tablets of both.
 func (p *distributor) colocated(j *joinPlan) bool {
 	l, r := j.left, j.right
-	if len(l.producers) != len(r.producers) || len(l.producers) > 1 && !j.splits() {
+	if !p.on(rules.ColocatedJoin) || len(l.producers) != len(r.producers) || len(l.producers) > 1 && !j.splits() {
 		return false
 	}
 	if len(l.producers) > 1 && !l.placement.alignedWith(r.placement, j.node.On) {

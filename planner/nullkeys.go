@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
 )
@@ -36,7 +37,7 @@ func (j *joinPlan) keys(side logical.BuildSide) []int {
 // dropNullKeys has a side that is about to move leave the rows behind that have no
 // match for a NULL, if the join drops them.
 func (j *joinPlan) dropNullKeys(side logical.BuildSide) {
-	if nullsMatch(j.node) || !j.node.Kind.DropsUnmatched(otherSide(side)) {
+	if !j.on(rules.SpreadNullKeys) || nullsMatch(j.node) || !j.node.Kind.DropsUnmatched(otherSide(side)) {
 		return
 	}
 	s := j.side(side)
@@ -57,7 +58,7 @@ func (j *joinPlan) dropNullKeys(side logical.BuildSide) {
 func (p *distributor) spreadNullKeys(j *joinPlan, side logical.BuildSide, keys []int, from int) {
 	s := j.side(side)
 	many := slices.ContainsFunc(keys, func(c int) bool { return s.est.Columns[c].NullFraction >= spreadShare })
-	if !many || nullsMatch(j.node) || j.node.Kind.DropsUnmatched(otherSide(side)) {
+	if !many || !p.on(rules.SpreadNullKeys) || nullsMatch(j.node) || j.node.Kind.DropsUnmatched(otherSide(side)) {
 		return
 	}
 	for _, e := range p.edges[from:] {

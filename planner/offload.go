@@ -1,6 +1,9 @@
 package planner
 
-import "skein/catalog"
+import (
+	"skein/catalog"
+	"skein/internal/base/rules"
+)
 
 // large reports whether a stage has too many rows or bytes for the coordinator to
 // sort.
@@ -11,7 +14,7 @@ func (p *distributor) large(s *stage) bool {
 // offload moves a large stage from the coordinator to a worker that feeds it. A stage
 // that reads no tablet, or that only the coordinator can run, stays.
 func (p *distributor) offload(s *stage) *stage {
-	if b := s.coordinator(); b != nil && p.large(s) && p.movable(b) {
+	if b := s.coordinator(); b != nil && p.on(rules.Offload) && p.large(s) && p.movable(b) {
 		if tablet, ok := p.feeder(b); ok {
 			p.move(s, tablet)
 		}

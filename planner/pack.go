@@ -3,6 +3,8 @@ package planner
 import (
 	"fmt"
 
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -11,14 +13,6 @@ import (
 // A union has a fragment for each tablet of each branch. Thousands of branches would exceed the
 // fragments that a query may have, so such a union is packed. Each branch then stays in one
 // fragment, if a worker hosts all its tablets, and the branches of a worker share fragments.
-const (
-	// minPackedBranches is the number of branches from which on a plan may be packed.
-	minPackedBranches = 32
-	// maxUnpacked is the number of fragments above which it is packed.
-	maxUnpacked = 512
-	// packedOperators is the size at which a fragment takes no further branch.
-	packedOperators = 512
-)
 
 // needsPacking reports whether the unions planned so far have too many fragments.
 func (p *distributor) needsPacking() bool {
@@ -28,7 +22,7 @@ func (p *distributor) needsPacking() bool {
 			fragments++
 		}
 	}
-	return p.branches >= minPackedBranches && fragments > maxUnpacked
+	return p.on(rules.PackUnions) && p.branches >= threshold.PackedBranches.Int() && fragments > threshold.UnpackedFragments.Int()
 }
 
 // planBranch lowers a branch of a union.
@@ -69,7 +63,7 @@ func (p *distributor) pack(branches []*stage) (out []*stage) {
 				place = fmt.Sprint(b.Assignment, b.tablets)
 			}
 			f := open[place]
-			if f == nil || f.operators >= packedOperators {
+			if f == nil || f.operators >= threshold.PackedOperators.Int() {
 				f = &filling{group: len(groups)}
 				open[place], groups = f, append(groups, nil)
 			}

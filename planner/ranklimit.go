@@ -6,6 +6,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -22,11 +24,11 @@ func RankLimit(op *WindowOp, filter Expr) (rank WindowFunc, n int64) {
 // rank in its fragment.
 func (p *distributor) keepFirstRanks(s *stage, op *physical.WindowOp, filter logical.Expr) {
 	rank, n := RankLimit(op, filter)
-	if n == 0 || s.whole(op.PartitionBy) || s.est.Rows <= p.options.GatheredRows {
+	if n == 0 || !p.on(rules.RankLimitPushdown) || p.whole(s, op.PartitionBy) || s.est.Rows <= p.options.GatheredRows {
 		return
 	}
 	each := cost.SaturatingMul(s.est.KnownGroups(op.PartitionBy), uint64(n))
-	if cost.SaturatingMul(each, uint64(len(s.producers))) > s.est.Rows/2 {
+	if cost.SaturatingMul(each, uint64(len(s.producers)*threshold.Reduction.Int())) > s.est.Rows {
 		return
 	}
 	calls := []logical.WindowCall{op.Calls[slices.IndexFunc(op.Calls, func(c logical.WindowCall) bool { return c.Func == rank })]}

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -19,7 +20,11 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	if n.Files != nil {
 		return p.planFileScan(n), nil
 	}
-	tablets, partitioning, err := physical.ScanTablets(n, p.bind, p.locator)
+	pruned := n
+	if !p.on(rules.PruneTablets) {
+		pruned = &logical.Scan{Table: n.Table, Projection: n.Projection}
+	}
+	tablets, partitioning, err := physical.ScanTablets(pruned, p.bind, p.locator)
 	if err != nil {
 		return nil, err
 	}

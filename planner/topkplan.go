@@ -4,13 +4,11 @@ import (
 	"math"
 	"slices"
 
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
 )
-
-// maxRefilled is the largest k of a distributed top-k with refill, whose
-// coordinator keeps the candidates; above it, sorted streams are merged.
-const maxRefilled = 1 << 20
 
 // planTopK plans a sort with a limit. Rows that come straight from a table's
 // tablets carry their identity along, so that ties rank by tablet and row id.
@@ -32,7 +30,7 @@ func (p *distributor) planTopK(n *logical.Sort) (*stage, error) {
 	switch {
 	case p.finishesInPlace(s):
 		s = p.inTwoHalves(s, est, top, top)
-	case n.Limit > maxRefilled:
+	case n.Limit > int64(threshold.RefilledRows.Int()) || !p.on(rules.TopKRefill):
 		s = p.inTwoHalves(s, est, top, &physical.MergeSort{Keys: physical.TopKOrder(top), Limit: n.Limit, Sorted: true})
 	default:
 		top.First = firstPortion(n.Limit, len(s.producers))
@@ -57,7 +55,7 @@ func firstPortion(k int64, producers int) int64 {
 		return k
 	}
 	share := float64(k) / float64(producers)
-	return min(k, int64(math.Ceil(share+4*math.Sqrt(share)))+32)
+	return min(k, int64(threshold.UnaskedRows.Int()), int64(math.Ceil(share+4*math.Sqrt(share)))+32)
 }
 
 // leading are the columns of a node's output as expressions.

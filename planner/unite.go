@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
 )
@@ -14,7 +16,7 @@ const maxUnited = 16
 // unite turns the fragments of a stage into one, if a worker is known to host the tablets
 // of all. Their rows then meet without an exchange.
 func (p *distributor) unite(s *stage) {
-	if len(s.producers) < 2 || len(s.producers) > maxUnited {
+	if len(s.producers) < 2 || len(s.producers) > maxUnited || !p.on(rules.UniteFragments) {
 		return
 	}
 	var nodes []catalog.NodeID
@@ -50,12 +52,9 @@ func (p *distributor) coalesce(s *stage) {
 		}) {
 			return
 		}
-		if stats, err := p.metadata.TableStats(scan.Table); err != nil || stats.Rows > maxCoalescedRows {
+		if stats, err := p.metadata.TableStats(scan.Table); err != nil || stats.Rows > threshold.CoalescedRows.Uint() {
 			return
 		}
 	}
 	p.unite(s)
 }
-
-// maxCoalescedRows is the size of a table that one worker scans in about a millisecond.
-const maxCoalescedRows = 1 << 17

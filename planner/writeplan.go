@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -41,9 +42,6 @@ type WriteEstimate struct {
 	// NeedsCoordinator says that a part of the query cannot run on a worker.
 	NeedsCoordinator bool
 }
-
-// maxWriteEdges bounds the exchanges between a query and the tablets that it writes.
-const maxWriteEdges = 1024
 
 // EstimateWrite plans the query of a write to a table with so many tablets.
 func EstimateWrite(ctx context.Context, d Description, tablets int, locator Locator, metadata Metadata) (WriteEstimate, error) {
@@ -149,9 +147,9 @@ func (s *stage) placedAs(to *WriteTarget) bool {
 }
 
 // narrow merges the producers of a stage in groups, so that an exchange to so many
-// writers stays within maxWriteEdges.
+// writers stays within threshold.WriteExchanges.
 func (p *distributor) narrow(s *stage, writers int) *stage {
-	most := max(maxWriteEdges/max(writers, 1), 1)
+	most := max(threshold.WriteExchanges.Int()/max(writers, 1), 1)
 	if len(s.producers) <= most {
 		return s
 	}

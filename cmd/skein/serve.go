@@ -14,6 +14,7 @@ import (
 	"skein/internal/app/cli/demo"
 	"skein/internal/app/server/app"
 	"skein/internal/app/server/config"
+	"skein/internal/base/threshold"
 )
 
 func newDev() *cobra.Command {
@@ -145,6 +146,9 @@ func newWorker() *cobra.Command {
 func newLogger(settings *config.Process, unknown []string) *slog.Logger {
 	logger := settings.NewLogger(os.Stderr)
 	slog.SetDefault(logger)
+	if threshold.Shrunk() {
+		logger.Warn("all size thresholds are at their smallest, which is only for tests", "variable", threshold.Variable)
+	}
 	if len(unknown) > 0 {
 		logger.Warn("environment variables name no setting", "variables", unknown)
 	}

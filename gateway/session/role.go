@@ -7,8 +7,8 @@ import (
 	"skein/sqlstate"
 )
 
-// notForRoles are the settings that describe a client or a transaction, and so have no default per role.
-var notForRoles = []string{"skein.arrow_types", "skein.direct_endpoints", "skein.narrow_offsets", IsolationSetting}
+// notForRoles are the settings that describe a client, a transaction or a plan, and so have no default per role.
+var notForRoles = []string{disabledRules.name, "skein.arrow_types", "skein.direct_endpoints", "skein.narrow_offsets", IsolationSetting}
 
 // RoleSetting checks a value of ALTER ROLE ... SET, and returns it as it is stored. With nil values it
 // checks only the name. The value must be within the ceilings of s.

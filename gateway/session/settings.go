@@ -8,6 +8,7 @@ import (
 	"github.com/agnivade/levenshtein"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
 	"skein/sqlstate"
 )
 
@@ -22,6 +23,8 @@ type Settings struct {
 	Zone string
 	// NumericRules is the name of a catalog.NumericRules, or "" to follow the cluster's setting.
 	NumericRules string
+	// Rules are the switches of the planner's rules.
+	Rules rules.Switches
 	// Timeout ends statements that run longer; 0 is no limit.
 	Timeout time.Duration
 	// LockTimeout ends statements that wait longer for a lock; 0 is no limit.

@@ -54,6 +54,7 @@ var variables = []variable{
 	cpuWeight,
 	defaultIsolation,
 	fixed("default_transaction_read_only", "whether new transactions are read-only", "off", "false", "no", "0"),
+	disabledRules,
 	duration("idle_in_transaction_session_timeout", "transactions that are idle for longer are aborted, 0 for never",
 		func(s *Settings) *time.Duration { return &s.IdleInTransaction }),
 	duration("lock_timeout", "statements that wait longer for a lock are ended, 0 for never", func(s *Settings) *time.Duration { return &s.LockTimeout }),

@@ -21,6 +21,7 @@ type Explain struct {
 	Timing    bool // with Analyze: how long operators take
 	Summary   bool // how long planning and execution take
 	JSON      bool // instead of text
+	Rules     bool // instead of the plan: the rules that it depends on
 }
 
 func (e *Explain) substitute(s *substitution) (Statement, error) {
@@ -58,6 +59,9 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 	if timing != nil && e.Timing && !e.Analyze {
 		return nil, b.ErrorAt(sqlstate.InvalidParameter, timing.Location, "EXPLAIN option TIMING requires ANALYZE")
 	}
+	if e.Rules && (e.Analyze || e.JSON) {
+		return nil, b.ErrorAt(sqlstate.InvalidParameter, -1, "EXPLAIN option RULES cannot be combined with ANALYZE or FORMAT JSON")
+	}
 	if summary == nil {
 		e.Summary = e.Analyze
 	}
@@ -75,7 +79,7 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 
 func (b *binder) explainOption(e *Explain, def *pgquery.DefElem) error {
 	set := map[string]*bool{
-		"analyze": &e.Analyze, "verbose": &e.Verbose, "costs": &e.Costs, "timing": &e.Timing, "summary": &e.Summary,
+		"analyze": &e.Analyze, "verbose": &e.Verbose, "costs": &e.Costs, "timing": &e.Timing, "summary": &e.Summary, "rules": &e.Rules,
 	}[def.Defname]
 	switch {
 	case set != nil:
@@ -88,7 +92,7 @@ func (b *binder) explainOption(e *Explain, def *pgquery.DefElem) error {
 		return b.Unsupported(def.Location, "EXPLAIN option %s", strings.ToUpper(def.Defname))
 	}
 	err := b.ErrorAt(sqlstate.SyntaxError, def.Location, "unrecognized EXPLAIN option %q", def.Defname)
-	return err.WithHint("The options are ANALYZE, VERBOSE, COSTS, TIMING, SUMMARY and FORMAT.")
+	return err.WithHint("The options are ANALYZE, VERBOSE, COSTS, TIMING, SUMMARY, RULES and FORMAT.")
 }
 
 func (b *binder) explainFormat(e *Explain, def *pgquery.DefElem) error {

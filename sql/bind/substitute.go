@@ -1,7 +1,9 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -40,6 +42,13 @@ func (s *Bound) Substitute(values []*planner.Literal) (*Bound, error) {
 		return nil, err
 	}
 	return &Bound{Statement: statement}, nil
+}
+
+// At returns a copy whose executions take place at one time, unless the binding has chosen theirs.
+func (s *Bound) At(t time.Time) *Bound {
+	out := *s
+	out.present = cmp.Or(s.present, &planner.Literal{Value: t.UnixMicro(), DataType: catalog.TimestampTZ})
+	return &out
 }
 
 // parameterValue is a value as a literal of the parameter's type. A nil one and

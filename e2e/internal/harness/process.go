@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"skein/internal/base/threshold"
 )
 
 // The documented exit codes of the binary.
@@ -53,6 +55,21 @@ func (b *LockedBuffer) String() string {
 	return b.b.String()
 }
 
+// shrunk has the names of the tests that have called ShrinkThresholds.
+var shrunk sync.Map
+
+// ShrinkThresholds gives the smallest thresholds to the processes that a test starts from now on.
+// For a top-level test, that includes those of its subtests.
+func ShrinkThresholds(t *testing.T) {
+	shrunk.Store(t.Name(), true)
+	t.Cleanup(func() { shrunk.Delete(t.Name()) })
+}
+
+func isShrunk(test string) bool {
+	_, ok := shrunk.Load(test)
+	return ok
+}
+
 // Start runs skein with arguments; the test's end kills it if it still runs.
 func Start(t *testing.T, args ...string) *Process {
 	t.Helper()
@@ -72,6 +89,9 @@ func StartProgram(t *testing.T, program string, args ...string) *Process {
 		// History must not depend on how full this machine's disk is. The flag overrides this.
 		p.Cmd.Env = append(p.Cmd.Environ(), "SKEIN_HISTORY_MIN_FREE=0")
 		p.Cmd.Env = append(p.Cmd.Env, "SKEIN_DISK_RESERVE=none") // Data directories may be in memory.
+	}
+	if test, _, _ := strings.Cut(t.Name(), "/"); isShrunk(test) || isShrunk(t.Name()) {
+		p.Cmd.Env = append(p.Cmd.Environ(), threshold.Variable+"=smallest")
 	}
 	out, err := p.Cmd.StdoutPipe()
 	if err != nil {

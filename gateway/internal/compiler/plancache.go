@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/sessionctx"
 	"skein/internal/base/lru"
+	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql"
 )
@@ -128,6 +129,7 @@ func (o *openPlan) stillGood(snap *cluster.Snapshot) bool {
 // Plan returns the job that runs a query with one parameter set. It uses a cached
 // plan unless the best plan depends on the values.
 func (c *Compiler) Plan(ctx context.Context, st *Statement, q *sql.Query, set []*planner.Literal) (*coordinator.Job, error) {
+	ctx = rules.With(ctx, st.Scope.Rules) // The cache keeps the plan under this scope.
 	snap := c.cluster.Current()
 	if st.version != snap.Version() || !st.Bound.Templatable() || st.reads.unversioned() {
 		return c.customJob(ctx, st, set)
@@ -206,4 +208,9 @@ func (c *Compiler) CacheStats() CacheStats {
 		Hits: c.plans.hits.Load(), Misses: c.plans.misses.Load(), Custom: c.plans.custom.Load(),
 		Evictions: statements.Evictions + templates.Evictions, Bytes: statements.Bytes + templates.Bytes,
 	}
+}
+
+// Without binds a statement again with one more rule off, bypassing the cache.
+func (c *Compiler) Without(ctx context.Context, st *Statement, r rules.Rule) (*Statement, error) {
+	return c.bind(ctx, st.Scope.Without(r), st.Text, st.version, st.declared)
 }

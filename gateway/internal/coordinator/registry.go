@@ -9,6 +9,7 @@ import (
 	"skein/gateway/auth"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
+	"skein/internal/base/rules"
 	"skein/sqlstate"
 )
 
@@ -95,9 +96,9 @@ func (q *Registry) remove(id string) {
 }
 
 // statementContext derives a context that ends on cancel or after the statement
-// timeout. The caller calls release when it is done.
+// timeout, and has the session's switches of rules. The caller calls release when it is done.
 func statementContext(parent context.Context, settings *session.Settings) (ctx context.Context, cancel context.CancelCauseFunc, release func()) {
-	ctx, cancel = context.WithCancelCause(parent)
+	ctx, cancel = context.WithCancelCause(rules.With(parent, settings.Rules))
 	stop := func() {}
 	if settings.Timeout > 0 {
 		ctx, stop = context.WithTimeoutCause(ctx, settings.Timeout, timedOut(settings))

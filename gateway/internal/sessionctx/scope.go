@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/session"
 	"skein/gateway/system"
+	"skein/internal/base/rules"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql"
@@ -29,6 +30,8 @@ type Scope struct {
 	Needs []privilege.Need
 	// ArrowTypes and NarrowOffsets are the session's settings.
 	ArrowTypes, NarrowOffsets bool
+	// Rules are the switches under which the statement is planned.
+	Rules rules.Switches
 	// path are the schemas, all of which exist, where names without one are looked
 	// for, after those of temporary and system tables.
 	path []string
@@ -67,6 +70,13 @@ func (c *Scope) WithArguments(values []*planner.Literal) *Scope {
 	return &out
 }
 
+// Without returns a copy with one more rule off.
+func (c *Scope) Without(r rules.Rule) *Scope {
+	out := *c
+	out.Rules, out.Key = c.Rules.Without(r), c.Key+"\x10"+r.String()
+	return &out
+}
+
 // Catalog returns the metadata of a snapshot as the scope sees it.
 func (c *Scope) Catalog(snap *cluster.Snapshot) *consensus.MetaSnapshot {
 	return c.preview.Apply(snap.Meta)
@@ -89,15 +99,15 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 	defaults := m.store.Defaults()
 	preview, changes := TransactionOf(ctx, found).Preview()
 	settings := m.SettingsOf(ctx, found)
-	rules, temporary := m.numericRules(settings), found != nil && found.Temporary()
-	if rules == catalog.SkeinNumerics && settings == defaults && !temporary {
+	numerics, temporary := m.numericRules(settings), found != nil && found.Temporary()
+	if numerics == catalog.SkeinNumerics && settings == defaults && !temporary {
 		if user == "" && role == privilege.System && preview == nil {
 			return m.plainScope, nil
 		}
 		return plainScope().of(user, role).with(preview, changes), nil
 	}
-	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets}
-	out.NumericRules = rules
+	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules}
+	out.NumericRules = numerics
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
 	}
@@ -136,6 +146,9 @@ func (c *Scope) cacheKey() string {
 	}
 	if c.NumericRules != catalog.SkeinNumerics {
 		parts = append(parts, "\x06"+c.NumericRules.String())
+	}
+	if c.Rules != (rules.Switches{}) {
+		parts = append(parts, "\x10"+c.Rules.String())
 	}
 	key := strings.Join(parts, "\x00")
 	if key == "\x00"+catalog.DefaultSchema+"\x00"+catalog.DefaultSchema {

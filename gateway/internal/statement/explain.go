@@ -42,6 +42,11 @@ func planExplain(ctx context.Context, e *Executor, q *Query, _ *bind.Explain, se
 		q.analyze = append(q.analyze, stmt)
 		return nil
 	}
+	if stmt.Rules {
+		names, err := explainRules(ctx, e, q.stmt, set)
+		q.lines = append(q.lines, names...)
+		return err
+	}
 	lines, err := explainPlan(ctx, e, stmt)
 	q.lines = append(q.lines, lines...)
 	return err

@@ -27,7 +27,10 @@ func (s Size) Int() int {
 	return s.usual
 }
 
-// Float is Int for comparisons with estimates.
+// Uint is Int for comparisons with estimates.
+func (s Size) Uint() uint64 { return uint64(s.Int()) }
+
+// Float is Int for comparisons with shares and costs.
 func (s Size) Float() float64 { return float64(s.Int()) }
 
 // Shrunk reports whether the thresholds are at their smallest.

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 )
 
@@ -177,14 +178,13 @@ func (e Estimate) Limit(limit, offset int64) Estimate {
 const (
 	mostGrainKeys = 1 << 10
 	mostGrainRows = 1 << 12
-	leastGrains   = 1 << 8 // for each partition
 )
 
 // Grain returns how many low bits of an integer column a partitioning hash may ignore
 // without causing skew. Ignoring them keeps neighbouring keys in one partition.
 func (e Estimate) Grain(column, partitions int) uint {
 	distinct := e.Columns[column].Distinct
-	keys := min(mostGrainKeys, SaturatingMul(mostGrainRows, distinct)/max(e.base, 1), min(distinct, e.Rows)/uint64(leastGrains*partitions))
+	keys := min(mostGrainKeys, SaturatingMul(mostGrainRows, distinct)/max(e.base, 1), min(distinct, e.Rows)/uint64(threshold.KeyRuns.Int()*partitions))
 	return uint(max(bits.Len64(keys), 1) - 1)
 }
 

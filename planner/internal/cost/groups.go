@@ -3,6 +3,7 @@ package cost
 import (
 	"math"
 
+	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 )
 
@@ -82,16 +83,14 @@ func (e Estimate) LowReduction(groupBy []int, producers int) bool {
 	return of*(1-math.Pow(1-1/of, n)) > n*hardlyLess
 }
 
-// Bounds of a column that spreads rows evenly by itself.
-const (
-	leastSpreadValues = 1 << 10 // for each partition
-	mostSpreadShare   = 0.25    // of a partition's rows that are NULL or have one value
-)
+// mostSpreadShare bounds the rows of a partition that are NULL or have one value, in a column
+// that spreads rows evenly by itself.
+const mostSpreadShare = 0.25
 
 // SpreadingColumn returns the position in columns of the one with the most values, if hashing
 // it alone spreads the rows evenly over the partitions.
 func (e Estimate) SpreadingColumn(columns []int, partitions int) (at int, ok bool) {
-	most, share := uint64(leastSpreadValues*partitions), mostSpreadShare/float64(partitions)
+	most, share := uint64(threshold.SpreadingValues.Int()*partitions), mostSpreadShare/float64(partitions)
 	for i, column := range columns {
 		c := &e.Columns[column]
 		skewed := c.NullFraction < 0 || c.NullFraction > share || len(c.frequent) > 0 && c.frequent[0].share > share

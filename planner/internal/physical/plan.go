@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 )
 
@@ -17,11 +18,11 @@ type ExchangeID uint32
 
 // Defaults of Options.
 const (
-	DefaultBroadcastThreshold = 8 << 20   // bytes of a small side that is broadcast
-	DefaultGatheredRows       = 1 << 16   // rows that the coordinator groups
-	DefaultMaxSpill           = 256 << 20 // spill bytes allowed per fragment
-	DefaultAwaitingRows       = 1 << 17   // rows whose producers wait for a join's keys
-	DefaultFrequentRows       = 1 << 16   // rows with one key that are spread
+	DefaultBroadcastThreshold = threshold.UsualBroadcastBytes // bytes of a small side that is broadcast
+	DefaultGatheredRows       = threshold.UsualGatheredRows   // rows that the coordinator groups
+	DefaultMaxSpill           = 256 << 20                     // spill bytes allowed per fragment
+	DefaultAwaitingRows       = threshold.UsualAwaitingRows   // rows whose producers wait for a join's keys
+	DefaultFrequentRows       = threshold.UsualFrequentRows   // rows with one key that are spread
 )
 
 // Assignment says where a fragment runs: on a replica of Tablet, on the coordinator

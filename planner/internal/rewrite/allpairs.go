@@ -6,13 +6,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
-
-// maxPairsPerRow is how many pairs per input row the keys of a join may leave to its
-// residual before a rewrite of that residual pays.
-const maxPairsPerRow = 16
 
 // pairAvoidance rewrites the joins that would test their residual on all pairs of rows.
 type pairAvoidance struct {
@@ -42,7 +40,7 @@ func avoidAllPairs(sizes *estimates, root logical.Node) logical.Node {
 
 func (a *pairAvoidance) node(n logical.Node) logical.Node {
 	j, ok := n.(*logical.Join)
-	if ok && needsOneRow(j) {
+	if ok && a.sizes.on(rules.ExistsOneRow) && needsOneRow(j) {
 		return logical.WithInputs(j, []logical.Node{j.Left, &logical.Limit{Input: j.Right, Limit: 1}})
 	}
 	if !ok || j.Residual == nil || j.Kind == logical.RightJoin || logical.IsVolatile(j.Residual) {
@@ -58,7 +56,7 @@ func (a *pairAvoidance) node(n logical.Node) logical.Node {
 		}
 		return ok
 	})
-	if keys == nil {
+	if keys == nil || !a.sizes.on(rules.ResidualKeys) {
 		return a.join(j)
 	}
 	for i, k := range keys {
@@ -77,12 +75,12 @@ func (a *pairAvoidance) join(j *logical.Join) logical.Node {
 	if j.Residual == nil {
 		return j
 	}
-	if onlyTests(j.Kind) {
+	if onlyTests(j.Kind) && a.sizes.on(rules.JoinExtremes) {
 		if out := joinWithExtremes(j); out != nil && a.manyPairs(j) {
 			return out
 		}
 	}
-	if x := expansionOf(j); x != nil && a.manyPairs(j) {
+	if x := expansionOf(j); x != nil && a.sizes.on(rules.JoinExpansion) && a.manyPairs(j) {
 		if out := a.expanded(j, x); out != nil {
 			return withNullability(out, logical.OutputFields(j))
 		}
@@ -107,17 +105,18 @@ func needsOneRow(j *logical.Join) bool {
 
 // manyPairs reports whether the keys of a join may leave far more pairs than it has rows.
 func (a *pairAvoidance) manyPairs(j *logical.Join) bool {
-	if len(j.On) == 0 {
+	most := threshold.PairsPerRow.Uint()
+	if len(j.On) == 0 || most == 0 {
 		return true
 	}
 	left, right := a.sizes.of(j.Left), a.sizes.of(j.Right)
-	if a.sizes.err != nil || right.Rows <= maxPairsPerRow {
+	if a.sizes.err != nil || right.Rows <= most {
 		return false
 	}
 	known := slices.ContainsFunc(j.On, func(k logical.JoinKey) bool {
 		return left.Columns[k.Left].Distinct > 0 || right.Columns[k.Right].Distinct > 0
 	})
-	return !known || left.InnerJoin(right, j.On, nil).Rows/maxPairsPerRow > cost.SaturatingAdd(left.Rows, right.Rows)
+	return !known || left.InnerJoin(right, j.On, nil).Rows/most > cost.SaturatingAdd(left.Rows, right.Rows)
 }
 
 // shared returns a node that yields the rows of n wherever it is read, or nil if there is none.

@@ -1,16 +1,29 @@
 package rewrite
 
 import (
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
 
-// inlineCommons merges common tables into what reads them where that costs
-// nothing: those that are read once, and those that merely read a table. What
-// nobody reads is dropped. A common table that the statement wants computed on
-// its own stays, and so does one with a volatile function that is read more than
-// once. With an estimator, joins that multiply rows are merged too.
-func inlineCommons(root logical.Node, estimator *cost.Estimator) logical.Node {
+// inlineAgain merges the common tables that the other rules have left with one reader or with
+// little work, and the joins that multiply rows.
+func inlineAgain(e *estimates, root logical.Node) logical.Node {
+	return inlineCommons(root, func(c *logical.Common, readers int) bool {
+		return e.inlinesFreely(c, readers) || e.on(rules.CopyJoinCTEs) && readers <= maxCopiedJoins && multipliesRows(e.estimator, c.Input)
+	})
+}
+
+// inlinesFreely reports whether merging a common table costs nothing: it is read once, or merely
+// reads a table. One with a volatile function that is read more than once stays.
+func (e *estimates) inlinesFreely(c *logical.Common, readers int) bool {
+	return e.on(rules.InlineCTEs) && (readers == 1 || cheap(c.Input))
+}
+
+// inlineCommons merges the common tables that merges accepts into what reads them. What nobody
+// reads is dropped. A common table that the statement wants computed on its own stays.
+func inlineCommons(root logical.Node, merges func(c *logical.Common, readers int) bool) logical.Node {
 	w, ok := root.(*logical.With)
 	if !ok {
 		return root
@@ -26,7 +39,7 @@ func inlineCommons(root logical.Node, estimator *cost.Estimator) logical.Node {
 		if n == 0 {
 			continue
 		}
-		if !c.Keep && (n == 1 || cheap(c.Input) || estimator != nil && n <= maxCopiedJoins && multipliesRows(estimator, c.Input)) {
+		if !c.Keep && merges(c, n) {
 			inlined[c.ID] = c.Input
 			each := make(map[logical.CommonID]int)
 			logical.CountCTERefs(c.Input, each)
@@ -109,11 +122,11 @@ func multipliesRows(estimator *cost.Estimator, n logical.Node) bool {
 		}
 		return n
 	})
-	if !plain || read < minRewrittenRows {
+	if !plain || !large(read) {
 		return false
 	}
 	est, err := estimator.Estimate(n)
-	return err == nil && est.Rows/2 >= read
+	return err == nil && reduces(est.Rows, read, threshold.Reduction)
 }
 
 // throughWith pushes conditions into Main, and into a common table what each of
@@ -129,7 +142,7 @@ func (p *pushdown) throughWith(n *logical.With, conds []logical.Expr) (logical.N
 	out.Commons = make([]*logical.Common, len(n.Commons))
 	for i := len(n.Commons) - 1; i >= 0; i-- {
 		c := *n.Commons[i]
-		implied, _ := partition(wanted[c.ID].conds(&c), func(e logical.Expr) bool { return p.grow(logical.ExprSize(e)) })
+		implied, _ := partition(wanted[c.ID].conds(&c), func(e logical.Expr) bool { return p.on(rules.FilterIntoCTE) && p.grow(logical.ExprSize(e)) })
 		if c.Input, err = p.push(c.Input, implied); err != nil {
 			return nil, err
 		}

@@ -6,18 +6,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/aggregate"
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 )
 
 // Eager aggregation, as in Yan and Larson, "Eager Aggregation and Lazy Aggregation" (VLDB
 // 1995): an aggregate over a join first computes partial states on the input that has its
 // arguments. The join and the aggregate then see one row per group of that input.
-const (
-	// The joined rows must exceed the groups by one of these factors. The lower one applies
-	// if the join adds text to the group keys, which is costly to copy and to compare.
-	eagerReduction     = 16
-	eagerTextReduction = 3
-)
 
 // aggregateEagerly applies eager aggregation where the estimates favour it: to
 // aggregates, and to the right input of a join that only asks for a match.
@@ -25,7 +21,7 @@ func aggregateEagerly(e *estimates, root logical.Node) logical.Node {
 	return logical.MapNodes(root, func(n logical.Node) logical.Node {
 		switch n := n.(type) {
 		case *logical.Aggregate:
-			if len(n.Calls) == 0 && len(n.GroupBy) > 0 && distinctIn(n.Input, n.GroupBy) {
+			if e.on(rules.RedundantDistinct) && len(n.Calls) == 0 && len(n.GroupBy) > 0 && distinctIn(n.Input, n.GroupBy) {
 				return logical.SelectColumns(n.Input, n.GroupBy)
 			}
 			return eager(e, n)
@@ -59,12 +55,12 @@ func withFewerKeys(e *estimates, j *logical.Join) logical.Node {
 func eager(e *estimates, a *logical.Aggregate) *logical.Aggregate {
 	in, inputs := underProjection(a.Input)
 	join, ok := in.(*logical.Join)
-	if !ok || join.Kind != logical.InnerJoin && join.Kind != logical.CrossJoin || len(a.GroupBy) == 0 ||
+	if !ok || !e.on(rules.EagerAggregation) || join.Kind != logical.InnerJoin && join.Kind != logical.CrossJoin || len(a.GroupBy) == 0 ||
 		slices.ContainsFunc(slices.Concat(logical.NodeExprs(a.Input), logical.NodeExprs(join)), logical.IsVolatile) {
 		return a
 	}
 	joined := e.rows(join)
-	if joined < minRewrittenRows {
+	if !large(joined) {
 		return a
 	}
 	out := a
@@ -73,11 +69,11 @@ func eager(e *estimates, a *logical.Aggregate) *logical.Aggregate {
 		if s == nil {
 			continue
 		}
-		text, rows, reduction := addsText(a, inputs, s), e.rows(s.lower.Input), uint64(eagerReduction)
+		text, rows, reduction := addsText(a, inputs, s), e.rows(s.lower.Input), threshold.EagerReduction
 		if text {
-			reduction = eagerTextReduction
+			reduction = threshold.EagerTextReduction
 		}
-		if e.rows(s.lower) <= min(joined, rows)/reduction {
+		if reduces(min(joined, rows), e.rows(s.lower), reduction) {
 			return s.finish(eager(e, s.lower))
 		}
 		// Estimates do not see that keys are correlated. A partial aggregate costs little if

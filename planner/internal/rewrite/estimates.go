@@ -4,18 +4,17 @@ import (
 	"cmp"
 	"context"
 
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
-
-// minRewrittenRows is the fewest rows for which a rule that depends on estimates applies.
-// Below it, no rule saves a noticeable time.
-const minRewrittenRows = 1 << 16
 
 // estimates serves rules that cannot return an error. After an error, all estimates are 0.
 type estimates struct {
 	ctx       context.Context
 	estimator *cost.Estimator
+	on        func(rules.Rule) bool
 	err       error
 }
 
@@ -41,6 +40,14 @@ func (e *estimates) scanned(n logical.Node) uint64 {
 		rows = cost.SaturatingAdd(rows, e.scanned(in))
 	}
 	return rows
+}
+
+// large reports whether so many rows are worth a rule that depends on estimates.
+func large(rows uint64) bool { return rows >= threshold.RewrittenRows.Uint() }
+
+// reduces reports whether to is smaller than from by at least a factor.
+func reduces(from, to uint64, factor threshold.Size) bool {
+	return cost.SaturatingMul(to, factor.Uint()) <= from
 }
 
 func unfiltered(n *logical.Scan) *logical.Scan {

@@ -16,13 +16,13 @@ import (
 // primary key does the columns of its table and, over joins on keys, those of
 // other tables; the others are carried along as any value of the group. Keys
 // are then narrow, and equal rows are found by hashing and comparing less.
-func reduceGroupKeys(ctx context.Context, root logical.Node) logical.Node {
+func reduceGroupKeys(e *estimates, root logical.Node) logical.Node {
 	return logical.MapNodes(root, func(n logical.Node) logical.Node {
 		a, ok := n.(*logical.Aggregate)
-		if !ok || a.Partial || len(a.GroupBy) < 2 || ctx.Err() != nil {
+		if !ok || a.Partial || len(a.GroupBy) < 2 || e.ctx.Err() != nil {
 			return n
 		}
-		return reducedGroup(ctx, a)
+		return reducedGroup(e.ctx, a)
 	})
 }
 

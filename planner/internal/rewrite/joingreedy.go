@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"skein/internal/base/rules"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
@@ -139,6 +140,9 @@ func (g *greedyOrder) rank(a, b *component, residual []logical.Expr) pairRank {
 		on[i] = logical.JoinKey{Left: len(left.Columns), Right: len(right.Columns)}
 		left.Columns = append(left.Columns, a.est.Columns[k.Left])
 		right.Columns = append(right.Columns, b.est.Columns[k.Right])
+	}
+	if !g.region.switches.On(rules.JoinOrder) { // Of the connected pairs, the first as written comes next.
+		return pairRank{link: rank.link}
 	}
 	rank.rows = left.InnerJoin(right, on, cond).Rows
 	return rank

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
@@ -14,10 +15,11 @@ import (
 // ("leaves") and every condition on them, over global columns, which number
 // the leaves' outputs one after another.
 type joinRegion struct {
-	leaves  []*leaf
-	columns []globalColumn
-	conds   []logical.Expr // over global columns
-	classes *columnClasses
+	switches rules.Switches
+	leaves   []*leaf
+	columns  []globalColumn
+	conds    []logical.Expr // over global columns
+	classes  *columnClasses
 	// rechecks raise, above all joins, the errors that conditions below have tolerated.
 	rechecks []logical.Expr
 }
@@ -41,16 +43,18 @@ type globalColumn struct {
 
 // throughJoins pushes conditions into a tree of joins and orders it.
 func (p *pushdown) throughJoins(n *logical.Join, conds []logical.Expr) (logical.Node, error) {
-	r := &joinRegion{}
+	r := &joinRegion{switches: rules.From(p.ctx)}
 	out := r.collect(n)
 	for _, c := range conds {
 		r.conds = append(r.conds, logical.Substitute(c, out))
 	}
-	r.conds = normalized(r.conds, func(e logical.Expr) bool { return len(r.leavesOf(e)) > 1 })
+	r.conds = p.normalized(r.conds, func(e logical.Expr) bool { return len(r.leavesOf(e)) > 1 })
 	if neverTrue(r.conds) {
 		return emptyOf(n), nil
 	}
-	r, out = r.delayFragileKeys(out)
+	if p.on(rules.LateJoinKeys) {
+		r, out = r.delayFragileKeys(out)
+	}
 	top := r.distributeConditions()
 	if err := r.planLeaves(p); err != nil {
 		return nil, err
@@ -195,6 +199,7 @@ func (r *joinRegion) local(e logical.Expr) logical.Expr {
 // It returns the others, which joins and the region's top have to check.
 func (r *joinRegion) distributeConditions() []logical.Expr {
 	r.classes = newColumnClasses()
+	implies := r.switches.On(rules.ImpliedConditions)
 	var rest []logical.Expr
 	for _, c := range r.conds {
 		if logical.IsVolatile(c) || !logical.HasColumns(c) {
@@ -219,11 +224,17 @@ func (r *joinRegion) distributeConditions() []logical.Expr {
 			continue
 		}
 		rest = append(rest, c)
-		r.implyFromOr(c)
+		if implies {
+			r.implyFromOr(c)
+		}
 	}
-	r.shareConstants()
+	if implies {
+		r.shareConstants()
+	}
 	r.equateWithinLeaves()
-	r.rejectFilledKeys()
+	if r.switches.On(rules.SimplifyOuterJoins) {
+		r.rejectFilledKeys()
+	}
 	return rest
 }
 

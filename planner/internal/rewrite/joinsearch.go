@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"slices"
 
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
@@ -14,11 +16,6 @@ type leafSet uint64
 func (s leafSet) single() bool            { return bits.OnesCount64(uint64(s)) == 1 }
 func (s leafSet) first() int              { return bits.TrailingZeros64(uint64(s)) }
 func (s leafSet) overlaps(t leafSet) bool { return s&t != 0 }
-
-// maxSearchedLeaves bounds how many leaves that keys connect are ordered by
-// exhaustive search: there are up to 2^n sets of n leaves and 3^n/2 ways to make
-// one of two others. Larger regions are ordered greedily.
-const maxSearchedLeaves = 10
 
 // joinSearch finds the cheapest tree, bushy ones among them, of joins that keys
 // connect: dynamic programming over the connected sets of leaves, as in Moerkotte
@@ -46,7 +43,7 @@ type searched struct {
 func (r *joinRegion) search(parts []*component, conds []logical.Expr) ([]*component, []logical.Expr) {
 	var out []*component
 	for _, group := range r.connected(parts) {
-		if len(group) < 3 || len(group) > maxSearchedLeaves {
+		if len(group) < 3 || len(group) > threshold.SearchedJoinInputs.Int() || !r.switches.On(rules.JoinOrder) || !r.switches.On(rules.JoinSearch) {
 			out = append(out, group...)
 			continue
 		}

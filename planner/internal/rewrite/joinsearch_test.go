@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/explain"
 	"skein/planner/internal/logical"
@@ -168,7 +169,7 @@ func TestJoinSearchFindsBushyTrees(t *testing.T) {
 // BenchmarkJoinSearch plans joins of as many tables as are searched, all
 // connected with all, in a chain, and around one, and of one table more.
 func BenchmarkJoinSearch(b *testing.B) {
-	for _, n := range []int{maxSearchedLeaves, maxSearchedLeaves + 1} {
+	for _, n := range []int{threshold.SearchedJoinInputs.Int(), threshold.SearchedJoinInputs.Int() + 1} {
 		rows := make([]uint64, n)
 		for i := range rows {
 			rows[i] = uint64(i+1) * 1000

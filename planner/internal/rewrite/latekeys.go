@@ -78,7 +78,7 @@ func (r *joinRegion) linkedTo(start, without int) []int {
 // merge returns the region in which the cross join of some leaves is one leaf, and the new
 // number of each global column. Pushing its conditions into that leaf orders its joins.
 func (r *joinRegion) merge(group []int) (*joinRegion, []int) {
-	out, position, next := &joinRegion{}, make([]int, len(r.columns)), 0
+	out, position, next := &joinRegion{switches: r.switches}, make([]int, len(r.columns)), 0
 	add := func(leaves ...int) {
 		var n logical.Node
 		for _, i := range leaves {

@@ -3,6 +3,7 @@ package rewrite
 import (
 	"slices"
 
+	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 )
 
@@ -46,7 +47,7 @@ func liftAbove(e *estimates, join *logical.Join) logical.Node {
 		}
 		left := joinedBeforeFragile(inner)
 		if left == nil {
-			if rows := e.rows(outer.Left); rows < minRewrittenRows || e.rows(inner) > rows/2 {
+			if rows := e.rows(outer.Left); !large(rows) || !reduces(rows, e.rows(inner), threshold.Reduction) {
 				continue
 			}
 			left = liftAbove(e, inner)

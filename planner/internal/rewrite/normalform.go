@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/rules"
 	"skein/planner/internal/logical"
 )
 
@@ -13,10 +14,10 @@ import (
 // comparisons and vanish. As in all of simplify, a result of NULL counts as false.
 
 // normalized simplifies conds, and puts those into normal form that relate several inputs.
-func normalized(conds []logical.Expr, relates func(logical.Expr) bool) []logical.Expr {
-	conds, changed := simplify(conds), false
+func (p *pushdown) normalized(conds []logical.Expr, relates func(logical.Expr) bool) []logical.Expr {
+	conds, changed := p.simplify(conds), false
 	for i, c := range conds {
-		if !relates(c) || logical.IsVolatile(c) || wrapsFragileKey(c) {
+		if !p.on(rules.NormalForm) || !relates(c) || logical.IsVolatile(c) || wrapsFragileKey(c) {
 			continue
 		}
 		if normal := (outcome{value: true}).of(c); !logical.EqualExpr(normal, c) {
@@ -24,7 +25,7 @@ func normalized(conds []logical.Expr, relates func(logical.Expr) bool) []logical
 		}
 	}
 	if changed {
-		return simplify(conds)
+		return p.simplify(conds)
 	}
 	return conds
 }

@@ -1,11 +1,14 @@
 package rewrite
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
@@ -28,14 +31,18 @@ func Optimize(root logical.Node, metadata logical.Metadata) (logical.Node, error
 }
 
 // OptimizeContext is Optimize with cancellation: it returns the error of a
-// context that has ended.
+// context that has ended. It leaves out the rules that the context turns off.
 func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Metadata) (logical.Node, error) {
 	before, err := logical.Validate(root, true)
 	if err != nil {
 		return nil, err
 	}
-	estimator := cost.NewEstimator(metadata)
-	n := postponeFailures(splitDistinct(inlineCommons(root, nil)))
+	estimator, on := cost.NewEstimator(metadata), rules.From(ctx).On
+	sizes := &estimates{ctx: ctx, estimator: estimator, on: on}
+	n, err := sizes.apply(inlineCommons(root, sizes.inlinesFreely), beforePushdown)
+	if err != nil {
+		return nil, err
+	}
 	size, err := planSize(n)
 	if err != nil {
 		return nil, err
@@ -46,28 +53,60 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 	if n, err = newPushdown(ctx, estimator, size).push(n, nil); err != nil {
 		return nil, err
 	}
-	sizes := &estimates{ctx: ctx, estimator: estimator}
-	for _, rewrite := range []func(*estimates, logical.Node) logical.Node{mergeTotals, liftOuterJoins, aggregatePartitions, aggregateEagerly, avoidAllPairs} {
-		if n = rewrite(sizes, n); sizes.err != nil {
-			return nil, sizes.err
-		}
-	}
-	inline := func(n logical.Node) logical.Node { return inlineCommons(n, estimator) }
-	reduceKeys := func(n logical.Node) logical.Node { return reduceGroupKeys(ctx, n) }
-	for _, rewrite := range []func(logical.Node) logical.Node{pushLimits, collapseEmpty, inline, reduceKeys, pruneColumns, shareSubexpressions} {
-		n = rewrite(n)
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
+	if n, err = sizes.apply(n, afterPushdown); err != nil {
+		return nil, err
 	}
 	if err := checkColumns(n); err != nil {
 		return nil, err
 	}
-	if n, err = shareEqual(ctx, estimator, n); err != nil {
-		return nil, err
+	if on(rules.ShareSubplans) {
+		if n, err = shareEqual(ctx, estimator, n); err != nil {
+			return nil, err
+		}
 	}
 	if err := sameOutput(before, logical.OutputFields(n)); err != nil {
 		return nil, err
+	}
+	return n, nil
+}
+
+// pass rewrites a whole tree. One with several rules asks which of them are on.
+type pass struct {
+	rewrite func(*estimates, logical.Node) logical.Node
+	rules   []rules.Rule
+}
+
+// passOf is the pass of one rule that needs no estimates.
+func passOf(r rules.Rule, rewrite func(logical.Node) logical.Node) pass {
+	return pass{func(_ *estimates, n logical.Node) logical.Node { return rewrite(n) }, []rules.Rule{r}}
+}
+
+var (
+	beforePushdown = []pass{passOf(rules.SplitDistinct, splitDistinct), passOf(rules.PostponeErrors, postponeFailures)}
+	afterPushdown  = []pass{
+		{mergeTotals, []rules.Rule{rules.MergeTotals}},
+		{liftOuterJoins, []rules.Rule{rules.LiftOuterJoins}},
+		{aggregatePartitions, []rules.Rule{rules.WholePartitions}},
+		{aggregateEagerly, []rules.Rule{rules.RedundantDistinct, rules.EagerAggregation}},
+		{avoidAllPairs, []rules.Rule{rules.ExistsOneRow, rules.ResidualKeys, rules.JoinExtremes, rules.JoinExpansion}},
+		passOf(rules.LimitPushdown, pushLimits),
+		passOf(rules.CollapseEmpty, collapseEmpty),
+		{inlineAgain, []rules.Rule{rules.InlineCTEs, rules.CopyJoinCTEs}},
+		{reduceGroupKeys, []rules.Rule{rules.ReduceGroupKeys}},
+		passOf(rules.PruneColumns, pruneColumns),
+		passOf(rules.ShareSubexpressions, shareSubexpressions),
+	}
+)
+
+// apply runs the passes that have a rule which is on.
+func (e *estimates) apply(n logical.Node, passes []pass) (logical.Node, error) {
+	for _, p := range passes {
+		if slices.ContainsFunc(p.rules, e.on) {
+			n = p.rewrite(e, n)
+		}
+		if err := cmp.Or(e.err, e.ctx.Err()); err != nil {
+			return nil, err
+		}
 	}
 	return n, nil
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 )
 
@@ -19,15 +21,15 @@ func (p *pushdown) throughJoin(n *logical.Join, conds []logical.Expr) (logical.N
 		return p.push(mirrored(n), conds)
 	}
 	if !onlyTests(n.Kind) {
-		conds = normalized(conds, sidesOf(n).relates)
+		conds = p.normalized(conds, sidesOf(n).relates)
 	}
-	if simpler := simplerOuter(n, conds); simpler != nil {
+	if simpler := simplerOuter(n, conds); simpler != nil && p.on(rules.SimplifyOuterJoins) {
 		return p.push(simpler, conds)
 	}
-	if anti, rest := asAntiJoin(n, conds); anti != nil {
+	if anti, rest := asAntiJoin(n, conds); anti != nil && p.on(rules.LeftToAntiJoin) {
 		return p.push(anti, rest)
 	}
-	if sunk, rest := sinkScalar(n, conds); sunk != nil {
+	if sunk, rest := sinkScalar(n, conds); sunk != nil && p.on(rules.ScalarPushdown) {
 		return p.push(sunk, rest)
 	}
 	return p.throughOneSided(n, conds)
@@ -132,13 +134,14 @@ func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logic
 	width := logical.OutputWidth(n.Left)
 	total := width + logical.OutputWidth(n.Right)
 	keepsLeft := n.Kind == logical.LeftJoin || n.Kind == logical.SingleJoin || n.Kind == logical.MarkJoin
+	passes := n.Kind != logical.FullJoin && p.on(rules.FilterBelowJoin)
 	moved, kept := divide(conds, !keepsLeft, func(e logical.Expr) bool {
-		return n.Kind != logical.FullJoin && logical.HasColumns(e) && logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e)
+		return passes && logical.HasColumns(e) && logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e)
 	})
-	residual := normalized(logical.Conjuncts(n.Residual), sidesOf(n).relates)
+	residual := p.normalized(logical.Conjuncts(n.Residual), sidesOf(n).relates)
 	on := slices.Clone(n.On)
 	var rightConds []logical.Expr
-	if n.Kind != logical.FullJoin {
+	if passes {
 		own, rest := divide(residual, true, func(e logical.Expr) bool {
 			return logical.HasColumns(e) && logical.ColumnsWithin(e, width, total) && !logical.IsVolatile(e)
 		})
@@ -147,10 +150,12 @@ func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logic
 		}
 		residual = rest
 		for _, e := range moved {
-			rightConds = append(rightConds, impliedRight(n, e)...)
+			if p.on(rules.ImpliedConditions) {
+				rightConds = append(rightConds, impliedRight(n, e)...)
+			}
 		}
 	}
-	if n.Kind == logical.SemiJoin {
+	if n.Kind == logical.SemiJoin && passes {
 		own, rest := divide(residual, true, func(e logical.Expr) bool { return logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e) })
 		moved, residual = append(moved, own...), rest
 	}
@@ -216,7 +221,7 @@ func impliedRight(n *logical.Join, e logical.Expr) []logical.Expr {
 // joins above then see fewer. It also moves below a fragile key. It returns nil to
 // leave the join where it is.
 func (p *pushdown) sink(n *logical.Join, on []logical.JoinKey, residual, rightConds, leftConds []logical.Expr) (logical.Node, error) {
-	if len(residual) > 0 || len(on) == 0 {
+	if len(residual) > 0 || len(on) == 0 || !p.on(rules.SemiJoinPushdown) {
 		return nil, nil
 	}
 	columns := make([]int, len(on))
@@ -239,7 +244,7 @@ func (p *pushdown) sink(n *logical.Join, on []logical.JoinKey, residual, rightCo
 	if err != nil {
 		return nil, err
 	}
-	if after.Rows > before.Rows/2 && !hasFragileKey(n.Left) {
+	if !reduces(before.Rows, after.Rows, threshold.Reduction) && !hasFragileKey(n.Left) {
 		return nil, nil
 	}
 	return p.push(rebuild(sunk), leftConds)

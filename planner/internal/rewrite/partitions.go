@@ -42,7 +42,7 @@ func joinPartitions(e *estimates, top *logical.Window, conds []logical.Expr) log
 	width := logical.OutputWidth(base)
 	if !slices.ContainsFunc(stack, func(w *logical.Window) bool { return partitionCalls(w) != nil }) ||
 		slices.ContainsFunc(stack, func(w *logical.Window) bool { return slices.Max(windowColumns(w)) >= width }) ||
-		!repeatable(base) || e.rows(base) < minRewrittenRows {
+		!repeatable(base) || !large(e.rows(base)) {
 		return nil
 	}
 	// The other windows see all rows, so they stay below the joins.

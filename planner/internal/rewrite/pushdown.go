@@ -3,6 +3,7 @@ package rewrite
 import (
 	"context"
 
+	"skein/internal/base/rules"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
@@ -20,6 +21,7 @@ const (
 type pushdown struct {
 	ctx       context.Context
 	estimator *cost.Estimator
+	on        func(rules.Rule) bool
 	// budget is how many terms conditions may still gain by inlining and copying.
 	// A condition that exceeds it stays where it is.
 	budget int
@@ -27,7 +29,7 @@ type pushdown struct {
 
 // newPushdown prepares the pushdown for a tree of the given planSize.
 func newPushdown(ctx context.Context, estimator *cost.Estimator, size int) *pushdown {
-	return &pushdown{ctx: ctx, estimator: estimator, budget: minGrowthBudget + 8*size}
+	return &pushdown{ctx: ctx, estimator: estimator, on: rules.From(ctx).On, budget: minGrowthBudget + 8*size}
 }
 
 // grow takes terms from the budget and reports whether it had enough.
@@ -44,13 +46,20 @@ func (p *pushdown) push(n logical.Node, conds []logical.Expr) (logical.Node, err
 	if err := p.ctx.Err(); err != nil {
 		return nil, err
 	}
-	conds = simplify(conds)
+	conds = p.simplify(conds)
 	if neverTrue(conds) {
 		return emptyOf(n), nil
 	}
+	if r, ok := filterRule(n); ok && len(conds) > 0 && !p.on(r) {
+		in, err := p.push(n, nil)
+		if err != nil {
+			return nil, err
+		}
+		return filterBy(in, conds), nil
+	}
 	switch n := n.(type) {
 	case *logical.Scan:
-		return pushIntoScan(n, conds), nil
+		return p.intoScan(n, conds), nil
 	case *logical.Filter:
 		return p.throughFilter(n, conds)
 	case *logical.Project:
@@ -94,6 +103,35 @@ func (p *pushdown) push(n logical.Node, conds []logical.Expr) (logical.Node, err
 	return filterBy(n, conds), err
 }
 
+// filterRule returns the rule that lets conditions pass a node with one kind of pushdown.
+func filterRule(n logical.Node) (rules.Rule, bool) {
+	switch n.(type) {
+	case *logical.Scan:
+		return rules.FilterIntoScan, true
+	case *logical.Project:
+		return rules.FilterBelowProjection, true
+	case *logical.Aggregate:
+		return rules.FilterBelowAggregate, true
+	case *logical.Union:
+		return rules.FilterBelowUnion, true
+	case *logical.Window:
+		return rules.FilterBelowWindow, true
+	case *logical.Sort, *logical.Limit:
+		return rules.FilterBelowSort, true
+	case *logical.Unnest:
+		return rules.FilterBelowUnnest, true
+	}
+	return 0, false
+}
+
+// simplify splits conditions at ANDs, and simplifies them.
+func (p *pushdown) simplify(conds []logical.Expr) []logical.Expr {
+	if p.on(rules.SimplifyConditions) {
+		return simplify(conds)
+	}
+	return logical.Conjuncts(logical.And(conds...))
+}
+
 // around pushes moved below n and filters n by kept.
 func (p *pushdown) around(n, input logical.Node, moved, kept []logical.Expr) (logical.Node, error) {
 	in, err := p.push(input, moved)
@@ -103,9 +141,9 @@ func (p *pushdown) around(n, input logical.Node, moved, kept []logical.Expr) (lo
 	return filterBy(logical.WithInput(n, in), kept), nil
 }
 
-func pushIntoScan(n *logical.Scan, conds []logical.Expr) logical.Node {
+func (p *pushdown) intoScan(n *logical.Scan, conds []logical.Expr) logical.Node {
 	if n.Filter != nil {
-		conds = simplify(append([]logical.Expr{n.Filter}, conds...))
+		conds = p.simplify(append([]logical.Expr{n.Filter}, conds...))
 	}
 	switch {
 	case neverTrue(conds):
@@ -119,7 +157,7 @@ func pushIntoScan(n *logical.Scan, conds []logical.Expr) logical.Node {
 // throughFilter dissolves a filter into conditions on its input; what is
 // volatile stays, evaluated once per row that the others let through.
 func (p *pushdown) throughFilter(n *logical.Filter, conds []logical.Expr) (logical.Node, error) {
-	moved, kept := divide(simplify(append(logical.Conjuncts(n.Predicate), conds...)), false, func(e logical.Expr) bool { return !logical.IsVolatile(e) })
+	moved, kept := divide(p.simplify(append(logical.Conjuncts(n.Predicate), conds...)), false, func(e logical.Expr) bool { return !logical.IsVolatile(e) })
 	in, err := p.push(n.Input, moved)
 	if err != nil {
 		return nil, err
@@ -158,7 +196,7 @@ func (p *pushdown) throughAggregate(n *logical.Aggregate, conds []logical.Expr) 
 	moved, kept := divide(conds, false, onGroups)
 	for _, e := range kept {
 		implied := impliedByOr(e, func(x logical.Expr) bool { return onGroups(x) && !logical.CanFail(x) })
-		if implied != nil && p.grow(logical.ExprSize(implied)) {
+		if implied != nil && p.on(rules.ImpliedConditions) && p.grow(logical.ExprSize(implied)) {
 			moved = append(moved, implied)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
@@ -123,10 +124,6 @@ func (s *sharing) replaceBelow(n logical.Node) (logical.Node, error) {
 	return logical.WithInputs(n, built), nil
 }
 
-// minSharedRead is how much a subtree reads, at least, for sharing it to be worth
-// an exchange of its own.
-const minSharedRead = 4 << 20
-
 // pays reports whether keeping a subtree's rows beats computing them twice:
 // what it reads is not little, and at least twice what it yields.
 func (s *sharing) pays(n logical.Node) (bool, error) {
@@ -135,8 +132,8 @@ func (s *sharing) pays(n logical.Node) (bool, error) {
 		return false, err
 	}
 	_, groups := n.(*logical.Aggregate)
-	read, err := s.read(n, groups && est.Rows < minRewrittenRows)
-	return read >= minSharedRead && est.Bytes <= read/2, err
+	read, err := s.read(n, groups && !large(est.Rows))
+	return read >= threshold.SharedBytes.Uint() && reduces(read, est.Bytes, threshold.Reduction), err
 }
 
 // read is how many bytes a subtree takes from tables. With all, it includes the rows that

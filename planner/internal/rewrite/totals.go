@@ -54,7 +54,7 @@ func mergeTotals(sizes *estimates, root logical.Node) logical.Node {
 	collect(w.Main)
 	out, next := &logical.With{Commons: slices.Clone(w.Commons)}, nextCommonID(root)
 	for _, m := range all {
-		if len(m.members) > 1 && sizes.scanned(m.input) >= minRewrittenRows {
+		if len(m.members) > 1 && large(sizes.scanned(m.input)) {
 			m.merge(next)
 			sizes.estimator.SetCTE(next, sizes.of(m.common.Input))
 			out.Commons, next = append(out.Commons, m.common), next+1

@@ -3,12 +3,13 @@ package rewrite
 import (
 	"slices"
 
+	"skein/internal/base/rules"
 	"skein/planner/internal/logical"
 )
 
 // throughUnnest pushes conditions on the columns that pass through.
 func (p *pushdown) throughUnnest(n *logical.Unnest, conds []logical.Expr) (logical.Node, error) {
-	if joined := joinAfterUnnest(n, conds); joined != nil {
+	if joined := joinAfterUnnest(n, conds); joined != nil && p.on(rules.JoinAfterUnnest) {
 		return p.push(joined, conds)
 	}
 	passed := n.Passed()

@@ -17,6 +17,8 @@ import (
 	"github.com/knadh/koanf/providers/posflag"
 	"github.com/knadh/koanf/v2"
 	"github.com/spf13/pflag"
+
+	"skein/internal/base/threshold"
 )
 
 const envPrefix = "SKEIN_"
@@ -198,7 +200,7 @@ func load(fs *pflag.FlagSet, environ []string, out any) (unknown []string, err e
 			if slices.Contains(known, key) {
 				return key, value
 			}
-			if key != FileFlag && !slices.Contains(clientVariables, key) {
+			if key != FileFlag && name != threshold.Variable && !slices.Contains(clientVariables, key) {
 				unknown = append(unknown, name)
 			}
 			return "", nil

@@ -1,0 +1,46 @@
+package statement
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"skein/gateway/internal/compiler"
+	"skein/internal/base/rules"
+	"skein/planner"
+	"skein/sql/bind"
+)
+
+// explainRules names the rules without which the statement of an EXPLAIN has another plan, or none.
+func explainRules(ctx context.Context, e *Executor, st *compiler.Statement, set []*planner.Literal) ([]string, error) {
+	now := time.Now()
+	draw := func(ctx context.Context, st *compiler.Statement) ([]string, error) {
+		bound, err := st.Bound.At(now).Substitute(set)
+		if err != nil {
+			return nil, err
+		}
+		return explainPlan(ctx, e, &bind.Explain{Statement: bound.Statement.(*bind.Explain).Statement, Verbose: true})
+	}
+	usual, err := draw(ctx, st)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, r := range rules.All() {
+		var lines []string
+		bound, err := st, error(nil)
+		if r.OfBinder() {
+			bound, err = e.compiler.Without(ctx, st, r)
+		}
+		if err == nil {
+			lines, err = draw(rules.With(ctx, rules.From(ctx).Without(r)), bound)
+		}
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		if err != nil || !slices.Equal(lines, usual) {
+			names = append(names, r.String())
+		}
+	}
+	return names, nil
+}

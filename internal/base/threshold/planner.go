@@ -1,0 +1,73 @@
+package threshold
+
+// The usual values of the thresholds that the planner exports as constants.
+const (
+	UsualBroadcastBytes = 8 << 20
+	UsualGatheredRows   = 1 << 16
+	UsualAwaitingRows   = 1 << 17
+	UsualFrequentRows   = 1 << 16
+)
+
+// The thresholds of the optimizer. At their smallest, a rule applies wherever it is legal.
+var (
+	// RewrittenRows is the fewest rows for which a rule that depends on estimates applies.
+	// Below it, no rule saves a noticeable time.
+	RewrittenRows = Size{1 << 16, 0}
+	// Reduction is the factor by which a join must shrink its input to move below another one.
+	// It is also the factor between what a CTE or a subplan reads and yields, to be copied or shared.
+	Reduction = Size{2, 0}
+	// EagerReduction is the factor by which joined rows must exceed their groups for eager aggregation.
+	EagerReduction = Size{16, 0}
+	// EagerTextReduction replaces it if the join adds text to the group keys, which is costly to copy and to compare.
+	EagerTextReduction = Size{3, 0}
+	// PairsPerRow is how many pairs per input row the keys of a join may leave to its residual
+	// before a rewrite of that residual pays.
+	PairsPerRow = Size{16, 0}
+	// SharedBytes is how much a subplan must read for sharing it to be worth an exchange.
+	SharedBytes = Size{4 << 20, 0}
+	// SearchedJoinInputs is the most inputs that an exhaustive search orders. There are up to 2^n
+	// sets of n inputs, and 3^n/2 ways to make one of two others.
+	SearchedJoinInputs = Size{10, 3}
+	// CachedBuildRows is the most rows of a build side that cost no more than their bytes.
+	CachedBuildRows = Size{1 << 14, 0}
+)
+
+// The thresholds of distributed plans.
+var (
+	// BroadcastBytes, GatheredRows, AwaitingRows and FrequentRows are the defaults of planner.Options.
+	BroadcastBytes = Size{UsualBroadcastBytes, 1}
+	GatheredRows   = Size{UsualGatheredRows, 1}
+	AwaitingRows   = Size{UsualAwaitingRows, 1}
+	FrequentRows   = Size{UsualFrequentRows, 1}
+	// AwaitedSelectivity is the factor by which a join must shrink its probe side for that side to wait for its keys.
+	AwaitedSelectivity = Size{4, 0}
+	// RepartitionedRows is the fewest rows of a side for which a repartition replaces its broadcast.
+	RepartitionedRows = Size{1 << 14, 0}
+	// UncachedRows is the size of a hash table from which a row costs more to insert than to send.
+	UncachedRows = Size{1 << 17, 0}
+	// PulledRows is the most rows that move to the coordinator for a join without keys, however
+	// well they are compressed. No runtime filter can drop them on the way.
+	PulledRows = Size{1 << 16, 0}
+	// ShuffleBytes is the fixed cost of a shuffle, which sends many small messages. It makes a
+	// broadcast cheaper for a small input.
+	ShuffleBytes = Size{128 << 10, 0}
+	// SpreadingValues is the fewest values per partition of a group key that is hashed alone.
+	SpreadingValues = Size{1 << 10, 0}
+	// KeyRuns is the fewest runs of neighbouring keys per partition that a repartition keeps together.
+	KeyRuns = Size{1 << 8, 1}
+	// RefilledRows is the largest k of a top-k with refill, whose coordinator keeps the candidates.
+	// Above it, sorted streams are merged.
+	RefilledRows = Size{1 << 20, 8}
+	// UnaskedRows is the most rows that one of several producers of a top-k sends before a refill.
+	UnaskedRows = Size{1 << 20, 1}
+	// CoalescedRows is the size of a table that one worker scans in about a millisecond.
+	CoalescedRows = Size{1 << 17, 4}
+	// PackedBranches and UnpackedFragments: a plan with at least so many branches of unions, and
+	// with more fragments than that, is packed.
+	PackedBranches    = Size{32, 3}
+	UnpackedFragments = Size{512, 0}
+	// PackedOperators is the size at which a packed fragment takes no further branch.
+	PackedOperators = Size{512, 4}
+	// WriteExchanges bounds the exchanges between a query and the tablets that it writes.
+	WriteExchanges = Size{1024, 1}
+)
