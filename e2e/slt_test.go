@@ -24,17 +24,19 @@ import (
 func TestSLT(t *testing.T) {
 	t.Parallel()
 	if address := os.Getenv("SKEIN_ADDR"); address != "" {
-		forEachSuite(t, func(t *testing.T, _ string, records []slt.Record) { checkRecords(t, harness.Dial(t, address), records) })
+		forEachSuite(t, func(t *testing.T, _ string, records []slt.Record) {
+			checkRecords(t, harness.Dial(t, address), records, checkOnce)
+		})
 		return
 	}
-	runSuites(t, func(t *testing.T) string { return harness.StartDev(t, ":memory:").Flight }, slices.Clone)
+	runSuites(t, startSuiteDev, slices.Clone, checkOnce)
 }
 
 // ownServer marks a suite that changes roles or cluster settings, and so cannot share its server.
 const ownServer = "# own server"
 
 // runSuites runs the suites one after the other on one server, which is emptied after each.
-func runSuites(t *testing.T, start func(*testing.T) (address string), adapt func([]slt.Record) []slt.Record) {
+func runSuites(t *testing.T, start func(*testing.T) (address string), adapt func([]slt.Record) []slt.Record, check recordCheck) {
 	shared := start(t)
 	forEachSuite(t, func(t *testing.T, text string, records []slt.Record) {
 		address := shared
@@ -43,7 +45,7 @@ func runSuites(t *testing.T, start func(*testing.T) (address string), adapt func
 		} else {
 			t.Cleanup(func() { dropEverything(t, harness.Dial(t, shared)) }) // after the suite's session has ended
 		}
-		checkRecords(t, harness.Dial(t, address), adapt(records))
+		checkRecords(t, harness.Dial(t, address), adapt(records), check)
 	})
 }
 
@@ -102,25 +104,36 @@ func withTablets(sql string) string {
 func TestSLTOnCluster(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	start := func(t *testing.T) string {
-		cluster, _ := harness.StartFaultyCluster(t)
-		harness.AwaitNodes(t, harness.Dial(t, cluster.Flight), harness.Workers)
-		return cluster.Flight
+	runSuites(t, startSuiteCluster, inTablets, checkOnce)
+}
+
+func startSuiteCluster(t *testing.T) (address string) {
+	cluster, _ := harness.StartFaultyCluster(t)
+	harness.AwaitNodes(t, harness.Dial(t, cluster.Flight), harness.Workers)
+	return cluster.Flight
+}
+
+// inTablets adapts a suite to tables of several tablets.
+func inTablets(records []slt.Record) []slt.Record {
+	records = slices.DeleteFunc(records, func(r slt.Record) bool { return r.Kind == slt.Query && strings.Contains(r.SQL, oneTablet) })
+	for i, r := range records {
+		records[i].SQL = withTablets(r.SQL)
+		records[i].Sort = r.Sort || !orderBy.MatchString(r.SQL)
 	}
-	runSuites(t, start, func(records []slt.Record) []slt.Record {
-		records = slices.DeleteFunc(records, func(r slt.Record) bool { return r.Kind == slt.Query && strings.Contains(r.SQL, oneTablet) })
-		for i, r := range records {
-			records[i].SQL = withTablets(r.SQL)
-			records[i].Sort = r.Sort || !orderBy.MatchString(r.SQL)
-		}
-		return records
-	})
+	return records
 }
 
 // remember ends a query of one value, such as a time. Later records of the suite have it as '@NAME'.
 const remember = " -- remember "
 
-func checkRecords(t *testing.T, c *client.Client, records []slt.Record) {
+// recordCheck runs a record, and returns what is wrong with the answer.
+type recordCheck func(context.Context, *client.Client, slt.Record) error
+
+func checkOnce(ctx context.Context, c *client.Client, r slt.Record) error {
+	return r.Check(ctx, flightDatabase{c})
+}
+
+func checkRecords(t *testing.T, c *client.Client, records []slt.Record, check recordCheck) {
 	var values []string
 	for _, r := range records {
 		if values != nil {
@@ -132,7 +145,7 @@ func checkRecords(t *testing.T, c *client.Client, records []slt.Record) {
 			values = append(values, "'@"+name+"'", "'"+rows[0]+"'")
 			continue
 		}
-		if err := r.Check(harness.Context(t), flightDatabase{c}); err != nil {
+		if err := check(harness.Context(t), c, r); err != nil {
 			t.Errorf("line %d: %s\n%v", r.Line, r.SQL, err)
 		}
 	}
