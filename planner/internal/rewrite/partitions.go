@@ -109,7 +109,7 @@ func partitionCalls(w *logical.Window) []logical.AggCall {
 	var calls []logical.AggCall
 	for _, c := range w.Calls {
 		frame := c.Frame
-		if frame.Exclude != logical.ExcludeNothing || frame.Start.Kind != logical.UnboundedPreceding {
+		if c.IgnoreNulls || frame.Exclude != logical.ExcludeNothing || frame.Start.Kind != logical.UnboundedPreceding {
 			return nil
 		}
 		whole := frame.End.Kind == logical.UnboundedFollowing ||
