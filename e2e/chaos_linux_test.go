@@ -37,7 +37,7 @@ type chaosFleet struct {
 	clocks []*clockHand
 }
 
-func newChaosFleet(t *testing.T) *chaosFleet {
+func newChaosFleet(t *testing.T, workers int) *chaosFleet {
 	t.Helper()
 	f := &chaosFleet{links: faultproxy.NewLinks()}
 	t.Cleanup(func() {
@@ -45,8 +45,8 @@ func newChaosFleet(t *testing.T) *chaosFleet {
 			t.Error(err)
 		}
 	})
-	behind := harness.FreePorts(t, 2**chaosNodes)
-	nodes := make([]harness.NodePorts, *chaosNodes)
+	behind := harness.FreePorts(t, 2*workers)
+	nodes := make([]harness.NodePorts, workers)
 	for i := range nodes {
 		front := func(address string) string {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -261,7 +261,7 @@ func TestChaos(t *testing.T) {
 	for _, b := range slices.Concat(toProcesses, toLinks) {
 		t.Log(b)
 	}
-	f := newChaosFleet(t)
+	f := newChaosFleet(t, *chaosNodes)
 	f.AwaitAll()
 	c := harness.Dial(t, f.Flights[0])
 	harness.AwaitNodes(t, c, *chaosNodes)

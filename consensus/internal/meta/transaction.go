@@ -69,11 +69,20 @@ type CommitTransaction struct {
 	// Since is a timestamp from before they were prepared. If the meta group has evicted an
 	// outcome of that time or later, it answers 40003 instead of committing.
 	Since uint64 `json:"since,omitempty"`
+	// Written has the qualified names of the tables that take the rows. The commit is refused if one
+	// of them has lost its name. It needs the gate compat.WrittenTables.
+	Written map[catalog.TableID]string `json:"written,omitempty"`
 }
 
 func (s *State) commitTransaction(r *CommitTransaction) response {
 	if answer, decided := s.decided(r); decided {
 		return answer
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.Written)) {
+		if record := s.tables.active(id); record == nil || record.Table.QualifiedName() != r.Written[id] {
+			return rejected(sqlstate.New(sqlstate.SerializationFailure, "table %s was dropped, replaced or renamed before the transaction could commit", r.Written[id]).
+				WithHint("Nothing was stored. Run the transaction again."))
+		}
 	}
 	if answer := s.fork().applyChanges(r.Changes); answer.Rejected != nil {
 		return answer

@@ -49,3 +49,26 @@ func TestTransactionIsAtomicAndDecidedOnce(t *testing.T) {
 		t.Errorf("after a restart the outcomes are %d and %d", committed, aborted)
 	}
 }
+
+func TestTransactionNeedsItsWrittenTables(t *testing.T) {
+	s := stateWithNodes(t, 1)
+	create := func(name string) *catalog.Table {
+		return mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: name, Table: consensustest.PlainTable(name, 1)})).Table
+	}
+	rename := func(table *catalog.Table, to string) CatalogChange {
+		return CatalogChange{Rename: &AlterTable{ID: table.ID, Actions: []AlterAction{{Kind: AlterRenameTable, NewName: to}}}}
+	}
+	commit := func(id string, change CatalogChange, written *catalog.Table) response {
+		return applyTo(t, s, CmdCommitTransaction, CommitTransaction{
+			RequestID: id, Changes: []CatalogChange{change}, Written: map[catalog.TableID]string{written.ID: written.QualifiedName()},
+		})
+	}
+	a, b, c := create("a"), create("b"), create("c")
+	mustAccept(t, commit("renames its own", rename(a, "former"), a))
+	mustReject(t, commit("renamed", rename(c, "d"), a), sqlstate.SerializationFailure)
+	mustAccept(t, applyTo(t, s, CmdDropTable, DropTable{RequestID: "drop", ID: b.ID}))
+	mustReject(t, commit("dropped", rename(c, "d"), b), sqlstate.SerializationFailure)
+	if _, ok := s.Snapshot().TableNamed(c.Schema, "c"); !ok {
+		t.Error("a refused transaction has renamed a table")
+	}
+}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -15,8 +16,11 @@ import (
 
 const (
 	// metadataLease is how long a gateway binds statements after it has asked the quorum for the
-	// metadata version, and how far ahead it closes the catalog. A change is acknowledged only after that time.
+	// metadata version. A change is acknowledged only after that time.
 	metadataLease = 50 * time.Millisecond
+	// closeAhead is how far ahead a gateway closes the catalog. It exceeds the lease, so that a
+	// write which is sent at the lease's end still commits below the closed timestamp.
+	closeAhead = metadataLease + 20*time.Millisecond
 	// leasePatience is the wait before a further worker is asked. leaseTimeout bounds the wait
 	// for a quorum, and outlasts an election.
 	leasePatience = 500 * time.Millisecond
@@ -33,11 +37,22 @@ type metaLease struct {
 	closed   atomic.Uint64 // Current has every change up to this timestamp
 	commits  atomic.Int64  // of definitions together with rows, which Current may lack
 	used     atomic.Int64
-	changed  atomic.Int64 // when the gateway first saw its current version
-	noQuorum atomic.Bool  // the last renewal has failed
+	changed  atomic.Int64  // when the gateway first saw its current version
+	noQuorum atomic.Bool   // the last renewal has failed
+	lost     atomic.Int64  // when the first of the failed renewals began
+	waived   atomic.Uint64 // how often the last known metadata has served
 }
 
-type unconfirmedKey struct{}
+type (
+	unconfirmedKey struct{}
+	writingKey     struct{}
+)
+
+// ForWrite returns a context in which the last known metadata does not serve: Confirm and its
+// variants fail if the meta group has no quorum. What a write reads decides what it changes.
+func ForWrite(ctx context.Context) context.Context {
+	return context.WithValue(ctx, writingKey{}, true)
+}
 
 // WithoutConfirm returns a context in which Confirm does nothing.
 func WithoutConfirm(ctx context.Context) context.Context {
@@ -45,7 +60,7 @@ func WithoutConfirm(ctx context.Context) context.Context {
 }
 
 // Confirm returns when Current includes every change that any gateway has acknowledged.
-// While the meta group has no quorum, it returns at once and the last known metadata serves.
+// While the meta group has no quorum, it returns at once and the last known metadata serves, except ForWrite.
 // It fails with the Refusal if there is one.
 func (c *Client) Confirm(ctx context.Context) error {
 	if c.alone || ctx.Value(unconfirmedKey{}) != nil {
@@ -56,6 +71,13 @@ func (c *Client) Confirm(ctx context.Context) error {
 
 // Unconfirmed reports whether the meta group's quorum has failed to answer the last confirmation.
 func (c *Client) Unconfirmed() bool { return c.lease.noQuorum.Load() }
+
+// Waived returns how often Confirm or a variant has returned without a quorum.
+func (c *Client) Waived() uint64 { return c.lease.waived.Load() }
+
+// UnconfirmedNotice is the notice of a query whose definitions no quorum has confirmed.
+const UnconfirmedNotice = "the gateway reaches no quorum of the meta group, and has used the last definitions that it knows: " +
+	"a table may have been dropped, replaced, altered or given more tablets since"
 
 // ConfirmAt is Confirm that also waits until Current includes every change up to a timestamp.
 //
@@ -93,25 +115,88 @@ func (c *Client) BeginCatalogCommit() (end func()) {
 	return func() { c.lease.commits.Add(-1) }
 }
 
-func (c *Client) confirm(ctx context.Context, timestamp uint64) error {
+// useLease reports whether the lease is valid and covers a timestamp. It keeps the renewals going.
+func (c *Client) useLease(timestamp uint64) bool {
 	l, now := &c.lease, int64(c.clocks.now())
 	if !c.alone {
 		l.used.Store(now)
 	}
 	if now < l.until.Load() && timestamp <= l.closed.Load() {
-		return nil
+		return true
 	}
 	select {
 	case l.wake <- struct{}{}:
 	default:
 	}
-	if !l.noQuorum.Load() {
-		_ = l.renewals.ask(ctx) // renewLease logs a failure
+	return false
+}
+
+func (c *Client) confirm(ctx context.Context, timestamp uint64) error {
+	if c.useLease(timestamp) {
+		return nil
+	}
+	if ctx.Value(writingKey{}) != nil {
+		return c.requireRenewal(ctx)
+	}
+	if c.lease.noQuorum.Load() || c.lease.renewals.ask(ctx) != nil && ctx.Err() == nil { // renewLease logs a failure
+		c.lease.waived.Add(1)
 	}
 	if err := c.Refusal(); err != nil {
 		return err
 	}
 	return retry.Cause(ctx, ctx.Err())
+}
+
+// requireLease is confirm for a write.
+func (c *Client) requireLease(ctx context.Context, timestamp uint64) error {
+	if c.useLease(timestamp) {
+		return nil
+	}
+	return c.requireRenewal(ctx)
+}
+
+// requireRenewal returns nil after a renewal that began after the call. It outlasts an election, and
+// waits a little for a quorum that is known to be lost.
+func (c *Client) requireRenewal(ctx context.Context) error {
+	if err := c.Refusal(); err != nil {
+		return err
+	}
+	patience := leaseTimeout + quorumPatience
+	if c.lease.noQuorum.Load() {
+		patience = max(patience-(c.clocks.now()-time.Duration(c.lease.lost.Load())), quorumPatience)
+	}
+	waiting, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if c.awaitRenewal(waiting) {
+		return nil
+	}
+	if err := ctx.Err(); err != nil {
+		return retry.Cause(ctx, err)
+	}
+	if err := c.incompatible(); err != nil {
+		return err
+	}
+	return sqlstate.New(sqlstate.ConnectionFailure, "the write is refused, because its tables may have been dropped or replaced: %s", c.noQuorumText()).
+		WithHint("Nothing was stored. Run the statement again through another gateway, or when this one reaches a majority of the meta group's voters.")
+}
+
+// awaitRenewal asks for renewals until one succeeds. It reports false if ctx ends first.
+func (c *Client) awaitRenewal(ctx context.Context) bool {
+	for c.lease.renewals.ask(ctx) != nil {
+		if retry.Sleep(ctx, metadataLease/2); ctx.Err() != nil || c.life.Err() != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// noQuorumText says for an error that the meta group has not answered.
+func (c *Client) noQuorumText() string {
+	const text = "this gateway reaches no quorum of the meta group"
+	if away := c.Current().Unreachable(); away != nil {
+		return fmt.Sprintf("%s, and nodes %v do not answer it", text, away)
+	}
+	return text
 }
 
 // AwaitLeases returns when no gateway binds statements against metadata older than Current, and
@@ -147,7 +232,7 @@ func (c *Client) renewLease(ctx context.Context) (err error) {
 	for began := c.clocks.now(); ; retry.Sleep(ctx, metadataLease/2) {
 		asked, until := c.clocks.now(), c.Now()
 		if !c.alone { // A commit above the closed timestamp would have to wait for it.
-			until = consensus.TimestampOf(consensus.TimeOf(until).Add(metadataLease))
+			until = consensus.TimestampOf(consensus.TimeOf(until).Add(closeAhead))
 		}
 		if err = c.readVersion(ctx, until); err == nil {
 			c.lease.closed.Store(until)
@@ -159,7 +244,9 @@ func (c *Client) renewLease(ctx context.Context) (err error) {
 			return err
 		}
 		if c.lease.noQuorum.Load() || c.clocks.now()-began > leaseTimeout || flightproto.ReasonOf(err) != flightproto.Unavailable {
-			if !c.lease.noQuorum.Swap(true) {
+			if !c.lease.noQuorum.Load() {
+				c.lease.lost.Store(int64(began))
+				c.lease.noQuorum.Store(true)
 				c.log.Warn("the metadata version could not be confirmed, serving the last known", "version", c.Current().Version(), "err", err)
 			}
 			return err

@@ -9,11 +9,10 @@ import (
 	"skein/sqlstate"
 )
 
-// LatestTable reads a table from the meta group's quorum. Without a quorum no
-// tablet can be added, so any replica's copy is used.
+// LatestTable reads a table from the meta group's quorum, for a write.
 func (c *Client) LatestTable(ctx context.Context, t *catalog.Table) (*catalog.Table, error) {
 	if c.quorum.ask(ctx) != nil {
-		if err := c.replicas.ask(ctx); err != nil {
+		if err := c.requireRenewal(ctx); err != nil {
 			return nil, err
 		}
 	}

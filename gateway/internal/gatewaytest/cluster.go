@@ -28,6 +28,8 @@ type Cluster struct {
 	Workers []*Worker
 	// QuorumReads counts the metadata reads that asked for a quorum.
 	QuorumReads atomic.Int32
+	// NoQuorum makes the renewals of the metadata lease fail.
+	NoQuorum atomic.Bool
 }
 
 // TabletRows is the number of rows in each tablet.

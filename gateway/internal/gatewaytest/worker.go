@@ -162,6 +162,11 @@ func (w *Worker) meta(ctx context.Context, request *pb.MetaRequest) ([]byte, err
 		return nil, ctx.Err()
 	case consensus.MetaAnnounceGateway:
 		return json.Marshal(consensus.TableReply{})
+	case consensus.MetaCloseCatalog:
+		if w.all.NoQuorum.Load() {
+			return nil, sqlstate.New(sqlstate.ConnectionFailure, "the fake meta group has no quorum")
+		}
+		return json.Marshal(consensus.TableReply{Version: w.all.Metadata.Load().Version})
 	case consensus.MetaPublishTable:
 		if err := w.OnPublish(); err != nil {
 			return nil, err

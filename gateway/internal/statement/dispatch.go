@@ -130,10 +130,18 @@ func (h *handler[S]) runChecked(ctx context.Context, e *Executor, r dml.Request)
 	switch {
 	case len(r.Sets) == 0:
 		return dml.Result{}, nil
-	case in == nil || !slices.Contains(writingKinds, h.kind):
+	case !slices.Contains(writingKinds, h.kind):
 		return h.run(ctx, e, r)
-	case h.kind == "ddl" && !h.transactional:
+	case in != nil && h.kind == "ddl" && !h.transactional:
 		return dml.Result{}, ddl.NotInTransaction()
+	}
+	// The statement may have been bound without a quorum. Even one that then changes nothing needs it.
+	ctx = cluster.ForWrite(ctx)
+	if err := e.cluster.Confirm(ctx); err != nil {
+		return dml.Result{}, err
+	}
+	if in == nil {
+		return h.run(ctx, e, r)
 	}
 	var done dml.Result
 	err := in.Write(ctx, func(ctx context.Context) (err error) {

@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,8 @@ type Query struct {
 	// stmt and args are what jobs were planned from, for planning again.
 	stmt *compiler.Statement
 	args [][]*planner.Literal
+	// notices are those in Schema.
+	notices []string
 	// in is the transaction that the query was planned in, or nil.
 	in *txn.Transaction
 	// script is the request that the query ends, or nil.
@@ -96,8 +99,13 @@ func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*p
 		return nil, err
 	}
 	notices := notice.From(ctx)
+	if e.cluster.Unconfirmed() {
+		notices = cmp.Or(notices, new(notice.List))
+		notices.Add(cluster.UnconfirmedNotice)
+	}
 	notices.Add(st.Notices()...)
-	q := &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchemaWith(notices.All()), stmt: st, args: args}
+	q := &Query{ID: cluster.NewID(), Text: st.Text, stmt: st, args: args, notices: notices.All()}
+	q.Schema = st.EncodedSchemaWith(q.notices)
 	if q.in, err = e.sessions.Transaction(ctx); err != nil {
 		return nil, err
 	}
@@ -124,30 +132,23 @@ func (e *Executor) Plan(ctx context.Context, st *compiler.Statement, args [][]*p
 
 // Stream runs a query, writes its result and adds the row count to *rows.
 func (e *Executor) Stream(ctx context.Context, q *Query, to flight.DataStreamWriter, rows *int64) error {
+	out := &resultStream{to: to, query: q, cluster: e.cluster, waived: e.cluster.Waived()}
 	q, err := e.stillPermitted(ctx, q)
 	if err != nil {
 		return err
 	}
-	w := flightproto.NewStreamWriter(to, q.Schema.Stream, nil)
 	send := func(b *columnar.Batch) error {
 		*rows += int64(b.Rows())
 		e.metrics.RowsSent.Add(float64(b.Rows()))
-		return unsent(w.Write(b))
+		return unsent(out.writer().Write(b))
 	}
-	finish, pass := w.Close, func(m *flightproto.Message) error {
+	pass := func(m *flightproto.Message) error {
 		*rows += m.Rows
 		e.metrics.RowsSent.Add(float64(m.Rows))
-		return unsent(w.Forward(m))
+		return unsent(out.writer().Forward(m))
 	}
 	if q.Schema.Ingested != nil { // The gateway converts the rows, so it forwards no messages.
-		converting := arrowconv.NewIngestedWriter(to, q.Schema.Ingested)
-		w.Divert(converting.Write)
-		pass, finish = nil, func() error {
-			if err := w.Close(); err != nil {
-				return err
-			}
-			return converting.Close()
-		}
+		pass = nil
 	}
 	lines := q.lines
 	for _, x := range q.analyze {
@@ -179,7 +180,41 @@ func (e *Executor) Stream(ctx context.Context, q *Query, to flight.DataStreamWri
 	if err := e.runJobs(ctx, q, coordinator.Sink{Schema: q.Schema.Forwarded(), Batch: send, Message: pass}); err != nil {
 		return err
 	}
-	return finish()
+	return out.close()
+}
+
+// resultStream writes a result. It chooses the schema with the first message, because the gateway
+// can lose the meta group's quorum between the planning of a query and its snapshot.
+type resultStream struct {
+	to      flight.DataStreamWriter
+	query   *Query
+	cluster *cluster.Client
+	waived  uint64 // the cluster's count before the query ran
+
+	w          *flightproto.BatchWriter
+	converting *arrowconv.IngestedWriter // nil unless the schema has Ingested
+}
+
+func (s *resultStream) writer() *flightproto.BatchWriter {
+	if s.w != nil {
+		return s.w
+	}
+	q, schema := s.query, s.query.Schema
+	if q.stmt != nil && s.cluster.Waived() != s.waived && !slices.Contains(q.notices, cluster.UnconfirmedNotice) {
+		schema = q.stmt.EncodedSchemaWith(append([]string{cluster.UnconfirmedNotice}, q.notices...))
+	}
+	if s.w = flightproto.NewStreamWriter(s.to, schema.Stream, nil); schema.Ingested != nil {
+		s.converting = arrowconv.NewIngestedWriter(s.to, schema.Ingested)
+		s.w.Divert(s.converting.Write)
+	}
+	return s.w
+}
+
+func (s *resultStream) close() error {
+	if err := s.writer().Close(); err != nil || s.converting == nil {
+		return err
+	}
+	return s.converting.Close()
 }
 
 // Batches runs a planned SELECT as a registered statement, and passes its rows to emit.

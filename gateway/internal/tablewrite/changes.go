@@ -71,7 +71,7 @@ func (w *Writer) Stage(ctx context.Context) (staged []Staged, err error) {
 			w.Abort()
 		}
 	default:
-		_, _, err = w.sendSmall(ctx)
+		_, err = w.sendSmall(ctx)
 	}
 	if err != nil {
 		return nil, err

@@ -22,10 +22,10 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 		return w.rows, w.opts.Collect(ctx, w)
 	}
 	w.DisablePresplit()
-	if committed, err := w.stage(ctx); err != nil {
+	if committedAt, err := w.stage(ctx); err != nil {
 		return 0, err
-	} else if committed {
-		return w.rows, nil
+	} else if committedAt != 0 {
+		return w.acknowledge(ctx, committedAt)
 	}
 	if parts := w.stagedParts(); len(parts) == 1 && parts[0].result.GetCommitTimestamp() != 0 {
 		p := parts[0]
@@ -33,10 +33,17 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 		if w.rows >= int64(batchsize.PatchRows) {
 			w.cfg.grown.Store(true)
 		}
-		w.cluster.AwaitVisible(ctx, p.result.GetCommitTimestamp())
-		return w.rows, nil
+		return w.acknowledge(ctx, p.result.GetCommitTimestamp())
 	}
 	if err := commitStaged(ctx, w.cfg, &twophase.Commit{ID: w.txn, Snapshot: w.snap}, w); err != nil {
+		return 0, err
+	}
+	return w.rows, nil
+}
+
+// acknowledge ends a write that has committed by itself, and returns its row count.
+func (w *Writer) acknowledge(ctx context.Context, timestamp uint64) (int64, error) {
+	if err := w.cluster.Acknowledge(ctx, w.permit, timestamp); err != nil {
 		return 0, err
 	}
 	return w.rows, nil
@@ -52,7 +59,7 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 			})
 		}
 		w.startHeartbeat(ctx)
-		commit.What = cmp.Or(commit.What, w.describe())
+		commit.What, commit.Tables = cmp.Or(commit.What, w.describe()), append(commit.Tables, w.bound)
 		commit.Participants, commit.Heartbeats = append(commit.Participants, w.committed...), append(commit.Heartbeats, w.heartbeat)
 		if !w.pending.Empty() {
 			constrained = append(constrained, w)
@@ -119,16 +126,15 @@ func (w *Writer) Stored() (rows int64) {
 	return rows
 }
 
-// stage sends what is left and waits until it is staged. It reports whether a small
-// write turned out to be committed. After an error, the transaction is over.
-func (w *Writer) stage(ctx context.Context) (committed bool, err error) {
+// stage sends what is left and waits until it is staged. If a small write turns out to be
+// committed, stage returns its timestamp. After an error, the transaction is over.
+func (w *Writer) stage(ctx context.Context) (committedAt uint64, err error) {
 	if w.delegated {
-		return false, nil
+		return 0, nil
 	}
 	small, err := w.settleDeletes(ctx)
 	if small {
-		_, committed, err = w.sendSmall(ctx)
-		return committed, err
+		return w.sendSmall(ctx)
 	}
 	if err == nil {
 		err = w.finishStreams(ctx)
@@ -136,7 +142,7 @@ func (w *Writer) stage(ctx context.Context) (committed bool, err error) {
 	if err != nil {
 		w.Abort()
 	}
-	return false, err
+	return 0, err
 }
 
 // Abort drops everything that was staged. It never fails: what it cannot reach

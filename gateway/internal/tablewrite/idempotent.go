@@ -148,6 +148,11 @@ func (c *IdempotencyKey) earlier(ctx context.Context, cfg *Config, table *catalo
 	if err != nil {
 		return false, 0, err
 	}
+	if now.Schema != table.Schema || now.Name != table.Name {
+		return false, 0, sqlstate.New(sqlstate.ObjectNotInState,
+			"table %s was renamed to %s since the write was first tried", table.QualifiedName(), now.QualifiedName()).
+			WithHint("check whether the rows are there before you repeat the write")
+	}
 	if now.Layout != table.Layout {
 		return c.earlier(ctx, cfg, now)
 	}

@@ -13,20 +13,20 @@ import (
 )
 
 // sendSmall sends a write whole, anew to the tablets that there are when those it
-// was routed to were split or merged. It answers true if that has committed it.
-func (w *Writer) sendSmall(ctx context.Context) (rows int64, over bool, err error) {
+// was routed to were split or merged. If an attempt without an answer has committed it,
+// sendSmall returns that timestamp.
+func (w *Writer) sendSmall(ctx context.Context) (committedAt uint64, err error) {
 	for attempt := 1; ; attempt++ {
 		since := w.cluster.Now()
 		err := w.sendHeld(ctx, since)
 		if err == nil {
-			return 0, false, nil
+			return 0, nil
 		}
-		rows, err := w.settle(ctx, since, err)
-		if err == nil {
-			return rows, true, nil
+		if committedAt, err = w.settle(ctx, since, err); err == nil {
+			return committedAt, nil
 		}
 		if attempt == retry.MaxAttempts || w.reroute(ctx, attempt, err) != nil {
-			return 0, false, err
+			return 0, err
 		}
 	}
 }
@@ -34,7 +34,7 @@ func (w *Writer) sendSmall(ctx context.Context) (rows int64, over bool, err erro
 // settle ends a small write that failed. When the failure leaves open whether
 // the one participant committed by itself, its word decides: asking it to abort
 // answers what it did.
-func (w *Writer) settle(ctx context.Context, since uint64, failure error) (int64, error) {
+func (w *Writer) settle(ctx context.Context, since uint64, failure error) (committedAt uint64, _ error) {
 	if w.autoCommit && w.opts.Repeatable {
 		for _, p := range w.parts {
 			if p != nil {
@@ -61,9 +61,8 @@ func (w *Writer) settle(ctx context.Context, since uint64, failure error) (int64
 		case err != nil:
 			return 0, twophase.UnknownOutcome(w.describe(), failure)
 		case resp.GetOutcome() == pb.TransactResponse_COMMITTED:
-			w.cluster.AwaitVisible(ctx, resp.GetCommitTimestamp())
 			w.committed = []*twophase.Participant{{Tablet: p.tablet, Changes: resp.GetChanges()}}
-			return w.rows, nil
+			return resp.GetCommitTimestamp(), nil
 		}
 	}
 	return 0, failure
@@ -120,6 +119,13 @@ func (w *Writer) sendHeldOnce(ctx context.Context, since uint64) error {
 		}
 	}
 	w.autoCommit = count == 1 && !w.grouped && w.pending.Empty()
+	if w.autoCommit {
+		permit, err := w.cluster.PermitWrite(ctx, w.bound)
+		if err != nil {
+			return err // An earlier attempt keeps its permit.
+		}
+		w.permit = permit
+	}
 	for _, p := range w.parts {
 		if p == nil {
 			continue

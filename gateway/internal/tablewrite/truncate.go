@@ -8,6 +8,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/twophase"
+	"skein/sqlstate"
 )
 
 // Truncate deletes all rows of a table in one transaction.
@@ -49,6 +50,9 @@ func (c *Client) Truncate(ctx context.Context, t *catalog.Table) error {
 	if len(t.Tablets) == 1 && commit.BeforeCommit != nil {
 		if err := commit.BeforeCommit(ctx); retry.NeedsReplan(err) {
 			return err
+		} else if err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
+			return sqlstate.New(sqlstate.UnknownTxnOutcome, "table %s was truncated, but it is not known whether it has gained tablets meanwhile", t.QualifiedName()).
+				WithHint("Run the statement again.")
 		}
 	}
 	return nil

@@ -30,6 +30,7 @@ type Writer struct {
 	cluster *cluster.Client
 	snap    *cluster.Snapshot
 	table   *catalog.Table
+	bound   *catalog.Table  // table as Begin got it
 	schema  *arrow.Schema   // physical
 	router  *catalog.Router // nil for a keyless table
 	rules   *rowrules.Rules // compiled by the first Write
@@ -39,6 +40,7 @@ type Writer struct {
 
 	// autoCommit: the write went to its only tablet to commit by itself.
 	autoCommit bool
+	permit     cluster.Permit // of such a write
 	// grouped: the transaction is a Group's. delegated: workers have staged its rows.
 	grouped, delegated bool
 	// Assigned, if not nil, says that every row written replaces a deleted one, from which it
@@ -103,7 +105,7 @@ func (c *Client) Begin(table *catalog.Table, opts Options) (*Writer, error) {
 		fields[i] = arrow.Field{Name: c.Name, Type: catalog.PhysicalType(c.Type), Nullable: c.Nullable}
 	}
 	w := &Writer{
-		cfg: &c.cfg, opts: opts, cluster: c.cfg.Cluster, snap: c.cfg.Cluster.Current(), table: table, schema: arrow.NewSchema(fields, nil), router: router,
+		cfg: &c.cfg, opts: opts, cluster: c.cfg.Cluster, snap: c.cfg.Cluster.Current(), table: table, bound: table, schema: arrow.NewSchema(fields, nil), router: router,
 		parts: make([]*writePart, len(table.Tablets)), heartbeat: c.cfg.Commits.NewHeartbeat(), renewed: time.Now(),
 	}
 	if w.draft, err = flightproto.EncodeDraft(table); err != nil {

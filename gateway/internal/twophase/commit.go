@@ -12,6 +12,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -40,6 +41,7 @@ type Participant struct {
 // Invariants:
 //   - The commit timestamp is above the clock of every reply in the first phase.
 //   - Rows and changes of the catalog have one timestamp. The meta group puts it above every read of the old catalog.
+//   - A commit is acknowledged only if Tables had their names at its timestamp.
 //   - No participant is aborted while the outcome is unknown. It asks the primary instead.
 //   - The primary keeps a commit record until every other participant has applied the commit.
 //   - Heartbeats stop between the second phase and the third.
@@ -48,6 +50,7 @@ type Commit struct {
 	// What names the transaction in error 40003, as in "3 rows into t".
 	What         string
 	Snapshot     *cluster.Snapshot // lists the participants' tablets
+	Tables       []*catalog.Table  // of those tablets, as the write was bound to them
 	Participants []*Participant
 	Heartbeats   []*Heartbeat // which the caller has started
 	Catalog      []consensus.CatalogChange
@@ -61,7 +64,8 @@ type Commit struct {
 	// it has succeeded is later than the commit. It needs a tablet as the primary.
 	Confirm func(context.Context) error
 
-	timestamp uint64 // chosen for Confirm
+	timestamp uint64 // the least commit timestamp
+	permit    cluster.Permit
 }
 
 // Commit runs all phases. After an error for which MustAbort holds, the caller aborts the participants.
@@ -96,11 +100,12 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 		h.Stop()
 	}
 	c.announce(ctx, t, d.timestamp)
-	c.cluster.AwaitVisible(ctx, d.timestamp)
-	if d.version == 0 {
-		return nil
+	if d.version != 0 {
+		if err := c.cluster.SyncCommitted(ctx, d.version); err != nil {
+			return err
+		}
 	}
-	return c.cluster.SyncCommitted(ctx, d.version)
+	return c.cluster.Acknowledge(ctx, t.permit, d.timestamp)
 }
 
 // MustAbort reports whether an error of Commit says that the transaction has not committed.
@@ -133,8 +138,12 @@ func (t *Commit) request(step pb.TransactRequest_Step, p *Participant) *pb.Trans
 }
 
 // prepare is the first phase.
-func (c *Client) prepare(ctx context.Context, t *Commit) error {
+func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 	if t.prepares() {
+		// Readers would wait for prepared tablets while the gateway waits for a lost quorum.
+		if _, err := c.cluster.PermitWrite(ctx, t.Tables...); err != nil {
+			return err
+		}
 		if err := c.prepareTablets(ctx, t); err != nil {
 			return err
 		}
@@ -146,8 +155,11 @@ func (c *Client) prepare(ctx context.Context, t *Commit) error {
 			}
 		}
 	}
+	t.timestamp = c.cluster.Now()
+	if t.permit, err = c.cluster.PermitWrite(ctx, t.Tables...); err != nil {
+		return err
+	}
 	if t.Confirm != nil && ctx.Err() == nil {
-		t.timestamp = c.cluster.Now()
 		if err := t.Confirm(ctx); err != nil {
 			return err
 		}
@@ -195,7 +207,7 @@ func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error
 	for _, p := range t.Participants[1:] {
 		request.Participants = append(request.Participants, uint64(p.Tablet))
 	}
-	if request.CommitTimestamp = cmp.Or(t.timestamp, c.cluster.Now()); !t.prepares() {
+	if request.CommitTimestamp = t.timestamp; !t.prepares() {
 		request.Subtransactions = primary.Subtransactions
 	}
 	resp, worker, err := c.Step(ctx, t.Snapshot, request)
@@ -215,7 +227,16 @@ func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error
 func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, error) {
 	request := consensus.CommitTransaction{RequestID: t.ID, Changes: t.Catalog}
 	if len(t.Participants) > 0 {
-		request.Timestamp, request.Since = c.cluster.Now(), t.Since
+		request.Timestamp, request.Since = t.timestamp, t.Since
+	}
+	// The commit lies above every closed timestamp, and so beyond the permit. The meta group checks the names in its place.
+	if c.cluster.Current().Meta.Compatibility.Open(compat.WrittenTables) {
+		request.Written, t.permit = t.permit.Names(), cluster.Permit{}
+	}
+	for _, change := range t.Catalog {
+		if change.Rename != nil { // It loses its name with this commit, which fails if the table is gone.
+			t.permit = t.permit.Without(change.Rename.ID)
+		}
 	}
 	for _, p := range t.Participants {
 		request.Participants = append(request.Participants, p.Tablet)

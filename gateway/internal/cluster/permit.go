@@ -1,0 +1,116 @@
+package cluster
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// Permit says that some tables have their ids and names up to a timestamp. It is the part of the
+// metadata lease that one commit relies on.
+//
+// Invariant: a write is acknowledged only if its tables had their names at its commit timestamp.
+// That rests on the order of the meta group's log, and on no clock.
+type Permit struct {
+	tables []*catalog.Table
+	until  uint64
+}
+
+// PermitWrite precedes a commit of rows into tables, which are as the write was bound to them. It
+// needs the meta group's quorum unless the lease is valid. The Permit covers every timestamp that
+// Now has returned. The caller has committed nothing, so an error leaves no doubt.
+func (c *Client) PermitWrite(ctx context.Context, tables ...*catalog.Table) (Permit, error) {
+	// The only gateway makes every change itself, so a change that it has not seen is not acknowledged yet.
+	p := Permit{until: math.MaxUint64}
+	for _, t := range tables {
+		// The meta group checks the lock of a draft. No client is told of a write to an internal table.
+		if !t.Draft && !consensus.IsInternal(t.ID) {
+			p.tables = append(p.tables, t)
+		}
+	}
+	if len(p.tables) > 0 && !c.alone {
+		if err := c.requireLease(ctx, c.Now()); err != nil {
+			return Permit{}, err
+		}
+		p.until = c.lease.closed.Load() // before Current, which then has all changes up to there
+	}
+	snap := c.Current()
+	for _, t := range p.tables {
+		if now, ok := snap.TableByID(t.ID); !ok || !sameName(t, now.Schema, now.Name) || now.WriteEpoch > t.WriteEpoch {
+			return Permit{}, retry.AsStale(sqlstate.New(sqlstate.SerializationFailure,
+				"table %s was dropped, replaced, renamed or altered before the write could commit", t.QualifiedName()).
+				WithHint("Nothing was stored. Run the statement again."))
+		}
+	}
+	return p, nil
+}
+
+// Without returns a Permit that lacks a table.
+func (p Permit) Without(id catalog.TableID) Permit {
+	p.tables = slices.DeleteFunc(slices.Clone(p.tables), func(t *catalog.Table) bool { return t.ID == id })
+	return p
+}
+
+// Names returns the qualified names of the tables.
+func (p Permit) Names() map[catalog.TableID]string {
+	names := make(map[catalog.TableID]string, len(p.tables))
+	for _, t := range p.tables {
+		names[t.ID] = t.QualifiedName()
+	}
+	return names
+}
+
+// Acknowledge returns nil once a client may be told of a commit: every gateway reads above its
+// timestamp, and its tables had their names then. A commit within the Permit needs no message for
+// that. The error has SQLSTATE 40003.
+func (c *Client) Acknowledge(ctx context.Context, p Permit, timestamp uint64) error {
+	c.AwaitVisible(ctx, timestamp)
+	if timestamp <= p.until || len(p.tables) == 0 {
+		return nil
+	}
+	// A cancellation must not hide the outcome.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout/2)
+	defer cancel()
+	for timestamp > c.lease.closed.Load() {
+		if !c.awaitRenewal(ctx) {
+			return sqlstate.New(sqlstate.UnknownTxnOutcome, "the write is stored, but table %s may have been dropped, replaced or renamed before it: %s",
+				p.tables[0].QualifiedName(), c.noQuorumText()).
+				WithHint("When the quorum is back, check whether the table has the rows before you repeat the statement.")
+		}
+	}
+	for _, t := range p.tables {
+		if !hadName(c.Current().Meta, t, timestamp) {
+			return sqlstate.New(sqlstate.UnknownTxnOutcome, "table %s was dropped, replaced or renamed while the write committed", t.QualifiedName()).
+				WithDetail("The write is stored in the table that had the name before.").
+				WithHint("Check whether the present table has the rows before you repeat the statement.")
+		}
+	}
+	return nil
+}
+
+// hadName reports whether a table has its name still, or is known to have had it at a timestamp.
+func hadName(meta *consensus.MetaSnapshot, t *catalog.Table, at uint64) bool {
+	if now, ok := meta.Table(t.ID); ok && sameName(t, now.Schema, now.Name) {
+		return true
+	}
+	stored, ok := meta.Stored(t.ID)
+	if !ok {
+		return false
+	}
+	at = max(at, t.Defined) // A worker's clock may lag behind the table's definition.
+	for _, d := range meta.Definitions(stored, at) {
+		if d.From <= at && at < d.Until {
+			return sameName(t, d.Schema, d.Name)
+		}
+	}
+	return false
+}
+
+func sameName(t *catalog.Table, schema, name string) bool {
+	return t.Schema == schema && t.Name == name
+}

@@ -1,0 +1,103 @@
+package cluster
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/gateway/internal/gatewaytest"
+	"skein/gateway/internal/retry"
+	"skein/internal/testing/testtier"
+	"skein/sqlstate"
+)
+
+// retirements take the name of the only table away at a timestamp.
+var retirements = map[string]func(meta *consensus.MetaSnapshot, t catalog.Table, at uint64){
+	"dropped": func(meta *consensus.MetaSnapshot, t catalog.Table, at uint64) {
+		meta.Tables, meta.Retired = nil, []consensus.RetiredTable{{Table: &t}}
+		meta.Retired[0].At = at
+	},
+	"renamed": func(meta *consensus.MetaSnapshot, t catalog.Table, at uint64) {
+		meta.Histories = map[catalog.TableID]*catalog.History{t.ID: new(catalog.History).Superseded(&t, at)}
+		t.Name, t.Defined = "former", at
+		meta.Tables = []*catalog.Table{&t}
+	},
+	"dropped without history": func(meta *consensus.MetaSnapshot, _ catalog.Table, _ uint64) { meta.Tables = nil },
+}
+
+func TestCommitBeyondItsPermit(t *testing.T) {
+	t.Parallel()
+	for name, retire := range retirements {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := gatewaytest.NewCluster(t, 1)
+			c := connect(t, f)
+			meta := *f.Metadata.Load()
+			table := meta.Tables[0]
+			permit, err := c.PermitWrite(t.Context(), table)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := c.Acknowledge(t.Context(), permit, permit.until+1); err != nil {
+				t.Errorf("a late commit into a table that has not changed: %v", err)
+			}
+			at := c.lease.closed.Load() + 1
+			meta.Version++
+			retire(&meta, *table, at)
+			f.Metadata.Store(&meta)
+			if err := c.lease.renewals.ask(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+
+			if err := c.Acknowledge(t.Context(), permit, permit.until); err != nil {
+				t.Errorf("a commit within the permit: %v", err)
+			}
+			if err := c.Acknowledge(t.Context(), permit, at-1); (err == nil) != (name != "dropped without history") {
+				t.Errorf("a commit just before the change: %v", err)
+			}
+			if err := c.Acknowledge(t.Context(), permit, at); sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome || retry.CanRerun(err) {
+				t.Errorf("a commit after the change: %v", err)
+			}
+			if _, err := c.PermitWrite(t.Context(), table); !retry.NeedsReplan(err) {
+				t.Errorf("a permit after the change: %v", err)
+			}
+		})
+	}
+}
+
+// loseQuorum returns when the lease has ended and the client knows why.
+func loseQuorum(t *testing.T, f *gatewaytest.Cluster, c *Client) {
+	t.Helper()
+	f.NoQuorum.Store(true)
+	f.Eventually("a read goes without the quorum", func() bool { return c.Confirm(t.Context()) == nil && c.Waived() > 0 })
+}
+
+func TestWriteWaitsForTheQuorum(t *testing.T) {
+	t.Parallel()
+	f := gatewaytest.NewCluster(t, 1)
+	c := connect(t, f)
+	table := c.Current().Meta.Tables[0]
+	loseQuorum(t, f, c)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if err := c.Confirm(ForWrite(ctx)); sqlstate.CodeOf(err) != sqlstate.QueryCanceled {
+		t.Errorf("a write that its client gives up: %v", err)
+	}
+	f.NoQuorum.Store(false)
+	if _, err := c.PermitWrite(t.Context(), table); err != nil {
+		t.Errorf("the first write after the quorum's return: %v", err)
+	}
+}
+
+func TestWriteIsRefusedWithoutAQuorum(t *testing.T) {
+	testtier.Long(t) // It waits as long as an election may take.
+	t.Parallel()
+	f := gatewaytest.NewCluster(t, 1)
+	c := connect(t, f)
+	loseQuorum(t, f, c)
+	if _, err := c.PermitWrite(t.Context(), c.Current().Meta.Tables[0]); sqlstate.CodeOf(err) != sqlstate.ConnectionFailure || retry.IsTransient(err) {
+		t.Errorf("got %v", err)
+	}
+}
