@@ -15,7 +15,7 @@ import (
 )
 
 // StartSimulated starts a node for the project's simulation, on a model of the Raft library and
-// without a directory. The node does not move, repair or scrub replicas, and cuts no logs.
+// without a directory. The node does not repair or scrub replicas, and cuts no logs.
 func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, open raftapi.Open) (_ *Node, err error) {
 	n := &Node{
 		cfg: cfg, identity: id, own: peersOf(id)[id.Node], log: cfg.Logger,
@@ -30,6 +30,9 @@ func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, op
 	h := newHost(hostConfig)
 	h.transport.Create(config.NodeHostConfig{}, func(raftpb.MessageBatch) {}, nil) // the model elects leaders by itself
 	h.raft, n.host = open(h.leaders), h
+	if model, ok := h.raft.(raftapi.Model); ok {
+		model.SetRegistry(h.registry)
+	}
 	reconcile := newReconciler(h, nil)
 	n.meta, err = h.StartMeta(ctx, n.founding(), func(*meta.MetaSnapshot) {
 		h.changed.Notify()
@@ -42,6 +45,7 @@ func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, op
 	ctx, n.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	n.loops.Go(func() { n.register(ctx) })
 	n.loops.Go(func() { reconcile.run(ctx) })
+	n.loops.Go(func() { newMover(h, n.meta).run(ctx) })
 	n.loops.Go(func() { n.schedule(ctx) })
 	return n, nil
 }

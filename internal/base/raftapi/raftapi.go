@@ -38,5 +38,16 @@ type Host interface {
 	SyncRemoveData(ctx context.Context, group, replica uint64) error
 }
 
+// Registry is what the library tells a node of its groups' members.
+type Registry interface {
+	Add(group, replica uint64, target string)
+	RemoveShard(group uint64)
+}
+
+// Model is a Host that changes the members of groups in the library's place.
+type Model interface {
+	SetRegistry(Registry)
+}
+
 // Open returns a Host that reports the leaders of its groups to a listener.
 type Open func(raftio.IRaftEventListener) Host

@@ -18,7 +18,13 @@ import (
 // invariants hold in every snapshot. Each returns nil if the snapshot lacks its tables.
 var invariants = []func(*snapshot) error{uniqueKeys, balancedAccounts, matchingEdition, wholeStock, noOrphans, noNulls}
 
-func (s *simulation) checkSnapshot(seen *snapshot) {
+// checkSnapshot ignores a snapshot whose reader was told that its definitions may be outdated.
+func (c *session) checkSnapshot(seen *snapshot) {
+	s := c.sim
+	if c.warned {
+		s.result.Counts["reads without a quorum"]++
+		return
+	}
 	s.history.snapshots = append(s.history.snapshots, seen)
 	for _, invariant := range invariants {
 		if err := invariant(seen); err != nil {
@@ -116,12 +122,17 @@ const recoveryTime = 2 * time.Minute
 func (s *simulation) checkEnd() {
 	c := &session{sim: s, name: "audit", patience: recoveryTime}
 	defer c.close()
-	s.eventually(func() error {
+	time.Sleep(s.history.staleness)
+	s.eventually(func() (err error) {
 		c.connect()
+		c.warned = false
 		if err := backUp(c, topic{}); err != nil {
 			return fmt.Errorf("no backup succeeds: %w", err)
 		}
-		return nil
+		if s.history.generations, err = c.readGenerations(); err == nil && c.warned {
+			err = errors.New("a gateway still lacks the quorum")
+		}
+		return err
 	})
 	s.stopGateways() // The workers must finish alone whatever is left.
 	s.eventually(s.settled)
@@ -148,6 +159,8 @@ func (s *simulation) settled() error {
 			return fmt.Errorf("the meta group keeps the commit record of %s", metadata.CommitRecords[0].Txn)
 		} else if len(metadata.Dropped) > 0 {
 			return fmt.Errorf("the dropped table %d still has tablets", metadata.Dropped[0].Table.ID)
+		} else if len(metadata.Moves) > 0 {
+			return fmt.Errorf("the move of tablet %d is in phase %s", metadata.Moves[0].Tablet, metadata.Moves[0].Phase)
 		}
 		for _, status := range w.node.Host().Tablets() {
 			tablet, open := w.node.Host().Tablet(status.Tablet)
@@ -179,6 +192,11 @@ func (h *history) violations() (found []error) {
 			}
 		}
 	}
+	for _, p := range h.posts {
+		if err := h.checkPost(p); err != nil {
+			found = append(found, err)
+		}
+	}
 	// The ledger only grows, so of any two snapshots one contains the other.
 	slices.SortStableFunc(ledgers, func(a, b *snapshot) int { return cmp.Compare(len(a.tables["ledger"]), len(b.tables["ledger"])) })
 	for i := 1; i < len(ledgers); i++ {
@@ -197,7 +215,7 @@ func (h *history) checkWrite(seen *snapshot, w *write) error {
 	switch visible := slices.Contains(ids, w.id); {
 	case visible && w.outcome == aborted:
 		return fmt.Errorf("aborted write: %s has write %d, which failed", w.table, w.id)
-	case visible || !seen.has(w.table) || !w.acknowledgedBefore(seen.began):
+	case visible || !seen.has(w.table) || !w.acknowledgedBefore(seen.began-h.staleness):
 		return nil
 	case w.table == "edition" && slices.ContainsFunc(h.writes, func(later *write) bool {
 		return slices.Contains(ids, later.id) && !later.acknowledgedBefore(w.began)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"skein/catalog"
 )
 
 type tables = map[string][]row
@@ -69,6 +71,29 @@ func TestHistoriesShowAnomalies(t *testing.T) {
 		{"lost write", wrote("edition", committed, committed), []*snapshot{read("edition", 30, 1)}},
 	} {
 		h := history{writes: tc.writes, snapshots: tc.reads}
+		expectAnomaly(t, fmt.Sprint("history ", i), errors.Join(h.violations()...), tc.want)
+	}
+}
+
+func TestGenerationsShowRetiredWrites(t *testing.T) {
+	for i, tc := range []struct {
+		want      string
+		outcome   outcome
+		began     time.Duration
+		old, next []int64 // The old table is known to be retired at time 10.
+	}{
+		{"", committed, 5, []int64{1}, nil},
+		{"", committed, 15, nil, []int64{1}},
+		{"", unknown, 15, nil, nil},
+		{"retired write", committed, 5, nil, nil},
+		{"retired write", committed, 15, []int64{1}, nil},
+		{"aborted write", aborted, 5, []int64{1}, nil},
+	} {
+		h := history{
+			posts:       []post{{write: &write{id: 1, outcome: tc.outcome, began: tc.began}}},
+			retired:     map[catalog.TableID]time.Duration{1: 10},
+			generations: []generation{{table: 1, ids: tc.old}, {table: 2, ids: tc.next}},
+		}
 		expectAnomaly(t, fmt.Sprint("history ", i), errors.Join(h.violations()...), tc.want)
 	}
 }

@@ -1,11 +1,13 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,17 +21,26 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	cli "skein/internal/app/cli/client"
+	"skein/internal/base/notice"
 	"skein/sqlstate"
 )
 
-// session is a Flight SQL client. It connects to any gateway, and stays there until a call
+// session is a Flight SQL client. It connects to its home or to any gateway, and stays there until a call
 // gets no answer.
 type session struct {
 	sim      *simulation
 	name     string
 	patience time.Duration // per statement
+	home     *gatewayNode  // may be nil
 	conn     *flightsql.Client
 	gateway  *process
+	// warned says that a result has had the notice of a gateway without a quorum.
+	warned bool
+}
+
+func (s *simulation) newSession(home *gatewayNode, patience time.Duration) *session {
+	s.started++
+	return &session{sim: s, name: fmt.Sprint("c", s.started), patience: patience, home: home}
 }
 
 // row is a row of a table or a result. All columns are BIGINT.
@@ -47,7 +58,7 @@ func (c *session) connect() {
 		return
 	}
 	c.close()
-	g := pick(c.sim.scheduler, c.sim.gateways...)
+	g := cmp.Or(c.home, pick(c.sim.scheduler, c.sim.gateways...))
 	listener := g.listener
 	c.gateway = g.process
 	c.conn = must(flightsql.NewClient("passthrough:///"+g.name, nil, cli.Cookies(),
@@ -105,6 +116,9 @@ func (c *session) query(statement string) (rows []row, err error) {
 			return nil, err
 		}
 		defer reader.Release()
+		if slices.ContainsFunc(notice.Of(reader.Schema()), func(text string) bool { return strings.Contains(text, "no quorum") }) {
+			c.warned = true
+		}
 		for reader.Next() {
 			batch := reader.RecordBatch()
 			for i := range int(batch.NumRows()) {

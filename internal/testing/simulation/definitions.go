@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"skein/catalog"
 )
@@ -72,6 +73,19 @@ func split(c *session, t topic) error {
 		return errNotApplicable
 	}
 	return c.exec(fmt.Sprintf("CALL skein.split_tablet(%d, '%d')", tablet.ID, (tablet.BucketLow+tablet.BucketHigh)/2))
+}
+
+// move takes a replica to a worker that has none of its tablet.
+func move(c *session, t topic) error {
+	s := c.sim
+	tablet := pick(s.scheduler, s.table(pick(s.scheduler, t.tables...)).Tablets...)
+	free := slices.DeleteFunc(slices.Clone(s.workers), func(w *workerNode) bool {
+		return slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool { return r.Node == w.identity.Node })
+	})
+	if len(free) == 0 {
+		return errNotApplicable
+	}
+	return c.exec(fmt.Sprintf("CALL skein.move_replica(%d, %d, %d)", tablet.ID, pick(s.scheduler, tablet.Replicas...).Node, pick(s.scheduler, free...).identity.Node))
 }
 
 // merge joins the first two neighbours that are on the same workers.

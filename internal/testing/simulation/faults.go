@@ -17,9 +17,10 @@ const (
 // faults is the state of fault injection.
 type faults struct {
 	active    bool
-	remaining int // crashes, isolations and elections
-	countdown int // steps until the next of them
-	readers   int // so far; see holdForReader
+	remaining int        // crashes, isolations, partitions, clock steps and elections
+	countdown int        // steps until the next of them
+	readers   int        // so far; see holdForReader
+	partition *partition // nil for none
 	healed    chan struct{}
 	recovery  crew
 }
@@ -92,7 +93,11 @@ func (s *simulation) step(kind stepKind, from, to *process) {
 		return
 	}
 	f.remaining, f.countdown = f.remaining-1, s.stepsToFault()
-	switch roll := s.IntN(8); {
+	switch roll := s.IntN(9); {
+	case f.partition == nil && s.chance(pick(s.scheduler, s.topics...).partitions):
+		s.startPartition()
+	case roll == 8:
+		s.stepClock(pick(s.scheduler, s.workers...))
 	case roll < 5:
 		s.crash(victim)
 	case roll < 7:

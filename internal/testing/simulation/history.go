@@ -1,12 +1,22 @@
 package simulation
 
-import "time"
+import (
+	"time"
+
+	"skein/catalog"
+)
 
 // history records what clients have written and read.
 type history struct {
 	lastID    int64
 	writes    []*write
 	snapshots []*snapshot
+	// staleness is by how much a read may lag, after the faults that fresh reads do not tolerate.
+	staleness time.Duration
+
+	posts       []post
+	retired     map[catalog.TableID]time.Duration // when a client learned that a table is no longer inbox
+	generations []generation
 }
 
 // write is a transaction that leaves its id in the first column of a table.

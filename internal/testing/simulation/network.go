@@ -133,7 +133,7 @@ func (c *call) deliver(to *pipe, packet []frame) {
 		s.tracef("%s > %s refused %s %s", sender.name, receiver.name, kind, c.about.text)
 		c.close()
 		return
-	case sender.isolated || receiver.isolated || s.loses():
+	case !s.reaches(sender, receiver) || s.loses():
 		s.tracef("%s > %s lost %s %s", sender.name, receiver.name, kind, c.about.text)
 		c.broken = true
 		s.after(pick(s.scheduler, s.latency(), s.between(0, 2*time.Second)), c.close)

@@ -123,7 +123,7 @@ func (s *simulation) startWorker(w *workerNode) {
 			Memory: w.disk, Logger: s.logger(p), Now: wall, Boot: func() string { return "simulated" },
 			History: k.History, DeletedHistory: k.History, CompactAfter: k.CompactAfter, QuietAfter: k.History, Scheduler: cpu,
 		},
-		// The model cannot move replicas, so the balancer never has a turn.
+		// Clients move the replicas, and the balancer never has a turn.
 		Host: consensus.Config{Clock: consensus.NewClock(consensus.WithWall(wall)), BalanceEvery: 24 * time.Hour},
 	}, w.identity, func(listener raftio.IRaftEventListener) raftapi.Host {
 		host.listener = listener

@@ -11,9 +11,9 @@ import (
 // group models a Raft group as a single log of committed entries. The log grows while a leader
 // reaches a majority, and each replica applies it at its own pace.
 type group struct {
+	membership
 	sim      *simulation
 	id       uint64
-	size     int
 	log      []entry
 	running  []*replica
 	leader   *replica // nil for none
@@ -42,15 +42,22 @@ type replica struct {
 	pending  []*request
 }
 
-// connected reports whether the replica runs and reaches the others.
+// connected reports whether the replica runs, is a member and reaches the voters.
 func (r *replica) connected() bool {
-	return slices.Contains(r.group.running, r) && (r.group.size == 1 || !r.host.process.isolated)
+	g := r.group
+	if !slices.Contains(g.running, r) || !g.has(r.id) {
+		return false
+	}
+	if len(g.voters) > 1 {
+		return !r.cutOff()
+	}
+	return g.votes(r.id) || !r.cutOff() && slices.ContainsFunc(g.running, func(v *replica) bool { return g.votes(v.id) && !v.cutOff() })
 }
 
-// electorate returns the connected replicas if they are a majority.
+// electorate returns the connected voters if they are a majority.
 func (g *group) electorate() []*replica {
-	connected := slices.DeleteFunc(slices.Clone(g.running), func(r *replica) bool { return !r.connected() })
-	if len(connected) <= g.size/2 {
+	connected := slices.DeleteFunc(slices.Clone(g.running), func(r *replica) bool { return !r.connected() || !g.votes(r.id) })
+	if len(connected) <= len(g.voters)/2 {
 		return nil
 	}
 	return connected
@@ -75,7 +82,10 @@ func (g *group) review() {
 		})
 	}
 	for _, r := range g.running {
-		s.after(s.latency(), r.learnLeader)
+		s.after(s.latency(), func() {
+			r.learnMembers()
+			r.learnLeader()
+		})
 		r.catchUp()
 	}
 }
@@ -119,11 +129,11 @@ func (r *replica) toLeader(q *request, arrive func()) {
 	s, g := r.group.sim, r.group
 	r.arrival = max(r.arrival, s.now()+s.latency())
 	s.at(r.arrival, func() {
-		posthumous := r.host.process.dead && r.host.worker.process == r.host.process && !r.host.process.isolated
+		posthumous := r.host.process.dead && r.host.worker.process == r.host.process && !r.cutOff() && g.has(r.id)
 		switch {
 		case g.leader == nil:
 			q.finish(requestDropped, sm.Result{})
-		case !r.connected() && !posthumous, g.size > 1 && s.loses():
+		case !r.connected() && !posthumous, len(g.voters) > 1 && s.loses():
 			s.tracef("%s loses a request to group %d", r.host.process.name, g.id)
 			q.timeOutEarly()
 		default:

@@ -17,7 +17,7 @@ import (
 )
 
 // raftHost takes the place of the Raft library in one process. It lacks the methods that
-// change a group's members or read and cut its log: a call of one panics.
+// read and cut a group's log: a call of one panics.
 type raftHost struct {
 	raftapi.Host
 
@@ -25,6 +25,7 @@ type raftHost struct {
 	worker   *workerNode
 	process  *process
 	listener raftio.IRaftEventListener
+	registry raftapi.Registry
 	replicas map[uint64]*replica // by group
 }
 
@@ -34,8 +35,11 @@ func (h *raftHost) StartOnDiskReplica(members map[uint64]dragonboat.Target, _ bo
 	}
 	g := h.sim.groups[cfg.ShardID]
 	if g == nil {
-		g = &group{sim: h.sim, id: cfg.ShardID, size: len(members)}
+		g = &group{sim: h.sim, id: cfg.ShardID, membership: newMembership()}
 		h.sim.groups[g.id] = g
+	}
+	if len(g.voters) == 0 {
+		maps.Copy(g.voters, members)
 	}
 	r := &replica{host: h, group: g, id: cfg.ReplicaID, machine: create(g.id, cfg.ReplicaID), stop: make(chan struct{})}
 	if r.applied, err = r.machine.Open(r.stop); err != nil {
@@ -121,19 +125,6 @@ func (h *raftHost) RequestLeaderTransfer(group, to uint64) error {
 	return nil
 }
 
-// SyncGetShardMembership names the running members only. A node asks whether it is alone.
-func (h *raftHost) SyncGetShardMembership(_ context.Context, group uint64) (*dragonboat.Membership, error) {
-	r, err := h.replica(group)
-	if err != nil {
-		return nil, err
-	}
-	members := &dragonboat.Membership{Nodes: map[uint64]string{}}
-	for _, member := range r.group.running {
-		members.Nodes[member.id] = member.host.process.name
-	}
-	return members, nil
-}
-
 func (h *raftHost) HasNodeInfo(group, replica uint64) bool { return h.worker.logs[group] == replica }
 
 func (h *raftHost) GetNodeHostInfo(dragonboat.NodeHostInfoOption) *dragonboat.NodeHostInfo {
@@ -169,6 +160,7 @@ const (
 	requestTimeout    dragonboat.RequestResultCode = 0
 	requestCompleted  dragonboat.RequestResultCode = 1
 	requestTerminated dragonboat.RequestResultCode = 2
+	requestRejected   dragonboat.RequestResultCode = 3
 	requestDropped    dragonboat.RequestResultCode = 4
 )
 

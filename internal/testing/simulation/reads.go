@@ -34,15 +34,15 @@ func readPast(c *session, t topic) error {
 		return err
 	}
 	time.Sleep(pick(c.sim.scheduler, 20*c.sim.knobs.Latency, 300*time.Millisecond, 1200*time.Millisecond))
-	return c.readTables(seen, t, time.UnixMicro(now[0][0]).UTC().Format(" AS OF SYSTEM TIME '2006-01-02 15:04:05.000000-07'"))
+	return c.readTables(seen, t, asOf(time.UnixMicro(now[0][0])))
 }
 
-func (c *session) readTables(seen *snapshot, t topic, asOf string) error {
+func (c *session) readTables(seen *snapshot, t topic, when string) error {
 	const width = 4 // of the widest table
 	parts := make([]string, len(t.tables))
 	for i, table := range t.tables {
 		padded := append(slices.Clone(columns[table]), slices.Repeat([]string{"0::BIGINT"}, width-len(columns[table]))...)
-		parts[i] = fmt.Sprintf("SELECT %d::BIGINT, %s FROM %s", i, strings.Join(padded, ", "), table+asOf)
+		parts[i] = fmt.Sprintf("SELECT %d::BIGINT, %s FROM %s", i, strings.Join(padded, ", "), table+when)
 		seen.tables[table] = nil
 	}
 	rows, err := c.query(strings.Join(parts, " UNION ALL "))
@@ -53,7 +53,7 @@ func (c *session) readTables(seen *snapshot, t topic, asOf string) error {
 		table := t.tables[r[0]]
 		seen.tables[table] = append(seen.tables[table], r[1:1+len(columns[table])])
 	}
-	c.sim.checkSnapshot(seen)
+	c.checkSnapshot(seen)
 	return nil
 }
 
@@ -63,7 +63,7 @@ func readAllColumns(c *session, t topic) error {
 	if err := c.readTable(seen, "any", "*", t.tables[len(t.tables)-1]); err != nil {
 		return err
 	}
-	c.sim.checkSnapshot(seen)
+	c.checkSnapshot(seen)
 	return nil
 }
 
@@ -77,7 +77,7 @@ func readTransaction(c *session, t topic) error {
 			}
 			time.Sleep(c.sim.stall())
 		}
-		c.sim.checkSnapshot(seen)
+		c.checkSnapshot(seen)
 		return nil
 	})
 }
@@ -104,7 +104,7 @@ func backUp(c *session, _ topic) error {
 				return err
 			}
 		}
-		c.sim.checkSnapshot(seen)
+		c.checkSnapshot(seen)
 		return nil
 	})
 }

@@ -23,6 +23,7 @@ var columns = map[string][]string{
 	"stock":    {"id"},
 	"parents":  {"id", "code"},
 	"children": {"id", "parent"},
+	"inbox":    {"id"},
 }
 
 // family returns the name under which columns lists a table.
@@ -36,12 +37,14 @@ type topic struct {
 	tables     []string
 	create     func(*simulation) []string
 	filler     operation // a short write, which pushes older outcomes out of memory
+	rival      operation // a change of a definition, which a gateway in a partition misses
+	partitions float64   // their share of the faults
 	operations []operation
 }
 
 // layout chooses the tablets and replicas of a table. A tablet with one replica is away with its worker.
 func (s *simulation) layout() string {
-	return fmt.Sprintf("WITH (tablets = %d, replicas = %d)", pick(s.scheduler, 1, 2, 2), pick(s.scheduler, 1, 1, 3))
+	return fmt.Sprintf("WITH (tablets = %d, replicas = %d)", pick(s.scheduler, 1, 2, 2), pick(s.scheduler, 1, 1, 1, 2, 3, 3))
 }
 
 // createScratch makes a table that is truncated and dropped while transactions write it. As the
@@ -83,7 +86,7 @@ func createKeys(s *simulation) []string {
 // because its transactions then meet more often.
 func (s *simulation) createTables() error {
 	if s.topics = topics; s.chance(0.9) {
-		s.topics = []topic{pick(s.scheduler, bank, bank, bank, shop, shop, keys, keys)}
+		s.topics = []topic{pick(s.scheduler, bank, bank, bank, shop, shop, keys, keys, inbox, inbox)}
 	}
 	c := &session{sim: s, name: "setup", patience: time.Minute}
 	c.connect()

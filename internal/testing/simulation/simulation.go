@@ -5,6 +5,8 @@ import (
 	"io"
 	"testing"
 	"time"
+
+	"skein/catalog"
 )
 
 // Result is the outcome of one run.
@@ -40,6 +42,7 @@ const longestRun = 30 * time.Minute
 // receives a line for every statement, message, log entry and fault.
 func Run(t *testing.T, seed uint64, trace io.Writer) Result {
 	s := &simulation{scheduler: newScheduler(seed, trace), groups: map[uint64]*group{}, result: Result{Counts: map[string]int{}}}
+	s.history.retired = map[catalog.TableID]time.Duration{}
 	s.knobs = chooseKnobs(s.scheduler)
 	s.knobs.shrinkBounds(t)
 	s.tracef("seed %d: %+v", seed, s.knobs)

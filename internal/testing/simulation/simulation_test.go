@@ -63,6 +63,11 @@ func TestSeeds(t *testing.T) {
 			}
 		}
 	}
+	for _, what := range []string{"crashes", "partitions", "clock steps", "reads without a quorum"} {
+		if ran >= 100 && counts[what] == 0 {
+			t.Errorf("%d seeds had no %s", ran, what)
+		}
+	}
 	t.Logf("%d of %d seeds have failed", failed, ran)
 }
 

@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 )
@@ -23,11 +22,12 @@ var (
 	// common are the operations of every topic.
 	common = []operation{
 		selectAll, selectStar, backup, {"read transaction", 1, readTransaction}, {"read past", 1, readPast},
-		{"alter", 1, alter}, {"split", 1, split}, {"merge", 1, merge},
+		{"alter", 1, alter}, {"split", 1, split}, {"merge", 1, merge}, {"move", 1, move},
 	}
 
 	bank = topic{
 		tables: []string{"ledger", "accounts"}, create: createBank, filler: operation{"note", 0, note},
+		rival: operation{"alter", 0, alter}, partitions: 0.1,
 		operations: []operation{
 			{"transfer", 10, transfer}, {"locking transfer", 3, lockingTransfer}, {"note", 3, note},
 			{"clear scratch", 2, clearScratch}, {"migrate", 2, migrate},
@@ -35,13 +35,20 @@ var (
 	}
 	shop = topic{
 		tables: []string{"edition", "prices", "stock"}, create: createShop, filler: operation{"move stock", 0, moveStock},
+		rival: operation{"new edition", 0, newEdition}, partitions: 0.1,
 		operations: []operation{{"new edition", 5, newEdition}, {"move stock", 4, moveStock}, {"migrate", 2, migrate}},
 	}
 	keys = topic{
 		tables: []string{"parents", "children"}, create: createKeys, filler: operation{"change keys", 0, changeKeys},
+		rival: operation{"migrate keys", 0, migrateKeys}, partitions: 0.1,
 		operations: []operation{{"change keys", 16, changeKeys}, {"rename constraint", 1, renameConstraint}, {"migrate keys", 2, migrateKeys}},
 	}
-	topics = []topic{bank, shop, keys}
+	inbox = topic{
+		tables: []string{"inbox"}, create: createInbox, filler: operation{"post", 0, postRow},
+		rival: operation{"retire inbox", 0, retireInbox}, partitions: 0.7,
+		operations: []operation{{"post", 16, postRow}, {"retire inbox", 4, retireInbox}},
+	}
+	topics = []topic{bank, shop, keys, inbox}
 )
 
 // runClients returns when all clients have ended, including those that faults have started.
@@ -56,21 +63,25 @@ func (s *simulation) runClients() {
 
 // startClient starts a client that waits, and then does some operations.
 func (s *simulation) startClient(wait, patience time.Duration, operations int, choose func(topic) operation) {
-	s.started++
-	c := &session{sim: s, name: fmt.Sprint("c", s.started), patience: patience}
-	s.clients.Go(func() {
-		defer c.close()
-		for range operations {
-			time.Sleep(wait)
-			wait = s.between(0, 20*s.knobs.Latency)
-			t := pick(s.scheduler, s.topics...)
-			op := choose(t)
-			c.connect()
-			if err := op.run(c, t); !errors.Is(err, errNotApplicable) {
-				s.result.Counts[op.name+": "+string(outcomeOf(err))]++
-			}
+	c := s.newSession(nil, patience)
+	s.clients.Go(func() { c.work(wait, operations, choose) })
+}
+
+// work waits, does some operations, and closes the session.
+func (c *session) work(wait time.Duration, operations int, choose func(topic) operation) {
+	s := c.sim
+	defer c.close()
+	for range operations {
+		time.Sleep(wait)
+		wait = s.between(0, 20*s.knobs.Latency)
+		t := pick(s.scheduler, s.topics...)
+		op := choose(t)
+		c.connect()
+		c.warned = false
+		if err := op.run(c, t); !errors.Is(err, errNotApplicable) {
+			s.result.Counts[op.name+": "+string(outcomeOf(err))]++
 		}
-	})
+	}
 }
 
 func (s *simulation) startReader(wait time.Duration) {
