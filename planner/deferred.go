@@ -38,3 +38,8 @@ func TellsEqualsApart(e Expr, input func(Expr) bool) bool { return logical.Tells
 
 // EqualExpr reports whether two expressions are the same.
 func EqualExpr(a, b Expr) bool { return logical.EqualExpr(a, b) }
+
+// RebuildExpr returns a copy of e with its direct operands replaced. See [logical.RebuildExpr].
+func RebuildExpr(e Expr, replace func(Expr) (Expr, error)) (Expr, error) {
+	return logical.RebuildExpr(e, replace)
+}

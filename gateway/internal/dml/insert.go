@@ -162,14 +162,10 @@ func sameReturning(a, b *sql.Returning) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return slices.EqualFunc(a.Exprs, b.Exprs, sameExpr)
+	return slices.EqualFunc(a.Exprs, b.Exprs, planner.EqualExpr)
 }
 
 // sameConflict is sameReturning for ON CONFLICT.
 func sameConflict(a, b *sql.OnConflict) bool {
-	return slices.EqualFunc(a.Set, b.Set, sameExpr) && sameExpr(a.Where, b.Where)
-}
-
-func sameExpr(a, b planner.Expr) bool {
-	return a == b || a != nil && b != nil && a.String() == b.String()
+	return slices.EqualFunc(a.Set, b.Set, planner.EqualExpr) && planner.EqualExpr(a.Where, b.Where)
 }

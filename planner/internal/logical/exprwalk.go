@@ -1,12 +1,5 @@
 package logical
 
-import (
-	"bytes"
-	"math"
-
-	"github.com/apache/arrow-go/v18/arrow"
-)
-
 // children returns the direct sub-expressions.
 func children(e Expr) []Expr {
 	switch e := e.(type) {
@@ -34,30 +27,56 @@ func Walk(e Expr, visit func(Expr)) {
 	}
 }
 
-// MapColumns returns e with each column replaced. The result shares the subexpressions
-// that have no columns.
-func MapColumns(e Expr, replace func(*Column) Expr) Expr {
+// composite is an expression of the binder that has operands, such as a subquery.
+type composite interface {
+	Rebuild(replace func(Expr) (Expr, error)) (Expr, error)
+}
+
+// RebuildExpr returns a copy of e with its direct operands replaced, in the order of their
+// evaluation. It returns a leaf unchanged.
+func RebuildExpr(e Expr, replace func(Expr) (Expr, error)) (_ Expr, err error) {
 	switch e := e.(type) {
-	case *Column:
-		return replace(e)
 	case *Call:
 		args := make([]Expr, len(e.Args))
 		for i, a := range e.Args {
-			args[i] = MapColumns(a, replace)
+			if args[i], err = replace(a); err != nil {
+				return nil, err
+			}
 		}
-		return &Call{Func: e.Func, Args: args, DataType: e.DataType, Null: e.Null}
+		return &Call{Func: e.Func, Args: args, DataType: e.DataType, Null: e.Null}, nil
 	case *Cast:
-		return &Cast{Arg: MapColumns(e.Arg, replace), DataType: e.DataType}
-	case *Case:
-		whens := make([]When, len(e.Whens))
-		for i, w := range e.Whens {
-			whens[i] = When{Cond: MapColumns(w.Cond, replace), Then: MapColumns(w.Then, replace)}
-		}
-		return &Case{Whens: whens, Else: MapColumns(e.Else, replace), DataType: e.DataType}
+		out := &Cast{DataType: e.DataType}
+		out.Arg, err = replace(e.Arg)
+		return out, err
 	case *InList:
-		return &InList{Arg: MapColumns(e.Arg, replace), List: e.List, Negate: e.Negate}
+		out := &InList{List: e.List, Negate: e.Negate}
+		out.Arg, err = replace(e.Arg)
+		return out, err
+	case *Case:
+		out := &Case{Whens: make([]When, len(e.Whens)), DataType: e.DataType}
+		for i, w := range e.Whens {
+			if out.Whens[i].Cond, err = replace(w.Cond); err != nil {
+				return nil, err
+			}
+			if out.Whens[i].Then, err = replace(w.Then); err != nil {
+				return nil, err
+			}
+		}
+		out.Else, err = replace(e.Else)
+		return out, err
+	case composite:
+		return e.Rebuild(replace)
 	}
-	return e
+	return e, nil
+}
+
+// MapColumns returns e with each column replaced.
+func MapColumns(e Expr, replace func(*Column) Expr) Expr {
+	if c, ok := e.(*Column); ok {
+		return replace(c)
+	}
+	out, _ := RebuildExpr(e, func(operand Expr) (Expr, error) { return MapColumns(operand, replace), nil })
+	return out
 }
 
 // Remap returns e with each column ordinal i replaced by mapping[i].
@@ -118,68 +137,4 @@ func split(op string, e Expr, into []Expr) []Expr {
 		return into
 	}
 	return append(into, e)
-}
-
-// EqualExpr reports whether two expressions are structurally equal.
-func EqualExpr(a, b Expr) bool {
-	switch a := a.(type) {
-	case *Column:
-		b, ok := b.(*Column)
-		return ok && a.Index == b.Index
-	case *Literal:
-		b, ok := b.(*Literal)
-		return ok && arrow.TypeEqual(a.DataType, b.DataType) && EqualValue(a.Value, b.Value)
-	case *Call:
-		b, ok := b.(*Call)
-		return ok && a.Func == b.Func && arrow.TypeEqual(a.DataType, b.DataType) && EqualExprs(a.Args, b.Args)
-	case *Cast:
-		b, ok := b.(*Cast)
-		return ok && arrow.TypeEqual(a.DataType, b.DataType) && EqualExpr(a.Arg, b.Arg)
-	case *Case:
-		b, ok := b.(*Case)
-		return ok && arrow.TypeEqual(a.DataType, b.DataType) && len(a.Whens) == len(b.Whens) && EqualExprs(children(a), children(b))
-	case *InList:
-		b, ok := b.(*InList)
-		if !ok || a.Negate != b.Negate || len(a.List) != len(b.List) || !EqualExpr(a.Arg, b.Arg) {
-			return false
-		}
-		for i := range a.List {
-			if !EqualExpr(a.List[i], b.List[i]) {
-				return false
-			}
-		}
-		return true
-	case *Param:
-		b, ok := b.(*Param)
-		return ok && a.Ordinal == b.Ordinal
-	}
-	return false
-}
-
-// EqualExprs applies EqualExpr to two lists, element by element.
-func EqualExprs(a, b []Expr) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if !EqualExpr(a[i], b[i]) {
-			return false
-		}
-	}
-	return true
-}
-
-// EqualValue reports whether two values of literals are identical. 0 and -0 are not.
-func EqualValue(a, b any) bool {
-	if x, ok := a.(float64); ok && x == 0 {
-		return a == b && math.Signbit(x) == math.Signbit(b.(float64))
-	}
-	if x, ok := a.([]byte); ok {
-		y, ok := b.([]byte)
-		return ok && bytes.Equal(x, y)
-	}
-	if _, ok := b.([]byte); ok {
-		return false
-	}
-	return a == b || a != a && b != b
 }

@@ -84,7 +84,7 @@ func compare(op string, x, y planner.Expr) planner.Expr {
 
 // follows reports whether e never falls as key grows: it is key, or a cast that keeps its order.
 func follows(e, key planner.Expr) bool {
-	if ir.Equal(e, key) {
+	if planner.EqualExpr(e, key) {
 		return true
 	}
 	c, ok := e.(*planner.Cast)
@@ -129,7 +129,7 @@ func neighboursOf(p *pulled, o *ordered) *neighbours {
 
 // column returns the ordinal of e in the window's input.
 func (n *neighbours) column(e planner.Expr) int {
-	at := slices.IndexFunc(n.input.Exprs, func(x planner.Expr) bool { return ir.Equal(x, e) })
+	at := slices.IndexFunc(n.input.Exprs, func(x planner.Expr) bool { return planner.EqualExpr(x, e) })
 	if at < 0 {
 		at, n.input.Exprs, n.input.Names = len(n.input.Exprs), append(n.input.Exprs, e), append(n.input.Names, e.String())
 	}

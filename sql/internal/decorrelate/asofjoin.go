@@ -85,7 +85,7 @@ func acrossInputs(cond planner.Expr, width int) correlation {
 func (d *Decorrelator) nearestPairs(kind planner.JoinKind, left, right planner.Node, conds []planner.Expr, t threshold) planner.Node {
 	width, on := ir.Width(left), make([]planner.Expr, len(conds))
 	for i, cond := range conds {
-		on[i] = ir.MapColumns(cond, func(c *planner.Column) planner.Expr {
+		on[i] = planner.MapColumns(cond, func(c *planner.Column) planner.Expr {
 			if c.Index >= width {
 				return ir.ShiftColumn(c, 1)
 			}
@@ -94,7 +94,7 @@ func (d *Decorrelator) nearestPairs(kind planner.JoinKind, left, right planner.N
 	}
 	joined := d.build.Join(kind, &planner.Window{Input: left, Calls: []planner.WindowCall{ir.RowNumber()}}, right, on)
 	columns := columnsOf(joined)
-	pairs, key := withColumn(joined, ir.MapColumns(t.inner, func(c *planner.Column) planner.Expr { return columns[width+1+c.Index] }))
+	pairs, key := withColumn(joined, planner.MapColumns(t.inner, func(c *planner.Column) planner.Expr { return columns[width+1+c.Index] }))
 	ranked := &planner.Window{Input: pairs, PartitionBy: []int{width}, OrderBy: []planner.SortKey{{Column: key, Descending: t.upper}},
 		Calls: []planner.WindowCall{ir.RowNumber()}}
 	first := &planner.Filter{Input: ranked, Predicate: d.build.WithinLimit(columnsOf(ranked)[ir.Width(pairs)], 1, 0)}

@@ -22,7 +22,7 @@ func deferJoin(n *planner.Join, l, r *deferred) *deferred {
 		keys[0], keys[1] = append(keys[0], k.Left), append(keys[1], k.Right)
 	}
 	if n.Residual != nil && !inner {
-		ir.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
+		planner.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
 			if c.Index < lw {
 				tested[0] = append(tested[0], c.Index)
 			} else {
@@ -48,7 +48,7 @@ func deferJoin(n *planner.Join, l, r *deferred) *deferred {
 	at := ir.Width(l.node)
 	join := &planner.Join{Kind: n.Kind, Left: l.node, Right: r.node, On: n.On}
 	if n.Residual != nil && !inner {
-		join.Residual = ir.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
+		join.Residual = planner.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
 			if c.Index >= lw {
 				return ir.ShiftColumn(c, at-lw)
 			}

@@ -37,7 +37,7 @@ func (r *deferred) read(e planner.Expr) planner.Expr {
 		return e
 	}
 	schema := r.node.Schema()
-	return ir.MapColumns(e, func(c *planner.Column) planner.Expr {
+	return planner.MapColumns(e, func(c *planner.Column) planner.Expr {
 		return planner.UnlessError(planner.ColumnOf(schema, c.Index), r.errors[c.Index])
 	})
 }
@@ -55,7 +55,7 @@ func (r *deferred) errorIn(columns ...int) planner.Expr {
 func firstError(errs ...planner.Expr) planner.Expr {
 	var some []planner.Expr
 	for _, e := range errs {
-		if e != nil && !slices.ContainsFunc(some, func(known planner.Expr) bool { return ir.Equal(known, e) }) {
+		if e != nil && !slices.ContainsFunc(some, func(known planner.Expr) bool { return planner.EqualExpr(known, e) }) {
 			some = append(some, e)
 		}
 	}
@@ -87,7 +87,7 @@ func errorColumn(p *planner.Project, e planner.Expr) planner.Expr {
 	if e == nil {
 		return nil
 	}
-	at := slices.IndexFunc(p.Exprs, func(known planner.Expr) bool { return ir.Equal(known, e) })
+	at := slices.IndexFunc(p.Exprs, func(known planner.Expr) bool { return planner.EqualExpr(known, e) })
 	if at < 0 {
 		at, p.Exprs, p.Names = len(p.Exprs), append(p.Exprs, e), append(p.Names, "error")
 	}

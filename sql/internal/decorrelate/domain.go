@@ -109,7 +109,7 @@ func throughProjection(exprs []planner.Expr, p *planner.Project) []planner.Expr 
 	out := make([]planner.Expr, len(exprs))
 	computed := false
 	for i, e := range exprs {
-		out[i] = ir.MapColumns(e, func(c *planner.Column) planner.Expr {
+		out[i] = planner.MapColumns(e, func(c *planner.Column) planner.Expr {
 			source, ok := p.Exprs[c.Index].(*planner.Column)
 			if !ok {
 				computed = true
@@ -186,7 +186,7 @@ func (d *domain) collect(n planner.Node) {
 }
 
 func (d *domain) slot(o *outerRef) int {
-	return slices.IndexFunc(d.refs, func(r *outerRef) bool { return ir.Equal(r, o) })
+	return slices.IndexFunc(d.refs, func(r *outerRef) bool { return planner.EqualExpr(r, o) })
 }
 
 // over replaces references by the domain's columns, which begin at an ordinal.
@@ -371,7 +371,7 @@ func (d *domain) join(n *planner.Join) (planner.Node, error) {
 		at = lw + rw
 	}
 	if n.Residual != nil {
-		moved := ir.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
+		moved := planner.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
 			if c.Index >= lw {
 				return ir.ShiftColumn(c, extra)
 			}

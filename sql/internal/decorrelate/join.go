@@ -242,7 +242,7 @@ func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner
 	}
 	// A comparison that is NULL for some row leaves the answer open.
 	open := isOpen(cond)
-	again := ir.MapColumns(open, func(c *planner.Column) planner.Expr {
+	again := planner.MapColumns(open, func(c *planner.Column) planner.Expr {
 		if c.Index >= width {
 			return ir.ShiftColumn(c, 1)
 		}
@@ -250,7 +250,7 @@ func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner
 	})
 	shifted := make([]planner.Expr, len(chosen))
 	for i, c := range chosen {
-		shifted[i] = ir.MapColumns(c, func(c *planner.Column) planner.Expr {
+		shifted[i] = planner.MapColumns(c, func(c *planner.Column) planner.Expr {
 			if c.Index >= width {
 				return ir.ShiftColumn(c, 1)
 			}
@@ -393,7 +393,7 @@ func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, w
 		return nil, err
 	}
 	for _, c := range conds {
-		p.on = append(p.on, ir.MapColumns(c, func(c *planner.Column) planner.Expr {
+		p.on = append(p.on, planner.MapColumns(c, func(c *planner.Column) planner.Expr {
 			if c.Index < p.width {
 				return c
 			}
@@ -414,7 +414,7 @@ func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, w
 	out, columns := ir.Identity(joined), columnsOf(joined)
 	out.Exprs, out.Names = out.Exprs[:p.width], out.Names[:p.width+width]
 	for _, e := range p.outputs[:width] {
-		out.Exprs = append(out.Exprs, ir.MapColumns(e, func(c *planner.Column) planner.Expr { return columns[p.width+c.Index] }))
+		out.Exprs = append(out.Exprs, planner.MapColumns(e, func(c *planner.Column) planner.Expr { return columns[p.width+c.Index] }))
 	}
 	return out, nil
 }

@@ -35,7 +35,7 @@ func (d *Decorrelator) OuterJoin(kind planner.JoinKind, left, right planner.Node
 	}
 	lw := ir.Width(sides[0])
 	for i, c := range plain {
-		plain[i] = ir.MapColumns(c, func(c *planner.Column) planner.Expr {
+		plain[i] = planner.MapColumns(c, func(c *planner.Column) planner.Expr {
 			switch {
 			case c.Index >= 2*outOfTheWay:
 				return ir.ShiftColumn(c, lw-2*outOfTheWay)
@@ -49,7 +49,7 @@ func (d *Decorrelator) OuterJoin(kind planner.JoinKind, left, right planner.Node
 	}
 	if len(both) > 0 {
 		for i, c := range both {
-			both[i] = ir.MapColumns(c, func(c *planner.Column) planner.Expr {
+			both[i] = planner.MapColumns(c, func(c *planner.Column) planner.Expr {
 				if c.Index >= leftWidth {
 					return ir.ShiftColumn(c, lw-leftWidth)
 				}
@@ -101,10 +101,10 @@ func (d *Decorrelator) matchedFirst(kind planner.JoinKind, left, right planner.N
 			return c
 		}
 		for i, c := range plain {
-			plain[i] = ir.MapColumns(c, shift)
+			plain[i] = planner.MapColumns(c, shift)
 		}
 		for i, c := range hard {
-			hard[i] = ir.MapColumns(c, shift)
+			hard[i] = planner.MapColumns(c, shift)
 		}
 		left = numbered
 	} else {

@@ -213,7 +213,7 @@ func (d *Decorrelator) pullJoin(n *planner.Join) (*pulled, error) {
 	width := l.Schema().NumFields()
 	rightAt := func(c *planner.Column) planner.Expr { return ir.ShiftColumn(c, width-leftWidth) }
 	pair := func(e planner.Expr) planner.Expr {
-		return ir.MapColumns(e, func(c *planner.Column) planner.Expr {
+		return planner.MapColumns(e, func(c *planner.Column) planner.Expr {
 			if c.Index >= leftWidth {
 				return rightAt(c)
 			}
@@ -274,7 +274,7 @@ func materialize(p *pulled) (planner.Node, []planner.Expr, error) {
 	}
 	conds := make([]planner.Expr, len(p.conds))
 	for i, c := range p.conds {
-		conds[i] = ir.MapColumns(c, func(c *planner.Column) planner.Expr {
+		conds[i] = planner.MapColumns(c, func(c *planner.Column) planner.Expr {
 			for at, e := range out.Exprs {
 				if x, ok := e.(*planner.Column); ok && x.Index == c.Index {
 					return &planner.Column{Index: at, Name: c.Name, DataType: c.DataType, Null: c.Null}

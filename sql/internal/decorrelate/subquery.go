@@ -19,7 +19,7 @@ type OuterRefs struct {
 
 // Ref returns an outer reference to value. Equal values share one reference.
 func (o *OuterRefs) Ref(value planner.Expr, name string) planner.Expr {
-	slot := slices.IndexFunc(o.args, func(a planner.Expr) bool { return ir.Equal(a, value) })
+	slot := slices.IndexFunc(o.args, func(a planner.Expr) bool { return planner.EqualExpr(a, value) })
 	if slot < 0 {
 		return o.NewRef(value, name)
 	}
@@ -139,8 +139,8 @@ func (s *subqueryRef) String() string { return "(subquery)" }
 func (s *subqueryRef) Equal(other planner.Expr) bool {
 	y, ok := other.(*subqueryRef)
 	return ok && s.kind == y.kind && (s.scope == y.scope || s.scope.origin != origin{} && s.scope.origin == y.scope.origin) &&
-		slices.EqualFunc(s.args, y.args, ir.Equal) &&
-		(s.cond == nil || ir.Equal(s.cond, y.cond))
+		slices.EqualFunc(s.args, y.args, planner.EqualExpr) &&
+		(s.cond == nil || planner.EqualExpr(s.cond, y.cond))
 }
 
 // Rebuild returns a copy with the operands replaced.

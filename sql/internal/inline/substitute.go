@@ -67,7 +67,7 @@ func (c Call) SameBody(other Call) bool {
 	return c.ID == other.ID && slices.EqualFunc(c.Args, other.Args, func(a, b planner.Expr) bool {
 		_, x := a.(*placeholder)
 		_, y := b.(*placeholder)
-		return x && y && arrow.TypeEqual(a.Type(), b.Type()) || ir.Equal(a, b)
+		return x && y && arrow.TypeEqual(a.Type(), b.Type()) || planner.EqualExpr(a, b)
 	})
 }
 

@@ -34,7 +34,7 @@ func TestImpliesIsSound(t *testing.T) {
 		return call([]string{"=", "<>", "<", "<=", ">", ">="}, operands...)
 	}
 	holds := func(e planner.Expr, v any) bool {
-		result, err := Evaluate(MapColumns(e, func(*planner.Column) planner.Expr { return number(v) }))
+		result, err := Evaluate(planner.MapColumns(e, func(*planner.Column) planner.Expr { return number(v) }))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -70,7 +70,7 @@ func (b *Builder) finishJoin(join *planner.Join, l, r *joinSide, rest []planner.
 	extra := len(l.exprs) - l.width
 	if len(rest) > 0 {
 		residual := b.Combine("and", rest, -1)
-		join.Residual = MapColumns(residual, func(c *planner.Column) planner.Expr {
+		join.Residual = planner.MapColumns(residual, func(c *planner.Column) planner.Expr {
 			if c.Index >= l.width {
 				return ShiftColumn(c, extra)
 			}
@@ -111,7 +111,7 @@ func (s *joinSide) key(e planner.Expr) int {
 		return c.Index
 	}
 	for i := s.width; i < len(s.exprs); i++ {
-		if Equal(s.exprs[i], e) {
+		if planner.EqualExpr(s.exprs[i], e) {
 			return i
 		}
 	}
@@ -225,7 +225,7 @@ func (b *Builder) guardedKey(key planner.Expr, conds []planner.Expr, low, high i
 // onSide reports whether an expression reads columns, all in [low, high).
 func onSide(e planner.Expr, low, high int) bool {
 	some, all := false, true
-	MapColumns(e, func(c *planner.Column) planner.Expr {
+	planner.MapColumns(e, func(c *planner.Column) planner.Expr {
 		some = true
 		all = all && c.Index >= low && c.Index < high
 		return c

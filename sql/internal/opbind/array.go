@@ -6,7 +6,6 @@ import (
 
 	"skein/internal/base/coltype"
 	"skein/planner"
-	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -37,7 +36,7 @@ func (b *Binder) Array(a *pgquery.A_ArrayExpr, as *sqltype.Type) (planner.Expr, 
 }
 
 func (b *Binder) castElement(e planner.Expr, array sqltype.Type, location int32) (planner.Expr, error) {
-	if array.Unbounded && ir.Equal(e, typecheck.UntypedNull()) {
+	if array.Unbounded && planner.EqualExpr(e, typecheck.UntypedNull()) {
 		return e, nil // the other elements determine the scale
 	}
 	if e.Type().ID() != arrow.LIST {

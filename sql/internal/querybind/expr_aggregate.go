@@ -74,11 +74,11 @@ type aggregateOrder struct {
 }
 
 func (o aggregateOrder) equal(p aggregateOrder) bool {
-	return o.key == p.key && ir.Equal(o.expr, p.expr)
+	return o.key == p.key && planner.EqualExpr(o.expr, p.expr)
 }
 
 func (c *aggregateCall) equal(d *aggregateCall) bool {
-	return !slices.ContainsFunc(c.args, ir.Volatile) && c.fn == d.fn && c.distinct == d.distinct && slices.EqualFunc(c.args, d.args, ir.Equal) &&
+	return !slices.ContainsFunc(c.args, ir.Volatile) && c.fn == d.fn && c.distinct == d.distinct && slices.EqualFunc(c.args, d.args, planner.EqualExpr) &&
 		slices.EqualFunc(c.order, d.order, aggregateOrder.equal)
 }
 
@@ -226,7 +226,7 @@ func (b *ExprBinder) orderAggregate(call *aggregateCall, written []planner.Expr,
 	fn := call.fn
 	for i, o := range order {
 		call.operands = append(call.operands, o.expr)
-		same := func(a planner.Expr) bool { return ir.Equal(a, o.expr) }
+		same := func(a planner.Expr) bool { return planner.EqualExpr(a, o.expr) }
 		if at := max(slices.IndexFunc(written, same), slices.IndexFunc(call.args, same)); at >= 0 {
 			order[i].expr = call.args[at]
 		} else if call.distinct && (fn.Holistic != nil || fn.AppliesOrder) {

@@ -64,7 +64,7 @@ func (w *windowRef) Equal(other planner.Expr) bool {
 }
 
 func (w *windowRef) sameCall(y *windowRef) bool {
-	return w.fn == y.fn && slices.EqualFunc(w.args, y.args, ir.Equal) && w.sameWindow(y) && equalFrames(w.frame, y.frame) &&
+	return w.fn == y.fn && slices.EqualFunc(w.args, y.args, planner.EqualExpr) && w.sameWindow(y) && equalFrames(w.frame, y.frame) &&
 		w.distinct == y.distinct && w.ignoreNulls == y.ignoreNulls && slices.EqualFunc(w.argOrder, y.argOrder, aggregateOrder.equal)
 }
 
@@ -92,13 +92,13 @@ func (w *windowRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (p
 // sameWindow reports whether two functions see the same partitions in the same
 // order.
 func (w *windowRef) sameWindow(v *windowRef) bool {
-	return slices.EqualFunc(w.partition, v.partition, ir.Equal) &&
+	return slices.EqualFunc(w.partition, v.partition, planner.EqualExpr) &&
 		slices.EqualFunc(w.order, v.order, aggregateOrder.equal)
 }
 
 func equalFrames(f, g planner.Frame) bool {
 	bound := func(x, y planner.FrameBound) bool {
-		return x.Kind == y.Kind && (x.Offset == nil) == (y.Offset == nil) && (x.Offset == nil || ir.Equal(x.Offset, y.Offset))
+		return x.Kind == y.Kind && (x.Offset == nil) == (y.Offset == nil) && (x.Offset == nil || planner.EqualExpr(x.Offset, y.Offset))
 	}
 	return f.Mode == g.Mode && f.Exclude == g.Exclude && bound(f.Start, g.Start) && bound(f.End, g.End)
 }
@@ -366,7 +366,7 @@ func (s *Selection) planWindows() error {
 	input := ir.Identity(s.Node)
 	column := func(e planner.Expr) int {
 		for i, known := range input.Exprs {
-			if ir.Equal(known, e) {
+			if planner.EqualExpr(known, e) {
 				return i
 			}
 		}

@@ -39,7 +39,7 @@ func (g *grouping) node(input planner.Node) (planner.Node, error) {
 	plain := true
 	place := func(e planner.Expr, name string) int {
 		for i, known := range p.Exprs {
-			if known == e || ir.Equal(known, e) && !ir.Volatile(e) {
+			if known == e || planner.EqualExpr(known, e) && !ir.Volatile(e) {
 				return i
 			}
 		}
@@ -139,7 +139,7 @@ func (g *grouping) keyOf(e planner.Expr) int {
 	found := -1
 	for i, k := range g.keys {
 		switch {
-		case !ir.Equal(k, e):
+		case !planner.EqualExpr(k, e):
 		case !slices.Contains(g.repeated, k):
 			return i
 		case found < 0:

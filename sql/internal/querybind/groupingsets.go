@@ -32,7 +32,7 @@ func (g *groupingRef) String() string { return "grouping" }
 // Equal reports whether other is the same GROUPING call.
 func (g *groupingRef) Equal(other planner.Expr) bool {
 	y, ok := other.(*groupingRef)
-	return ok && slices.EqualFunc(g.args, y.args, ir.Equal)
+	return ok && slices.EqualFunc(g.args, y.args, planner.EqualExpr)
 }
 
 // Rebuild returns a copy with the operands replaced.
@@ -446,5 +446,5 @@ func (s *Selection) groupingKeys(g *grouping, n *pgquery.Node) ([]int, error) {
 // repeatsOutput reports whether e is an output column that equals an earlier one.
 func (s *Selection) repeatsOutput(e planner.Expr) bool {
 	at := slices.IndexFunc(s.Targets, func(t Target) bool { return t.Expr == e })
-	return at > 0 && slices.ContainsFunc(s.Targets[:at], func(t Target) bool { return ir.Equal(t.Expr, e) })
+	return at > 0 && slices.ContainsFunc(s.Targets[:at], func(t Target) bool { return planner.EqualExpr(t.Expr, e) })
 }

@@ -441,7 +441,7 @@ func (s *Selection) outputNamed(name string, location int32) (int, error) {
 		if t.Name != name {
 			continue
 		}
-		if found >= 0 && !ir.Equal(s.Targets[found].Expr, t.Expr) {
+		if found >= 0 && !planner.EqualExpr(s.Targets[found].Expr, t.Expr) {
 			return -1, s.ErrorAt(sqlstate.AmbiguousColumn, location, "%q names several output columns", name)
 		}
 		if found < 0 {

@@ -261,7 +261,7 @@ func (s *Selection) starColumns(ref *pgquery.ColumnRef, columns []Target, clause
 		return nil, err
 	}
 	for i, c := range columns {
-		if qualified == nil && c.Name == name || qualified != nil && ir.Equal(c.Expr, qualified) {
+		if qualified == nil && c.Name == name || qualified != nil && planner.EqualExpr(c.Expr, qualified) {
 			matches = append(matches, i)
 		}
 	}

@@ -57,7 +57,7 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, error) {
 		return 0, err
 	}
 	for i, t := range s.Targets {
-		if ir.Equal(t.Expr, e) {
+		if planner.EqualExpr(t.Expr, e) {
 			return i, nil
 		}
 	}

@@ -53,7 +53,7 @@ func ExpandSets(u *planner.Unnest, exprs []planner.Expr) {
 			if list == nil || HasSet(list) {
 				return nil
 			}
-			at := width + slices.IndexFunc(p.Exprs[width:], func(known planner.Expr) bool { return ir.Equal(known, list) })
+			at := width + slices.IndexFunc(p.Exprs[width:], func(known planner.Expr) bool { return planner.EqualExpr(known, list) })
 			if at < width {
 				at, u.Lists, u.Fanout = len(p.Exprs), u.Lists+1, max(u.Fanout, estimatedLength(list))
 				p.Exprs, p.Names = append(p.Exprs, list), append(p.Names, "set_"+strconv.Itoa(u.Lists))
