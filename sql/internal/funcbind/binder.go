@@ -93,7 +93,7 @@ func (b *Binder) toPlaces(e planner.Expr, args []planner.Expr) planner.Expr {
 	}
 	cast := &planner.Cast{Arg: e, DataType: to}
 	b.At(cast, b.LocationOf(e))
-	if folded, err := b.build.Fold(cast); err == nil {
+	if folded, err := b.build.FoldConstant(cast); err == nil {
 		return folded
 	}
 	return cast

@@ -112,7 +112,7 @@ func (b *Binder) toNumber(args []planner.Expr, location int32) (_ planner.Expr, 
 		return nil, b.WithLocation(err, b.LocationOf(literal))
 	}
 	dt := catalog.Decimal(catalog.MaxDecimalPrecision, min(template.Scale(), catalog.MaxDecimalPrecision))
-	return b.build.Fold(b.At(&planner.Call{Func: "to_number", Args: args, DataType: dt, Null: true}, location))
+	return b.build.FoldConstant(b.At(&planner.Call{Func: "to_number", Args: args, DataType: dt, Null: true}, location))
 }
 
 // trimScale gives a constant its least scale.

@@ -107,10 +107,11 @@ func (c Call) Substitute(body planner.Expr) planner.Expr {
 			shared, values = append(shared, p), append(values, p.value)
 		}
 	}
-	if shared != nil {
-		body = planner.Let(values, readShared(body, shared, 0))
+	copied := func(x planner.Expr) planner.Expr { return copies[x] }
+	if shared == nil {
+		return ir.Replace(body, copied)
 	}
-	return ir.Replace(body, func(x planner.Expr) planner.Expr { return copies[x] })
+	return planner.Let(values, ir.Replace(readShared(body, shared, 0), copied))
 }
 
 // readShared replaces placeholders by the values of the innermost let expression, from a position

@@ -36,6 +36,15 @@ func (b *Builder) Fold(e planner.Expr) (planner.Expr, error) {
 	return folded, nil
 }
 
+// FoldConstant is Fold for an expression without columns. It returns any other unchanged, because a
+// grouping key may stand for one of its operands, but not for a copy.
+func (b *Builder) FoldConstant(e planner.Expr) (planner.Expr, error) {
+	if HasColumn(e) {
+		return e, nil
+	}
+	return b.Fold(e)
+}
+
 // Predicate builds a boolean call without overload resolution. It folds a call on
 // literals.
 func (b *Builder) Predicate(name string, location int32, null bool, args ...planner.Expr) (planner.Expr, error) {

@@ -48,6 +48,9 @@ type ExprBinder struct {
 
 	aliasUses []*pgquery.ColumnRef // whose expressions are being bound, innermost last
 
+	// groupingSets has the scopes of the SELECTs with grouping sets whose WHERE is bound.
+	groupingSets map[*Scope]*setOperands
+
 	MergeAction planner.Expr // merge_action(); nil outside the RETURNING of a MERGE
 }
 
@@ -100,6 +103,14 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	if err := b.step(1); err != nil {
 		return nil, err
 	}
+	e, err := b.expr(n, c)
+	if sets := b.groupingSets[c.Scope]; sets != nil && err == nil {
+		sets.noteWritten(n, e)
+	}
+	return e, err
+}
+
+func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
 	switch e := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
 		if c.noColumns != "" {

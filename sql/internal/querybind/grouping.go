@@ -4,7 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"skein/planner"
+	"skein/sql/internal/inline"
 	"skein/sql/internal/ir"
 	"skein/sqlstate"
 )
@@ -21,7 +25,7 @@ type grouping struct {
 	in       *Scope
 
 	callNames []string
-	hasSets   bool // GROUP BY uses ROLLUP, CUBE or GROUPING SETS
+	operands  *setOperands // nil unless GROUP BY uses ROLLUP, CUBE or GROUPING SETS
 	// sets are the grouping sets, each the keys it has by index; nil for plain
 	// GROUP BY.
 	sets [][]int
@@ -159,31 +163,176 @@ func argumentName(e planner.Expr, i int) string {
 // rewrite turns an expression over the input rows into one over the groups: keys
 // and aggregates become columns, and no other column may remain.
 func (g *grouping) rewrite(e planner.Expr) (planner.Expr, error) {
-	if c, ok := e.(*planner.Call); ok && c.Func == planner.LetValueFunc {
-		return e, nil // its argument is a position, even if a key is the same constant
-	}
 	if err := g.b.Ctx.Err(); err != nil {
 		return nil, err
 	}
-	location := g.b.LocationOf(e)
-	if i := g.keyOf(e); i >= 0 {
-		k := g.keys[i]
-		return g.b.At(&planner.Column{Index: i, Name: g.names[i], DataType: k.Type(), Null: k.Nullable() || g.sets != nil}, location), nil
+	key := g.keyOf(e)
+	if key >= 0 && g.means(e, key) {
+		return g.keyColumn(key, e), nil
 	}
+	location := g.b.LocationOf(e)
 	switch x := e.(type) {
 	case *aggregateRef:
 		return g.b.At(&planner.Column{Index: g.firstCall() + x.index, Name: g.callNames[x.index], DataType: x.dt, Null: x.null}, location), nil
 	case *groupingRef:
 		return g.groupingValue(x)
+	case *constantKey:
+		return x.value, nil
 	case *planner.Column:
 		return nil, g.b.ErrorAt(sqlstate.GroupingError, location,
 			"column %q must appear in GROUP BY or be used in an aggregate function", g.qualified(x))
 	}
 	out, err := ir.Rebuild(e, g.rewrite)
-	if err != nil {
+	switch {
+	case key >= 0 && sqlstate.CodeOf(err) == sqlstate.GroupingError: // only the key can supply the value
+		return g.keyColumn(key, e), nil
+	case err != nil:
 		return nil, err
 	}
 	return g.b.At(out, location), nil
+}
+
+// keyColumn reads a key in place of e.
+func (g *grouping) keyColumn(key int, e planner.Expr) planner.Expr {
+	k := g.keys[key]
+	return g.b.At(&planner.Column{Index: key, Name: g.names[key], DataType: k.Type(), Null: k.Nullable() || g.sets != nil}, g.b.LocationOf(e))
+}
+
+// means reports whether e, which equals a key, stands for it. In grouping sets the two differ,
+// because the key is NULL in the sets that lack it. As in PostgreSQL, a key captures no constant,
+// and nothing that the binder has made up, such as the comparisons of CASE x WHEN.
+func (g *grouping) means(e planner.Expr, key int) bool {
+	switch e.(type) {
+	case *planner.Column, *constantKey:
+		return true
+	}
+	return e == g.keys[key] || !isConstant(e) && (g.sets == nil || g.operands.written[e])
+}
+
+// isConstant reports whether the text and the parameters of the statement decide the value of e.
+func isConstant(e planner.Expr) bool {
+	return inline.Constant(e) && !ir.Contains(e, func(x planner.Expr) bool {
+		p, ok := x.(*planner.Param)
+		return ok && p.Ordinal == ClockParam
+	})
+}
+
+// setOperands collects what may stand for a key of grouping sets, while the clauses are bound that
+// read the groups. The keys themselves are bound later, because GROUP BY may name output columns.
+type setOperands struct {
+	written map[planner.Expr]bool  // the expressions that the text of the query has
+	named   map[*pgquery.Node]bool // the entries of the select list that GROUP BY names
+}
+
+// expectSets gives the scope its setOperands if the SELECT has grouping sets.
+func (s *Selection) expectSets() {
+	if !slices.ContainsFunc(s.Stmt.GroupClause, func(n *pgquery.Node) bool { return n.GetGroupingSet() != nil }) {
+		return
+	}
+	sets := &setOperands{written: map[planner.Expr]bool{}, named: map[*pgquery.Node]bool{}}
+	names, positions := map[string]bool{}, map[int]bool{}
+	var collect func(keys []*pgquery.Node)
+	collect = func(keys []*pgquery.Node) {
+		for _, n := range keys {
+			collect(n.GetGroupingSet().GetContent())
+			collect(n.GetRowExpr().GetArgs())
+			positions[int(n.GetAConst().GetIval().GetIval())] = true
+			if name, ref := plainName(n); ref != nil && len(find(s.From.Scope.Columns, name)) == 0 {
+				names[name] = true
+			}
+		}
+	}
+	collect(s.Stmt.GroupClause)
+	for i, n := range s.Stmt.TargetList {
+		t := n.GetResTarget()
+		sets.named[t.Val] = positions[i+1] || names[t.Name]
+	}
+	if s.Scalar.groupingSets == nil {
+		s.Scalar.groupingSets = map[*Scope]*setOperands{}
+	}
+	s.Scalar.groupingSets[s.From.Scope] = sets
+}
+
+// noteWritten records that n is bound to e. PostgreSQL's parser spells out the comparisons of
+// BETWEEN and IN, so these count as written too.
+func (o *setOperands) noteWritten(n *pgquery.Node, e planner.Expr) {
+	o.written[e] = true
+	switch n.GetAExpr().GetKind() {
+	case pgquery.A_Expr_Kind_AEXPR_BETWEEN, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN, pgquery.A_Expr_Kind_AEXPR_IN,
+		pgquery.A_Expr_Kind_AEXPR_BETWEEN_SYM, pgquery.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM:
+		if c, ok := e.(*planner.Call); ok && (c.Func == "and" || c.Func == "or") {
+			for _, part := range c.Args {
+				o.noteWritten(n, part)
+			}
+		}
+	}
+}
+
+// output returns what stands for an entry of the select list that is bound to e. o may be nil.
+func (o *setOperands) output(entry *pgquery.Node, e planner.Expr) planner.Expr {
+	if o == nil || !o.named[entry] || !isConstant(e) {
+		return e
+	}
+	return &constantKey{entry, e}
+}
+
+// constantKey is a constant that may be a key of grouping sets. It is not folded, and differs from
+// equal constants elsewhere in the query.
+type constantKey struct {
+	source *pgquery.Node
+	value  planner.Expr
+}
+
+// Type is the constant's.
+func (c *constantKey) Type() arrow.DataType { return c.value.Type() }
+
+// Nullable is the constant's.
+func (c *constantKey) Nullable() bool { return c.value.Nullable() }
+
+// String is the constant's.
+func (c *constantKey) String() string { return c.value.String() }
+
+// Equal reports whether other comes from the same place in the query.
+func (c *constantKey) Equal(other planner.Expr) bool {
+	y, ok := other.(*constantKey)
+	return ok && c.source == y.source
+}
+
+func holdsConstant(e, value planner.Expr) bool {
+	c, ok := e.(*constantKey)
+	return ok && planner.EqualExpr(c.value, value)
+}
+
+// constantKey returns the key for a constant that n, an entry of GROUP BY, is bound to. The key
+// stands for the output column that n names, or else for the first equal one.
+func (s *Selection) constantKey(g *grouping, n *pgquery.Node, value planner.Expr) planner.Expr {
+	at := slices.IndexFunc(s.Targets, func(t Target) bool { return t.Expr == value })
+	if at < 0 {
+		at = slices.IndexFunc(s.Targets, func(t Target) bool { return planner.EqualExpr(t.Expr, value) || holdsConstant(t.Expr, value) })
+	}
+	if at >= 0 {
+		if !holdsConstant(s.Targets[at].Expr, value) {
+			s.Targets[at].Expr = &constantKey{n, value}
+		}
+		return s.Targets[at].Expr
+	}
+	if at = slices.IndexFunc(g.keys, func(k planner.Expr) bool { return holdsConstant(k, value) }); at >= 0 {
+		return g.keys[at]
+	}
+	return &constantKey{n, value}
+}
+
+// overRows returns e as it is evaluated before rows are grouped.
+func (g *grouping) overRows(e planner.Expr) planner.Expr {
+	if g.sets == nil {
+		return e
+	}
+	return ir.Replace(e, func(x planner.Expr) planner.Expr {
+		if c, ok := x.(*constantKey); ok {
+			return c.value
+		}
+		return nil
+	})
 }
 
 // dependentKeys adds the columns of tables whose primary key is among the keys:

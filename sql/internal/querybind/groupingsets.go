@@ -45,7 +45,9 @@ func (g *groupingRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) 
 func (g *grouping) groupingValue(r *groupingRef) (planner.Expr, error) {
 	keys := make([]int, len(r.args))
 	for i, a := range r.args {
-		keys[i] = g.keyOf(a)
+		if keys[i] = g.keyOf(a); keys[i] < 0 {
+			keys[i] = slices.IndexFunc(g.keys, func(k planner.Expr) bool { return holdsConstant(k, a) })
+		}
 		if keys[i] < 0 {
 			return nil, g.b.ErrorAt(sqlstate.GroupingError, g.b.LocationOf(a), "arguments of GROUPING must be expressions of GROUP BY")
 		}
@@ -297,7 +299,6 @@ func shiftedCalls(calls []planner.AggCall, by int) []planner.AggCall {
 func (s *Selection) groupBy(g *grouping) error {
 	sets := [][]int{{}}
 	var always []int // keys of every set
-	g.hasSets = slices.ContainsFunc(s.Stmt.GroupClause, func(n *pgquery.Node) bool { return n.GetGroupingSet() != nil })
 	for _, n := range s.Stmt.GroupClause {
 		next, err := s.groupingSets(g, n)
 		if err != nil {
@@ -312,7 +313,7 @@ func (s *Selection) groupBy(g *grouping) error {
 			sets = product(sets, next)
 		}
 	}
-	if !g.hasSets {
+	if g.operands == nil {
 		return nil
 	}
 	g.sets = product(sets, [][]int{always})
@@ -435,7 +436,11 @@ func (s *Selection) groupingKeys(g *grouping, n *pgquery.Node) ([]int, error) {
 		if ir.Contains(key, func(e planner.Expr) bool { _, ok := e.(*groupingRef); return ok }) {
 			return nil, s.ErrorAt(sqlstate.GroupingError, syntax.Location(n), "GROUPING is not allowed in GROUP BY")
 		}
-		if g.hasSets && s.repeatsOutput(key) {
+		switch {
+		case g.operands == nil:
+		case isConstant(key):
+			key = s.constantKey(g, n, key)
+		case s.repeatsOutput(key):
 			g.repeated = append(g.repeated, key)
 		}
 		keys = append(keys, g.add(key, name))

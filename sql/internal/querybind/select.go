@@ -101,6 +101,7 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	if err := s.FilterRows(); err != nil {
 		return nil, err
 	}
+	s.expectSets()
 	if err := s.SelectList(wanted); err != nil {
 		return nil, err
 	}
@@ -246,7 +247,7 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 		if name == "" {
 			name = outputName(t.Val, e)
 		}
-		s.Targets = append(s.Targets, Target{e, name})
+		s.Targets = append(s.Targets, Target{s.Scalar.groupingSets[s.From.Scope].output(t.Val, e), name})
 	}
 	if len(s.Targets) > maxOutputColumns {
 		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(s.Stmt.TargetList[0]), "the select list has more than %d columns", maxOutputColumns).
@@ -275,7 +276,7 @@ func (s *Selection) outputValue(n *pgquery.Node, at int, wanted []arrow.DataType
 // group aggregates when there is anything to aggregate, and turns the targets
 // into expressions over the groups.
 func (s *Selection) group() error {
-	g := &grouping{b: s.Binder, in: s.From.Scope}
+	g := &grouping{b: s.Binder, in: s.From.Scope, operands: s.Scalar.groupingSets[s.From.Scope]}
 	grouped := len(s.Stmt.GroupClause) > 0
 	if grouped && s.isAll(s.Stmt.GroupClause[0]) {
 		s.groupByAll(g)
@@ -325,7 +326,7 @@ func (s *Selection) group() error {
 func (g *grouping) attach(s *Selection) error {
 	for _, k := range g.keys {
 		var err error
-		if s.Node, k, err = s.Decorrelator.Attach(s.Node, k); err != nil {
+		if s.Node, k, err = s.Decorrelator.Attach(s.Node, g.overRows(k)); err != nil {
 			return err
 		}
 		g.computed = append(g.computed, k)
@@ -334,13 +335,13 @@ func (g *grouping) attach(s *Selection) error {
 		c := &g.calls[i]
 		for k := range c.args {
 			var err error
-			if s.Node, c.args[k], err = s.Decorrelator.Attach(s.Node, c.args[k]); err != nil {
+			if s.Node, c.args[k], err = s.Decorrelator.Attach(s.Node, g.overRows(c.args[k])); err != nil {
 				return err
 			}
 		}
 		for k := range c.order {
 			var err error
-			if s.Node, c.order[k].expr, err = s.Decorrelator.Attach(s.Node, c.order[k].expr); err != nil {
+			if s.Node, c.order[k].expr, err = s.Decorrelator.Attach(s.Node, g.overRows(c.order[k].expr)); err != nil {
 				return err
 			}
 		}

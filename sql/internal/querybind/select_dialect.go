@@ -145,12 +145,16 @@ func (b *ExprBinder) selectAlias(ref *pgquery.ColumnRef, c *ExprContext) (planne
 	earlier := *c
 	earlier.aliases, earlier.outputs = c.aliases[:at], nil
 	b.aliasUses = append(b.aliasUses, ref)
-	e, err := b.Expr(c.aliases[at].GetResTarget().Val, &earlier)
+	entry := c.aliases[at].GetResTarget().Val
+	e, err := b.Expr(entry, &earlier)
 	b.aliasUses = b.aliasUses[:len(b.aliasUses)-1]
 	if err != nil {
 		return nil, err
 	}
-	return b.types.DefaultToText(e)
+	if e, err = b.types.DefaultToText(e); err != nil {
+		return nil, err
+	}
+	return b.groupingSets[c.Scope].output(entry, e), nil
 }
 
 // outerAlias is selectAlias for the query around a subquery.

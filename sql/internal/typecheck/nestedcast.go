@@ -45,7 +45,7 @@ func (c *Checker) castToArray(e planner.Expr, t sqltype.Type, location int32) (p
 	if err != nil {
 		return nil, err
 	}
-	return c.build.Fold(c.report.At(mapElements(e, cut), location))
+	return c.build.FoldConstant(c.report.At(mapElements(e, cut), location))
 }
 
 // constantText returns the value of a string constant.
