@@ -33,7 +33,7 @@ type composite interface {
 }
 
 // RebuildExpr returns a copy of e with its direct operands replaced, in the order of their
-// evaluation. It returns a leaf unchanged.
+// evaluation. It returns a leaf unchanged. The copy is nullable if a new operand can make it NULL.
 func RebuildExpr(e Expr, replace func(Expr) (Expr, error)) (_ Expr, err error) {
 	switch e := e.(type) {
 	case *Call:
@@ -43,7 +43,7 @@ func RebuildExpr(e Expr, replace func(Expr) (Expr, error)) (_ Expr, err error) {
 				return nil, err
 			}
 		}
-		return &Call{Func: e.Func, Args: args, DataType: e.DataType, Null: e.Null}, nil
+		return e.withArgs(args), nil
 	case *Cast:
 		out := &Cast{DataType: e.DataType}
 		out.Arg, err = replace(e.Arg)

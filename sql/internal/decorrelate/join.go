@@ -159,6 +159,9 @@ func (d *Decorrelator) AttachUnless(node planner.Node, e planner.Expr, skips []p
 		if err != nil {
 			return nil, err
 		}
+		if call, ok := built.(*planner.Call); ok && !x.Nullable() {
+			call.Null = false // A mark column is nullable even if its subquery is not.
+		}
 		d.report.At(built, d.report.LocationOf(x))
 		s, ok := built.(*subqueryRef)
 		if !ok {

@@ -13,6 +13,9 @@ import (
 // OuterRefs collects the values that one subquery reads from the enclosing query. The
 // zero value is empty.
 type OuterRefs struct {
+	// Nullable makes all references nullable. The subquery is planned before its arguments are final.
+	Nullable bool
+
 	args   []planner.Expr // over the columns of the enclosing query
 	origin origin
 }
@@ -23,13 +26,13 @@ func (o *OuterRefs) Ref(value planner.Expr, name string) planner.Expr {
 	if slot < 0 {
 		return o.NewRef(value, name)
 	}
-	return &outerRef{scope: o, slot: slot, name: name, dt: value.Type(), null: value.Nullable()}
+	return &outerRef{scope: o, slot: slot, name: name, dt: value.Type(), null: o.Nullable || value.Nullable()}
 }
 
 // NewRef returns an outer reference to value that is not shared with earlier ones.
 func (o *OuterRefs) NewRef(value planner.Expr, name string) planner.Expr {
 	o.args = append(o.args, value)
-	return &outerRef{scope: o, slot: len(o.args) - 1, name: name, dt: value.Type(), null: value.Nullable()}
+	return &outerRef{scope: o, slot: len(o.args) - 1, name: name, dt: value.Type(), null: o.Nullable || value.Nullable()}
 }
 
 // Exists returns the expression EXISTS (plan).

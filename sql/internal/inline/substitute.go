@@ -18,13 +18,14 @@ const maxCopiedTerms = 64
 // placeholder stands for an argument while the body is bound.
 type placeholder struct {
 	value planner.Expr
+	null  bool
 }
 
 // Type is the argument's.
 func (p *placeholder) Type() arrow.DataType { return p.value.Type() }
 
-// Nullable is the argument's.
-func (p *placeholder) Nullable() bool { return p.value.Nullable() }
+// Nullable holds at least if the argument is.
+func (p *placeholder) Nullable() bool { return p.null }
 
 // String is the argument's.
 func (p *placeholder) String() string { return p.value.String() }
@@ -52,11 +53,12 @@ func Constant(e planner.Expr) bool {
 }
 
 // WithPlaceholders returns the call with a placeholder for each argument that is not constant.
-func (c Call) WithPlaceholders() Call {
+// nullable says that such an argument may become NULL after the body is bound.
+func (c Call) WithPlaceholders(nullable bool) Call {
 	c.Args = slices.Clone(c.Args)
 	for i, a := range c.Args {
 		if !Constant(a) {
-			c.Args[i] = &placeholder{a}
+			c.Args[i] = &placeholder{a, nullable || a.Nullable()}
 		}
 	}
 	return c

@@ -40,6 +40,7 @@ func (f *frame) mark() (rewind func()) {
 // returns the outer references that the query made.
 func (b *ExprBinder) nested(c *ExprContext, bind func() (*Output, error)) (*Output, *decorrelate.OuterRefs, error) {
 	f := &frame{outer: b.frame, context: c}
+	f.refs.Nullable = b.mayBeNulled(c.Scope)
 	b.frame = f
 	out, err := bind()
 	b.frame = f.outer

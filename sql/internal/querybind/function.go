@@ -237,7 +237,7 @@ func (b *inliner) rows(scope *ViewScope, location int32) (node planner.Node, err
 // value inlines a call into an expression.
 func (b *inliner) value(call inline.Call, c *ExprContext, location int32) (e planner.Expr, err error) {
 	hasSet := slices.ContainsFunc(call.Args, typecheck.HasSet)
-	call = call.WithPlaceholders()
+	call = call.WithPlaceholders(b.Scalar.mayBeNulled(c.Scope))
 	err = b.inBody(b.callScope(call), location, func(stmt *pgquery.SelectStmt) (err error) {
 		if e, err = b.plainBody(&call, stmt); e == nil && err == nil {
 			e, err = b.subqueryBody(&call, stmt)

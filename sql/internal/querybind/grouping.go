@@ -253,6 +253,10 @@ func (s *Selection) expectSets() {
 	s.Scalar.groupingSets[s.From.Scope] = sets
 }
 
+// mayBeNulled reports whether grouping sets may yet replace an expression over s with NULL, whatever
+// its nullability says now. A decision that outlives such a replacement must not rely on NOT NULL.
+func (b *ExprBinder) mayBeNulled(s *Scope) bool { return b.groupingSets[s] != nil }
+
 // noteWritten records that n is bound to e. PostgreSQL's parser spells out the comparisons of
 // BETWEEN and IN, so these count as written too.
 func (o *setOperands) noteWritten(n *pgquery.Node, e planner.Expr) {
@@ -286,8 +290,8 @@ type constantKey struct {
 // Type is the constant's.
 func (c *constantKey) Type() arrow.DataType { return c.value.Type() }
 
-// Nullable is the constant's.
-func (c *constantKey) Nullable() bool { return c.value.Nullable() }
+// Nullable is true, because a grouping set may lack the key.
+func (c *constantKey) Nullable() bool { return true }
 
 // String is the constant's.
 func (c *constantKey) String() string { return c.value.String() }
