@@ -252,7 +252,7 @@ func (d *domain) carry(n planner.Node) (planner.Node, error) {
 	case *planner.Window:
 		return d.window(n)
 	case *planner.Sort:
-		// Without a limit above, the order of a subquery's rows means nothing.
+		// An operator that relies on this order has its keys. See LostOrder.
 		return d.carry(n.Input)
 	case *planner.Limit:
 		return d.limit(n)
@@ -371,12 +371,7 @@ func (d *domain) join(n *planner.Join) (planner.Node, error) {
 		at = lw + rw
 	}
 	if n.Residual != nil {
-		moved := planner.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
-			if c.Index >= lw {
-				return ir.ShiftColumn(c, extra)
-			}
-			return c
-		})
+		moved := ir.ShiftColumnsFrom(n.Residual, lw, extra)
 		out.Residual = d.over(moved, at)
 	}
 	if out.Kind == planner.CrossJoin && (len(out.On) > 0 || out.Residual != nil) {

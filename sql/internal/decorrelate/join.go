@@ -92,7 +92,9 @@ func (d *Decorrelator) filterJoin(node planner.Node, s *subqueryRef, negated boo
 		cond := planner.And(p.compared...)
 		p.compared = []planner.Expr{planner.Or(cond, isOpen(cond))}
 	}
-	return d.build.Join(kind, p.around, p.node, append(p.on, p.compared...)), nil
+	joined := d.build.Join(kind, p.around, p.node, append(p.on, p.compared...))
+	d.build.NoteSubqueryJoins(joined, node)
+	return joined, nil
 }
 
 func isInequality(e planner.Expr) bool {
@@ -190,16 +192,18 @@ func (d *Decorrelator) value(node planner.Node, s *subqueryRef, g guard) (planne
 	if err != nil {
 		return nil, nil, err
 	}
+	var joined planner.Node
 	var value planner.Expr
 	switch {
 	case p.global:
-		node, value = d.globalValue(s, p)
+		joined, value = d.globalValue(s, p)
 	case s.kind == scalarSubquery:
-		node, value = d.scalarValue(s, p, g)
+		joined, value = d.scalarValue(s, p, g)
 	default:
-		node, value = d.markValue(s, p)
+		joined, value = d.markValue(s, p)
 	}
-	return node, p.withErrors(value), nil
+	d.build.NoteSubqueryJoins(joined, node)
+	return joined, p.withErrors(value), nil
 }
 
 // fixOperands makes the volatile operands of IN, ANY and ALL columns of node. In the condition of
@@ -245,20 +249,10 @@ func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner
 	}
 	// A comparison that is NULL for some row leaves the answer open.
 	open := isOpen(cond)
-	again := planner.MapColumns(open, func(c *planner.Column) planner.Expr {
-		if c.Index >= width {
-			return ir.ShiftColumn(c, 1)
-		}
-		return c
-	})
+	again := ir.ShiftColumnsFrom(open, width, 1)
 	shifted := make([]planner.Expr, len(chosen))
 	for i, c := range chosen {
-		shifted[i] = planner.MapColumns(c, func(c *planner.Column) planner.Expr {
-			if c.Index >= width {
-				return ir.ShiftColumn(c, 1)
-			}
-			return c
-		})
+		shifted[i] = ir.ShiftColumnsFrom(c, width, 1)
 	}
 	both := d.build.MarkJoin(found, p.node, append(shifted, again), nil)
 	return both, &planner.Case{
@@ -385,39 +379,4 @@ func withColumn(n planner.Node, e planner.Expr) (planner.Node, int) {
 	p.Exprs = append(p.Exprs, e)
 	p.Names = append(p.Names, "value")
 	return p, len(p.Exprs) - 1
-}
-
-// Lateral joins node with plan, a LATERAL subquery that refers to it. The conditions and
-// the result have the columns of node and then the first width columns of plan.
-func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, width int, outer *OuterRefs, conds []planner.Expr) (planner.Node, error) {
-	s := &subqueryRef{plan: plan, scope: outer, args: outer.args}
-	p, err := d.pairUp(node, s, guard{}, forRows)
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range conds {
-		p.on = append(p.on, planner.MapColumns(c, func(c *planner.Column) planner.Expr {
-			if c.Index < p.width {
-				return c
-			}
-			return s.overPair(p.outputs[c.Index-p.width], p.width)
-		}))
-	}
-	var joined planner.Node
-	if p.raises && kind != planner.LeftJoin {
-		right, marker := withColumn(p.node, planner.BoolLiteral(true))
-		joined = d.build.Join(planner.LeftJoin, p.around, right, p.on)
-		joined = &planner.Filter{Input: joined, Predicate: p.withErrors(isNotNull(columnsOf(joined)[p.width+marker]))}
-	} else {
-		joined = d.build.Join(kind, p.around, p.node, p.on)
-	}
-	if !slices.ContainsFunc(p.outputs, planner.CanFail) {
-		return ir.FirstColumns(joined, p.width+width), nil
-	}
-	out, columns := ir.Identity(joined), columnsOf(joined)
-	out.Exprs, out.Names = out.Exprs[:p.width], out.Names[:p.width+width]
-	for _, e := range p.outputs[:width] {
-		out.Exprs = append(out.Exprs, planner.MapColumns(e, func(c *planner.Column) planner.Expr { return columns[p.width+c.Index] }))
-	}
-	return out, nil
 }

@@ -49,12 +49,7 @@ func (d *Decorrelator) OuterJoin(kind planner.JoinKind, left, right planner.Node
 	}
 	if len(both) > 0 {
 		for i, c := range both {
-			both[i] = planner.MapColumns(c, func(c *planner.Column) planner.Expr {
-				if c.Index >= leftWidth {
-					return ir.ShiftColumn(c, lw-leftWidth)
-				}
-				return c
-			})
+			both[i] = ir.ShiftColumnsFrom(c, leftWidth, lw-leftWidth)
 		}
 		node, err := d.matchedFirst(kind, sides[0], sides[1], plain, both)
 		if err != nil {

@@ -53,7 +53,7 @@ func (d *Decorrelator) pull(n planner.Node) (*pulled, error) {
 	case *planner.Aggregate:
 		return d.pullAggregate(n)
 	case *planner.Sort:
-		// Without a limit above, the order of a subquery's rows means nothing.
+		// An operator that relies on this order has its keys. See LostOrder.
 		return d.pull(n.Input)
 	case *planner.Limit:
 		return d.pullLimit(n)

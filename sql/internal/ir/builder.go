@@ -12,16 +12,24 @@ import (
 // Builder builds the conditions and joins of one statement, and holds its shared
 // subplans.
 type Builder struct {
+	// LimitCopied, if not nil, learns of each Limit that takes the place of another.
+	LimitCopied func(from, to *planner.Limit)
+
 	report    *syntax.Reporter
-	commons   []*planner.Common // each precedes the subplans that read it
+	commons   []*planner.Common // in the order of their creation
 	commonIDs planner.CommonID  // the last one allocated
 	locked    []*catalog.Table  // the results of queries that lock rows
 	// originals maps the id of each variant to the subplan that it varies.
 	originals map[planner.CommonID]*planner.Common
+	orders    orders
 }
 
 // NewBuilder returns a Builder that records the locations of new expressions in report.
-func NewBuilder(report *syntax.Reporter) *Builder { return &Builder{report: report} }
+func NewBuilder(report *syntax.Reporter) *Builder {
+	return &Builder{report: report, orders: orders{
+		subqueryJoins: map[*planner.Join]bool{}, declared: map[planner.Node]func(bool) *Order{}, commons: map[commonOrder]*Order{},
+	}}
+}
 
 // Fold evaluates the constant parts of e. A part that fails is kept, so that it fails
 // only if a row reaches it.
@@ -113,7 +121,30 @@ func (b *Builder) WithCTEs(node planner.Node) planner.Node {
 	if len(b.commons) == 0 {
 		return node
 	}
+	b.sortCommons()
 	return &planner.With{Commons: b.withoutRepeatedWork(node), Main: node}
+}
+
+// sortCommons puts each shared subplan before those that read it, and otherwise keeps their order.
+func (b *Builder) sortCommons() {
+	var sorted []*planner.Common
+	seen := make(map[planner.CommonID]bool)
+	var visit func(n planner.Node)
+	visit = func(n planner.Node) {
+		if scan, ok := n.(*planner.CommonScan); ok && !seen[scan.ID] {
+			c := b.CTE(scan.ID)
+			seen[c.ID] = true
+			visit(c.Input)
+			sorted = append(sorted, c)
+		}
+		for _, in := range n.Inputs() {
+			visit(in)
+		}
+	}
+	for _, c := range b.commons {
+		visit(&planner.CommonScan{ID: c.ID})
+	}
+	b.commons = sorted
 }
 
 // ExactlyOneRow reports whether n is known to return exactly one row.

@@ -70,12 +70,7 @@ func (b *Builder) finishJoin(join *planner.Join, l, r *joinSide, rest []planner.
 	extra := len(l.exprs) - l.width
 	if len(rest) > 0 {
 		residual := b.Combine("and", rest, -1)
-		join.Residual = planner.MapColumns(residual, func(c *planner.Column) planner.Expr {
-			if c.Index >= l.width {
-				return ShiftColumn(c, extra)
-			}
-			return c
-		})
+		join.Residual = ShiftColumnsFrom(residual, l.width, extra)
 	}
 	if join.Kind == planner.InnerJoin && len(join.On) == 0 && len(rest) == 0 {
 		join.Kind = planner.CrossJoin

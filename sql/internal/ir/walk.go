@@ -35,6 +35,16 @@ func ShiftColumns(e planner.Expr, by int) planner.Expr {
 	return planner.MapColumns(e, func(c *planner.Column) planner.Expr { return ShiftColumn(c, by) })
 }
 
+// ShiftColumnsFrom applies ShiftColumn to the columns of e from an ordinal on.
+func ShiftColumnsFrom(e planner.Expr, first, by int) planner.Expr {
+	return planner.MapColumns(e, func(c *planner.Column) planner.Expr {
+		if c.Index < first {
+			return c
+		}
+		return ShiftColumn(c, by)
+	})
+}
+
 // Contains reports whether test holds for e or for a subexpression. It searches the
 // operands of a subquery, but not its plan.
 func Contains(e planner.Expr, test func(planner.Expr) bool) bool {

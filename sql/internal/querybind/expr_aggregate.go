@@ -244,6 +244,41 @@ func (b *ExprBinder) orderAggregate(call *aggregateCall, written []planner.Expr,
 	return nil
 }
 
+// followsOrder reports whether an aggregate without ORDER BY takes that of its input. Rounding errors and
+// the ties of arg_min count only if the correlated subquery itself sorts: a lookup by order needs its own.
+func followsOrder(fn *aggregate.Func, args []planner.Expr, input *ir.Order) bool {
+	if fn.Name == "arg_min" || fn.Name == "arg_max" || fn.RoundsFloats && sqltype.IsFloat(args[0].Type()) {
+		sort, ok := input.Source.(*planner.Sort)
+		return ok && decorrelate.Correlated(sort)
+	}
+	return fn.OrderSensitive || fn.Holistic != nil && fn.Holistic.Concatenates
+}
+
+// orderCalls gives the aggregates that rely on the order of their input its keys, where a plan would lose it.
+func (s *Selection) orderCalls(g *grouping) (err error) {
+	operands := slices.Clone(g.computed)
+	for _, c := range g.calls {
+		operands = append(operands, c.args...)
+	}
+	order := s.Decorrelator.LostOrder(s.Node, operands...)
+	if order == nil && g.sets != nil { // A join repeats the rows for the sets.
+		order = s.Build.OrderOf(s.Node, false)
+	}
+	var keys []aggregateOrder
+	for i, c := range g.calls {
+		if order == nil || c.distinct || len(c.order) > 0 || !followsOrder(c.fn, c.args, order) {
+			continue
+		}
+		if keys == nil {
+			if keys, err = s.inputOrder(order); err != nil {
+				return err
+			}
+		}
+		g.calls[i].order = keys
+	}
+	return nil
+}
+
 func inAggregate(c *ExprContext) *ExprContext {
 	if c.inWindow {
 		inner := *c

@@ -239,7 +239,10 @@ func (b *ExprBinder) arraySubquery(query *Output, outer *decorrelate.OuterRefs, 
 		return nil, b.ErrorAt(sqlstate.SyntaxError, location, "the subquery of ARRAY must return one column, not %d", len(query.Fields))
 	}
 	dt := arrow.ListOf(query.Fields[0].Type)
-	rows, order := ir.Ordering(query.Node)
+	rows, order, err := b.build.OrderOf(query.Node, true).Keyed(query.Node)
+	if err != nil {
+		return nil, err
+	}
 	node := &planner.Aggregate{Input: rows, Calls: []planner.AggCall{{Func: planner.ArrayAgg, OrderBy: order, DataType: dt, Name: "array"}}}
 	return b.types.Call("coalesce", []planner.Expr{b.At(decorrelate.Scalar(node, outer, dt), location), typecheck.EmptyArray(dt)}, location)
 }

@@ -339,10 +339,60 @@ func (s *Selection) planSubqueriesAndWindows() (err error) {
 	if err := attachAll(); err != nil {
 		return err
 	}
+	if err := s.orderWindows(); err != nil {
+		return err
+	}
 	if err := s.planWindows(); err != nil {
 		return err
 	}
 	return attachAll()
+}
+
+// followsOrder reports whether a call without ORDER BY depends on the order of its input.
+func (w *windowRef) followsOrder(input *ir.Order) bool {
+	switch {
+	case len(w.order) > 0:
+		return false
+	case w.fn == planner.RowNumber, w.fn == planner.Ntile, w.fn == planner.Lag, w.fn == planner.Lead:
+		return true
+	case windowFuncs[string(w.fn)] != "" && !slices.Contains(valueFuncs, w.fn): // All rows have one rank.
+		return false
+	case w.frame.Exclude == planner.ExcludeGroup, w.frame.Exclude == planner.ExcludeTies: // At most one row is left.
+		return false
+	case w.frame.Mode == planner.RowsFrame && (w.frame.Start.Kind != planner.UnboundedPreceding || w.frame.End.Kind != planner.UnboundedFollowing):
+		return true
+	}
+	return slices.Contains(valueFuncs, w.fn) || !w.distinct && len(w.argOrder) == 0 && followsOrder(aggregate.Get(w.fn), w.args, input)
+}
+
+// orderWindows gives the windows that rely on the order of their input its keys, where a plan would lose it.
+func (s *Selection) orderWindows() error {
+	var windows []planner.Expr
+	for _, t := range s.Targets {
+		ir.Contains(t.Expr, func(e planner.Expr) bool {
+			if isWindow(e) {
+				windows = append(windows, e)
+			}
+			return false
+		})
+	}
+	if windows == nil {
+		return nil
+	}
+	order := s.Decorrelator.LostOrder(s.Node, windows...)
+	if order == nil || !slices.ContainsFunc(windows, func(w planner.Expr) bool { return w.(*windowRef).followsOrder(order) }) {
+		return nil
+	}
+	keys, err := s.inputOrder(order)
+	for _, e := range windows {
+		if w := e.(*windowRef); err == nil && w.followsOrder(order) {
+			if w.order = keys; w.frame.Mode != planner.RowsFrame { // All rows were peers.
+				w.frame.Mode = planner.RowsFrame
+				w.frame.Start, w.frame.End = planner.FrameBound{Kind: planner.UnboundedPreceding}, planner.FrameBound{Kind: planner.UnboundedFollowing}
+			}
+		}
+	}
+	return err
 }
 
 // planWindows computes the window functions of the targets: what they read

@@ -216,7 +216,9 @@ func (b *inliner) query(call *inline.Call, stmt *pgquery.SelectStmt) (*planner.P
 		return nil, err
 	}
 	if p.Input = out.Node; !call.Function.Set {
-		p.Input = b.Build.FirstRow(out.Node)
+		if p.Input, err = b.Build.FirstRow(out.Node); err != nil {
+			return nil, err
+		}
 	}
 	p.Exprs, err = call.Results(b.Types, ir.Identity(p.Input).Exprs[:len(out.Fields)])
 	return p, err
@@ -398,11 +400,11 @@ func (b *Binder) tableFunction(r *pgquery.RangeFunction) (*Source, error) {
 		return nil, err
 	}
 	node, err := b.Scalar.inliner.table(*call, c, f.Location)
+	if err == nil && r.Ordinality {
+		node, err = b.Build.WithOrdinality(node)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if r.Ordinality {
-		node = ir.WithOrdinality(node)
 	}
 	results, fields := call.Function.Results, node.Schema().Fields()
 	rel := &Relation{Alias: syntax.Strings(f.Funcname)[len(f.Funcname)-1], Location: f.Location, scalar: len(fields) == 1}
@@ -455,7 +457,10 @@ func (b *inliner) table(call inline.Call, c *ExprContext, location int32) (_ pla
 	case row.Exprs == nil:
 		return node, nil
 	}
-	node, keys := ir.Ordering(node)
+	node, keys, err := b.Build.OrderOf(node, true).Keyed(node)
+	if err != nil {
+		return nil, err
+	}
 	if node, err = b.Decorrelator.Lateral(planner.InnerJoin, row, node, ir.Width(node), &outer, nil); err != nil {
 		return nil, err
 	}

@@ -152,7 +152,9 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	if distinct {
 		s.Node = ir.Distinct(s.Node, s.visible)
 	}
-	s.distinctOn()
+	if err := s.distinctOn(); err != nil {
+		return nil, err
+	}
 	return s.finish(s.visible)
 }
 
@@ -301,6 +303,9 @@ func (s *Selection) group() error {
 		return err
 	}
 	if s.Node, _, err = s.Scalar.ExpandSets(s.Node, g.computed); err != nil {
+		return err
+	}
+	if err := s.orderCalls(g); err != nil {
 		return err
 	}
 	if s.Node, err = g.node(s.Node); err != nil {
@@ -543,13 +548,21 @@ func (s *Selection) bindDistinctOn() error {
 }
 
 // distinctOn keeps, of the rows that agree on the DISTINCT ON columns, the
-// first in the order of ORDER BY.
-func (s *Selection) distinctOn() {
+// first in the order of ORDER BY, or else in that of the input.
+func (s *Selection) distinctOn() error {
 	if len(s.on) == 0 {
-		return
+		return nil
 	}
-	width := len(s.Targets)
-	w := &planner.Window{Input: s.Node, PartitionBy: s.on, OrderBy: s.keys, Calls: []planner.WindowCall{ir.RowNumber()}}
-	position := planner.ColumnOf(w.Schema(), width)
-	s.Node = ir.FirstColumns(&planner.Filter{Input: w, Predicate: ir.CompareInt("=", position, 1)}, width)
+	var order *ir.Order
+	if len(s.keys) <= len(s.on) {
+		order = s.Decorrelator.LostOrder(s.Node)
+	}
+	rows, keys, err := order.Keyed(s.Node)
+	if err != nil {
+		return err
+	}
+	w := &planner.Window{Input: rows, PartitionBy: s.on, OrderBy: slices.Concat(s.keys, keys), Calls: []planner.WindowCall{ir.RowNumber()}}
+	position := planner.ColumnOf(w.Schema(), ir.Width(rows))
+	s.Node = ir.FirstColumns(&planner.Filter{Input: w, Predicate: ir.CompareInt("=", position, 1)}, len(s.Targets))
+	return nil
 }

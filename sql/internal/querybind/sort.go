@@ -92,13 +92,37 @@ func (b *Binder) limit(stmt *pgquery.SelectStmt, input planner.Node) (planner.No
 	}
 	if open != (LimitExprs{}) {
 		b.deferLimit(node, open)
+	} else if node.Limit < 0 && node.Offset == 0 {
+		if stmt.LimitOffset == nil || decorrelate.Correlated(input) {
+			return input, nil
+		}
+		return node, nil // OFFSET 0 keeps the outer query's expressions away from excluded rows.
+	}
+	if _, sorted := input.(*planner.Sort); sorted {
 		return node, nil
 	}
-	// OFFSET 0 stays: it keeps the outer query's expressions away from excluded rows.
-	if node.Limit < 0 && node.Offset == 0 && (stmt.LimitOffset == nil || decorrelate.Correlated(input)) {
-		return input, nil
+	// Without an ORDER BY below it, an uncorrelated LIMIT may stop its input early.
+	order := b.Decorrelator.LostOrder(input)
+	if order == nil || order.Source == nil && !decorrelate.Correlated(input) {
+		return node, nil
 	}
-	return node, nil
+	if node.Input, err = order.Sorted(input); err != nil {
+		return nil, err
+	}
+	return ir.FirstColumns(node, ir.Width(input)), nil
+}
+
+// inputOrder gives the rows of the SELECT the keys of an order as columns, and returns them.
+func (s *Selection) inputOrder(order *ir.Order) (entries []aggregateOrder, err error) {
+	var keys []planner.SortKey
+	if s.Node, keys, err = order.Keyed(s.Node); err != nil {
+		return nil, err
+	}
+	schema := s.Node.Schema()
+	for _, k := range keys {
+		entries = append(entries, aggregateOrder{planner.ColumnOf(schema, k.Column), planner.SortKey{Descending: k.Descending, NullsFirst: k.NullsFirst}})
+	}
+	return entries, nil
 }
 
 // limitWithTies keeps the rows that FETCH FIRST n ROWS WITH TIES asks for: those up
@@ -172,6 +196,11 @@ func (s *Selection) tiesByParameters(w *planner.Window, count, offset int64, ope
 func (b *Binder) deferLimit(node *planner.Limit, open LimitExprs) {
 	if b.Limits == nil {
 		b.Limits = make(map[*planner.Limit]LimitExprs)
+		b.Build.LimitCopied = func(from, to *planner.Limit) {
+			if open, ok := b.Limits[from]; ok {
+				b.Limits[to] = open
+			}
+		}
 	}
 	b.Limits[node] = open
 }
