@@ -7,9 +7,9 @@ import (
 	"skein/planner"
 )
 
-// comparesAllPairs reports whether a join without keys has a right input of several rows.
+// comparesAllPairs reports whether a join without keys has several rows in both inputs.
 func comparesAllPairs(n planner.Node) bool {
-	if j, ok := n.(*planner.Join); ok && len(j.On) == 0 && !oneRow(j.Right) {
+	if j, ok := n.(*planner.Join); ok && len(j.On) == 0 && !oneRow(j.Left) && !oneRow(j.Right) {
 		return true
 	}
 	for _, in := range n.Inputs() {
@@ -28,6 +28,8 @@ func oneRow(n planner.Node) bool {
 		return len(n.GroupBy) == 0
 	case *planner.Limit:
 		return n.Limit == 1
+	case *planner.Values:
+		return len(n.Rows) == 1
 	}
 	return false
 }

@@ -24,12 +24,16 @@ type Decorrelator struct {
 	build         *ir.Builder
 	parameterized func(*planner.Limit) bool
 	ctes          map[planner.CommonID]*deferred // the results of deferCTE
+	steps         map[planner.Node]*fromStep
 }
 
 // New returns a Decorrelator. parameterized reports whether a Limit takes a count from a
 // parameter.
 func New(ctx context.Context, report *syntax.Reporter, build *ir.Builder, parameterized func(*planner.Limit) bool) *Decorrelator {
-	return &Decorrelator{ctx: ctx, report: report, build: build, parameterized: parameterized, ctes: make(map[planner.CommonID]*deferred)}
+	return &Decorrelator{
+		ctx: ctx, report: report, build: build, parameterized: parameterized,
+		ctes: make(map[planner.CommonID]*deferred), steps: make(map[planner.Node]*fromStep),
+	}
 }
 
 // Share prepares n for several uses. A large, uncorrelated node becomes a shared

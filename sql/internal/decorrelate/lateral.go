@@ -3,6 +3,8 @@ package decorrelate
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/planner"
 	"skein/sql/internal/ir"
 )
@@ -10,7 +12,124 @@ import (
 // Lateral joins node with plan, a LATERAL subquery that refers to it. The conditions and
 // the result have the columns of node and then the first width columns of plan.
 func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, width int, outer *OuterRefs, conds []planner.Expr) (planner.Node, error) {
-	return d.joinLateral(kind, node, &subqueryRef{plan: plan, scope: outer, args: outer.args}, width, conds)
+	s := &subqueryRef{plan: plan, scope: outer, args: outer.args}
+	if values, tests := d.lateralValues(kind, ir.Width(node), s, width, conds); values != nil {
+		return d.withValues(kind, node, values, plan.Schema(), tests), nil
+	}
+	out, err := d.joinLateral(kind, node, s, width, conds)
+	if err != nil {
+		return nil, err
+	}
+	d.NoteDependent(out, node, slices.Concat(s.args, conds), true, func(left planner.Node, restated []planner.Expr) (planner.Node, error) {
+		return d.joinLateral(kind, left, &subqueryRef{plan: plan, scope: outer, args: restated[:len(s.args)]}, width, restated[len(s.args):])
+	})
+	return out, nil
+}
+
+// lateralValues returns the columns of a subquery without tables as expressions over the outer row, which
+// has around columns. tests are the conditions under which it has a row that passes conds. values is nil for
+// any other subquery.
+func (d *Decorrelator) lateralValues(kind planner.JoinKind, around int, s *subqueryRef, width int, conds []planner.Expr) (values, tests []planner.Expr) {
+	row, own := d.soleRow(s.plan)
+	if len(row) < width || width == 0 || planner.IsVolatileNode(s.plan) || slices.ContainsFunc(conds, ir.Volatile) {
+		return nil, nil
+	}
+	for _, e := range row[:width] {
+		values = append(values, s.overPair(e, 0))
+	}
+	for _, c := range own {
+		tests = append(tests, s.overPair(c, 0))
+	}
+	for _, c := range conds {
+		if l, ok := c.(*planner.Literal); !ok || l.Value != true {
+			tests = append(tests, planner.MapColumns(c, func(c *planner.Column) planner.Expr {
+				if c.Index < around {
+					return c
+				}
+				return values[c.Index-around]
+			}))
+		}
+	}
+	if kind != planner.LeftJoin {
+		return values, tests
+	}
+	for i := range values {
+		for _, test := range slices.Backward(tests) {
+			dt := values[i].Type()
+			values[i] = &planner.Case{Whens: []planner.When{{Cond: test, Then: values[i]}}, Else: &planner.Literal{DataType: dt}, DataType: dt}
+		}
+	}
+	return values, nil
+}
+
+// soleRow returns the expressions of a plan that reads no table and has at most one row, and the
+// conditions under which it has that row. row is nil for any other plan.
+func (d *Decorrelator) soleRow(n planner.Node) (row, conds []planner.Expr) {
+	switch n := n.(type) {
+	case *planner.Values:
+		if len(n.Rows) == 1 {
+			return n.Rows[0], nil
+		}
+	case *planner.Sort:
+		return d.soleRow(n.Input)
+	case *planner.Limit:
+		if n.Limit != 0 && n.Offset == 0 && !d.parameterized(n) {
+			return d.soleRow(n.Input)
+		}
+	case *planner.Project:
+		if row, conds = d.soleRow(n.Input); row != nil {
+			return inlined(n.Exprs, row), conds
+		}
+	case *planner.Filter:
+		if row, conds = d.soleRow(n.Input); row != nil {
+			if own := inlined(ir.Conjuncts(n.Predicate), row); own != nil {
+				return row, append(conds, own...)
+			}
+		}
+	}
+	return nil, nil
+}
+
+// inlined restates exprs over the operands of columns. It returns nil if one of them would grow too much.
+func inlined(exprs, columns []planner.Expr) (out []planner.Expr) {
+	for _, e := range exprs {
+		if growth, ok := planner.Inlining(e, columns); !ok || growth > maxInlinedTerms {
+			return nil
+		}
+		out = append(out, planner.MapColumns(e, func(c *planner.Column) planner.Expr { return columns[c.Index] }))
+	}
+	return out
+}
+
+// withValues adds the values of a LATERAL subquery to the rows of node that pass tests. names has their names.
+func (d *Decorrelator) withValues(kind planner.JoinKind, node planner.Node, values []planner.Expr, names *arrow.Schema, tests []planner.Expr) planner.Node {
+	project := func(left planner.Node, values []planner.Expr) (planner.Node, error) {
+		p := ir.Identity(left)
+		for i, e := range values {
+			p.Exprs, p.Names = append(p.Exprs, e), append(p.Names, names.Field(i).Name)
+		}
+		return nullableWhere(p, func(column int) bool { return kind == planner.LeftJoin && column >= len(p.Exprs)-len(values) }), nil
+	}
+	if tests != nil {
+		filtered := &planner.Filter{Input: node, Predicate: planner.And(tests...)}
+		d.NoteFilter(filtered, node, tests)
+		node = filtered
+	}
+	out, _ := project(node, values)
+	d.NoteDependent(out, node, values, true, project)
+	d.steps[out].computes = true
+	return out
+}
+
+// nullableWhere returns n with some of its columns declared nullable.
+func nullableWhere(n planner.Node, nullable func(column int) bool) planner.Node {
+	p := ir.Identity(n)
+	for i, e := range p.Exprs {
+		if c := e.(*planner.Column); !c.Null && nullable(i) {
+			c.Null, n = true, p
+		}
+	}
+	return n
 }
 
 // joinLateral is Lateral for a subquery whose arguments are over node.

@@ -25,6 +25,7 @@ type functionEntry struct {
 	values  []planner.Expr // one per call; each contains a set
 	names   []string       // of the column of each call that returns no struct
 	notNull bool
+	sets    bool // a call returns a set
 }
 
 // rangeFunction binds functions in FROM that see no other entry.
@@ -77,7 +78,9 @@ func (b *Binder) functionEntry(r *pgquery.RangeFunction, s *Scope) (*functionEnt
 			if err != nil {
 				return nil, err
 			}
-			if !typecheck.HasSet(e) { // an ordinary function has one row
+			if typecheck.HasSet(e) {
+				entry.sets = true
+			} else { // an ordinary function has one row
 				e = typecheck.NullWith(e, typecheck.SetValue(&planner.Literal{Value: int64(1), DataType: catalog.BigInt}))
 			}
 			entry.values, entry.names = append(entry.values, e), append(entry.names, name)
@@ -192,11 +195,11 @@ func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, r *pgquery.R
 	case b.checkLateral(kind, j, location) != nil:
 		return nil, b.checkLateral(kind, j, location)
 	case quals == nil || quals.GetAConst().GetBoolval().GetBoolval():
-		return b.planFunctions(entry, left, kind == planner.LeftJoin)
+		return b.lateralFunctions(entry, left, kind == planner.LeftJoin)
 	case kind == planner.LeftJoin: // the condition decides which rows are null-extended
 		return b.joinAsSubquery(kind, left, r, j)
 	}
-	out, err := b.planFunctions(entry, left, false)
+	out, err := b.lateralFunctions(entry, left, false)
 	if err != nil {
 		return nil, err
 	}
@@ -204,10 +207,26 @@ func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, r *pgquery.R
 	if err != nil {
 		return nil, err
 	}
-	if out.Node, err = b.Decorrelator.Filter(out.Node, b.Build.Combine("and", conds, syntax.Location(quals))); err != nil {
+	return b.filtered(out, conds, quals)
+}
+
+// lateralFunctions is planFunctions for an entry that reads left.
+func (b *Binder) lateralFunctions(entry *functionEntry, left *Source, outer bool) (*Source, error) {
+	operands := slices.Clone(entry.values)
+	out, err := b.planFunctions(entry, left, outer)
+	if err != nil {
 		return nil, err
 	}
-	out.Node = ir.FirstColumns(out.Node, out.Width)
+	// The optimizer orders the joins around a set by itself.
+	b.Decorrelator.NoteDependent(out.Node, left.Node, operands, !entry.sets, func(rows planner.Node, values []planner.Expr) (planner.Node, error) {
+		again := *entry
+		again.rel, again.values = &Relation{Location: entry.rel.Location}, values
+		out, err := b.planFunctions(&again, &Source{rows, &Scope{}, ir.Width(rows)}, outer)
+		if err != nil {
+			return nil, err
+		}
+		return out.Node, nil
+	})
 	return out, nil
 }
 

@@ -19,6 +19,7 @@ func (b *Binder) Cross(left, right *Source) (*Source, error) {
 		return nil, err
 	}
 	node := &planner.Join{Kind: planner.CrossJoin, Left: left.Node, Right: right.Node}
+	b.Decorrelator.NoteJoin(node, planner.CrossJoin, left.Node, right.Node, nil)
 	return &Source{node, s, left.Width + right.Width}, nil
 }
 
@@ -122,15 +123,23 @@ func (b *Binder) JoinOn(kind planner.JoinKind, left, right *Source, quals *pgque
 		}
 		return &Source{node, s.filledBy(kind, left.Width), left.Width + right.Width}, nil
 	}
-	out := &Source{b.Build.Join(kind, left.Node, right.Node, plain), s.filledBy(kind, left.Width), left.Width + right.Width}
-	if len(hard) == 0 {
-		return out, nil
+	node := b.Build.Join(kind, left.Node, right.Node, plain)
+	b.Decorrelator.NoteJoin(node, kind, left.Node, right.Node, plain)
+	return b.filtered(&Source{node, s.filledBy(kind, left.Width), left.Width + right.Width}, hard, quals)
+}
+
+// filtered applies conds, which are parts of the ON condition quals of an inner join, to the joined rows.
+func (b *Binder) filtered(joined *Source, conds []planner.Expr, quals *pgquery.Node) (*Source, error) {
+	if len(conds) == 0 {
+		return joined, nil
 	}
-	if out.Node, err = b.Decorrelator.Filter(out.Node, b.Build.Combine("and", hard, syntax.Location(quals))); err != nil {
+	node, err := b.Decorrelator.Filter(joined.Node, b.Build.Combine("and", conds, syntax.Location(quals)))
+	if err != nil {
 		return nil, err
 	}
-	out.Node = ir.FirstColumns(out.Node, out.Width)
-	return out, nil
+	node = ir.FirstColumns(node, joined.Width)
+	b.Decorrelator.NoteFilter(node, joined.Node, conds)
+	return &Source{node, joined.Scope, joined.Width}, nil
 }
 
 // joinCondition binds an ON condition, of which it returns the conjuncts.
@@ -216,6 +225,7 @@ func (b *Binder) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 	out := &Source{Scope: s.filledBy(kind, left.Width), Width: left.Width + right.Width}
 	if !asOf {
 		out.Node = b.Build.Join(kind, left.Node, right.Node, conds)
+		b.Decorrelator.NoteJoin(out.Node, kind, left.Node, right.Node, conds)
 	} else if out.Node, err = b.Decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, location); err != nil {
 		return nil, err
 	}
@@ -335,16 +345,7 @@ func (b *Binder) joinLateral(kind planner.JoinKind, left, right *Source, outer *
 	if err != nil {
 		return nil, err
 	}
-	width := left.Width + right.Width
-	result := &Source{joined, s.filledBy(kind, left.Width), width}
-	if len(hard) == 0 {
-		return result, nil
-	}
-	if result.Node, err = b.Decorrelator.Filter(result.Node, b.Build.Combine("and", hard, syntax.Location(quals))); err != nil {
-		return nil, err
-	}
-	result.Node = ir.FirstColumns(result.Node, width)
-	return result, nil
+	return b.filtered(&Source{joined, s.filledBy(kind, left.Width), left.Width + right.Width}, hard, quals)
 }
 
 // hasLateral reports whether a JOIN tree has a LATERAL entry, which may refer to

@@ -191,18 +191,18 @@ func (s *Selection) finish(visible int) (*Output, error) {
 }
 
 // FilterRows binds the WHERE clause.
-func (s *Selection) FilterRows() error {
-	if s.Stmt.WhereClause == nil {
-		return nil
+func (s *Selection) FilterRows() (err error) {
+	var cond planner.Expr
+	if s.Stmt.WhereClause != nil {
+		cond, err = s.Scalar.Expr(s.Stmt.WhereClause, &ExprContext{Scope: s.From.Scope, Clause: "WHERE", Subqueries: true, aliases: s.Stmt.TargetList})
+		if err != nil {
+			return err
+		}
+		if cond, err = s.Types.ToBoolean(cond, "WHERE"); err != nil {
+			return err
+		}
 	}
-	cond, err := s.Scalar.Expr(s.Stmt.WhereClause, &ExprContext{Scope: s.From.Scope, Clause: "WHERE", Subqueries: true, aliases: s.Stmt.TargetList})
-	if err != nil {
-		return err
-	}
-	if cond, err = s.Types.ToBoolean(cond, "WHERE"); err != nil {
-		return err
-	}
-	s.Node, err = s.Decorrelator.Filter(s.Node, cond)
+	s.Node, err = s.Decorrelator.Where(s.Node, cond)
 	return err
 }
 

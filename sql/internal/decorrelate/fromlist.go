@@ -1,0 +1,325 @@
+package decorrelate
+
+import (
+	"maps"
+	"slices"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+)
+
+// In "FROM a, b, LATERAL (...) t WHERE a.id = b.id" the subquery is bound over the cross join of a and b.
+// The optimizer cannot move the condition into a domain, and cannot reorder joins across a projection or
+// a left join. So the binder notes how it builds FROM, and Where builds it again with all conditions known:
+// a LATERAL entry then follows the joins of the entries that it reads.
+
+// fromStep is how a node of FROM was made from left.
+type fromStep struct {
+	left  planner.Node
+	right planner.Node   // of an inner join, or nil
+	conds []planner.Expr // over the result; they filter it
+	// extend is nil unless the step adds columns that depend on left. It repeats the step over other rows.
+	extend   extender
+	operands []planner.Expr // of extend, over the result
+	lateral  bool           // the step is worth building FROM again
+	computes bool           // the operands are the added columns, and each row stays one row
+}
+
+// An extender returns the columns of left followed by those of a FROM entry. Its operands are over the result.
+type extender func(left planner.Node, operands []planner.Expr) (planner.Node, error)
+
+// NoteJoin notes that out is a join of two FROM entries on conds.
+func (d *Decorrelator) NoteJoin(out planner.Node, kind planner.JoinKind, left, right planner.Node, conds []planner.Expr) {
+	switch kind {
+	case planner.InnerJoin, planner.CrossJoin:
+		d.steps[out] = &fromStep{left: left, right: right, conds: conds}
+	case planner.LeftJoin:
+		d.NoteDependent(out, left, conds, false, func(left planner.Node, conds []planner.Expr) (planner.Node, error) {
+			return d.build.Join(kind, left, right, conds), nil
+		})
+	}
+}
+
+// NoteFilter notes that out is the rows of in, a part of FROM, that pass conds.
+func (d *Decorrelator) NoteFilter(out, in planner.Node, conds []planner.Expr) {
+	d.steps[out] = &fromStep{left: in, conds: conds}
+}
+
+// NoteDependent notes that out is the result of extend for left and operands. lateral asks Where to
+// join the entries that the operands read before this one.
+func (d *Decorrelator) NoteDependent(out, left planner.Node, operands []planner.Expr, lateral bool, extend extender) {
+	d.steps[out] = &fromStep{left: left, operands: operands, lateral: lateral, extend: extend}
+}
+
+// Where filters from, a whole FROM clause, as Filter does. cond may be nil.
+func (d *Decorrelator) Where(from planner.Node, cond planner.Expr) (planner.Node, error) {
+	var conds []planner.Expr
+	if cond != nil {
+		conds = ir.Conjuncts(cond)
+	}
+	if _, blocked := d.blocksJoins(from); blocked {
+		l := &fromList{Decorrelator: d}
+		l.add(from)
+		if l.conds = append(l.conds, l.resolve(conds, 0)...); len(l.conds) > 0 {
+			return l.rebuild(from)
+		}
+	}
+	if cond == nil {
+		return from, nil
+	}
+	return d.Filter(from, cond)
+}
+
+// blocksJoins reports whether n has a LATERAL entry above an inner join. It also reports whether n has such a join.
+func (d *Decorrelator) blocksJoins(n planner.Node) (joins, blocked bool) {
+	step := d.steps[n]
+	if step == nil {
+		return false, false
+	}
+	joins, blocked = d.blocksJoins(step.left)
+	if step.right != nil {
+		_, within := d.blocksJoins(step.right)
+		return true, blocked || within
+	}
+	return joins, blocked || joins && step.lateral
+}
+
+// fromList is a FROM clause taken apart. Its expressions number columns as the clause does.
+type fromList struct {
+	*Decorrelator
+	// columns are those of the clause. The values of a LATERAL entry without tables stand in place of its columns.
+	columns    []planner.Expr
+	parts      []*fromPart // in the order of the clause
+	owners     []*fromPart // by column; nil until the entry is joined, and for such values
+	dependents []dependent
+	conds      []planner.Expr // not yet applied
+	rechecks   []planner.Expr // raise the errors that applied conditions have tolerated
+}
+
+// fromPart is some joined entries.
+type fromPart struct {
+	node    planner.Node
+	columns []int // of the clause, for each column of node
+}
+
+// dependent is an entry that reads others. Its own columns are [first, end).
+type dependent struct {
+	extend     extender
+	operands   []planner.Expr
+	first, end int
+}
+
+func (l *fromList) add(n planner.Node) {
+	base, step := len(l.columns), l.steps[n]
+	if step == nil {
+		part := &fromPart{n, interval(base, base+ir.Width(n))}
+		l.parts = append(l.parts, part)
+		l.addColumns(n, base, part)
+		return
+	}
+	if l.add(step.left); step.right != nil {
+		l.add(step.right)
+	}
+	var values []planner.Expr
+	if step.computes {
+		values = inlined(step.operands, l.columns[base:])
+	}
+	if first := len(l.columns); values != nil {
+		l.columns, l.owners = append(l.columns, values...), append(l.owners, make([]*fromPart, len(values))...)
+	} else if step.extend != nil {
+		l.addColumns(n, base, nil)
+		l.dependents = append(l.dependents, dependent{step.extend, l.resolve(step.operands, base), first, len(l.columns)})
+	}
+	l.conds = append(l.conds, l.resolve(step.conds, base)...)
+}
+
+// addColumns adds the columns of n that the list lacks. Those of n begin at base.
+func (l *fromList) addColumns(n planner.Node, base int, owner *fromPart) {
+	for _, f := range n.Schema().Fields()[len(l.columns)-base:] {
+		l.columns, l.owners = append(l.columns, ir.Column(len(l.columns), f)), append(l.owners, owner)
+	}
+}
+
+// resolve restates expressions over a node whose columns begin at base.
+func (l *fromList) resolve(exprs []planner.Expr, base int) []planner.Expr {
+	out := make([]planner.Expr, len(exprs))
+	for i, e := range exprs {
+		out[i] = planner.MapColumns(e, func(c *planner.Column) planner.Expr { return l.columns[base+c.Index] })
+	}
+	return out
+}
+
+// partSet is a set of parts. It has nil for an entry that is not joined yet.
+type partSet map[*fromPart]bool
+
+// partsOf returns the parts that e reads, except for the columns of own.
+func (l *fromList) partsOf(e planner.Expr, own dependent) partSet {
+	parts := partSet{}
+	ir.Contains(e, func(x planner.Expr) bool {
+		if c, ok := x.(*planner.Column); ok && (c.Index < own.first || c.Index >= own.end) {
+			parts[l.owners[c.Index]] = true
+		}
+		return false
+	})
+	return parts
+}
+
+func (s partSet) count(test func(*fromPart) bool) (n int) {
+	for p := range s {
+		if test(p) {
+			n++
+		}
+	}
+	return n
+}
+
+func (s partSet) has(p *fromPart) bool { return s[p] }
+
+// grow adds the parts that links connect with s, until done holds.
+func (s partSet) grow(links []partSet, done func() bool) {
+	for !done() {
+		at := slices.IndexFunc(links, func(link partSet) bool { n := link.count(s.has); return n > 0 && n < len(link) })
+		if at < 0 {
+			return
+		}
+		maps.Copy(s, links[at])
+	}
+}
+
+// connected reports whether links join all parts of s without any other.
+func (s partSet) connected(links []partSet) bool {
+	reached := partSet{}
+	for p := range s {
+		reached[p] = true
+		break
+	}
+	within := slices.DeleteFunc(slices.Clone(links), func(link partSet) bool { return link.count(s.has) < len(link) })
+	reached.grow(within, func() bool { return false })
+	return len(reached) == len(s)
+}
+
+func isEquality(e planner.Expr) bool {
+	c, ok := e.(*planner.Call)
+	return ok && (c.Func == "=" || c.Func == "is not distinct from")
+}
+
+// movable reports whether a condition may filter rows before all entries are joined. Pull-up would
+// not recognize a correlation whose errors are tolerated.
+func movable(cond planner.Expr) bool {
+	return !HasSubquery(cond) && !ir.Volatile(cond) && !(hasOuter(cond) && planner.CanFail(cond))
+}
+
+// inputsOf chooses the parts to join before an entry: those that it reads, and the earlier ones that a
+// condition links with these, unless the entry has their key. Others are added only to avoid a cross join.
+func (l *fromList) inputsOf(entry dependent) partSet {
+	inputs, later := partSet{}, partSet{}
+	for _, e := range entry.operands {
+		maps.Copy(inputs, l.partsOf(e, entry))
+	}
+	if len(inputs) == 0 {
+		inputs[l.parts[0]] = true
+	}
+	for _, p := range l.owners[entry.end:] {
+		later[p] = true
+	}
+	var links, keys []partSet
+	for _, c := range l.conds {
+		switch parts := l.partsOf(c, dependent{}); {
+		case !movable(c):
+		case !parts[nil]:
+			if links = append(links, parts); isEquality(c) {
+				keys = append(keys, parts)
+			}
+		case isEquality(c) && !l.partsOf(c, entry)[nil]:
+			maps.Copy(later, parts)
+		}
+	}
+	links = slices.DeleteFunc(links, func(link partSet) bool {
+		return link.count(func(p *fromPart) bool { return later[p] && !inputs[p] }) > 0
+	})
+	inputs.grow(links, func() bool { return false })
+	wider := maps.Clone(inputs)
+	if wider.grow(keys, func() bool { return wider.connected(keys) }); wider.connected(keys) {
+		return wider
+	}
+	return inputs
+}
+
+// cross replaces the chosen parts with their cross join.
+func (l *fromList) cross(chosen func(*fromPart) bool) *fromPart {
+	out := l.parts[slices.IndexFunc(l.parts, chosen)]
+	l.parts = slices.DeleteFunc(l.parts, func(p *fromPart) bool {
+		if p == out || !chosen(p) {
+			return false
+		}
+		out.node, out.columns = &planner.Join{Kind: planner.CrossJoin, Left: out.node, Right: p.node}, append(out.columns, p.columns...)
+		return true
+	})
+	return out
+}
+
+// over restates expressions over the part.
+func (p *fromPart) over(exprs []planner.Expr) []planner.Expr {
+	position := make(map[int]int, len(p.columns))
+	for at, c := range p.columns {
+		position[c] = at
+	}
+	out := make([]planner.Expr, len(exprs))
+	for i, e := range exprs {
+		out[i] = planner.MapColumns(e, func(c *planner.Column) planner.Expr { return ir.ShiftColumn(c, position[c.Index]-c.Index) })
+	}
+	return out
+}
+
+// join joins an entry to its inputs, after the conditions on these.
+func (l *fromList) join(entry dependent) (err error) {
+	inputs := l.inputsOf(entry)
+	part := l.cross(inputs.has)
+	var early []planner.Expr
+	l.conds = slices.DeleteFunc(l.conds, func(c planner.Expr) bool {
+		parts := l.partsOf(c, dependent{})
+		if !movable(c) || len(parts) == 0 || parts.count(inputs.has) < len(parts) {
+			return false
+		}
+		// A later join may drop the rows for which the condition fails.
+		if early = append(early, planner.Tolerate(c)); planner.CanFail(c) {
+			l.rechecks = append(l.rechecks, planner.Recheck(c))
+		}
+		return true
+	})
+	if err := l.filter(part, early); err != nil {
+		return err
+	}
+	part.columns = append(part.columns, interval(entry.first, entry.end)...)
+	for _, c := range part.columns {
+		l.owners[c] = part
+	}
+	if part.node, err = entry.extend(part.node, part.over(entry.operands)); err != nil {
+		return err
+	}
+	return l.CheckSize(part.node)
+}
+
+func (l *fromList) filter(p *fromPart, conds []planner.Expr) (err error) {
+	if len(conds) > 0 {
+		p.node, err = l.Filter(p.node, planner.And(p.over(conds)...))
+	}
+	return err
+}
+
+// rebuild returns the filtered rows with the columns of from.
+func (l *fromList) rebuild(from planner.Node) (planner.Node, error) {
+	for _, entry := range l.dependents {
+		if err := l.join(entry); err != nil {
+			return nil, err
+		}
+	}
+	all := l.cross(func(*fromPart) bool { return true })
+	if err := l.filter(all, append(l.conds, l.rechecks...)); err != nil {
+		return nil, err
+	}
+	out := ir.Identity(from)
+	declared := out.Exprs
+	out.Input, out.Exprs = all.node, all.over(l.columns)
+	return nullableWhere(out, func(column int) bool { return declared[column].Nullable() }), nil
+}
