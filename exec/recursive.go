@@ -34,7 +34,6 @@ type recursiveOp struct {
 	step   operator.Operator   // of this round
 	seen   *hashing.Grouper    // with Distinct: all rows so far
 	acct   *mem.Account        // of seen
-	sel    []int32
 	out    columnar.Batch
 	done   bool
 	closed bool
@@ -126,24 +125,19 @@ func (r *recursiveOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	return nil, nil
 }
 
-// fresh is the rows of a batch that there have not been yet, with Distinct.
+// fresh is the rows of a batch that there have not been yet, with Distinct. It may be nil.
 func (r *recursiveOp) fresh(b *columnar.Batch) (*columnar.Batch, error) {
 	if r.seen == nil {
 		return b, nil
 	}
-	known := int32(r.seen.Len())
-	ids, err := r.seen.Assign(b, func(int) error { return nil })
-	if err != nil {
+	if _, err := r.seen.Assign(b, func(int) error { return nil }); err != nil {
 		return nil, err
 	}
-	r.sel = r.sel[:0]
-	for i, id := range ids {
-		if id >= known { // ids are given in the order of the rows
-			known = id + 1
-			r.sel = append(r.sel, int32(vec.RowAt(b.Sel, i)))
-		}
+	rows := r.seen.NewRows()
+	if len(rows) == 0 {
+		return nil, nil
 	}
-	r.out = columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: r.sel}
+	r.out = columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: rows}
 	return &r.out, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/exectest"
 	"skein/internal/exec/spill"
 	"skein/internal/exec/vectest"
@@ -44,6 +45,31 @@ func TestRecursionEnds(t *testing.T) {
 		t.Errorf("%d rows", len(rows))
 	}
 	vectest.MustBeEmpty(t, budget)
+}
+
+// TestRecursionKeepsRowsWhoseHashesCollide has the paths of large inputs, where groups get their ids out of order.
+func TestRecursionKeepsRowsWhoseHashesCollide(t *testing.T) {
+	defer threshold.Shrink()()
+	const seeds, rounds = 200, 3
+	schema := vectest.PublicSchema(vectest.Schema(catalog.BigInt, catalog.BigInt))
+	constant := func(v int) planner.Expr { return &planner.Literal{Value: int64(v), DataType: catalog.BigInt} }
+	call := func(op string, x, y planner.Expr) planner.Expr {
+		return &planner.Call{Func: op, Args: []planner.Expr{x, y}, DataType: catalog.BigInt, Null: true}
+	}
+	seed := &planner.ValuesSource{Schema: schema}
+	for i := range 2 * seeds {
+		seed.Rows = append(seed.Rows, []planner.Expr{constant(i % seeds * 7919), constant(0)})
+	}
+	next := call("%", call("+", planner.ColumnOf(schema, 1), constant(1)), constant(rounds))
+	op := vectest.Must(Build(t.Context(), []planner.Operator{seed, &planner.RecursiveOp{Name: "r", Distinct: true, Schema: schema, Step: []planner.Operator{
+		&planner.StoredSource{Schema: schema},
+		&planner.ProjectOp{Exprs: []planner.Expr{planner.ColumnOf(schema, 0), next}, Schema: schema},
+	}}}, &Env{Budget: NewBudget("query", 0, nil)}))
+	var want []vectest.Row
+	for i := range int64(seeds * rounds) {
+		want = append(want, vectest.Row{i / rounds * 7919, i % rounds})
+	}
+	vectest.EqualTexts(t, vectest.SortedTexts(exectest.Drain(t, op)), vectest.SortedTexts(want))
 }
 
 func TestRecursionStopsWithItsReader(t *testing.T) {

@@ -20,8 +20,7 @@ import (
 
 // aggregateOp groups its input by hash. As a partial aggregate it emits states,
 // and when memory runs out it emits what it has and starts afresh; as a final
-// one it combines states to results. Groups come out in the order of their
-// first rows.
+// one it combines states to results. Groups come out in no particular order.
 type aggregateOp struct {
 	input  operator.Operator
 	schema *arrow.Schema

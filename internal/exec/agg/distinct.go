@@ -1,8 +1,6 @@
 package agg
 
 import (
-	"slices"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -20,7 +18,6 @@ type distinctState struct {
 	cols   []int
 	groups *hashing.Grouper // by group id and arguments
 	gids   []int32
-	sel    []int32
 	ids    []int32
 	batch  columnar.Batch
 }
@@ -57,13 +54,13 @@ func (s *distinctState) Update(b *columnar.Batch, ids []int32) error {
 	if _, err := s.groups.Assign(&s.batch, func(int) error { return nil }); err != nil {
 		return err
 	}
-	s.sel, s.ids = append(s.sel[:0], s.groups.NewRows()...), s.ids[:0]
-	slices.Sort(s.sel) // a hash collision may have delayed a row
-	for _, row := range s.sel {
+	sel := s.groups.NewRows()
+	s.ids = s.ids[:0]
+	for _, row := range sel {
 		s.ids = append(s.ids, s.gids[row])
 	}
-	if len(s.sel) == 0 {
+	if len(sel) == 0 {
 		return nil
 	}
-	return s.Accumulator.Update(&columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: s.sel}, s.ids)
+	return s.Accumulator.Update(&columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: sel}, s.ids)
 }

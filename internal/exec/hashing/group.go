@@ -14,6 +14,10 @@ import (
 
 // Grouper assigns dense group ids to rows by their key columns and remembers
 // one row of key values per group. Null is a key value like any other.
+//
+// The new groups of a batch get the next ids in any order: a row whose hash collides gets
+// its id after later rows. So an id does not tell whether a row is the first of its group.
+// NewRows does.
 type Grouper struct {
 	cols  []int
 	acct  *mem.Account
@@ -61,7 +65,8 @@ func (g *Grouper) Keys() *rowstore.Store { return g.keys }
 // Len returns the number of groups.
 func (g *Grouper) Len() int { return g.keys.Len() }
 
-// NewRows returns the rows of the last Assign that began a group.
+// NewRows returns the first row of each group that the last Assign added, in ascending order.
+// It is valid until the next call of Assign or Find.
 func (g *Grouper) NewRows() []int32 { return g.rows }
 
 // Reset removes all groups and releases their memory.
@@ -187,7 +192,9 @@ func (g *Grouper) upsert(b *columnar.Batch, sel, ids []int32, reserve func(int) 
 	}
 	if g.columns != nil {
 		err := g.columns.lookUp(g.picked, vec.Rows(sel, b.Len), ids, true)
-		g.rows = g.columns.fresh
+		if g.rows = g.columns.fresh; !slices.IsSorted(g.rows) {
+			slices.Sort(g.rows)
+		}
 		return err
 	}
 	g.fresh = g.table.Upsert(g.coder, ids, g.fresh[:0])

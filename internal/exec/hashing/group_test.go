@@ -9,13 +9,13 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
 )
 
 func noStates(int) error { return nil }
-
-func sorted(rows []int32) []int32 { return slices.Sorted(slices.Values(rows)) }
 
 // TestCellsChangeNoGroup compares a grouper with one whose cells never start.
 func TestCellsChangeNoGroup(t *testing.T) {
@@ -51,7 +51,7 @@ func TestCellsChangeNoGroup(t *testing.T) {
 				fast.cells.resumeAt = 0
 				got, want := vectest.Must(fast.Assign(b, noStates)), vectest.Must(general.Assign(b, noStates))
 				// A collision of tags may change the order of the ids.
-				same := fast.Len() == general.Len() && slices.Equal(sorted(fast.NewRows()), sorted(general.NewRows()))
+				same := fast.Len() == general.Len() && slices.Equal(fast.NewRows(), general.NewRows())
 				for i, id := range got {
 					if _, known := twins[want[i]]; !known {
 						twins[want[i]] = id
@@ -67,6 +67,49 @@ func TestCellsChangeNoGroup(t *testing.T) {
 	}
 	if served < 500 {
 		t.Errorf("the cells served only %d batches", served)
+	}
+}
+
+// TestGrouperContract compares a grouper on its paths for large inputs with a map.
+func TestGrouperContract(t *testing.T) {
+	defer threshold.Shrink()()
+	types := []arrow.DataType{catalog.Text, catalog.Boolean, catalog.SmallInt, catalog.Integer, catalog.BigInt, catalog.Decimal(30, 2)}
+	reordered := 0
+	for seed := range uint64(200) {
+		gen := vectest.NewGenerator(seed)
+		gen.Distinct = []int{3, 12, 700}[gen.IntN(3)]
+		var keys []arrow.DataType
+		for range 1 + gen.IntN(3) {
+			keys = append(keys, types[gen.IntN(len(types))])
+		}
+		schema := vectest.Schema(keys...)
+		g := vectest.Must(NewGrouper(schema, []int{0, 1, 2}[:len(keys)], mem.NewBudget("test", 0, nil).Account("test")))
+		idOf := map[string]int32{}
+		for range 8 {
+			for _, b := range gen.Batches(schema, 40) {
+				ids, last := vectest.Must(g.Assign(b, noStates)), int32(-1)
+				var first []int32
+				stored := vectest.RowsOf(g.Keys().Batch())
+				for i, row := range vectest.RowsOf(b) {
+					key := row.Text()
+					if _, known := idOf[key]; !known {
+						if ids[i] < last {
+							reordered++
+						}
+						idOf[key], last, first = ids[i], ids[i], append(first, int32(vec.RowAt(b.Sel, i)))
+					}
+					if ids[i] != idOf[key] || stored[ids[i]].Text() != key {
+						t.Fatalf("seed %d: key %s has the ids %d and %d", seed, key, idOf[key], ids[i])
+					}
+				}
+				if !slices.Equal(g.NewRows(), first) || g.Len() != len(idOf) {
+					t.Fatalf("seed %d: %d groups with the new rows %v, want %d with %v", seed, g.Len(), g.NewRows(), len(idOf), first)
+				}
+			}
+		}
+	}
+	if reordered == 0 {
+		t.Error("all ids came in row order, so no hashes have collided")
 	}
 }
 

@@ -12,7 +12,8 @@ import (
 	"skein/sqlstate"
 )
 
-// Table maps keys to dense ids in the order of their arrival.
+// Table maps keys to dense ids in the order of their arrival, also within a batch. A join
+// relies on that: if its keys are unique, it takes the id of a key for its row.
 type Table interface {
 	// Reserve makes room for all rows that k has encoded to be new keys, or
 	// fails and leaves the table as it was.
