@@ -25,6 +25,8 @@ type Settings struct {
 	NumericRules string
 	// Rules are the switches of the planner's rules.
 	Rules rules.Switches
+	// DivisionNotice reports an integer division that PostgreSQL computes with a fraction.
+	DivisionNotice bool
 	// Timeout ends statements that run longer; 0 is no limit.
 	Timeout time.Duration
 	// LockTimeout ends statements that wait longer for a lock; 0 is no limit.
@@ -65,7 +67,7 @@ const DefaultIdleInTransaction = 5 * time.Minute
 
 // NewSettings are the settings of a session in which nothing was set.
 func NewSettings(version string, timeout time.Duration) Settings {
-	return Settings{SearchPath: []string{catalog.DefaultSchema}, Zone: "UTC", Timeout: timeout, IdleInTransaction: DefaultIdleInTransaction, ServerVersion: version, DefaultIsolation: RepeatableRead}
+	return Settings{SearchPath: []string{catalog.DefaultSchema}, Zone: "UTC", DivisionNotice: true, Timeout: timeout, IdleInTransaction: DefaultIdleInTransaction, ServerVersion: version, DefaultIsolation: RepeatableRead}
 }
 
 // Setting is one setting as SHOW ALL tells of it.

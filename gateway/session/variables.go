@@ -95,6 +95,7 @@ var variables = []variable{
 	readOnly("server_version", "version of the gateway", func(s *Settings) string { return s.ServerVersion }),
 	flag("skein.arrow_types", "whether columns are returned in the Arrow types that they were ingested as", func(s *Settings) *bool { return &s.ArrowTypes }),
 	flag("skein.direct_endpoints", "whether results may come from the workers themselves", func(s *Settings) *bool { return &s.Direct }),
+	flag("skein.division_notice", "whether an integer division that PostgreSQL computes with a fraction gives a notice", func(s *Settings) *bool { return &s.DivisionNotice }),
 	flag("skein.narrow_offsets", "whether columns that were ingested as large strings or binaries are returned as plain ones", func(s *Settings) *bool { return &s.NarrowOffsets }),
 	{
 		name: "skein.query_memory", doc: "memory that the operators of one query may hold on each node, 0 for what the nodes allow",

@@ -52,6 +52,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 		return nil, err
 	}
 	returnLabels(bound)
+	b.noteTruncation(stmt, params)
 	return &Bound{Statement: bound, Params: b.Types.ParamTypes(), uses: b.Types.ParamUses(), limits: b.Limits, openFrames: b.Scalar.OpenFrames, zone: session.Zone, clock: b.Scalar.Clock, present: b.Scalar.Present}, nil
 }
 

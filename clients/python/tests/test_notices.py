@@ -44,6 +44,20 @@ def test_each_execution_warns_of_its_own_notices(server):
         assert cursor.execute("SELECT count(*) FROM t").fetchone() == (9,)
 
 
+def test_a_truncating_division_warns(server):
+    address, _ = server
+    mean = "SELECT sum(n) / count(*) FROM (VALUES (1::bigint), (2)) v(n) WHERE n > ?"
+    with skein.connect(address, autocommit=True) as c, c.cursor() as cursor:
+        for _ in range(2):
+            with pytest.warns(skein.NoticeWarning, match="numeric_rules") as caught:
+                assert cursor.execute(mean, [0]).fetchone() == (1,)
+            assert len(caught) == 1
+        c.cursor().execute("SET skein.division_notice = off").close()
+        with warnings.catch_warnings():
+            warnings.simplefilter("error")
+            assert cursor.execute(mean, [0]).fetchone() == (1,)
+
+
 def test_plain_drivers_read_the_notices(server):
     address, root = server
     (root / "a.csv").write_text(AMBIGUOUS)

@@ -107,7 +107,7 @@ func (m *Manager) Scope(ctx context.Context) (*Scope, error) {
 		return plainScope().of(user, role).with(preview, changes), nil
 	}
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules}
-	out.NumericRules = numerics
+	out.NumericRules, out.NoDivisionNotice = numerics, !settings.DivisionNotice
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
 	}
@@ -149,6 +149,9 @@ func (c *Scope) cacheKey() string {
 	}
 	if c.Rules != (rules.Switches{}) {
 		parts = append(parts, "\x10"+c.Rules.String())
+	}
+	if c.NoDivisionNotice {
+		parts = append(parts, "\x0e")
 	}
 	key := strings.Join(parts, "\x00")
 	if key == "\x00"+catalog.DefaultSchema+"\x00"+catalog.DefaultSchema {

@@ -87,7 +87,7 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 		}
 	}
 	e, err := b.types.Call(name, args, location)
-	if err != nil || b.types.Rules != catalog.PostgreSQLNumerics || !sqltype.IsInteger(e.Type()) {
+	if err != nil || !sqltype.IsInteger(e.Type()) || !b.types.UsesDecimal(e.Type()) {
 		return e, err
 	}
 	return b.types.Convert(e, sqltype.IntegerDecimal(catalog.Integer)) // every whole field fits

@@ -33,6 +33,8 @@ type Binder struct {
 	Explaining bool
 	// FileScans counts the scans of files that were bound.
 	FileScans int
+	// OpenedFiles are the files of those scans. KnownFiles are those of an earlier binding, which are not opened again.
+	OpenedFiles, KnownFiles []OpenedFiles
 
 	Scalar       *ExprBinder
 	Types        *typecheck.Checker
@@ -93,6 +95,8 @@ type Session struct {
 	Zone string
 	// NumericRules are the rules of the statement's own text. Stored SQL has its own.
 	NumericRules catalog.NumericRules
+	// NoDivisionNotice turns off the notice on integer divisions that PostgreSQL computes with a fraction.
+	NoDivisionNotice bool
 	// User is who asks, "" where nobody has to say who they are.
 	User string
 	// Login is who has logged in, if SET ROLE has made User another role. Otherwise it is "".

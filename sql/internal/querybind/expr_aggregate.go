@@ -167,7 +167,7 @@ func (b *ExprBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall, c *E
 		}
 	}
 	call.dt = fn.Result(types)
-	if fn.Decimal != nil && b.types.Rules == catalog.PostgreSQLNumerics && (sqltype.IsInteger(types[0]) || sqltype.IsDecimal(types[0])) {
+	if fn.Decimal != nil && (sqltype.IsInteger(types[0]) || sqltype.IsDecimal(types[0])) && b.types.UsesDecimal(call.dt) {
 		call.dt = fn.Decimal(types[0])
 	}
 	if err := b.orderAggregate(call, args, order, f.Location); err != nil {

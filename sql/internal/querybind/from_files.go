@@ -3,6 +3,7 @@ package querybind
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 
@@ -178,6 +179,23 @@ func (b *Binder) fileArgument(n *pgquery.Node, function string, isPath bool) ([]
 	return nil, null
 }
 
+// OpenedFiles is the catalog's answer to a FileRequest.
+type OpenedFiles struct {
+	request FileRequest
+	set     *planner.FileSet
+	schema  *arrow.Schema
+}
+
+func (b *Binder) openFiles(files FileCatalog, r FileRequest) (OpenedFiles, error) {
+	for _, known := range b.KnownFiles {
+		if reflect.DeepEqual(known.request, r) {
+			return known, nil
+		}
+	}
+	set, schema, err := files.Files(b.Ctx, r)
+	return OpenedFiles{r, set, schema}, err
+}
+
 // ScanFiles returns a scan of all columns of the files that a request names.
 func (b *Binder) ScanFiles(r FileRequest, location int32) (*planner.Scan, error) {
 	files, ok := b.Tables.(FileCatalog)
@@ -188,13 +206,14 @@ func (b *Binder) ScanFiles(r FileRequest, location int32) (*planner.Scan, error)
 		return nil, err
 	}
 	r.Zone = b.Session.Zone
-	set, schema, err := files.Files(b.Ctx, r)
+	opened, err := b.openFiles(files, r)
 	if err != nil {
 		return nil, b.WithLocation(err, location)
 	}
 	b.FileScans++
-	scan := &planner.Scan{Table: &catalog.Table{Name: r.Function}, Files: set}
-	for i, f := range schema.Fields() {
+	b.OpenedFiles = append(b.OpenedFiles, opened)
+	scan := &planner.Scan{Table: &catalog.Table{Name: r.Function}, Files: opened.set}
+	for i, f := range opened.schema.Fields() {
 		if f.Metadata.FindKey("digits") >= 0 {
 			f.Type = DigitsText
 		}

@@ -13,8 +13,8 @@ import (
 	"skein/sql/parse"
 )
 
-// noticeCatalog is a Catalog that passes notices on to the client.
-type noticeCatalog interface {
+// NoticeCatalog is a Catalog that passes notices on to the client.
+type NoticeCatalog interface {
 	Notice(text string)
 }
 
@@ -31,7 +31,7 @@ func (b *Binder) isAsOf(j *pgquery.JoinExpr, left *Source) bool {
 		last := left.Scope.Relations[len(left.Scope.Relations)-1]
 		last.Alias, last.Schema, alias = "asof", "", true
 	}
-	if client, ok := b.Tables.(noticeCatalog); ok && alias {
+	if client, ok := b.Tables.(NoticeCatalog); ok && alias {
 		client.Notice("ASOF is read as an alias of the table before it, so this is a plain join: " +
 			"for an ASOF JOIN give that table an alias, as in FROM trades t ASOF JOIN quotes q; for the alias write AS asof")
 	}
@@ -43,7 +43,7 @@ var existenceJoins = map[string]string{"semi": "EXISTS", "anti": "NOT EXISTS"}
 
 // noteJoinKindAsAlias gives a notice for a SEMI JOIN b and a ANTI JOIN b, where the grammar reads an alias of a.
 func (b *Binder) noteJoinKindAsAlias(j *pgquery.JoinExpr, left *Source) {
-	client, ok := b.Tables.(noticeCatalog)
+	client, ok := b.Tables.(NoticeCatalog)
 	if !ok || j.Jointype != pgquery.JoinType_JOIN_INNER || len(left.Scope.Relations) == 0 {
 		return
 	}

@@ -39,6 +39,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		}
 	}
 	if err != nil {
+		if integers := c.trialIntegers(written, location); integers != nil {
+			return c.call(resolve, integers, location)
+		}
 		return nil, c.report.WithLocation(err, location)
 	}
 	if coltype.IsJSON(signature.Result) && slices.ContainsFunc(args, c.widened) {
@@ -71,6 +74,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	}
 	if widened != nil {
 		return c.call(resolve, widened, location)
+	}
+	if signature.Name == "/" {
+		c.noteDivision(signature.Result, location)
 	}
 	if isDecimalArithmetic(signature) {
 		return c.decimalArithmetic(signature.Name, converted[0], converted[1], location)

@@ -22,6 +22,8 @@ type Checker struct {
 	Now func(location int32) planner.Expr
 	// Rules are the numeric rules of the text that is being bound.
 	Rules catalog.NumericRules
+	// Divisions has the divisions that were bound.
+	Divisions Divisions
 	// Arguments replace the parameters in the statement that an EXECUTE names.
 	Arguments []planner.Expr
 

@@ -1,0 +1,26 @@
+package bind
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/sql/internal/querybind"
+	"skein/sql/parse"
+)
+
+const divisionNotice = "an integer division drops the fraction that PostgreSQL keeps, because sum(bigint) and extract return integers: " +
+	"cast an operand to numeric, or SET numeric_rules = 'postgresql' (views and functions keep the rules that they were created with); " +
+	"SET skein.division_notice = off hides this notice"
+
+// noteTruncation gives a notice if the bound statement divides integers where PostgreSQL divides decimals.
+func (b *binder) noteTruncation(stmt *parse.Statement, params []arrow.DataType) {
+	client, ok := b.Tables.(querybind.NoticeCatalog)
+	if !ok || b.Session.NoDivisionNotice || !b.Types.Divisions.Suspect() {
+		return
+	}
+	trial := newBinder(b.Ctx, stmt, b.Session, b.Tables, params)
+	trial.Types.Divisions, trial.KnownFiles = b.Types.Divisions.Trial(), b.OpenedFiles
+	_, _ = trial.statement(stmt.Tree) // PostgreSQL's types need not suit the statement. The divisions before an error count.
+	if trial.Types.Divisions.Truncates {
+		client.Notice(divisionNotice)
+	}
+}
