@@ -27,6 +27,7 @@ const (
 func (n *Node) endHistory(ctx context.Context) {
 	var freeing uint64 // the bytes that were ended for space lately
 	var freed time.Time
+	var rows []map[time.Duration]uint64 // the store's history during the last freeingTime of a shortage
 	for syncutil.Sleep(ctx, historyInterval) {
 		if !syncutil.IsClosed(n.ready) {
 			continue
@@ -40,8 +41,14 @@ func (n *Node) endHistory(ctx context.Context) {
 		if time.Since(freed) > freeingTime {
 			freeing = 0
 		}
-		if lacking := n.host.shortage(); lacking > freeing {
-			if until, bytes := n.host.oldestHistory(n.meta.Local(), lacking-freeing); len(until) > 0 && n.submitEnd(ctx, until) {
+		lacking := n.host.shortage()
+		if lacking == 0 {
+			rows = nil
+			continue
+		}
+		rows = append(rows[max(len(rows)-int(freeingTime/historyInterval), 0):], n.host.cfg.Store.RowHistory())
+		if lacking > freeing {
+			if until, bytes := firstToEnd(n.host.endable(n.meta.Local()), rows, lacking-freeing); len(until) > 0 && n.submitEnd(ctx, until) {
 				n.log.Warn("ended the history of dropped tables or columns to free disk space", "tables", len(until), "bytes", bytes)
 				freeing, freed = freeing+bytes, time.Now()
 			}
@@ -69,14 +76,15 @@ func (h *Host) shortage() uint64 {
 	return lacking
 }
 
-// oldestHistory chooses retired tables and dropped columns with replicas here, oldest first, until
-// they take the wanted bytes. It returns them as EndHistory.Until, with their bytes. A column counts as none.
-func (h *Host) oldestHistory(snapshot *meta.MetaSnapshot, wanted uint64) (until map[catalog.TableID]uint64, bytes uint64) {
-	type past struct {
-		table        catalog.TableID
-		ended, bytes uint64
-	}
-	var all []past
+// past is a retired table or a dropped column. A column counts as no bytes.
+type past struct {
+	table        catalog.TableID
+	retention    time.Duration
+	ended, bytes uint64
+}
+
+// endable lists the retired tables and dropped columns with replicas here.
+func (h *Host) endable(snapshot *meta.MetaSnapshot) (all []past) {
 	meta.EachTable(snapshot, func(t *catalog.Table) {
 		retired, isRetired := snapshot.RetiredByID(t.ID)
 		columns := snapshot.DroppedColumns(t)
@@ -84,10 +92,10 @@ func (h *Host) oldestHistory(snapshot *meta.MetaSnapshot, wanted uint64) (until 
 			return
 		}
 		for _, c := range columns {
-			all = append(all, past{table: t.ID, ended: c.Dropped})
+			all = append(all, past{table: t.ID, retention: snapshot.HistoryRetention(t), ended: c.Dropped})
 		}
 		if isRetired {
-			whole := past{table: t.ID, ended: retired.At}
+			whole := past{table: t.ID, retention: snapshot.HistoryRetention(t), ended: retired.At}
 			for i := range t.Tablets {
 				if tablet, ok := h.Tablet(t.Tablets[i].ID); ok {
 					whole.bytes += tablet.Bytes() + tablet.HistoryBytes()
@@ -96,9 +104,32 @@ func (h *Host) oldestHistory(snapshot *meta.MetaSnapshot, wanted uint64) (until 
 			all = append(all, whole)
 		}
 	})
-	slices.SortFunc(all, func(a, b past) int { return cmp.Compare(a.ended, b.ended) })
+	return all
+}
+
+// firstToEnd chooses history until it takes the wanted bytes: that of the shortest retention first, and of one
+// retention the oldest. It returns that as EndHistory.Until, with its bytes.
+//
+// Rows has recent values of Store.RowHistory. The store gives up those bytes by itself, and their space takes
+// time to return, so the largest value counts before any longer retention.
+func firstToEnd(all []past, rows []map[time.Duration]uint64, wanted uint64) (until map[catalog.TableID]uint64, bytes uint64) {
+	shorter := func(than time.Duration) (most uint64) {
+		for _, sample := range rows {
+			sum := uint64(0)
+			for retention, n := range sample {
+				if retention < than {
+					sum += n
+				}
+			}
+			most = max(most, sum)
+		}
+		return most
+	}
+	slices.SortFunc(all, func(a, b past) int {
+		return cmp.Or(cmp.Compare(a.retention, b.retention), cmp.Compare(a.ended, b.ended))
+	})
 	until = map[catalog.TableID]uint64{}
-	for ; len(all) > 0 && bytes < wanted; all = all[1:] {
+	for ; len(all) > 0 && bytes+shorter(all[0].retention) < wanted; all = all[1:] {
 		until[all[0].table], bytes = all[0].ended, bytes+all[0].bytes
 	}
 	return until, bytes

@@ -14,6 +14,9 @@ import (
 // defaultRest is for how long nobody must have written to a tablet before it rests.
 const defaultRest = time.Minute
 
+// retiredShare: a tablet of a retired table takes no writes, and rests after one part in so many of that time.
+const retiredShare = 60
+
 // rest lets the library stop the replica of a group that has no work, and start it
 // for the next request. The library looks at each replica that it runs several times
 // a second, used or not: thousands of idle tablets would take a core.
@@ -166,7 +169,7 @@ func (g *group) end(ctx context.Context) error {
 
 // restIdle puts tablets to rest that nobody writes to, until ctx ends.
 func (h *Host) restIdle(ctx context.Context) {
-	ticker := time.NewTicker(max(h.cfg.RestAfter/4, time.Millisecond))
+	ticker := time.NewTicker(min(max(h.cfg.RestAfter/4, time.Millisecond), defaultRest/retiredShare))
 	defer ticker.Stop()
 	for {
 		select {
@@ -184,13 +187,20 @@ func (h *Host) restIdle(ctx context.Context) {
 
 // idle lists the replicas that may rest by what is known without asking them.
 func (h *Host) idle() (list []*replica) {
-	before := time.Now().Add(-h.cfg.RestAfter).UnixNano()
 	for _, r := range h.replicas.all() {
-		if !r.rest.resting.Load() && r.lone.Load() && r.sole() && r.leads() && r.isOpen() && r.health() == nil && r.proposed.Load() < before {
+		if !r.rest.resting.Load() && r.lone.Load() && r.sole() && r.leads() && r.isOpen() && r.health() == nil && time.Since(time.Unix(0, r.proposed.Load())) > r.restAfter() {
 			list = append(list, r)
 		}
 	}
 	return list
+}
+
+// restAfter is for how long the replica must have been idle before it rests.
+func (r *replica) restAfter() time.Duration {
+	if r.sm.tablet.Retired() {
+		return r.host.cfg.RestAfter / retiredShare
+	}
+	return r.host.cfg.RestAfter
 }
 
 // closeResting closes what the library does not run when it is closed.
@@ -213,5 +223,5 @@ func (r *replica) settleDown(ctx context.Context) error {
 	if err := r.reads.at(ctx, r.host.clock.Now()); err != nil {
 		return err
 	}
-	return r.mayRest(ctx, r.host.cfg.RestAfter)
+	return r.mayRest(ctx, r.restAfter())
 }

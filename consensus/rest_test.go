@@ -22,6 +22,26 @@ func (c *testCluster) rests(on catalog.NodeID, tablet catalog.TabletID) {
 	c.eventually(c.nodes[on], r.rest.resting.Load, "tablet %d does not rest", tablet)
 }
 
+func TestTabletOfADroppedTableRestsSoon(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = defaultRest })
+	c.start(1)
+	c.ready()
+	definition := consensustest.PlainTable("t", 1)
+	definition.HistoryRetention = nil
+	table := c.create(1, definition)
+	tablet := table.Tablets[0].ID
+	c.commit(1, table, tablet, 1)
+	if _, err := c.nodes[1].meta.command(consensustest.Context(t), MetaDropTable, DropTable{RequestID: "drop", ID: table.ID}); err != nil {
+		t.Fatal(err)
+	}
+	c.rests(1, tablet)
+	if r, _ := c.nodes[1].Host().replicas.get(tablet); r.restAfter() >= defaultRest {
+		t.Errorf("it rests after %v", r.restAfter())
+	}
+	c.expectRows(tablet, 1)
+}
+
 // TestIdleTabletRests: reads go on meanwhile, a write wakes it, and it may be stopped
 // or removed as it is.
 func TestIdleTabletRests(t *testing.T) {

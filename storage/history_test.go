@@ -254,6 +254,37 @@ func TestOldestHistoryGivesWay(t *testing.T) {
 	l.mustRead(tabs[0], recent-1, want) // Running readers keep their minute.
 }
 
+func TestShortestRetentionGivesWayFirst(t *testing.T) {
+	l := newTimeline(t, Options{HistoryMinFree: 20})
+	brief := *vectortest.IntsTable()
+	brief.ID++
+	l.store.SetRetention(func(table *catalog.Table) (Retention, bool) {
+		if table.ID == brief.ID {
+			return Retention{Period: time.Hour}, true
+		}
+		return Retention{Period: 720 * time.Hour}, true
+	})
+	long, short, keys := l.tablet(1), numberedTablet(t, l.store, &brief, 2), vectortest.Sequence(0, 4000)
+	old := l.upsert(long, keys...)
+	want := l.rows(long, old)
+	oldEnd := l.upsert(long, keys...)
+	l.after(2 * time.Minute)
+	young, youngEnd := l.upsert(short, keys...), l.upsert(short, keys...)
+	relieve := func(lacking uint64, after time.Duration) {
+		l.after(after)
+		l.store.relieve(20<<20-lacking, 100<<20, false)
+		settle(t, long)
+		settle(t, short)
+	}
+	relieve(1000, 0) // The rows of the shorter retention can go in a minute.
+	l.mustRead(long, old, want)
+	relieve(1000, 2*time.Minute)
+	l.mustRefuse(short, young, youngEnd)
+	l.mustRead(long, old, want)
+	relieve(1000, time.Minute)
+	l.mustRefuse(long, old, oldEnd)
+}
+
 func TestDroppedColumnGivesWayBeforeLaterDeletes(t *testing.T) {
 	l := newTimeline(t, Options{HistoryMinFree: 20})
 	tab, table := l.tablet(1), *vectortest.IntsTable()

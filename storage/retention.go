@@ -53,7 +53,7 @@ func (t *Tablet) cutoffs() (c cutoffs, known bool) {
 	before := func(d time.Duration) uint64 { return t.store.spared(timestampOf(now.Add(-d))) }
 	vacuumed, aged := t.store.spared(t.vacuumed.Load()), before(max(r.Period, opts.DeletedHistory))
 	c.moved = max(before(opts.DeletedHistory), vacuumed)
-	c.expired = min(c.moved, max(aged, vacuumed, t.store.pressure.shed.Load()))
+	c.expired = min(c.moved, max(aged, vacuumed, t.shed.Load()))
 	c.short = c.expired > max(aged, vacuumed)
 	c.times = min(before(opts.History), c.expired)
 	if c.expired < c.moved && t.idleFor(opts.QuietAfter/idleShare) {
@@ -93,6 +93,12 @@ func (s *Store) retentionOf(table *catalog.Table) (Retention, bool) {
 		return (*of)(table)
 	}
 	return Retention{}, true
+}
+
+// Retired reports whether the tablet's table is only kept for its history.
+func (t *Tablet) Retired() bool {
+	r, _ := t.store.retentionOf(t.Table())
+	return r.Retired != 0
 }
 
 // HistoryStart returns the timestamp from which the tablet has to keep its history.

@@ -50,6 +50,7 @@ type Tablet struct {
 	broken   atomic.Pointer[error]
 	written  atomic.Int64  // when, in nanoseconds, rows were last committed or the tablet was opened
 	vacuumed atomic.Uint64 // see ForgetHistory
+	shed     atomic.Uint64 // the timestamp up to which its history has given way for lack of space
 	sketches sketches
 	indexes  hashindex.Builder // guarded by compactMu
 

@@ -1,0 +1,31 @@
+package consensus
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"skein/catalog"
+)
+
+func TestShortestRetentionEndsFirstForSpace(t *testing.T) {
+	const month = 720 * time.Hour
+	all := []past{{1, month, 10, 100}, {2, time.Hour, 30, 100}, {3, time.Hour, 20, 100}}
+	for _, c := range []struct {
+		wanted uint64
+		rows   []map[time.Duration]uint64
+		want   []catalog.TableID
+	}{
+		{100, nil, []catalog.TableID{3}},
+		{200, nil, []catalog.TableID{2, 3}},
+		{250, nil, []catalog.TableID{1, 2, 3}},
+		{250, []map[time.Duration]uint64{{time.Hour: 50}, {}}, []catalog.TableID{2, 3}}, // The space of the rows is on its way back.
+		{250, []map[time.Duration]uint64{{time.Hour: 40, 2 * month: 900}}, []catalog.TableID{1, 2, 3}},
+		{50, []map[time.Duration]uint64{{time.Minute: 50}}, nil},
+	} {
+		if until, _ := firstToEnd(all, c.rows, c.wanted); !slices.Equal(slices.Sorted(maps.Keys(until)), c.want) {
+			t.Errorf("for %d bytes beside the rows %v, %v end, want %v", c.wanted, c.rows, until, c.want)
+		}
+	}
+}
