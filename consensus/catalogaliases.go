@@ -55,6 +55,8 @@ type (
 	EndHistory     = meta.EndHistory
 	UndropTable    = meta.UndropTable
 	ChildKey       = meta.ChildKey
+	CheckedKeys    = meta.CheckedKeys
+	CheckedKey     = meta.CheckedKey
 )
 
 // Wire names of the commands about history.

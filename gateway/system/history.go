@@ -9,7 +9,8 @@ import (
 )
 
 // historyTable has a row per table whose past can be read: the visible ones, and those that were
-// dropped, replaced or rewritten. A role sees the tables that it owns or has a privilege on.
+// dropped, replaced or rewritten. A role sees the tables that it owns or has a privilege on, except
+// for those that had ended before it got SELECT.
 var historyTable = define("table_history", fillHistory,
 	text("table_schema"), text("table_name"), number("table_id"), text("kind"), text("owner"), text("state"), flag("can_undrop"),
 	moment("oldest_time"), moment("ended"), moment("expires"), number("row_count"), number("bytes"), number("history_bytes"))
@@ -53,6 +54,9 @@ func fillHistory(s *State, r *rows) {
 	for _, retired := range s.Meta.Retired {
 		t := *retired.Table
 		t.ACL = s.Meta.PresentACL(retired)
-		add(&t, &retired)
+		// A later grant does not reveal the table. A role without SELECT needs a privilege of then.
+		if _, err := s.Meta.PastColumns(access, t.ID); err == nil || !access.Reads(&t) && access.Sees(retired.Table) {
+			add(&t, &retired)
+		}
 	}
 }

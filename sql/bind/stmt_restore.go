@@ -84,7 +84,15 @@ func (b *binder) restoredTable(r *pgquery.RangeVar, at *pgquery.Node) (RestoredT
 	r = proto.CloneOf(r)
 	r.Schemaname = t.Schema
 	past, err := b.PastTable(r, at)
-	if err == nil && past.View != nil {
+	if err != nil {
+		return RestoredTable{}, err
+	}
+	withheld, err := b.Withheld(past, r.Location)
+	switch {
+	case len(withheld) > 0:
+		err = b.ErrorAt(sqlstate.InsufficientPrivilege, r.Location, "%s had another owner at that time, and columns that only that owner may read", t.QualifiedName()).
+			WithHint("Copy the other columns with CREATE TABLE AS and AS OF SYSTEM TIME.")
+	case err == nil && past.View != nil:
 		err = b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s was a materialized view at that time", t.QualifiedName()).
 			WithHint("Copy its rows with INSERT ... SELECT ... AS OF SYSTEM TIME.")
 	}

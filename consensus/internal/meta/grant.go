@@ -161,6 +161,7 @@ func (s *State) grantRoles(actor privilege.Actor, c *privilege.Change) (err *sql
 			}
 		}
 	}
+	s.noteJoins(p)
 	s.setPolicy(p)
 	return nil
 }
@@ -221,7 +222,9 @@ func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
 			} else if r, ok := s.RetiredByID(catalog.TableID(n.ID)); ok && n.Past {
 				retired := *r.Table
 				retired.ACL = s.PresentACL(r)
-				err = a.Table(&retired, n.Privileges)
+				if err = a.Table(&retired, n.Privileges); err == nil {
+					_, err = s.PastColumns(a, r.Table.ID)
+				}
 			}
 		case privilege.Sequence:
 			if q := s.SequenceByID(catalog.SequenceID(n.ID)); q != nil {

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/hlc"
+	"skein/consensus/internal/meta/access"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -39,6 +40,21 @@ type RetiredTable struct {
 	Retirement
 	// Sequences are those that the table owned or that its defaults used, as they were at its end.
 	Sequences []*SequenceState `json:"sequences,omitempty"`
+	// Seal is nil while the table's end, grants and columns imply it.
+	Seal *access.Seal `json:"seal,omitempty"`
+}
+
+// seal returns what closes the table to later grants. A rewrite by ALTER TABLE closes nothing.
+func (r RetiredTable) seal() access.Seal {
+	switch {
+	case r.Seal != nil:
+		return *r.Seal
+	case r.Cause != TableRewritten:
+		return access.Seal{At: r.At, Readers: access.Readers(r.Table.ACL), Columns: access.ColumnIDs(r.Table)}
+	case r.Restored:
+		return access.Seal{At: r.At, Readers: access.Readers(r.Table.ACL)}
+	}
+	return access.Seal{}
 }
 
 // CanUndrop reports whether an UndropTable can name the table.
@@ -108,6 +124,45 @@ func (s *MetaSnapshot) PresentACL(r RetiredTable) *privilege.ACL {
 		}
 	}
 	return r.Table.ACL
+}
+
+// PastColumns returns the ids of the columns that a role with SELECT may read in the past of a stored
+// table, or nil if it owns the table and may read all. The error is 42501 if the table had ended before
+// the role got that privilege, and 55000 if the table is gone.
+func (s *MetaSnapshot) PastColumns(a Access, id catalog.TableID) ([]int, error) {
+	last, stored := s.Stored(id)
+	if !stored {
+		return nil, sqlstate.New(sqlstate.ObjectNotInState, "the history of a table has ended while the statement used it").
+			WithHint("skein.table_history lists what can be read.")
+	}
+	acl := last.ACL
+	r, retired := s.RetiredByID(id)
+	if retired {
+		acl = s.PresentACL(r)
+	}
+	if a.Owns(acl) {
+		return nil, nil
+	}
+	var seal access.Seal
+	if lineage := s.Lineage(last); retired {
+		later := slices.DeleteFunc(slices.Clone(s.Retired), func(o RetiredTable) bool { return s.Lineage(o.Table) != lineage || compareRetired(o, r) < 0 })
+		slices.SortFunc(later, compareRetired)
+		for ; len(later) > 0 && seal.Columns == nil; later = later[1:] {
+			seal, last = seal.Then(later[0].seal()), later[0].Table
+		}
+		if at := slices.IndexFunc(s.Tables, func(t *catalog.Table) bool { return s.Lineage(t) == lineage }); at >= 0 {
+			last = s.Tables[at]
+		}
+	}
+	if !seal.Admits(a.Name, acl, s.Policy.OrInitial(), s.Joins) {
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for the history of table %s before %s", r.Table.QualifiedName(), timeText(hlc.Add(seal.At, time.Microsecond))).
+			WithDetail("The table was replaced, restored or dropped then, and role %q has got SELECT only later.", a.Name).
+			WithHint("Read a later time. The table's owner can copy earlier rows with CREATE TABLE AS.")
+	}
+	if seal.Columns != nil {
+		return seal.Columns, nil
+	}
+	return access.ColumnIDs(last), nil
 }
 
 // compareRetired orders tables by their ends.

@@ -126,8 +126,10 @@ func (s *State) setNodeState(r *SetNodeState) response {
 	if err := s.nodes.SetState(r, tables, moves); err != nil {
 		return rejected(err)
 	}
-	s.releaseNode(r)
-	return s.accepted(nil)
+	notices := s.releaseNode(r)
+	answer := s.accepted(nil)
+	answer.Notices = notices
+	return answer
 }
 
 func (s *State) redeemToken(r *RedeemToken) response {

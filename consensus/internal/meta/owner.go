@@ -93,6 +93,7 @@ func (s *State) setACL(o privilege.Object, acl *privilege.ACL) {
 		if old == nil {
 			old = s.tables.views[id]
 		}
+		s.sealAgainst(old, acl)
 		record, t := *old, *old.Table
 		record.Table, t.ACL = &t, acl
 		s.tables.put(&record)

@@ -2,14 +2,19 @@ package meta
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
+	"math"
 	"reflect"
 	"slices"
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/access"
 	"skein/consensus/internal/meta/pastsize"
+	"skein/internal/base/compat"
 	"skein/internal/privilege"
+	"skein/sqlstate"
 )
 
 // CmdEndHistory takes an EndHistory and answers a TableReply.
@@ -37,6 +42,10 @@ type retirement struct {
 	// Views and Functions name those that were dropped with it.
 	Views     []string `json:"views,omitempty"`
 	Functions []string `json:"functions,omitempty"`
+	// Seal is that of RetiredTable.
+	Seal *access.Seal `json:"seal,omitempty"`
+	// Replicas is the count that the table had before a drain has lowered it, or 0.
+	Replicas int `json:"replicas,omitempty"`
 }
 
 // retired lists the records of the retired tables, by id.
@@ -120,6 +129,7 @@ func (s *State) retire(id catalog.TableID, cause RetireCause, heir catalog.Table
 	// A table that only its own transaction has seen matters if it stands for an earlier one.
 	unseen := old.Table.Defined == s.now && len(old.History.OrEmpty().Former) == 0
 	if s.retention(old.Table) == 0 || unseen && (heir != 0 || lineage == id) {
+		s.passSeal(old, RetiredTable{Table: old.Table, Retirement: Retirement{At: s.now, Cause: cause}})
 		s.forget(old)
 		return
 	}
@@ -163,6 +173,9 @@ func (s *State) retention(t *catalog.Table) time.Duration {
 
 // forget removes a table with its history. If it is the newest of its lineage, the next one takes its grants.
 func (s *State) forget(r *tableRecord) {
+	if r.Retired != nil {
+		s.passSeal(r, r.public())
+	}
 	if earlier := s.tables.lineage(r); len(earlier) > 0 {
 		if next := earlier[len(earlier)-1]; r.Retired == nil || compareRetired(next.public(), r.public()) < 0 {
 			s.tables.amend(next, func(e *tableRecord) { e.Table.ACL = r.Table.ACL })
@@ -178,7 +191,57 @@ func (s *State) forget(r *tableRecord) {
 
 // public describes a retired table as snapshots do.
 func (r *tableRecord) public() RetiredTable {
-	return RetiredTable{r.Table, r.Retired.Retirement, r.Retired.Sequences}
+	return RetiredTable{r.Table, r.Retired.Retirement, r.Retired.Sequences, r.Retired.Seal}
+}
+
+// keepsHistory reports whether the gate compat.KeptHistory is open.
+func (s *State) keepsHistory() bool { return s.nodes.Version().Open(compat.KeptHistory) }
+
+// storable returns a seal as a record holds it.
+func (s *State) storable(seal access.Seal) *access.Seal {
+	if seal.At == 0 || !s.keepsHistory() {
+		return nil
+	}
+	return &seal
+}
+
+// passSeal gives the seal of a table that leaves its lineage to the table before it.
+func (s *State) passSeal(leaving *tableRecord, end RetiredTable) {
+	for _, r := range slices.Backward(s.tables.lineage(leaving)) {
+		if compareRetired(r.public(), end) < 0 {
+			s.tables.amend(r, func(e *tableRecord) { e.Retired.Seal = s.storable(r.public().seal().Then(end.seal())) })
+			return
+		}
+	}
+}
+
+// sealAgainst closes the earlier tables of a lineage to the readers that its visible table gains with an ACL.
+func (s *State) sealAgainst(visible *tableRecord, acl *privilege.ACL) {
+	if visible.History.OrEmpty().Lineage == 0 {
+		return
+	}
+	gained := access.Seal{Readers: access.Readers(acl)}.Without(access.Readers(visible.Table.ACL)).Readers
+	for _, r := range s.tables.lineage(visible) {
+		was := r.public().seal()
+		if seal := was.Without(gained); len(seal.Readers) < len(was.Readers) {
+			s.tables.amend(r, func(e *tableRecord) { e.Retired.Seal = s.storable(seal) })
+		}
+	}
+}
+
+// noteJoins records the time of the memberships that a policy adds, as far as a seal may ask for it.
+func (s *State) noteJoins(p *privilege.Policy) {
+	if !s.keepsHistory() {
+		return
+	}
+	oldest := uint64(math.MaxUint64)
+	for _, r := range s.tables.retired() {
+		oldest = min(oldest, r.Retired.At)
+	}
+	if joins := access.Joins(s.joins, s.policy.OrInitial().Members, p.Members, s.now, oldest); !slices.Equal(joins, s.joins) {
+		s.joins = joins
+		s.write(recordJoins, 0, joins)
+	}
 }
 
 func (s *State) endHistory(r *EndHistory) response {
@@ -214,26 +277,93 @@ func (s *State) endHistoryOf(id catalog.TableID, until uint64) bool {
 	return true
 }
 
-// boundHistory ends the history that a command has added in vain, or that exceeds the bounds.
-func (s *State) boundHistory() {
-	var tables []pastsize.Table
-	var definitions []pastsize.Definitions
+// boundHistory ends the history that a command has added in vain, or that exceeds the bounds. It
+// returns notices of the latter.
+func (s *State) boundHistory() (notices []string) {
+	all, owners := map[pastsize.Promise]*pastsize.Past{}, s.lineageOwners()
 	for _, id := range s.tables.matching(func(r *tableRecord) bool { return r.Retired != nil || len(r.History.OrEmpty().Former) > 0 }) {
 		r := s.tables.byID[id]
 		if s.retention(r.Table) == 0 {
 			s.endHistoryOf(id, s.now)
 			continue
 		}
+		var promise pastsize.Promise
+		if s.keepsHistory() {
+			promise = pastsize.Promise{Owner: owners[r.History.LineageOf(r.Table)], Retention: s.retention(r.Table)}
+		}
+		if all[promise] == nil {
+			all[promise] = &pastsize.Past{}
+		}
+		p := all[promise]
 		if r.Retired != nil {
-			tables = append(tables, pastsize.Table{ID: id, Name: r.Table.QualifiedName(), Ended: r.Retired.At, Tablets: len(r.Table.Tablets), Bytes: r.size + r.retirementSize})
+			tablets := len(r.Table.Tablets)
+			if r.Table.Replicas > 1 && s.keepsHistory() {
+				tablets *= pastsize.ReplicatedTablet
+			}
+			p.Tables = append(p.Tables, pastsize.Table{ID: id, Name: r.Table.QualifiedName(), Ended: r.Retired.At, Tablets: tablets, Bytes: r.size + r.retirementSize})
 		}
-		if former := r.History.OrEmpty().Former; len(former) > 0 {
-			definitions = append(definitions, pastsize.Definitions{ID: id, Former: former, Bytes: r.historySize})
+		if h := r.History.OrEmpty(); len(h.Former) > 0 {
+			p.Definitions = append(p.Definitions, pastsize.Definitions{ID: id, Former: h.Former, Bytes: r.historySize, Grew: h.Since == s.now})
 		}
 	}
-	for _, end := range slices.Concat(pastsize.SurplusTables(tables, s.now), pastsize.SurplusDefinitions(definitions)) {
-		s.endHistoryOf(end.ID, end.Until)
+	if !s.keepsHistory() {
+		for _, p := range all { // There is at most one.
+			for _, end := range slices.Concat(pastsize.Shared.SurplusTables(p.Tables, s.now), pastsize.Shared.SurplusDefinitions(p.Definitions)) {
+				s.endHistoryOf(end.ID, end.Until)
+			}
+		}
+		return nil
 	}
+	for _, end := range pastsize.Surplus(all, s.now) {
+		if r := s.tables.byID[end.ID]; s.endHistoryOf(end.ID, end.Until) {
+			notices = noteEnd(notices, r.Table, end.Until, "its owner has too many dropped tables or former definitions with that history_retention; give scratch tables a shorter one")
+		}
+	}
+	return notices
+}
+
+// maxEndNotices bounds the tables that one answer names as having lost history.
+const maxEndNotices = 20
+
+// noteEnd adds the notice that a table's history has ended before its time.
+func noteEnd(notices []string, t *catalog.Table, until uint64, why string) []string {
+	switch {
+	case len(notices) < maxEndNotices:
+		return append(notices, fmt.Sprintf("the history of table %s up to %s has ended early, because %s", t.QualifiedName(), timeText(until), why))
+	case len(notices) == maxEndNotices:
+		return append(notices, "further history has ended early; skein.table_history lists what remains")
+	}
+	return notices
+}
+
+// lineageOwners returns the owner of the newest table of each lineage.
+func (s *State) lineageOwners() map[catalog.TableID]string {
+	owners, retired := map[catalog.TableID]string{}, s.tables.retired()
+	slices.SortStableFunc(retired, func(a, b *tableRecord) int { return cmp.Compare(a.Retired.At, b.Retired.At) })
+	for _, r := range retired {
+		owners[r.History.LineageOf(r.Table)] = r.Table.ACL.OwnerName()
+	}
+	for _, r := range s.tables.byID {
+		if !r.Hidden {
+			owners[r.History.LineageOf(r.Table)] = r.Table.ACL.OwnerName()
+		}
+	}
+	return owners
+}
+
+// checkHistoryCapacity refuses another table when gateways could soon not be told of all retired ones.
+func (s *State) checkHistoryCapacity() *sqlstate.Error {
+	size := 0
+	for _, r := range s.tables.byID {
+		if r.Retired != nil {
+			size += r.size + r.retirementSize
+		}
+	}
+	if size < pastsize.MaxTableBytes || !s.keepsHistory() {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all dropped and replaced tables takes %d MiB, at most %d are possible", size>>20, pastsize.MaxTableBytes>>20).
+		WithHint("Run VACUUM on those that are not needed. skein.table_history lists them.")
 }
 
 // changeRetiredACLs applies a change to the ACLs of the retired tables and of their sequences.
@@ -271,15 +401,32 @@ func (s *State) revokeRetired(role string) {
 	})
 }
 
-// releaseNode ends the retired tables that would keep a node from being drained or removed.
-func (s *State) releaseNode(r *SetNodeState) {
-	placed := MetaSnapshot{Moves: s.jobs.Moves()}
+// releaseNode keeps the retired tables from holding up the draining or removal of a node. A drain lowers
+// their replica counts to the nodes that remain. It returns notices of the tables that it had to end.
+func (s *State) releaseNode(r *SetNodeState) (notices []string) {
+	placed, remaining := MetaSnapshot{Moves: s.jobs.Moves()}, 0
+	for _, n := range s.nodes.List() {
+		if n.Status() == NodeActive {
+			remaining++
+		}
+	}
 	for _, retired := range s.tables.retired() {
 		t := retired.Table
 		holds := slices.ContainsFunc(t.Tablets, func(tablet catalog.Tablet) bool { return HasReplica(placed.Running(&tablet), r.Node) })
-		if holds && (r.State == NodeRemoved || r.State == NodeDraining && !s.nodes.CanDrain(r.Node, t)) {
+		switch {
+		case r.State == NodeDraining && remaining > 0 && s.keepsHistory():
+			if t.Replicas > remaining {
+				s.counters.Version++
+				s.tables.amend(retired, func(e *tableRecord) {
+					e.Retired.Replicas, e.Table.Replicas = cmp.Or(e.Retired.Replicas, t.Replicas), remaining
+				})
+			}
+		case holds && (r.State == NodeRemoved || r.State == NodeDraining && !s.nodes.CanDrain(r.Node, t)):
 			s.counters.Version++
-			s.forget(s.tables.byID[t.ID])
+			if s.forget(s.tables.byID[t.ID]); s.keepsHistory() {
+				notices = noteEnd(notices, t, retired.Retired.At, fmt.Sprintf("it had a replica on node %d", r.Node))
+			}
 		}
 	}
+	return notices
 }

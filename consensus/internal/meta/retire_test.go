@@ -192,13 +192,13 @@ func TestTablesWithoutHistoryAreRemovedAtOnce(t *testing.T) {
 	}
 }
 
-func TestHistoryIsBounded(t *testing.T) {
+func TestHistorySharesItsBoundsWhileTheGateIsClosed(t *testing.T) {
 	c := newHistoryCase(t)
-	for i := range pastsize.MaxTables + 20 {
+	for i := range pastsize.Shared.Tables + 20 {
 		c.drop(c.create(keptTable(fmt.Sprint("loop", i), 1), false).ID)
 		c.alter(c.table.ID, AlterAction{Kind: AlterRenameTable, NewName: fmt.Sprint("t", i)})
 	}
-	if s := c.s.Snapshot(); len(s.Retired) != pastsize.MaxTables+1 || len(s.Histories[c.table.ID].Former) != pastsize.MaxDefinitions {
+	if s := c.s.Snapshot(); len(s.Retired) != pastsize.Shared.Tables+1 || len(s.Histories[c.table.ID].Former) != pastsize.Shared.Definitions {
 		t.Errorf("%d retired tables and %d definitions", len(s.Retired), len(s.Histories[c.table.ID].Former))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/access"
 	"skein/internal/base/compat"
 	"skein/internal/privilege"
 )
@@ -81,6 +82,8 @@ type MetaSnapshot struct {
 	LastBackupUnixMS int64 `json:"last_backup_unix_ms,omitempty"`
 	// Policy is nil until it is first changed. See AccessOf.
 	Policy *privilege.Policy `json:"policy,omitempty"`
+	// Joins has the times of the memberships that may be newer than a retired table. See PastColumns.
+	Joins []access.Join `json:"joins,omitempty"`
 
 	leases []GatewayLease
 	// tablesSettled and retiredSettled have tableRecord.settled for each of Tables and Retired.
@@ -228,7 +231,7 @@ func (s *State) Snapshot() *MetaSnapshot {
 			snap.Histories[id] = r.History
 		}
 	}
-	snap.Views, snap.Comments, snap.Policy = s.tables.viewList(), s.comments, s.policy
+	snap.Views, snap.Comments, snap.Policy, snap.Joins = s.tables.viewList(), s.comments, s.policy, s.joins
 	snap.Sequences = s.sequencesWhere(func(*SequenceState) bool { return true })
 	snap.CommitRecords, snap.Dropped = s.commitList(), s.droppedList()
 	snap.Successors, snap.Objects = s.tables.successorList(), s.objectList()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/access"
 	"skein/consensus/internal/meta/jobs"
 	"skein/consensus/internal/meta/membership"
 	"skein/internal/privilege"
@@ -40,6 +41,7 @@ const (
 	recordCommit   = 'b'
 	recordDropped  = 'y'
 	recordObject   = 'O'
+	recordJoins    = 'J'
 )
 
 // State is the metadata in memory. Its methods implement the commands that span
@@ -62,6 +64,7 @@ type State struct {
 	comments map[string]string       // see MetaSnapshot.Comments
 
 	policy *privilege.Policy // nil until it is first changed; replaced, never modified
+	joins  []access.Join     // replaced, never modified
 
 	outcomes []outcome             // of transactions, oldest first
 	commits  map[string]keptCommit // by transaction
@@ -108,6 +111,8 @@ func (s *State) Load(key, value []byte) error {
 		err = json.Unmarshal(value, &s.counters)
 	case recordPolicy:
 		err = json.Unmarshal(value, &s.policy)
+	case recordJoins:
+		err = json.Unmarshal(value, &s.joins)
 	case recordComments:
 		err = json.Unmarshal(value, &s.comments)
 	case recordTable, recordView:

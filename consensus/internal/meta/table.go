@@ -87,7 +87,7 @@ func (s *State) createTable(r *CreateTable) response {
 	if _, taken := s.tables.names[name]; taken && !r.Hidden {
 		return rejected(duplicateTable(name))
 	}
-	if err := cmp.Or(s.tables.checkCapacity(), s.checkForeignKeys(&t, r.Hidden, nil, r.ParentLocks)); err != nil {
+	if err := cmp.Or(s.tables.checkCapacity(), s.checkHistoryCapacity(), s.checkForeignKeys(&t, r.Hidden, nil, r.ParentLocks)); err != nil {
 		return rejected(err)
 	}
 	p := s.nodes.Placer(s.tables.activeList())

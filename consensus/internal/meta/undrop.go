@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -28,12 +29,31 @@ type UndropTable struct {
 	Name      string          `json:"name"`
 	// Actor becomes the owner if the table's own was dropped.
 	Actor string `json:"actor,omitempty"`
+	// Checked makes the command add the foreign keys too. It is behind the gate compat.KeptHistory.
+	Checked *CheckedKeys `json:"checked,omitempty"`
+}
+
+// CheckedKeys is what a gateway has found out about the foreign keys of a retired table.
+type CheckedKeys struct {
+	// Ended is the Retirement.At of the table whose rows it has read.
+	Ended uint64       `json:"ended"`
+	Keys  []CheckedKey `json:"keys,omitempty"`
+	// Locks are those that it has held on the other tables meanwhile. The command releases them.
+	Locks *ParentLocks `json:"locks,omitempty"`
+}
+
+// CheckedKey is a foreign key that the rows fit, unless it has a Refusal.
+type CheckedKey struct {
+	ChildKey
+	// Refusal says why the key must be left out.
+	Refusal string `json:"refusal,omitempty"`
 }
 
 // Undropped has what an UndropTable has left undone.
 type Undropped struct {
 	// Keys are the foreign keys between the table and other visible ones. Their rows may have changed,
-	// so the caller must add them as new constraints.
+	// so the caller must add them as new constraints. If the request has Checked, they say that the
+	// command has done nothing, and the caller must check these keys first.
 	Keys []ChildKey `json:"keys,omitempty"`
 	// Notices tell what is lost or has another name.
 	Notices []string `json:"notices,omitempty"`
@@ -47,6 +67,14 @@ func (u *Undropped) notef(format string, args ...any) {
 type ChildKey struct {
 	Child catalog.TableID    `json:"child"`
 	Key   catalog.ForeignKey `json:"key"`
+}
+
+// Other returns the table at the other end of a key from a table.
+func (k ChildKey) Other(id catalog.TableID) catalog.TableID {
+	if k.Child == id {
+		return k.Key.Parent
+	}
+	return k.Child
 }
 
 // referrers returns the foreign keys of other visible tables that reference a table.
@@ -107,6 +135,7 @@ func (s *State) revertRetired(before *State, changes []CatalogChange) {
 				s.followChild(last, id)
 			}
 		}
+		end.Seal = s.storable(s.tables.byID[id].public().seal()) // of the last definition
 		end.Sequences, end.Referrers = before.sequencesOf(was), slices.Clone(end.Referrers)
 		for i := range end.Referrers {
 			end.Referrers[i].Key.Parent = id
@@ -148,6 +177,11 @@ func (s *State) undropTable(r *UndropTable) response {
 		return rejected(err)
 	}
 	left := &Undropped{}
+	if keys := s.visibleKeys(old); r.Checked != nil && !s.checked(old, keys, r.Checked) {
+		answer := s.accepted(nil)
+		answer.Undropped = &Undropped{Keys: keys}
+		return answer
+	}
 	if err := s.undropEnums(&t, r.Actor, left); err != nil {
 		return rejected(err)
 	}
@@ -157,6 +191,7 @@ func (s *State) undropTable(r *UndropTable) response {
 	}
 	history := old.History.Superseded(old.Table, old.Retired.At)
 	if history.Since = s.now; old.Retired.Cause == TableReplaced { // Its heir goes on with the lineage.
+		s.passSeal(old, old.public())
 		history.Lineage = s.counters.NextTable
 		s.counters.NextTable++
 	}
@@ -164,6 +199,10 @@ func (s *State) undropTable(r *UndropTable) response {
 	t.Version, t.WriteEpoch, t.Defined = s.counters.Version, s.counters.Version, s.now
 	s.renameIndexes(&t, left)
 	s.sortForeignKeys(&t, old.Retired.Referrers, left)
+	if r.Checked != nil {
+		s.addCheckedKeys(&t, r.Checked, left)
+	}
+	s.restoreReplicas(&t, old.Retired.Replicas, left)
 	owned := s.relinkSequences(&t, old.Retired.Sequences, left)
 	for _, view := range old.Retired.Views {
 		left.notef("view %s was dropped with the table, and did not come back", view)
@@ -179,6 +218,97 @@ func (s *State) undropTable(r *UndropTable) response {
 	return answer
 }
 
+// restoreReplicas gives t the replica count that a drain has taken from it, if it has one and the cluster has the nodes.
+func (s *State) restoreReplicas(t *catalog.Table, was int, left *Undropped) {
+	if was == 0 {
+		return
+	}
+	if _, err := s.setReplicas(t, was); err != nil {
+		left.notef("the table came back with replicas = %d instead of %d, because nodes were drained", t.Replicas, was)
+	}
+}
+
+// visibleKeys returns the foreign keys between a retired table and visible ones.
+func (s *State) visibleKeys(r *tableRecord) []ChildKey {
+	keys := slices.Clone(r.Retired.Referrers)
+	for _, k := range r.Table.ForeignKeys {
+		keys = append(keys, ChildKey{r.Table.ID, k})
+	}
+	return slices.DeleteFunc(keys, func(k ChildKey) bool { return s.tables.relation(k.Other(r.Table.ID)) == nil })
+}
+
+func (c *CheckedKeys) find(k ChildKey) (CheckedKey, bool) {
+	for _, checked := range c.Keys {
+		if reflect.DeepEqual(checked.ChildKey, k) {
+			return checked, true
+		}
+	}
+	return CheckedKey{}, false
+}
+
+func (c *CheckedKeys) holds(t *catalog.Table) bool {
+	return t != nil && t.Lock != nil && c.Locks != nil && slices.Contains(c.Locks.Epochs, t.Lock.Epoch)
+}
+
+// checked reports whether each key of a retired table was refused, or checked against rows that cannot have changed since.
+func (s *State) checked(r *tableRecord, keys []ChildKey, c *CheckedKeys) bool {
+	return !slices.ContainsFunc(keys, func(k ChildKey) bool {
+		verdict, found := c.find(k)
+		return !found || c.Ended != r.Retired.At || verdict.Refusal == "" && !c.holds(s.tables.relation(k.Other(r.Table.ID)))
+	})
+}
+
+// addCheckedKeys takes the keys out of left, and gives them to t and to its children. Releasing the locks
+// gives the other tables new write epochs, so only writers that know the keys can commit.
+func (s *State) addCheckedKeys(t *catalog.Table, c *CheckedKeys, left *Undropped) {
+	for _, k := range left.Keys {
+		other := *s.tables.relation(k.Other(t.ID))
+		child, parent := t, &other
+		if k.Child != t.ID {
+			child, parent = parent, child
+		}
+		verdict, _ := c.find(k)
+		if verdict.Refusal == "" {
+			verdict.Refusal = addKey(child, parent, k.Key)
+		}
+		if verdict.Refusal != "" {
+			left.notef("foreign key %q did not come back, because %s", k.Key.Name, verdict.Refusal)
+		} else if child != t {
+			s.tables.update(child)
+		}
+	}
+	left.Keys = nil
+	for _, k := range c.Keys {
+		if other := s.tables.relation(k.Other(t.ID)); c.holds(other) {
+			s.unlockTable(&UnlockTable{ID: other.ID, Epoch: other.Lock.Epoch})
+		}
+	}
+}
+
+// addKey gives a child a foreign key, or says why it cannot have it.
+func addKey(child, parent *catalog.Table, key catalog.ForeignKey) (refusal string) {
+	switch {
+	case !(catalog.Reference{Key: key, Child: child, Parent: parent}).Fits():
+		return "its columns, or the key that it references, are gone or have other types"
+	case parent.TTL != nil:
+		return fmt.Sprintf("table %s has a ttl", parent.QualifiedName())
+	case hasConstraint(child, key.Name) || len(child.PrimaryKey) > 0 && child.PrimaryKeyName() == key.Name:
+		return fmt.Sprintf("table %s has another constraint of that name", child.QualifiedName())
+	}
+	with := *child
+	with.ForeignKeys = append(slices.Clip(child.ForeignKeys), key)
+	if err := tablecheck.Table(&with); err != nil {
+		return err.Message
+	}
+	*child = with
+	return ""
+}
+
+// hasConstraint reports whether an index, a foreign key or a check of t has a name.
+func hasConstraint(t *catalog.Table, name string) bool {
+	return t.IndexNamed(name) >= 0 || t.ForeignKeyNamed(name) >= 0 || slices.ContainsFunc(t.Checks, func(c catalog.Check) bool { return c.Name == name })
+}
+
 // renameIndexes gives new names to those indexes of t whose names other tables of its schema have taken.
 func (s *State) renameIndexes(t *catalog.Table, left *Undropped) {
 	others := map[string]bool{}
@@ -192,9 +322,7 @@ func (s *State) renameIndexes(t *catalog.Table, left *Undropped) {
 			}
 		}
 	}
-	taken := func(name string) bool {
-		return others[name] || t.IndexNamed(name) >= 0 || t.ForeignKeyNamed(name) >= 0 || slices.ContainsFunc(t.Checks, func(c catalog.Check) bool { return c.Name == name })
-	}
+	taken := func(name string) bool { return others[name] || hasConstraint(t, name) }
 	rename := func(name *string, label string) {
 		if was := *name; others[was] {
 			*name = catalog.DerivedName(t.Name, label, taken)

@@ -15,6 +15,7 @@ import (
 	"skein/consensus/internal/meta"
 	"skein/consensus/internal/meta/membership"
 	"skein/consensus/placement"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -248,7 +249,8 @@ func mustLeave(nodes []placement.Node, tablet *catalog.Tablet) bool {
 }
 
 // endStranded ends the retired and internal tables that hold up the draining of a node, because a replica
-// there has nowhere to go or has lost its quorum.
+// there has lost its quorum. It also ends an internal table whose replica has nowhere to go. The drain
+// waits for a retired one, as for a visible one.
 func (b *balancer) endStranded(ctx context.Context, snapshot *meta.MetaSnapshot, stuck []placement.Move) {
 	if slices.ContainsFunc(stuck, func(m placement.Move) bool {
 		id := snapshot.TableOf(m.Tablet).ID
@@ -267,7 +269,9 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *meta.MetaSnapshot,
 					alive++
 				}
 			}
-			if draining && (alive <= len(tablet.Replicas)/2 || slices.ContainsFunc(stuck, func(m placement.Move) bool { return m.Tablet == tablet.ID })) {
+			// Until the gate opens, a retired table may ask for more replicas than the other nodes can take.
+			waits := !meta.IsInternal(t.ID) && snapshot.Compatibility.Open(compat.KeptHistory)
+			if draining && (alive <= len(tablet.Replicas)/2 || !waits && slices.ContainsFunc(stuck, func(m placement.Move) bool { return m.Tablet == tablet.ID })) {
 				until[t.ID] = at
 			}
 		}
@@ -284,7 +288,7 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *meta.MetaSnapshot,
 	ctx, cancel := context.WithTimeout(ctx, balancePatience)
 	defer cancel()
 	_, err := b.Meta.Submit(ctx, meta.CmdEndHistory, meta.EndHistory{RequestID: uuid.NewString(), Until: until})
-	b.Logger.Info("ending the history of dropped tables or of queries that cannot leave a draining node", "tables", len(until), "error", err)
+	b.Logger.Warn("ending the history of dropped tables or of queries that cannot leave a draining node", "tables", len(until), "error", err)
 }
 
 // setOf is the placement set of a table's tablet. Only tables that have grown

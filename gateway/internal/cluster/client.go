@@ -18,6 +18,7 @@ import (
 	"skein/gateway/auth"
 	"skein/gateway/internal/retry"
 	"skein/internal/base/compat"
+	"skein/internal/base/notice"
 	"skein/sqlstate"
 )
 
@@ -221,6 +222,10 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 			c.Observe(resp.GetClock())
 			if err := json.Unmarshal(resp.GetBody(), reply); err != nil {
 				return retry.Ambiguous(fmt.Errorf("decoding the reply to %s: %w", command, err))
+			}
+			if answer, ok := reply.(*consensus.TableReply); ok && len(answer.Notices) > 0 {
+				c.log.Warn("history has ended early", "notices", answer.Notices) // Not every client shows notices.
+				notice.From(ctx).Add(answer.Notices...)
 			}
 			return nil
 		}

@@ -196,6 +196,18 @@ func newestTimestamp(snap *cluster.Snapshot, schema, name string, now uint64) ui
 	return cmp.Or(newest, now)
 }
 
+// Withheld returns the ordinals of the columns of a table of the past that the session may not read.
+func (c bindCatalog) Withheld(past *catalog.Table) (ordinals []int, err error) {
+	meta := c.compiler.cluster.Current().Meta
+	readable, err := meta.PastColumns(meta.AccessOf(c.in.Role), past.ID)
+	for i := range past.Columns {
+		if readable != nil && !slices.Contains(readable, past.ColumnID(i)) {
+			ordinals = append(ordinals, i)
+		}
+	}
+	return ordinals, err
+}
+
 // requirePast checks today's SELECT privilege on a table of the past, and records it with the statement.
 func (c bindCatalog) requirePast(meta *consensus.MetaSnapshot, t *catalog.Table, named string) error {
 	if c.in.Role == privilege.System {

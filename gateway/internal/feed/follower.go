@@ -76,6 +76,9 @@ func (f *follower) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if rows.Schema().NumFields() != empty.Schema().NumFields() { // Only the owner still reads a dropped column.
+		return sqlstate.New(sqlstate.SerializationFailure, "the columns of table %s have changed while the stream began", f.request.Table).WithHint("Follow the table again.")
+	}
 	return f.send(ctx, empty.Schema(), rows, f.resolved)
 }
 

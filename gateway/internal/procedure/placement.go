@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -46,7 +47,7 @@ func (e *Executor) callPlacement(ctx context.Context, c *sql.Call) (int64, error
 	case sql.ActivateNode:
 		err = e.setNodeState(ctx, node, consensus.NodeActive)
 	default:
-		err = e.setNodeState(ctx, node, consensus.NodeRemoved)
+		err = e.removeNode(ctx, node)
 	}
 	if err != nil {
 		return 0, err
@@ -138,6 +139,24 @@ func (e *Executor) drainNode(ctx context.Context, node catalog.NodeID) error {
 		}
 		return snap.Holds(node) == 0, nil
 	})
+}
+
+// removeNode drains a node first if it only has replicas of retired tables, whose history would end with it.
+func (e *Executor) removeNode(ctx context.Context, node catalog.NodeID) error {
+	snap, err := e.cluster.Fresh(ctx)
+	if err != nil {
+		return err
+	}
+	meta, others := snap.Meta, *snap.Meta
+	others.Retired, others.Internal = nil, nil
+	retired := consensus.MetaSnapshot{Retired: meta.Retired}
+	remains := slices.ContainsFunc(meta.Nodes, func(n consensus.NodeInfo) bool { return n.ID != node && n.Status() == consensus.NodeActive })
+	if remains && meta.Compatibility.Open(compat.KeptHistory) && retired.Holds(node) > 0 && others.Holds(node) == 0 {
+		if err := e.drainNode(ctx, node); err != nil {
+			return err
+		}
+	}
+	return e.setNodeState(ctx, node, consensus.NodeRemoved)
 }
 
 func (e *Executor) setNodeState(ctx context.Context, node catalog.NodeID, state consensus.NodeState) error {

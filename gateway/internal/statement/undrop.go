@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
+	"skein/internal/base/compat"
 	"skein/internal/base/notice"
 	"skein/internal/privilege"
 	"skein/sql/bind"
@@ -21,8 +22,7 @@ func init() {
 	register(handler[*bind.UndropTable]{kind: "ddl", exec: undropTable})
 }
 
-// undropTable runs UNDROP TABLE. One command of the meta group brings the table back. Its foreign
-// keys follow as new constraints, because the rows at their other ends may have changed.
+// undropTable runs UNDROP TABLE. One command of the meta group brings the table back with its foreign keys.
 func undropTable(ctx context.Context, e *Executor, b *bind.UndropTable) error {
 	snap, err := e.cluster.Fresh(ctx)
 	if err != nil {
@@ -47,7 +47,12 @@ func undropTable(ctx context.Context, e *Executor, b *bind.UndropTable) error {
 		return err
 	}
 	var reply consensus.TableReply
-	if err := e.cluster.Meta(ctx, consensus.MetaUndropTable, request, &reply); err != nil {
+	if snap.Meta.Compatibility.Open(compat.KeptHistory) {
+		reply, err = undropWithKeys(ctx, e, access, request)
+	} else {
+		err = e.cluster.Meta(ctx, consensus.MetaUndropTable, request, &reply)
+	}
+	if err != nil {
 		return err
 	}
 	if err := e.cluster.SyncCommitted(ctx, reply.Version); err != nil {
@@ -55,9 +60,9 @@ func undropTable(ctx context.Context, e *Executor, b *bind.UndropTable) error {
 	}
 	e.cluster.RequestStatus() // for the statistics of its columns
 	notice.From(ctx).Add(reply.Undropped.Notices...)
-	for _, k := range reply.Undropped.Keys {
+	for _, k := range reply.Undropped.Keys { // While the gate is closed, they follow as new constraints.
 		err := addForeignKey(ctx, e, k)
-		if err != nil && ctx.Err() != nil {
+		if err != nil && (ctx.Err() != nil || sqlstate.CodeOf(err) == sqlstate.LockNotAvailable) {
 			return retry.AfterCommit(fmt.Errorf("table %s is back, but may lack foreign keys: %w", reply.Table.QualifiedName(), err))
 		}
 		if err != nil {
@@ -68,9 +73,10 @@ func undropTable(ctx context.Context, e *Executor, b *bind.UndropTable) error {
 }
 
 // retiredNamed returns the retired tables that last had a name, in the first schema of the search
-// path that has any. The newest is first.
+// path that has any. The newest is first. Those of other owners count only if the caller owns none.
 func retiredNamed(in *sessionctx.Scope, snap *cluster.Snapshot, name bind.TableName) (found []consensus.RetiredTable, err error) {
 	access := in.Access(snap)
+	var foreign []consensus.RetiredTable
 	if err := access.Schema(name.Schema, privilege.Usage); err != nil {
 		return nil, err
 	}
@@ -79,10 +85,17 @@ func retiredNamed(in *sessionctx.Scope, snap *cluster.Snapshot, name bind.TableN
 			continue
 		}
 		for _, r := range slices.Backward(snap.Meta.Retired) {
-			if r.Table.Schema == schema && r.Table.Name == name.Name {
+			switch {
+			case r.Table.Schema != schema || r.Table.Name != name.Name:
+			case access.Owns(snap.Meta.PresentACL(r)):
 				found = append(found, r)
+			case len(foreign) == 0 || foreign[0].Table.Schema == schema:
+				foreign = append(foreign, r)
 			}
 		}
+	}
+	if len(found) == 0 {
+		found = foreign
 	}
 	slices.SortStableFunc(found, func(a, b consensus.RetiredTable) int { return cmp.Compare(b.At, a.At) })
 	return found, nil
@@ -109,7 +122,7 @@ func latestDropped(e *Executor, in *sessionctx.Scope, snap *cluster.Snapshot, na
 		return consensus.RetiredTable{}, missing.WithHint("A relation of that name exists. RESTORE TABLE brings back a table's earlier rows.")
 	}
 	return consensus.RetiredTable{}, missing.
-		WithDetail("No table of that name was dropped, or its history is gone: history_retention, VACUUM, a lack of disk space or many later drops end it.").
+		WithDetail("No table of that name was dropped, or its history is gone: history_retention, VACUUM, a lack of disk space or very many later drops with the same owner and retention end it.").
 		WithHint("skein.table_history lists what can be brought back.")
 }
 

@@ -60,11 +60,10 @@ func droppedTables(in *sessionctx.Scope, snap *cluster.Snapshot, names []bind.Mi
 		if len(named) == 0 {
 			return nil, cmp.Or(err, missing.Err)
 		}
-		at := slices.IndexFunc(named, func(r consensus.RetiredTable) bool { return access.Owns(snap.Meta.PresentACL(r)) })
-		if at < 0 {
-			return nil, access.Own("dropped table "+named[0].Table.QualifiedName(), snap.Meta.PresentACL(named[0]))
+		if err := access.Own("dropped table "+named[0].Table.QualifiedName(), snap.Meta.PresentACL(named[0])); err != nil {
+			return nil, err
 		}
-		tables = append(tables, named[at].Table)
+		tables = append(tables, named[0].Table)
 	}
 	return tables, nil
 }

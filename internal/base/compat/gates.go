@@ -10,3 +10,7 @@ const Rehearsal Gate = 5
 // Known reports whether this build reads what is behind the gate. A reader must not ask
 // whether the gate is open, because the writer may have learned that first.
 func (g Gate) Known() bool { return Version >= int(g) }
+
+// KeptHistory gates the meta group's bounds of history by owner and retention, the seals that close
+// ended tables to later grants, and an UNDROP that brings its foreign keys.
+const KeptHistory Gate = 4

@@ -185,13 +185,18 @@ func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *c
 		return nil, b.ErrorAt(sqlstate.ObjectNotInState, r.Location, "materialized view %s has not been populated", t.QualifiedName()).
 			WithHint("Run REFRESH MATERIALIZED VIEW.")
 	}
+	withheld, err := b.Withheld(t, r.Location)
+	if err != nil {
+		return nil, err
+	}
+	rel.Columns = slices.DeleteFunc(rel.Columns, func(c ScopeColumn) bool { return slices.Contains(withheld, c.Index) })
 	if pinned != nil {
 		rel.pin(pinned)
 	}
 	if err := b.ApplyAlias(rel, r.Alias); err != nil {
 		return nil, err
 	}
-	if pinned != nil {
+	if pinned != nil || len(withheld) > 0 {
 		rel.trim()
 	}
 	scan.Alias = rel.Alias

@@ -33,6 +33,23 @@ type HistoryCatalog interface {
 	TableAt(ctx context.Context, schema, name string, at time.Time) (*catalog.Table, error)
 }
 
+// guardedHistory is a HistoryCatalog that keeps some columns of the past from a session.
+type guardedHistory interface {
+	// Withheld returns the ordinals of those columns, for a result of TableAt or Changes.
+	Withheld(past *catalog.Table) ([]int, error)
+}
+
+// Withheld returns the ordinals of the columns that the session may not read in a table of the past. The
+// table keeps them, because its tablets may be keyed by them.
+func (b *Binder) Withheld(t *catalog.Table, location int32) ([]int, error) {
+	guard, ok := b.Tables.(guardedHistory)
+	if !ok || t.AsOf == 0 {
+		return nil, nil
+	}
+	ordinals, err := guard.Withheld(t)
+	return ordinals, b.WithLocation(err, location)
+}
+
 const asOfClause = "AS OF SYSTEM TIME"
 
 // pastRelation binds a FROM entry with AS OF SYSTEM TIME.
@@ -201,7 +218,12 @@ func (b *Binder) changes(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Sou
 	if err != nil {
 		return nil, b.WithLocation(err, call.Location)
 	}
+	withheld, err := b.Withheld(t, call.Location)
+	if err != nil {
+		return nil, err
+	}
 	_, stored := TableRelation(t, call.Location)
+	stored = slices.DeleteFunc(stored, func(at int) bool { return slices.Contains(withheld, at) })
 	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append([]int{planner.ChangeColumn, planner.CommitTimeColumn}, stored...)}
 	fields := scan.Schema().Fields()
 	for i := 2; i < len(fields); i++ { // The first two keep their names, so that a reader can rely on them.

@@ -6,23 +6,80 @@ package pastsize
 
 import (
 	"cmp"
+	"math"
 	"slices"
+	"time"
 
 	"skein/catalog"
 )
 
-// The bounds are part of the replicated state. Changing one takes a new format of log entries.
+// Bounds limit the history of one Promise. They are part of the replicated state, so a change needs a gate.
+type Bounds struct {
+	// Tables, Tablets and TableBytes bound the retired tables together.
+	Tables, Tablets, TableBytes int
+	// Definitions bounds the former definitions of one table, and DefinitionBytes those of all.
+	Definitions, DefinitionBytes int
+}
+
+var (
+	// Each applies to each promise.
+	Each = Bounds{Tables: 1000, Tablets: 2000, TableBytes: 4 << 20, Definitions: math.MaxInt, DefinitionBytes: 2 << 20}
+	// Shared applies to all history together, until the gate compat.KeptHistory opens.
+	Shared = Bounds{Tables: 100, Tablets: 256, TableBytes: 1 << 20, Definitions: 100, DefinitionBytes: 512 << 10}
+)
+
 const (
-	// MaxTables, MaxTablets and MaxTableBytes bound the retired tables together.
-	MaxTables     = 100
-	MaxTablets    = 256
-	MaxTableBytes = 1 << 20
+	// MaxTableBytes is the size of all retired tables from which on no table is created, and
+	// MaxDefinitionBytes that of all former definitions from which on no promise gets more room.
+	// Gateways must be able to read the metadata.
+	MaxTableBytes      = 40 << 20
+	MaxDefinitionBytes = 16 << 20
+	// ReplicatedTablet is how many tablets one with several replicas counts as. Its Raft group keeps
+	// running, while that of a sole replica stops.
+	ReplicatedTablet = 4
 	// loopTables is how many retired tables one name has before it counts as a loop.
 	loopTables = 4
-	// MaxDefinitions bounds the former definitions of one table, and MaxDefinitionBytes those of all.
-	MaxDefinitions     = 100
-	MaxDefinitionBytes = 512 << 10
 )
+
+// Promise is the retention that an owner has asked for. History only displaces that of its own promise.
+type Promise struct {
+	Owner     string
+	Retention time.Duration
+}
+
+// Past is the history of one promise.
+type Past struct {
+	Tables      []Table
+	Definitions []Definitions
+}
+
+// Surplus chooses the history that must end after the commit at the timestamp now. It only takes
+// what that commit has added to, so the statement that displaces history can report it.
+func Surplus(all map[Promise]*Past, now uint64) (ends []End) {
+	total := 0
+	for _, p := range all {
+		total += p.definitionBytes()
+	}
+	for _, p := range all {
+		if slices.ContainsFunc(p.Tables, func(t Table) bool { return t.Ended == now }) {
+			ends = append(ends, Each.SurplusTables(p.Tables, now)...)
+		}
+		if slices.ContainsFunc(p.Definitions, func(d Definitions) bool { return d.Grew }) {
+			b := Each
+			b.DefinitionBytes = min(b.DefinitionBytes, max(MaxDefinitionBytes-total+p.definitionBytes(), 0))
+			ends = append(ends, b.SurplusDefinitions(p.Definitions)...)
+		}
+	}
+	slices.SortFunc(ends, func(a, b End) int { return cmp.Or(cmp.Compare(a.Until, b.Until), cmp.Compare(a.ID, b.ID)) })
+	return ends
+}
+
+func (p *Past) definitionBytes() (n int) {
+	for _, d := range p.Definitions {
+		n += d.Bytes
+	}
+	return n
+}
 
 // End says that the history of a table ends up to a timestamp.
 type End struct {
@@ -44,7 +101,7 @@ type Table struct {
 //
 // The tables of the commit with the most tablets do not count, so one DROP of any size can be undone.
 // Those of the commit at now count, but are never chosen.
-func SurplusTables(all []Table, now uint64) (ends []End) {
+func (b Bounds) SurplusTables(all []Table, now uint64) (ends []End) {
 	tables := slices.SortedFunc(slices.Values(all), func(a, b Table) int { return cmp.Or(cmp.Compare(a.Ended, b.Ended), cmp.Compare(a.ID, b.ID)) })
 	tabletsAt, largest := map[uint64]int{}, uint64(0)
 	for _, t := range tables {
@@ -58,7 +115,7 @@ func SurplusTables(all []Table, now uint64) (ends []End) {
 		named[t.Name]++
 		tablets, bytes = tablets+t.Tablets, bytes+t.Bytes
 	}
-	for (len(tables) > MaxTables || tablets > MaxTablets || bytes > MaxTableBytes) && tables[0].Ended != now {
+	for (len(tables) > b.Tables || tablets > b.Tablets || bytes > b.TableBytes) && tables[0].Ended != now {
 		at := 0
 		for i, t := range tables {
 			if t.Ended != now && named[t.Name] > max(named[tables[at].Name], loopTables) {
@@ -79,11 +136,13 @@ type Definitions struct {
 	Former []catalog.FormerDefinition
 	// Bytes is the size of all of them. They count as equally large.
 	Bytes int
+	// Grew says that the present commit has added one.
+	Grew bool
 }
 
 // SurplusDefinitions chooses definitions until the others are within the bounds. It takes the oldest
 // of the table whose definitions are largest together. It modifies tables.
-func SurplusDefinitions(tables []Definitions) (ends []End) {
+func (b Bounds) SurplusDefinitions(tables []Definitions) (ends []End) {
 	bytes := 0
 	shorten := func(d *Definitions) {
 		share := d.Bytes / len(d.Former)
@@ -91,11 +150,11 @@ func SurplusDefinitions(tables []Definitions) (ends []End) {
 		d.Former, d.Bytes, bytes = d.Former[1:], d.Bytes-share, bytes-share
 	}
 	for i := range tables {
-		for bytes += tables[i].Bytes; len(tables[i].Former) > MaxDefinitions; {
+		for bytes += tables[i].Bytes; len(tables[i].Former) > b.Definitions; {
 			shorten(&tables[i])
 		}
 	}
-	for bytes > MaxDefinitionBytes {
+	for bytes > b.DefinitionBytes {
 		at := 0
 		for i := range tables {
 			if tables[i].Bytes > tables[at].Bytes {

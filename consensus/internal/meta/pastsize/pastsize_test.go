@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"skein/catalog"
 )
@@ -15,7 +16,7 @@ func retireAll(commits ...[]Table) (kept []Table) {
 			t.ID, t.Ended = catalog.TableID(1000*i+len(kept)), uint64(i+1)
 			kept = append(kept, t)
 		}
-		for _, end := range SurplusTables(kept, uint64(i+1)) {
+		for _, end := range Shared.SurplusTables(kept, uint64(i+1)) {
 			kept = slices.DeleteFunc(kept, func(t Table) bool { return t.ID == end.ID })
 		}
 	}
@@ -34,7 +35,7 @@ func count(tables []Table, name string) int {
 }
 
 func TestLoopsStayWithinEachBound(t *testing.T) {
-	for want, size := range map[int]Table{MaxTables: {Tablets: 1, Bytes: 1}, 4: {Tablets: MaxTablets / 4, Bytes: 1}, 8: {Tablets: 1, Bytes: MaxTableBytes / 8}} {
+	for want, size := range map[int]Table{Shared.Tables: {Tablets: 1, Bytes: 1}, 4: {Tablets: Shared.Tablets / 4, Bytes: 1}, 8: {Tablets: 1, Bytes: Shared.TableBytes / 8}} {
 		kept := retireAll(loop(300, func(i int) Table { size.Name = fmt.Sprint(i); return size })...)
 		if len(kept) != want+1 || kept[0].Name != fmt.Sprint(299-want) {
 			t.Errorf("%d tables from %s stay, want the newest %d", len(kept), kept[0].Name, want+1)
@@ -44,14 +45,14 @@ func TestLoopsStayWithinEachBound(t *testing.T) {
 
 func TestReplacingOneTableDisplacesNoOther(t *testing.T) {
 	kept := retireAll(append([][]Table{{{Name: "precious", Tablets: 1}}}, loop(300, func(int) Table { return Table{Name: "hourly", Tablets: 1} })...)...)
-	if count(kept, "precious") != 1 || count(kept, "hourly") != MaxTables {
+	if count(kept, "precious") != 1 || count(kept, "hourly") != Shared.Tables {
 		t.Errorf("kept %v", kept)
 	}
 }
 
 func TestTheLargestDropStaysWhole(t *testing.T) {
-	schema := slices.Repeat([]Table{{Name: "s", Tablets: 3}}, 3*MaxTables)
-	if kept := retireAll(append([][]Table{schema}, loop(300, func(i int) Table { return Table{Name: fmt.Sprint(i), Tablets: 1} })...)...); count(kept, "s") != len(schema) || len(kept) != len(schema)+MaxTables {
+	schema := slices.Repeat([]Table{{Name: "s", Tablets: 3}}, 3*Shared.Tables)
+	if kept := retireAll(append([][]Table{schema}, loop(300, func(i int) Table { return Table{Name: fmt.Sprint(i), Tablets: 1} })...)...); count(kept, "s") != len(schema) || len(kept) != len(schema)+Shared.Tables {
 		t.Errorf("%d tables stay, %d of the schema", len(kept), count(kept, "s"))
 	}
 }
@@ -63,8 +64,37 @@ func TestLargestDefinitionsEndFirst(t *testing.T) {
 		}
 		return list
 	}
-	got := SurplusDefinitions([]Definitions{{1, former(MaxDefinitions + 1), 1000}, {2, former(4), 2 * MaxDefinitionBytes}, {3, former(1), 1000}})
+	got := Shared.SurplusDefinitions([]Definitions{{1, former(Shared.Definitions + 1), 1000, true}, {2, former(4), 2 * Shared.DefinitionBytes, true}, {3, former(1), 1000, true}})
 	if want := []End{{1, 1}, {2, 1}, {2, 2}, {2, 3}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestHistoryOnlyDisplacesItsOwnPromise(t *testing.T) {
+	const now = 1 << 20
+	// full has two tables and one definition too many. The newest of each ended at last.
+	full := func(first catalog.TableID, last uint64) *Past {
+		p := &Past{Definitions: []Definitions{{first, []catalog.FormerDefinition{{Until: 1}, {Until: last}}, Each.DefinitionBytes + 2, last == now}}}
+		for i := range Each.Tables + 2 {
+			p.Tables = append(p.Tables, Table{ID: first + catalog.TableID(i+1), Name: fmt.Sprint(i), Ended: uint64(i + 2), Tablets: 1})
+		}
+		p.Tables = append(p.Tables, Table{ID: first + 5000, Ended: last, Tablets: 1})
+		return p
+	}
+	all := map[Promise]*Past{
+		{"ann", time.Hour}: full(10000, now), {"ann", time.Minute}: full(20000, now-1), {"ann", 720 * time.Hour}: full(30000, now-1), {"bob", time.Hour}: full(40000, now-1),
+	}
+	if got, want := Surplus(all, now), []End{{10000, 1}, {10001, 2}, {10002, 3}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestDefinitionsStopGrowingWhenAllAreTooLarge(t *testing.T) {
+	all := map[Promise]*Past{
+		{Owner: "ann"}: {Definitions: []Definitions{{1, []catalog.FormerDefinition{{Until: 1}}, MaxDefinitionBytes - 100, false}}},
+		{Owner: "bob"}: {Definitions: []Definitions{{2, []catalog.FormerDefinition{{Until: 2}, {Until: 3}}, 200, true}}},
+	}
+	if got, want := Surplus(all, 3), []End{{2, 2}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

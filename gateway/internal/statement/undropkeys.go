@@ -1,0 +1,125 @@
+package statement
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/consensus"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/retry"
+	"skein/internal/privilege"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// undropWithKeys commits an UNDROP together with its foreign keys. The meta group answers with the keys
+// until a request has checked them all while their other tables were locked.
+func undropWithKeys(ctx context.Context, e *Executor, access consensus.Access, request consensus.UndropTable) (reply consensus.TableReply, err error) {
+	var keys []consensus.ChildKey
+	commit := func(ctx context.Context, checked *consensus.CheckedKeys) error {
+		request.RequestID, request.Checked = cluster.NewID(), checked
+		answer, err := e.cluster.Decide(ctx, consensus.MetaUndropTable, request, "the table is back")
+		if reply = answer; err != nil || reply.Table != nil {
+			return err
+		}
+		keys = reply.Undropped.Keys
+		return cmp.Or(e.cluster.SyncVersion(ctx, reply.Version), errKeysChanged)
+	}
+	if err := commit(ctx, &consensus.CheckedKeys{}); !errors.Is(err, errKeysChanged) {
+		return reply, err
+	}
+	err = e.cluster.Retry(ctx, alterAttempts, alterDoublings, func() (bool, error) {
+		checked := &consensus.CheckedKeys{}
+		var others []catalog.TableID
+		for _, k := range keys {
+			refusal := mayAddKey(access, e.cluster.Current().Meta, request.ID, k)
+			if checked.Keys = append(checked.Keys, consensus.CheckedKey{ChildKey: k, Refusal: refusal}); refusal == "" {
+				others = append(others, k.Other(request.ID))
+			}
+		}
+		sent := false
+		err := e.ddl.WithParentsLocked(ctx, others, func(ctx context.Context, locks *consensus.ParentLocks) error {
+			checked.Locks = locks
+			if err := checkKeys(ctx, e, request.ID, checked); err != nil {
+				return err
+			}
+			sent = true
+			return commit(ctx, checked)
+		})
+		// A table that was dropped or rewritten meanwhile cannot be locked or read. The next answer has other keys.
+		if !sent && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+			err = commit(ctx, &consensus.CheckedKeys{})
+		}
+		return errors.Is(err, errKeysChanged) || !sent && retry.CanRerun(err), err
+	})
+	if errors.Is(err, errKeysChanged) {
+		err = sqlstate.New(sqlstate.SerializationFailure, "other statements keep changing the tables that share a foreign key with table %s", catalog.QuoteIdent(request.Name)).
+			WithHint("The table is still dropped. Run the statement again.")
+	}
+	return reply, err
+}
+
+var (
+	errKeysChanged = errors.New("the foreign keys of the table are not those that were checked")
+	errOrphan      = errors.New("a row has no parent")
+)
+
+// mayAddKey says why a role may not join a retired table and another one by a foreign key, or returns "".
+func mayAddKey(access consensus.Access, meta *consensus.MetaSnapshot, retired catalog.TableID, k consensus.ChildKey) (refusal string) {
+	other := meta.Relation(k.Other(retired))
+	switch {
+	case other == nil: // The meta group will not ask for the key.
+	case access.Schema(other.Schema, privilege.Usage) != nil:
+		return "you lack USAGE on schema " + catalog.QuoteIdent(other.Schema)
+	case other.ID == k.Child && access.OwnTable(other) != nil:
+		return "you do not own table " + other.QualifiedName()
+	case other.ID != k.Child && access.Table(other, privilege.References) != nil:
+		return "you lack REFERENCES on table " + other.QualifiedName()
+	}
+	return ""
+}
+
+// checkKeys refuses the keys that the rows of a retired table and of the locked tables violate.
+func checkKeys(ctx context.Context, e *Executor, id catalog.TableID, checked *consensus.CheckedKeys) error {
+	meta := e.cluster.Current().Meta
+	retired, ok := meta.RetiredByID(id)
+	if !ok {
+		return nil // The meta group refuses the command.
+	}
+	checked.Ended = retired.At
+	if err := e.ddl.AwaitWrites(ctx, retired.Table); err != nil {
+		return err
+	}
+	rows := retired.Table.At(e.cluster.Now())
+	for i := range checked.Keys {
+		k := &checked.Keys[i]
+		r := catalog.Reference{Key: k.Key, Child: rows, Parent: meta.Relation(k.Other(id))}
+		if k.Child != id {
+			r.Child, r.Parent = r.Parent, r.Child
+		}
+		switch {
+		case k.Refusal != "" || r.Child == nil || r.Parent == nil:
+		case !r.Fits():
+			k.Refusal = "its columns, or the key that it references, are gone or have other types"
+		case !k.Key.NotValid:
+			orphans := constraint.Orphans(
+				&planner.Scan{Table: r.Child, Alias: r.Child.Name, Projection: r.ChildOrdinals()},
+				&planner.Scan{Table: r.Parent, Alias: r.Parent.Name, Projection: r.ParentOrdinals()}, len(k.Key.Columns))
+			err := e.dml.Query(ctx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
+				return batchutil.EachRow(b, func(int) error { return errOrphan })
+			})
+			if errors.Is(err, errOrphan) {
+				k.Refusal = fmt.Sprintf("a row of table %s has no parent in table %s", r.Child.QualifiedName(), r.Parent.QualifiedName())
+			} else if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
