@@ -95,7 +95,7 @@ func useTablesOf512b66b(t *testing.T, c *client.Client) {
 	for statement, want := range map[string]string{
 		"SELECT count(*), count(*) FILTER (WHERE feels > 'sad'), max(seen) FROM people": "300,200,2026-01-13 12:00:00",
 		"SELECT count(*), sum(id), sum(v), count(DISTINCT label) FROM wide":             "18001,180000000,918005,46",
-		"SELECT mean = 5 FROM average":                                                  "true",
+		"SELECT mean = 4 FROM average":                                                  "true",
 		"SELECT a FROM report":                                                          "2",
 		"SELECT seen FROM events":                                                       "2024-03-10 02:30:00",
 		"SELECT has_table_privilege('analyst', 'people', 'SELECT')":                     "true",

@@ -24,21 +24,21 @@ import (
 func TestSLT(t *testing.T) {
 	t.Parallel()
 	if address := os.Getenv("SKEIN_ADDR"); address != "" {
-		forEachSuite(t, func(t *testing.T, _ string, records []slt.Record) {
+		forEachSuite(t, allSuites, func(t *testing.T, _ string, records []slt.Record) {
 			checkRecords(t, harness.Dial(t, address), records, checkOnce)
 		})
 		return
 	}
-	runSuites(t, startSuiteDev, slices.Clone, checkOnce)
+	runSuites(t, allSuites, startSuiteDev, slices.Clone, checkOnce)
 }
 
 // ownServer marks a suite that changes roles or cluster settings, and so cannot share its server.
 const ownServer = "# own server"
 
 // runSuites runs the suites one after the other on one server, which is emptied after each.
-func runSuites(t *testing.T, start func(*testing.T) (address string), adapt func([]slt.Record) []slt.Record, check recordCheck) {
+func runSuites(t *testing.T, suites *regexp.Regexp, start func(*testing.T) (address string), adapt func([]slt.Record) []slt.Record, check recordCheck) {
 	shared := start(t)
-	forEachSuite(t, func(t *testing.T, text string, records []slt.Record) {
+	forEachSuite(t, suites, func(t *testing.T, text string, records []slt.Record) {
 		address := shared
 		if strings.Contains(text, ownServer) {
 			address = start(t)
@@ -104,7 +104,7 @@ func withTablets(sql string) string {
 func TestSLTOnCluster(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	runSuites(t, startSuiteCluster, inTablets, checkOnce)
+	runSuites(t, allSuites, startSuiteCluster, inTablets, checkOnce)
 }
 
 func startSuiteCluster(t *testing.T) (address string) {
@@ -151,8 +151,11 @@ func checkRecords(t *testing.T, c *client.Client, records []slt.Record, check re
 	}
 }
 
-func forEachSuite(t *testing.T, run func(t *testing.T, text string, records []slt.Record)) {
+var allSuites = regexp.MustCompile("")
+
+func forEachSuite(t *testing.T, suites *regexp.Regexp, run func(t *testing.T, text string, records []slt.Record)) {
 	files, err := filepath.Glob("testdata/slt/*.slt")
+	files = slices.DeleteFunc(files, func(file string) bool { return !suites.MatchString(filepath.Base(file)) })
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no suites: %v", err)
 	}

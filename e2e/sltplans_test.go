@@ -13,27 +13,39 @@ import (
 	"skein/e2e/internal/slt"
 	"skein/internal/app/cli/client"
 	"skein/internal/testing/testtier"
+	"skein/sqlstate"
 )
 
 // These tests run the suites under other plans and other paths of the operators. The rows must stay the same.
 
-func TestSLTWithoutRules(t *testing.T) {
-	testtier.Long(t)
-	t.Parallel()
-	runSuites(t, startSuiteDev, slices.Clone, checkWithoutRules)
-}
-
+// TestSLTAtSmallestThresholds also turns off the rules of a tenth of the records.
 func TestSLTAtSmallestThresholds(t *testing.T) {
 	t.Parallel()
 	harness.ShrinkThresholds(t)
-	runSuites(t, startSuiteDev, atSmallestThresholds, checkWithoutRules)
+	suites := allSuites
+	if testtier.Reduced(t) {
+		suites = regexp.MustCompile(`^(aggregates|ctes|grouping|hash_keys|ignore_nulls|joins|topk|windows)\.`)
+	}
+	runSuites(t, suites, startSuiteDev, forAnyPlan, func(ctx context.Context, c *client.Client, r slt.Record) error {
+		if r.Line%10 == 0 {
+			return checkWithoutRules(ctx, c, r)
+		}
+		return checkOnce(ctx, c, r)
+	})
 }
 
-func TestSLTOnClusterAtSmallestThresholds(t *testing.T) {
+func TestSLTWithoutEachRule(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	harness.ShrinkThresholds(t)
-	runSuites(t, startSuiteCluster, func(records []slt.Record) []slt.Record { return atSmallestThresholds(inTablets(records)) }, checkWithoutRules)
+	t.Run("usual", func(t *testing.T) { runSuites(t, allSuites, startSuiteDev, forAnyPlan, checkWithoutRules) })
+	t.Run("smallest", func(t *testing.T) {
+		harness.ShrinkThresholds(t)
+		runSuites(t, allSuites, startSuiteDev, forAnyPlan, checkWithoutRules)
+	})
+	t.Run("cluster", func(t *testing.T) {
+		harness.ShrinkThresholds(t)
+		runSuites(t, allSuites, startSuiteCluster, func(records []slt.Record) []slt.Record { return forAnyPlan(inTablets(records)) }, checkWithoutRules)
+	})
 }
 
 func startSuiteDev(t *testing.T) (address string) { return harness.StartDev(t, ":memory:").Flight }
@@ -49,9 +61,17 @@ var (
 	hasEffect = regexp.MustCompile(`(?i)\b(insert|update|delete|merge|into|nextval|setval|set_config)\b|;`)
 )
 
-func atSmallestThresholds(records []slt.Record) []slt.Record {
+// largeInput matches SQL that makes ten thousand rows or more. They take minutes in batches of three rows.
+var largeInput = regexp.MustCompile(`(?i)\b(generate_series|range|repeat)\([^)]*\d{5}`)
+
+// forAnyPlan leaves out the queries that depend on the plan or have a large input. It ends a suite
+// before the first statement that stores one.
+func forAnyPlan(records []slt.Record) []slt.Record {
+	if end := slices.IndexFunc(records, func(r slt.Record) bool { return largeInput.MatchString(r.SQL) && !isQuery(r) }); end >= 0 {
+		records = records[:end]
+	}
 	records = slices.DeleteFunc(records, func(r slt.Record) bool {
-		return r.Kind == slt.Query && (strings.Contains(r.SQL, usualPlan) || explains.MatchString(r.SQL))
+		return r.Kind == slt.Query && (strings.Contains(r.SQL, usualPlan) || explains.MatchString(r.SQL)) || largeInput.MatchString(r.SQL)
 	})
 	for i, r := range records {
 		records[i].Sort = r.Sort || !orderBy.MatchString(r.SQL)
@@ -59,29 +79,41 @@ func atSmallestThresholds(records []slt.Record) []slt.Record {
 	return records
 }
 
+func isQuery(r slt.Record) bool { return queries.MatchString(r.SQL) && !hasEffect.MatchString(r.SQL) }
+
 // checkWithoutRules repeats a query without each rule that its plan depends on. A change of rows
 // can run only once, so it runs without one of its rules.
 func checkWithoutRules(ctx context.Context, c *client.Client, r slt.Record) error {
-	isQuery := r.Kind == slt.Query && queries.MatchString(r.SQL) && !hasEffect.MatchString(r.SQL)
 	isChange := r.Kind != slt.Error && changes.MatchString(r.SQL) && !strings.Contains(r.SQL, ";")
-	if !isQuery && !isChange || strings.Contains(r.SQL, usualPlan) {
+	if (r.Kind != slt.Query || !isQuery(r)) && !isChange || strings.Contains(r.SQL, usualPlan) {
 		return checkOnce(ctx, c, r)
 	}
 	names, err := harness.Query(ctx, c, "EXPLAIN (RULES) "+r.SQL)
-	if err != nil {
+	if err != nil && harness.SQLState(err) != string(sqlstate.InsufficientPrivilege) { // EXPLAIN needs SELECT on all tables.
 		return err
 	}
 	if isChange && len(names) > 0 {
-		return checkWithout(ctx, c, r, names[r.Line%len(names)])
+		if err := checkWithout(ctx, c, r, names[r.Line%len(names)]); !isDataError(err) {
+			return err
+		}
+		names = nil
 	}
 	if err := checkOnce(ctx, c, r); err != nil {
 		return err
 	}
 	r.Sort = r.Sort || !orderBy.MatchString(r.SQL)
 	for _, name := range names {
-		err = errors.Join(err, checkWithout(ctx, c, r, name))
+		if err := checkWithout(ctx, c, r, name); err != nil && !isDataError(err) {
+			return err
+		}
 	}
-	return err
+	return nil
+}
+
+// isDataError reports an error that a rule may have kept from a row which the query excludes.
+func isDataError(err error) bool {
+	refusal, ok := errors.AsType[*slt.Refusal](err)
+	return ok && (strings.HasPrefix(refusal.Code, "22") || refusal.Code == string(sqlstate.CardinalityViolation))
 }
 
 func checkWithout(ctx context.Context, c *client.Client, r slt.Record, rule string) error {

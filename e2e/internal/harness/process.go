@@ -59,7 +59,7 @@ func (b *LockedBuffer) String() string {
 var shrunk sync.Map
 
 // ShrinkThresholds gives the smallest thresholds to the processes that a test starts from now on.
-// For a top-level test, that includes those of its subtests.
+// That includes those of its subtests.
 func ShrinkThresholds(t *testing.T) {
 	shrunk.Store(t.Name(), true)
 	t.Cleanup(func() { shrunk.Delete(t.Name()) })
@@ -67,7 +67,8 @@ func ShrinkThresholds(t *testing.T) {
 
 func isShrunk(test string) bool {
 	_, ok := shrunk.Load(test)
-	return ok
+	last := strings.LastIndexByte(test, '/')
+	return ok || last >= 0 && isShrunk(test[:last])
 }
 
 // Start runs skein with arguments; the test's end kills it if it still runs.
@@ -90,7 +91,7 @@ func StartProgram(t *testing.T, program string, args ...string) *Process {
 		p.Cmd.Env = append(p.Cmd.Environ(), "SKEIN_HISTORY_MIN_FREE=0")
 		p.Cmd.Env = append(p.Cmd.Env, "SKEIN_DISK_RESERVE=none") // Data directories may be in memory.
 	}
-	if test, _, _ := strings.Cut(t.Name(), "/"); isShrunk(test) || isShrunk(t.Name()) {
+	if isShrunk(t.Name()) {
 		p.Cmd.Env = append(p.Cmd.Environ(), threshold.Variable+"=smallest")
 	}
 	out, err := p.Cmd.StdoutPipe()
