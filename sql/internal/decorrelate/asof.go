@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/internal/aggregate"
 	"skein/internal/base/coltype"
+	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql/internal/ir"
 )
@@ -168,7 +169,7 @@ func (p *pulled) endsAt(t threshold, own, neighbour planner.Expr) {
 // earlier is not in it.
 func (d *Decorrelator) pullNearest(in *pulled, order []planner.SortKey, limit *planner.Limit) *pulled {
 	o := asOrdered(in.conds)
-	if o == nil || limit.Limit < 0 {
+	if o == nil || limit.Limit < 0 || !d.on(rules.InequalityPullUp) {
 		return nil
 	}
 	n := neighboursOf(in, o)
@@ -219,7 +220,7 @@ func (d *Decorrelator) pullNearest(in *pulled, order []planner.SortKey, limit *p
 // The result is the running aggregate at the last row that passes.
 func (d *Decorrelator) pullRunning(in *pulled, a *planner.Aggregate) *pulled {
 	o := asOrdered(in.conds)
-	if o == nil || len(o.thresholds) > 1 || len(a.GroupBy) > 0 || slices.ContainsFunc(a.Calls, func(c planner.AggCall) bool { return !runs(c) }) {
+	if o == nil || !d.on(rules.InequalityPullUp) || len(o.thresholds) > 1 || len(a.GroupBy) > 0 || slices.ContainsFunc(a.Calls, func(c planner.AggCall) bool { return !runs(c) }) {
 		return nil
 	}
 	n, t := neighboursOf(in, o), o.thresholds[0]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
@@ -35,6 +36,8 @@ func New(ctx context.Context, report *syntax.Reporter, build *ir.Builder, parame
 		ctes: make(map[planner.CommonID]*deferred), steps: make(map[planner.Node]*fromStep),
 	}
 }
+
+func (d *Decorrelator) on(r rules.Rule) bool { return rules.From(d.ctx).On(r) }
 
 // Share prepares n for several uses. A large, uncorrelated node becomes a shared
 // subplan. Any other node is returned unchanged.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sqlstate"
@@ -55,6 +56,14 @@ func (d *Decorrelator) pairUp(node planner.Node, s *subqueryRef, g guard, u use)
 			return unchanged(p.node, false)
 		}
 		return d.deferErrors(p.node)
+	}
+	if correlated && !d.on(rules.SubqueryPullUp) {
+		if around, p, err := d.byDomain(node, s, g); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
+			if err != nil {
+				return nil, err
+			}
+			return d.newPair(around, s, p, postpone(p), g, u), nil
+		}
 	}
 	p, err := d.pull(s.plan)
 	if err == nil && u == forRows {

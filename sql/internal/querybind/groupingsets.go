@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
@@ -117,7 +118,7 @@ func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.No
 		}
 	}
 	a.Input = p
-	if finest, merges := a.InPhases(); finest != nil && len(g.sets) > 1 && len(filled) > 0 &&
+	if finest, merges := a.InPhases(); finest != nil && rules.From(g.b.Ctx).On(rules.SetsFromFinest) && len(g.sets) > 1 && len(filled) > 0 &&
 		slices.ContainsFunc(g.sets, func(set []int) bool { return len(set) == len(g.keys) }) {
 		return g.inLevels(a, finest, merges, empty)
 	}
@@ -150,7 +151,7 @@ func (g *grouping) inLevels(a, finest *planner.Aggregate, merges []planner.AggCa
 	}
 	var branches []planner.Node
 	calls, set := a.Calls, g.covering(sets)
-	for len(branches) < maxSeparateSets && len(sets) > minRepeatedSets && decorrelate.Shareable(finest) {
+	for len(branches) < maxSeparateSets && len(sets) > minRepeatedSets && decorrelate.Shareable(finest) && rules.From(g.b.Ctx).On(rules.RollupLevels) {
 		rest := slices.DeleteFunc(slices.Clone(sets), func(s int) bool { return s == set })
 		next := g.covering(rest)
 		if next < 0 || len(g.sets[next]) == 0 {
