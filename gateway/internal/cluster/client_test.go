@@ -13,12 +13,14 @@ import (
 )
 
 // connect returns a client that has heard of all workers.
-func connect(t *testing.T, f *gatewaytest.Cluster) *Client {
+func connect(t *testing.T, f *gatewaytest.Cluster, options ...func(*Config)) *Client {
 	t.Helper()
 	pool := flightproto.NewPool()
-	c := New(Config{
-		Seeds: f.Addresses(), Pool: pool, WorkerLease: time.Minute, Now: time.Now, Logger: slog.New(slog.DiscardHandler),
-	})
+	cfg := Config{Seeds: f.Addresses(), Pool: pool, WorkerLease: time.Minute, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	for _, option := range options {
+		option(&cfg)
+	}
+	c := New(cfg)
 	c.Start()
 	t.Cleanup(func() {
 		c.Close()

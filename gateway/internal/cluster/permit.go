@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"math"
 	"slices"
 
 	"skein/catalog"
@@ -25,8 +24,7 @@ type Permit struct {
 // needs the meta group's quorum unless the lease is valid. The Permit covers every timestamp that
 // Now has returned. The caller has committed nothing, so an error leaves no doubt.
 func (c *Client) PermitWrite(ctx context.Context, tables ...*catalog.Table) (Permit, error) {
-	// The only gateway makes every change itself, so a change that it has not seen is not acknowledged yet.
-	p := Permit{until: math.MaxUint64}
+	var p Permit
 	for _, t := range tables {
 		// The meta group checks the lock of a draft. No client is told of a write to an internal table.
 		if !t.Draft && !consensus.IsInternal(t.ID) {
@@ -73,15 +71,11 @@ func (c *Client) Acknowledge(ctx context.Context, p Permit, timestamp uint64) er
 	if timestamp <= p.until || len(p.tables) == 0 {
 		return nil
 	}
-	// A cancellation must not hide the outcome.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout/2)
-	defer cancel()
-	for timestamp > c.lease.closed.Load() {
-		if !c.awaitRenewal(ctx) {
-			return sqlstate.New(sqlstate.UnknownTxnOutcome, "the write is stored, but table %s may have been dropped, replaced or renamed before it: %s",
-				p.tables[0].QualifiedName(), c.noQuorumText()).
-				WithHint("When the quorum is back, check whether the table has the rows before you repeat the statement.")
-		}
+	// The only gateway makes every change itself, so a change that it has not seen is not acknowledged yet.
+	if !c.alone && !c.awaitClosed(ctx, timestamp) {
+		return sqlstate.New(sqlstate.UnknownTxnOutcome, "the write is stored, but table %s may have been dropped, replaced or renamed before it: %s",
+			p.tables[0].QualifiedName(), c.noQuorumText()).
+			WithHint("When the quorum is back, check whether the table has the rows before you repeat the statement.")
 	}
 	for _, t := range p.tables {
 		if !hadName(c.Current().Meta, t, timestamp) {
@@ -91,6 +85,19 @@ func (c *Client) Acknowledge(ctx context.Context, p Permit, timestamp uint64) er
 		}
 	}
 	return nil
+}
+
+// awaitClosed reports whether the catalog could be closed up to a timestamp. A cancellation
+// does not end the wait, because that would hide the outcome of a commit.
+func (c *Client) awaitClosed(ctx context.Context, timestamp uint64) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout/2)
+	defer cancel()
+	for timestamp > c.lease.closed.Load() {
+		if !c.awaitRenewal(ctx) {
+			return false
+		}
+	}
+	return true
 }
 
 // hadName reports whether a table has its name still, or is known to have had it at a timestamp.

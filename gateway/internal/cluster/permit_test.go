@@ -67,6 +67,31 @@ func TestCommitBeyondItsPermit(t *testing.T) {
 	}
 }
 
+func TestOnlyGatewayChecksLateCommits(t *testing.T) {
+	t.Parallel()
+	f := gatewaytest.NewCluster(t, 1)
+	c := connect(t, f, func(cfg *Config) { cfg.Alone = true })
+	meta := *f.Metadata.Load()
+	table := meta.Tables[0]
+	permit, err := c.PermitWrite(t.Context(), table)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := c.Now()
+	meta.Version++
+	retirements["renamed"](&meta, *table, at)
+	f.Metadata.Store(&meta)
+	if err := c.SyncVersion(t.Context(), meta.Version); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Acknowledge(t.Context(), permit, at-1); err != nil {
+		t.Errorf("a commit before the rename: %v", err)
+	}
+	if err := c.Acknowledge(t.Context(), permit, at); sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
+		t.Errorf("a commit after the rename: %v", err)
+	}
+}
+
 // loseQuorum returns when the lease has ended and the client knows why.
 func loseQuorum(t *testing.T, f *gatewaytest.Cluster, c *Client) {
 	t.Helper()

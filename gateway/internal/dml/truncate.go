@@ -2,7 +2,9 @@ package dml
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/gateway/internal/constraint"
@@ -18,7 +20,7 @@ import (
 func (e *Executor) Truncate(ctx context.Context, r Request) error {
 	tables := r.Statement.Bound.Statement.(*bind.Truncate).Tables
 	referenced := func(t *catalog.Table) bool { return len(e.cluster.Current().Meta.ReferencesTo(t.ID)) > 0 }
-	for _, t := range tables {
+	for i, t := range tables {
 		for attempt := 1; ; attempt++ {
 			if txn.From(ctx) != nil || slices.ContainsFunc(tables, referenced) || referenced(t) {
 				_, err := e.changeRows(ctx, r, attemptDeleteAll)
@@ -29,18 +31,35 @@ func (e *Executor) Truncate(ctx context.Context, r Request) error {
 				break
 			}
 			if attempt == changeAttempts || ctx.Err() != nil || (sqlstate.CodeOf(err) != sqlstate.SerializationFailure && !retry.NeedsReplan(err)) {
-				return retry.Cause(ctx, err)
+				return afterTruncating(tables[:i], retry.Cause(ctx, err))
 			}
 			if rerr := e.cluster.Backoff(ctx, attempt, err); rerr != nil {
-				return rerr
+				return afterTruncating(tables[:i], rerr)
 			}
-			if now, ok := e.cluster.Current().Latest(t); ok {
+			if now, ok := e.cluster.Current().Latest(t); ok && now.QualifiedName() != t.QualifiedName() {
+				return afterTruncating(tables[:i], sqlstate.New(sqlstate.SerializationFailure, "table %s was renamed to %s before it could be emptied",
+					t.QualifiedName(), now.QualifiedName()).WithHint("Run the statement again."))
+			} else if ok {
 				t = now // its tablets or its write epoch may have changed
 			}
 		}
 	}
 	e.cluster.RequestStatus()
 	return nil
+}
+
+// afterTruncating adds to an error that some tables are empty already.
+func afterTruncating(emptied []*catalog.Table, err error) error {
+	cause, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok || len(emptied) == 0 {
+		return err
+	}
+	names := make([]string, len(emptied))
+	for i, t := range emptied {
+		names[i] = t.QualifiedName()
+	}
+	return sqlstate.New(cause.Code, "%s", cause.Message).WithDetail("These tables were emptied: %s.", strings.Join(names, ", ")).
+		WithHint("Run the statement again for the other tables.")
 }
 
 // attemptDeleteAll runs TRUNCATE as a DELETE of the rows that the transaction sees.

@@ -145,6 +145,10 @@ func (c *IdempotencyKey) earlier(ctx context.Context, cfg *Config, table *catalo
 	}
 	// An earlier attempt may have committed on tablets that were not asked.
 	now, err := cfg.Cluster.LatestTable(ctx, table)
+	if sqlstate.CodeOf(err) == sqlstate.ConnectionFailure {
+		return false, 0, sqlstate.New(sqlstate.UnknownTxnOutcome, "an earlier attempt may have stored the write in table %s, and the meta group does not answer", table.QualifiedName()).
+			WithHint("repeat the write with its id and the next attempt number")
+	}
 	if err != nil {
 		return false, 0, err
 	}
