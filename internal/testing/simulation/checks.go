@@ -235,6 +235,7 @@ func (s *simulation) checkError(statement string, err error) {
 	switch code := sqlstate.CodeOf(err); {
 	case errors.Is(err, errNoAnswer):
 	case code == sqlstate.FeatureNotSupported && strings.Contains(statement, "* FROM"): // a new column since GetFlightInfo
+	case code == sqlstate.FeatureNotSupported && strings.Contains(statement, "merge_tablets"): // a replica has moved meanwhile
 	case slices.Contains(unexpectedErrors, code):
 		s.failf("unexpected error: %s: %v", statement, err)
 	default:

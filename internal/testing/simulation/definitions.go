@@ -75,13 +75,15 @@ func split(c *session, t topic) error {
 	return c.exec(fmt.Sprintf("CALL skein.split_tablet(%d, '%d')", tablet.ID, (tablet.BucketLow+tablet.BucketHigh)/2))
 }
 
+func hasReplica(tablet catalog.Tablet, node catalog.NodeID) bool {
+	return slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool { return r.Node == node })
+}
+
 // move takes a replica to a worker that has none of its tablet.
 func move(c *session, t topic) error {
 	s := c.sim
 	tablet := pick(s.scheduler, s.table(pick(s.scheduler, t.tables...)).Tablets...)
-	free := slices.DeleteFunc(slices.Clone(s.workers), func(w *workerNode) bool {
-		return slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool { return r.Node == w.identity.Node })
-	})
+	free := slices.DeleteFunc(slices.Clone(s.workers), func(w *workerNode) bool { return hasReplica(tablet, w.identity.Node) })
 	if len(free) == 0 {
 		return errNotApplicable
 	}
@@ -94,7 +96,7 @@ func merge(c *session, t topic) error {
 		tablets := c.sim.table(name).Tablets
 		for i := 1; i < len(tablets); i++ {
 			a, b := tablets[i-1], tablets[i]
-			if len(a.Replicas) == workerCount || a.Replicas[0].Node == b.Replicas[0].Node {
+			if !slices.ContainsFunc(a.Replicas, func(r catalog.Replica) bool { return !hasReplica(b, r.Node) }) {
 				return c.exec(fmt.Sprintf("CALL skein.merge_tablets(%d, %d)", a.ID, b.ID))
 			}
 		}
