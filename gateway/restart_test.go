@@ -190,6 +190,7 @@ func TestWorkersThatKnowMoreAreFollowed(t *testing.T) {
 			for _, when := range []string{"start", "claim"} {
 				t.Run(name+"/"+kind+"/"+when, func(t *testing.T) {
 					f := newFixture(t, 2, nil)
+					f.NoQuorum.Store(true) // A renewal of the lease would bring the change first.
 					f.ChangeTable(c.change)
 					check := func(r *pb.StartRequest) error {
 						if r.GetMetadataVersion() < f.Metadata.Load().Version {

@@ -39,6 +39,8 @@ type Worker struct {
 	OnTransact func(*pb.TransactRequest) (*pb.TransactResponse, error)
 	// OnPublish may fail the publication of a table.
 	OnPublish func() error
+	// OnCommit answers the commit of a transaction that changes the catalog.
+	OnCommit func(consensus.CommitTransaction) (consensus.TableReply, error)
 	// OnGet may fail a stream. If cut is above 0, the stream fails after that many
 	// rows.
 	OnGet func(tablet catalog.TabletID, query string) (cut int, err error)
@@ -167,6 +169,16 @@ func (w *Worker) meta(ctx context.Context, request *pb.MetaRequest) ([]byte, err
 			return nil, sqlstate.New(sqlstate.ConnectionFailure, "the fake meta group has no quorum")
 		}
 		return json.Marshal(consensus.TableReply{Version: w.all.Metadata.Load().Version})
+	case consensus.MetaCommitTransaction:
+		var r consensus.CommitTransaction
+		if err := json.Unmarshal(request.GetBody(), &r); err != nil {
+			return nil, err
+		}
+		reply, err := w.OnCommit(r)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(reply)
 	case consensus.MetaPublishTable:
 		if err := w.OnPublish(); err != nil {
 			return nil, err

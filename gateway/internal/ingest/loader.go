@@ -71,6 +71,7 @@ func New(cfg Config) *Loader {
 // Load runs a Flight SQL ingest in one transaction and returns the rows stored.
 // A table that it creates or replaces becomes visible together with its rows.
 func (l *Loader) Load(ctx context.Context, cmd flightsql.StatementIngest, r flight.MessageReader) (int64, error) {
+	ctx = cluster.ForWrite(ctx)
 	settings, err := ingestOptions(cmd.GetOptions())
 	if err != nil {
 		return 0, err
@@ -97,6 +98,7 @@ func (l *Loader) Load(ctx context.Context, cmd flightsql.StatementIngest, r flig
 
 // Append adds rows to an existing table in one transaction and returns their number.
 func (l *Loader) Append(ctx context.Context, schema, name string, r flight.MessageReader) (int64, error) {
+	ctx = cluster.ForWrite(ctx)
 	in, err := l.sessions.Scope(ctx)
 	if err != nil {
 		return 0, err

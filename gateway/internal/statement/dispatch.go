@@ -135,9 +135,8 @@ func (h *handler[S]) runChecked(ctx context.Context, e *Executor, r dml.Request)
 	case in != nil && h.kind == "ddl" && !h.transactional:
 		return dml.Result{}, ddl.NotInTransaction()
 	}
-	// The statement may have been bound without a quorum. Even one that then changes nothing needs it.
 	ctx = cluster.ForWrite(ctx)
-	if err := e.cluster.Confirm(ctx); err != nil {
+	if err := e.confirmBinding(ctx, &r); err != nil {
 		return dml.Result{}, err
 	}
 	if in == nil {
@@ -149,6 +148,21 @@ func (h *handler[S]) runChecked(ctx context.Context, e *Executor, r dml.Request)
 		return err
 	})
 	return done, err
+}
+
+// confirmBinding waits for the meta group's quorum, which even a write that changes no row needs.
+// It binds a statement again that was bound without the quorum.
+func (e *Executor) confirmBinding(ctx context.Context, r *dml.Request) (err error) {
+	unconfirmed := e.cluster.Unconfirmed()
+	if err := e.cluster.Confirm(ctx); err != nil || !unconfirmed || e.compiler.IsCurrent(r.Statement, r.Statement.Scope) {
+		return err
+	}
+	if r.Analysis != nil { // It is bound with its parameters.
+		return sqlstate.New(sqlstate.SerializationFailure, "the metadata changed while EXPLAIN ANALYZE waited for the meta group").
+			WithHint("Nothing was stored. Run the statement again.")
+	}
+	r.Statement, err = e.compiler.Rebind(ctx, r.Statement, 0, nil)
+	return err
 }
 
 // writingKinds are the kinds of statements that change or lock rows, or change definitions.

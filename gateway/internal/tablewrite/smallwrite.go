@@ -119,13 +119,6 @@ func (w *Writer) sendHeldOnce(ctx context.Context, since uint64) error {
 		}
 	}
 	w.autoCommit = count == 1 && !w.grouped && w.pending.Empty()
-	if w.autoCommit {
-		permit, err := w.cluster.PermitWrite(ctx, w.bound)
-		if err != nil {
-			return err // An earlier attempt keeps its permit.
-		}
-		w.permit = permit
-	}
 	for _, p := range w.parts {
 		if p == nil {
 			continue

@@ -194,7 +194,13 @@ func (w *Writer) open(ctx context.Context, p *writePart, header *pb.WriteHeader)
 			header.ChangedColumns = append(header.ChangedColumns, uint32(at))
 		}
 	}
-	if !header.GetAutoCommit() {
+	if header.GetAutoCommit() { // The permit follows all waits, so that the commit is within it.
+		permit, err := w.cluster.PermitWrite(ctx, w.bound)
+		if err != nil {
+			return err // An earlier attempt keeps its permit.
+		}
+		w.permit = permit
+	} else {
 		w.startHeartbeat(ctx)
 	}
 	stream, err := conn.Write(ctx, header, schema)

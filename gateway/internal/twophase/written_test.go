@@ -1,0 +1,48 @@
+package twophase
+
+import (
+	"testing"
+	"time"
+
+	"skein/consensus"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/gatewaytest"
+	"skein/internal/base/compat"
+	"skein/sqlstate"
+)
+
+// A table is dropped between the gateway's check and a commit in the meta group.
+func TestMetaGroupCommitsRowsOfADroppedTable(t *testing.T) {
+	t.Parallel()
+	for active, want := range map[int]sqlstate.Code{
+		int(compat.WrittenTables) - 1: sqlstate.UnknownTxnOutcome,
+		int(compat.WrittenTables):     sqlstate.SerializationFailure,
+	} {
+		f := gatewaytest.NewCluster(t, 1)
+		meta := *f.Metadata.Load()
+		meta.Compatibility.Active = active
+		f.Metadata.Store(&meta)
+		f.Workers[0].OnTransact = func(*pb.TransactRequest) (*pb.TransactResponse, error) {
+			return &pb.TransactResponse{Outcome: pb.TransactResponse_PREPARED}, nil
+		}
+		f.Workers[0].OnCommit = func(r consensus.CommitTransaction) (consensus.TableReply, error) {
+			after := meta
+			after.Version, after.Tables = meta.Version+2, nil
+			f.Metadata.Store(&after)
+			if r.Written != nil {
+				return consensus.TableReply{}, sqlstate.New(sqlstate.SerializationFailure, "the table was dropped")
+			}
+			// It lies above the timestamps that the gateway has closed.
+			return consensus.TableReply{Version: after.Version, Timestamp: consensus.TimestampOf(time.Now().Add(100 * time.Millisecond))}, nil
+		}
+		c := clientOf(t, f)
+		err := c.Commit(t.Context(), &Commit{
+			ID: cluster.NewID(), Snapshot: c.cluster.Current(), Tables: meta.Tables, Participants: []*Participant{{Tablet: 2}},
+			Catalog: []consensus.CatalogChange{{View: &consensus.CreateView{}}},
+		})
+		if sqlstate.CodeOf(err) != want {
+			t.Errorf("with version %d: %v, want %s", active, err, want)
+		}
+	}
+}
