@@ -65,6 +65,17 @@ func TestReadersSeeOnlyTodaysColumnsOfThePast(t *testing.T) {
 	}
 }
 
+func TestUndropOpensNoReplacedTableToLaterGrants(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t)
+	const replace, grant = "CREATE OR REPLACE TABLE %[1]s (id INT);", "GRANT SELECT ON %[1]s TO bob;"
+	for table, steps := range map[string]string{"early": grant + replace, "late": replace + grant} {
+		harness.MustExec(t, g.ann, fmt.Sprintf("CREATE TABLE %[1]s AS SELECT 4711 AS pay;"+steps+"UNDROP TABLE %[1]s AS %[1]s_old", table))
+	}
+	harness.ExpectRows(t, g.bob, "TABLE early_old", "4711")
+	harness.Refused(t, g.bob, "TABLE late_old", "42501")
+}
+
 func TestGrantsOpenNoTableThatHadEnded(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t)
@@ -88,6 +99,7 @@ func TestGrantsOpenNoTableThatHadEnded(t *testing.T) {
 		{"GRANT INSERT ON %[1]s TO bob;" + replace + grant, false},
 		{replace + "GRANT SELECT ON %[1]s TO PUBLIC", false},
 		{"RESTORE TABLE %[1]s AS OF SYSTEM TIME '-0s';" + grant, false},
+		{"BEGIN;" + rewrite + "RESTORE TABLE %[1]s AS OF SYSTEM TIME '-0s'; COMMIT;" + grant, false},
 		{rewrite + replace + "UNDROP TABLE %[1]s AS %[1]s_old;" + grant, false},
 		{"ALTER TABLE %[1]s OWNER TO bob;" + replace + "ALTER TABLE %[1]s OWNER TO ann;" + grant, false},
 		{"GRANT SELECT ON %[1]s TO team;" + replace + "GRANT team TO bob", false},

@@ -121,6 +121,9 @@ func (s *State) alterTable(r *AlterTable) response {
 		if err := s.redirectViews(record.Table, &t, r.Restores); err != nil {
 			return rejected(err)
 		}
+		if r.Restores && s.keepsHistory() { // The table may be a copy that retire forgets.
+			s.passSeal(record, RetiredTable{Table: record.Table, Retirement: Retirement{At: s.now, Cause: TableRewritten, Restored: true}})
+		}
 		if s.retire(r.ID, TableRewritten, t.ID, nil); r.Restores {
 			s.markRestored(record.Table)
 		}

@@ -264,16 +264,24 @@ func (s *State) endHistoryOf(id catalog.TableID, until uint64) bool {
 		s.removeRecord(id)
 	case r.Retired != nil && r.Retired.At <= until:
 		s.forget(r)
-	case r.History.After(until) != r.History:
-		for _, d := range r.History.Former {
-			if d.Until <= until {
-				s.counters.NamesKnownFrom = max(s.counters.NamesKnownFrom, d.Until)
-			}
-		}
-		s.tables.amend(r, func(r *tableRecord) { r.History = r.History.After(until) })
 	default:
+		return s.endDefinitions(id, until)
+	}
+	return true
+}
+
+// endDefinitions is endHistoryOf for the former definitions alone.
+func (s *State) endDefinitions(id catalog.TableID, until uint64) bool {
+	r := s.tables.byID[id]
+	if r == nil || r.History.After(until) == r.History {
 		return false
 	}
+	for _, d := range r.History.Former {
+		if d.Until <= until {
+			s.counters.NamesKnownFrom = max(s.counters.NamesKnownFrom, d.Until)
+		}
+	}
+	s.tables.amend(r, func(r *tableRecord) { r.History = r.History.After(until) })
 	return true
 }
 
@@ -314,9 +322,15 @@ func (s *State) boundHistory() (notices []string) {
 		}
 		return nil
 	}
-	for _, end := range pastsize.Surplus(all, s.now) {
+	tables, definitions := pastsize.Surplus(all, s.now)
+	for _, end := range definitions {
+		if r := s.tables.byID[end.ID]; s.endDefinitions(end.ID, end.Until) {
+			notices = noteEnd(notices, r.Table, end.Until, "its owner has too many former definitions")
+		}
+	}
+	for _, end := range tables {
 		if r := s.tables.byID[end.ID]; s.endHistoryOf(end.ID, end.Until) {
-			notices = noteEnd(notices, r.Table, end.Until, "its owner has too many dropped tables or former definitions with that history_retention; give scratch tables a shorter one")
+			notices = noteEnd(notices, r.Table, end.Until, "its owner has too many dropped tables; give scratch tables a shorter history_retention")
 		}
 	}
 	return notices

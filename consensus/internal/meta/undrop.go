@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/consensus/internal/meta/access"
 	"skein/consensus/internal/meta/tablecheck"
 	"skein/internal/privilege"
 	"skein/sqlstate"
@@ -191,6 +192,9 @@ func (s *State) undropTable(r *UndropTable) response {
 	}
 	history := old.History.Superseded(old.Table, old.Retired.At)
 	if history.Since = s.now; old.Retired.Cause == TableReplaced { // Its heir goes on with the lineage.
+		if s.keepsHistory() {
+			t.ACL = withoutLaterReaders(t.ACL, old.public().seal().Readers, left)
+		}
 		s.passSeal(old, old.public())
 		history.Lineage = s.counters.NextTable
 		s.counters.NextTable++
@@ -216,6 +220,17 @@ func (s *State) undropTable(r *UndropTable) response {
 	answer := s.accepted(s.tables.byID[t.ID].Table)
 	answer.Undropped = left
 	return answer
+}
+
+// withoutLaterReaders takes SELECT from the grantees that did not have it when their table was replaced.
+func withoutLaterReaders(acl *privilege.ACL, readers []string, left *Undropped) *privilege.ACL {
+	for _, role := range access.Readers(acl) {
+		if role != acl.OwnerName() && !slices.Contains(readers, role) {
+			acl, _ = acl.Without(privilege.Table, privilege.Grant{Grantor: acl.OwnerName(), Grantee: role, Privileges: privilege.Select}, true) // cannot fail with cascade
+			left.notef("role %q has no SELECT on the table, because it got that only after the table was replaced", role)
+		}
+	}
+	return acl
 }
 
 // restoreReplicas gives t the replica count that a drain has taken from it, if it has one and the cluster has the nodes.

@@ -6,6 +6,7 @@ package pastsize
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -30,10 +31,11 @@ var (
 
 const (
 	// MaxTableBytes is the size of all retired tables from which on no table is created, and
-	// MaxDefinitionBytes that of all former definitions from which on no promise gets more room.
-	// Gateways must be able to read the metadata.
+	// MaxDefinitionBytes bounds all former definitions. Gateways must be able to read the metadata.
 	MaxTableBytes      = 40 << 20
 	MaxDefinitionBytes = 16 << 20
+	// MaxTablets bounds all retired tablets, which take memory on the workers.
+	MaxTablets = 8000
 	// ReplicatedTablet is how many tablets one with several replicas counts as. Its Raft group keeps
 	// running, while that of a sole replica stops.
 	ReplicatedTablet = 4
@@ -41,7 +43,7 @@ const (
 	loopTables = 4
 )
 
-// Promise is the retention that an owner has asked for. History only displaces that of its own promise.
+// Promise is the retention that an owner has asked for.
 type Promise struct {
 	Owner     string
 	Retention time.Duration
@@ -53,25 +55,74 @@ type Past struct {
 	Definitions []Definitions
 }
 
-// Surplus chooses the history that must end after the commit at the timestamp now. It only takes
-// what that commit has added to, so the statement that displaces history can report it.
-func Surplus(all map[Promise]*Past, now uint64) (ends []End) {
-	total := 0
-	for _, p := range all {
-		total += p.definitionBytes()
+// Surplus chooses the retired tables and the former definitions that must end after the commit at the
+// timestamp now. It modifies all.
+//
+// A promise that the commit has added to displaces its own history. Beyond a bound of the cluster, the
+// owner that has most gives up its shortest retention.
+func Surplus(all map[Promise]*Past, now uint64) (tables, definitions []End) {
+	endTables := func(p *Past, b Bounds) {
+		for _, end := range b.SurplusTables(p.Tables, now) {
+			tables, p.Tables = append(tables, end), slices.DeleteFunc(p.Tables, func(t Table) bool { return t.ID == end.ID })
+		}
 	}
+	var retired, grew bool
 	for _, p := range all {
 		if slices.ContainsFunc(p.Tables, func(t Table) bool { return t.Ended == now }) {
-			ends = append(ends, Each.SurplusTables(p.Tables, now)...)
+			retired = true
+			endTables(p, Each)
 		}
 		if slices.ContainsFunc(p.Definitions, func(d Definitions) bool { return d.Grew }) {
-			b := Each
-			b.DefinitionBytes = min(b.DefinitionBytes, max(MaxDefinitionBytes-total+p.definitionBytes(), 0))
-			ends = append(ends, b.SurplusDefinitions(p.Definitions)...)
+			grew = true
+			definitions = append(definitions, Each.SurplusDefinitions(p.Definitions)...)
 		}
 	}
-	slices.SortFunc(ends, func(a, b End) int { return cmp.Or(cmp.Compare(a.Until, b.Until), cmp.Compare(a.ID, b.ID)) })
-	return ends
+	if retired {
+		shrinkLargestOwner(all, (*Past).tablets, MaxTablets, func(p *Past, most int) {
+			b := Each
+			b.Tablets = most
+			endTables(p, b)
+		})
+	}
+	if grew {
+		shrinkLargestOwner(all, (*Past).definitionBytes, MaxDefinitionBytes, func(p *Past, most int) {
+			b := Each
+			b.DefinitionBytes = most
+			definitions = append(definitions, b.SurplusDefinitions(p.Definitions)...)
+		})
+	}
+	byTime := func(a, b End) int { return cmp.Or(cmp.Compare(a.Until, b.Until), cmp.Compare(a.ID, b.ID)) }
+	slices.SortFunc(tables, byTime)
+	slices.SortFunc(definitions, byTime)
+	return tables, definitions
+}
+
+// shrinkLargestOwner shrinks the promises of one owner, the shortest first, until the sizes of all are within a bound.
+func shrinkLargestOwner(all map[Promise]*Past, size func(*Past) int, bound int, shrink func(p *Past, most int)) {
+	excess, owned := -bound, map[string]int{}
+	for promise, p := range all {
+		excess, owned[promise.Owner] = excess+size(p), owned[promise.Owner]+size(p)
+	}
+	if excess <= 0 {
+		return
+	}
+	promises := slices.SortedFunc(maps.Keys(all), func(a, b Promise) int {
+		return cmp.Or(cmp.Compare(owned[b.Owner], owned[a.Owner]), cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Retention, b.Retention))
+	})
+	for _, promise := range promises {
+		if p := all[promise]; excess > 0 && promise.Owner == promises[0].Owner {
+			before := size(p)
+			shrink(p, max(before-excess, 0))
+			excess -= before - size(p)
+		}
+	}
+}
+
+func (p *Past) tablets() (n int) {
+	for _, t := range counted(p.Tables) {
+		n += t.Tablets
+	}
+	return n
 }
 
 func (p *Past) definitionBytes() (n int) {
@@ -102,14 +153,7 @@ type Table struct {
 // The tables of the commit with the most tablets do not count, so one DROP of any size can be undone.
 // Those of the commit at now count, but are never chosen.
 func (b Bounds) SurplusTables(all []Table, now uint64) (ends []End) {
-	tables := slices.SortedFunc(slices.Values(all), func(a, b Table) int { return cmp.Or(cmp.Compare(a.Ended, b.Ended), cmp.Compare(a.ID, b.ID)) })
-	tabletsAt, largest := map[uint64]int{}, uint64(0)
-	for _, t := range tables {
-		if tabletsAt[t.Ended] += t.Tablets; tabletsAt[t.Ended] >= tabletsAt[largest] {
-			largest = t.Ended
-		}
-	}
-	tables = slices.DeleteFunc(tables, func(t Table) bool { return t.Ended == largest })
+	tables := counted(all)
 	named, tablets, bytes := map[string]int{}, 0, 0
 	for _, t := range tables {
 		named[t.Name]++
@@ -128,6 +172,18 @@ func (b Bounds) SurplusTables(all []Table, now uint64) (ends []End) {
 		tables, ends = slices.Delete(tables, at, at+1), append(ends, End{t.ID, t.Ended})
 	}
 	return ends
+}
+
+// counted returns the tables in the order of their ends, without those of the commit with the most tablets.
+func counted(all []Table) []Table {
+	tables := slices.SortedFunc(slices.Values(all), func(a, b Table) int { return cmp.Or(cmp.Compare(a.Ended, b.Ended), cmp.Compare(a.ID, b.ID)) })
+	tabletsAt, largest := map[uint64]int{}, uint64(0)
+	for _, t := range tables {
+		if tabletsAt[t.Ended] += t.Tablets; tabletsAt[t.Ended] >= tabletsAt[largest] {
+			largest = t.Ended
+		}
+	}
+	return slices.DeleteFunc(tables, func(t Table) bool { return t.Ended == largest })
 }
 
 // Definitions are the former definitions of one table, of which there is at least one.

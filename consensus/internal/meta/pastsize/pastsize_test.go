@@ -84,17 +84,25 @@ func TestHistoryOnlyDisplacesItsOwnPromise(t *testing.T) {
 	all := map[Promise]*Past{
 		{"ann", time.Hour}: full(10000, now), {"ann", time.Minute}: full(20000, now-1), {"ann", 720 * time.Hour}: full(30000, now-1), {"bob", time.Hour}: full(40000, now-1),
 	}
-	if got, want := Surplus(all, now), []End{{10000, 1}, {10001, 2}, {10002, 3}}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	if tables, definitions := Surplus(all, now); !slices.Equal(tables, []End{{10001, 2}, {10002, 3}}) || !slices.Equal(definitions, []End{{10000, 1}}) {
+		t.Errorf("got %v and %v", tables, definitions)
 	}
 }
 
-func TestDefinitionsStopGrowingWhenAllAreTooLarge(t *testing.T) {
-	all := map[Promise]*Past{
-		{Owner: "ann"}: {Definitions: []Definitions{{1, []catalog.FormerDefinition{{Until: 1}}, MaxDefinitionBytes - 100, false}}},
-		{Owner: "bob"}: {Definitions: []Definitions{{2, []catalog.FormerDefinition{{Until: 2}, {Until: 3}}, 200, true}}},
+func TestLargestOwnerGivesUpItsShortestRetention(t *testing.T) {
+	const now = 100
+	past := func(id catalog.TableID, tablets, bytes int, ended uint64) *Past {
+		return &Past{
+			Tables:      []Table{{ID: id, Ended: 1, Tablets: tablets}, {ID: id + 1, Ended: ended, Tablets: tablets}},
+			Definitions: []Definitions{{id + 2, []catalog.FormerDefinition{{Until: 1}, {Until: ended}}, bytes, ended == now}},
+		}
 	}
-	if got, want := Surplus(all, 3), []End{{2, 2}}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	all := map[Promise]*Past{
+		{"ann", time.Hour}:   past(10, MaxTablets/2, MaxDefinitionBytes/2, 2),
+		{"ann", time.Minute}: past(20, MaxTablets/2, MaxDefinitionBytes/2, 2),
+		{"bob", time.Second}: past(30, MaxTablets/8, 200, now),
+	}
+	if tables, definitions := Surplus(all, now); !slices.Equal(tables, []End{{20, 1}}) || !slices.Equal(definitions, []End{{22, 1}}) {
+		t.Errorf("got %v and %v", tables, definitions)
 	}
 }
