@@ -17,8 +17,9 @@ const microsPerSecond = 1_000_000
 
 // cutoff returns the value of a column of type dt below which rows have expired.
 //
-// The instant is that of now() - ttl in the TTL's time zone. A value without a time zone has
-// expired once every instant that it may stand for is earlier. A date thus lasts from its end.
+// The instant is that of now() - ttl in the TTL's time zone, or the earlier one if that is ambiguous.
+// A value without a time zone has expired once every instant that it may stand for is earlier.
+// A date thus lasts from its end.
 func cutoff(ttl *catalog.TTL, dt arrow.DataType, now time.Time) (int64, error) {
 	zone, err := casts.NewZone(cmp.Or(ttl.Zone, "UTC"))
 	if err != nil {
@@ -29,21 +30,23 @@ func cutoff(ttl *catalog.TTL, dt arrow.DataType, now time.Time) (int64, error) {
 		if err == nil {
 			at, err = calendar.AddInterval(at, arrow.MonthDayNanoInterval{Months: ttl.Months, Days: ttl.Days}, -1, microsPerSecond)
 		}
-		if err == nil {
-			at, err = zone.Utc(at, microsPerSecond)
-		}
 		if err != nil {
 			return 0, err
 		}
-		now = time.UnixMicro(at)
+		now = time.UnixMicro(earliestInstant(zone, at))
 	}
 	instant := now.Add(-time.Duration(ttl.Nanos)).In(zone.Location)
 	micros := instant.UnixMicro()
 	timestamp, isTimestamp := dt.(*arrow.TimestampType)
 	if !isTimestamp || timestamp.TimeZone == "" {
 		micros = wallClock(instant)
-		if _, change := instant.ZoneBounds(); !change.IsZero() { // The clocks may be about to be set back.
-			micros = min(micros, wallClock(change))
+		last, next := instant.ZoneBounds()
+		if !next.IsZero() { // The clocks may be about to be set back.
+			micros = min(micros, wallClock(next))
+		}
+		// The times that the clocks have just skipped stand for the instants after the change.
+		if unchanged := instant.UnixMicro() + zone.Ahead(last.Unix()-1)*microsPerSecond; !last.IsZero() && unchanged < wallClock(last) {
+			micros = min(micros, unchanged)
 		}
 	}
 	if !isTimestamp {
@@ -57,6 +60,18 @@ func cutoff(ttl *catalog.TTL, dt arrow.DataType, now time.Time) (int64, error) {
 		return nanos, nil
 	}
 	return math.MinInt64, nil // The type cannot hold so early a time.
+}
+
+// earliestInstant returns when the clocks of a zone show a time, in microseconds. For a time that they repeat
+// or skip, it is the earlier of the two readings.
+func earliestInstant(zone *casts.Zone, wall int64) int64 {
+	seconds := calendar.FloorDiv(wall, microsPerSecond)
+	before, after := zone.Ahead(seconds-calendar.SecondsPerDay), zone.Ahead(seconds+calendar.SecondsPerDay)
+	ahead := zone.AheadAt(seconds)
+	if (zone.Ahead(seconds-before) == before) == (zone.Ahead(seconds-after) == after) {
+		ahead = max(ahead, before, after)
+	}
+	return wall - ahead*microsPerSecond
 }
 
 // wallClock returns what the clocks of t's zone show, in microseconds.
