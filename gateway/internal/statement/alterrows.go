@@ -20,6 +20,9 @@ func prepareRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked 
 	case bind.ByValidation:
 		return 0, validateRows(ctx, e, plan, locked)
 	case bind.ByRewrite:
+		if err := runValidations(ctx, e, plan, locked); err != nil {
+			return 0, err
+		}
 		target, err := e.ddl.CreateTable(ctx, plan.Copy(locked), true)
 		if err != nil {
 			return 0, err
@@ -34,6 +37,16 @@ func prepareRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked 
 
 // validateRows fails if a stored row violates a new constraint.
 func validateRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) error {
+	if err := runValidations(ctx, e, plan, locked); err != nil {
+		return err
+	}
+	if err := findDuplicates(ctx, e, plan, locked); err != nil {
+		return err
+	}
+	return findOrphans(ctx, e, plan, plan, locked)
+}
+
+func runValidations(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) error {
 	validations, err := plan.Validations(ctx, locked)
 	if err != nil {
 		return err
@@ -52,10 +65,7 @@ func validateRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked
 			return cmp.Or(err, v.Failure)
 		}
 	}
-	if err := findDuplicates(ctx, e, plan, locked); err != nil {
-		return err
-	}
-	return findOrphans(ctx, e, plan, plan, locked)
+	return nil
 }
 
 // rewriteRows fills the copy of a locked table.

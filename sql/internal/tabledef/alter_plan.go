@@ -50,6 +50,7 @@ type AlterPlan struct {
 	values    map[int]planner.Expr // of new and converted columns by id, over the old columns
 	notNull   []int                // ids of the columns to validate
 	checks    []string             // names of the constraints to validate
+	aging     *aging               // of the ttl's converted column, or nil
 }
 
 // Validation is a query that must have no rows.
@@ -57,6 +58,14 @@ type Validation struct {
 	Query planner.Node
 	// Failure is the statement's error if there is a row.
 	Failure error
+}
+
+func validation(rows planner.Node, violation planner.Expr, failure *sqlstate.Error) Validation {
+	found := &planner.Project{
+		Input: &planner.Filter{Input: rows, Predicate: violation},
+		Exprs: []planner.Expr{&planner.Literal{Value: true, DataType: catalog.Boolean}}, Names: []string{"found"},
+	}
+	return Validation{&planner.Limit{Input: found, Limit: 1}, failure}
 }
 
 // alterer builds an AlterPlan. Its table is the new definition.
@@ -68,6 +77,8 @@ type alterer struct {
 	later []func() error
 	// last are those that run once all keys are there.
 	last []func() error
+	// namesTTLZone says that the statement sets ttl_time_zone, or resets the ttl.
+	namesTTLZone bool
 }
 
 // Plan applies actions to a copy of a table's description.
@@ -189,19 +200,23 @@ func (p *AlterPlan) Rows(ctx context.Context, locked, target *catalog.Table) (_ 
 }
 
 // Validations returns the queries for rows of the locked table that violate a new
-// constraint.
+// constraint. A rewrite checks those as it copies, and so has only the query for rows that would expire earlier.
 func (p *AlterPlan) Validations(ctx context.Context, locked *catalog.Table) (list []Validation, err error) {
+	if p.Method == ByRewrite {
+		if p.aging == nil {
+			return nil, nil
+		}
+		_, projection := querybind.TableRelation(locked, -1)
+		pairs := &planner.Project{Input: &planner.Scan{Table: locked, Alias: locked.Name, Projection: projection}, Exprs: p.aging.values, Names: []string{"old", "new"}}
+		return []Validation{validation(pairs, p.aging.older, p.aging.failure)}, nil
+	}
 	t := p.Table
 	rows, err := p.Rows(ctx, locked, t)
 	if err != nil {
 		return nil, err
 	}
 	refuse := func(violation planner.Expr, failure *sqlstate.Error) {
-		found := &planner.Project{
-			Input: &planner.Filter{Input: rows, Predicate: violation},
-			Exprs: []planner.Expr{&planner.Literal{Value: true, DataType: catalog.Boolean}}, Names: []string{"found"},
-		}
-		list = append(list, Validation{&planner.Limit{Input: found, Limit: 1}, failure})
+		list = append(list, validation(rows, violation, failure))
 	}
 	for at, c := range t.Columns {
 		if !c.Nullable && slices.Contains(p.notNull, c.ID) {

@@ -175,6 +175,7 @@ func (c *creation) onlyTimeColumn(location int32) (id int, err error) {
 
 // alterTTL applies a SET or RESET of the ttl. A SET waits until the statement's columns are there.
 func (a *alterer) alterTTL(given *ttlOptions) {
+	a.namesTTLZone = a.namesTTLZone || given == nil || (*given)[catalog.TTLZoneOption] != nil
 	a.later = append(a.later, func() error {
 		if given == nil {
 			a.table.TTL = nil
@@ -198,6 +199,9 @@ func (a *alterer) finishTTL() error {
 			return a.columnError(sqlstate.DatatypeMismatch, t.Columns[at].Name, "must stay a timestamp or a date because the table's ttl reads it").
 				WithHint("Use RESET (ttl) first.")
 		}
+	}
+	if err := a.keepAges(); err != nil {
+		return err
 	}
 	if t.TTL != a.old.TTL {
 		a.needs(ByDefinition) // The column's id belongs to this version of the table.

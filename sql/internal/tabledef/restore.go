@@ -338,7 +338,17 @@ func (p *restorer) ttl(today, former origin) {
 		at := today.at(ttl.Column)
 		same := p.SameIDs && p.Past.ColumnByID(ttl.Column) == at || former.TTL != nil && former.at(former.TTL.Column) == at
 		if at >= 0 && same && catalog.CanExpireBy(p.table.Columns[at].Type) {
+			zone := ttl.Zone
+			switch {
+			case !isLocalTime(p.table.Columns[at].Type):
+			case former.TTL != nil:
+				zone = westernZone(zone, former.TTL.Zone)
+			case !isLocalTime(p.Now.Columns[p.Now.ColumnByID(ttl.Column)].Type): // The zone of the restored values is unknown.
+				p.plan.Actions = append(p.plan.Actions, AlterAction{Kind: SetTTL})
+				return
+			}
 			p.table.TTL = new(*ttl)
+			p.table.TTL.Zone = zone
 			p.table.TTL.Column = p.table.Columns[at].ID
 			p.notef("it has a ttl, so restored rows can expire again")
 		}
