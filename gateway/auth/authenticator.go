@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"log/slog"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -33,6 +34,16 @@ type Identity struct {
 	Roles []string
 	// Superuser may administer the cluster and see and end what others do.
 	Superuser bool
+	// UserID tells the user from a dropped one of the same name. It is 0 if the cluster does not store the user.
+	UserID uint64
+}
+
+// Account returns a key that only the identities of one user share.
+func (id Identity) Account() string {
+	if id.UserID == 0 {
+		return id.User
+	}
+	return id.User + "\x00" + strconv.FormatUint(id.UserID, 10)
 }
 
 // Directory is where an Authenticator finds users and keys.
@@ -127,7 +138,7 @@ func New(cfg Config) (*Authenticator, error) {
 
 // identityOf is what a user is to the gateway.
 func identityOf(u consensus.User) Identity {
-	id := Identity{User: u.Name, Superuser: u.Superuser}
+	id := Identity{User: u.Name, UserID: u.ID, Superuser: u.Superuser}
 	if u.Superuser {
 		id.Roles = []string{flightproto.RoleSuperuser}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/gateway/auth"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster/clustertest"
 	"skein/gateway/internal/gatewaytest"
@@ -19,7 +20,7 @@ import (
 func TestPlansWithinPlansDoNotWait(t *testing.T) {
 	l := admission.NewLedger(admission.Limits{Fragments: 4, Bytes: 100, QueryFragments: 4, Queue: 8, Wait: time.Minute})
 	c := New(t.Context(), Config{Ledger: l})
-	ctx, end, err := NewRegistry(4).Start(t.Context(), "q", "ann", "UPDATE", &session.Settings{})
+	ctx, end, err := NewRegistry(4).Start(t.Context(), "q", auth.Identity{User: "ann"}, "UPDATE", &session.Settings{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ const historySize = 500
 // EndedStatement is an entry of the History.
 type EndedStatement struct {
 	ID, User, Kind string
+	UserID         uint64 // see auth.Identity
 	Text           string
 	Prepared       string // the PREPARE that an EXECUTE in Text names, or ""
 	Started        time.Time
@@ -45,5 +46,5 @@ func (h *History) List(who auth.Identity) []EndedStatement {
 	defer h.mu.Unlock()
 	next := h.added % historySize
 	all := slices.Concat(h.ring[next:min(h.added, historySize)], h.ring[:next])
-	return slices.DeleteFunc(all, func(s EndedStatement) bool { return !who.Superuser && s.User != who.User })
+	return slices.DeleteFunc(all, func(s EndedStatement) bool { return !who.Superuser && (s.User != who.User || s.UserID != who.UserID) })
 }

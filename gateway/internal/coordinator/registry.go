@@ -30,7 +30,8 @@ type RunningStatement struct {
 	ID   string
 	text string
 	// User is the user who runs it.
-	User string
+	User    string
+	account string // see auth.Identity.Account
 	// Started is when it began.
 	Started time.Time
 	// settings are those of its session when it began.
@@ -70,7 +71,7 @@ func NewRegistry(limit int) *Registry {
 // Start registers a statement and returns its context. The caller calls the
 // returned function when the statement ends. Beyond the limit, Start fails with
 // SQLSTATE 53400.
-func (q *Registry) Start(ctx context.Context, id, user, text string, settings *session.Settings) (context.Context, func(), error) {
+func (q *Registry) Start(ctx context.Context, id string, who auth.Identity, text string, settings *session.Settings) (context.Context, func(), error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.running) >= q.limit {
@@ -81,7 +82,7 @@ func (q *Registry) Start(ctx context.Context, id, user, text string, settings *s
 		return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "query %s is already running", id)
 	}
 	ctx, cancel, release := statementContext(ctx, settings)
-	r := &RunningStatement{ID: id, User: user, text: text, settings: settings, Started: time.Now(), cancel: cancel, admitted: new(atomic.Int32), runs: new(atomic.Pointer[run])}
+	r := &RunningStatement{ID: id, User: who.User, account: who.Account(), text: text, settings: settings, Started: time.Now(), cancel: cancel, admitted: new(atomic.Int32), runs: new(atomic.Pointer[run])}
 	q.running[id] = r
 	return context.WithValue(ctx, runningKey{}, r), func() {
 		release()
@@ -112,7 +113,7 @@ func statementContext(parent context.Context, settings *session.Settings) (ctx c
 // TextFor returns the SQL text if who is the statement's user or a superuser, and
 // a placeholder otherwise.
 func (r *RunningStatement) TextFor(who auth.Identity) string {
-	if who.Superuser || r.User == who.User {
+	if who.Superuser || r.account == who.Account() {
 		return r.text
 	}
 	return "<insufficient privilege>"
@@ -135,7 +136,7 @@ func (q *Registry) CancelAs(who auth.Identity, id string) (bool, error) {
 	q.mu.Lock()
 	r, ok := q.running[id]
 	q.mu.Unlock()
-	if ok && !who.Superuser && r.User != who.User {
+	if ok && !who.Superuser && r.account != who.Account() {
 		return false, sqlstate.New(sqlstate.InsufficientPrivilege, "statement %s is another user's", id).
 			WithHint("Its user may cancel it, and a superuser.")
 	}
@@ -176,11 +177,11 @@ func (q *Registry) Planning(ctx context.Context, id, text string, settings *sess
 	started, listed := time.Now(), make(chan struct{})
 	timer := time.AfterFunc(listPlanningAfter, func() {
 		defer close(listed)
-		user := identify(ctx).User
+		who := identify(ctx)
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.running[id] = &RunningStatement{
-			ID: id, User: user, text: text, settings: settings, Started: started, cancel: cancel,
+			ID: id, User: who.User, account: who.Account(), text: text, settings: settings, Started: started, cancel: cancel,
 			admitted: new(atomic.Int32), runs: new(atomic.Pointer[run]),
 		}
 	})

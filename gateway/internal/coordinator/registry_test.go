@@ -14,22 +14,25 @@ import (
 
 func TestQueriesCancelTimeoutAndLimit(t *testing.T) {
 	q := NewRegistry(2)
-	ctx, end, err := q.Start(context.Background(), "a", "ann", "SELECT 1", &session.Settings{})
+	ctx, end, err := q.Start(context.Background(), "a", auth.Identity{User: "ann"}, "SELECT 1", &session.Settings{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := q.Start(context.Background(), "a", "ann", "SELECT 1", &session.Settings{}); sqlstate.CodeOf(err) != sqlstate.ObjectInUse {
+	if _, _, err := q.Start(context.Background(), "a", auth.Identity{User: "ann"}, "SELECT 1", &session.Settings{}); sqlstate.CodeOf(err) != sqlstate.ObjectInUse {
 		t.Fatalf("same id twice: %v", err)
 	}
-	timed, endTimed, err := q.Start(context.Background(), "b", "bob", "SELECT 2", &session.Settings{Timeout: time.Millisecond})
+	timed, endTimed, err := q.Start(context.Background(), "b", auth.Identity{User: "bob"}, "SELECT 2", &session.Settings{Timeout: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := q.Start(context.Background(), "c", "ann", "SELECT 3", &session.Settings{}); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
+	if _, _, err := q.Start(context.Background(), "c", auth.Identity{User: "ann"}, "SELECT 3", &session.Settings{}); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
 		t.Fatalf("beyond the limit: %v", err)
 	}
 	bob, super := auth.Identity{User: "bob"}, auth.Identity{User: "carl", Superuser: true}
 	for _, r := range q.List() {
+		if namesake := (auth.Identity{User: r.User, UserID: 7}); r.TextFor(namesake) == r.text {
+			t.Errorf("a later user of the same name sees statement %s", r.ID)
+		}
 		if own := r.User == "bob"; (r.TextFor(bob) == r.text) != own || r.TextFor(super) != r.text {
 			t.Errorf("of statement %s bob sees %q, a superuser %q", r.ID, r.TextFor(bob), r.TextFor(super))
 		}

@@ -96,8 +96,11 @@ func (r *Recorder) Record(s coordinator.EndedStatement) {
 	var tokens [48]token
 	of := shapeOf(tokens[:0], expanded(s.Text, s.Prepared))
 	s.Text, s.Prepared = clipWithoutSecrets(s.Text), ""
-	user, _ := r.Cluster.Current().Meta.User(s.User)
-	key := totalKey{s.User, user.ID, of.fingerprint()}
+	if s.UserID == 0 { // Config.Identify need not know it.
+		user, _ := r.Cluster.Current().Meta.User(s.User)
+		s.UserID = user.ID
+	}
+	key := totalKey{s.User, s.UserID, of.fingerprint()}
 
 	r.mu.Lock()
 	wasCrowded := r.buffer.crowded()

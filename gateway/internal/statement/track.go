@@ -118,7 +118,7 @@ func (e *Executor) inSession(ctx context.Context, in *session.Session, how track
 	if in != nil {
 		defer e.sessions.Begin(in)()
 	}
-	ctx, end, err := e.queries.Start(ctx, id, e.cluster.Caller(ctx).User, text, settings)
+	ctx, end, err := e.queries.Start(ctx, id, e.cluster.Caller(ctx), text, settings)
 	if err != nil {
 		return err
 	}
@@ -166,8 +166,7 @@ func (e *Executor) ended(ctx context.Context, monitoring bool, s coordinator.End
 		s.Code, s.Error = sqlstate.CodeOf(err), clipped(err.Error(), loggedText)
 	}
 	if err != nil || !monitoring {
-		s.User = e.cluster.Caller(ctx).User
-		e.remember(s)
+		e.remember(ctx, s)
 	}
 	kind, took, code := s.Kind, s.Took, s.Code
 	if !monitoring {
@@ -193,8 +192,10 @@ func (e *Executor) ended(ctx context.Context, monitoring bool, s coordinator.End
 	e.log.LogAttrs(ctx, level, message, attrs...)
 }
 
-// remember adds a statement to the stored history and to this gateway's recent statements.
-func (e *Executor) remember(s coordinator.EndedStatement) {
+// remember adds a statement of the caller to the stored history and to this gateway's recent statements.
+func (e *Executor) remember(ctx context.Context, s coordinator.EndedStatement) {
+	who := e.cluster.Caller(ctx)
+	s.User, s.UserID = who.User, who.UserID
 	e.history.Record(s)
 	s.Text, s.Prepared = clipped(s.Text, historyText), ""
 	e.queries.History.Add(s)
@@ -222,8 +223,8 @@ func (e *Executor) LogFault(ctx context.Context, err error) {
 		if id == "" {
 			id = cluster.NewID()
 			e.metrics.Activity.Add(time.Now(), time.Since(f.Began), true)
-			e.remember(coordinator.EndedStatement{
-				ID: id, User: user, Kind: "refused", Text: f.Text,
+			e.remember(ctx, coordinator.EndedStatement{
+				ID: id, Kind: "refused", Text: f.Text,
 				Started: f.Began, Took: time.Since(f.Began), Code: code, Error: clipped(f.Recorded(), loggedText),
 			})
 		}
