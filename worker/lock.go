@@ -25,6 +25,10 @@ const (
 	lockLease = 8 * time.Second
 	// lockWait is how long one request waits. The gateway then asks the current leader again.
 	lockWait = 2 * time.Second
+	// writersWait is how long one request waits for the writers of a tablet that it has closed.
+	writersWait = 250 * time.Millisecond
+	// closedFor is how long a tablet stays closed after the last such request.
+	closedFor = 2 * time.Second
 	// stagedWait is how long a replica may take to apply a transaction's uncommitted rows.
 	stagedWait = 5 * time.Second
 	// fewRows is up to what size an insert waits for the locked rows that have its keys.
@@ -77,11 +81,15 @@ func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.L
 	if err := s.auth.authorize(ctx, request.GetTransactionId(), request.GetAuthorization()); err != nil {
 		return nil, err
 	}
-	if _, err := s.writable(ctx, &pb.WriteHeader{TableId: request.GetTableId(), TabletId: id, MetadataVersion: request.GetMetadataVersion()}); err != nil {
+	table, err := s.writable(ctx, &pb.WriteHeader{TableId: request.GetTableId(), TabletId: id, MetadataVersion: request.GetMetadataVersion()})
+	if err != nil {
 		return nil, err
 	}
 	if leader, _ := s.node.Leader(catalog.TabletID(id)); request.GetLeaderOnly() && leader != s.node.ID() {
 		return &pb.LockResponse{Outcome: pb.LockResponse_NOT_LEADER}, nil
+	}
+	if response, err := s.admitWriter(ctx, request, table); response != nil || err != nil {
+		return response, err
 	}
 	rows, err := flightproto.DecodeRowSet(request.GetRows())
 	if err != nil {
@@ -104,6 +112,34 @@ func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.L
 	}
 	response.Clock = s.node.Clock().Now()
 	return response, err
+}
+
+// admitWriter serves the part of a request that concerns the whole table. It returns no response
+// if the request may go on to its rows and keys.
+func (s *writeService) admitWriter(ctx context.Context, request *pb.LockRequest, table *catalog.Table) (*pb.LockResponse, error) {
+	id, owner := catalog.TabletID(request.GetUncommitted().GetTabletId()), request.GetTransactionId()
+	mode, join := request.GetMode(), request.GetJoin()
+	switch {
+	case table.Lock != nil && table.Lock.Holder == owner:
+		s.locks.Evict(id, owner)
+	case mode != pb.LockRequest_CLOSE && mode != pb.LockRequest_REOPEN && join == pb.LockRequest_NONE:
+	case table.Version > request.GetMetadataVersion():
+		return nil, staleTable(table, request.GetMetadataVersion())
+	case mode == pb.LockRequest_REOPEN:
+		s.locks.Close(id, table.Version, 0)
+		return &pb.LockResponse{Outcome: pb.LockResponse_GRANTED}, nil
+	case mode == pb.LockRequest_CLOSE:
+		s.locks.Close(id, table.Version, closedFor)
+		ctx, cancel := context.WithTimeout(ctx, writersWait)
+		defer cancel()
+		if !s.locks.Acquire(ctx, &locktable.Request{Owner: owner, Tablet: id, Transient: true, Writers: true}) {
+			return &pb.LockResponse{Outcome: pb.LockResponse_BUSY}, nil
+		}
+		return &pb.LockResponse{Outcome: pb.LockResponse_GRANTED}, nil
+	case !s.locks.Join(id, owner, table.Version, join == pb.LockRequest_ANYWAY):
+		return &pb.LockResponse{Outcome: pb.LockResponse_CLOSED}, nil
+	}
+	return nil, nil
 }
 
 // acquire reports whether a request is granted in the time that its mode allows. It notes a wait
@@ -249,8 +285,13 @@ func (w *write) lockRows(ids []uint64) error {
 	return nil
 }
 
+// lockRequest returns an empty request. The write of a draft has the table's write lock, and first evicts the other writers.
 func (w *write) lockRequest() *locktable.Request {
-	return &locktable.Request{Owner: flightproto.ParentTransaction(w.header.GetTransactionId()), Tablet: w.tablet}
+	owner := flightproto.ParentTransaction(w.header.GetTransactionId())
+	if w.table.Draft {
+		w.service.locks.Evict(w.tablet, owner)
+	}
+	return &locktable.Request{Owner: owner, Tablet: w.tablet}
 }
 
 // passLockedKeys returns when no other transaction has locked a key of the rows, or the row that

@@ -212,6 +212,8 @@ const (
 	LockRequest_NO_WAIT LockRequest_Mode = 1 // answers BUSY at once
 	LockRequest_CHECK   LockRequest_Mode = 2 // takes no locks
 	LockRequest_SKIP    LockRequest_Mode = 3 // locks the rows that are neither busy nor changed, and no keys
+	LockRequest_CLOSE   LockRequest_Mode = 4 // keeps new writers out for a moment; answers BUSY while other writers remain
+	LockRequest_REOPEN  LockRequest_Mode = 5 // ends CLOSE
 )
 
 // Enum value maps for LockRequest_Mode.
@@ -221,12 +223,16 @@ var (
 		1: "NO_WAIT",
 		2: "CHECK",
 		3: "SKIP",
+		4: "CLOSE",
+		5: "REOPEN",
 	}
 	LockRequest_Mode_value = map[string]int32{
 		"WAIT":    0,
 		"NO_WAIT": 1,
 		"CHECK":   2,
 		"SKIP":    3,
+		"CLOSE":   4,
+		"REOPEN":  5,
 	}
 )
 
@@ -257,6 +263,56 @@ func (LockRequest_Mode) EnumDescriptor() ([]byte, []int) {
 	return file_skein_proto_rawDescGZIP(), []int{79, 0}
 }
 
+// Join makes the transaction one of the table's writers, for which CLOSE waits.
+type LockRequest_Join int32
+
+const (
+	LockRequest_NONE    LockRequest_Join = 0
+	LockRequest_IF_OPEN LockRequest_Join = 1 // answers CLOSED after a CLOSE
+	LockRequest_ANYWAY  LockRequest_Join = 2
+)
+
+// Enum value maps for LockRequest_Join.
+var (
+	LockRequest_Join_name = map[int32]string{
+		0: "NONE",
+		1: "IF_OPEN",
+		2: "ANYWAY",
+	}
+	LockRequest_Join_value = map[string]int32{
+		"NONE":    0,
+		"IF_OPEN": 1,
+		"ANYWAY":  2,
+	}
+)
+
+func (x LockRequest_Join) Enum() *LockRequest_Join {
+	p := new(LockRequest_Join)
+	*p = x
+	return p
+}
+
+func (x LockRequest_Join) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (LockRequest_Join) Descriptor() protoreflect.EnumDescriptor {
+	return file_skein_proto_enumTypes[4].Descriptor()
+}
+
+func (LockRequest_Join) Type() protoreflect.EnumType {
+	return &file_skein_proto_enumTypes[4]
+}
+
+func (x LockRequest_Join) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use LockRequest_Join.Descriptor instead.
+func (LockRequest_Join) EnumDescriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{79, 1}
+}
+
 type LockResponse_Outcome int32
 
 const (
@@ -267,6 +323,7 @@ const (
 	LockResponse_KEY_EXISTS          LockResponse_Outcome = 4 // the key is in the snapshot
 	LockResponse_KEY_TAKEN           LockResponse_Outcome = 5 // the key was inserted after the snapshot
 	LockResponse_NOT_LEADER          LockResponse_Outcome = 6 // the request was for the leader only
+	LockResponse_CLOSED              LockResponse_Outcome = 7 // the table is about to be altered, and nothing is locked
 )
 
 // Enum value maps for LockResponse_Outcome.
@@ -279,6 +336,7 @@ var (
 		4: "KEY_EXISTS",
 		5: "KEY_TAKEN",
 		6: "NOT_LEADER",
+		7: "CLOSED",
 	}
 	LockResponse_Outcome_value = map[string]int32{
 		"OUTCOME_UNSPECIFIED": 0,
@@ -288,6 +346,7 @@ var (
 		"KEY_EXISTS":          4,
 		"KEY_TAKEN":           5,
 		"NOT_LEADER":          6,
+		"CLOSED":              7,
 	}
 )
 
@@ -302,11 +361,11 @@ func (x LockResponse_Outcome) String() string {
 }
 
 func (LockResponse_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_skein_proto_enumTypes[4].Descriptor()
+	return file_skein_proto_enumTypes[5].Descriptor()
 }
 
 func (LockResponse_Outcome) Type() protoreflect.EnumType {
-	return &file_skein_proto_enumTypes[4]
+	return &file_skein_proto_enumTypes[5]
 }
 
 func (x LockResponse_Outcome) Number() protoreflect.EnumNumber {
@@ -6572,6 +6631,7 @@ type LockRequest struct {
 	SharedKeys      [][]byte               `protobuf:"bytes,12,rep,name=shared_keys,json=sharedKeys,proto3" json:"shared_keys,omitempty"`  // conflict only with the keys of other requests
 	SharedRows      bool                   `protobuf:"varint,13,opt,name=shared_rows,json=sharedRows,proto3" json:"shared_rows,omitempty"` // rows conflict only with those that are not shared
 	Candidates      []byte                 `protobuf:"bytes,14,opt,name=candidates,proto3" json:"candidates,omitempty"`                    // with SKIP: further rows to report on, which are not locked
+	Join            LockRequest_Join       `protobuf:"varint,15,opt,name=join,proto3,enum=skein.v1.LockRequest_Join" json:"join,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6702,6 +6762,13 @@ func (x *LockRequest) GetCandidates() []byte {
 		return x.Candidates
 	}
 	return nil
+}
+
+func (x *LockRequest) GetJoin() LockRequest_Join {
+	if x != nil {
+		return x.Join
+	}
+	return LockRequest_NONE
 }
 
 type LockResponse struct {
@@ -7502,7 +7569,7 @@ const file_skein_proto_rawDesc = "" +
 	"\adeleted\x18\x03 \x01(\fR\adeleted\x12\x1a\n" +
 	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\x12\x1a\n" +
 	"\bprepared\x18\x05 \x01(\tR\bprepared\x12\x18\n" +
-	"\acertain\x18\x06 \x01(\bR\acertain\"\xa7\x04\n" +
+	"\acertain\x18\x06 \x01(\bR\acertain\"\x99\x05\n" +
 	"\vLockRequest\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x19\n" +
@@ -7523,19 +7590,28 @@ const file_skein_proto_rawDesc = "" +
 	"sharedRows\x12\x1e\n" +
 	"\n" +
 	"candidates\x18\x0e \x01(\fR\n" +
-	"candidates\"2\n" +
+	"candidates\x12.\n" +
+	"\x04join\x18\x0f \x01(\x0e2\x1a.skein.v1.LockRequest.JoinR\x04join\"I\n" +
 	"\x04Mode\x12\b\n" +
 	"\x04WAIT\x10\x00\x12\v\n" +
 	"\aNO_WAIT\x10\x01\x12\t\n" +
 	"\x05CHECK\x10\x02\x12\b\n" +
-	"\x04SKIP\x10\x03\"\xb7\x02\n" +
+	"\x04SKIP\x10\x03\x12\t\n" +
+	"\x05CLOSE\x10\x04\x12\n" +
+	"\n" +
+	"\x06REOPEN\x10\x05\")\n" +
+	"\x04Join\x12\b\n" +
+	"\x04NONE\x10\x00\x12\v\n" +
+	"\aIF_OPEN\x10\x01\x12\n" +
+	"\n" +
+	"\x06ANYWAY\x10\x02\"\xc4\x02\n" +
 	"\fLockResponse\x128\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1e.skein.v1.LockResponse.OutcomeR\aoutcome\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
 	"\x05clock\x18\x03 \x01(\x04R\x05clock\x12\x1c\n" +
 	"\tcontended\x18\x04 \x01(\bR\tcontended\x12\x12\n" +
 	"\x04busy\x18\x05 \x01(\fR\x04busy\x12\x18\n" +
-	"\achanged\x18\x06 \x01(\fR\achanged\"y\n" +
+	"\achanged\x18\x06 \x01(\fR\achanged\"\x85\x01\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aGRANTED\x10\x01\x12\b\n" +
@@ -7545,7 +7621,9 @@ const file_skein_proto_rawDesc = "" +
 	"KEY_EXISTS\x10\x04\x12\r\n" +
 	"\tKEY_TAKEN\x10\x05\x12\x0e\n" +
 	"\n" +
-	"NOT_LEADER\x10\x06\"\xd3\x01\n" +
+	"NOT_LEADER\x10\x06\x12\n" +
+	"\n" +
+	"\x06CLOSED\x10\a\"\xd3\x01\n" +
 	"\vKeepRequest\x12$\n" +
 	"\rauthorization\x18\x01 \x01(\fR\rauthorization\x12\x12\n" +
 	"\x04open\x18\x02 \x03(\tR\x04open\x12'\n" +
@@ -7571,214 +7649,216 @@ func file_skein_proto_rawDescGZIP() []byte {
 	return file_skein_proto_rawDescData
 }
 
-var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
 var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 84)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),   // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),     // 1: skein.v1.TransactRequest.Step
 	(TransactResponse_Outcome)(0), // 2: skein.v1.TransactResponse.Outcome
 	(LockRequest_Mode)(0),         // 3: skein.v1.LockRequest.Mode
-	(LockResponse_Outcome)(0),     // 4: skein.v1.LockResponse.Outcome
-	(*Type)(nil),                  // 5: skein.v1.Type
-	(*Field)(nil),                 // 6: skein.v1.Field
-	(*Schema)(nil),                // 7: skein.v1.Schema
-	(*Expr)(nil),                  // 8: skein.v1.Expr
-	(*Param)(nil),                 // 9: skein.v1.Param
-	(*Column)(nil),                // 10: skein.v1.Column
-	(*Literal)(nil),               // 11: skein.v1.Literal
-	(*Decimal)(nil),               // 12: skein.v1.Decimal
-	(*Interval)(nil),              // 13: skein.v1.Interval
-	(*Call)(nil),                  // 14: skein.v1.Call
-	(*Cast)(nil),                  // 15: skein.v1.Cast
-	(*Case)(nil),                  // 16: skein.v1.Case
-	(*When)(nil),                  // 17: skein.v1.When
-	(*InList)(nil),                // 18: skein.v1.InList
-	(*AggCall)(nil),               // 19: skein.v1.AggCall
-	(*WindowCall)(nil),            // 20: skein.v1.WindowCall
-	(*WindowFrame)(nil),           // 21: skein.v1.WindowFrame
-	(*FrameBound)(nil),            // 22: skein.v1.FrameBound
-	(*SortKey)(nil),               // 23: skein.v1.SortKey
-	(*JoinKey)(nil),               // 24: skein.v1.JoinKey
-	(*Operator)(nil),              // 25: skein.v1.Operator
-	(*FileScan)(nil),              // 26: skein.v1.FileScan
-	(*File)(nil),                  // 27: skein.v1.File
-	(*FilePart)(nil),              // 28: skein.v1.FilePart
-	(*TabletWrite)(nil),           // 29: skein.v1.TabletWrite
-	(*FileWrite)(nil),             // 30: skein.v1.FileWrite
-	(*UnnestOp)(nil),              // 31: skein.v1.UnnestOp
-	(*TabletScan)(nil),            // 32: skein.v1.TabletScan
-	(*ValuesSource)(nil),          // 33: skein.v1.ValuesSource
-	(*Row)(nil),                   // 34: skein.v1.Row
-	(*ExchangeSource)(nil),        // 35: skein.v1.ExchangeSource
-	(*ExchangeSink)(nil),          // 36: skein.v1.ExchangeSink
-	(*FilterOp)(nil),              // 37: skein.v1.FilterOp
-	(*ProjectOp)(nil),             // 38: skein.v1.ProjectOp
-	(*Aggregate)(nil),             // 39: skein.v1.Aggregate
-	(*HashJoin)(nil),              // 40: skein.v1.HashJoin
-	(*WindowOp)(nil),              // 41: skein.v1.WindowOp
-	(*UnionAll)(nil),              // 42: skein.v1.UnionAll
-	(*MergeSort)(nil),             // 43: skein.v1.MergeSort
-	(*TopK)(nil),                  // 44: skein.v1.TopK
-	(*LimitOp)(nil),               // 45: skein.v1.LimitOp
-	(*Exchange)(nil),              // 46: skein.v1.Exchange
-	(*Fragment)(nil),              // 47: skein.v1.Fragment
-	(*Claims)(nil),                // 48: skein.v1.Claims
-	(*Coverage)(nil),              // 49: skein.v1.Coverage
-	(*StartRequest)(nil),          // 50: skein.v1.StartRequest
-	(*Program)(nil),               // 51: skein.v1.Program
-	(*StartResponse)(nil),         // 52: skein.v1.StartResponse
-	(*Ticket)(nil),                // 53: skein.v1.Ticket
-	(*PullEnd)(nil),               // 54: skein.v1.PullEnd
-	(*CancelRequest)(nil),         // 55: skein.v1.CancelRequest
-	(*CancelResponse)(nil),        // 56: skein.v1.CancelResponse
-	(*Unseen)(nil),                // 57: skein.v1.Unseen
-	(*RefillRequest)(nil),         // 58: skein.v1.RefillRequest
-	(*RefillResponse)(nil),        // 59: skein.v1.RefillResponse
-	(*KeysRequest)(nil),           // 60: skein.v1.KeysRequest
-	(*KeysResponse)(nil),          // 61: skein.v1.KeysResponse
-	(*KeySet)(nil),                // 62: skein.v1.KeySet
-	(*RenewRequest)(nil),          // 63: skein.v1.RenewRequest
-	(*RenewResponse)(nil),         // 64: skein.v1.RenewResponse
-	(*ReportRequest)(nil),         // 65: skein.v1.ReportRequest
-	(*ReportResponse)(nil),        // 66: skein.v1.ReportResponse
-	(*ScanProgress)(nil),          // 67: skein.v1.ScanProgress
-	(*Delivery)(nil),              // 68: skein.v1.Delivery
-	(*FragmentReport)(nil),        // 69: skein.v1.FragmentReport
-	(*OperatorReport)(nil),        // 70: skein.v1.OperatorReport
-	(*ScanReport)(nil),            // 71: skein.v1.ScanReport
-	(*WriteHeader)(nil),           // 72: skein.v1.WriteHeader
-	(*WriteEnd)(nil),              // 73: skein.v1.WriteEnd
-	(*WriteResult)(nil),           // 74: skein.v1.WriteResult
-	(*Changes)(nil),               // 75: skein.v1.Changes
-	(*TransactRequest)(nil),       // 76: skein.v1.TransactRequest
-	(*TransactResponse)(nil),      // 77: skein.v1.TransactResponse
-	(*MetaRequest)(nil),           // 78: skein.v1.MetaRequest
-	(*MetaResponse)(nil),          // 79: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),           // 80: skein.v1.ErrorDetail
-	(*Frame)(nil),                 // 81: skein.v1.Frame
-	(*Subtransaction)(nil),        // 82: skein.v1.Subtransaction
-	(*Uncommitted)(nil),           // 83: skein.v1.Uncommitted
-	(*LockRequest)(nil),           // 84: skein.v1.LockRequest
-	(*LockResponse)(nil),          // 85: skein.v1.LockResponse
-	(*KeepRequest)(nil),           // 86: skein.v1.KeepRequest
-	(*KeepResponse)(nil),          // 87: skein.v1.KeepResponse
-	(*KeepResponse_Wait)(nil),     // 88: skein.v1.KeepResponse.Wait
+	(LockRequest_Join)(0),         // 4: skein.v1.LockRequest.Join
+	(LockResponse_Outcome)(0),     // 5: skein.v1.LockResponse.Outcome
+	(*Type)(nil),                  // 6: skein.v1.Type
+	(*Field)(nil),                 // 7: skein.v1.Field
+	(*Schema)(nil),                // 8: skein.v1.Schema
+	(*Expr)(nil),                  // 9: skein.v1.Expr
+	(*Param)(nil),                 // 10: skein.v1.Param
+	(*Column)(nil),                // 11: skein.v1.Column
+	(*Literal)(nil),               // 12: skein.v1.Literal
+	(*Decimal)(nil),               // 13: skein.v1.Decimal
+	(*Interval)(nil),              // 14: skein.v1.Interval
+	(*Call)(nil),                  // 15: skein.v1.Call
+	(*Cast)(nil),                  // 16: skein.v1.Cast
+	(*Case)(nil),                  // 17: skein.v1.Case
+	(*When)(nil),                  // 18: skein.v1.When
+	(*InList)(nil),                // 19: skein.v1.InList
+	(*AggCall)(nil),               // 20: skein.v1.AggCall
+	(*WindowCall)(nil),            // 21: skein.v1.WindowCall
+	(*WindowFrame)(nil),           // 22: skein.v1.WindowFrame
+	(*FrameBound)(nil),            // 23: skein.v1.FrameBound
+	(*SortKey)(nil),               // 24: skein.v1.SortKey
+	(*JoinKey)(nil),               // 25: skein.v1.JoinKey
+	(*Operator)(nil),              // 26: skein.v1.Operator
+	(*FileScan)(nil),              // 27: skein.v1.FileScan
+	(*File)(nil),                  // 28: skein.v1.File
+	(*FilePart)(nil),              // 29: skein.v1.FilePart
+	(*TabletWrite)(nil),           // 30: skein.v1.TabletWrite
+	(*FileWrite)(nil),             // 31: skein.v1.FileWrite
+	(*UnnestOp)(nil),              // 32: skein.v1.UnnestOp
+	(*TabletScan)(nil),            // 33: skein.v1.TabletScan
+	(*ValuesSource)(nil),          // 34: skein.v1.ValuesSource
+	(*Row)(nil),                   // 35: skein.v1.Row
+	(*ExchangeSource)(nil),        // 36: skein.v1.ExchangeSource
+	(*ExchangeSink)(nil),          // 37: skein.v1.ExchangeSink
+	(*FilterOp)(nil),              // 38: skein.v1.FilterOp
+	(*ProjectOp)(nil),             // 39: skein.v1.ProjectOp
+	(*Aggregate)(nil),             // 40: skein.v1.Aggregate
+	(*HashJoin)(nil),              // 41: skein.v1.HashJoin
+	(*WindowOp)(nil),              // 42: skein.v1.WindowOp
+	(*UnionAll)(nil),              // 43: skein.v1.UnionAll
+	(*MergeSort)(nil),             // 44: skein.v1.MergeSort
+	(*TopK)(nil),                  // 45: skein.v1.TopK
+	(*LimitOp)(nil),               // 46: skein.v1.LimitOp
+	(*Exchange)(nil),              // 47: skein.v1.Exchange
+	(*Fragment)(nil),              // 48: skein.v1.Fragment
+	(*Claims)(nil),                // 49: skein.v1.Claims
+	(*Coverage)(nil),              // 50: skein.v1.Coverage
+	(*StartRequest)(nil),          // 51: skein.v1.StartRequest
+	(*Program)(nil),               // 52: skein.v1.Program
+	(*StartResponse)(nil),         // 53: skein.v1.StartResponse
+	(*Ticket)(nil),                // 54: skein.v1.Ticket
+	(*PullEnd)(nil),               // 55: skein.v1.PullEnd
+	(*CancelRequest)(nil),         // 56: skein.v1.CancelRequest
+	(*CancelResponse)(nil),        // 57: skein.v1.CancelResponse
+	(*Unseen)(nil),                // 58: skein.v1.Unseen
+	(*RefillRequest)(nil),         // 59: skein.v1.RefillRequest
+	(*RefillResponse)(nil),        // 60: skein.v1.RefillResponse
+	(*KeysRequest)(nil),           // 61: skein.v1.KeysRequest
+	(*KeysResponse)(nil),          // 62: skein.v1.KeysResponse
+	(*KeySet)(nil),                // 63: skein.v1.KeySet
+	(*RenewRequest)(nil),          // 64: skein.v1.RenewRequest
+	(*RenewResponse)(nil),         // 65: skein.v1.RenewResponse
+	(*ReportRequest)(nil),         // 66: skein.v1.ReportRequest
+	(*ReportResponse)(nil),        // 67: skein.v1.ReportResponse
+	(*ScanProgress)(nil),          // 68: skein.v1.ScanProgress
+	(*Delivery)(nil),              // 69: skein.v1.Delivery
+	(*FragmentReport)(nil),        // 70: skein.v1.FragmentReport
+	(*OperatorReport)(nil),        // 71: skein.v1.OperatorReport
+	(*ScanReport)(nil),            // 72: skein.v1.ScanReport
+	(*WriteHeader)(nil),           // 73: skein.v1.WriteHeader
+	(*WriteEnd)(nil),              // 74: skein.v1.WriteEnd
+	(*WriteResult)(nil),           // 75: skein.v1.WriteResult
+	(*Changes)(nil),               // 76: skein.v1.Changes
+	(*TransactRequest)(nil),       // 77: skein.v1.TransactRequest
+	(*TransactResponse)(nil),      // 78: skein.v1.TransactResponse
+	(*MetaRequest)(nil),           // 79: skein.v1.MetaRequest
+	(*MetaResponse)(nil),          // 80: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),           // 81: skein.v1.ErrorDetail
+	(*Frame)(nil),                 // 82: skein.v1.Frame
+	(*Subtransaction)(nil),        // 83: skein.v1.Subtransaction
+	(*Uncommitted)(nil),           // 84: skein.v1.Uncommitted
+	(*LockRequest)(nil),           // 85: skein.v1.LockRequest
+	(*LockResponse)(nil),          // 86: skein.v1.LockResponse
+	(*KeepRequest)(nil),           // 87: skein.v1.KeepRequest
+	(*KeepResponse)(nil),          // 88: skein.v1.KeepResponse
+	(*KeepResponse_Wait)(nil),     // 89: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
-	5,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
-	6,   // 1: skein.v1.Schema.fields:type_name -> skein.v1.Field
-	10,  // 2: skein.v1.Expr.column:type_name -> skein.v1.Column
-	11,  // 3: skein.v1.Expr.literal:type_name -> skein.v1.Literal
-	14,  // 4: skein.v1.Expr.call:type_name -> skein.v1.Call
-	15,  // 5: skein.v1.Expr.cast:type_name -> skein.v1.Cast
-	16,  // 6: skein.v1.Expr.case:type_name -> skein.v1.Case
-	18,  // 7: skein.v1.Expr.in_list:type_name -> skein.v1.InList
-	9,   // 8: skein.v1.Expr.param:type_name -> skein.v1.Param
-	5,   // 9: skein.v1.Param.type:type_name -> skein.v1.Type
-	5,   // 10: skein.v1.Column.type:type_name -> skein.v1.Type
-	5,   // 11: skein.v1.Literal.type:type_name -> skein.v1.Type
-	12,  // 12: skein.v1.Literal.decimal_value:type_name -> skein.v1.Decimal
-	13,  // 13: skein.v1.Literal.interval_value:type_name -> skein.v1.Interval
-	8,   // 14: skein.v1.Call.args:type_name -> skein.v1.Expr
-	5,   // 15: skein.v1.Call.type:type_name -> skein.v1.Type
-	8,   // 16: skein.v1.Cast.arg:type_name -> skein.v1.Expr
-	5,   // 17: skein.v1.Cast.type:type_name -> skein.v1.Type
-	17,  // 18: skein.v1.Case.whens:type_name -> skein.v1.When
-	8,   // 19: skein.v1.Case.otherwise:type_name -> skein.v1.Expr
-	5,   // 20: skein.v1.Case.type:type_name -> skein.v1.Type
-	8,   // 21: skein.v1.When.cond:type_name -> skein.v1.Expr
-	8,   // 22: skein.v1.When.then:type_name -> skein.v1.Expr
-	8,   // 23: skein.v1.InList.arg:type_name -> skein.v1.Expr
-	11,  // 24: skein.v1.InList.list:type_name -> skein.v1.Literal
-	5,   // 25: skein.v1.AggCall.type:type_name -> skein.v1.Type
-	23,  // 26: skein.v1.AggCall.order_by:type_name -> skein.v1.SortKey
-	21,  // 27: skein.v1.WindowCall.frame:type_name -> skein.v1.WindowFrame
-	5,   // 28: skein.v1.WindowCall.type:type_name -> skein.v1.Type
-	23,  // 29: skein.v1.WindowCall.order_by:type_name -> skein.v1.SortKey
-	22,  // 30: skein.v1.WindowFrame.start:type_name -> skein.v1.FrameBound
-	22,  // 31: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
-	11,  // 32: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
-	32,  // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
-	33,  // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
-	35,  // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
-	36,  // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
-	37,  // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
-	38,  // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
-	39,  // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
-	39,  // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
-	40,  // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
-	43,  // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
-	44,  // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
-	45,  // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
-	39,  // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
-	41,  // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
-	42,  // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
-	31,  // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
-	29,  // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
-	26,  // 50: skein.v1.Operator.file_scan:type_name -> skein.v1.FileScan
-	30,  // 51: skein.v1.Operator.file_write:type_name -> skein.v1.FileWrite
-	7,   // 52: skein.v1.FileScan.schema:type_name -> skein.v1.Schema
-	8,   // 53: skein.v1.FileScan.filter:type_name -> skein.v1.Expr
-	27,  // 54: skein.v1.FileScan.files:type_name -> skein.v1.File
-	28,  // 55: skein.v1.File.parts:type_name -> skein.v1.FilePart
-	7,   // 56: skein.v1.FileWrite.schema:type_name -> skein.v1.Schema
-	7,   // 57: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
-	8,   // 58: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
-	7,   // 59: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
-	34,  // 60: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
-	8,   // 61: skein.v1.Row.values:type_name -> skein.v1.Expr
-	7,   // 62: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
-	8,   // 63: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
-	8,   // 64: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
-	7,   // 65: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
-	19,  // 66: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
-	7,   // 67: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
-	24,  // 68: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
-	8,   // 69: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
-	7,   // 70: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
-	23,  // 71: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
-	20,  // 72: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
-	7,   // 73: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
-	7,   // 74: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
-	23,  // 75: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
-	23,  // 76: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
-	23,  // 77: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
-	7,   // 78: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
-	11,  // 79: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
-	11,  // 80: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
-	25,  // 81: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
-	49,  // 82: skein.v1.Claims.coverage:type_name -> skein.v1.Coverage
-	47,  // 83: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
-	46,  // 84: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
-	11,  // 85: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	72,  // 86: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	83,  // 87: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	47,  // 88: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
-	46,  // 89: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
-	50,  // 90: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	62,  // 91: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	69,  // 92: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	67,  // 93: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	68,  // 94: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
-	70,  // 95: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	71,  // 96: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	6,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
+	7,   // 1: skein.v1.Schema.fields:type_name -> skein.v1.Field
+	11,  // 2: skein.v1.Expr.column:type_name -> skein.v1.Column
+	12,  // 3: skein.v1.Expr.literal:type_name -> skein.v1.Literal
+	15,  // 4: skein.v1.Expr.call:type_name -> skein.v1.Call
+	16,  // 5: skein.v1.Expr.cast:type_name -> skein.v1.Cast
+	17,  // 6: skein.v1.Expr.case:type_name -> skein.v1.Case
+	19,  // 7: skein.v1.Expr.in_list:type_name -> skein.v1.InList
+	10,  // 8: skein.v1.Expr.param:type_name -> skein.v1.Param
+	6,   // 9: skein.v1.Param.type:type_name -> skein.v1.Type
+	6,   // 10: skein.v1.Column.type:type_name -> skein.v1.Type
+	6,   // 11: skein.v1.Literal.type:type_name -> skein.v1.Type
+	13,  // 12: skein.v1.Literal.decimal_value:type_name -> skein.v1.Decimal
+	14,  // 13: skein.v1.Literal.interval_value:type_name -> skein.v1.Interval
+	9,   // 14: skein.v1.Call.args:type_name -> skein.v1.Expr
+	6,   // 15: skein.v1.Call.type:type_name -> skein.v1.Type
+	9,   // 16: skein.v1.Cast.arg:type_name -> skein.v1.Expr
+	6,   // 17: skein.v1.Cast.type:type_name -> skein.v1.Type
+	18,  // 18: skein.v1.Case.whens:type_name -> skein.v1.When
+	9,   // 19: skein.v1.Case.otherwise:type_name -> skein.v1.Expr
+	6,   // 20: skein.v1.Case.type:type_name -> skein.v1.Type
+	9,   // 21: skein.v1.When.cond:type_name -> skein.v1.Expr
+	9,   // 22: skein.v1.When.then:type_name -> skein.v1.Expr
+	9,   // 23: skein.v1.InList.arg:type_name -> skein.v1.Expr
+	12,  // 24: skein.v1.InList.list:type_name -> skein.v1.Literal
+	6,   // 25: skein.v1.AggCall.type:type_name -> skein.v1.Type
+	24,  // 26: skein.v1.AggCall.order_by:type_name -> skein.v1.SortKey
+	22,  // 27: skein.v1.WindowCall.frame:type_name -> skein.v1.WindowFrame
+	6,   // 28: skein.v1.WindowCall.type:type_name -> skein.v1.Type
+	24,  // 29: skein.v1.WindowCall.order_by:type_name -> skein.v1.SortKey
+	23,  // 30: skein.v1.WindowFrame.start:type_name -> skein.v1.FrameBound
+	23,  // 31: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
+	12,  // 32: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
+	33,  // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
+	34,  // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
+	36,  // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
+	37,  // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
+	38,  // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
+	39,  // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
+	40,  // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
+	40,  // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
+	41,  // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
+	44,  // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
+	45,  // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
+	46,  // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
+	40,  // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
+	42,  // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
+	43,  // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
+	32,  // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
+	30,  // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
+	27,  // 50: skein.v1.Operator.file_scan:type_name -> skein.v1.FileScan
+	31,  // 51: skein.v1.Operator.file_write:type_name -> skein.v1.FileWrite
+	8,   // 52: skein.v1.FileScan.schema:type_name -> skein.v1.Schema
+	9,   // 53: skein.v1.FileScan.filter:type_name -> skein.v1.Expr
+	28,  // 54: skein.v1.FileScan.files:type_name -> skein.v1.File
+	29,  // 55: skein.v1.File.parts:type_name -> skein.v1.FilePart
+	8,   // 56: skein.v1.FileWrite.schema:type_name -> skein.v1.Schema
+	8,   // 57: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
+	9,   // 58: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
+	8,   // 59: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
+	35,  // 60: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
+	9,   // 61: skein.v1.Row.values:type_name -> skein.v1.Expr
+	8,   // 62: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
+	9,   // 63: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
+	9,   // 64: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
+	8,   // 65: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
+	20,  // 66: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
+	8,   // 67: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
+	25,  // 68: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
+	9,   // 69: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
+	8,   // 70: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
+	24,  // 71: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
+	21,  // 72: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
+	8,   // 73: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
+	8,   // 74: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
+	24,  // 75: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
+	24,  // 76: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
+	24,  // 77: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
+	8,   // 78: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
+	12,  // 79: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
+	12,  // 80: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
+	26,  // 81: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
+	50,  // 82: skein.v1.Claims.coverage:type_name -> skein.v1.Coverage
+	48,  // 83: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
+	47,  // 84: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
+	12,  // 85: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
+	73,  // 86: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	84,  // 87: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	48,  // 88: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
+	47,  // 89: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
+	51,  // 90: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
+	63,  // 91: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	70,  // 92: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	68,  // 93: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	69,  // 94: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
+	71,  // 95: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	72,  // 96: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
 	0,   // 97: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	75,  // 98: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	76,  // 98: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
 	1,   // 99: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	82,  // 100: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	83,  // 100: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
 	2,   // 101: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	75,  // 102: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	82,  // 103: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	83,  // 104: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	76,  // 102: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	83,  // 103: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	84,  // 104: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
 	3,   // 105: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 106: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	88,  // 107: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	88,  // 108: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	109, // [109:109] is the sub-list for method output_type
-	109, // [109:109] is the sub-list for method input_type
-	109, // [109:109] is the sub-list for extension type_name
-	109, // [109:109] is the sub-list for extension extendee
-	0,   // [0:109] is the sub-list for field type_name
+	4,   // 106: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	5,   // 107: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	89,  // 108: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	89,  // 109: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	110, // [110:110] is the sub-list for method output_type
+	110, // [110:110] is the sub-list for method input_type
+	110, // [110:110] is the sub-list for extension type_name
+	110, // [110:110] is the sub-list for extension extendee
+	0,   // [0:110] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -7830,7 +7910,7 @@ func file_skein_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
-			NumEnums:      5,
+			NumEnums:      6,
 			NumMessages:   84,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"skein/catalog"
@@ -27,6 +28,9 @@ func Locked(t *catalog.Table) error {
 	return lockedError{retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s is being altered", t.QualifiedName()).
 		WithHint("Run the statement again.")), t.ID}
 }
+
+// IsLocked reports whether err comes from Locked.
+func IsLocked(err error) bool { return errors.As(err, new(lockedError)) }
 
 // AwaitUnlocked waits until a table has no write lock or is gone. It releases a lock that
 // has expired, whose holder may have crashed.

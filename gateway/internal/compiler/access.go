@@ -17,7 +17,7 @@ func (c bindCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catal
 	if c.in.Role == privilege.System && view == nil {
 		return nil
 	}
-	meta := c.in.Catalog(c.compiler.cluster.Current())
+	meta := c.in.Catalog(c.snapshot())
 	need := privilege.Need{Object: privilege.Object{Kind: privilege.Files}, Privileges: wanted, Role: c.in.Role}
 	if view != nil {
 		need.View = uint64(view.ID)
@@ -43,7 +43,7 @@ func (c bindCatalog) need(needs ...privilege.Need) error {
 			c.saw.needs = append(c.saw.needs, n)
 		}
 	}
-	return c.in.Catalog(c.compiler.cluster.Current()).CheckNeeds(needs)
+	return c.in.Catalog(c.snapshot()).CheckNeeds(needs)
 }
 
 func (c bindCatalog) Denials(ctx context.Context, q bind.PrivilegeQuestion) ([][2]any, error) {

@@ -110,7 +110,10 @@ func (c *Compiler) bind(ctx context.Context, in *sessionctx.Scope, text string, 
 	reads := sources{needs: slices.Clone(in.Needs)}
 	bind := func(ctx context.Context) (err error) {
 		bound, err = sql.BindIn(fileset.ForStatement(ctx), statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
-		return err
+		if err != nil {
+			return c.bindFailure(ctx, in, statements[0], declared, err)
+		}
+		return nil
 	}
 	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetDiscardStmt() != nil { // They must be able to lift any timeout.
 		err = bind(ctx)
@@ -144,8 +147,7 @@ func (c *Compiler) Rebind(ctx context.Context, st *Statement, attempt int, cause
 		return nil, err
 	}
 	if !fresh.Schema().Equal(st.Schema()) || !fresh.ParameterSchema().Equal(st.ParameterSchema()) || fresh.Prepared() != st.Prepared() {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
-			WithHint("a table of the statement was changed: run or prepare it again")
+		return nil, c.ResultChanged(ctx, fresh, "a table of the statement was changed: run or prepare it again")
 	}
 	return fresh, nil
 }

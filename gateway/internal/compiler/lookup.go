@@ -24,7 +24,21 @@ type bindCatalog struct {
 	saw      *sources
 }
 
+// snapshot returns the metadata in which names are resolved.
+func (c bindCatalog) snapshot() *cluster.Snapshot {
+	if c.saw.former != nil {
+		return c.saw.former
+	}
+	return c.compiler.cluster.Current()
+}
+
 func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
+	if c.saw.former != nil {
+		if t, ok := c.in.Find(c.saw.former, schema, name); ok {
+			return t, nil
+		}
+		return nil, UndefinedTable(schema, name)
+	}
 	t, err := c.compiler.lookup(ctx, c.in, schema, name)
 	c.resolved(schema, name, t)
 	return t, err
@@ -52,7 +66,7 @@ func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.Fi
 func (c bindCatalog) TableNames(_ context.Context, schema string) []string {
 	schemas := c.in.Schemas(schema)
 	var names []string
-	meta := c.in.Catalog(c.compiler.cluster.Current())
+	meta := c.in.Catalog(c.snapshot())
 	for _, t := range slices.Concat(system.Tables(), meta.Tables, meta.Views) {
 		if slices.Contains(schemas, t.Schema) && c.in.Visible(t) {
 			names = append(names, t.Name)

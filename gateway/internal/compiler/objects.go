@@ -23,17 +23,17 @@ var (
 )
 
 func (c bindCatalog) Relation(id catalog.TableID) *catalog.Table {
-	t := c.in.Catalog(c.compiler.cluster.Current()).Relation(id)
+	t := c.in.Catalog(c.snapshot()).Relation(id)
 	c.resolved("", "", t)
 	return t
 }
 
 func (c bindCatalog) ReferencesTo(id catalog.TableID) []catalog.Reference {
-	return c.in.Catalog(c.compiler.cluster.Current()).ReferencesTo(id)
+	return c.in.Catalog(c.snapshot()).ReferencesTo(id)
 }
 
 func (c bindCatalog) IndexElsewhere(t *catalog.Table, name string) bool {
-	return slices.ContainsFunc(c.in.Catalog(c.compiler.cluster.Current()).Tables, func(other *catalog.Table) bool {
+	return slices.ContainsFunc(c.in.Catalog(c.snapshot()).Tables, func(other *catalog.Table) bool {
 		return other.Schema == t.Schema && other.Name != t.Name && other.IndexNamed(name) >= 0
 	})
 }
@@ -47,7 +47,7 @@ func (c bindCatalog) RelationOID(ctx context.Context, schema, name string) (int6
 }
 
 func (c bindCatalog) SchemaOID(name string) (int64, error) {
-	if !c.compiler.cluster.Current().Meta.HasSchema(name) && !slices.Contains(system.Schemas(), name) {
+	if !c.snapshot().Meta.HasSchema(name) && !slices.Contains(system.Schemas(), name) {
 		return 0, sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name)
 	}
 	return system.SchemaOID(name), nil
@@ -84,5 +84,5 @@ func (c bindCatalog) VisibleRelations() []int64 {
 }
 
 func (c bindCatalog) state() system.State {
-	return system.State{Meta: c.in.Catalog(c.compiler.cluster.Current()), Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role}
+	return system.State{Meta: c.in.Catalog(c.snapshot()), Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role}
 }

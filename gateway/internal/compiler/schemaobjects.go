@@ -12,7 +12,7 @@ import (
 var _ bind.SchemaObjectCatalog = bindCatalog{}
 
 func (c bindCatalog) ObjectsNamed(kind privilege.Kind, schema, name string) (found []*catalog.Object, _ error) {
-	meta := c.in.Catalog(c.compiler.cluster.Current())
+	meta := c.in.Catalog(c.snapshot())
 	for _, in := range c.in.Schemas(schema) {
 		for _, o := range meta.Objects {
 			if o.Name != name || o.Schema != in || o.Kind() != kind || slices.ContainsFunc(found, o.SameSignature) {
@@ -29,7 +29,7 @@ func (c bindCatalog) ObjectsNamed(kind privilege.Kind, schema, name string) (fou
 }
 
 func (c bindCatalog) Object(id catalog.ObjectID) *catalog.Object {
-	return c.in.Catalog(c.compiler.cluster.Current()).Object(id)
+	return c.in.Catalog(c.snapshot()).Object(id)
 }
 
 func (c bindCatalog) RequireObject(o *catalog.Object, wanted privilege.Set, view *catalog.Table) error {

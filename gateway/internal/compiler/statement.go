@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/sessionctx"
 	"skein/internal/base/coltype"
@@ -76,7 +77,8 @@ type sources struct {
 	past      pastReads
 	needs     []privilege.Need
 	relations []resolution
-	bound     bool // The statement may be shared, so nothing is recorded any more.
+	former    *cluster.Snapshot // replaces the present metadata, unless nil; it has only Meta
+	bound     bool              // The statement may be shared, so nothing is recorded any more.
 }
 
 // unversioned reports whether the statement holds something that can change while the

@@ -20,7 +20,7 @@ import (
 // Config holds the dependencies of an Executor.
 type Config struct {
 	Cluster      *cluster.Client  // reaches the workers and the meta group
-	Transactions *txn.Manager     // drops hidden tables
+	Transactions *txn.Manager     // drops hidden tables, and waits for writers
 	Commits      *twophase.Client // fences writes
 	Logger       *slog.Logger     // must not be nil
 }
@@ -54,7 +54,12 @@ func (e *Executor) CreateTable(ctx context.Context, t *catalog.Table, hidden boo
 	for _, key := range t.ForeignKeys {
 		parents = append(parents, key.Parent)
 	}
-	err := e.WithParentsLocked(ctx, parents, func(ctx context.Context, locks *consensus.ParentLocks) error {
+	reopen, err := e.txns.AwaitWriters(ctx, parents...)
+	if err != nil {
+		return nil, err
+	}
+	defer reopen()
+	err = e.WithParentsLocked(ctx, parents, func(ctx context.Context, locks *consensus.ParentLocks) error {
 		return e.cluster.Meta(ctx, consensus.MetaCreateTable, consensus.CreateTable{
 			RequestID: cluster.NewID(), Table: t, Hidden: hidden, CreatedUnixMS: time.Now().UnixMilli(), ParentLocks: locks,
 		}, &reply)

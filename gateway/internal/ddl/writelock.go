@@ -56,6 +56,7 @@ func (e *Executor) LockInTransaction(ctx context.Context, in *txn.Transaction, i
 // acquire takes a table's lock, renews it until its release, and fences earlier writes. Holder
 // is the id of a transaction, or "".
 func (e *Executor) acquire(ctx context.Context, t *catalog.Table, holder string) (*txn.TableLock, error) {
+	txn.From(ctx).WillFence(t.ID)
 	// A cancellation must not lose the reply, or the lock would be left to expire.
 	lasting := context.WithoutCancel(ctx)
 	locked, err := e.lock(lasting, t, holder)

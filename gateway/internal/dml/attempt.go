@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
@@ -50,6 +51,9 @@ func (a *attempts) after(err error) nextStep {
 		return runAsIs
 	case a.in != nil && txn.IsConflict(err) && a.in.RenewSnapshot(): // It keeps the locks that it has won.
 		return runAsIs
+	case a.transactions == 0 && cluster.IsLocked(err) && !retry.IsPartial(err): // It waits for any number of migrations.
+		a.replans = 0
+		return planAgain
 	case a.transactions == 0 && a.replans+1 < changeAttempts && retry.NeedsReplan(err) && !retry.IsPartial(err):
 		return planAgain
 	case a.in != nil || a.transactions == changeAttempts:

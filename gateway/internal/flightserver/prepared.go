@@ -173,8 +173,7 @@ func (s *sqlService) withArguments(ctx context.Context, p *preparedStatement, ar
 		// change, though, for drivers that take the schema from each execution.
 		follows := (stmt.ReadsFiles() || stmt.ReadsPast()) && !isJava(ctx)
 		if !follows && fingerprint(stmt.Schema()) != p.result || fingerprint(stmt.ParameterSchema()) != p.parameters {
-			return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
-				WithHint("the setting numeric_rules, or a table or file of the statement, was changed: prepare it again")
+			return nil, nil, s.cfg.Compiler.ResultChanged(ctx, stmt, "the setting numeric_rules, or a table or file of the statement, was changed: prepare it again")
 		}
 		p.stmt = stmt
 	}

@@ -2,6 +2,7 @@ package statement
 
 import (
 	"context"
+	"slices"
 
 	"skein/catalog"
 	"skein/consensus"
@@ -74,6 +75,13 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 	if in := txn.From(ctx); in != nil {
 		return alterInTransaction(ctx, e, in, plan, t)
 	}
+	if failsWriters(plan, t) {
+		reopen, err := e.txns.AwaitWriters(ctx, append([]catalog.TableID{t.ID}, plan.Parents...)...)
+		if err != nil {
+			return err
+		}
+		defer reopen()
+	}
 	request := alterRequest(plan, t)
 	if plan.Method < bind.ByValidation {
 		return e.ddl.AlterTable(ctx, request)
@@ -90,6 +98,15 @@ func alterVersion(ctx context.Context, e *Executor, b *bind.AlterTable, t *catal
 			return e.ddl.AlterTable(ctx, request)
 		})
 	})
+}
+
+// failsWriters reports whether earlier writes to a table cannot commit after a plan.
+func failsWriters(plan *bind.AlterPlan, t *catalog.Table) bool {
+	renames := func(a bind.AlterAction) bool { return a.Kind == bind.RenameTable || a.Kind == bind.SetSchema }
+	before := *t
+	before.Columns = slices.Clone(t.Columns)
+	before.AssignColumnIDs() // as the plan has
+	return plan.Method >= bind.ByValidation || slices.ContainsFunc(plan.Actions, renames) || !txn.SameRules(&before, plan.Table)
 }
 
 // alterRequest returns the command that applies a plan to a version of its table.

@@ -70,6 +70,11 @@ func lockForAlter(ctx context.Context, e *Executor, in *txn.Transaction, plan *b
 			}
 		}
 	}
+	reopen, err := e.txns.AwaitWriters(ctx, ids...)
+	if err != nil {
+		return err
+	}
+	defer reopen()
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
 		version := uint64(0)
 		if id == t.ID { // The plan is for this version.

@@ -97,5 +97,5 @@ func (t *Transaction) lockReference(ctx context.Context, c constraint.ReferenceC
 			claim.shared = append(claim.shared, name)
 		}
 	}
-	return t.lock(ctx, c.Parent, LockMode{}, wanted)
+	return t.lock(ctx, c.Parent, LockMode{parent: true}, wanted)
 }

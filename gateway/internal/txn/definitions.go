@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/session"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -13,6 +15,29 @@ import (
 func TooNew(relation *catalog.Table) error {
 	return Conflict(sqlstate.New(sqlstate.SerializationFailure, "%s %s was created, replaced or altered after the transaction's snapshot", relation.Kind(), relation.QualifiedName()).
 		WithHint("Roll back, and run the transaction again."))
+}
+
+// FixedSnapshot returns the snapshot that all statements of the transaction share, and the metadata as of
+// then. That is nil before the first statement that needs one, under READ COMMITTED, and if t is nil.
+func (t *Transaction) FixedSnapshot() (uint64, *consensus.MetaSnapshot) {
+	if t == nil {
+		return 0, nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.snapshot == 0 || t.outdated || t.isolation != session.RepeatableRead {
+		return 0, nil
+	}
+	return t.snapshot, t.catalog
+}
+
+// Outdated aborts the transaction, and returns the error of a statement that suits only the definitions
+// of the snapshot. Cause is its error under the present ones.
+func (t *Transaction) Outdated(cause error) error {
+	err := sqlstate.New(sqlstate.SerializationFailure, "a definition that the statement needs was changed or dropped after the transaction's snapshot").
+		WithDetail("%s", describeCause(cause)).WithHint("Roll back, and run the transaction again.")
+	t.update(func() { t.failSoon(err, true) })
+	return err
 }
 
 // checkDefinitions fails if a query would see a definition that is not that of the snapshot. It

@@ -19,13 +19,17 @@ import (
 // transaction whatever the outcome. Only error 40003 leaves open whether it has committed.
 func (t *Transaction) Commit(ctx context.Context) error {
 	var cause error
-	t.update(func() { t.running, cause = t.running+1, t.failure })
+	t.update(func() {
+		t.abortIfDoomed()
+		t.running, cause = t.running+1, t.failure
+	})
 	if cause != nil {
 		t.Rollback()
 		return sqlstate.New(sqlstate.SerializationFailure, "the transaction was aborted, and nothing is committed").
 			WithDetail("%s", describeCause(cause)).WithHint("Run the transaction again.")
 	}
 	err := t.inTurn(ctx, func(ctx context.Context) error {
+		t.update(func() { t.stakes = nil }) // The commit changes tables itself, and must not be cancelled for that.
 		t.merge(1)
 		err := t.commit(ctx)
 		if !twophase.MustAbort(err) {

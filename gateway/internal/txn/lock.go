@@ -99,6 +99,9 @@ func claimValues(table *catalog.Table, values constraint.UniqueKeys, wanted clai
 // afterwards has its slot again.
 func (t *Transaction) lock(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) error {
 	err := t.lockTablets(ctx, table, how, wanted)
+	if err == nil && !how.parent {
+		err = t.join(ctx, table)
+	}
 	if err != nil && (sqlstate.CodeOf(err) == sqlstate.LockNotAvailable || ctx.Err() != nil) {
 		return err
 	}
@@ -147,7 +150,12 @@ func (t *Transaction) lockTablets(ctx context.Context, table *catalog.Table, how
 		if len(c.keys) > 0 || c.staged {
 			request.Uncommitted = uncommitted(all, id)
 		}
-		response, err := t.requestLocks(ctx, request)
+		var response *pb.LockResponse
+		if how.parent {
+			response, err = t.requestLocks(ctx, request)
+		} else {
+			response, err = t.requestAsWriter(ctx, table, request)
+		}
 		if err == nil {
 			err = lockError(table, response)
 		}
@@ -180,7 +188,11 @@ func (t *Transaction) requestLocks(ctx context.Context, request *pb.LockRequest)
 	waited := false
 	for failures, searches := 0, 0; ; {
 		request.LeaderOnly = searches < leaderSearches
-		response, err = t.requestLocksOnce(ctx, request)
+		var site lockSite
+		response, site, err = t.manager.askForLocks(ctx, request)
+		if site.worker != "" && request.GetMode() != pb.LockRequest_CHECK && response.GetOutcome() != pb.LockResponse_CLOSED {
+			t.locked[site] = true
+		}
 		switch {
 		case err == nil && response.GetOutcome() == pb.LockResponse_NOT_LEADER:
 			if searches++; searches > 1 {
@@ -207,18 +219,16 @@ func (t *Transaction) requestLocks(ctx context.Context, request *pb.LockRequest)
 	}
 }
 
-func (t *Transaction) requestLocksOnce(ctx context.Context, request *pb.LockRequest) (*pb.LockResponse, error) {
-	workers, tablet := t.manager.cluster.Workers(), catalog.TabletID(request.GetUncommitted().GetTabletId())
-	addr, err := workers.Place(t.manager.cluster.Current(), tablet)
+// askForLocks sends a request once. It returns where the request may have arrived, also with an error.
+func (m *Manager) askForLocks(ctx context.Context, request *pb.LockRequest) (*pb.LockResponse, lockSite, error) {
+	workers, tablet := m.cluster.Workers(), catalog.TabletID(request.GetUncommitted().GetTabletId())
+	addr, err := workers.Place(m.cluster.Current(), tablet)
 	if err != nil {
-		return nil, err
+		return nil, lockSite{}, err
 	}
 	conn, err := workers.Conn(addr)
 	if err != nil {
-		return nil, err
-	}
-	if request.GetMode() != pb.LockRequest_CHECK {
-		t.locked[lockSite{tablet, addr}] = true
+		return nil, lockSite{}, err
 	}
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -231,9 +241,9 @@ func (t *Transaction) requestLocksOnce(ctx context.Context, request *pb.LockRequ
 	}
 	if err != nil {
 		workers.ReportError(addr, err)
-		return nil, fmt.Errorf("locking rows of tablet %d at worker %s: %w", tablet, addr, err)
+		err = fmt.Errorf("locking rows of tablet %d at worker %s: %w", tablet, addr, err)
 	}
-	return response, nil
+	return response, lockSite{tablet, addr}, err
 }
 
 // lockSite is where a transaction may hold locks.
@@ -278,6 +288,7 @@ func (t *Transaction) unlock() {
 		workers = append(workers, site.worker)
 	}
 	clear(t.locked)
+	clear(t.joined)
 	slices.Sort(workers)
 	t.manager.keep(context.Background(), slices.Compact(workers), &pb.KeepRequest{Ended: []string{t.id}})
 }

@@ -12,6 +12,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -82,9 +83,16 @@ func (m *Manager) round(ctx context.Context) {
 		workers = append(workers, n.FlightAddress)
 	}
 	graph := m.keep(ctx, workers, request)
+	spared := m.migrations()
 	for _, t := range open {
 		t.update(func() {
-			if t.blocked = t.cancel != nil && t.writing.Before(began) && len(graph[t.id]) > 0; t.blocked && graph.isVictim(t.id) {
+			t.abortIfDoomed()
+			t.blocked = t.cancel != nil && t.writing.Before(began) && len(graph[t.id]) > 0
+			switch {
+			case !t.blocked || !graph.isVictim(t.id, spared):
+			case t.giveUp != nil: // It takes the table's lock instead, and so dooms the writers.
+				t.giveUp()
+			default:
 				t.cancel(sqlstate.New(sqlstate.Deadlock, "deadlock detected").
 					WithDetail("The transaction waits for %s, which waits for it in turn.", graph[t.id][0]).WithHint("Roll back, and run the transaction again."))
 			}
@@ -92,12 +100,26 @@ func (m *Manager) round(ctx context.Context) {
 	}
 }
 
+// migrations returns the transactions that hold the write lock of a table. Gateways of the previous
+// release choose victims without regard to that, and all gateways must agree.
+func (m *Manager) migrations() (ids []string) {
+	if snap := m.cluster.Current(); snap.Meta.Compatibility.Open(compat.TableWriters) {
+		for _, table := range snap.Tables() {
+			if table.Lock != nil {
+				ids = append(ids, table.Lock.Holder)
+			}
+		}
+	}
+	return ids
+}
+
 // expire ends a transaction that has been idle for too long. Otherwise it returns the snapshot
 // that it needs, and whether the transaction may hold anything.
 func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	active = t.snapshot != 0 || t.preview != nil || t.waitsFor != ""
+	t.abortIfDoomed()
+	active = t.snapshot != 0 || t.preview != nil || t.waitsFor != "" || t.giveUp != nil
 	switch idle := now.Sub(t.idleSince); {
 	case t.running > 0:
 	case active && t.failure == nil && t.idleLimit > 0 && idle > t.idleLimit:
@@ -120,14 +142,21 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 // waitGraph has the transactions that each one waits for.
 type waitGraph map[string][]string
 
-// isVictim reports whether a transaction is the youngest in a cycle. Every gateway picks the same one.
-func (g waitGraph) isVictim(id string) bool {
+// isVictim reports whether a transaction is the youngest in a cycle. Spared ones count as older than
+// all others. Every gateway picks the same one.
+func (g waitGraph) isVictim(id string, spared []string) bool {
+	older := func(other string) bool {
+		if is := slices.Contains(spared, other); is != slices.Contains(spared, id) {
+			return is
+		}
+		return other < id
+	}
 	seen := map[string]bool{}
 	for queue := slices.Clone(g[id]); len(queue) > 0; queue = queue[1:] {
 		switch next := queue[0]; {
 		case next == id:
 			return true
-		case next < id && !seen[next]:
+		case older(next) && !seen[next]:
 			seen[next], queue = true, append(queue, g[next]...)
 		}
 	}
@@ -178,11 +207,11 @@ type Status struct {
 func (m *Manager) List() (list []Status) {
 	for _, t := range m.transactions() {
 		t.update(func() {
-			s := Status{ID: t.id, User: t.user, State: "idle", Started: t.started, ReadOnly: t.readOnly, Written: t.written}
+			s := Status{ID: t.id, User: t.user.User, State: "idle", Started: t.started, ReadOnly: t.readOnly, Written: t.written}
 			switch {
 			case t.failure != nil:
 				s.State = "aborted"
-			case t.blocked:
+			case t.blocked || t.queued:
 				s.State = "waiting"
 			case t.running > 0:
 				s.State = "active"
@@ -203,7 +232,7 @@ func (m *Manager) Cancel(ctx context.Context, id string) (bool, error) {
 	if t == nil {
 		return false, nil
 	}
-	if who := m.cluster.Caller(ctx); !who.Superuser && who.User != t.user {
+	if who := m.cluster.Caller(ctx); !who.Superuser && who.Account() != t.user.Account() {
 		return false, sqlstate.New(sqlstate.InsufficientPrivilege, "transaction %s is another user's", id).
 			WithHint("Its user may cancel it, and a superuser.")
 	}

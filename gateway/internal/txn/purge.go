@@ -16,6 +16,7 @@ import (
 func (m *Manager) DeleteAvailable(ctx context.Context, table *catalog.Table, rows RowSet, confirm func(context.Context) error) (deleted int64, err error) {
 	err = m.Implicit(ctx, false, func(ctx context.Context) error {
 		t := From(ctx)
+		t.purges = true
 		if err := t.use(table); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/sqlstate"
 	"skein/storage"
@@ -23,6 +24,7 @@ const lookahead = 256
 type LockMode struct {
 	Shared bool // FOR SHARE
 	NoWait bool // a locked row is error 55P03
+	parent bool // the locks are for a foreign key, and the table is not written
 }
 
 // Row is where a row lives.
@@ -48,7 +50,7 @@ func (s RowSet) of(id catalog.TabletID) *roaring64.Bitmap {
 
 // LockRows waits for the locks on rows that the statement has read. The caller runs inside Write.
 func (t *Transaction) LockRows(ctx context.Context, table *catalog.Table, mode LockMode, rows RowSet) error {
-	if err := t.noteLocked(table, mode.Shared, rows); err != nil {
+	if err := t.noteLocked(table, mode.Shared, rows); err != nil || len(rows) == 0 {
 		return err
 	}
 	wanted := claims{}
@@ -127,7 +129,10 @@ func (t *Transaction) trySkipping(ctx context.Context, table *catalog.Table, id 
 	}
 	request := t.lockRequest(table, id, pb.LockRequest_SKIP, t.Snapshot(), &wanted)
 	request.SharedRows, request.Candidates = shared, flightproto.EncodeRowSet(&candidates)
-	response, err := t.requestLocks(ctx, request)
+	response, err := t.requestAsWriter(ctx, table, request)
+	if err == nil {
+		err = admission.Resume(ctx)
+	}
 	if err == nil {
 		err = lockError(table, response)
 	}

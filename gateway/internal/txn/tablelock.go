@@ -25,6 +25,8 @@ type TableLock struct {
 	LastCommit uint64         // of another writer
 	// Release ends the renewals. It also unlocks the table, unless a commit has done so.
 	Release func(committed bool)
+
+	read bool // a statement has read the table under the lock
 }
 
 // Owns reports whether the transaction has locked or created a table. The caller runs inside Write.
@@ -118,6 +120,16 @@ func (t *Transaction) missesRows(id catalog.TableID, snapshot uint64) bool {
 	return t.tableLocks[id] != nil && max(t.tableLocks[id].LastCommit, t.tableLocks[id].Table.Defined) > snapshot
 }
 
+// noteRead records that a statement reads a table. Nobody else changes one that the transaction owns, so
+// such a read holds for later snapshots too.
+func (t *Transaction) noteRead(id catalog.TableID) {
+	if lock := t.tableLocks[id]; lock != nil {
+		lock.read = true
+	} else if !t.created(id) {
+		t.read = true
+	}
+}
+
 // releaseTables releases the locks that no change of the catalog names any more.
 func (t *Transaction) releaseTables(committed bool) {
 	if len(t.tableLocks) == 0 {
@@ -127,6 +139,7 @@ func (t *Transaction) releaseTables(committed bool) {
 	for id, lock := range t.tableLocks {
 		if !slices.ContainsFunc(changes, func(c consensus.CatalogChange) bool { return c.Unlock != nil && c.Unlock.ID == id }) {
 			lock.Release(committed)
+			t.read = t.read || lock.read
 			delete(t.tableLocks, id)
 		}
 	}
@@ -140,9 +153,19 @@ func WaitsForTable(ctx context.Context, locked *catalog.Table, waited time.Durat
 		holder = locked.Lock.Holder
 	}
 	if t := From(ctx); t != nil {
-		t.update(func() { t.waitsFor = holder })
+		t.update(func() {
+			t.waitsFor = holder
+			t.abortIfDoomed()
+		})
 	}
-	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); locked != nil && limit > 0 && waited > limit {
+	if locked == nil {
+		return nil
+	}
+	return checkLockTimeout(ctx, locked, waited)
+}
+
+func checkLockTimeout(ctx context.Context, locked *catalog.Table, waited time.Duration) error {
+	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); limit > 0 && waited > limit {
 		return sqlstate.New(sqlstate.LockNotAvailable, "table %s stayed locked for longer than the lock timeout of %s", locked.QualifiedName(), limit)
 	}
 	return nil

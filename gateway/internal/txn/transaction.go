@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto/pb"
+	"skein/gateway/auth"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
@@ -24,11 +25,12 @@ const maxOpen = 10_000
 // ends it with Commit or Rollback. It is safe for concurrent use. Statements that write take
 // turns, and queries run beside them.
 type Transaction struct {
-	manager  *Manager
-	id, user string
-	handle   string // guarded by the Manager's mutex
-	started  time.Time
-	since    uint64 // the metadata version at its start
+	manager *Manager
+	id      string
+	user    auth.Identity
+	handle  string // guarded by the Manager's mutex
+	started time.Time
+	since   uint64 // the metadata version at its start
 
 	// turn has a token while the fields down to mu are in use.
 	turn        chan struct{}
@@ -37,11 +39,13 @@ type Transaction struct {
 	shares      map[*pb.Subtransaction]int         // how many layers have a subtransaction, beyond the first
 	definitions []definition                       // its changes of the catalog, in order
 	catalog     *consensus.MetaSnapshot            // as of the snapshot
-	read        bool                               // a statement has read stored rows
+	read        bool                               // a statement has read rows that others can change
 	movable     bool                               // no earlier statement has, so the snapshot may still move
 	// optimistic transactions take no locks, and find their conflicts at the commit.
 	optimistic bool
+	purges     bool // it never waits, and so joins no writers
 	locked     map[lockSite]bool
+	joined     map[catalog.TableID]uint64 // the versions of the tables whose writers it has joined
 	tableLocks map[catalog.TableID]*TableLock
 	firstLock  uint64                      // the snapshot of the first query that has locked rows
 	confirm    func(context.Context) error // see twophase.Commit
@@ -66,17 +70,22 @@ type Transaction struct {
 	written   int64
 	waitsFor  string                  // the holder of the table lock that it waits for
 	blocked   bool                    // a worker has reported that it waits for a lock
+	queued    bool                    // it waits at a closed table, or for the writers of one
+	giveUp    func()                  // ends its wait for the writers of a table, or is nil
 	cancel    context.CancelCauseFunc // of the statement that writes, or nil
 	writing   time.Time               // since when that runs
+
+	stakes        []stake
+	stakesChecked uint64 // against this metadata version
 }
 
 // Start begins a transaction for the caller, with snapshot isolation. It contacts no worker.
 func (m *Manager) Start(ctx context.Context) (*Transaction, error) {
 	now := time.Now()
 	t := &Transaction{
-		manager: m, user: m.cluster.Caller(ctx).User, started: now, idleSince: now, isolation: session.RepeatableRead,
+		manager: m, user: m.cluster.Caller(ctx), started: now, idleSince: now, isolation: session.RepeatableRead,
 		id:   fmt.Sprintf("%014x%s", now.UnixMicro(), cluster.NewID()), // ids sort by age
-		turn: make(chan struct{}, 1), levels: []*level{{}}, locked: map[lockSite]bool{},
+		turn: make(chan struct{}, 1), levels: []*level{{}}, locked: map[lockSite]bool{}, joined: map[catalog.TableID]uint64{},
 		layers: map[catalog.TableID][]*tableWrites{}, shares: map[*pb.Subtransaction]int{}, since: m.cluster.Current().Version(),
 	}
 	m.mu.Lock()
@@ -149,6 +158,7 @@ func (t *Transaction) update(f func()) {
 // or for ever with 0. Errors 40001 and 40P01 abort it.
 func (t *Transaction) Run(ctx context.Context, idleLimit time.Duration, statement func(context.Context) error) error {
 	t.mu.Lock()
+	t.abortIfDoomed()
 	err := t.usable()
 	t.running++
 	t.mu.Unlock()
@@ -200,7 +210,10 @@ func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error)
 	err := t.usable()
 	t.cancel, t.writing = cancel, time.Now()
 	t.mu.Unlock()
-	defer t.update(func() { t.cancel, t.blocked = nil, false })
+	defer t.update(func() {
+		t.cancel, t.blocked = nil, false
+		t.noteStakes()
+	})
 	if err == nil {
 		err = retry.Cause(ctx, admission.Resume(ctx))
 	}
@@ -275,8 +288,9 @@ func (t *Transaction) Abandon() { t.manager.background.Go(t.Rollback) }
 func (t *Transaction) abort(cause error, told bool) {
 	t.update(func() {
 		if t.failure == nil && !t.ended {
-			t.failure, t.told = cause, told
+			t.failure = cause
 		}
+		t.told = t.told || told
 		if t.cancel != nil {
 			t.cancel(cause)
 		}
@@ -291,7 +305,7 @@ func (t *Transaction) discard() {
 	t.undo(0)
 	t.levels = []*level{{}}
 	t.unlock()
-	t.update(func() { t.snapshot = 0 })
+	t.update(func() { t.snapshot, t.stakes = 0, nil })
 }
 
 func (t *Transaction) end() {

@@ -10,12 +10,12 @@ import (
 // writable reports whether rows that were written to one version of a table may be committed to
 // another.
 func writable(written, now *catalog.Table) bool {
-	return written.Version == now.Version || written.Version < now.Version && written.WriteEpoch == now.WriteEpoch && sameRules(written, now)
+	return written.Version == now.Version || written.Version < now.Version && written.WriteEpoch == now.WriteEpoch && SameRules(written, now)
 }
 
-// sameRules reports whether a table has the name, the columns and the constraints that it had. It
+// SameRules reports whether a table has the name, the columns and the constraints that it had. It
 // may have gained indexes that are not unique.
-func sameRules(was, now *catalog.Table) bool {
+func SameRules(was, now *catalog.Table) bool {
 	kept := min(len(was.Indexes), len(now.Indexes))
 	return was.Schema == now.Schema && was.Name == now.Name && reflect.DeepEqual(was.Columns, now.Columns) &&
 		reflect.DeepEqual(was.Checks, now.Checks) && reflect.DeepEqual(was.ForeignKeys, now.ForeignKeys) &&
@@ -27,7 +27,7 @@ func sameRules(was, now *catalog.Table) bool {
 // unlocked under an epoch. The caller runs inside Write.
 func (t *Transaction) FollowFence(before *catalog.Table, epoch uint64) {
 	now, ok := t.manager.cluster.Current().TableByID(before.ID)
-	if !ok || now.WriteEpoch != epoch || !sameRules(before, now) {
+	if !ok || now.WriteEpoch != epoch || !SameRules(before, now) {
 		return
 	}
 	eachLayer(t.layers[before.ID], func(writes *tableWrites) {

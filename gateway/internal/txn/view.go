@@ -38,7 +38,10 @@ func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.
 			if err := t.checkDefinitions(scans, verify); err != nil {
 				return err
 			}
-			t.read, view.Snapshot = true, t.Snapshot()
+			for _, scan := range scans {
+				t.noteRead(scan.Table.ID)
+			}
+			view.Snapshot = t.Snapshot()
 		}
 		for i, scan := range scans {
 			if slices.ContainsFunc(scans[:i], func(s *planner.Scan) bool { return s.Table.ID == scan.Table.ID }) {

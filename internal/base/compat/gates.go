@@ -14,3 +14,7 @@ func (g Gate) Known() bool { return Version >= int(g) }
 // KeptHistory gates the meta group's bounds of history by owner and retention, the seals that close
 // ended tables to later grants, and an UNDROP that brings its foreign keys.
 const KeptHistory Gate = 4
+
+// TableWriters gates the lock requests by which a change of a table waits for its writers, and the
+// choice of a deadlock's victim that spares the holders of tables' write locks.
+const TableWriters Gate = 4

@@ -26,6 +26,8 @@ type Request struct {
 	Transient bool
 	// Open says that the owner is an open transaction, and not a write that is committing.
 	Open bool
+	// Writers says that a Transient request waits for all owners that have joined the tablet.
+	Writers bool
 }
 
 // conflicts reports whether the request's rows conflict with those of another owner.
@@ -44,6 +46,7 @@ type Table struct {
 	mu       sync.Mutex
 	tablets  map[catalog.TabletID]*tablet
 	heard    map[string]time.Time // by owner
+	closed   map[catalog.TabletID]closure
 	released releaseLog
 }
 
@@ -54,7 +57,7 @@ type tablet struct {
 
 type holding struct {
 	rows, sharedRows roaring64.Bitmap
-	open             bool
+	open, joined     bool
 	keys, shared     map[string]struct{}
 }
 
@@ -67,7 +70,7 @@ type waiter struct {
 func New(now func() time.Time, clock func() uint64) *Table {
 	return &Table{
 		now: now, clock: clock, tablets: map[catalog.TabletID]*tablet{}, heard: map[string]time.Time{},
-		released: releaseLog{forgotten: clock()},
+		closed: map[catalog.TabletID]closure{}, released: releaseLog{forgotten: clock()},
 	}
 }
 
@@ -147,15 +150,7 @@ func (t *Table) grant(r *Request) bool {
 	if r.Transient || r.Rows.IsEmpty() && len(r.Keys)+len(r.SharedKeys) == 0 {
 		return true
 	}
-	if at == nil {
-		at = &tablet{holders: map[string]*holding{}}
-		t.tablets[r.Tablet] = at
-	}
-	h := at.holders[r.Owner]
-	if h == nil {
-		h = &holding{keys: map[string]struct{}{}}
-		at.holders[r.Owner] = h
-	}
+	h := t.holding(r.Tablet, r.Owner)
 	if h.open = h.open || r.Open; r.Shared {
 		h.sharedRows.Or(&r.Rows)
 	} else {
@@ -170,12 +165,25 @@ func (t *Table) grant(r *Request) bool {
 	for _, key := range r.SharedKeys {
 		h.shared[string(key)] = struct{}{}
 	}
-	t.heard[r.Owner] = t.now()
 	return true
 }
 
+// holding returns an owner's locks in a tablet, for the caller to add to. It renews the owner's lease.
+func (t *Table) holding(id catalog.TabletID, owner string) *holding {
+	at := t.tablets[id]
+	if at == nil {
+		at = &tablet{holders: map[string]*holding{}}
+		t.tablets[id] = at
+	}
+	if at.holders[owner] == nil {
+		at.holders[owner] = &holding{keys: map[string]struct{}{}}
+	}
+	t.heard[owner] = t.now()
+	return at.holders[owner]
+}
+
 func (h *holding) blocks(r *Request) bool {
-	return r.conflicts(&h.rows, &h.sharedRows) || hasAny(h.keys, r.Keys) || hasAny(h.keys, r.SharedKeys) || hasAny(h.shared, r.Keys)
+	return r.Writers && h.joined || r.conflicts(&h.rows, &h.sharedRows) || hasAny(h.keys, r.Keys) || hasAny(h.keys, r.SharedKeys) || hasAny(h.shared, r.Keys)
 }
 
 func (h *holding) hasRows() bool { return !h.rows.IsEmpty() || !h.sharedRows.IsEmpty() }
@@ -276,6 +284,7 @@ func (t *Table) Expire(lease time.Duration) {
 		}
 	}
 	maps.DeleteFunc(t.heard, func(_ string, at time.Time) bool { return at.Before(oldest) })
+	maps.DeleteFunc(t.closed, func(_ catalog.TabletID, c closure) bool { return c.until.Before(oldest) })
 }
 
 // Waits returns who waits for whom.

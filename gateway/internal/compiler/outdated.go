@@ -1,0 +1,55 @@
+package compiler
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/fileset"
+	"skein/gateway/internal/sessionctx"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// bindFailure returns the error of a statement that does not bind. If it binds to the definitions of its
+// transaction's snapshot, a concurrent change is at fault, and the error is 40001.
+func (c *Compiler) bindFailure(ctx context.Context, in *sessionctx.Scope, s *sql.Statement, declared []arrow.DataType, cause error) error {
+	t, _ := c.sessions.Transaction(ctx) // The call has reported an ended session already.
+	_, then := t.FixedSnapshot()
+	if then == nil || then.Version == c.cluster.Current().Version() || !blamesStatement(cause) {
+		return cause
+	}
+	former := &sources{former: &cluster.Snapshot{Meta: then}}
+	if _, err := sql.BindIn(fileset.ForStatement(ctx), s, in.Session, bindCatalog{c, in, former}, declared); err != nil {
+		return cause
+	}
+	return t.Outdated(cause)
+}
+
+// blamesStatement reports whether an error says that a statement does not fit the definitions. A revoked privilege counts at once.
+func blamesStatement(err error) bool {
+	code := sqlstate.CodeOf(err)
+	return code != sqlstate.InsufficientPrivilege && slices.Contains([]sqlstate.Code{"0A", "22", "3F", "42"}, code[:2])
+}
+
+// ResultChanged returns the error of a statement that has other result or parameter types now than its client
+// was told. That is 40001 if one of its relations has changed after the transaction's snapshot.
+func (c *Compiler) ResultChanged(ctx context.Context, now *Statement, hint string) error {
+	cause := sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").WithHint("%s", hint)
+	t, _ := c.sessions.Transaction(ctx) // The call has reported an ended session already.
+	at, then := t.FixedSnapshot()
+	changed := func(r resolution) bool {
+		if r.object != nil {
+			was := now.Scope.Catalog(&cluster.Snapshot{Meta: then}).Object(r.object.ID)
+			return was == nil || was.Revision != r.object.Revision
+		}
+		return r.relation.Defined > at || slices.ContainsFunc(r.relation.Columns, func(c catalog.Column) bool { return c.Added > at })
+	}
+	if then != nil && slices.ContainsFunc(now.reads.relations, changed) {
+		return t.Outdated(cause)
+	}
+	return cause
+}

@@ -1,0 +1,175 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"skein/catalog"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/admission"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
+	"skein/internal/base/compat"
+)
+
+// A change of a table fails the transactions that have written to it, so it lets them finish first.
+// A transaction joins the table's writers with its first request for locks there. The change closes
+// all tablets to new writers, and waits for those that have joined. Only progress depends on this.
+
+const (
+	// writersPatience bounds the wait for writers, because new ones queue behind it.
+	writersPatience = 5 * time.Second
+	// closedPatience is how long a transaction that holds locks waits at a closed table. A writer
+	// for which the change waits may need those locks.
+	closedPatience = 250 * time.Millisecond
+	closedPoll     = 10 * time.Millisecond
+)
+
+// AwaitWriters keeps new writers out of tables, and waits until the other transactions that have written
+// to them have ended. It gives up after some seconds, at the lock timeout, and in a deadlock.
+// The caller locks or changes the tables at once, and then calls reopen.
+func (m *Manager) AwaitWriters(ctx context.Context, ids ...catalog.TableID) (reopen func(), err error) {
+	snap, t, owner := m.cluster.Current(), From(ctx), cluster.NewID()
+	tables := slices.DeleteFunc(slices.Clone(snap.Tables()), func(table *catalog.Table) bool {
+		return !slices.Contains(ids, table.ID) || table.Temporary != nil || table.Lock != nil
+	})
+	if len(tables) == 0 || !snap.Meta.Compatibility.Open(compat.TableWriters) {
+		return func() {}, nil
+	}
+	waiting, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	defer time.AfterFunc(patienceOf(ctx), giveUp).Stop()
+	if t != nil {
+		owner = t.id
+		t.update(func() { t.giveUp = giveUp })
+		defer t.update(func() { t.giveUp, t.queued = nil, false })
+	}
+	for m.askTablets(waiting, owner, tables, pb.LockRequest_CLOSE) && waiting.Err() == nil {
+		admission.Pause(ctx)
+		if t != nil {
+			t.update(func() { t.queued = true })
+		}
+	}
+	reopen = func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepTimeout)
+		defer cancel()
+		m.askTablets(ctx, owner, tables, pb.LockRequest_REOPEN)
+	}
+	if err := cmp.Or(admission.Resume(ctx), ctx.Err()); err != nil {
+		reopen()
+		return nil, retry.Cause(ctx, err)
+	}
+	return reopen, nil
+}
+
+// patienceOf returns how long a statement waits for writers. The wait must not make it time out.
+func patienceOf(ctx context.Context) time.Duration {
+	patience := writersPatience
+	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); limit > 0 {
+		patience = min(patience, limit)
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = min(patience, time.Until(deadline)/2)
+	}
+	return patience
+}
+
+// askTablets sends CLOSE or REOPEN to the tablets of the tables that have not changed, and reports whether one
+// is busy. A tablet that does not answer has lost its locks, or will fail the change itself.
+func (m *Manager) askTablets(ctx context.Context, owner string, tables []*catalog.Table, mode pb.LockRequest_Mode) bool {
+	authorization, err := m.cluster.Sign(ctx, owner)
+	if err != nil {
+		m.log.Warn("signing a request for a table's writers failed", "err", err)
+		return false
+	}
+	var busy atomic.Bool
+	var asked sync.WaitGroup
+	for _, was := range tables {
+		table, ok := m.cluster.Current().TableByID(was.ID)
+		if !ok || table.Version != was.Version {
+			continue
+		}
+		for _, tablet := range table.Tablets {
+			asked.Go(func() {
+				request := &pb.LockRequest{
+					TransactionId: owner, Authorization: authorization, TableId: uint64(table.ID), MetadataVersion: max(table.Version, table.Layout),
+					Uncommitted: &pb.Uncommitted{TabletId: uint64(tablet.ID)}, Mode: mode, LeaderOnly: true,
+				}
+				response, _, _ := m.askForLocks(ctx, request)
+				if response.GetOutcome() == pb.LockResponse_NOT_LEADER {
+					m.cluster.RefreshLeaders(ctx)
+					request.LeaderOnly = false
+					response, _, _ = m.askForLocks(ctx, request)
+				}
+				if response.GetOutcome() == pb.LockResponse_BUSY {
+					busy.Store(true)
+				}
+			})
+		}
+	}
+	asked.Wait()
+	return busy.Load()
+}
+
+// mustJoin reports whether the transaction has yet to join the writers of a table.
+func (t *Transaction) mustJoin(table *catalog.Table) bool {
+	return t.joined[table.ID] < table.Version && !t.optimistic && !t.purges && table.Temporary == nil && !t.Owns(table.ID)
+}
+
+// requestAsWriter is requestLocks for rows that the statement writes or locks. The first such request for a table
+// joins its writers, and waits while the table is closed. It fails if the table has changed since the statement was bound.
+func (t *Transaction) requestAsWriter(ctx context.Context, table *catalog.Table, request *pb.LockRequest) (*pb.LockResponse, error) {
+	if !t.mustJoin(table) {
+		return t.requestLocks(ctx, request)
+	}
+	defer t.update(func() { t.queued = false })
+	holdsLocks := len(t.locked)+len(t.tableLocks) > 0
+	for began := time.Now(); ; retry.Sleep(ctx, closedPoll) {
+		now, ok := t.stored(table.ID)
+		switch {
+		case ok && now.Lock != nil:
+			return nil, cluster.Locked(now)
+		case !ok || !writable(table, now):
+			return nil, cluster.TabletsChanged(table)
+		case !t.manager.cluster.Current().Meta.Compatibility.Open(compat.TableWriters):
+		case holdsLocks && time.Since(began) > closedPatience:
+			request.Join = pb.LockRequest_ANYWAY
+		default:
+			request.Join = pb.LockRequest_IF_OPEN
+		}
+		request.MetadataVersion = max(request.MetadataVersion, now.Version)
+		response, err := t.requestLocks(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		if response.GetOutcome() != pb.LockResponse_CLOSED {
+			t.joined[table.ID] = now.Version
+			return response, nil
+		}
+		admission.Pause(ctx)
+		t.update(func() { t.queued = true })
+		if err := checkLockTimeout(ctx, table, time.Since(began)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// join joins the writers of a table in which the statement has needed no lock. The statement does not
+// depend on the tablet that keeps the entry, so it goes on if that is unavailable.
+func (t *Transaction) join(ctx context.Context, table *catalog.Table) error {
+	if !t.mustJoin(table) || !t.manager.cluster.Current().Meta.Compatibility.Open(compat.TableWriters) {
+		return nil
+	}
+	_, err := t.requestAsWriter(ctx, table, t.lockRequest(table, table.Tablets[0].ID, pb.LockRequest_WAIT, 0, roaring64.New()))
+	if retry.IsTransient(err) && !retry.NeedsReplan(err) {
+		t.joined[table.ID] = table.Version
+		return nil
+	}
+	return retry.Cause(ctx, err)
+}
