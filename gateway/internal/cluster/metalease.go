@@ -41,6 +41,7 @@ type metaLease struct {
 	noQuorum atomic.Bool   // the last renewal has failed
 	lost     atomic.Int64  // when the first of the failed renewals began
 	waived   atomic.Uint64 // how often the last known metadata has served
+	local    localPermits
 }
 
 type (
@@ -204,7 +205,11 @@ func (c *Client) noQuorumText() string {
 func (c *Client) AwaitLeases(ctx context.Context) {
 	timestamp := c.Current().Meta.Timestamp
 	end := time.Duration(c.lease.changed.Load()) + metadataLease + metadataLease/driftShare
-	if wait := end - c.clocks.now(); wait > 0 && !c.alone {
+	wait := end - c.clocks.now()
+	if c.alone {
+		wait = c.lease.local.outstanding(c.Current(), c.Now())
+	}
+	if wait > 0 {
 		retry.Sleep(ctx, wait)
 	}
 	c.awaitClocks(ctx, timestamp)

@@ -31,7 +31,9 @@ func (c *Client) PermitWrite(ctx context.Context, tables ...*catalog.Table) (Per
 			p.tables = append(p.tables, t)
 		}
 	}
-	if len(p.tables) > 0 && !c.alone {
+	if c.alone {
+		p.until = c.lease.local.grant(p.tables, c.Now()) // before Current, so that a later rename finds it
+	} else if len(p.tables) > 0 {
 		if err := c.requireLease(ctx, c.Now()); err != nil {
 			return Permit{}, err
 		}

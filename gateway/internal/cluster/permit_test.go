@@ -84,11 +84,14 @@ func TestOnlyGatewayChecksLateCommits(t *testing.T) {
 	if err := c.SyncVersion(t.Context(), meta.Version); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Acknowledge(t.Context(), permit, at-1); err != nil {
-		t.Errorf("a commit before the rename: %v", err)
+	if c.AwaitLeases(t.Context()); c.Now() <= permit.until {
+		t.Error("the rename is acknowledged before the permit has ended")
 	}
-	if err := c.Acknowledge(t.Context(), permit, at); sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
-		t.Errorf("a commit after the rename: %v", err)
+	if err := c.Acknowledge(t.Context(), permit, permit.until); err != nil {
+		t.Errorf("a commit within the permit: %v", err)
+	}
+	if err := c.Acknowledge(t.Context(), permit, max(at, permit.until+1)); sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
+		t.Errorf("a commit after the rename and the permit: %v", err)
 	}
 }
 

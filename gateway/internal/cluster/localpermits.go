@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"sync"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+)
+
+// localPermitLife is how far ahead the only gateway permits a commit.
+const localPermitLife = 200 * time.Millisecond
+
+// localPermits stands in for the lease of a gateway that is alone, and so closes no timestamps ahead.
+// A rename is acknowledged when the permits for the old name have ended, and so follows their commits.
+// A drop or a replace need not wait, because the worker fences the retired tablets.
+type localPermits struct {
+	mu sync.Mutex
+	// until has an entry for each name that was written since the last change of the catalog.
+	until map[permitted]uint64
+}
+
+type permitted struct {
+	id           catalog.TableID
+	schema, name string
+}
+
+// grant returns the end of a permit that begins at the timestamp now.
+func (l *localPermits) grant(tables []*catalog.Table, now uint64) uint64 {
+	until := consensus.TimestampOf(consensus.TimeOf(now).Add(localPermitLife))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.until == nil {
+		l.until = map[permitted]uint64{}
+	}
+	for _, t := range tables {
+		key := permitted{t.ID, t.Schema, t.Name}
+		l.until[key] = max(l.until[key], until)
+	}
+	return until
+}
+
+// outstanding returns how long permits last whose tables have been renamed. It forgets those that have ended.
+func (l *localPermits) outstanding(snap *Snapshot, now uint64) (longest time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for key, until := range l.until {
+		if until < now {
+			delete(l.until, key)
+		} else if t, ok := snap.TableByID(key.id); ok && !sameName(t, key.schema, key.name) {
+			longest = max(longest, consensus.TimeOf(until).Sub(consensus.TimeOf(now))+time.Microsecond)
+		}
+	}
+	return longest
+}
