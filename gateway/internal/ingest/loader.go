@@ -117,6 +117,8 @@ type ingestTarget struct {
 	replace bool // publishing drops the table of that name
 	// owner is the session of a temporary table that is created.
 	owner *session.Session
+	// inDoubt says that the outcome of an earlier attempt of a named write is not known.
+	inDoubt bool
 	ingestSettings
 }
 
@@ -201,7 +203,9 @@ func (l *Loader) ingestName(ctx context.Context, cmd flightsql.StatementIngest) 
 // ingest moves the stream's rows into the target and makes them visible.
 func (l *Loader) ingest(ctx context.Context, target *ingestTarget, r flight.MessageReader) (int64, error) {
 	rows, err := l.ingestRows(ctx, target, r)
-	err = l.cluster.ReportDropped(ctx, err, target.table)
+	if !target.inDoubt { // That could give 40001, after which a client stores the rows under a new write id.
+		err = l.cluster.ReportDropped(ctx, err, target.table)
+	}
 	switch {
 	case err == nil && target.created:
 		err = l.publish(ctx, target)
@@ -293,12 +297,14 @@ func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.
 		}
 		done, rows, err := w.Deduplicate(ctx, target.write)
 		if done || err != nil {
+			target.inDoubt = err != nil
 			return rows, err
 		}
 	}
 	if err := copyRows(ctx, convert, w, r); err != nil {
 		w.Abort()
 		if errors.Is(err, tablewrite.ErrAttemptCommitted) {
+			target.inDoubt = true
 			return l.writes.CommittedRows(ctx, target.write, table)
 		}
 		return 0, err
