@@ -2,6 +2,8 @@ module skein/bench
 
 go 1.26.8
 
+require skein v0.0.0
+
 require (
 	github.com/apache/arrow-adbc/go/adbc v1.13.0
 	github.com/apache/arrow-go/v18 v18.8.0
@@ -28,7 +30,7 @@ require (
 	github.com/google/flatbuffers v25.12.19+incompatible // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
-	github.com/klauspost/compress v1.20.0 // indirect
+	github.com/klauspost/compress v1.20.1 // indirect
 	github.com/klauspost/cpuid/v2 v2.4.0 // indirect
 	github.com/pierrec/lz4/v4 v4.1.29 // indirect
 	github.com/zeebo/xxh3 v1.1.0 // indirect
@@ -41,4 +43,14 @@ require (
 	golang.org/x/text v0.43.0 // indirect
 	golang.org/x/tools v0.52.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260526163538-3dc84a4a5aaa // indirect
+)
+
+replace skein => ..
+
+// These repeat the directives of the module skein.
+replace (
+	github.com/cockroachdb/pebble => ../internal/raftdeps/pebble
+	github.com/dgraph-io/ristretto/v2 => ../internal/raftdeps/ristretto
+	github.com/lni/goutils => ../internal/raftdeps/goutils
+	github.com/lni/vfs => ../internal/raftdeps/vfs
 )

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"skein/bench/internal/compare"
 	"skein/bench/internal/skeinproc"
+	"skein/internal/testing/compare"
 )
 
 // rebalanceTime bounds how long a further worker may take to be filled.

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"skein/bench/internal/compare"
 	"skein/bench/internal/skeinproc"
 	"skein/bench/tpch"
+	"skein/internal/testing/compare"
 )
 
 // What may be left of a round when its clients are gone.

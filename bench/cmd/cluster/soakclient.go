@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"skein/bench/internal/compare"
 	"skein/bench/internal/skeinproc"
+	"skein/internal/testing/compare"
 )
 
 // soakTable is what the clients write to, each to keys of its own.

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"skein/bench/internal/compare"
 	"skein/bench/internal/skeinproc"
+	"skein/internal/testing/compare"
 )
 
 const (

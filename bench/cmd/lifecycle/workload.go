@@ -11,8 +11,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
-	"skein/bench/internal/compare"
 	"skein/bench/internal/tpchdata"
+	"skein/internal/testing/compare"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/duckdb/duckdb-go/v2"
 	"github.com/google/uuid"
 
-	"skein/bench/internal/compare"
+	"skein/internal/testing/compare"
 )
 
 // DB is one DuckDB database.

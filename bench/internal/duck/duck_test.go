@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"skein/bench/internal/compare"
+	"skein/internal/testing/compare"
 )
 
 func TestValues(t *testing.T) {

@@ -2,27 +2,22 @@ package skeinproc
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
-	"math/big"
 	"os"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/extensions"
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"github.com/apache/arrow-go/v18/parquet/file"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
-	"github.com/google/uuid"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"skein/bench/internal/compare"
+	"skein/internal/testing/compare"
 )
 
 // Client is a Flight SQL connection.
@@ -116,7 +111,7 @@ func (c *Client) Query(ctx context.Context, query string) (compare.Rows, time.Du
 		}
 	}
 	took := time.Since(began)
-	rows, err := rowsOf(batches)
+	rows, err := compare.FromArrow(batches)
 	return rows, took, err
 }
 
@@ -132,75 +127,4 @@ func (c *Client) fetch(ctx context.Context, endpoint *flight.FlightEndpoint, bat
 		batches = append(batches, b)
 	}
 	return batches, reader.Err()
-}
-
-func rowsOf(batches []arrow.RecordBatch) (compare.Rows, error) {
-	var rows compare.Rows
-	for _, b := range batches {
-		for i := range int(b.NumRows()) {
-			row := make([]compare.Value, b.NumCols())
-			for c, column := range b.Columns() {
-				v, err := value(column, i)
-				if err != nil {
-					return nil, err
-				}
-				row[c] = v
-			}
-			rows = append(rows, row)
-		}
-	}
-	return rows, nil
-}
-
-func value(column arrow.Array, i int) (compare.Value, error) {
-	if column.IsNull(i) {
-		return nil, nil
-	}
-	switch c := column.(type) {
-	case *array.String:
-		return c.Value(i), nil
-	case *array.Boolean:
-		return c.Value(i), nil
-	case *array.Int16:
-		return new(big.Rat).SetInt64(int64(c.Value(i))), nil
-	case *array.Int32:
-		return new(big.Rat).SetInt64(int64(c.Value(i))), nil
-	case *array.Int64:
-		return new(big.Rat).SetInt64(c.Value(i)), nil
-	case *array.Float32:
-		return float64(c.Value(i)), nil
-	case *array.Float64:
-		return c.Value(i), nil
-	case *array.Decimal128:
-		scale := c.DataType().(*arrow.Decimal128Type).Scale
-		divisor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)
-		return new(big.Rat).SetFrac(c.Value(i).BigInt(), divisor), nil
-	case *array.Date32:
-		return c.Value(i).ToTime().Format(time.DateOnly), nil
-	case *array.Time64:
-		return c.Value(i).ToTime(c.DataType().(*arrow.Time64Type).Unit).Format("15:04:05.999999"), nil
-	case *array.Binary:
-		return `\x` + hex.EncodeToString(c.Value(i)), nil
-	case *array.FixedSizeBinary:
-		return uuid.UUID(c.Value(i)).String(), nil
-	case *extensions.UUIDArray:
-		return c.Value(i).String(), nil
-	case *array.MonthDayNanoInterval:
-		v := c.Value(i)
-		return compare.Interval(int64(v.Months), int64(v.Days), v.Nanoseconds/1000), nil
-	case *array.List:
-		from, to := c.ValueOffsets(i)
-		items := make([]compare.Value, 0, to-from)
-		for k := from; k < to; k++ {
-			v, err := value(c.ListValues(), int(k))
-			if err != nil {
-				return nil, err
-			}
-			items = append(items, v)
-		}
-		return compare.List(items), nil
-	case *array.Timestamp:
-		return c.Value(i).ToTime(c.DataType().(*arrow.TimestampType).Unit).Format("2006-01-02 15:04:05.999999"), nil
-	}
-	return nil, fmt.Errorf("values of type %s cannot be compared", column.DataType())
 }

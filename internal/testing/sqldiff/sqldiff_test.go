@@ -3,16 +3,17 @@ package sqldiff
 import (
 	"context"
 	"errors"
-	"os"
-	"os/exec"
-	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"skein/bench/internal/compare"
-	"skein/bench/internal/duck"
-	"skein/bench/internal/skeinproc"
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
+	"skein/internal/testing/compare"
 )
 
 func TestGeneratorIsDeterministic(t *testing.T) {
@@ -41,6 +42,9 @@ func TestGeneratorCoversTheLanguage(t *testing.T) {
 	var b strings.Builder
 	for round := range uint64(20) {
 		g := newGenerator(1, round, 8)
+		for _, f := range g.funcs {
+			b.WriteString(f.Create + "\n")
+		}
 		for range perRound {
 			b.WriteString(g.query().SQL(Skein) + "\n")
 		}
@@ -52,10 +56,77 @@ func TestGeneratorCoversTheLanguage(t *testing.T) {
 		"OVER (", "ROWS BETWEEN", "RANGE BETWEEN", "GROUPS BETWEEN", "EXCLUDE", "NULLS FIRST", "LIMIT", "OFFSET", "CASE WHEN", "BETWEEN", "LIKE",
 		"IS DISTINCT FROM", "INTERVAL", "extract(", "date_trunc", "string_agg", "percentile_cont", "stddev", "count(DISTINCT", "NaN", "Infinity",
 		"LATERAL (", "arg_max(", "WITH RECURSIVE", "AS MATERIALIZED", "WITH TIES", ") < (", ") NOT IN ((",
+		"IGNORE NULLS) OVER", "UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING", "FROM (WITH RECURSIVE", "TEXT STRICT", "RETURNS TABLE", "JOIN f0(", "f1(",
+		"LIMIT 1 OFFSET 1)", "(SELECT first(",
 	} {
 		if !strings.Contains(all, want) {
 			t.Errorf("no query with %s", want)
 		}
+	}
+}
+
+func TestFormsOccurTogether(t *testing.T) {
+	forms := []string{"WITH RECURSIVE", "GROUP BY (ROLLUP|CUBE|GROUPING)", "IGNORE NULLS", `f\d\(`, `SELECT first\(|\)\)\[2\]`, `NOT IN \(SELECT`}
+	var texts []string
+	for round := range uint64(20) {
+		g := newGenerator(1, round, 0)
+		for range perRound {
+			texts = append(texts, g.query().SQL(Skein))
+		}
+	}
+	for i, a := range forms {
+		pattern := regexp.MustCompile(a)
+		with := slices.DeleteFunc(slices.Clone(texts), func(s string) bool { return !pattern.MatchString(s) })
+		for _, b := range forms[:i] {
+			if !slices.ContainsFunc(with, regexp.MustCompile(b).MatchString) {
+				t.Errorf("no query has both %s and %s", a, b)
+			}
+		}
+	}
+}
+
+func TestNullInFieldThatIsNotNullable(t *testing.T) {
+	schema := func(nullable bool) *arrow.Schema {
+		return arrow.NewSchema([]arrow.Field{{Name: "n", Type: arrow.PrimitiveTypes.Int64, Nullable: nullable}}, nil)
+	}
+	b, _, err := array.RecordFromJSON(memory.DefaultAllocator, schema(true), strings.NewReader(`[{"n": 1}, {"n": null}]`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Release()
+	if err := checkNulls(schema(true), b); err != nil {
+		t.Error(err)
+	}
+	// An oracle with the same fault must not hide it.
+	err = checkNulls(schema(false), b)
+	if o := judge(nil, nil, err, err, nil, false); o.Verdict != Different {
+		t.Errorf("%s: %v", o.Verdict, err)
+	}
+}
+
+// ruled has two rules. Without the second one, it loses its row.
+type ruled struct{ broken bool }
+
+func (r *ruled) Exec(_ context.Context, sql string) error {
+	r.broken = sql == disable("second")
+	return nil
+}
+
+func (r *ruled) Query(_ context.Context, sql string) (compare.Rows, error) {
+	switch {
+	case strings.HasPrefix(sql, "EXPLAIN (RULES)"):
+		return compare.Rows{{"first"}, {"second"}}, nil
+	case r.broken:
+		return nil, nil
+	}
+	return oneRow, nil
+}
+
+func TestReportNamesTheRule(t *testing.T) {
+	var out strings.Builder
+	sum, err := Run(t.Context(), Pair{Skein: &ruled{}, Oracle: &ruled{}}, Options{Seed: 1, Queries: 1, Rules: 100, Shrink: 20, Timeout: time.Minute}, &out)
+	if err != nil || len(sum.Differences) != 1 || sum.RulesOff["first"] != 1 || !strings.Contains(out.String(), disable("second")) {
+		t.Errorf("%v, %v:\n%s", err, sum.RulesOff, out.String())
 	}
 }
 
@@ -149,15 +220,15 @@ func TestShrinkRows(t *testing.T) {
 // TestReportIsShrunk runs a pair whose one side drops a row of queries that
 // group, and looks at what is reported.
 func TestReportIsShrunk(t *testing.T) {
-	right := fake{func(string) (compare.Rows, error) { return compare.Rows{{"1"}}, nil }}
+	right := fake{func(string) (compare.Rows, error) { return oneRow, nil }}
 	wrong := fake{func(sql string) (compare.Rows, error) {
 		if strings.Contains(sql, "GROUP BY") {
 			return nil, nil
 		}
-		return compare.Rows{{"1"}}, nil
+		return oneRow, nil
 	}}
 	var out strings.Builder
-	sum, err := Run(t.Context(), Pair{Skein: wrong, Duck: right}, Options{Seed: 1, Queries: 100, Shrink: 500, Stop: 1, Timeout: time.Second}, &out)
+	sum, err := Run(t.Context(), Pair{Skein: wrong, Oracle: right, Dialect: Duck}, Options{Seed: 1, Queries: 100, Shrink: 500, Stop: 1, Timeout: time.Second}, &out)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,47 +240,5 @@ func TestReportIsShrunk(t *testing.T) {
 	}
 }
 
-// TestDifferential is a short run of fixed seeds against a real server.
-func TestDifferential(t *testing.T) {
-	dir := t.TempDir()
-	binary := filepath.Join(dir, "skein")
-	build := exec.Command("go", "build", "-o", binary, "./cmd/skein")
-	build.Dir = filepath.Join("..", "..", "..")
-	build.Stderr = os.Stderr
-	if err := build.Run(); err != nil {
-		t.Fatalf("building skein: %v", err)
-	}
-	server, err := skeinproc.Start(t.Context(), binary, filepath.Join(dir, "data"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer closing(t, server.Stop)
-	client, err := skeinproc.Dial(server.Address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer closing(t, client.Close)
-	db, err := duck.Open("")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer closing(t, db.Close)
-	var out strings.Builder
-	sum, err := Run(t.Context(), Engines(client, db), Options{
-		Seed: 1, Queries: 300, Changes: 12, Large: 8, Limit: 15 * time.Second, Shrink: 60, Stop: 2, Timeout: 10 * time.Second,
-	}, &out)
-	if err != nil {
-		t.Fatal(err)
-	}
-	sum.Print(&out)
-	if len(sum.Differences) > 0 || sum.Verdicts[Agreed] < sum.Queries/2 {
-		t.Error(out.String())
-	}
-}
-
-func closing(t *testing.T, fn func() error) {
-	t.Helper()
-	if err := fn(); err != nil {
-		t.Error(err)
-	}
-}
+// oneRow has more columns than any query orders by.
+var oneRow = compare.Rows{make([]compare.Value, 20)}

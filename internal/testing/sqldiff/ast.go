@@ -1,5 +1,7 @@
 package sqldiff
 
+import "maps"
+
 // Type is a class of SQL types as the generator tells them apart.
 type Type int
 
@@ -54,6 +56,12 @@ type Expr struct {
 	// Whole expressions are aggregates and window calls, which a shrinker must
 	// not take apart.
 	Whole bool
+	// NotNull columns are declared so in their table.
+	NotNull bool
+	// Bound is the condition that ends a recursion, which a shrinker must keep.
+	Bound bool
+	// Calls is the SQL function that the expression calls.
+	Calls *Function
 }
 
 // Query is a query expression with what can surround it.
@@ -67,6 +75,8 @@ type Query struct {
 	Ties   bool // of the last row within the limit are kept, too
 	// Prepared queries have their constants as parameters in Skein.
 	Prepared bool
+	// OrderUsed says that the query around this one relies on its order.
+	OrderUsed bool
 }
 
 // CTE is a WITH query; its columns are c1, c2, ...
@@ -93,6 +103,7 @@ type Order struct {
 // Select is one SELECT; its output columns are named c1, c2, ...
 type Select struct {
 	Distinct   bool
+	Keyed      bool  // the query around this one relies on Distinct
 	DistinctOn []int // output columns
 	Items      []*Expr
 	From       *From // nil without
@@ -102,11 +113,12 @@ type Select struct {
 	Having     *Expr
 }
 
-// From is a table, a derived table or a join.
+// From is a table, a derived table, a call or a join.
 type From struct {
 	Table string // or CTE
 	Alias string
 	Query *Query
+	Call  *Expr // of a table function
 	// Lateral queries refer to what stands left of them.
 	Lateral bool
 
@@ -166,6 +178,7 @@ func (f *From) clone() *From {
 	}
 	c := *f
 	c.Query, c.Left, c.Right, c.On = f.Query.Clone(), f.Left.clone(), f.Right.clone(), f.On.clone()
+	c.Call = f.Call.clone()
 	return &c
 }
 
@@ -239,9 +252,10 @@ func (f *From) walk(fn func(*Expr)) {
 	f.Left.walk(fn)
 	f.Right.walk(fn)
 	f.On.walk(fn)
+	f.Call.walk(fn)
 }
 
-// tables collects the names of the tables that a query reads.
+// tables collects the names of the tables and functions that a query uses.
 func (q *Query) tables(into map[string]bool) {
 	if q == nil {
 		return
@@ -257,9 +271,22 @@ func (q *Query) tables(into map[string]bool) {
 	q.Select.From.tables(into)
 	for _, list := range [][]*Expr{q.Select.Items, q.Select.Group, {q.Select.Where, q.Select.Having}} {
 		for _, e := range list {
-			e.walk(func(x *Expr) { x.Sub.tables(into) })
+			e.tables(into)
 		}
 	}
+}
+
+func (e *Expr) tables(into map[string]bool) {
+	if e == nil {
+		return
+	}
+	if e.Calls != nil {
+		maps.Copy(into, e.Calls.uses)
+	}
+	for _, a := range e.Args {
+		a.tables(into)
+	}
+	e.Sub.tables(into)
 }
 
 func (f *From) tables(into map[string]bool) {
@@ -272,5 +299,6 @@ func (f *From) tables(into map[string]bool) {
 	f.Query.tables(into)
 	f.Left.tables(into)
 	f.Right.tables(into)
-	f.On.walk(func(x *Expr) { x.Sub.tables(into) })
+	f.On.tables(into)
+	f.Call.tables(into)
 }

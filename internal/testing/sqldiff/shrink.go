@@ -80,7 +80,7 @@ func (r *reducer) query(q *Query, top bool) {
 	if q.Offset > 0 {
 		r.try(func() { q.Offset = 0 })
 	}
-	if len(q.Order) > 0 && q.Limit < 0 && q.Offset == 0 && (q.Select == nil || len(q.Select.DistinctOn) == 0) {
+	if len(q.Order) > 0 && q.Limit < 0 && q.Offset == 0 && !q.OrderUsed && (q.Select == nil || len(q.Select.DistinctOn) == 0) {
 		r.try(func() { q.Order = nil })
 	}
 	if q.Select != nil && !r.done {
@@ -125,13 +125,13 @@ func (r *reducer) items(q *Query, top bool) {
 }
 
 func (r *reducer) selection(s *Select) {
-	if s.Where != nil {
+	if s.Where != nil && !s.Where.Bound {
 		r.try(func() { s.Where = nil })
 	}
 	if s.Having != nil {
 		r.try(func() { s.Having = nil })
 	}
-	if s.Distinct {
+	if s.Distinct && !s.Keyed {
 		r.try(func() { s.Distinct = false })
 	}
 	if s.Grouping != "" {
@@ -174,6 +174,9 @@ func (r *reducer) from(f *From) *From {
 		if f.On != nil {
 			f.On = r.expr(f.On)
 		}
+	}
+	if f.Call != nil {
+		r.list(f.Call.Args)
 	}
 	r.query(f.Query, false)
 	return f

@@ -1,5 +1,8 @@
-// Package sqldiff compares Skein with DuckDB on random schemas, data, queries
-// and changes to rows.
+// Package sqldiff compares Skein with an oracle on random schemas, data, SQL
+// functions, queries and changes to rows. The oracle is DuckDB, which the bench
+// module supplies, or a second Skein with other thresholds. A query can run
+// again without each planner rule that changes its plan. [Session] holds every
+// result to the nullability of its fields.
 //
 // A seed decides everything. A query is generated once, as a tree, and printed
 // once for each engine: where DuckDB's semantics are not PostgreSQL's, the two

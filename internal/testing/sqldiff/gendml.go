@@ -14,6 +14,7 @@ type Change struct {
 // change makes an INSERT, UPDATE or DELETE. next is an id that no row has.
 func (g *generator) change(next int) Change {
 	g.alias, g.depth, g.ctes = 0, 1, nil
+	g.nests = 0 // The nested forms rely on unique ids, which changes do not keep.
 	t := pick(g, g.tables)
 	sc := g.tableScope(t, t.Name)
 	switch n := g.r.IntN(10); {

@@ -170,6 +170,9 @@ func (f *From) render(b *printer) {
 			f.On.render(b)
 		}
 		b.WriteString(")")
+	case f.Call != nil:
+		f.Call.render(b)
+		b.WriteString(" AS " + f.Alias)
 	case f.Query != nil:
 		if f.Lateral {
 			b.WriteString("LATERAL ")

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"skein/bench/internal/compare"
+	"skein/internal/testing/compare"
 )
 
 // Options say what a run does.
@@ -31,10 +31,13 @@ type Options struct {
 	Verbose bool // print refused and tolerated queries too
 	// Large is how many of a hundred tables have 5,000 rows.
 	Large int
-	// SmallMemory says that Skein may run out of the memory it was given.
-	SmallMemory bool
+	// Exposed is how many of a hundred queries return all columns of one nested form.
+	// No filter or aggregate hides a fault of that form, so a short run needs many.
+	Exposed int
+	// Rules is how many of a hundred queries run again without each planner rule that changes their plan.
+	Rules int
 	// Slow is the time from which on a query is reported that took Skein ten
-	// times as long as DuckDB: it might be one that a planner should do better.
+	// times as long as the oracle: it might be one that a planner should do better.
 	Slow time.Duration
 }
 
@@ -46,16 +49,18 @@ type Summary struct {
 	Queries, Changes int
 	Verdicts         map[Verdict]int
 	Refusals         map[string]int // by Skein's message
+	RulesOff         map[string]int // runs without a rule, by its name
 	Differences      []string       // reports
 }
 
 // Run compares the engines and writes each difference, shrunk, to w.
 func Run(ctx context.Context, p Pair, o Options, w io.Writer) (*Summary, error) {
-	p = Pair{timed{p.Skein, o.Timeout}, timed{p.Duck, o.Timeout}, o.SmallMemory}
-	run := &run{Pair: p, Options: o, w: w, sum: &Summary{Verdicts: map[Verdict]int{}, Refusals: map[string]int{}}}
-	// PostgreSQL, too, lets aggregates order by constants.
-	if err := p.Duck.Exec(ctx, "SET order_by_non_integer_literal = true"); err != nil {
-		return run.sum, err
+	p.Skein, p.Oracle = timed{p.Skein, o.Timeout}, timed{p.Oracle, o.Timeout}
+	run := &run{Pair: p, Options: o, w: w, sum: &Summary{Verdicts: map[Verdict]int{}, Refusals: map[string]int{}, RulesOff: map[string]int{}}}
+	if p.Dialect == Duck { // PostgreSQL, too, lets aggregates order by constants.
+		if err := p.Oracle.Exec(ctx, "SET order_by_non_integer_literal = true"); err != nil {
+			return run.sum, err
+		}
 	}
 	began := time.Now()
 	for round := o.Round; run.sum.Queries < o.Queries; round++ {
@@ -124,6 +129,9 @@ type run struct {
 func (r *run) round(ctx context.Context, round uint64, began time.Time) (err error) {
 	g := newGenerator(r.Seed, round, r.Large)
 	defer func() {
+		for _, f := range slices.Backward(g.funcs) {
+			err = errors.Join(err, r.execSkein(ctx, "DROP FUNCTION IF EXISTS "+f.Name))
+		}
 		for _, t := range g.tables {
 			s, d := r.exec(ctx, [2]string{"DROP TABLE IF EXISTS " + t.Name, "DROP TABLE IF EXISTS " + t.Name})
 			err = errors.Join(err, s, d)
@@ -134,13 +142,22 @@ func (r *run) round(ctx context.Context, round uint64, began time.Time) (err err
 			return err
 		}
 	}
+	for _, f := range g.funcs {
+		if err := r.execSkein(ctx, f.Create); err != nil {
+			return err
+		}
+	}
 	for i := 0; i < perRound && r.sum.Queries < r.Queries; i++ {
 		if r.Limit > 0 && time.Since(began) > r.Limit || r.Stop > 0 && len(r.sum.Differences) >= r.Stop {
 			return nil
 		}
-		q := g.query()
+		next := g.query
+		if g.chance(r.Exposed) {
+			next = g.exposed
+		}
+		q := next()
 		r.sum.Queries++
-		o := r.check(ctx, q)
+		o := r.examine(ctx, q, i < r.Rules)
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -156,6 +173,27 @@ func (r *run) round(ctx context.Context, round uint64, began time.Time) (err err
 		}
 	}
 	return r.changes(ctx, g, round)
+}
+
+// examine checks a query. With rules, it checks again without each planner rule that changes the
+// plan, up to the first difference.
+func (r *run) examine(ctx context.Context, q *Query, rules bool) Outcome {
+	want := r.consult(ctx, q)
+	first := r.check(ctx, q, "", want)
+	if !rules || first.Verdict != Agreed {
+		return first
+	}
+	names, err := r.appliedRules(ctx, q)
+	if err != nil {
+		return judge(nil, nil, err, nil, nil, false)
+	}
+	for _, name := range names {
+		r.sum.RulesOff[name]++
+		if o := r.check(ctx, q, name, want); o.Verdict == Different {
+			return o
+		}
+	}
+	return first
 }
 
 func (r *run) create(ctx context.Context, t *Table) error {
@@ -191,8 +229,8 @@ func (r *run) count(q *Query, o Outcome) {
 		}
 		r.sum.Refusals[text]++
 	}
-	if r.Slow > 0 && o.Skein > r.Slow && o.Skein > 10*o.Duck || o.Verdict == Slow {
-		fmt.Fprintf(r.w, "-- slow, Skein took %s, DuckDB %s:\n%s;\n", o.Skein.Round(time.Millisecond), o.Duck.Round(time.Millisecond), q.SQL(Skein))
+	if r.Slow > 0 && o.Skein > r.Slow && o.Skein > 10*o.Oracle || o.Verdict == Slow {
+		fmt.Fprintf(r.w, "-- slow, Skein took %s, the oracle %s:\n%s;\n", o.Skein.Round(time.Millisecond), o.Oracle.Round(time.Millisecond), q.SQL(Skein))
 	}
 	if r.Verbose && (o.Verdict == Tolerated || o.Verdict == BothFailed || o.Verdict == Refused) {
 		fmt.Fprintf(r.w, "-- %s: %s\n%s;\n", o.Verdict, o.Detail, q.SQL(Skein))
@@ -201,7 +239,8 @@ func (r *run) count(q *Query, o Outcome) {
 
 // report shrinks a difference and writes it down.
 func (r *run) report(ctx context.Context, g *generator, q *Query, o Outcome, where string) error {
-	fails := func(c *Query) bool { return r.check(ctx, c).same(o) }
+	check := func(c *Query) Outcome { return r.check(ctx, c, o.Rule, r.consult(ctx, c)) }
+	fails := func(c *Query) bool { return check(c).same(o) }
 	small := q
 	if fails(q) {
 		small = shrink(q, r.Shrink, fails)
@@ -220,7 +259,7 @@ func (r *run) report(ctx context.Context, g *generator, q *Query, o Outcome, whe
 	if err != nil {
 		return err
 	}
-	last := r.check(ctx, small)
+	last := check(small)
 	var b strings.Builder
 	fmt.Fprintf(&b, "== %s: %s\n", where, o.Detail)
 	for _, t := range tables {
@@ -233,7 +272,19 @@ func (r *run) report(ctx context.Context, g *generator, q *Query, o Outcome, whe
 			fmt.Fprintf(&b, "%s;\n", s)
 		}
 	}
-	fmt.Fprintf(&b, "%s;\n-- DuckDB: %s;\n-- %s\n", small.SQL(Skein), small.SQL(Duck), last.Detail)
+	for _, f := range g.funcs {
+		if used[f.Name] {
+			fmt.Fprintf(&b, "%s;\n", f.Create)
+		}
+	}
+	if o.Rule != "" {
+		fmt.Fprintf(&b, "%s;\n", disable(o.Rule))
+	}
+	fmt.Fprintf(&b, "%s;\n", small.SQL(Skein))
+	if r.Dialect == Duck {
+		fmt.Fprintf(&b, "-- DuckDB: %s;\n", small.SQL(Duck))
+	}
+	fmt.Fprintf(&b, "-- %s\n", last.Detail)
 	r.sum.Differences = append(r.sum.Differences, b.String())
 	if _, err := io.WriteString(r.w, b.String()); err != nil {
 		return err
@@ -277,24 +328,20 @@ func (r *run) shrinkTables(ctx context.Context, tables []*Table, fails func() bo
 // changes runs changes and compares the table after each.
 func (r *run) changes(ctx context.Context, g *generator, round uint64) error {
 	var history []string
-	broken := make(map[string]bool)
 	for i := range r.Changes {
 		c := g.change(100_000 * (i + 1))
-		if broken[c.Table] {
-			continue
-		}
 		r.sum.Changes++
-		skeinErr, duckErr := r.exec(ctx, c.Texts)
+		skeinErr, oracleErr := r.exec(ctx, c.Texts)
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		o := judge(nil, nil, skeinErr, duckErr, nil, false)
+		o := judge(nil, nil, skeinErr, oracleErr, nil, false)
 		if skeinErr != nil && o.Code == "0A000" {
 			o.Verdict = Refused
 		}
 		history = append(history, c.Texts[Skein])
 		if o.Verdict == Agreed || o.Verdict == BothFailed {
-			o = r.check(ctx, all(g, c.Table))
+			o = r.examine(ctx, all(g, c.Table), false)
 		}
 		r.sum.Verdicts[o.Verdict]++
 		if o.Verdict == Different {
@@ -306,7 +353,9 @@ func (r *run) changes(ctx context.Context, g *generator, round uint64) error {
 			}
 		}
 		// After an error of one side, the tables are no longer the same.
-		broken[c.Table] = o.Verdict != Agreed && o.Verdict != BothFailed
+		if o.Verdict != Agreed && o.Verdict != BothFailed {
+			break
+		}
 	}
 	return nil
 }
@@ -327,6 +376,9 @@ func (s *Summary) Print(w io.Writer) {
 	fmt.Fprintf(w, "%d queries, %d changes\n", s.Queries, s.Changes)
 	for _, v := range slices.Sorted(maps.Keys(s.Verdicts)) {
 		fmt.Fprintf(w, "%8d %s\n", s.Verdicts[v], v)
+	}
+	for _, rule := range slices.Sorted(maps.Keys(s.RulesOff)) {
+		fmt.Fprintf(w, "%8d runs without the rule %s\n", s.RulesOff[rule], rule)
 	}
 	for _, text := range slices.Sorted(maps.Keys(s.Refusals)) {
 		fmt.Fprintf(w, "%8d refused: %s\n", s.Refusals[text], text)

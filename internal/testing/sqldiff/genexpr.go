@@ -3,6 +3,7 @@ package sqldiff
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -66,6 +67,12 @@ func (g *generator) expr(s *scope, t Type, depth int) *Expr {
 			return e
 		}
 	}
+	if g.depth < 2 && slices.Contains(plainTypes, t) && g.nest(8) {
+		return g.orderedSubquery(s, t)
+	}
+	if f := g.scalarFunction(t); f != nil {
+		return g.call(f, s, depth-1)
+	}
 	if g.chance(14) && !t.unordered() {
 		return g.conditional(s, t, depth-1)
 	}
@@ -121,6 +128,9 @@ func (g *generator) conditional(s *scope, t Type, depth int) *Expr {
 func (g *generator) condition(s *scope, depth int) *Expr {
 	t := g.columnType(s)
 	arg := func(t Type) *Expr { return g.expr(s, t, depth-1) }
+	if g.depth < 2 && g.nests > 0 && g.chance(10) {
+		return g.quantified(s, t, depth)
+	}
 	e := &Expr{Type: Bool}
 	switch g.r.IntN(16) {
 	case 0, 1:
@@ -203,8 +213,7 @@ func (g *generator) quantified(s *scope, t Type, depth int) *Expr {
 func (g *generator) scalarSubquery(s *scope, t Type) *Expr {
 	g.depth++
 	defer func() { g.depth-- }()
-	from, inner := g.from(1)
-	inner.outer = s
+	from, inner := g.fromWithin(s)
 	agg := g.aggregate(inner, t)
 	if agg == nil {
 		return nil
@@ -221,8 +230,7 @@ func (g *generator) scalarSubquery(s *scope, t Type) *Expr {
 
 // subquery makes a query of the given columns.
 func (g *generator) subquery(outer *scope, types []Type, correlated bool) *Query {
-	from, inner := g.from(1)
-	inner.outer = outer
+	from, inner := g.fromWithin(outer)
 	sel := &Select{From: from}
 	for _, t := range types {
 		item := g.expr(inner, t, 1)

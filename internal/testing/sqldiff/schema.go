@@ -41,7 +41,11 @@ func (l Literal) in(d Dialect) string {
 type generator struct {
 	r      *rand.Rand
 	tables []*Table
+	funcs  []*Function
 	ctes   []cteScope
+	around *scope // of the subquery whose FROM is being made
+	nests  int    // nested forms that the query may still get
+	prefix string // of aliases
 	alias  int
 	depth  int // of subqueries
 	share  int // of large tables, in percent
@@ -58,10 +62,28 @@ func newGenerator(seed, round uint64, large int) *generator {
 	for i := range 3 + g.r.IntN(2) {
 		g.tables = append(g.tables, g.table(i))
 	}
+	g.functions()
 	return g
 }
 
 func (g *generator) chance(percent int) bool { return g.r.IntN(100) < percent }
+
+// nest is chance for a form that makes a query much larger. A query gets only a few.
+func (g *generator) nest(percent int) bool {
+	if g.nests <= 0 || !g.chance(percent) {
+		return false
+	}
+	g.nests--
+	return true
+}
+
+// smallTable picks a table that is not large.
+func (g *generator) smallTable() *Table {
+	if t := pick(g, g.tables); !t.Large {
+		return t
+	}
+	return g.tables[0]
+}
 
 func pick[T any](g *generator, list []T) T { return list[g.r.IntN(len(list))] }
 
@@ -96,7 +118,7 @@ func (g *generator) table(n int) *Table {
 		t.Options = pick(g, []string{"", " PARTITION BY HASH (k) WITH (tablets = 3)", " PARTITION BY RANGE (k) WITH (splits = '2')"})
 	}
 	rows := pick(g, []int{0, 1, 7, 15, 30, 60})
-	if g.chance(g.share) {
+	if n > 0 && g.chance(g.share) { // Functions and recursions need a small table.
 		rows, t.Large = 5000, true
 	}
 	for i := range rows {

@@ -1,6 +1,7 @@
 package sqldiff
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"skein/bench/internal/compare"
+	"skein/internal/testing/compare"
 )
 
 // Engine is one of the two databases.
@@ -45,9 +46,10 @@ type Outcome struct {
 	Verdict Verdict
 	Code    string // Skein's SQLSTATE, if it failed
 	Detail  string
-	// Skein and Duck are how long each took.
-	Skein, Duck time.Duration
-	kind        string // of difference: rows, skein fails, duck fails
+	Rule    string // the planner rule that was off
+	// Skein and Oracle are how long each took.
+	Skein, Oracle time.Duration
+	kind          string // of difference: rows, skein fails, oracle fails
 }
 
 var statePattern = regexp.MustCompile(`SQLSTATE ([0-9A-Z]{5})`)
@@ -62,27 +64,18 @@ func stateOf(err error) string {
 
 // tolerated says why an error of only one engine is no difference, "" if it is
 // one. eager queries evaluate every expression for every row.
-func tolerated(skein, duck error, eager bool) string {
-	if skein != nil {
-		code := stateOf(skein)
-		switch {
-		case strings.Contains(skein.Error(), trapText):
-			return ""
-		case strings.HasPrefix(code, "22") && !eager:
-			return "which rows an expression is evaluated for is an engine's choice"
-		case code == "21000":
-			return "a subquery of several rows may never be asked for its value"
-		}
-		return ""
-	}
-	text := duck.Error()
+func tolerated(err error, eager bool) string {
+	text, code := err.Error(), stateOf(err)
 	switch {
-	case !eager && duckDataError(text):
+	case strings.Contains(text, trapText):
+		return ""
+	case !eager && (strings.HasPrefix(code, "22") || duckDataError(text)):
 		return "which rows an expression is evaluated for is an engine's choice"
-	case strings.Contains(text, "More than one row returned by a subquery"):
+	case code == "21000", strings.Contains(text, "More than one row returned by a subquery"):
 		return "a subquery of several rows may never be asked for its value"
 	case strings.Contains(text, "Not implemented Error"), strings.Contains(text, "INTERNAL Error"),
-		strings.Contains(text, "Invalid Error: unordered_map::at"):
+		strings.Contains(text, "Invalid Error: unordered_map::at"),
+		strings.Contains(text, "window functions are not allowed in window definitions"): // not even in a subquery
 		return "DuckDB does not do this"
 	}
 	return ""
@@ -110,32 +103,45 @@ func (q *Query) eager() bool {
 	return eager
 }
 
-// Pair is the two engines.
+// Pair is the Skein under test and its oracle.
 type Pair struct {
-	Skein, Duck Engine
+	Skein, Oracle Engine
+	// Dialect is the oracle's, which is DuckDB or another Skein.
+	Dialect Dialect
 	// SmallMemory tolerates that Skein runs out of memory.
 	SmallMemory bool
 }
 
-// check runs a query on both and compares.
-func (p Pair) check(ctx context.Context, q *Query) Outcome {
+// answer is what the oracle says to a query.
+type answer struct {
+	rows compare.Rows
+	err  error
+	took time.Duration
+}
+
+func (p Pair) consult(ctx context.Context, q *Query) answer {
 	began := time.Now()
-	got, skeinErr := p.ask(ctx, q)
-	skeinTook := time.Since(began)
-	if skeinErr != nil && stateOf(skeinErr) == "0A000" {
+	rows, err := p.Oracle.Query(ctx, q.SQL(p.Dialect))
+	return answer{rows, err, time.Since(began)}
+}
+
+// check runs a query on Skein, without a rule if one is named, and compares with the oracle's answer.
+func (p Pair) check(ctx context.Context, q *Query, rule string, want answer) Outcome {
+	began := time.Now()
+	got, skeinErr := p.askWithout(ctx, q, rule)
+	took := time.Since(began)
+	// Neither a rule nor a threshold may decide whether a query is supported.
+	if skeinErr != nil && stateOf(skeinErr) == "0A000" && rule == "" && (p.Dialect == Duck || want.err != nil) {
 		return Outcome{Verdict: Refused, Code: "0A000", Detail: skeinErr.Error()}
 	}
-	began = time.Now()
-	want, duckErr := p.Duck.Query(ctx, q.SQL(Duck))
-	duckTook := time.Since(began)
 	var ordered []int
 	if q.ordered() {
 		for i := range q.width() {
 			ordered = append(ordered, i)
 		}
 	}
-	o := judge(got, want, skeinErr, duckErr, ordered, q.eager())
-	o.Skein, o.Duck = skeinTook, duckTook
+	o := judge(got, want.rows, skeinErr, want.err, ordered, q.eager())
+	o.Rule, o.Skein, o.Oracle = rule, took, want.took
 	if p.SmallMemory && (o.Code == "53200" || o.Code == "53100") {
 		o.Verdict = Tolerated
 	}
@@ -157,28 +163,28 @@ func (p Pair) ask(ctx context.Context, q *Query) (compare.Rows, error) {
 	return p.Skein.Query(ctx, q.SQL(Skein))
 }
 
-func judge(got, want compare.Rows, skeinErr, duckErr error, ordered []int, eager bool) Outcome {
+func judge(got, want compare.Rows, skeinErr, oracleErr error, ordered []int, eager bool) Outcome {
 	o := Outcome{Verdict: Agreed}
 	if skeinErr != nil {
 		o.Code = stateOf(skeinErr)
 	}
 	switch {
-	case errors.Is(skeinErr, context.DeadlineExceeded), errors.Is(duckErr, context.DeadlineExceeded),
+	case errors.Is(skeinErr, context.DeadlineExceeded), errors.Is(oracleErr, context.DeadlineExceeded),
 		o.Code == "57014", // the server or gRPC may see the deadline pass first
 		skeinErr != nil && strings.Contains(skeinErr.Error(), "code = DeadlineExceeded"):
 		o.Verdict = Slow
 	case skeinErr != nil && (o.Code == "" || strings.HasPrefix(o.Code, "XX") || strings.HasPrefix(o.Code, "57")):
 		// Never right, whatever the other side says.
 		o.Verdict, o.kind, o.Detail = Different, "skein fails", "Skein: "+skeinErr.Error()
-	case skeinErr != nil && duckErr != nil:
+	case skeinErr != nil && oracleErr != nil:
 		o.Verdict = BothFailed
-		o.Detail = skeinErr.Error() + " | " + duckErr.Error()
-	case skeinErr != nil || duckErr != nil:
+		o.Detail = skeinErr.Error() + " | " + oracleErr.Error()
+	case skeinErr != nil || oracleErr != nil:
 		o.Verdict, o.kind, o.Detail = Different, "skein fails", fmt.Sprint("Skein: ", skeinErr)
-		if duckErr != nil {
-			o.kind, o.Detail = "duck fails", fmt.Sprint("DuckDB: ", duckErr)
+		if oracleErr != nil {
+			o.kind, o.Detail = "oracle fails", fmt.Sprint("oracle: ", oracleErr)
 		}
-		if why := tolerated(skeinErr, duckErr, eager); why != "" {
+		if why := tolerated(cmp.Or(skeinErr, oracleErr), eager); why != "" {
 			o.Verdict, o.kind = Tolerated, ""
 			o.Detail += " (" + why + ")"
 		}
@@ -202,8 +208,8 @@ func (o Outcome) same(as Outcome) bool {
 }
 
 // exec runs a statement on both engines and returns both errors.
-func (p Pair) exec(ctx context.Context, texts [2]string) (skein, duck error) {
-	return p.Skein.Exec(ctx, texts[Skein]), p.Duck.Exec(ctx, texts[Duck])
+func (p Pair) exec(ctx context.Context, texts [2]string) (skein, oracle error) {
+	return p.Skein.Exec(ctx, texts[Skein]), p.Oracle.Exec(ctx, texts[p.Dialect])
 }
 
 // execBoth fails when either engine does.
@@ -211,6 +217,17 @@ func (p Pair) execBoth(ctx context.Context, skein, duck string) error {
 	a, b := p.exec(ctx, [2]string{skein, duck})
 	if err := errors.Join(a, b); err != nil {
 		return fmt.Errorf("%.200s: %w", skein, err)
+	}
+	return nil
+}
+
+// execSkein runs a statement on the engines that are Skein.
+func (p Pair) execSkein(ctx context.Context, sql string) error {
+	if p.Dialect == Skein {
+		return p.execBoth(ctx, sql, "")
+	}
+	if err := p.Skein.Exec(ctx, sql); err != nil {
+		return fmt.Errorf("%s: %w", sql, err)
 	}
 	return nil
 }

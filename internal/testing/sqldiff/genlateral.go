@@ -1,0 +1,61 @@
+package sqldiff
+
+import (
+	"slices"
+	"strings"
+)
+
+// lateral joins a query that refers to what stands left of it, nil if it cannot.
+func (g *generator) lateral(left *From, ls *scope) (*From, *scope) {
+	around := &scope{columns: ls.columns}
+	g.depth++
+	q := g.subquery(around, []Type{g.columnType(ls), Int}, true)
+	if q.Select.Where == nil {
+		g.depth--
+		return nil, nil
+	}
+	own := true // an aggregate of what is around would belong there
+	for _, c := range ls.columns {
+		own = own && !slices.ContainsFunc(q.Select.Items, func(e *Expr) bool { return strings.Contains(e.SQL(Skein), c.Skein) })
+	}
+	switch n := g.r.IntN(10); {
+	case n < 3 && own: // one row for each row around
+		inner := &scope{columns: []*Expr{q.Select.Items[0]}}
+		q.Select.Items = []*Expr{{Type: Big, Skein: "count(*)", Whole: true}, {Type: Int, Skein: "max($1)", Args: q.Select.Items[1:], Whole: true}}
+		if agg := g.aggregate(inner, Big); agg != nil && g.chance(50) {
+			q.Select.Items[0] = agg
+		}
+	case n < 5:
+		q.Order, q.Limit = []Order{{Column: 1}, {Column: 2, Desc: true}}, 1+g.r.IntN(3)
+	case n < 6:
+		q.Select.Distinct = true
+	}
+	g.depth--
+	a := g.nextAlias()
+	return g.joinLateral(left, ls, &From{Query: q, Alias: a, Lateral: true}, q.types())
+}
+
+// joinCall joins a table function, or a row of expressions, that reads what stands left of it.
+func (g *generator) joinCall(left *From, ls *scope) (*From, *scope) {
+	right, around := &From{Alias: g.nextAlias()}, &scope{}
+	for _, t := range comparableTypes {
+		around.columns = append(around.columns, ls.named(t)...)
+	}
+	if g.chance(30) {
+		items := []*Expr{g.expr(around, Int, 2), g.expr(around, g.columnType(around), 1)}
+		right.Query, right.Lateral = &Query{Select: &Select{Items: items}, Limit: -1}, true
+		return g.joinLateral(left, ls, right, right.Query.types())
+	}
+	f := g.tableFunction()
+	right.Call = g.call(f, around, 0)
+	return g.joinLateral(left, ls, right, f.Columns)
+}
+
+func (g *generator) joinLateral(left *From, ls *scope, right *From, types []Type) (*From, *scope) {
+	both := &scope{columns: slices.Concat(ls.columns, outputScope(right.Alias, types).columns)}
+	f := &From{Join: pick(g, []string{"CROSS JOIN", "JOIN", "LEFT JOIN"}), Left: left, Right: right}
+	if f.Join != "CROSS JOIN" {
+		f.On = &Expr{Type: Bool, Skein: "TRUE"}
+	}
+	return f, both
+}
