@@ -18,7 +18,14 @@ from adbc_driver_manager import (
 )
 
 from .cursor import Cursor
-from .errors import CONNECTION_FAILURE, driver_text, error, translated
+from .errors import (
+    CONNECTION_FAILURE,
+    GATEWAY_CLASSES,
+    driver_text,
+    error,
+    sent_by_server,
+    translated,
+)
 from .frames import called_by_frames
 from .to_sql import Clearing
 from .transaction import Transaction
@@ -168,6 +175,9 @@ def connect(
         settings: Session settings, such as {"search_path": "sales"}.
         connect_timeout: The seconds that one gateway has to answer.
         db_kwargs: Further options of the ADBC driver.
+
+    If all gateways fail, the error has the SQLSTATE of the first refusal, or 08006
+    if none has answered.
     """
     options = {DatabaseOptions.WITH_MAX_MSG_SIZE.value: str(_MAX_MESSAGE_BYTES)}
     if user := user or os.environ.get("SKEIN_USER"):
@@ -177,6 +187,7 @@ def connect(
         options[DatabaseOptions.TLS_ROOT_CERTS.value] = Path(tls_ca).read_text()
     options.update(db_kwargs or {})
     failures = []
+    refusal = None
     for uri in _uris(address, tls or tls_ca is not None):
         try:
             connection = _open(
@@ -184,13 +195,21 @@ def connect(
             )
         except dbapi.OperationalError as failure:
             # Every gateway would refuse the same password or setting.
-            if (failure.sqlstate or "08")[:2] not in ("08", "53", "57"):
+            if (failure.sqlstate or "08")[:2] not in GATEWAY_CLASSES:
                 raise
             failures.append(f"{uri}: {failure}")
+            if refusal is None and sent_by_server(failure):
+                refusal = failure
         else:
             connection.autocommit = autocommit
             return connection
     reasons = "; ".join(failures)
+    if refusal is not None:
+        if len(failures) == 1:
+            raise refusal
+        raise error(
+            str(refusal.sqlstate), f"no gateway accepts the connection. {reasons}"
+        )
     if "error reading server preface" in reasons:
         reasons += ". Hint: If the gateway uses TLS, pass tls=True or tls_ca."
     raise error(

@@ -11,6 +11,8 @@ import pyarrow as pa
 T = TypeVar("T")
 
 CONNECTION_FAILURE = "08006"
+# The classes of errors at login that another gateway, or a later attempt, may not have.
+GATEWAY_CLASSES = ("08", "53", "57")
 
 _BY_CLASS: dict[str, type[adbc.DatabaseError]] = {
     "0A": adbc.NotSupportedError,
@@ -73,6 +75,11 @@ def _sqlstate(cause: Exception) -> str | None:
     if re.search(r"\(Canceled; |\(DeadlineExceeded; |context canceled", str(cause)):
         return "57014"
     return None
+
+
+def sent_by_server(failure: adbc.Error) -> bool:
+    """Tell the server's errors from the lost connections and timeouts of the driver."""
+    return _IN_TEXT.search(str(failure)) is not None
 
 
 @contextmanager

@@ -43,7 +43,7 @@ class SkeinConnectionManager(SQLConnectionManager):
 
     @classmethod
     def open(cls, connection: Connection) -> Connection:
-        """Connect, and try again while no gateway answers."""
+        """Connect, and try again while the gateways are unreachable, full or stopping."""
         if connection.state == ConnectionState.OPEN:
             return connection
 
@@ -51,7 +51,7 @@ class SkeinConnectionManager(SQLConnectionManager):
             try:
                 return Session(connection.credentials.connect())
             except skein.OperationalError as error:
-                if error.sqlstate == skein.errors.CONNECTION_FAILURE:
+                if (error.sqlstate or "")[:2] in skein.errors.GATEWAY_CLASSES:
                     raise ConnectionError(error) from error
                 raise
 
