@@ -469,3 +469,44 @@ def test_alembic_is_optional():
     assert (
         subprocess.check_output([sys.executable, "-c", program], text=True) == "skein\n"
     )
+
+
+def test_division(c):
+    tiny = Decimal("0.000000000025")
+    t = create(
+        c,
+        Column("i", Integer),
+        Column("n", sa.BigInteger),
+        Column("m", sa.Numeric(9, 2)),
+        Column("f", sa.Double),
+    )
+    c.execute(t.insert().values(i=-7, n=3675, m=Decimal("2.50"), f=1e-6))
+    i, n, m, f = t.c
+    for quotient, want in (
+        (n / 1000, 3.675),
+        (1000 / n, 1000 / 3675),
+        (n / i, -525),
+        (i / n, -7 / 3675),
+        (i / 2.0, -3.5),
+        (7.0 / sa.func.abs(i * 2), 0.5),
+        (i / m, -2.8),
+        (m / 4, 0.625),
+        (f / n, 1e-6 / 3675),
+        (n / f, 3675e6),
+        (n / tiny, 147e12),
+        (n / (m * m * m), 235.2),
+        (1 / sa.func.power(f, 2), 1e12),
+        (sa.func.sum(i) / sa.func.count(), -7),
+        (sa.func.count() / sa.func.sum(n), 1 / 3675),
+        (1 / sa.func.avg(f / 3), 3e6),
+        (sa.column("n") / sa.literal_column("1000"), 3.675),
+        (n // 1000, 3),
+        (i // 2, -3),  # Integers round towards zero, as on PostgreSQL.
+        (i // 2.0, -4),
+        (-7.0 // sa.func.abs(i + 5), -4),
+        (i // m, -3),
+        (-m // 2, -2),
+        (i % 4, -3),
+    ):
+        got = c.scalar(sa.select(sa.cast(quotient, sa.Double)).select_from(t))
+        assert got == pytest.approx(want, rel=1e-12, abs=0), str(quotient)

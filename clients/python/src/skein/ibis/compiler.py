@@ -29,13 +29,17 @@ class SkeinCompiler(ArrayCompiler):
         op for op in ALL_OPERATIONS if op.__name__.startswith(("Geo", "Map"))
     )
 
-    # PostgreSQL's compiler converts JSON to text here, which Arrow results have already.
-    to_sqlglot = SQLGlotCompiler.to_sqlglot
-
     def __init__(self) -> None:
         super().__init__()
         # Inherited methods need SQLGlot to translate their functions. Those of f.anon stay.
         self.f = PostgresCompiler().f
+
+    def to_sqlglot(self, expr: Any, **options: Any) -> Any:
+        # PostgreSQL's compiler converts JSON to text here, which Arrow results have already.
+        tree = SQLGlotCompiler.to_sqlglot(self, expr, **options)
+        # Ibis puts one node in several places. SQLGlot rewrites nodes in place, and would
+        # change the wrong one of them. In a copy, each place has its own node.
+        return tree.copy()
 
     def _aggregate(self, name: str, *args: Any, where: Any, order_by: Any = ()) -> Any:
         if order_by:
@@ -132,6 +136,21 @@ class SkeinCompiler(ArrayCompiler):
         if op.arg.dtype.is_integer():
             arg = self.cast(arg, dt.Decimal(38, 0))
         return self.cast(self.f.anon.round(arg, self.cast(digits, dt.int32)), op.dtype)
+
+    def visit_Divide(self, op: Any, *, left: Any, right: Any) -> Any:
+        return self.binop(exp.Div, self.cast(left, dt.float64), right)
+
+    def visit_FloorDivide(self, op: Any, *, left: Any, right: Any) -> Any:
+        kinds = op.left.dtype, op.right.dtype
+        if any(kind.is_floating() or kind.is_decimal() for kind in kinds):
+            quotient = self.binop(exp.Div, left, right)
+            quotient.set("typed", True)  # SQLGlot then leaves a decimal exact.
+            return self.cast(self.f.floor(quotient), op.dtype)
+        # A float has too few digits for integers. div rounds towards zero.
+        left, right = (self.cast(x, dt.Decimal(38, 0)) for x in (left, right))
+        remainder = self.f.sign(self.binop(exp.Mod, left, right))
+        too_high = self.if_(remainder.eq(-self.f.sign(right)), 1, 0)
+        return self.cast(self.f.anon.div(left, right) - too_high, op.dtype)
 
     def visit_Modulus(self, op: Any, *, left: Any, right: Any) -> Any:
         return self.binop(exp.Mod, left, right)

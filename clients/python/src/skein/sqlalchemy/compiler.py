@@ -3,7 +3,7 @@
 
 from typing import Any
 
-from sqlalchemy import Computed, Table, sql
+from sqlalchemy import Computed, Float, Integer, Table, sql
 from sqlalchemy.dialects.postgresql.base import (
     PGCompiler,
     PGDDLCompiler,
@@ -39,6 +39,13 @@ class SkeinIdentifierPreparer(PGIdentifierPreparer):
 class SkeinCompiler(PGCompiler):
     def render_literal_value(self, value: Any, type_: Any) -> str:
         return _hide_placeholders(super().render_literal_value(value, type_))
+
+    def visit_truediv_binary(self, binary: Any, operator: Any, **kw: Any) -> str:
+        if isinstance(binary.right.type, (Integer, Float)):
+            return str(super().visit_truediv_binary(binary, operator, **kw))
+        # SQLAlchemy casts any other divisor to a NUMERIC, which would round it.
+        left, right = (self.process(x, **kw) for x in (binary.left, binary.right))
+        return f"{left} / ({right} * 1.0)"
 
 
 class SkeinDDLCompiler(PGDDLCompiler):
