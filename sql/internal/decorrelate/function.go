@@ -86,3 +86,6 @@ func computeOnce(node planner.Node, value planner.Expr, g guard) (planner.Node, 
 	node, at := withColumn(node, value)
 	return node, planner.ColumnOf(node.Schema(), at)
 }
+
+// ReadsColumns reports whether a reference reads the enclosing query itself, and not one around that.
+func (o *OuterRefs) ReadsColumns() bool { return slices.ContainsFunc(o.args, ir.HasColumn) }

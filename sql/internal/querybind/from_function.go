@@ -255,8 +255,16 @@ func (b *Binder) joinAsSubquery(kind planner.JoinKind, left *Source, r *pgquery.
 	if !decorrelate.Correlated(right.Node) {
 		return b.joinSources(kind, left, right, j)
 	}
-	if err := b.checkLateral(kind, j, right.Scope.Relations[0].Location); err != nil {
+	refusal := b.checkLateral(kind, j, right.Scope.Relations[0].Location)
+	if refusal == nil {
+		return b.joinLateral(kind, left, right, outer, j.GetQuals())
+	}
+	if outer.ReadsColumns() {
+		return nil, refusal
+	}
+	// The call reads only the queries around this one, as any entry may.
+	if right, err = b.rangeFunction(r); err != nil {
 		return nil, err
 	}
-	return b.joinLateral(kind, left, right, outer, j.GetQuals())
+	return b.joinSources(kind, left, right, j)
 }
