@@ -370,8 +370,10 @@ bench-transactions: build ## Transactions against autocommit updates; BENCH_FLAG
 	cd bench && $(GO) build -o bin/transactions ./cmd/transactions && ./bin/transactions --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-diff
-bench-diff: build ## N=10000 random queries of SEED=1 on Skein and DuckDB, differences shrunk
-	cd bench && $(GO) build -o bin/sqldiff ./cmd/sqldiff && ./bin/sqldiff --skein ../bin/skein --seed $(SEED) --n $(N) $(BENCH_FLAGS)
+bench-diff: build ## N=10000 random queries of SEED=1 on Skein and DuckDB, with the usual and the smallest thresholds, and with each rule off
+	cd bench && $(GO) build -o bin/sqldiff ./cmd/sqldiff
+	cd bench && ./bin/sqldiff --skein ../bin/skein --seed $(SEED) --n $(N) --rules 30 $(BENCH_FLAGS)
+	cd bench && ./bin/sqldiff --skein ../bin/skein --seed $(SEED) --n $(N) --rules 30 --smallest --large 0 $(BENCH_FLAGS)
 
 .PHONY: bench-pgdiff
 bench-pgdiff: N = 100000
