@@ -22,7 +22,9 @@ func (c *Compiler) bindFailure(ctx context.Context, in *sessionctx.Scope, s *sql
 	if then == nil || then.Version == c.cluster.Current().Version() || !blamesStatement(cause) {
 		return cause
 	}
-	former := &sources{former: &cluster.Snapshot{Meta: then}}
+	meta := *then
+	meta.Hidden = c.cluster.Current().Meta.Hidden // It has the tables that the transaction has created since.
+	former := &sources{former: &cluster.Snapshot{Meta: &meta}}
 	if _, err := sql.BindIn(fileset.ForStatement(ctx), s, in.Session, bindCatalog{c, in, former}, declared); err != nil {
 		return cause
 	}

@@ -285,6 +285,9 @@ func (l *Loader) ingestRows(ctx context.Context, target *ingestTarget, r flight.
 			}
 		}
 	}
+	if err := txn.Join(ctx, table); err != nil {
+		return 0, err
+	}
 	w, err := l.txns.Begin(ctx, table)
 	if err != nil {
 		return 0, err

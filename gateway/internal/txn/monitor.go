@@ -83,10 +83,16 @@ func (m *Manager) round(ctx context.Context) {
 		workers = append(workers, n.FlightAddress)
 	}
 	graph := m.keep(ctx, workers, request)
+	for _, t := range open {
+		t.update(func() {
+			if t.abortIfDoomed(); t.failure != nil { // It is about to free its locks, and so is in no deadlock.
+				delete(graph, t.id)
+			}
+		})
+	}
 	spared := m.migrations()
 	for _, t := range open {
 		t.update(func() {
-			t.abortIfDoomed()
 			t.blocked = t.cancel != nil && t.writing.Before(began) && len(graph[t.id]) > 0
 			switch {
 			case !t.blocked || !graph.isVictim(t.id, spared):

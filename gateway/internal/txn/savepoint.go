@@ -77,7 +77,10 @@ func (t *Transaction) merge(at int) {
 
 // undo removes the levels from at on, and drops what they have staged and created.
 func (t *Transaction) undo(at int) {
-	t.update(func() { t.local.cut(at) })
+	t.update(func() {
+		t.local.cut(at)
+		t.stakes = t.stakes[:0] // They may name a draft that is about to go. The end of the turn notes them again.
+	})
 	var removed []*tableWrites
 	for id := range t.cutLevels(at) {
 		if t.layers[id] = unwind(t.layers[id], at, &removed); len(t.layers[id]) == 0 {

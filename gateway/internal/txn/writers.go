@@ -160,13 +160,30 @@ func (t *Transaction) requestAsWriter(ctx context.Context, table *catalog.Table,
 	}
 }
 
+// Join makes a change of a table wait for the transaction of ctx, if there is one. A write that
+// cannot be repeated, such as a stream, calls it before its first row.
+func Join(ctx context.Context, table *catalog.Table) error {
+	t := From(ctx)
+	if t == nil {
+		return nil
+	}
+	if err := t.use(table); err != nil {
+		return err
+	}
+	return t.lock(ctx, table, LockMode{}, nil)
+}
+
 // join joins the writers of a table in which the statement has needed no lock. The statement does not
 // depend on the tablet that keeps the entry, so it goes on if that is unavailable.
 func (t *Transaction) join(ctx context.Context, table *catalog.Table) error {
 	if !t.mustJoin(table) || !t.manager.cluster.Current().Meta.Compatibility.Open(compat.TableWriters) {
 		return nil
 	}
-	_, err := t.requestAsWriter(ctx, table, t.lockRequest(table, table.Tablets[0].ID, pb.LockRequest_WAIT, 0, roaring64.New()))
+	first := table.Tablets[0].ID
+	if now, ok := t.stored(table.ID); ok { // That tablet may have been split since the statement was bound.
+		first = now.Tablets[0].ID
+	}
+	_, err := t.requestAsWriter(ctx, table, t.lockRequest(table, first, pb.LockRequest_WAIT, 0, roaring64.New()))
 	if retry.IsTransient(err) && !retry.NeedsReplan(err) {
 		t.joined[table.ID] = table.Version
 		return nil
