@@ -43,7 +43,7 @@ SEQUENTIAL := /exec/(scalar|calendar|eval|numformat|regex)|/flightproto/internal
 export GORACE ?= atexit_sleep_ms=0
 
 # Tests that only `make test-long` runs, because each takes long and a shorter one covers its subject.
-LONGEST := TestWorkersAreIdleSoonAfterACancel|TestCommitOutlivesTheHistoryOfItsPrimary|TestIsolationAtLength|TestBackupUnderFaultsKeepsTheBanksSum
+LONGEST := TestWorkersAreIdleSoonAfterACancel|TestCommitOutlivesTheHistoryOfItsPrimary|TestIsolationAtLength|TestBackupUnderFaultsKeepsTheBanksSum|TestSLTWithoutEachRule
 
 # The Python code that ruff and mypy check.
 PYTHON := bench/python examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata
@@ -132,6 +132,10 @@ test-remaining: ## After test and test-race, run at full size the tests that tho
 .PHONY: test-slt
 test-slt: ## Run the SQL suites of e2e/testdata/slt
 	$(GO) test ./e2e -run '^TestSLT$$' -count=1
+
+.PHONY: test-plans
+test-plans: ## Run the SQL suites with the smallest thresholds, and without each rule of the planner
+	$(GO) test ./e2e -run '^TestSLT(AtSmallestThresholds|WithoutEachRule)$$' -count=1 -timeout 30m
 
 .PHONY: test-upgrade
 test-upgrade: ## Open the data and backups of the releases, upgrade a cluster, and try mixed releases

@@ -141,7 +141,7 @@ func (m *Meta) Applied() uint64 { return m.sm.records.Applied() }
 // command replicates a command. When it returns, the local replica has applied
 // it, so Local shows its effect.
 func (m *Meta) command(ctx context.Context, name string, request any) (meta.TableReply, error) {
-	entry, err := meta.EncodeEntry(name, request, m.host.clock.Now())
+	entry, err := meta.EncodeEntryIn(m.Local().Compatibility, name, request, m.host.clock.Now())
 	if err != nil {
 		return meta.TableReply{}, err
 	}

@@ -45,6 +45,8 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	u.replace(harness.Binary, 2, 4)
 	u.expectVersions(releasedVersion, "upgraded,5")
 	step("all_new")
+	const gated = "ALTER ROLE all_new_reader SET skein.division_notice = off"
+	harness.Refused(t, u.client(), gated, "55000")
 	backup := filepath.Join(t.TempDir(), "backup")
 	mustRun(t, harness.Binary, "backup", backup, "--addr", u.Flight)
 
@@ -61,6 +63,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	succeeds(t, "the upgrade is finalized", "admin", "upgrade", "finalize", "--addr", u.Flight)
 	u.expectVersions(compat.Version, "current,5")
 	step("finalized")
+	harness.MustExec(t, u.client(), gated)
 	u.checkDefinitions("new_gateway", "mixed_workers", "all_new", "finalized")
 	for _, load := range u.loads {
 		harness.NoError(t, load.check(t, u.client()))

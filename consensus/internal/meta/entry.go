@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 
 	"skein/consensus/internal/strictjson"
+	"skein/internal/base/compat"
 )
 
 // A meta log entry is
@@ -20,6 +21,7 @@ const (
 	metaMagic      = "SKMC"
 	metaFormat     = 1
 	metaFormat5    = 5 // Formats 2 to 4 add commands and fields, and this one MetaCommand.Clock.
+	metaFormat6    = 6 // It adds UndropTable.Checked and CommitTransaction.Written.
 	metaHeaderSize = len(metaMagic) + 1 + 4
 )
 
@@ -41,8 +43,17 @@ type MetaCommand struct {
 	Clock uint64 `json:"clock,omitempty"`
 }
 
-// EncodeEntry returns the Raft log entry for a command.
+// EncodeEntry returns the Raft log entry for a command, in a format that the previous release reads.
 func EncodeEntry(command string, request any, clock uint64) ([]byte, error) {
+	return EncodeEntryIn(compat.Cluster{}, command, request, clock)
+}
+
+// EncodeEntryIn is EncodeEntry in the newest format that a cluster allows.
+func EncodeEntryIn(cluster compat.Cluster, command string, request any, clock uint64) ([]byte, error) {
+	format := byte(metaFormat5)
+	if cluster.Open(compat.MetaFormat6) {
+		format = metaFormat6
+	}
 	body, err := json.Marshal(request)
 	if err != nil {
 		return nil, fmt.Errorf("encoding meta command %s: %w", command, err)
@@ -53,7 +64,7 @@ func EncodeEntry(command string, request any, clock uint64) ([]byte, error) {
 	}
 	out := make([]byte, 0, metaHeaderSize+len(payload))
 	out = append(out, metaMagic...)
-	out = append(out, metaFormat5)
+	out = append(out, format)
 	out = binary.LittleEndian.AppendUint32(out, crc32.Checksum(payload, castagnoli))
 	return append(out, payload...), nil
 }
@@ -66,8 +77,8 @@ func DecodeEntry(entry []byte) (MetaCommand, error) {
 		return c, fmt.Errorf("%w: no header", errBadMetaEntry)
 	}
 	format := entry[len(metaMagic)]
-	if format < metaFormat || format > metaFormat5 {
-		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat5)
+	if format < metaFormat || format > metaFormat6 {
+		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat6)
 	}
 	payload := entry[metaHeaderSize:]
 	if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(entry[len(metaMagic)+1:]) {

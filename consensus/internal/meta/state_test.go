@@ -14,6 +14,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/internal/base/compat"
 	"skein/internal/base/retention"
 	"skein/sqlstate"
 )
@@ -330,7 +331,7 @@ func TestMetaEntriesFailClosed(t *testing.T) {
 		"empty":      func([]byte) []byte { return nil },
 		"truncated":  func(b []byte) []byte { return b[:len(b)-1] },
 		"magic":      func(b []byte) []byte { b[0] ^= 1; return b },
-		"version":    func(b []byte) []byte { b[4]++; return b },
+		"version":    func(b []byte) []byte { b[4] = metaFormat6 + 1; return b },
 		"bit flip":   func(b []byte) []byte { b[len(b)-3] ^= 4; return b },
 		"trailing":   func(b []byte) []byte { return append(b, ' ', '1') },
 		"brace":      func(b []byte) []byte { return sealed(append(bytes.Clone(b[metaHeaderSize:]), '}')) },
@@ -346,6 +347,18 @@ func TestMetaEntriesFailClosed(t *testing.T) {
 	}
 	if _, err := DecodeEntry(unknown); err == nil {
 		t.Error("an unknown command was accepted")
+	}
+}
+
+func TestEntryFormatFollowsTheClustersVersion(t *testing.T) {
+	for active, want := range map[int]byte{3: metaFormat5, 4: metaFormat6} {
+		entry, err := EncodeEntryIn(compat.Cluster{Active: active}, CmdDropTable, DropTable{RequestID: "x", ID: 1}, NoClock)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c, err := DecodeEntry(entry); err != nil || c.Command != CmdDropTable || entry[len(metaMagic)] != want {
+			t.Errorf("version %d: format %d, %+v, %v", active, entry[len(metaMagic)], c, err)
+		}
 	}
 }
 

@@ -7,9 +7,11 @@ import (
 
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/compiler"
+	"skein/internal/base/compat"
 	"skein/internal/base/notice"
 	"skein/internal/privilege"
 	"skein/sql/bind"
+	"skein/sqlstate"
 )
 
 func init() {
@@ -44,6 +46,10 @@ func setForRole(ctx context.Context, e *Executor, b *bind.SetForRole) error {
 		if setting, err = settings.RoleSetting(setting.Role, b.Name, values); err != nil {
 			return err
 		}
+	}
+	if setting.Name == "skein.division_notice" && !b.Reset && !e.cluster.Current().Meta.Compatibility.Open(compat.DivisionNotice) {
+		return sqlstate.New(sqlstate.ObjectNotInState, "a role can have no default of %s while the cluster's upgrade is not finalized", setting.Name).
+			WithHint("Use SET in each session, or run skein admin upgrade finalize.")
 	}
 	if err := changeAccess(ctx, e, &bind.ChangeAccess{Change: privilege.Change{Action: privilege.OnSettings, Revoke: b.Reset, Setting: &setting}}); err != nil || b.Reset {
 		return err

@@ -11,9 +11,18 @@ const Rehearsal Gate = 5
 // whether the gate is open, because the writer may have learned that first.
 func (g Gate) Known() bool { return Version >= int(g) }
 
+// MetaFormat6 gates format 6 of the meta group's log entries.
+const MetaFormat6 Gate = 4
+
 // KeptHistory gates the meta group's bounds of history by owner and retention, the seals that close
 // ended tables to later grants, and an UNDROP that brings its foreign keys.
 const KeptHistory Gate = 4
+
+// WrittenTables gates CommitTransaction.Written, with which the meta group checks the names of the tables that take rows.
+const WrittenTables Gate = 4
+
+// DivisionNotice gates a role's default of skein.division_notice, which an older release cannot restore or reset.
+const DivisionNotice Gate = 4
 
 // TableWriters gates the lock requests by which a change of a table waits for its writers, and the
 // choice of a deadlock's victim that spares the holders of tables' write locks.
