@@ -129,7 +129,7 @@ func (t *Transaction) requestAsWriter(ctx context.Context, table *catalog.Table,
 		return t.requestLocks(ctx, request)
 	}
 	defer t.update(func() { t.queued = false })
-	holdsLocks := len(t.locked)+len(t.tableLocks) > 0
+	holdsLocks := len(t.joined)+len(t.tableLocks) > 0
 	for began := time.Now(); ; retry.Sleep(ctx, closedPoll) {
 		now, ok := t.stored(table.ID)
 		switch {
