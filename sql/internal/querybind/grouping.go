@@ -202,9 +202,13 @@ func (g *grouping) keyColumn(key int, e planner.Expr) planner.Expr {
 // because the key is NULL in the sets that lack it. As in PostgreSQL, a key captures no constant,
 // and nothing that the binder has made up, such as the comparisons of CASE x WHEN.
 func (g *grouping) means(e planner.Expr, key int) bool {
-	switch e.(type) {
+	switch x := e.(type) {
 	case *planner.Column, *constantKey:
 		return true
+	case *planner.Cast: // PostgreSQL's parser converts to a float too, where no operator mixes the types.
+		if id := x.Arg.Type().ID(); x.DataType.ID() == arrow.FLOAT64 && (arrow.IsInteger(id) || arrow.IsDecimal(id)) && !isConstant(e) {
+			return true
+		}
 	}
 	return e == g.keys[key] || !isConstant(e) && (g.sets == nil || g.operands.written[e])
 }
