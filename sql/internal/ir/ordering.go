@@ -112,8 +112,8 @@ func (b *Builder) DeclareOrder(n planner.Node, order func(anyJoin bool) *Order) 
 	b.orders.declared[n] = order
 }
 
-// OrderOf returns the order of n, or nil if it has none. With anyJoin, the inner and left joins of
-// FROM keep the order of their sorted inputs, as nested loops do.
+// OrderOf returns the order of n, or nil if it has none. The inner and left joins of FROM keep the
+// order of an input that a subquery's join has reordered, and with anyJoin that of any sorted input.
 func (b *Builder) OrderOf(n planner.Node, anyJoin bool) *Order {
 	if declared := b.orders.declared[n]; declared != nil {
 		return declared(anyJoin)
@@ -230,9 +230,9 @@ func (b *Builder) joinOrder(n *planner.Join, anyJoin bool) *Order {
 	var sides [2]*Order
 	if subquery {
 		sides[0] = b.OrderOf(n.Left, anyJoin)
-	} else if anyJoin && (n.Kind == planner.InnerJoin || n.Kind == planner.CrossJoin || n.Kind == planner.LeftJoin) {
+	} else if n.Kind == planner.InnerJoin || n.Kind == planner.CrossJoin || n.Kind == planner.LeftJoin {
 		for i, in := range n.Inputs() {
-			if o := b.OrderOf(in, anyJoin); o != nil && o.Source != nil && !b.AtMostOneRow(in) {
+			if o := b.OrderOf(in, anyJoin); o != nil && o.Source != nil && (anyJoin || o.Joined) && !b.AtMostOneRow(in) {
 				sides[i] = o
 			}
 		}
