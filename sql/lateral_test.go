@@ -40,6 +40,11 @@ func TestLateralLeavesJoinsTheirKeys(t *testing.T) {
 		"part, supplier, LATERAL (SELECT max(ps_suppkey) AS v FROM partsupp WHERE ps_partkey = p_partkey) t WHERE s_suppkey = v AND s_nationkey < p_size",
 		"part, supplier, LATERAL (SELECT p_partkey + 1 AS u, s_suppkey + 1 AS v) t, partsupp WHERE ps_partkey = u AND ps_suppkey = v",
 		"(SELECT p_partkey, s_suppkey, v FROM part, supplier, LATERAL (SELECT p_size + s_nationkey AS v) t) x WHERE s_suppkey = p_partkey",
+		"(SELECT p_partkey, s_suppkey, v FROM part, supplier, LATERAL (SELECT count(*) AS v FROM nation WHERE n_nationkey = p_size + s_nationkey) t) x WHERE s_suppkey = p_partkey",
+		"part CROSS JOIN supplier JOIN LATERAL (SELECT count(*) AS v FROM nation WHERE n_nationkey = p_size + s_nationkey) t ON s_suppkey = p_partkey",
+		"part, supplier, LATERAL (SELECT n_regionkey + p_size AS v FROM nation WHERE n_nationkey = s_nationkey AND s_suppkey = p_partkey) t",
+		"part, LATERAL (SELECT p_size + s_nationkey AS v, s_suppkey FROM supplier) t WHERE s_suppkey = p_partkey + 1",
+		"part LEFT JOIN LATERAL (SELECT p_size + s_nationkey AS v, s_suppkey FROM supplier) t ON s_suppkey = p_partkey",
 	)
 	cluster := newTPCHCluster(t, 2)
 	for _, q := range queries {

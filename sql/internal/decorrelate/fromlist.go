@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/planner"
 	"skein/sql/internal/ir"
 )
@@ -23,6 +25,7 @@ type fromStep struct {
 	operands []planner.Expr // of extend, over the result
 	lateral  bool           // the step is worth building FROM again
 	computes bool           // the operands are the added columns, and each row stays one row
+	picks    []int          // the columns of left that the result has; nil for all
 }
 
 // An extender returns the columns of left followed by those of a FROM entry. Its operands are over the result.
@@ -30,10 +33,11 @@ type extender func(left planner.Node, operands []planner.Expr) (planner.Node, er
 
 // NoteJoin notes that out is a join of two FROM entries on conds.
 func (d *Decorrelator) NoteJoin(out planner.Node, kind planner.JoinKind, left, right planner.Node, conds []planner.Expr) {
-	switch kind {
-	case planner.InnerJoin, planner.CrossJoin:
+	switch {
+	case slices.ContainsFunc(conds, ir.Volatile): // It must see the rows of this join.
+	case kind == planner.InnerJoin, kind == planner.CrossJoin:
 		d.steps[out] = &fromStep{left: left, right: right, conds: conds}
-	case planner.LeftJoin:
+	case kind == planner.LeftJoin:
 		d.NoteDependent(out, left, conds, false, func(left planner.Node, conds []planner.Expr) (planner.Node, error) {
 			return d.build.Join(kind, left, right, conds), nil
 		})
@@ -42,13 +46,24 @@ func (d *Decorrelator) NoteJoin(out planner.Node, kind planner.JoinKind, left, r
 
 // NoteFilter notes that out is the rows of in, a part of FROM, that pass conds.
 func (d *Decorrelator) NoteFilter(out, in planner.Node, conds []planner.Expr) {
-	d.steps[out] = &fromStep{left: in, conds: conds}
+	if !slices.ContainsFunc(conds, ir.Volatile) {
+		d.steps[out] = &fromStep{left: in, conds: conds}
+	}
 }
 
 // NoteDependent notes that out is the result of extend for left and operands. lateral asks Where to
 // join the entries that the operands read before this one.
 func (d *Decorrelator) NoteDependent(out, left planner.Node, operands []planner.Expr, lateral bool, extend extender) {
 	d.steps[out] = &fromStep{left: left, operands: operands, lateral: lateral, extend: extend}
+}
+
+// NoteProjection notes the select list of a subquery, whose LATERAL entries may still wait for the
+// conditions of the query around it.
+func (d *Decorrelator) NoteProjection(p *planner.Project) {
+	if _, blocked := d.blocksJoins(p.Input); blocked && len(p.Exprs) > 0 && !slices.ContainsFunc(p.Exprs, ir.Volatile) {
+		width := ir.Width(p.Input)
+		d.steps[p] = &fromStep{left: d.withValues(planner.InnerJoin, p.Input, p.Exprs, p.Schema(), nil), picks: interval(width, width+len(p.Exprs))}
+	}
 }
 
 // Where filters from, a whole FROM clause, as Filter does. cond may be nil.
@@ -59,9 +74,13 @@ func (d *Decorrelator) Where(from planner.Node, cond planner.Expr) (planner.Node
 	}
 	if _, blocked := d.blocksJoins(from); blocked {
 		l := &fromList{Decorrelator: d}
-		l.add(from)
-		if l.conds = append(l.conds, l.resolve(conds, 0)...); len(l.conds) > 0 {
-			return l.rebuild(from)
+		columns := l.add(from)
+		if l.conds = append(l.conds, restated(conds, columns)...); len(l.conds) > 0 {
+			out, err := l.rebuild(from, columns)
+			if err == nil {
+				d.NoteFilter(out, from, conds)
+			}
+			return out, err
 		}
 	}
 	if cond == nil {
@@ -84,13 +103,11 @@ func (d *Decorrelator) blocksJoins(n planner.Node) (joins, blocked bool) {
 	return joins, blocked || joins && step.lateral
 }
 
-// fromList is a FROM clause taken apart. Its expressions number columns as the clause does.
+// fromList is a FROM clause taken apart. Its expressions number the columns of all entries in one sequence.
 type fromList struct {
 	*Decorrelator
-	// columns are those of the clause. The values of a LATERAL entry without tables stand in place of its columns.
-	columns    []planner.Expr
 	parts      []*fromPart // in the order of the clause
-	owners     []*fromPart // by column; nil until the entry is joined, and for such values
+	owners     []*fromPart // by column; nil until the entry is joined
 	dependents []dependent
 	conds      []planner.Expr // not yet applied
 	rechecks   []planner.Expr // raise the errors that applied conditions have tolerated
@@ -99,7 +116,7 @@ type fromList struct {
 // fromPart is some joined entries.
 type fromPart struct {
 	node    planner.Node
-	columns []int // of the clause, for each column of node
+	columns []int // of the list, for each column of node
 }
 
 // dependent is an entry that reads others. Its own columns are [first, end).
@@ -109,42 +126,49 @@ type dependent struct {
 	first, end int
 }
 
-func (l *fromList) add(n planner.Node) {
-	base, step := len(l.columns), l.steps[n]
+// add takes n apart and returns its columns. The values of an entry without tables stand in place of its columns.
+func (l *fromList) add(n planner.Node) (columns []planner.Expr) {
+	step := l.steps[n]
 	if step == nil {
-		part := &fromPart{n, interval(base, base+ir.Width(n))}
+		part := &fromPart{n, interval(len(l.owners), len(l.owners)+ir.Width(n))}
 		l.parts = append(l.parts, part)
-		l.addColumns(n, base, part)
-		return
+		return l.newColumns(n.Schema().Fields(), part)
 	}
-	if l.add(step.left); step.right != nil {
-		l.add(step.right)
+	if columns = l.add(step.left); step.right != nil {
+		columns = append(columns, l.add(step.right)...)
 	}
 	var values []planner.Expr
 	if step.computes {
-		values = inlined(step.operands, l.columns[base:])
+		values = inlined(step.operands, columns)
 	}
-	if first := len(l.columns); values != nil {
-		l.columns, l.owners = append(l.columns, values...), append(l.owners, make([]*fromPart, len(values))...)
-	} else if step.extend != nil {
-		l.addColumns(n, base, nil)
-		l.dependents = append(l.dependents, dependent{step.extend, l.resolve(step.operands, base), first, len(l.columns)})
+	switch first := len(l.owners); {
+	case values != nil:
+		columns = append(columns, values...)
+	case step.extend != nil:
+		columns = append(columns, l.newColumns(n.Schema().Fields()[len(columns):], nil)...)
+		l.dependents = append(l.dependents, dependent{step.extend, restated(step.operands, columns), first, len(l.owners)})
+	case step.picks != nil:
+		for _, c := range step.picks {
+			values = append(values, columns[c])
+		}
+		columns = values
 	}
-	l.conds = append(l.conds, l.resolve(step.conds, base)...)
+	l.conds = append(l.conds, restated(step.conds, columns)...)
+	return columns
 }
 
-// addColumns adds the columns of n that the list lacks. Those of n begin at base.
-func (l *fromList) addColumns(n planner.Node, base int, owner *fromPart) {
-	for _, f := range n.Schema().Fields()[len(l.columns)-base:] {
-		l.columns, l.owners = append(l.columns, ir.Column(len(l.columns), f)), append(l.owners, owner)
+func (l *fromList) newColumns(fields []arrow.Field, owner *fromPart) (columns []planner.Expr) {
+	for _, f := range fields {
+		columns, l.owners = append(columns, ir.Column(len(l.owners), f)), append(l.owners, owner)
 	}
+	return columns
 }
 
-// resolve restates expressions over a node whose columns begin at base.
-func (l *fromList) resolve(exprs []planner.Expr, base int) []planner.Expr {
+// restated returns exprs with each column i replaced by columns[i].
+func restated(exprs, columns []planner.Expr) []planner.Expr {
 	out := make([]planner.Expr, len(exprs))
 	for i, e := range exprs {
-		out[i] = planner.MapColumns(e, func(c *planner.Column) planner.Expr { return l.columns[base+c.Index] })
+		out[i] = planner.MapColumns(e, func(c *planner.Column) planner.Expr { return columns[c.Index] })
 	}
 	return out
 }
@@ -308,7 +332,7 @@ func (l *fromList) filter(p *fromPart, conds []planner.Expr) (err error) {
 }
 
 // rebuild returns the filtered rows with the columns of from.
-func (l *fromList) rebuild(from planner.Node) (planner.Node, error) {
+func (l *fromList) rebuild(from planner.Node, columns []planner.Expr) (planner.Node, error) {
 	for _, entry := range l.dependents {
 		if err := l.join(entry); err != nil {
 			return nil, err
@@ -320,6 +344,6 @@ func (l *fromList) rebuild(from planner.Node) (planner.Node, error) {
 	}
 	out := ir.Identity(from)
 	declared := out.Exprs
-	out.Input, out.Exprs = all.node, all.over(l.columns)
+	out.Input, out.Exprs = all.node, all.over(columns)
 	return nullableWhere(out, func(column int) bool { return declared[column].Nullable() }), nil
 }

@@ -16,14 +16,73 @@ func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, w
 	if values, tests := d.lateralValues(kind, ir.Width(node), s, width, conds); values != nil {
 		return d.withValues(kind, node, values, plan.Schema(), tests), nil
 	}
+	if p, ok := plan.(*planner.Project); ok && slices.ContainsFunc(p.Exprs[:width], hasOuter) && !planner.IsVolatileNode(p) &&
+		!slices.ContainsFunc(conds, func(c planner.Expr) bool { return ir.Volatile(c) || planner.ExprSize(c) > maxInlinedTerms }) {
+		return d.projectAfterJoin(kind, node, s, width, conds)
+	}
 	out, err := d.joinLateral(kind, node, s, width, conds)
 	if err != nil {
 		return nil, err
 	}
-	d.NoteDependent(out, node, slices.Concat(s.args, conds), true, func(left planner.Node, restated []planner.Expr) (planner.Node, error) {
-		return d.joinLateral(kind, left, &subqueryRef{plan: plan, scope: outer, args: restated[:len(s.args)]}, width, restated[len(s.args):])
+	d.NoteDependent(out, node, slices.Concat(s.args, conds), true, func(left planner.Node, operands []planner.Expr) (planner.Node, error) {
+		return d.joinLateral(kind, left, &subqueryRef{plan: plan, scope: outer, args: operands[:len(s.args)]}, width, operands[len(s.args):])
 	})
+	if kind != planner.LeftJoin {
+		d.steps[out].conds = outerConditions(s, ir.Width(node), conds)
+	}
 	return out, nil
+}
+
+// outerConditions returns the conditions of an inner LATERAL join that read only the outer row, which has
+// around columns. They stand in conds or in the subquery, and may hold the keys of the joins below.
+func outerConditions(s *subqueryRef, around int, conds []planner.Expr) []planner.Expr {
+	own := slices.DeleteFunc(slices.Clone(conds), func(c planner.Expr) bool { return !ir.HasColumn(c) || !ir.ReadsOnly(c, 0, around) || ir.Volatile(c) })
+	for n := s.plan; ; n = n.Inputs()[0] {
+		switch n := n.(type) {
+		case *planner.Project, *planner.Sort, *planner.Limit:
+		case *planner.Filter:
+			for _, c := range ir.Conjuncts(n.Predicate) {
+				if hasOuter(c) && !ir.HasColumn(c) {
+					own = append(own, s.overPair(c, 0))
+				}
+			}
+		default:
+			return own
+		}
+	}
+}
+
+// projectAfterJoin is Lateral for a subquery whose select list reads the outer row. It computes that list
+// above the join, because a domain would pair each of its values with all rows of the subquery.
+func (d *Decorrelator) projectAfterJoin(kind planner.JoinKind, node planner.Node, s *subqueryRef, width int, conds []planner.Expr) (planner.Node, error) {
+	list, around := s.plan.(*planner.Project), ir.Width(node)
+	rows, values := list.Input, make([]planner.Expr, width)
+	for i := range values {
+		values[i] = s.overPair(list.Exprs[i], around)
+	}
+	if kind == planner.LeftJoin {
+		rows, _ = withColumn(rows, planner.BoolLiteral(true))
+	}
+	joined, err := d.Lateral(kind, node, rows, ir.Width(rows), s.scope, restated(conds, append(columnsOf(node), values...)))
+	if err != nil {
+		return nil, err
+	}
+	columns := columnsOf(joined)
+	if kind == planner.LeftJoin {
+		for i, e := range restated(values, columns) {
+			values[i] = onlyIf(isNotNull(columns[len(columns)-1]), e)
+		}
+	}
+	picks := append(interval(0, around), interval(len(columns), len(columns)+width)...)
+	joined = d.withValues(kind, joined, values, list.Schema(), nil)
+	out := pickColumns(joined, picks)
+	d.steps[out] = &fromStep{left: joined, picks: picks}
+	return out, nil
+}
+
+// onlyIf returns the expression that is value where cond is true, and NULL elsewhere.
+func onlyIf(cond, value planner.Expr) planner.Expr {
+	return &planner.Case{Whens: []planner.When{{Cond: cond, Then: value}}, Else: &planner.Literal{DataType: value.Type()}, DataType: value.Type()}
 }
 
 // lateralValues returns the columns of a subquery without tables as expressions over the outer row, which
@@ -55,8 +114,7 @@ func (d *Decorrelator) lateralValues(kind planner.JoinKind, around int, s *subqu
 	}
 	for i := range values {
 		for _, test := range slices.Backward(tests) {
-			dt := values[i].Type()
-			values[i] = &planner.Case{Whens: []planner.When{{Cond: test, Then: values[i]}}, Else: &planner.Literal{DataType: dt}, DataType: dt}
+			values[i] = onlyIf(test, values[i])
 		}
 	}
 	return values, nil
@@ -91,14 +149,13 @@ func (d *Decorrelator) soleRow(n planner.Node) (row, conds []planner.Expr) {
 }
 
 // inlined restates exprs over the operands of columns. It returns nil if one of them would grow too much.
-func inlined(exprs, columns []planner.Expr) (out []planner.Expr) {
+func inlined(exprs, columns []planner.Expr) []planner.Expr {
 	for _, e := range exprs {
 		if growth, ok := planner.Inlining(e, columns); !ok || growth > maxInlinedTerms {
 			return nil
 		}
-		out = append(out, planner.MapColumns(e, func(c *planner.Column) planner.Expr { return columns[c.Index] }))
 	}
-	return out
+	return restated(exprs, columns)
 }
 
 // withValues adds the values of a LATERAL subquery to the rows of node that pass tests. names has their names.

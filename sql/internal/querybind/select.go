@@ -478,6 +478,7 @@ func (s *Selection) project() {
 	}
 	if len(s.Stmt.FromClause) > 0 || s.Node != s.From.Node {
 		s.Node = p
+		s.Decorrelator.NoteProjection(p)
 		return
 	}
 	// Without FROM the one row may as well be the result.
