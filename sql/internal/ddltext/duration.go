@@ -30,6 +30,18 @@ func lifetimeOptions(t *catalog.Table) (options []TableOption) {
 	return options
 }
 
+// impliedZone names the zone UTC of a ttl that reads local times. Without it, the statement would
+// take the zone of its session, and rows could expire early.
+func impliedZone(t *catalog.Table) []TableOption {
+	if t.TTL == nil || t.TTL.Zone != "" {
+		return nil
+	}
+	if timestamp, ok := t.Columns[t.ColumnByID(t.TTL.Column)].Type.(*arrow.TimestampType); ok && timestamp.TimeZone != "" {
+		return nil
+	}
+	return []TableOption{{catalog.TTLZoneOption, "UTC", true}}
+}
+
 // formatDuration writes an interval without negative parts in words, such as "1 hour 30 minutes".
 func formatDuration(iv arrow.MonthDayNanoInterval) string {
 	var words []string

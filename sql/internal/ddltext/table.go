@@ -69,7 +69,7 @@ func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catal
 	if key := FormatPartitionKey(t); key != "" {
 		out.WriteString(" PARTITION BY " + key)
 	}
-	out.WriteString(formatWith(TableOptions(t)))
+	out.WriteString(formatWith(append(TableOptions(t), impliedZone(t)...)))
 	formatCreateIndexes(&out, t, name)
 	return out.String() + afterIndexes
 }
