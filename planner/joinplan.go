@@ -17,7 +17,7 @@ type joinPlan struct {
 	left, right *stage
 	schema      *arrow.Schema
 	est         cost.Estimate
-	on          func(rules.Rule) bool
+	switches    rules.Switches
 }
 
 func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
@@ -30,7 +30,7 @@ func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 		return nil, err
 	}
 	j := &joinPlan{
-		node: n, left: left, right: right, on: p.on,
+		node: n, left: left, right: right, switches: rules.From(p.ctx),
 		schema: arrow.NewSchema(logical.JoinFields(n.Kind, left.schema.Fields(), right.schema.Fields()), nil),
 		est:    left.est.Join(n.Kind, right.est, n.On, n.Residual),
 	}
@@ -183,7 +183,7 @@ func (j *joinPlan) operator(strategy physical.JoinStrategy, build logical.BuildS
 
 // grain is the Grain of an exchange of both sides by the join's keys.
 func (j *joinPlan) grain(partitions int) uint {
-	if len(j.node.On) != 1 || !j.on(rules.NeighbouringKeys) {
+	if len(j.node.On) != 1 || !j.switches.On(rules.NeighbouringKeys) {
 		return 0
 	}
 	k := j.node.On[0]
@@ -195,7 +195,7 @@ func (j *joinPlan) grain(partitions int) uint {
 
 // smaller is the side to build the hash table from; the right one in a tie.
 func (j *joinPlan) smaller() logical.BuildSide {
-	if !j.on(rules.SmallerBuildSide) || j.right.est.HashedBytes() <= j.left.est.HashedBytes() {
+	if !j.switches.On(rules.SmallerBuildSide) || j.right.est.HashedBytes() <= j.left.est.HashedBytes() {
 		return logical.BuildRight
 	}
 	return logical.BuildLeft

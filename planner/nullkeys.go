@@ -37,7 +37,7 @@ func (j *joinPlan) keys(side logical.BuildSide) []int {
 // dropNullKeys has a side that is about to move leave the rows behind that have no
 // match for a NULL, if the join drops them.
 func (j *joinPlan) dropNullKeys(side logical.BuildSide) {
-	if !j.on(rules.SpreadNullKeys) || nullsMatch(j.node) || !j.node.Kind.DropsUnmatched(otherSide(side)) {
+	if !j.switches.On(rules.SpreadNullKeys) || nullsMatch(j.node) || !j.node.Kind.DropsUnmatched(otherSide(side)) {
 		return
 	}
 	s := j.side(side)

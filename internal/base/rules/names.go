@@ -2,10 +2,12 @@ package rules
 
 // The rules of the binder.
 var (
-	SubqueryPullUp   = define("subquery_pull_up")
-	InequalityPullUp = define("inequality_pull_up")
-	SetsFromFinest   = define("grouping_sets_from_finest")
-	RollupLevels     = define("rollup_levels")
+	SubqueryPullUp     = define("subquery_pull_up")
+	InequalityPullUp   = define("inequality_pull_up")
+	LateralProjections = define("lateral_projections")
+	LateralAfterJoins  = define("lateral_after_joins")
+	SetsFromFinest     = define("grouping_sets_from_finest")
+	RollupLevels       = define("rollup_levels")
 )
 
 // OfBinder reports whether a statement must be bound again to be planned without a rule.

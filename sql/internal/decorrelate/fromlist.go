@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql/internal/ir"
 )
@@ -72,7 +73,7 @@ func (d *Decorrelator) Where(from planner.Node, cond planner.Expr) (planner.Node
 	if cond != nil {
 		conds = ir.Conjuncts(cond)
 	}
-	if _, blocked := d.blocksJoins(from); blocked {
+	if _, blocked := d.blocksJoins(from); blocked && d.on(rules.LateralAfterJoins) {
 		l := &fromList{Decorrelator: d}
 		columns := l.add(from)
 		if l.conds = append(l.conds, restated(conds, columns)...); len(l.conds) > 0 {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql/internal/ir"
 )
@@ -13,10 +14,10 @@ import (
 // the result have the columns of node and then the first width columns of plan.
 func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, width int, outer *OuterRefs, conds []planner.Expr) (planner.Node, error) {
 	s := &subqueryRef{plan: plan, scope: outer, args: outer.args}
-	if values, tests := d.lateralValues(kind, ir.Width(node), s, width, conds); values != nil {
+	if values, tests := d.lateralValues(kind, ir.Width(node), s, width, conds); values != nil && d.on(rules.LateralProjections) {
 		return d.withValues(kind, node, values, plan.Schema(), tests), nil
 	}
-	if p, ok := plan.(*planner.Project); ok && slices.ContainsFunc(p.Exprs[:width], hasOuter) && !planner.IsVolatileNode(p) &&
+	if p, ok := plan.(*planner.Project); ok && d.on(rules.LateralProjections) && slices.ContainsFunc(p.Exprs[:width], hasOuter) && !planner.IsVolatileNode(p) &&
 		!slices.ContainsFunc(conds, func(c planner.Expr) bool { return ir.Volatile(c) || planner.ExprSize(c) > maxInlinedTerms }) {
 		return d.projectAfterJoin(kind, node, s, width, conds)
 	}
