@@ -209,14 +209,14 @@ func TestReset(t *testing.T) {
 		if err := s.Reset(v.Name, &defaults); err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(defaults, s, cmp.AllowUnexported(s)); diff != "" {
+		if diff := cmp.Diff(defaults, s, cmp.AllowUnexported(s, s.Rules)); diff != "" {
 			t.Errorf("%s is not reset: %s", v.Name, diff)
 		}
 	}
 	if err := s.Set("timezone", "Asia/Tokyo"); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Reset("", &defaults); err != nil || !cmp.Equal(defaults, s, cmp.AllowUnexported(s)) {
+	if err := s.Reset("", &defaults); err != nil || !cmp.Equal(defaults, s, cmp.AllowUnexported(s, s.Rules)) {
 		t.Errorf("%+v, %v", s, err)
 	}
 	if err := s.Reset("server_version", &defaults); sqlstate.CodeOf(err) != sqlstate.CannotChangeSetting {

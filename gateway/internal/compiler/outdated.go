@@ -15,7 +15,8 @@ import (
 )
 
 // bindFailure returns the error of a statement that does not bind. If it binds to the definitions of its
-// transaction's snapshot, a concurrent change is at fault, and the error is 40001.
+// transaction's snapshot, a concurrent change is at fault, and the error is 40001. A dropped table
+// keeps its 42P01, by which clients test whether a table exists.
 func (c *Compiler) bindFailure(ctx context.Context, in *sessionctx.Scope, s *sql.Statement, declared []arrow.DataType, cause error) error {
 	t, _ := c.sessions.Transaction(ctx) // The call has reported an ended session already.
 	_, then := t.FixedSnapshot()
@@ -26,6 +27,11 @@ func (c *Compiler) bindFailure(ctx context.Context, in *sessionctx.Scope, s *sql
 	meta.Hidden = c.cluster.Current().Meta.Hidden // It has the tables that the transaction has created since.
 	former := &sources{former: &cluster.Snapshot{Meta: &meta}}
 	if _, err := sql.BindIn(fileset.ForStatement(ctx), s, in.Session, bindCatalog{c, in, former}, declared); err != nil {
+		return cause
+	}
+	now := c.cluster.Current().Meta
+	dropped := func(r resolution) bool { return r.relation != nil && now.Relation(r.relation.ID) == nil }
+	if sqlstate.CodeOf(cause) == sqlstate.UndefinedTable && slices.ContainsFunc(former.relations, dropped) {
 		return cause
 	}
 	return t.Outdated(cause)
