@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -36,5 +37,26 @@ func TestIngestThatOutlastsItsTableStoresNothing(t *testing.T) {
 			t.Errorf("%s: %v", tc.change, err)
 		}
 		harness.ExpectRows(t, c, "SELECT count(*) FROM "+tc.former, "0")
+	}
+}
+
+// A TRUNCATE that a swap overtakes is bound again. It does not fail, and empties one of the two tables.
+func TestTruncateBesideSwaps(t *testing.T) {
+	t.Parallel()
+	server := harness.StartDev(t, ":memory:")
+	c, swapper := harness.Dial(t, server.Flight), harness.Dial(t, server.Flight)
+	for i := range 12 {
+		harness.MustExec(t, c, fmt.Sprintf("CREATE TABLE t%d AS SELECT 1 AS id; CREATE TABLE next%[1]d AS SELECT 2 AS id", i))
+		swapped := make(chan error, 1)
+		go func() {
+			_, err := swapper.Exec(harness.Context(t), fmt.Sprintf("BEGIN; ALTER TABLE t%d RENAME TO old%[1]d; ALTER TABLE next%[1]d RENAME TO t%[1]d; COMMIT", i))
+			swapped <- err
+		}()
+		for range i { // Each round begins at another point of the swap.
+			harness.MustExec(t, c, "SELECT 1")
+		}
+		harness.MustExec(t, c, fmt.Sprint("TRUNCATE t", i))
+		harness.NoError(t, <-swapped)
+		harness.ExpectRows(t, c, fmt.Sprintf("SELECT count(*) FROM (TABLE t%d UNION ALL TABLE old%[1]d) both_tables", i), "1")
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // Truncate empties tables. Outside a transaction, each table commits by itself, unless a foreign
-// key references one of them.
+// key references one of them. If retry.NeedsReplan holds for the error, the caller may bind the statement again.
 func (e *Executor) Truncate(ctx context.Context, r Request) error {
 	tables := r.Statement.Bound.Statement.(*bind.Truncate).Tables
 	referenced := func(t *catalog.Table) bool { return len(e.cluster.Current().Meta.ReferencesTo(t.ID)) > 0 }
@@ -37,8 +37,8 @@ func (e *Executor) Truncate(ctx context.Context, r Request) error {
 				return afterTruncating(tables[:i], rerr)
 			}
 			if now, ok := e.cluster.Current().Latest(t); ok && now.QualifiedName() != t.QualifiedName() {
-				return afterTruncating(tables[:i], sqlstate.New(sqlstate.SerializationFailure, "table %s was renamed to %s before it could be emptied",
-					t.QualifiedName(), now.QualifiedName()).WithHint("Run the statement again."))
+				return afterTruncating(tables[:i], retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s was renamed to %s before it could be emptied",
+					t.QualifiedName(), now.QualifiedName()).WithHint("Run the statement again.")))
 			} else if ok {
 				t = now // its tablets or its write epoch may have changed
 			}

@@ -133,6 +133,18 @@ func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 
 // truncateTables runs TRUNCATE.
 func truncateTables(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
+	for attempt := 1; ; attempt++ {
+		done, err := truncateBound(ctx, e, r)
+		if !retry.NeedsReplan(err) || retry.IsPartial(err) || txn.From(ctx) != nil || attempt == retry.MaxAttempts || ctx.Err() != nil {
+			return done, err
+		}
+		if r.Statement, err = e.compiler.Rebind(ctx, r.Statement, attempt, err); err != nil {
+			return dml.Result{}, err
+		}
+	}
+}
+
+func truncateBound(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error) {
 	b := r.Statement.Bound.Statement.(*bind.Truncate)
 	if b.RestartIdentity && txn.From(ctx) != nil {
 		return dml.Result{}, ddl.NotInTransaction()
