@@ -78,12 +78,13 @@ func (u *rollingUpgrade) changeDefinitions(schema string) {
 	c := u.client()
 	for _, statement := range []string{
 		fmt.Sprintf("CREATE SCHEMA %[1]s; CREATE ROLE %[1]s_reader; SET search_path = %[1]s", schema),
-		"CREATE TABLE parent (id INT PRIMARY KEY, seen TIMESTAMPTZ DEFAULT now(), pay INT) WITH (ttl = '6 hours', history_retention = '30 days')",
+		"CREATE TABLE parent (id INT PRIMARY KEY, pay INT) WITH (history_retention = '30 days')",
 		"CREATE TABLE child (parent INT REFERENCES parent)",
 		"INSERT INTO parent (id, pay) VALUES (1, 10), (2, 20); INSERT INTO child VALUES (1)",
 		"BEGIN; ALTER TABLE parent ADD COLUMN cents BIGINT; UPDATE parent SET cents = pay * 100; COMMIT",
 		"ALTER TABLE parent DROP COLUMN pay; GRANT SELECT ON parent TO " + schema + "_reader",
-		"SET TimeZone = 'America/Los_Angeles'; ALTER TABLE parent ALTER seen TYPE TIMESTAMP",
+		"CREATE TABLE events WITH (ttl = '6 hours') AS SELECT now() AS seen",
+		"SET TimeZone = 'America/Los_Angeles'; ALTER TABLE events ALTER seen TYPE TIMESTAMP",
 		"DROP TABLE child; UNDROP TABLE child",
 		"CREATE TABLE report AS SELECT 1 AS a; CREATE OR REPLACE TABLE report AS SELECT 2 AS a; INSERT INTO report VALUES (3)",
 	} {
@@ -98,8 +99,8 @@ func (u *rollingUpgrade) checkDefinitions(schemas ...string) {
 	for _, gateway := range u.Flights {
 		c := harness.Dial(u.T, gateway)
 		for _, schema := range schemas {
-			harness.ExpectAnswer(u.T, c, fmt.Sprintf("SELECT sum(cents), (SELECT sum(a) FROM %[1]s.report) FROM %[1]s.parent", schema), "3000,5")
-			harness.ExpectAnswer(u.T, c, fmt.Sprintf("SELECT id + 1, count(*) FROM %s.parent GROUP BY ROLLUP (id) ORDER BY 1", schema), "2,1 3,1 NULL,2")
+			harness.ExpectAnswer(u.T, c, fmt.Sprintf("SELECT sum(cents), (SELECT sum(a) FROM %[1]s.report), (SELECT count(*) FROM %[1]s.events) FROM %[1]s.parent", schema), "3000,5,1")
+			harness.ExpectAnswer(u.T, c, fmt.Sprintf("SELECT id + 1, count(*) FROM %s.parent GROUP BY ROLLUP (id) ORDER BY 1", schema), "2,1 3,1 ,2")
 			harness.Refused(u.T, c, fmt.Sprintf("INSERT INTO %s.child VALUES (9)", schema), "23503")
 		}
 	}
