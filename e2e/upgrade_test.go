@@ -180,7 +180,7 @@ func TestUpgrade(t *testing.T) {
 		u.useNewFeatures(ann)
 		u.runWorkers(released, 0)
 		u.step(ann, 6)
-		harness.AwaitUnready(t, u.Healths[0], "worker 1 has compatibility version 2", "has version 3")
+		harness.AwaitUnready(t, u.Healths[0], "worker 1 has compatibility version 2", fmt.Sprint("has version ", compat.Version))
 		u.Workers[1].AwaitLog(refusal("worker 1 at")...)
 		if log := u.Workers[0].Stderr.String(); strings.Contains(log, "replica stops") {
 			t.Errorf("the old worker was sent entries that it cannot read: %s", log)
@@ -190,7 +190,7 @@ func TestUpgrade(t *testing.T) {
 		u.Workers[0].Kill()
 		u.runWorkers(harness.Binary, 0)
 		u.AwaitWorker(0)
-		ofOldGateway := []string{"has compatibility version 2", "has version 3", "Finish the upgrade"}
+		ofOldGateway := []string{"has compatibility version 2", fmt.Sprint("has version ", compat.Version), "Finish the upgrade"}
 		u.expectError(old, "INSERT INTO steps VALUES (-2)", ofOldGateway...)
 		u.expectError(old, "SELECT count(*) FROM steps", ofOldGateway...)
 		harness.AwaitUnready(t, u.Healths[4])
