@@ -106,7 +106,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	id, version := cutDate(dated)
 	if s.counters.Version != before {
 		if s.alignInternal(); s.historyGrew {
-			answer.Notices = append(answer.Notices, s.boundHistory()...)
+			answer.Ended = answer.Ended.with(s.boundHistory())
 		}
 		if s.historyGrew = false; s.counters.HistoryBegan == 0 && c.Clock > NoClock {
 			s.counters.HistoryBegan = s.now
@@ -150,8 +150,8 @@ type TableReply struct {
 	Timestamp uint64 `json:"timestamp,omitempty"`
 	// Undropped is what an UndropTable has left undone.
 	Undropped *Undropped `json:"undropped,omitempty"`
-	// Notices tell the caller of history that the command has ended early.
-	Notices []string `json:"notices,omitempty"`
+	// Ended is nil unless the command has ended history early.
+	Ended *EndedHistory `json:"ended,omitempty"`
 	// Node is the node that a redeemed token has admitted.
 	Node *NodeInfo `json:"node,omitempty"`
 }

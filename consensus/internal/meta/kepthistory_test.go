@@ -42,9 +42,9 @@ func TestChurnEndsOnlyItsOwnHistoryAndSaysSo(t *testing.T) {
 	busy := c.create(promised("busy", "ann", time.Hour), false).ID
 	for i := range 120 {
 		id := c.create(promised(fmt.Sprint("scratch", i), "ann", time.Hour), false).ID
-		dropped = append(dropped, c.accept(CmdDropTable, DropTable{RequestID: c.id(), ID: id}).Notices...)
+		dropped = append(dropped, c.accept(CmdDropTable, DropTable{RequestID: c.id(), ID: id}).Ended.All()...)
 		rename := AlterTable{RequestID: c.id(), ID: busy, Actions: []AlterAction{{Kind: AlterRenameTable, NewName: fmt.Sprint("busy", i)}}}
-		renamed = append(renamed, c.accept(CmdAlterTable, rename).Notices...)
+		renamed = append(renamed, c.accept(CmdAlterTable, rename).Ended.All()...)
 	}
 	s := c.s.Snapshot()
 	for _, id := range spared {
@@ -74,7 +74,7 @@ func TestDrainLowersTheReplicasOfRetiredTables(t *testing.T) {
 		t.Errorf("it is back with %d replicas", back.Table.Replicas)
 	}
 	c.drop(id)
-	if notices := set(NodeRemoved).Notices; len(notices) != 2 {
+	if notices := set(NodeRemoved).Ended.All(); len(notices) != 2 {
 		t.Errorf("the removal of a node that was not drained tells %q", notices)
 	}
 }

@@ -128,7 +128,7 @@ func (s *State) setNodeState(r *SetNodeState) response {
 	}
 	notices := s.releaseNode(r)
 	answer := s.accepted(nil)
-	answer.Notices = notices
+	answer.Ended = answer.Ended.with(notices)
 	return answer
 }
 

@@ -336,6 +336,27 @@ func (s *State) boundHistory() (notices []string) {
 	return notices
 }
 
+// EndedHistory tells of the history that a command has ended early.
+type EndedHistory struct {
+	Notices []string `json:"notices"`
+}
+
+// All returns the notices. The receiver may be nil.
+func (e *EndedHistory) All() []string {
+	if e == nil {
+		return nil
+	}
+	return e.Notices
+}
+
+// with returns e with further notices. It stays nil if there are none.
+func (e *EndedHistory) with(notices []string) *EndedHistory {
+	if len(notices) == 0 {
+		return e
+	}
+	return &EndedHistory{slices.Concat(e.All(), notices)}
+}
+
 // maxEndNotices bounds the tables that one answer names as having lost history.
 const maxEndNotices = 20
 

@@ -223,9 +223,9 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, command string,
 			if err := json.Unmarshal(resp.GetBody(), reply); err != nil {
 				return retry.Ambiguous(fmt.Errorf("decoding the reply to %s: %w", command, err))
 			}
-			if answer, ok := reply.(*consensus.TableReply); ok && len(answer.Notices) > 0 {
-				c.log.Warn("history has ended early", "notices", answer.Notices) // Not every client shows notices.
-				notice.From(ctx).Add(answer.Notices...)
+			if answer, ok := reply.(*consensus.TableReply); ok && answer.Ended != nil {
+				c.log.Warn("history has ended early", "notices", answer.Ended.Notices) // Not every client shows notices.
+				notice.From(ctx).Add(answer.Ended.Notices...)
 			}
 			return nil
 		}
