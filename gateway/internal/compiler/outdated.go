@@ -23,15 +23,14 @@ func (c *Compiler) bindFailure(ctx context.Context, in *sessionctx.Scope, s *sql
 	if then == nil || then.Version == c.cluster.Current().Version() || !blamesStatement(cause) {
 		return cause
 	}
-	meta := *then
-	meta.Hidden = c.cluster.Current().Meta.Hidden // It has the tables that the transaction has created since.
+	meta, now := *then, c.cluster.Current().Meta
+	meta.Hidden = now.Hidden // It has the tables that the transaction has created since.
+	if sqlstate.CodeOf(cause) == sqlstate.UndefinedTable {
+		dropped := func(t *catalog.Table) bool { return now.Relation(t.ID) == nil }
+		meta.Tables, meta.Views = slices.DeleteFunc(slices.Clone(meta.Tables), dropped), slices.DeleteFunc(slices.Clone(meta.Views), dropped)
+	}
 	former := &sources{former: &cluster.Snapshot{Meta: &meta}}
 	if _, err := sql.BindIn(fileset.ForStatement(ctx), s, in.Session, bindCatalog{c, in, former}, declared); err != nil {
-		return cause
-	}
-	now := c.cluster.Current().Meta
-	dropped := func(r resolution) bool { return r.relation != nil && now.Relation(r.relation.ID) == nil }
-	if sqlstate.CodeOf(cause) == sqlstate.UndefinedTable && slices.ContainsFunc(former.relations, dropped) {
 		return cause
 	}
 	return t.Outdated(cause)
