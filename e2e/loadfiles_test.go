@@ -101,7 +101,7 @@ func TestLoadReadingFlags(t *testing.T) {
 		{[]string{"--thousands", ","}, "a;b\n1;1,234\n", "1,1234"},
 		{[]string{"--date-format", "dmy"}, "a,b\n1,03/04/2024\n", "1,2024-04-03"},
 		{[]string{"--hive"}, "a\n1\n", "1,7"},
-		{[]string{"--max-row-size", "20MiB", "--delimiter", ",", "--types", "b jsonb", "--quiet"}, "a,b\n1," + strings.Repeat(" ", 17<<20) + "2\n", "1,2"},
+		{[]string{"--max-row-size", "20MiB", "--delimiter", ",", "--header", "--skip-space=false", "--all-text", "--types", "b jsonb", "--quiet"}, "a,b\n1," + strings.Repeat(" ", 17<<20) + "2\n", "1,2"},
 	} {
 		table := fmt.Sprint("t", i)
 		l.load("", 0, "rows into", append(tc.flags, "--table", table, "--create", l.file("k=7/"+table+".csv", tc.content))...)
