@@ -27,3 +27,19 @@ const DivisionNotice Gate = 4
 // TableWriters gates the lock requests by which a change of a table waits for its writers, and the
 // choice of a deadlock's victim that spares the holders of tables' write locks.
 const TableWriters Gate = 4
+
+// WorkerFragments gates plans with one fragment per stage and worker: scans and writes of several
+// tablets, scans that replicas share, and exchanges to several ranges of buckets or keys.
+const WorkerFragments Gate = 4
+
+// LargeKeyFilters gates the Bloom filters and large bitmaps that a join sends to its probe side.
+const LargeKeyFilters Gate = 4
+
+// StatusChanges gates the worker status that has only what changed, and the sketches in it.
+const StatusChanges Gate = 4
+
+// ColocationGroups gates the meta group's placement of tables that are partitioned alike, and its even spread.
+const ColocationGroups Gate = 4
+
+// WorkerUploads gates the upload that carries the rows of several tablets of one worker.
+const WorkerUploads Gate = 4

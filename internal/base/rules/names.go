@@ -54,6 +54,8 @@ var (
 	PruneColumns          = define("prune_columns")
 	ShareSubexpressions   = define("share_subexpressions")
 	ShareSubplans         = define("share_subplans")
+	JoinMovement          = define("join_movement")
+	LateColumns           = define("late_columns")
 )
 
 // The rules of distributed plans.
@@ -75,4 +77,8 @@ var (
 	Offload             = define("offload")
 	PackUnions          = define("pack_unions")
 	UniteFragments      = define("unite_fragments")
+	WorkerFragments     = define("worker_fragments")
+	ShareScans          = define("share_scans")
+	LocalReplicaJoin    = define("local_replica_join")
+	FewWorkers          = define("few_workers")
 )

@@ -102,6 +102,8 @@ var (
 	LargestFilterSpan = Size{1 << 27, 3}
 	// BloomBitsPerKey is the least size of a Bloom filter.
 	BloomBitsPerKey = Size{16, 2}
+	// SentBitmapWords is the largest bitmap of keys that a worker sends. A larger one becomes a Bloom filter.
+	SentBitmapWords = Size{1 << 17, 1}
 	// FilterTrialRows is after how many rows filters are reordered, and dropped if they remove few.
 	FilterTrialRows = Size{1 << 15, 4}
 )
@@ -184,6 +186,10 @@ var (
 	SingleRowMatches = Size{16, 1}
 	// ScatteredBlocks is the most blocks of a query whose batches a worker gathers into one message.
 	ScatteredBlocks = Size{8, 1}
+	// StealAfterMillis is how long a scan must have run before replicas take rows from each other.
+	StealAfterMillis = Size{40, 0}
+	// StolenRows is the fewest rows of a segment that another replica may take.
+	StolenRows = Size{1 << 14, 1}
 	// BriefRows is the most estimated rows of a fragment that the gateway treats as brief.
 	BriefRows = Size{1000, 1}
 	// RidingBytes is the largest start request that travels with a ticket. It is well below a ticket's limit.

@@ -30,6 +30,8 @@ var (
 	SearchedJoinInputs = Size{10, 3}
 	// CachedBuildRows is the most rows of a build side that cost no more than their bytes.
 	CachedBuildRows = Size{1 << 14, 0}
+	// LateColumnBytes is the least width of a row's columns that are worth a second join to fetch them late.
+	LateColumnBytes = Size{48, 0}
 )
 
 // The thresholds of distributed plans.
@@ -68,6 +70,12 @@ var (
 	UnpackedFragments = Size{512, 0}
 	// PackedOperators is the size at which a packed fragment takes no further branch.
 	PackedOperators = Size{512, 4}
+	// ScannedRowsPerWorker is the fewest rows of a scan for which a further worker pays.
+	ScannedRowsPerWorker = Size{1 << 17, 1}
+	// PartitionRows is the fewest rows of a repartition for which a further worker pays.
+	PartitionRows = Size{1 << 14, 1}
+	// LocallyReadRows is the most rows of a table that each worker of a join reads from its own replica.
+	LocallyReadRows = Size{1 << 18, 1 << 10}
 	// WriteExchanges bounds the exchanges between a query and the tablets that it writes.
 	WriteExchanges = Size{1024, 1}
 )
