@@ -288,6 +288,10 @@ bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/install
 bench-chart: .cache/venv/bench/python/installed ## Draw the README's chart from the results of make bench
 	$(<D)/bin/python bench/python/suites.py --chart docs/speed.svg
 
+.PHONY: bench-scaling
+bench-scaling: .cache/venv/bench/python/installed build ## The modelled speed-up of TPC-H at SF=1 on 2, 4 and 8 workers; BENCH_FLAGS="tablets throttle delay" for the other modes
+	$(<D)/bin/python bench/python/scaling.py --sf $(SF) $(BENCH_FLAGS)
+
 .PHONY: bench-files
 bench-files: .cache/venv/bench/python/installed build ## Load lineitem from CSV and Parquet and export it, against DuckDB at SF=1
 	$(<D)/bin/python bench/python/files.py --sf $(SF) $(BENCH_FLAGS)

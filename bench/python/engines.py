@@ -44,8 +44,8 @@ def parquet_view(path: Path) -> str:
 class Skein:
     """Skein through ADBC. With tablets, a table is hashed on its first column."""
 
-    def __init__(self, servers: Servers, tablets: int) -> None:
-        self.servers, self.tablets = servers, tablets
+    def __init__(self, servers: Servers, tablets: int, replicas: int = 0) -> None:
+        self.servers, self.tablets, self.replicas = servers, tablets, replicas
         self.connection: flightsql.Connection | None = None
 
     def open(self) -> None:
@@ -65,6 +65,10 @@ class Skein:
                     f"({model.columns[0]}) WITH (tablets = {self.tablets})"
                 )
             file = pq.ParquetFile(path)
+            if self.replicas:
+                empty = pa.RecordBatch.from_pylist([], file.schema_arrow)
+                self.cursor.adbc_ingest(path.stem, empty, mode="create_append")
+                self.run(f"ALTER TABLE {path.stem} SET (replicas = {self.replicas})")
             batches = file.iter_batches(batch_size=32768)
             reader = pa.RecordBatchReader.from_batches(file.schema_arrow, batches)
             self.cursor.adbc_ingest(path.stem, reader, mode="create_append")

@@ -1,9 +1,11 @@
 """Skein's processes, as one node or as a cluster on loopback."""
 
 import os
+import secrets
 import socket
 import subprocess
 import time
+from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -20,14 +22,26 @@ def free_addresses(count: int) -> list[str]:
 class Servers:
     """`skein dev` if workers is 0, and otherwise workers and a gateway.
 
-    With pin, each worker has one core.
+    With pin, each worker has one core. With hosts, each worker and then the gateway
+    runs at one of these addresses, in the network namespace of that name.
     """
 
     def __init__(
-        self, binary: str, data: Path, workers: int, flags: list[str], pin: bool = False
+        self,
+        binary: str,
+        data: Path,
+        workers: int,
+        flags: list[str],
+        pin: bool = False,
+        hosts: Sequence[str] = (),
     ) -> None:
         flight, *self.http = free_addresses(2 + 3 * workers)
         peers, self.http = self.http[1 + workers :], self.http[: 1 + workers]
+        if hosts:
+            flight, self.http = f"{hosts[-1]}:8815", [f"{h}:8816" for h in hosts]
+            peers = [f"{h}:{port}" for h in hosts[:-1] for port in (8817, 8818)]
+            secret = secrets.token_hex(16)
+            flags = [*flags, "--node-plaintext", "--cluster-secret", secret]
         pairs = zip(peers[::2], peers[1::2], strict=True)
         members = ",".join(f"{n}={a}/{b}" for n, (a, b) in enumerate(pairs, 1))
         roles = [
@@ -44,6 +58,10 @@ class Servers:
             [binary, *role, "--http", http, "--log-level", "error", *flags]
             for role, http in zip(roles, self.http, strict=True)
         ]
+        if hosts:
+            self.commands[-1].append("--insecure")
+            for command, host in zip(self.commands, hosts, strict=True):
+                command[:0] = ["ip", "netns", "exec", host]
         if pin:
             cores = sorted(os.sched_getaffinity(0))
             if workers > len(cores):

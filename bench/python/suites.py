@@ -92,11 +92,7 @@ def workload(suite: str, args: argparse.Namespace) -> workloads.Workload:
         # At ten times this size, DuckDB runs out of 20 GiB of memory on some joins.
         sf = f"{float(args.sf) / 10:g}" if suite == "joins" else args.sf
         work = workloads.generated(generator, sf, statements)
-    if args.only:
-        names = args.only.split(",")
-        if unknown := set(names) - set(work.statements):
-            raise SystemExit(f"{suite} has no statement {unknown.pop()}")
-        work.statements = {name: work.statements[name] for name in names}
+    work.select(args.only)
     return work
 
 

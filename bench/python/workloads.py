@@ -21,6 +21,14 @@ class Workload:
     tables: list[Path]
     statements: dict[str, str]
 
+    def select(self, only: str | None) -> None:
+        """Keep the statements of a list with commas, if there is one."""
+        if only:
+            names = only.split(",")
+            if unknown := set(names) - set(self.statements):
+                raise SystemExit(f"the suite has no statement {unknown.pop()}")
+            self.statements = {name: self.statements[name] for name in names}
+
 
 def cached(name: str, make: Callable[[Path], object]) -> Path:
     """Return a folder that make has filled. An interrupted run leaves none."""
@@ -49,9 +57,9 @@ def named_statements(path: Path) -> dict[str, str]:
     return dict(re.findall(r"(?ms)^-- (\w+)\n(.*?);$", path.read_text()))
 
 
-def tpch(sf: str) -> Workload:
-    """TPC-H. The Go benchmarks share its folder."""
-    folder = cached(f"sf{sf}", lambda to: generate("parquet", sf, str(to)))
+def tpch(sf: str, folder: Path | None = None) -> Workload:
+    """TPC-H, generated unless a folder has it. The Go benchmarks share the tables."""
+    folder = folder or cached(f"sf{sf}", lambda to: generate("parquet", sf, str(to)))
     return Workload(tables_in(folder), queries_in(BENCH / "tpch" / "queries"))
 
 
