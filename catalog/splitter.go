@@ -7,7 +7,7 @@ import (
 
 // Splitter divides the rows of a tablet between two others by their partition
 // key: the upper one gets the buckets from Bucket on, or the keys from Key on.
-// A Splitter without Columns divides a keyless tablet into equal runs of rows.
+// Without Columns it divides a keyless tablet into equal runs of rows, or in two at Bucket/1024 of them.
 type Splitter struct {
 	// Columns are the ids of the partition columns in key order.
 	Columns []int `json:"columns"`

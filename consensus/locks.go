@@ -29,7 +29,7 @@ func (h *Host) holdsLocks(id catalog.TabletID) bool {
 func (s *moveStep) awaitsLocks() bool {
 	patience := lockPatience
 	draining := func(n meta.NodeInfo) bool { return n.State == meta.NodeDraining }
-	if s.move.Cause == string(placement.Even) && !slices.ContainsFunc(s.meta.Local().Nodes, draining) {
+	if placement.Reason(s.move.Cause).Optional() && !slices.ContainsFunc(s.meta.Local().Nodes, draining) {
 		patience = evenLockPatience
 	}
 	return s.host.holdsLocks(s.move.Tablet) && s.leavingFor(s.move) < patience

@@ -274,7 +274,7 @@ func (s *moveStep) join(ctx context.Context) error {
 		}
 		s.host.reached(moveAdded)
 	}
-	if s.move.Cause == string(placement.Even) && s.interruptsWrite() {
+	if placement.Reason(s.move.Cause).Optional() && s.interruptsWrite() {
 		return nil
 	}
 	s.pace()

@@ -49,7 +49,7 @@ func wantSeries(t *testing.T, c *client.Client, table string, copies, n int64) {
 }
 
 // awaitSpread waits until each of three workers leads a fifth of a table's rows or more.
-// The wait is longer than the minute for which the balancer leaves a transferred tablet alone.
+// The wait is longer than the minute for which the balancer leaves a tablet alone after failed transfers.
 func awaitSpread(t *testing.T, c *client.Client, table string, rows int64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*harness.Timeout)
@@ -98,7 +98,7 @@ func TestTablesSpread(t *testing.T) {
 		wantTablets(t, "t", 3)
 		awaitSpread(t, c, "t", rows)
 		harness.MustExec(t, c, "INSERT INTO t SELECT -id FROM t")
-		wantTablets(t, "t", 6)
+		wantTablets(t, "t", 3)
 		harness.MustExec(t, c, "UPDATE t SET id = -id WHERE id < 0")
 		harness.MustExec(t, c, "DELETE FROM t WHERE id > 300000")
 		wantSeries(t, c, "t", 2, 300_000)

@@ -32,7 +32,9 @@ type Copy struct {
 	next     []uint64
 	since    uint64
 	// A keyless split deals runs of run rows to the targets in turn, the deleted ones separately.
+	// A split at a position deals firstRun rows to the first target, and run rows to the second.
 	run, dealt, dealtDead uint64
+	firstRun              uint64
 
 	cut     cutoffs // of the current round
 	horizon uint64  // that the targets need
@@ -110,6 +112,10 @@ const copyBytes = 64 << 20
 func (t *Tablet) NewCopy(splitter *catalog.Splitter, next []uint64, since uint64) *Copy {
 	c := &Copy{source: t, splitter: splitter, next: next, since: since, horizon: since}
 	c.run = max((t.Rows()+uint64(len(next))-1)/uint64(len(next)), 1)
+	if c.firstRun = c.run; splitter != nil && len(splitter.Columns) == 0 && splitter.Bucket > 0 && len(next) == 2 {
+		c.firstRun = max(t.Rows()*uint64(min(splitter.Bucket, splitPositions))/splitPositions, 1)
+		c.run = max(t.Rows(), c.firstRun+1) - c.firstRun
+	}
 	for i := range next {
 		c.targets = append(c.targets, &copyTarget{index: i})
 	}
@@ -324,7 +330,9 @@ func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columna
 				dealt = &c.dealtDead
 			}
 			if route != copyNone {
-				done.route[row] = uint8(*dealt / c.run % uint64(len(c.targets)))
+				if at := *dealt % (c.firstRun + c.run*uint64(len(c.targets)-1)); at >= c.firstRun {
+					done.route[row] = uint8(1 + (at-c.firstRun)/c.run)
+				}
 				*dealt++
 			}
 		}

@@ -332,3 +332,38 @@ func numberedTablet(t testing.TB, s *Store, table *catalog.Table, id catalog.Tab
 	}
 	return tab
 }
+
+// A tablet is divided where Quantile says, and no row is lost that arrives during the copy.
+func TestCopyDividesAtAQuantile(t *testing.T) {
+	for _, key := range [][]int{nil, {0}} {
+		table, s := vectortest.TableOf(key, catalog.BigInt, catalog.BigInt), openQuiet(t, t.TempDir(), Options{})
+		source := numberedTablet(t, s, table, 1)
+		write := func(from, to int64) {
+			var keys []int64
+			for k := from; k < to; k++ {
+				keys = append(keys, k)
+			}
+			seg := encoded(t, table, vectortest.BatchOf(vectortest.Ints(keys...), vectortest.Ints(keys...)))
+			apply(t, source, Commit{Txn: fmt.Sprint(from), Timestamp: uint64(to), Inline: seg.Parts()[0]})
+		}
+		write(0, 1024)
+		at, err := source.Quantile(t.Context(), table, &catalog.Tablet{}, 0.75)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := &copied{t: t, rng: rand.New(rand.NewPCG(1, 1)), targets: []*Tablet{numberedTablet(t, s, table, 2), numberedTablet(t, s, table, 3)}}
+		copy := source.NewCopy(at, make([]uint64, 2), 0)
+		defer copy.Release()
+		if _, err := copy.Round(t.Context(), c.take); err != nil || c.targets[0].Rows() != 768 || c.targets[1].Rows() != 256 {
+			t.Fatalf("key %v: %d and %d rows, %v", key, c.targets[0].Rows(), c.targets[1].Rows(), err)
+		}
+		write(1024, 3000)
+		if _, err := copy.Round(t.Context(), c.take); err != nil {
+			t.Fatal(err)
+		}
+		got := slices.Concat(rowsAt(t, c.targets[0], 3000), rowsAt(t, c.targets[1], 3000))
+		if slices.SortFunc(got, func(a, b [2]int64) int { return int(a[0] - b[0]) }); !slices.Equal(got, rowsAt(t, source, 3000)) {
+			t.Fatalf("key %v: the targets have %d rows", key, len(got))
+		}
+	}
+}

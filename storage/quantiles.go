@@ -55,6 +55,30 @@ func (t *Tablet) Quantiles(ctx context.Context, table *catalog.Table, tablet *ca
 	return at, nil
 }
 
+// splitPositions is the unit of Splitter.Bucket in a keyless tablet.
+const splitPositions = 1024
+
+// quantileParts is how finely Quantile divides a tablet with a key.
+const quantileParts = 64
+
+// Quantile finds where to divide a tablet in two, with about a fraction of its rows in the
+// first part. It returns nil if nearly all rows would stay together.
+func (t *Tablet) Quantile(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet, fraction float64) (*catalog.Splitter, error) {
+	nearest := func(parts int) int { return min(max(int(fraction*float64(parts)+0.5), 1), parts-1) }
+	if table.Keyless() {
+		return &catalog.Splitter{Columns: table.PartitionIDs(), Bucket: uint32(nearest(splitPositions))}, nil
+	}
+	at, err := t.Quantiles(ctx, table, tablet, quantileParts)
+	if at == nil {
+		return nil, err
+	}
+	for range nearest(at.Parts()) - 1 {
+		at = at.Next
+	}
+	at.Next = nil
+	return at, nil
+}
+
 // cutPoints returns the first key of every part of a sorted sample but the
 // first part. Equal keys stay together. No part has less than a quarter of its share.
 func cutPoints(sample [][]byte, parts int) (cuts [][]byte) {

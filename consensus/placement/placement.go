@@ -14,7 +14,8 @@
 // Every move that is made to even out lessens the sum over the nodes of the square
 // of what they carry, and every transfer the same sum of what they lead, so that
 // carrying out plan after plan comes to an end and nothing moves back and forth.
-// The same sum over the tablets of each set (Tablet.Set) takes priority.
+// The same sums over the tablets of each set (Tablet.Set) take priority, that of
+// the leaders first. A tablet with an Anchor takes no such step: it follows its anchor.
 package placement
 
 import (
@@ -62,6 +63,14 @@ type Tablet struct {
 	// Set identifies tablets that queries scan together, by one of their ids. Their
 	// replicas and leaders are kept even over the nodes. 0 is no set.
 	Set catalog.TabletID
+	// Weight is the tablet's part of its set, in any unit. In a set without weights the tablets
+	// count alike, and no replica moves for the sake of a leadership.
+	Weight int64
+	// Anchor is the tablet whose nodes and leader this one should have, or 0. An anchor has
+	// no Anchor itself. It forms a unit with the tablets that name it.
+	Anchor catalog.TabletID
+	// Fixed tablets take only the steps that are necessary.
+	Fixed bool
 }
 
 // Limits bounds a plan.
@@ -80,9 +89,13 @@ const (
 	Relieve  Reason = "the node is low on disk space"
 	Resize   Reason = "the table asks for another number of replicas"
 	Spread   Reason = "its zone has another replica"
+	Colocate Reason = "the tablets that it joins with are elsewhere"
 	Even     Reason = "the node carries more than others"
 	Lead     Reason = "the node leads more than others"
 )
+
+// Optional reports whether a move for this reason can wait for writes and locks.
+func (r Reason) Optional() bool { return r == Even || r == Colocate }
 
 // Move says that the replica of a tablet on one node should be on another.
 // For Resize, From is 0 to add a replica, and To is 0 to remove one.
@@ -123,6 +136,9 @@ type carrier struct {
 	leads   int64 // shares of what it leads
 }
 
+// mayLead reports whether a node, which may be nil, could be given a leadership.
+func (n *carrier) mayLead() bool { return n != nil && n.Takes && n.Keeps && !n.Low }
+
 type planner struct {
 	limits  Limits
 	nodes   []*carrier // by id
@@ -131,6 +147,9 @@ type planner struct {
 	plan    Plan
 
 	held, led setCounts
+	sets      map[catalog.TabletID]*set
+	units     map[*Tablet][]*Tablet // the other members, by anchor
+	anchors   map[*Tablet]*Tablet   // by member
 }
 
 // Make plans what should be elsewhere. Nodes and tablets may come in any order.
@@ -140,13 +159,20 @@ func Make(nodes []Node, tablets []Tablet, limits Limits) Plan {
 	p.relieve()
 	p.resize()
 	p.spread()
+	p.followLeaders()
+	p.follow(true)
+	p.level()
+	p.follow(false)
 	p.even()
 	p.lead()
 	return p.plan
 }
 
 func newPlanner(nodes []Node, tablets []Tablet, limits Limits) *planner {
-	p := &planner{limits: limits, cost: make(map[catalog.TabletID]int64, len(tablets)), held: setCounts{}, led: setCounts{}}
+	p := &planner{
+		limits: limits, cost: make(map[catalog.TabletID]int64, len(tablets)), held: setCounts{}, led: setCounts{},
+		sets: map[catalog.TabletID]*set{}, units: map[*Tablet][]*Tablet{}, anchors: map[*Tablet]*Tablet{},
+	}
 	for _, n := range nodes {
 		p.nodes = append(p.nodes, &carrier{Node: n})
 	}
@@ -161,8 +187,12 @@ func newPlanner(nodes []Node, tablets []Tablet, limits Limits) *planner {
 	bytes, load = max(bytes, leastBytes*int64(len(tablets))), max(load, leastLoad*int64(len(tablets)))
 	slices.SortFunc(p.tablets, func(a, b *Tablet) int { return cmp.Compare(a.ID, b.ID) })
 	for _, t := range p.tablets {
-		cost := share/int64(len(tablets)) + part(t.Bytes, bytes) + part(t.Load, load)
-		p.cost[t.ID] = cost
+		p.cost[t.ID] = share/int64(len(tablets)) + part(t.Bytes, bytes) + part(t.Load, load)
+	}
+	p.gatherUnits()
+	p.gatherSets()
+	for _, t := range p.tablets {
+		cost := p.cost[t.ID]
 		p.led.shift(t, 0, t.Leader)
 		for _, id := range t.Replicas {
 			p.held.shift(t, 0, id)
@@ -218,25 +248,35 @@ func (p *planner) addZone(zones map[string]int, id catalog.NodeID) {
 }
 
 // target finds the best node for a tablet's replica that leaves another: the one
-// that shares zones least, then has least of the tablet's set, then carries least.
+// that shares zones least, then has the tablet's unit, then has least of its set, then
+// carries least. It returns nil if the unit's node can take the replica only later.
 func (p *planner) target(t *Tablet, from catalog.NodeID) *carrier {
 	var best *carrier
 	fewest := 0
 	for _, n := range p.nodes {
-		if !p.mayTake(n, t) {
+		if !p.mayTakeLater(n, t) || !p.mayTake(n, t) && p.attraction(t, n.ID) == 0 {
 			continue
 		}
 		pairs := p.crowded(t, from, n.ID)
-		if best == nil || cmp.Or(pairs-fewest, p.held.excess(t, n.ID, best.ID), cmp.Compare(n.carries, best.carries)) < 0 {
+		if best == nil || cmp.Or(pairs-fewest, p.attraction(t, best.ID)-p.attraction(t, n.ID), cmp.Compare(p.held.excess(t, n.ID, best.ID), 0),
+			cmp.Compare(n.carries, best.carries)) < 0 {
 			best, fewest = n, pairs
 		}
+	}
+	if best == nil || !p.mayTake(best, t) {
+		return nil
 	}
 	return best
 }
 
 // mayTake reports whether a node could have a replica of a tablet.
 func (p *planner) mayTake(n *carrier, t *Tablet) bool {
-	return n.Takes && n.Keeps && n.Arriving < p.limits.PerNode && p.fits(n, t) && !slices.Contains(t.Replicas, n.ID)
+	return n.Arriving < p.limits.PerNode && p.mayTakeLater(n, t)
+}
+
+// mayTakeLater is mayTake but for the replicas that are on their way to the node.
+func (p *planner) mayTakeLater(n *carrier, t *Tablet) bool {
+	return n.Takes && n.Keeps && p.fits(n, t) && !slices.Contains(t.Replicas, n.ID)
 }
 
 // fits reports whether a node has room for a tablet, leaving a tenth.
@@ -261,8 +301,27 @@ func (p *planner) move(t *Tablet, from, to *carrier, id catalog.NodeID, why Reas
 			t.Replicas[i] = to.ID
 		}
 	}
+	if id != 0 && t.Leader == id {
+		p.setLeader(t, to.ID)
+	}
 	t.Busy = true
 	return !p.full()
+}
+
+// transfer plans a transfer and goes on from there.
+func (p *planner) transfer(t *Tablet, to *carrier) {
+	p.plan.Transfers = append(p.plan.Transfers, Move{Tablet: t.ID, From: t.Leader, To: to.ID, Reason: Lead})
+	p.setLeader(t, to.ID)
+	t.Fixed = true
+}
+
+func (p *planner) setLeader(t *Tablet, id catalog.NodeID) {
+	if from := p.node(t.Leader); from != nil {
+		from.leads -= p.cost[t.ID]
+	}
+	p.node(id).leads += p.cost[t.ID]
+	p.led.shift(t, t.Leader, id)
+	t.Leader = id
 }
 
 func (p *planner) full() bool { return len(p.plan.Moves) >= p.limits.Moves }
@@ -297,15 +356,13 @@ func (p *planner) evacuate() {
 // later reports whether a node could take a tablet's replica but for those that
 // are on their way to it.
 func (p *planner) later(t *Tablet) bool {
-	return slices.ContainsFunc(p.nodes, func(n *carrier) bool {
-		return n.Takes && n.Keeps && p.fits(n, t) && !slices.Contains(t.Replicas, n.ID)
-	})
+	return slices.ContainsFunc(p.nodes, func(n *carrier) bool { return p.mayTakeLater(n, t) })
 }
 
 // spread moves replicas to zones that have none of their tablet.
 func (p *planner) spread() {
 	for _, t := range p.tablets {
-		if t.Busy || p.full() {
+		if t.Busy || p.full() || p.anchors[t] != nil {
 			continue
 		}
 		now := p.crowded(t, 0, 0)
@@ -324,6 +381,7 @@ func (p *planner) spread() {
 // even moves replicas from nodes that carry much to such that carry little, as long
 // as what is moved is less than the difference. The best move of all comes first.
 func (p *planner) even() {
+	slack := p.slack()
 	for !p.full() {
 		var best struct {
 			gain     int64
@@ -331,7 +389,7 @@ func (p *planner) even() {
 			from, to *carrier
 		}
 		for _, t := range p.tablets {
-			if t.Busy {
+			if !p.optional(t) {
 				continue
 			}
 			crowded := p.crowded(t, 0, 0)
@@ -341,8 +399,9 @@ func (p *planner) even() {
 					continue
 				}
 				for _, to := range p.nodes {
-					gain := p.held.weigh(from.carries-to.carries-p.cost[t.ID], t, id, to.ID)
-					if gain > best.gain && gain > max(p.slack(), p.cost[t.ID]/worth) && p.mayTake(to, t) && to.hasHeadroom(t) && p.crowded(t, id, to.ID) <= crowded {
+					gain := p.weigh(p.held, len(t.Replicas), from.carries-to.carries-p.cost[t.ID], t, id, to.ID)
+					if gain > best.gain && gain > max(slack, p.cost[t.ID]/worth) && p.mayTake(to, t) && p.roomForUnit(to, t) && !p.upsets(t, id, to.ID) &&
+						p.crowded(t, id, to.ID) <= crowded {
 						best.gain, best.tablet, best.from, best.to = gain, t, from, to
 					}
 				}
@@ -371,7 +430,6 @@ func (p *planner) slack() int64 {
 // lead has leaderships transferred from nodes that lead much to other replicas'
 // nodes that lead little, by the same rule.
 func (p *planner) lead() {
-	moved := map[catalog.TabletID]bool{}
 	var all int64
 	for _, n := range p.nodes {
 		all += n.leads
@@ -379,34 +437,28 @@ func (p *planner) lead() {
 	slack := all / max(int64(len(p.nodes)), 1) / 20 // see there
 	for len(p.plan.Transfers) < p.limits.Transfers {
 		var best struct {
-			gain     int64
-			tablet   *Tablet
-			from, to *carrier
+			gain   int64
+			tablet *Tablet
+			to     *carrier
 		}
 		for _, t := range p.tablets {
 			from := p.node(t.Leader)
-			if from == nil || t.Busy || moved[t.ID] || !slices.Contains(t.Replicas, t.Leader) {
+			if from == nil || !p.optional(t) || !slices.Contains(t.Replicas, t.Leader) {
 				continue
 			}
 			for _, id := range t.Replicas {
 				to := p.node(id)
-				if to == nil || !to.Takes || !to.Keeps || to.Low || to == from {
+				if !to.mayLead() || to == from {
 					continue
 				}
-				if gain := p.led.weigh(from.leads-to.leads-p.cost[t.ID], t, from.ID, id); gain > best.gain && gain > max(slack, p.cost[t.ID]/worth) {
-					best.gain, best.tablet, best.from, best.to = gain, t, from, to
+				if gain := p.weigh(p.led, 1, from.leads-to.leads-p.cost[t.ID], t, from.ID, id); gain > best.gain && gain > max(slack, p.cost[t.ID]/worth) {
+					best.gain, best.tablet, best.to = gain, t, to
 				}
 			}
 		}
 		if best.tablet == nil {
 			return
 		}
-		t := best.tablet
-		p.plan.Transfers = append(p.plan.Transfers, Move{Tablet: t.ID, From: best.from.ID, To: best.to.ID, Reason: Lead})
-		best.from.leads -= p.cost[t.ID]
-		best.to.leads += p.cost[t.ID]
-		p.led.shift(t, t.Leader, best.to.ID)
-		t.Leader = best.to.ID
-		moved[t.ID] = true
+		p.transfer(best.tablet, best.to)
 	}
 }

@@ -32,7 +32,7 @@ func (p *planner) resize() {
 
 // surplus chooses the replica to remove. A replica on an unreachable node goes
 // first, so that the rest keep their quorum. Then come nodes that drain or are low on
-// space, shared zones, followers, and the nodes with the most of the tablet's set.
+// space, shared zones, followers, nodes without the anchor, and the nodes with the most of the tablet's set.
 func (p *planner) surplus(t *Tablet) catalog.NodeID {
 	health := func(n *carrier) int {
 		switch {
@@ -49,6 +49,7 @@ func (p *planner) surplus(t *Tablet) catalog.NodeID {
 		if order := cmp.Compare(health(x), health(y)); order != 0 || health(x) == 0 {
 			return order
 		}
-		return cmp.Or(cmp.Compare(p.crowded(t, a, 0), p.crowded(t, b, 0)), leads[a]-leads[b], p.held.excess(t, b, a), cmp.Compare(y.carries, x.carries))
+		return cmp.Or(cmp.Compare(p.crowded(t, a, 0), p.crowded(t, b, 0)), leads[a]-leads[b], p.attraction(t, a)-p.attraction(t, b),
+			cmp.Compare(p.held.excess(t, b, a), 0), cmp.Compare(y.carries, x.carries))
 	})
 }

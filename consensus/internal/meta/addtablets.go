@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/meta/spread"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -81,5 +82,14 @@ func (s *MetaSnapshot) SpreadPolicy(t *catalog.Table) (SpreadPolicy, bool) {
 		}
 	}
 	threshold := Size{Rows: uint64(s.SettingInt(SettingSpreadRows)), Bytes: uint64(s.SettingInt(SettingSpreadBytes))}
-	return spread.NewPolicy(workers, threshold, uint64(s.SettingInt(SettingSplitBytes))), workers > 0 && !t.ManualSplit && s.SettingBool(SettingAutoSplit)
+	pace := spread.Steep
+	switch _, set := s.Settings[SettingSpreadRows]; {
+	case !s.Compatibility.Open(compat.ColocationGroups): // Workers of the previous release would merge the tablets again.
+		if pace = spread.Former; !set {
+			threshold.Rows = spread.FormerRows
+		}
+	case !set:
+		pace = spread.Gradual
+	}
+	return spread.NewPolicy(workers, threshold, uint64(s.SettingInt(SettingSplitBytes)), pace), workers > 0 && !t.ManualSplit && s.SettingBool(SettingAutoSplit)
 }

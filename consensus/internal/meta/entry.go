@@ -21,7 +21,7 @@ const (
 	metaMagic      = "SKMC"
 	metaFormat     = 1
 	metaFormat5    = 5 // Formats 2 to 4 add commands and fields, and this one MetaCommand.Clock.
-	metaFormat6    = 6 // It adds UndropTable.Checked and CommitTransaction.Written.
+	metaFormat6    = 6 // It adds UndropTable.Checked, TabletReport.Rows and CommitTransaction.Written.
 	metaHeaderSize = len(metaMagic) + 1 + 4
 )
 

@@ -86,7 +86,7 @@ var clusterSettings = []Setting{
 	{SettingAutoSplit, "true", "split tablets that are large or busy, and merge neighbours that splits made and that are small again", boolValue},
 	{SettingSplitBytes, "4294967296", "encoded bytes of a tablet above which it is split; two that have an eighth of it together may be merged", intValue(1<<10, 1<<50)},
 	{SettingSplitLoad, "20000", "reads and writes of a tablet in a second, for half a minute, above which it is split; 0 for never", intValue(0, 1<<40)},
-	{SettingSpreadRows, "2097152", "rows from which a table is spread over the workers", intValue(1<<10, 1<<50)},
+	{SettingSpreadRows, "102400", "rows from which a table is spread over the workers; unless it is set, one more worker for each multiple", intValue(1<<10, 1<<50)},
 	{SettingSpreadBytes, "67108864", "encoded bytes from which a table is spread over the workers", intValue(1<<10, 1<<50)},
 	{SettingReshapePause, "10m0s", "how long after a split or merge its tablets are left as they are", durationValue(time.Second, 24*time.Hour)},
 }

@@ -1,11 +1,14 @@
 package meta
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"skein/catalog"
 	"skein/consensus/internal/consensustest"
+	"skein/internal/base/compat"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
@@ -74,5 +77,97 @@ func TestAddedColumnsAreBounded(t *testing.T) {
 	}
 	if err := CheckColumnCapacity(s, AlterTable{Actions: []AlterAction{{Kind: AlterDropColumn}}}); err != nil {
 		t.Errorf("dropping a column: %v", err)
+	}
+}
+
+// evenState is stateWithNodes with the gate compat.ColocationGroups open.
+func evenState(t *testing.T, n int) *State {
+	s := NewState()
+	for i := 1; i <= n; i++ {
+		node := NodeInfo{ID: catalog.NodeID(i), RaftAddress: fmt.Sprint("h:", i), FlightAddress: fmt.Sprint("f:", i), Compatibility: compat.Version}
+		mustAccept(t, applyTo(t, s, CmdRegisterNode, RegisterNode{RequestID: fmt.Sprint("node", i), Node: node}))
+	}
+	return s
+}
+
+func TestEvenSpreadPolicy(t *testing.T) {
+	for _, tc := range []struct {
+		workers       int
+		spreadRows    string
+		size          Size
+		tablets, grid int
+		large         bool
+	}{
+		{8, "", Size{Rows: 100_000}, 1, 1, false},
+		{8, "", Size{Rows: 200_000}, 2, 3, false},
+		{8, "", Size{Rows: 500_000}, 5, 8, false},
+		{8, "", Size{Rows: 1_500_000}, 8, 8, true},
+		{8, "", Size{Rows: 1000, Bytes: 64 << 20}, 8, 8, false},
+		{2, "", Size{Rows: 1e9}, 2, 2, true},
+		{1, "", Size{Rows: 1e9}, 1, 1, false},
+		{100, "", Size{Rows: 2e6}, 24, 32, false},
+		{100, "", Size{Rows: 1e9}, 100, 96, true},
+		{8, "102400", Size{Rows: 200_000}, 8, 8, false},
+		{8, "10000000", Size{Rows: 9e6}, 1, 1, false},
+	} {
+		s := evenState(t, tc.workers)
+		mustAccept(t, applyTo(t, s, CmdSetSetting, SetSetting{RequestID: "set", Name: SettingSpreadRows, Value: tc.spreadRows, Reset: tc.spreadRows == ""}))
+		p, _ := s.Snapshot().SpreadPolicy(&catalog.Table{})
+		if tablets, grid, large := p.Tablets(tc.size), p.Grid(tc.size), p.Large(tc.size); tablets != tc.tablets || grid != tc.grid || large != tc.large {
+			t.Errorf("%+v: got %d, %d and %v", tc, tablets, grid, large)
+		}
+	}
+}
+
+// A write that sends each run to the smallest tablet is even wherever it ends, once its table is large.
+func TestRunsKeepTabletsEven(t *testing.T) {
+	for workers := 2; workers <= 8; workers++ {
+		p, _ := evenState(t, workers).Snapshot().SpreadPolicy(&catalog.Table{})
+		var rows []uint64
+		for total := (Size{}); total.Rows < 20e6; {
+			rows = append(rows, make([]uint64, p.KeylessTablets(total)-len(rows))...)
+			at := slices.Index(rows, slices.Min(rows))
+			run := p.NextRun(total, rows[at], 128<<10)
+			rows[at], total.Rows = rows[at]+run, total.Rows+run
+			if run < 16<<10 || p.Large(total) && float64(slices.Max(rows))*float64(workers) > 1.16*float64(total.Rows) {
+				t.Fatalf("after a run of %d rows the tablets have %v", run, rows)
+			}
+		}
+	}
+}
+
+// Each tablet that a table gains is led by another node.
+func TestAddedTabletsHaveTheirOwnLeaders(t *testing.T) {
+	for workers := 3; workers <= 8; workers++ {
+		s, table := evenState(t, workers), consensustest.PlainTable("t", 3)
+		table.PrimaryKey = nil
+		table = mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: "t", Table: table})).Table
+		leaders := map[catalog.NodeID]bool{}
+		for total := 1; total <= workers; total++ {
+			mustAccept(t, applyTo(t, s, CmdAddTablets, AddTablets{RequestID: fmt.Sprint(total), Table: table.ID, Total: total}))
+			leaders[s.tables.byID[table.ID].Table.Tablets[total-1].Replicas[0].Node] = true
+		}
+		if len(leaders) != workers {
+			t.Errorf("%d workers: leaders %v", workers, leaders)
+		}
+	}
+}
+
+func TestTablesAreCreatedColocated(t *testing.T) {
+	for open, s := range map[bool]*State{true: evenState(t, 4), false: stateWithNodes(t, 4)} {
+		create := func(name string, tablets int) *catalog.Table {
+			return mustAccept(t, applyTo(t, s, CmdCreateTable, CreateTable{RequestID: name, Table: consensustest.HashTable(name, 3, tablets)})).Table
+		}
+		a, small := create("a", 4), create("small", 1)
+		leader := a.Tablets[0].Replicas[2].Node
+		mustAccept(t, applyTo(t, s, CmdReportTablets, ReportTablets{Node: leader, Tablets: []TabletReport{{Tablet: a.Tablets[0].ID}}}))
+		b := create("b", 4)
+		same := slices.EqualFunc(a.Tablets, b.Tablets, func(x, y catalog.Tablet) bool { return slices.Equal(sortedNodes(&x), sortedNodes(&y)) })
+		if same != open || open && b.Tablets[0].Replicas[0].Node != leader {
+			t.Errorf("gate open: %v\n%+v\n%+v", open, a.Tablets, b.Tablets)
+		}
+		if other := create("other", 1); slices.Equal(sortedNodes(&small.Tablets[0]), sortedNodes(&other.Tablets[0])) {
+			t.Errorf("tables of one tablet share the nodes %+v", other.Tablets)
+		}
 	}
 }

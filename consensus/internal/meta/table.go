@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/consensus/internal/colocation"
 	"skein/consensus/internal/meta/tablecheck"
 	"skein/internal/privilege"
 	"skein/sqlstate"
@@ -90,7 +91,8 @@ func (s *State) createTable(r *CreateTable) response {
 	if err := cmp.Or(s.tables.checkCapacity(), s.checkHistoryCapacity(), s.checkForeignKeys(&t, r.Hidden, nil, r.ParentLocks)); err != nil {
 		return rejected(err)
 	}
-	p := s.nodes.Placer(s.tables.activeList())
+	tables := s.tables.activeList()
+	p := s.nodes.Placer(tables)
 	replicas, err := p.Replicas(t.QualifiedName(), t.Replicas)
 	if err != nil {
 		return rejected(err)
@@ -109,8 +111,8 @@ func (s *State) createTable(r *CreateTable) response {
 	s.counters.NextTable++
 	t.Version, t.Replicas = s.counters.Version, replicas
 	t.Tablets = slices.Clone(t.Tablets)
-	for i := range t.Tablets {
-		s.tables.assign(&t.Tablets[i], p.Place(replicas))
+	for i, nodes := range s.nodes.PlaceTable(p, &t, colocation.Peer(tables, &t)) {
+		s.tables.assign(&t.Tablets[i], nodes)
 	}
 	s.tables.put(&tableRecord{Table: &t, Hidden: r.Hidden, CreatedUnixMS: r.CreatedUnixMS})
 	s.applySequenceChanges(sequences)

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/meta"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -56,12 +57,38 @@ func (r *reshaper) survey(ctx context.Context, snapshot *meta.MetaSnapshot) {
 			reported[report.Tablet] = max(reported[report.Tablet], uint64(report.Bytes))
 		}
 	}
+	shapes, gone := map[catalog.TableID]*shape{}, map[catalog.NodeID]bool{}
+	for _, n := range snapshot.Nodes {
+		gone[n.ID] = n.State == meta.NodeRemoved || r.Host.Unreachable(n.RaftAddress)
+	}
+	for _, s := range r.observer.observe(snapshot, gone, time.Now()) {
+		shapes[s.table.ID] = s
+	}
 	for _, t := range snapshot.Tables {
 		policy, automatic := snapshot.SpreadPolicy(t)
-		if !automatic || meta.HasSplitOrMerge(snapshot, t.ID) {
+		if !automatic || len(t.Tablets) >= meta.MaxTablets {
 			continue
 		}
-		if err := r.suggest(ctx, snapshot, t, policy, r.tableSize(t, reported)); err != nil && ctx.Err() == nil && sqlstate.CodeOf(err) != sqlstate.ObjectInUse {
+		var tried bool
+		var err error
+		var mayMerge func(lower, upper int) bool
+		idle := !meta.HasSplitOrMerge(snapshot, t.ID)
+		if s := shapes[t.ID]; s != nil {
+			tried, err = r.even(ctx, snapshot, s)
+			mayMerge = func(lower, upper int) bool {
+				return policy.Workers < 2 || s.staysEven(lower, upper) && !r.filling(&t.Tablets[lower]) && !r.filling(&t.Tablets[upper])
+			}
+		} else if idle && !snapshot.Compatibility.Open(compat.ColocationGroups) {
+			total := r.tableSize(t, reported)
+			tried, err = r.spread(ctx, snapshot, t, policy, total)
+			mayMerge = func(lower, upper int) bool {
+				return r.staysSpread(t, &t.Tablets[lower], &t.Tablets[upper], policy, total)
+			}
+		}
+		if idle && !tried {
+			err = r.suggest(ctx, snapshot, t, mayMerge)
+		}
+		if err != nil && ctx.Err() == nil && sqlstate.CodeOf(err) != sqlstate.ObjectInUse {
 			r.Logger.Warn("a tablet could not be split or merged", "table", t.QualifiedName(), "error", err)
 		}
 	}
@@ -107,15 +134,10 @@ func reshapedLately(s *meta.MetaSnapshot, id catalog.TabletID, match func(*meta.
 }
 
 // suggest begins a split or else a merge of tablets of a table, if one is due.
-func (r *reshaper) suggest(ctx context.Context, snapshot *meta.MetaSnapshot, t *catalog.Table, policy meta.SpreadPolicy, total meta.Size) error {
+// mayMerge takes the ordinals of two tablets.
+func (r *reshaper) suggest(ctx context.Context, snapshot *meta.MetaSnapshot, t *catalog.Table, mayMerge func(lower, upper int) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
 	defer cancel()
-	if len(t.Tablets) >= meta.MaxTablets {
-		return nil
-	}
-	if tried, err := r.spread(ctx, snapshot, t, policy, total); tried {
-		return err
-	}
 	large := uint64(snapshot.SettingInt(meta.SettingSplitBytes))
 	for i := range t.Tablets {
 		tablet := &t.Tablets[i]
@@ -138,7 +160,11 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *meta.MetaSnapshot, t *
 		return err
 	}
 	for i := range t.Tablets[:len(t.Tablets)-1] {
-		if lower, upper := &t.Tablets[i], &t.Tablets[i+1]; r.small(snapshot, lower, upper, large) && r.staysSpread(t, lower, upper, policy, total) {
+		next := i + 1
+		for t.Keyless() && r.loads[t.Tablets[i].ID] != nil && r.loads[t.Tablets[next].ID] == nil && next+1 < len(t.Tablets) {
+			next++ // Any two of its tablets are neighbours.
+		}
+		if lower, upper := &t.Tablets[i], &t.Tablets[next]; r.small(snapshot, lower, upper, large) && mayMerge(i, next) {
 			_, err := r.Meta.Submit(ctx, meta.CmdReshape, meta.ReshapeTablets{
 				RequestID: uuid.NewString(), Kind: meta.JobMerge, Tablets: []catalog.TabletID{lower.ID, upper.ID}, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
 			})
@@ -168,8 +194,15 @@ func (r *reshaper) small(snapshot *meta.MetaSnapshot, lower, upper *catalog.Tabl
 	return r.loads[lower.ID] != nil && bytes <= large/mergeShare && (busy == 0 || rate <= busy/mergeShare) && r.checkCopy(snapshot, lower, upper) == nil
 }
 
+// filling reports whether an ingest may be filling a tablet.
+func (r *reshaper) filling(tablet *catalog.Tablet) bool {
+	replica, here := r.Host.Tablet(tablet.ID)
+	return !here || len(replica.Staged()) > 0
+}
+
 // staysSpread reports whether two tablets can be merged without undoing the
-// spreading of their table, even after the table has doubled.
+// spreading of their table, even after the table has doubled. It is the form of
+// shape.staysEven while the gate compat.ColocationGroups is closed.
 func (r *reshaper) staysSpread(t *catalog.Table, lower, upper *catalog.Tablet, policy meta.SpreadPolicy, total meta.Size) bool {
 	if policy.Workers < 2 {
 		return true
@@ -177,7 +210,7 @@ func (r *reshaper) staysSpread(t *catalog.Table, lower, upper *catalog.Tablet, p
 	var both meta.Size
 	for _, tablet := range []*catalog.Tablet{lower, upper} {
 		replica, here := r.Host.Tablet(tablet.ID)
-		if !here || len(replica.Staged()) > 0 { // an ingest may be filling it
+		if !here || r.filling(tablet) {
 			return false
 		}
 		both = both.Plus(meta.Size{Rows: replica.Rows(), Bytes: replica.LiveBytes()})

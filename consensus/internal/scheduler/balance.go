@@ -28,9 +28,15 @@ const (
 	movesPerNode = 2
 	// transfersPerRound is how many leaderships a node hands over in one round.
 	transfersPerRound = 3
-	// transferRest is how long a tablet's leadership is left alone after an attempt to
-	// transfer it: each holds its writers up for a moment.
-	transferRest = time.Minute
+	// transferRest is how long a tablet's leadership is left alone after an attempt to transfer it:
+	// each holds its writers up for a moment. It doubles with each failure, up to longestRest.
+	transferRest = 5 * time.Second
+	longestRest  = time.Minute
+	// briskRounds is how many times as often rounds follow each other while tablets move.
+	briskRounds = 5
+	// rowBits are the significant bits of a reported row count, whose unit is rowUnit.
+	rowBits = 7
+	rowUnit = 64
 )
 
 // balancer has replicas and leaderships moved to where package placement wants
@@ -40,10 +46,13 @@ const (
 type balancer struct {
 	Config
 
-	heard       map[catalog.NodeID]heard
-	used        map[uint64]used // by replica
-	reported    time.Time       // when that was
-	transferred map[catalog.TabletID]time.Time
+	heard    map[catalog.NodeID]heard
+	used     map[uint64]used // by replica
+	reported time.Time       // when that was
+	resting  map[catalog.TabletID]rest
+	observer *observer
+	// awaits says that the last round has changed the node's leaderships, or found that it gets new ones.
+	awaits bool
 }
 
 // used is how often a replica had been used at the last report, and how often per
@@ -51,6 +60,12 @@ type balancer struct {
 type used struct {
 	uses int64
 	load float64
+}
+
+// rest is the pause after an attempt to transfer a leadership.
+type rest struct {
+	since  time.Time
+	length time.Duration
 }
 
 // heard is when a node gave its last sign of life, as seen from here.
@@ -62,7 +77,7 @@ type heard struct {
 func newBalancer(cfg Config) *balancer {
 	return &balancer{
 		Config: cfg, heard: map[catalog.NodeID]heard{}, used: map[uint64]used{}, reported: time.Now(),
-		transferred: map[catalog.TabletID]time.Time{},
+		resting: map[catalog.TabletID]rest{}, observer: newObserver(cfg),
 	}
 }
 
@@ -79,12 +94,17 @@ func (b *balancer) run(ctx context.Context) {
 
 // pause waits for the next round and reports false when ctx ends. Meanwhile the
 // meta group's leader adds and removes replicas after each metadata change,
-// because an ALTER TABLE waits for them.
+// because an ALTER TABLE waits for them. The pause is short while tablets move,
+// because each step waits for the reports of the last.
 func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
-	for {
+	for end, brisk := time.Now().Add(d), false; ; {
 		changed := b.Meta.Changed()
+		if !brisk && (b.awaits || b.progressing(b.Meta.Local())) {
+			brisk = true
+			timer.Reset(min(d/briskRounds, time.Until(end)))
+		}
 		if snapshot := b.Meta.Local(); b.Meta.IsLeader() && (slices.ContainsFunc(snapshot.Tables, resizing) || slices.ContainsFunc(snapshot.Internal, resizing)) {
 			b.listen(snapshot)
 			plan, _ := b.plan(snapshot)
@@ -102,6 +122,14 @@ func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
 			return false
 		}
 	}
+}
+
+// progressing reports whether a move, split or merge has lately taken a step.
+func (b *balancer) progressing(snapshot *meta.MetaSnapshot) bool {
+	return slices.ContainsFunc(snapshot.Jobs, func(j meta.Job) bool {
+		return (j.Kind == meta.JobMove || j.Kind == meta.JobSplit || j.Kind == meta.JobMerge) && j.State != meta.JobAborted &&
+			time.Since(time.UnixMilli(j.UpdatedUnixMS)).Abs() < b.BalanceEvery
+	})
 }
 
 // resizing reports whether a tablet has more or fewer replicas than its table asks for.
@@ -125,7 +153,7 @@ func (b *balancer) report(ctx context.Context) error {
 	}
 	seconds := max(time.Since(b.reported).Seconds(), 0.001)
 	b.reported = time.Now()
-	replicas := b.Host.Replicas()
+	replicas, withRows := b.Host.Replicas(), b.Meta.Local().Compatibility.Open(compat.ColocationGroups)
 	list, now := []meta.TabletReport{}, make(map[uint64]used, len(replicas))
 	for _, r := range replicas {
 		last, this := b.used[r.ID], used{uses: r.Operations}
@@ -135,7 +163,11 @@ func (b *balancer) report(ctx context.Context) error {
 			continue
 		}
 		bytes, stored := int64(r.Data.Bytes()), int64(r.Data.LiveBytes()+r.Data.HistoryBytes())
-		list = append(list, meta.TabletReport{Tablet: r.Tablet, Bytes: rough(bytes), History: rough(stored - bytes), Load: rough(int64(this.load))})
+		report := meta.TabletReport{Tablet: r.Tablet, Bytes: rough(bytes), History: rough(stored - bytes), Load: rough(int64(this.load))}
+		if withRows {
+			report.Rows = upperBits(int64(r.Data.Rows())/rowUnit, rowBits) * rowUnit
+		}
+		list = append(list, report)
 	}
 	b.used = now
 	if slices.Equal(list, b.Meta.Local().Reports[b.NodeID]) {
@@ -167,9 +199,7 @@ func (b *balancer) round(ctx context.Context) {
 			}
 		}
 	}
-	if even {
-		b.transfer(ctx, plan.Transfers)
-	}
+	b.awaits = even && (b.transfer(ctx, plan.Transfers) || slices.ContainsFunc(plan.Transfers, func(m placement.Move) bool { return m.To == b.NodeID }))
 }
 
 // known reports whether the sizes of all tablets are: a leader that was elected just
@@ -213,12 +243,8 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 			Takes: n.Status() == meta.NodeActive && !quiet && !lost, Keeps: n.State != meta.NodeDraining && !lost,
 		})
 	}
-	reports, leaders := map[catalog.TabletID]meta.TabletReport{}, map[catalog.TabletID]catalog.NodeID{}
-	for _, node := range slices.Sorted(maps.Keys(snapshot.Reports)) {
-		for _, r := range snapshot.Reports[node] {
-			reports[r.Tablet], leaders[r.Tablet] = r, node
-		}
-	}
+	reports, leaders := leadersReports(snapshot, gone)
+	roles := rolesOf(b.observer.observe(snapshot, gone, time.Now()))
 	for _, m := range snapshot.Moves {
 		if at := slices.IndexFunc(nodes, func(n placement.Node) bool { return n.ID == m.New.Node }); at >= 0 {
 			nodes[at].Arriving++
@@ -228,12 +254,18 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 	var tablets []placement.Tablet
 	meta.EachTable(snapshot, func(t *catalog.Table) {
 		_, retired := snapshot.RetiredByID(t.ID)
+		reshaping := len(t.Tablets) > 1 && meta.HasSplitOrMerge(snapshot, t.ID) // The sizes of new tablets are not final.
 		for i := range t.Tablets {
 			if (retired || meta.IsInternal(t.ID) && !resizing(t)) && !mustLeave(nodes, &t.Tablets[i]) {
 				continue
 			}
 			tablet := describeTablet(snapshot, &t.Tablets[i], reports, leaders, gone)
-			tablet.Want, tablet.Set = t.Replicas, setOf(t, i, len(nodes))
+			if tablet.Want = t.Replicas; snapshot.Compatibility.Open(compat.ColocationGroups) {
+				role := roles[tablet.ID]
+				tablet.Set, tablet.Weight, tablet.Anchor, tablet.Fixed = role.set, role.weight, role.anchor, role.fixed || reshaping
+			} else {
+				tablet.Set = setOf(t, i, len(nodes))
+			}
 			tablets = append(tablets, tablet)
 		}
 	})
@@ -291,8 +323,9 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *meta.MetaSnapshot,
 	b.Logger.Warn("ending the history of dropped tables or of queries that cannot leave a draining node", "tables", len(until), "error", err)
 }
 
-// setOf is the placement set of a table's tablet. Only tables that have grown
-// have sets. A keyless table grows by one tablet per node, and each such group
+// setOf is the placement set of a table's tablet while the gate compat.ColocationGroups
+// is closed. Only tables that have grown have sets.
+// A keyless table grows by one tablet per node, and each such group
 // is a set, because its tablets have similar sizes.
 func setOf(t *catalog.Table, ordinal, nodes int) catalog.TabletID {
 	switch {
@@ -324,8 +357,14 @@ func describeTablet(snapshot *meta.MetaSnapshot, tablet *catalog.Tablet, reports
 			there++
 		}
 	}
+	if moving && move.Phase != meta.MoveAborting && !move.Resizes() && (out.Leader == move.Old.Node || out.Leader == 0) {
+		out.Leader = move.New.Node // The old replica hands over to the new one.
+	}
 	if moving && move.Old.Node == 0 && (move.Phase == meta.MoveJoining || move.Phase == meta.MovePromoting) {
 		out.Replicas = append(out.Replicas, move.New.Node)
+	}
+	if !moving && !slices.Contains(out.Replicas, out.Leader) {
+		out.Leader = 0 // The report is from before a move.
 	}
 	// Without a majority nothing can be changed until the nodes are back.
 	out.Busy = out.Busy || there <= len(tablet.Replicas)/2
@@ -376,30 +415,35 @@ func (b *balancer) giveUp(ctx context.Context, snapshot *meta.MetaSnapshot) {
 }
 
 // transfer carries out a few of the planned transfers of this node's leaderships. It leaves out
-// the leaders that hold locks, which a transfer would lose.
-func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) {
-	maps.DeleteFunc(b.transferred, func(_ catalog.TabletID, at time.Time) bool { return time.Since(at) > transferRest })
+// the leaders that hold locks, which a transfer would lose. It reports whether it tried one.
+func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) bool {
+	maps.DeleteFunc(b.resting, func(_ catalog.TabletID, r rest) bool { return time.Since(r.since) > 2*longestRest })
 	left := transfersPerRound
 	for _, m := range transfers {
-		if _, rests := b.transferred[m.Tablet]; rests || m.From != b.NodeID || !b.Host.Replica(m.Tablet).Leader || b.Host.HoldsLocks(m.Tablet) {
+		last := b.resting[m.Tablet]
+		if time.Since(last.since) < last.length || m.From != b.NodeID || !b.Host.Replica(m.Tablet).Leader || b.Host.HoldsLocks(m.Tablet) {
 			continue
 		}
-		b.transferred[m.Tablet] = time.Now()
+		b.resting[m.Tablet] = rest{time.Now(), transferRest}
 		err := b.Host.TransferLeader(ctx, m.Tablet, m.To)
 		if err != nil && ctx.Err() == nil {
+			b.resting[m.Tablet] = rest{time.Now(), min(max(2*last.length, transferRest), longestRest)}
 			b.Logger.Info("a planned change of leaders did not come about", "tablet", uint64(m.Tablet), "to", uint64(m.To), "error", err)
 		}
 		if left--; left == 0 {
-			return
+			break
 		}
 	}
+	return left < transfersPerRound
 }
 
 // rough keeps the upper two bits of a number.
-func rough(n int64) int64 {
+func rough(n int64) int64 { return upperBits(n, 2) }
+
+func upperBits(n int64, keep int) int64 {
 	if n <= 0 {
 		return 0
 	}
-	drop := max(bits.Len64(uint64(n))-2, 0)
+	drop := max(bits.Len64(uint64(n))-keep, 0)
 	return n >> drop << drop
 }

@@ -6,6 +6,6 @@
 // merges by size and load, and executes them for the tablets that the node leads.
 //
 // All durable state is in the meta group, so another node can take over any job. The
-// package reaches its node only through Config. Its tests need a cluster and are in
-// package consensus.
+// package reaches its node only through Config. The tests that need a cluster
+// are in package consensus.
 package scheduler

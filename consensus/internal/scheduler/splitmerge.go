@@ -95,13 +95,14 @@ type reshaper struct {
 	// indivisible has the row counts of tablets whose rows had one partition key
 	// or bucket. Such a tablet is sampled again when it has doubled.
 	indivisible map[catalog.TabletID]uint64
+	observer    *observer
 }
 
 func newReshaper(cfg Config) *reshaper {
 	return &reshaper{
 		Config: cfg, driving: map[uint64]bool{}, failed: map[uint64]time.Time{},
 		surveyEvery: cmp.Or(cfg.SurveyEvery, surveyEvery), refused: map[catalog.TabletID]uint64{},
-		indivisible: map[catalog.TabletID]uint64{},
+		indivisible: map[catalog.TabletID]uint64{}, observer: newObserver(cfg),
 	}
 }
 

@@ -30,8 +30,11 @@ func splitParts(p meta.SpreadPolicy, t *catalog.Table, tablet, total meta.Size) 
 }
 
 // spread starts the split of a tablet that this node leads, if the tablet holds
-// too much of its table. It reports whether it tried one.
+// too much of its table. It reports whether it tried one. It is the form of even
+// while the gate compat.ColocationGroups is closed.
 func (r *reshaper) spread(ctx context.Context, snapshot *meta.MetaSnapshot, t *catalog.Table, policy meta.SpreadPolicy, total meta.Size) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	defer cancel()
 	for i := range t.Tablets {
 		tablet := &t.Tablets[i]
 		replica, here := r.Host.Tablet(tablet.ID)

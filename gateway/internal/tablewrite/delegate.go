@@ -33,17 +33,17 @@ type Expected struct {
 	Outgrown bool
 }
 
-// trustedThresholds is how many times spread_rows an estimate may exceed Expected.Read.
+// trustedThresholds is how many times SpreadPolicy.Restart an estimate may exceed Expected.Read.
 const trustedThresholds = 64
 
 // size returns what the write is expected to add to its table.
 func (e Expected) size(policy consensus.SpreadPolicy) consensus.Size {
 	size := consensus.Size{Rows: e.Rows, Bytes: e.Bytes / assumedCompression}
-	if most := float64(e.Read) + trustedThresholds*float64(policy.Threshold.Rows); float64(e.Rows) > most {
+	if most := float64(e.Read) + trustedThresholds*float64(policy.Restart().Rows); float64(e.Rows) > most {
 		size = consensus.Size{Rows: uint64(most), Bytes: uint64(float64(size.Bytes) * most / float64(e.Rows))}
 	}
 	if e.Outgrown {
-		size.Rows = max(size.Rows, policy.Threshold.Rows)
+		size.Rows = max(size.Rows, policy.Restart().Rows)
 	}
 	return size
 }
@@ -78,7 +78,8 @@ func (w *Writer) Spread(ctx context.Context, e Expected) error {
 			err = w.addTablets(ctx, want)
 		}
 	case w.awaitsSpread() && policy.Weight(size) >= 1:
-		err = w.splitOnlyTablet(ctx, w.table.EvenSplitter(&w.table.Tablets[0], min(policy.Workers, catalog.MaxSplitParts)))
+		parts, _ := policy.FirstSplit(size)
+		err = w.splitOnlyTablet(ctx, w.table.EvenSplitter(&w.table.Tablets[0], parts))
 	}
 	if err != nil && ctx.Err() == nil {
 		w.cfg.Logger.Warn("new tablets are not ready, the write continues without them", "table", w.table.QualifiedName(), "err", err)
@@ -93,9 +94,9 @@ func (w *Writer) Spread(ctx context.Context, e Expected) error {
 func (w *Writer) Target(e Expected) *planner.WriteTarget {
 	policy, _ := w.snap.Meta.SpreadPolicy(w.table)
 	size := e.size(policy)
-	to := &planner.WriteTarget{Table: w.table, Tablets: w.table.Tablets, RunRows: uint32(max(min(runRows, policy.Threshold.Rows/2), 1))}
+	to := &planner.WriteTarget{Table: w.table, Tablets: w.table.Tablets, RunRows: uint32(policy.Run(w.tableSize().Plus(size), runRows))}
 	if w.awaitsSpread() && policy.Weight(size) < 1 { // the estimate may be too low
-		to.MaxRows, to.MaxBytes = policy.Threshold.Rows, policy.Threshold.Bytes*assumedCompression
+		to.MaxRows, to.MaxBytes = policy.Restart().Rows, policy.Restart().Bytes*assumedCompression
 	}
 	if w.table.Keyless() && len(w.parts) > 1 {
 		to.Tablets = w.smallestTablets(policy, size, max(uint64(policy.Workers), size.Rows/uint64(to.RunRows)+1))
@@ -104,7 +105,8 @@ func (w *Writer) Target(e Expected) *planner.WriteTarget {
 }
 
 // smallestTablets returns up to most of the tablets that are best able to take rows,
-// the smallest first. It omits those that stay far larger than the others.
+// the smallest first. It omits those that stay far larger than the others. Each gets as many rows,
+// so every leader contributes the same number.
 func (w *Writer) smallestTablets(policy consensus.SpreadPolicy, incoming consensus.Size, most uint64) []catalog.Tablet {
 	fenced := w.snap.FencedVersion(w.table)
 	var usable []int
@@ -120,6 +122,9 @@ func (w *Writer) smallestTablets(policy consensus.SpreadPolicy, incoming consens
 	}
 	weight := func(i int) float64 { return policy.Weight(w.tabletSize(i)) }
 	slices.SortStableFunc(usable, func(a, b int) int { return cmp.Compare(weight(a), weight(b)) })
+	if len(w.parts) > policy.Workers {
+		usable = w.equallyLed(usable)
+	}
 	var out []catalog.Tablet
 	total := max(policy.Weight(incoming), 1)
 	for n, i := range usable {
@@ -130,6 +135,23 @@ func (w *Writer) smallestTablets(policy consensus.SpreadPolicy, incoming consens
 		out = append(out, w.table.Tablets[i])
 	}
 	return out
+}
+
+// equallyLed keeps as many of each leader's first tablets as the leader with the fewest has.
+func (w *Writer) equallyLed(ordinals []int) []int {
+	leader := func(i int) catalog.NodeID { return w.snap.Leaders[w.table.Tablets[i].ID] }
+	led, fewest := map[catalog.NodeID]int{}, len(ordinals)
+	for _, i := range ordinals {
+		led[leader(i)]++
+	}
+	for _, n := range led {
+		fewest = min(fewest, n)
+	}
+	clear(led)
+	return slices.DeleteFunc(ordinals, func(i int) bool {
+		led[leader(i)]++
+		return led[leader(i)] > fewest
+	})
 }
 
 // Delegate lets workers stage all rows of the transaction. Run executes the plan with the

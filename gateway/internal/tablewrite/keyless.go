@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// runRows and runBytes end a run. They are a worker's bounds of a segment,
-	// so segments are full and hold consecutive rows, which zone maps need.
+	// runRows and runBytes end a run at the latest. They are a worker's bounds of a segment,
+	// so the segments of a large table hold consecutive rows, which zone maps need.
 	runRows  = 128 << 10
 	runBytes = 64 << 20
 	// assumedCompression estimates encoded bytes from bytes in memory.
@@ -75,8 +75,10 @@ func (w *Writer) startRun(ctx context.Context, small bool) {
 	}
 	// A small UPDATE stays a commit of one tablet. After ALTER TABLE, workers
 	// refuse new streams but serve the open ones.
-	w.run.part = w.part(w.chooseTablet(policy, small || !current))
-	w.run.rows, w.run.bytes = int(min(runRows, policy.Threshold.Rows/2)), runBytes
+	ordinal := w.chooseTablet(policy, small || !current)
+	w.run.part = w.part(ordinal)
+	segmentLeft := runRows - w.run.part.sent.Rows%runRows
+	w.run.rows, w.run.bytes = int(policy.NextRun(w.tableSize(), w.tabletSize(ordinal).Rows, segmentLeft)), runBytes
 }
 
 // tabletSize is what a tablet holds plus what this write has sent to it.
@@ -88,7 +90,19 @@ func (w *Writer) tabletSize(ordinal int) consensus.Size {
 	return size
 }
 
-// chooseTablet returns the ordinal of the smallest tablet that can take rows.
+// ledWeights adds up the tablets of each leader. It is nil while each tablet can have a worker of its own.
+func (w *Writer) ledWeights(policy consensus.SpreadPolicy) map[catalog.NodeID]float64 {
+	if len(w.parts) <= policy.Workers {
+		return nil
+	}
+	led := make(map[catalog.NodeID]float64, policy.Workers)
+	for i := range w.table.Tablets {
+		led[w.snap.Leaders[w.table.Tablets[i].ID]] += policy.Weight(w.tabletSize(i))
+	}
+	return led
+}
+
+// chooseTablet returns the ordinal of the smallest tablet of the worker that leads least of the table.
 // It avoids tablets without a live leader, without disk space or with a job. With stay it
 // prefers the tablets that already participate.
 func (w *Writer) chooseTablet(policy consensus.SpreadPolicy, stay bool) int {
@@ -101,15 +115,16 @@ func (w *Writer) chooseTablet(policy consensus.SpreadPolicy, stay bool) int {
 			return anchor
 		}
 	}
-	best, bestRank, bestWeight := 0, math.MaxInt, 0.0
+	led := w.ledWeights(policy)
+	best, bestRank, bestLoad, bestWeight := 0, math.MaxInt, 0.0, 0.0
 	for i := range w.table.Tablets {
 		tablet := &w.table.Tablets[i]
 		if tablet.Added > fenced {
 			continue
 		}
-		rank, weight := w.rank(i, stay), policy.Weight(w.tabletSize(i))
-		if cmp.Or(cmp.Compare(rank, bestRank), cmp.Compare(weight, bestWeight)) < 0 {
-			best, bestRank, bestWeight = i, rank, weight
+		rank, load, weight := w.rank(i, stay), led[w.snap.Leaders[tablet.ID]], policy.Weight(w.tabletSize(i))
+		if cmp.Or(cmp.Compare(rank, bestRank), cmp.Compare(load, bestLoad), cmp.Compare(weight, bestWeight)) < 0 {
+			best, bestRank, bestLoad, bestWeight = i, rank, load, weight
 		}
 	}
 	return best

@@ -41,7 +41,9 @@ func (w *Writer) presplit(ctx context.Context, next *columnar.Batch) error {
 	}
 	bytes := batchutil.RowWidth(next.Cols...) * int64(next.Rows())
 	w.replay.rows += uint64(next.Rows())
-	if total := w.replay.bytes + bytes; policy.Weight(consensus.Size{Rows: w.replay.rows, Bytes: uint64(total)}) < 1 {
+	total := w.replay.bytes + bytes
+	parts, final := policy.FirstSplit(consensus.Size{Rows: w.replay.rows, Bytes: uint64(total)})
+	if !final {
 		if total > maxReplayBytes || w.cfg.Budget.Reserve("write", bytes) != nil {
 			w.DisablePresplit()
 			return nil
@@ -55,7 +57,7 @@ func (w *Writer) presplit(ctx context.Context, next *columnar.Batch) error {
 	if !w.follow(w.cluster.Current()) || len(w.parts) > 1 || w.streaming() && !w.restart() {
 		return nil
 	}
-	at := w.table.EvenSplitter(tablet, min(policy.Workers, catalog.MaxSplitParts))
+	at := w.table.EvenSplitter(tablet, parts)
 	if err := w.splitOnlyTablet(ctx, at); err != nil && ctx.Err() == nil {
 		w.cfg.Logger.Info("the table was not split, the write continues on one tablet", "table", w.table.QualifiedName(), "err", err)
 	}

@@ -13,7 +13,7 @@ var order = strings.Fields(`
 	storage/internal/kv storage/internal/records storage/internal/chunks storage/internal/patch storage/internal/hashindex
 	storage/internal/scan storage/internal/compaction storage
 
-	consensus/placement consensus/internal/syncutil consensus/internal/strictjson consensus/internal/hlc
+	consensus/placement consensus/internal/colocation consensus/internal/syncutil consensus/internal/strictjson consensus/internal/hlc
 	consensus/internal/raftlogger consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir consensus/internal/jointoken
 	consensus/internal/meta/tablecheck consensus/internal/meta/spread consensus/internal/meta/pastsize consensus/internal/meta/sequences
 	consensus/internal/meta/access consensus/internal/meta/membership consensus/internal/meta/jobs

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -27,6 +28,8 @@ func (s *Set) DefaultReplicas() int {
 // before the silent ones. Its choices depend on its inputs only.
 type Placer struct {
 	nodes []placedNode
+	// even says that the gate compat.ColocationGroups is open.
+	even bool
 }
 
 type placedNode struct {
@@ -49,6 +52,7 @@ func (s *Set) Placer(tables []*catalog.Table, unreachable ...catalog.NodeID) *Pl
 	p := newPlacer(s.placeable(), tables, func(node catalog.NodeID) bool {
 		return s.silent(node) || slices.Contains(unreachable, node)
 	})
+	p.even = s.version.Open(compat.ColocationGroups)
 	for i := range p.nodes {
 		p.nodes[i].low = b2i(s.space[p.nodes[i].id].Low)
 	}
@@ -142,6 +146,17 @@ func (p *Placer) Place(want int) []catalog.NodeID {
 		return cmp.Or(cmp.Compare(a.handicap(), b.handicap()), cmp.Compare(a.siblings, b.siblings), cmp.Compare(a.siblingsLed, b.siblingsLed),
 			cmp.Compare(a.replicas, b.replicas))
 	})
+	if p.even { // A node that leads least of the table must be among them.
+		leader := 0
+		for k, n := range order {
+			if n.handicap() == order[0].handicap() && n.siblingsLed < order[leader].siblingsLed {
+				leader = k
+			}
+		}
+		first := order[leader]
+		copy(order[1:leader+1], order[:leader])
+		order[0] = first
+	}
 	zones := map[string]int{}
 	for i := range want {
 		best := i
@@ -160,13 +175,57 @@ func (p *Placer) Place(want int) []catalog.NodeID {
 		return cmp.Or(cmp.Compare(a.handicap(), b.handicap()), cmp.Compare(a.siblingsLed, b.siblingsLed), cmp.Compare(a.firsts, b.firsts), cmp.Compare(a.id, b.id))
 	})
 	ids := make([]catalog.NodeID, want)
-	replicas := make([]catalog.Replica, want)
 	for i, n := range order {
 		ids[i] = n.id
-		replicas[i].Node = n.id
 	}
-	p.count(replicas)
+	p.count(replicasOn(ids))
 	return ids
+}
+
+// PlaceTable picks the nodes of each tablet of a new table, the first leader first. The tablets get the
+// nodes and leaders of those of peer, which may be nil, as far as these nodes are fit for new replicas.
+func (s *Set) PlaceTable(p *Placer, t, peer *catalog.Table) [][]catalog.NodeID {
+	placed := make([][]catalog.NodeID, len(t.Tablets))
+	for i := range placed {
+		if p.even && peer != nil {
+			placed[i] = p.beside(&peer.Tablets[i], t.Replicas, s.reports)
+		}
+		if placed[i] == nil {
+			placed[i] = p.Place(t.Replicas)
+		}
+		if p.even {
+			p.CountSibling(&catalog.Tablet{Replicas: replicasOn(placed[i])}, placed[i][0])
+		}
+	}
+	return placed
+}
+
+// beside returns the nodes of a tablet, its reported leader first. It returns nil unless want of them are fit.
+func (p *Placer) beside(tablet *catalog.Tablet, want int, reports map[catalog.NodeID][]TabletReport) []catalog.NodeID {
+	var nodes []catalog.NodeID
+	for _, r := range tablet.Replicas {
+		if !slices.ContainsFunc(p.nodes, func(n placedNode) bool { return n.id == r.Node && n.handicap() == 0 }) {
+			return nil
+		}
+		at := len(nodes)
+		if slices.ContainsFunc(reports[r.Node], func(report TabletReport) bool { return report.Tablet == tablet.ID }) {
+			at = 0
+		}
+		nodes = slices.Insert(nodes, at, r.Node)
+	}
+	if len(nodes) != want {
+		return nil
+	}
+	p.count(replicasOn(nodes))
+	return nodes
+}
+
+func replicasOn(nodes []catalog.NodeID) []catalog.Replica {
+	replicas := make([]catalog.Replica, len(nodes))
+	for i, node := range nodes {
+		replicas[i].Node = node
+	}
+	return replicas
 }
 
 // HasReplica reports whether a tablet has a replica on a node.

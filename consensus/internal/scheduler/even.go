@@ -1,0 +1,125 @@
+package scheduler
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"skein/catalog"
+	"skein/consensus/internal/colocation"
+	"skein/consensus/internal/meta"
+	"skein/consensus/placement"
+)
+
+// evenTablets bounds, by their number per worker, the tablets that splits for evenness make.
+const evenTablets = 8
+
+// cuts returns the splits that let a table use its workers evenly, if its rows decide them.
+func (s *shape) cuts(snapshot *meta.MetaSnapshot) []placement.Cut {
+	t := s.table
+	if !s.steady || s.grid != nil && !s.skewed {
+		return nil
+	}
+	if !s.spreads || !s.policy.Large(s.size) || len(t.Tablets) >= evenTablets*s.policy.Workers {
+		var cuts []placement.Cut
+		for i, rows := range s.rows {
+			size := meta.Size{Rows: uint64(rows), Bytes: uint64(float64(s.size.Bytes) * float64(rows) / float64(max(s.size.Rows, 1)))}
+			if parts := splitParts(s.policy, t, size, s.size); parts > 1 {
+				cuts = append(cuts, placement.Cut{Tablet: t.Tablets[i].ID, Parts: parts})
+			}
+		}
+		return cuts
+	}
+	var nodes []catalog.NodeID
+	for _, n := range snapshot.Nodes {
+		if n.Status() == meta.NodeActive {
+			nodes = append(nodes, n.ID)
+		}
+	}
+	tablets := make([]placement.Tablet, len(t.Tablets))
+	for i := range tablets {
+		tablets[i] = placement.Tablet{ID: t.Tablets[i].ID, Leader: s.leader[i], Weight: s.rows[i]}
+	}
+	return placement.Cuts(nodes, tablets)
+}
+
+// gridSplitter splits a tablet at the grid's bounds inside it, or at as many as one split can. It is nil if there are none.
+func gridSplitter(t *catalog.Table, tablet *catalog.Tablet, grid colocation.Bounds) *catalog.Splitter {
+	inside := grid[grid.Range(tablet.BucketLow):grid.Range(tablet.BucketHigh-1)]
+	var at *catalog.Splitter
+	parts := min(inside.Ranges(), catalog.MaxSplitParts)
+	for i := parts - 1; i > 0; i-- {
+		at = &catalog.Splitter{Columns: t.PartitionIDs(), Buckets: t.Partitioning.Buckets, Bucket: inside[inside.Ranges()*i/parts-1], Next: at}
+	}
+	return at
+}
+
+// even starts a split that spreads a table, unless this node runs one for it. Other nodes split their
+// tablets at the same time. It reports whether it tried one.
+func (r *reshaper) even(ctx context.Context, snapshot *meta.MetaSnapshot, s *shape) (bool, error) {
+	t := s.table
+	if slices.ContainsFunc(snapshot.Jobs, func(j meta.Job) bool {
+		return j.Table == t.ID && j.State == meta.JobRunning && j.Kind == meta.JobSplit && r.leads(j.Tablets[0])
+	}) {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	defer cancel()
+	cuts := s.cuts(snapshot)
+	for i := range t.Tablets {
+		tablet := &t.Tablets[i]
+		replica, here := r.Host.Tablet(tablet.ID)
+		if !here || r.loads[tablet.ID] == nil {
+			continue
+		}
+		at := gridSplitter(t, tablet, s.grid)
+		cut := slices.IndexFunc(cuts, func(c placement.Cut) bool { return c.Tablet == tablet.ID })
+		if at == nil && (cut < 0 || replica.Rows() <= 2*r.indivisible[tablet.ID]) || !maySpread(snapshot, t, tablet.ID) || r.checkCopy(snapshot, tablet) != nil {
+			continue
+		}
+		var err error
+		switch {
+		case at != nil:
+		case cuts[cut].Parts > 0:
+			at, err = replica.Quantiles(ctx, t, tablet, cuts[cut].Parts)
+		default:
+			at, err = replica.Quantile(ctx, t, tablet, 1-cuts[cut].Fraction)
+		}
+		if err != nil {
+			return true, err
+		}
+		if at == nil {
+			r.indivisible[tablet.ID] = replica.Rows()
+			continue
+		}
+		_, err = r.Meta.SplitTablet(ctx, meta.SplitTablet{
+			RequestID: uuid.NewString(), Tablet: tablet.ID, At: at, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
+		})
+		return true, err
+	}
+	return false, nil
+}
+
+// staysEven reports whether two tablets, by their ordinals, can be merged without calling for a split.
+func (s *shape) staysEven(lower, upper int) bool {
+	switch want := s.policy.Tablets(s.size.Plus(s.size)); {
+	case !s.steady:
+		return false
+	case want == 1:
+		return true
+	case s.grid != nil && slices.Contains(s.grid, s.table.Tablets[upper].BucketLow):
+		return false
+	case s.grid != nil && !s.skewed:
+		return s.onGrid
+	default:
+		led := int64(0)
+		for i, rows := range s.rows {
+			if s.leader[i] == s.leader[lower] {
+				led += rows
+			}
+		}
+		return len(s.rows) > want && s.leader[lower] == s.leader[upper] && float64(led)*float64(want) <= placement.MostShare*float64(s.size.Rows)
+	}
+}

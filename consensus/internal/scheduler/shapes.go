@@ -1,0 +1,238 @@
+package scheduler
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus/internal/colocation"
+	"skein/consensus/internal/meta"
+	"skein/consensus/placement"
+	"skein/internal/base/compat"
+)
+
+const (
+	// steadyShare divides a table's rows: a smaller change leaves its size steady.
+	steadyShare = 32
+	// sharedSkew is how many shares of a table one of its grid's ranges may hold before the table gives up its colocation.
+	sharedSkew = 1.75
+)
+
+// shape is what the leaders' reports say about a table that has spread or should.
+type shape struct {
+	table  *catalog.Table
+	policy meta.SpreadPolicy
+	size   meta.Size
+	leader []catalog.NodeID // by ordinal; 0 for unknown
+	rows   []int64          // by ordinal
+	// steady says that the rows can be compared. The reports of one commit arrive at different times.
+	steady bool
+	// spreads says that the table's tablets may be split to spread it. Those that CREATE TABLE declared may not.
+	spreads bool
+	// grid has the bounds that a hashed table should have, or is nil. onGrid says that it has them.
+	grid   colocation.Bounds
+	onGrid bool
+	// skewed says that the grid's ranges have too different numbers of rows.
+	skewed bool
+}
+
+// observer follows the reports over time. It is for one goroutine.
+type observer struct {
+	patience time.Duration // in which every node reports
+	reports  map[catalog.TabletID]meta.TabletReport
+	trends   map[catalog.TableID]trend
+}
+
+// trend is since when a table has had about so many rows.
+type trend struct {
+	rows   uint64
+	since  time.Time
+	skewed bool // when it was last steady
+}
+
+func newObserver(cfg Config) *observer { return &observer{patience: cfg.BalanceEvery * 8 / 5} }
+
+// observe returns the shapes of the visible and hidden tables, except those that are one small tablet.
+// It returns none while the gate compat.ColocationGroups is closed.
+func (o *observer) observe(snapshot *meta.MetaSnapshot, gone map[catalog.NodeID]bool, now time.Time) []*shape {
+	if !snapshot.Compatibility.Open(compat.ColocationGroups) {
+		return nil
+	}
+	reports, leaders := leadersReports(snapshot, gone)
+	successors := map[catalog.TabletID]bool{}
+	for _, s := range snapshot.Successors {
+		for _, id := range s.Followers {
+			successors[id] = true
+		}
+	}
+	tables := slices.Clone(snapshot.Tables)
+	for _, h := range snapshot.Hidden {
+		tables = append(tables, h.Table)
+	}
+	policy, automatic := snapshot.SpreadPolicy(&catalog.Table{})
+	var shapes []*shape
+	trends := map[catalog.TableID]trend{}
+	for _, t := range tables {
+		s := &shape{table: t, policy: policy, spreads: automatic && !t.ManualSplit}
+		complete := true
+		for i := range t.Tablets {
+			id := t.Tablets[i].ID
+			report, ok := reports[id]
+			if !ok { // between two leaders
+				if report, ok = o.reports[id]; ok {
+					reports[id] = report
+				}
+			}
+			complete = complete && ok
+			s.spreads = s.spreads && (len(t.Tablets) == 1 || t.Keyless() || successors[id])
+			s.size = s.size.Plus(meta.Size{Rows: uint64(report.Rows), Bytes: uint64(report.Bytes)})
+			s.rows, s.leader = append(s.rows, report.Rows), append(s.leader, leaders[id])
+		}
+		if len(t.Tablets) < 2 && policy.Weight(s.size) < 1 {
+			continue
+		}
+		last, seen := o.trends[t.ID]
+		same := complete && seen && max(s.size.Rows, last.rows)-min(s.size.Rows, last.rows) <= last.rows/steadyShare
+		if !seen || !same && complete && !meta.HasSplitOrMerge(snapshot, t.ID) { // whose targets report while they are filled
+			last.rows, last.since = s.size.Rows, now
+		}
+		s.steady = len(t.Tablets) == 1 || same && now.Sub(last.since) >= o.patience
+		s.skewed = last.skewed
+		shapes, trends[t.ID] = append(shapes, s), last
+	}
+	chooseGrids(shapes)
+	for _, s := range shapes {
+		last := trends[s.table.ID]
+		last.skewed = s.skewed
+		trends[s.table.ID] = last
+	}
+	o.reports, o.trends = reports, trends
+	return shapes
+}
+
+// leadersReports returns the last report of each tablet, and the node that made it. The report
+// of a node that is gone counts only for the tablets that no other node leads.
+func leadersReports(snapshot *meta.MetaSnapshot, gone map[catalog.NodeID]bool) (map[catalog.TabletID]meta.TabletReport, map[catalog.TabletID]catalog.NodeID) {
+	reports, leaders := map[catalog.TabletID]meta.TabletReport{}, map[catalog.TabletID]catalog.NodeID{}
+	for _, node := range slices.Sorted(maps.Keys(snapshot.Reports)) {
+		for _, r := range snapshot.Reports[node] {
+			if !gone[node] || leaders[r.Tablet] == 0 {
+				reports[r.Tablet], leaders[r.Tablet] = r, node
+			}
+		}
+	}
+	return reports, leaders
+}
+
+// chooseGrids gives a grid to each hashed table that spreads. The tables of a family take the grid of
+// their total size, up to the parts of one split. Then they are colocated, and do not crowd on few workers.
+func chooseGrids(shapes []*shape) {
+	families := map[string][]*shape{}
+	for _, s := range shapes {
+		if s.spreads && s.table.Partitioning.Buckets > 1 && s.policy.Grid(s.size) > 1 {
+			family := colocation.Family(s.table)
+			families[family] = append(families[family], s)
+		}
+	}
+	for _, family := range families {
+		var total meta.Size
+		for _, s := range family {
+			total = total.Plus(s.size)
+		}
+		for _, s := range family {
+			buckets, bounds := s.table.Partitioning.Buckets, colocation.BoundsOf(s.table)
+			want := max(s.policy.Grid(s.size), min(s.policy.Grid(total), catalog.MaxSplitParts))
+			for _, n := range s.policy.Grids() { // A table that has shrunk keeps its grid.
+				grid := colocation.Grid(buckets, n)
+				if has := bounds.Contains(grid); n == want || n > want && has {
+					s.grid, s.onGrid = grid, has
+				}
+			}
+			if !s.onGrid || !s.steady {
+				continue
+			}
+			rows := make([]int64, s.grid.Ranges())
+			for i := range s.table.Tablets {
+				rows[s.grid.Range(s.table.Tablets[i].BucketLow)] += s.rows[i]
+			}
+			most := sharedSkew
+			if len(family) == 1 && len(rows) == s.policy.Workers && s.policy.Large(s.size) {
+				most = placement.MostShare
+			}
+			s.skewed = float64(slices.Max(rows)) > most*float64(s.size.Rows)/float64(len(rows))
+		}
+	}
+}
+
+// role is how a tablet takes part in the evenness of its table and in colocation. See placement.Tablet.
+type role struct {
+	set, anchor catalog.TabletID
+	weight      int64
+	fixed       bool
+}
+
+// rolesOf returns the roles of the tablets of all tables that have several.
+func rolesOf(shapes []*shape) map[catalog.TabletID]role {
+	roles := map[catalog.TabletID]role{}
+	var members []colocation.Member
+	spread := map[*catalog.Table]bool{}
+	for _, s := range shapes {
+		t := s.table
+		if len(t.Tablets) < 2 {
+			continue
+		}
+		// Rows make no difference where each tablet can have a worker of its own.
+		byRows := len(t.Tablets) > s.policy.Workers && s.policy.Weight(s.size) >= 1
+		for i := range t.Tablets {
+			r := role{set: t.Tablets[0].ID, weight: 1, fixed: byRows && !s.steady}
+			if byRows {
+				r.weight = max(s.rows[i], 1)
+			}
+			roles[t.Tablets[i].ID] = r
+		}
+		switch {
+		case t.Partitioning.Buckets == 0 || s.onGrid && s.skewed && len(t.Tablets) > s.grid.Ranges():
+		case s.onGrid:
+			members, spread[t] = append(members, colocation.Member{Table: t, Grid: s.grid}), true
+		default:
+			members = append(members, colocation.Member{Table: t})
+		}
+	}
+	if len(members) > 0 {
+		for _, g := range colocation.Groups(members, shapes[0].policy.Workers) {
+			if len(g.Tables) > 1 || spread[g.Tables[0]] {
+				anchorGroup(g, roles)
+			}
+		}
+	}
+	return roles
+}
+
+// anchorGroup makes a unit of each range of a colocation group. The anchors belong to the table that has
+// been unchanged the longest, so a table that joins the group moves to the others. A unit weighs its buckets.
+func anchorGroup(g *colocation.Group, roles map[catalog.TabletID]role) {
+	first := g.Tables[0]
+	for _, t := range g.Tables {
+		if max(t.Layout, t.Version) < max(first.Layout, first.Version) {
+			first = t
+		}
+	}
+	width := func(t *catalog.Tablet) int64 { return int64(t.BucketHigh - t.BucketLow) }
+	anchors, weights := make([]*catalog.Tablet, g.Bounds.Ranges()), make([]int64, g.Bounds.Ranges())
+	for i := range first.Tablets {
+		tablet := &first.Tablets[i]
+		at := g.Bounds.Range(tablet.BucketLow)
+		if weights[at] += width(tablet); anchors[at] == nil || width(tablet) > width(anchors[at]) {
+			anchors[at] = tablet
+		}
+	}
+	for _, t := range g.Tables {
+		for i := range t.Tablets {
+			roles[t.Tablets[i].ID] = role{anchor: anchors[g.Bounds.Range(t.Tablets[i].BucketLow)].ID}
+		}
+	}
+	for at, anchor := range anchors {
+		roles[anchor.ID] = role{set: anchors[0].ID, weight: weights[at]}
+	}
+}

@@ -1,0 +1,115 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"skein/catalog"
+)
+
+// The bounds of an even table, as multiples of a node's share.
+const (
+	// MostShare is the most that a node should lead.
+	MostShare  = 1.2
+	leastShare = 0.5
+	// leastPiece is the smallest piece that is cut off a tablet.
+	leastPiece = 0.125
+	// manyShares is the size from which a tablet is cut into equal parts.
+	manyShares = 1.7
+)
+
+// Cut says how to split a tablet: into Parts equal parts or, if that is 0, in two with a Fraction of
+// the rows in the second.
+type Cut struct {
+	Tablet   catalog.TabletID
+	Parts    int
+	Fraction float64
+}
+
+// Cuts returns the splits after which Make can give some nodes about equal shares of a set. It returns
+// none if moves and transfers are enough. The tablets need their Leader and their Weight.
+//
+// A tablet loses only the piece that its node has too much. A new node thus adds at most one tablet
+// for each of the others, and only its share of the rows moves.
+func Cuts(nodes []catalog.NodeID, tablets []Tablet) []Cut {
+	s, loads := &set{}, make([]*load, len(nodes))
+	for i := range loads {
+		loads[i] = &load{}
+	}
+	for _, t := range tablets {
+		s.tablets, s.total = append(s.tablets, &t), s.total+t.weight()
+		at := slices.Index(nodes, t.Leader)
+		if at < 0 {
+			return nil // It will move first.
+		}
+		loads[at].add(&t)
+	}
+	if s.total == 0 {
+		return nil
+	}
+	s.slack = s.total / int64(len(nodes)) / negligible
+	share := float64(s.total) / float64(len(nodes))
+	var cuts []Cut
+	for {
+		for s.shed(loads) {
+		}
+		least, most := loads[0], loads[len(loads)-1]
+		if float64(most.total) <= MostShare*share && float64(least.total) >= leastShare*share {
+			return cuts
+		}
+		t := slices.MaxFunc(most.tablets, func(a, b *Tablet) int { return cmp.Compare(a.Weight, b.Weight) })
+		if t.ID == 0 {
+			return cuts // A piece is cut again when it is a tablet.
+		}
+		most.remove(t)
+		cut, whole := Cut{Tablet: t.ID}, float64(t.weight())
+		if whole > manyShares*share {
+			cut.Parts = min(int(whole/share+2-manyShares), catalog.MaxSplitParts)
+			for range cut.Parts {
+				most.add(&Tablet{Weight: t.Weight / int64(cut.Parts)})
+			}
+		} else {
+			piece := max(min(float64(most.total)+whole-share, share-float64(least.total)), leastPiece*share)
+			if piece >= whole {
+				return cuts
+			}
+			cut.Fraction = piece / whole
+			most.add(&Tablet{Weight: t.Weight - int64(piece)})
+			most.add(&Tablet{Weight: int64(piece)})
+		}
+		cuts = append(cuts, cut)
+	}
+}
+
+// load is what a node leads of a set.
+type load struct {
+	tablets []*Tablet
+	total   int64
+}
+
+func (l *load) add(t *Tablet) { l.tablets, l.total = append(l.tablets, t), l.total+t.weight() }
+
+func (l *load) remove(t *Tablet) {
+	l.tablets, l.total = slices.DeleteFunc(l.tablets, func(other *Tablet) bool { return other == t }), l.total-t.weight()
+}
+
+// shed sorts loads from the least, and takes the step that level would take if every node could lead every tablet.
+func (s *set) shed(loads []*load) bool {
+	slices.SortStableFunc(loads, func(a, b *load) int { return cmp.Compare(a.total, b.total) })
+	for _, from := range slices.Backward(loads) {
+		var best *Tablet
+		most := 0.0
+		for _, t := range from.tablets {
+			gain := from.total - loads[0].total - t.weight()
+			if worth := float64(gain) * float64(t.weight()); gain > s.slack && worth > most && s.matters(t) {
+				best, most = t, worth
+			}
+		}
+		if best != nil {
+			from.remove(best)
+			loads[0].add(best)
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,105 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"skein/catalog"
+)
+
+// gatherUnits fills p.units and p.anchors. An anchor counts for its whole unit, as if its
+// members were with it already.
+func (p *planner) gatherUnits() {
+	for _, t := range p.tablets {
+		at, ok := slices.BinarySearchFunc(p.tablets, t.Anchor, func(t *Tablet, id catalog.TabletID) int { return cmp.Compare(t.ID, id) })
+		if !ok || p.tablets[at].Anchor != 0 {
+			continue
+		}
+		anchor := p.tablets[at]
+		p.anchors[t], p.units[anchor] = anchor, append(p.units[anchor], t)
+		p.cost[anchor.ID], p.cost[t.ID] = p.cost[anchor.ID]+p.cost[t.ID], 0
+		t.Set, anchor.Fixed = 0, anchor.Fixed || t.Busy
+	}
+}
+
+// optional reports whether a tablet may be moved or led elsewhere to even out.
+func (p *planner) optional(t *Tablet) bool { return !t.Busy && !t.Fixed && p.anchors[t] == nil }
+
+// roomForUnit reports whether a node has the free space for a move that is not necessary, and for those that follow it.
+func (p *planner) roomForUnit(n *carrier, t *Tablet) bool {
+	whole := Tablet{Needs: t.Needs, Bytes: t.Bytes}
+	for _, member := range p.units[t] {
+		whole.Needs, whole.Bytes = whole.Needs+member.Needs, whole.Bytes+member.Bytes
+	}
+	return n.hasHeadroom(&whole) && p.fits(n, &whole)
+}
+
+// bytesOn is what a node holds of an anchor's unit.
+func (p *planner) bytesOn(anchor *Tablet, node catalog.NodeID) int64 {
+	bytes := anchor.Bytes
+	for _, member := range p.units[anchor] {
+		if slices.Contains(member.Replicas, node) {
+			bytes += member.Bytes
+		}
+	}
+	return bytes
+}
+
+// attraction is 2 for a node with a replica of t's anchor, 1 for one with another tablet of its unit, and else 0.
+func (p *planner) attraction(t *Tablet, node catalog.NodeID) int {
+	anchor := cmp.Or(p.anchors[t], t)
+	switch {
+	case slices.Contains(anchor.Replicas, node):
+		return 2
+	case slices.ContainsFunc(p.units[anchor], func(member *Tablet) bool { return slices.Contains(member.Replicas, node) }):
+		return 1
+	}
+	return 0
+}
+
+// follow moves the members of units to their anchors' nodes. With begun it takes only
+// the units that are on their way.
+func (p *planner) follow(begun bool) {
+	for _, t := range p.tablets {
+		anchor := p.anchors[t]
+		if anchor == nil || t.Busy || t.Fixed || p.full() || begun && !anchor.Busy && !anchor.Fixed {
+			continue
+		}
+		var best Move
+		rank := func(m Move) int { // A leader that moves stays one.
+			if (m.From == t.Leader) == (m.To == anchor.Leader) {
+				return 2 * p.crowded(t, m.From, m.To)
+			}
+			return 2*p.crowded(t, m.From, m.To) + 1
+		}
+		for _, from := range t.Replicas {
+			for _, to := range anchor.Replicas {
+				n, m := p.node(to), Move{From: from, To: to}
+				if n == nil || slices.Contains(anchor.Replicas, from) || !p.mayTake(n, t) || !n.hasHeadroom(t) {
+					continue
+				}
+				if best.To == 0 || rank(m) < rank(best) {
+					best = m
+				}
+			}
+		}
+		if best.To != 0 {
+			p.move(t, p.node(best.From), p.node(best.To), best.From, Colocate)
+			anchor.Fixed = true
+		}
+	}
+}
+
+// followLeaders has the members of units led by their anchors' leaders. It must precede the plan's
+// other transfers, which may not come about.
+func (p *planner) followLeaders() {
+	for _, t := range p.tablets {
+		anchor := p.anchors[t]
+		if anchor == nil || anchor.Busy || t.Busy || t.Fixed || t.Leader == anchor.Leader || len(p.plan.Transfers) >= p.limits.Transfers {
+			continue
+		}
+		if to := p.node(anchor.Leader); to.mayLead() && slices.Contains(t.Replicas, to.ID) && slices.Contains(t.Replicas, t.Leader) {
+			p.transfer(t, to)
+		}
+	}
+}
