@@ -74,7 +74,7 @@ func (c *Client) Await(ctx context.Context, done func(*consensus.MetaSnapshot) (
 	}
 }
 
-// tabletsTimeout bounds waiting until the tablets of a new table serve.
+// tabletsTimeout bounds the wait for a further tablet of a new table to serve.
 const tabletsTimeout = 30 * time.Second
 
 // RefreshLeaders asks the workers which tablets they lead, and returns the new snapshot.
@@ -86,8 +86,6 @@ func (c *Client) RefreshLeaders(ctx context.Context) *Snapshot {
 // WaitTablets waits until every current tablet of a table has a leader. It fails
 // at once if the table is missing from metadata of the given version or later.
 func (c *Client) WaitTablets(ctx context.Context, t *catalog.Table, version uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, tabletsTimeout)
-	defer cancel()
 	if now, ok := c.Current().TableByID(t.ID); ok {
 		c.awaitFounders(ctx, now)
 	}
@@ -105,8 +103,6 @@ func (c *Client) WaitCreated(ctx context.Context, t *catalog.Table, version uint
 		c.publish()
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, tabletsTimeout)
-	defer cancel()
 	return c.pollLeaders(ctx, t, version)
 }
 
@@ -145,9 +141,14 @@ func (c *Client) awaitFounders(ctx context.Context, t *catalog.Table) map[catalo
 	return leaders
 }
 
-// pollLeaders repeats status rounds until every current tablet of a table has a leader.
+// pollLeaders repeats status rounds until every current tablet of a table has a leader. A worker
+// starts its replicas one by one, so the wait goes on while tablets gain leaders.
 func (c *Client) pollLeaders(ctx context.Context, t *catalog.Table, version uint64) error {
-	for wait := 10 * time.Millisecond; ; wait = min(2*wait, 250*time.Millisecond) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(tabletsTimeout, func() { cancel(context.DeadlineExceeded) })
+	defer stalled.Stop()
+	for wait, most := 10*time.Millisecond, 0; ; wait = min(2*wait, 250*time.Millisecond) {
 		_ = c.statuses.ask(ctx) // fails only when ctx ends
 		snap := c.Current()
 		now, ok := snap.TableByID(t.ID)
@@ -167,8 +168,13 @@ func (c *Client) pollLeaders(ctx context.Context, t *catalog.Table, version uint
 		if ready == len(t.Tablets) {
 			return nil
 		}
-		retry.Sleep(ctx, retry.Jitter(wait))
-		if err := ctx.Err(); errors.Is(err, context.DeadlineExceeded) {
+		if ready > most {
+			most = ready
+			stalled.Reset(tabletsTimeout)
+		}
+		// A round costs the workers time for each tablet.
+		retry.Sleep(ctx, retry.Jitter(max(wait, time.Duration(len(t.Tablets)-ready)*time.Millisecond/2)))
+		if err := ctx.Err(); errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 			return flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow,
 				"table %s was created, but only %d of its %d tablets have a leader after %s", t.QualifiedName(), ready, len(t.Tablets), tabletsTimeout).
 				WithHint("check that a majority of its replicas' workers is up"))
