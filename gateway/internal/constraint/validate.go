@@ -21,6 +21,8 @@ type Read struct {
 	At uint64
 	// Validation, if not nil, names the uncommitted rows to read. The query is then in no transaction.
 	Validation *pb.Uncommitted
+	// Others name those of further tablets, if Validation is for one tablet.
+	Others []*pb.Uncommitted
 }
 
 // Checker validates prepared transactions. Its fields are set before the first write.

@@ -138,7 +138,7 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 		}
 	}
 	if to.Validation != nil {
-		view.Uncommitted = []*pb.Uncommitted{to.Validation}
+		view.Uncommitted = append([]*pb.Uncommitted{to.Validation}, to.Others...)
 	}
 	snap := c.cluster.Current()
 	t, err := c.template(ctx, j, snap, to.Schema)

@@ -20,6 +20,8 @@ type Sink struct {
 	Snapshot uint64
 	// Validation, if not nil, names the uncommitted rows that the query reads. The query does not queue.
 	Validation *pb.Uncommitted
+	// Others name those of further tablets, if Validation is for one tablet.
+	Others []*pb.Uncommitted
 	// CheckAt, if not 0, replaces the snapshot of the transaction.
 	CheckAt uint64
 	// Verify, if not nil, fails unless the query was bound to the catalog of a read timestamp.

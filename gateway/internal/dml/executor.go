@@ -69,7 +69,7 @@ func (e *Executor) Query(ctx context.Context, root planner.Node, read constraint
 	if err != nil {
 		return err
 	}
-	return e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Validation: read.Validation, CheckAt: read.At})
+	return e.coordinator.Run(ctx, cluster.NewID(), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Validation: read.Validation, Others: read.Others, CheckAt: read.At})
 }
 
 // Request is one execution of a statement.

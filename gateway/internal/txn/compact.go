@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/RoaringBitmap/roaring/v2/roaring64"
-
 	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto/pb"
@@ -20,6 +18,8 @@ import (
 const (
 	// smallRows is the size below which a subtransaction counts as small in a tablet.
 	smallRows = 1024
+	// compactedTablets bounds the tablets that one query compacts.
+	compactedTablets = 256
 )
 
 // Compact runs inside Write, while no Writer is open. It compacts the layers of the last level.
@@ -36,40 +36,56 @@ func (t *Transaction) compact(ctx context.Context, writes *tableWrites, least in
 	t.mu.Lock()
 	alone := t.running <= 1 // A running query may still have to open the old subtransactions.
 	t.mu.Unlock()
+	var due []catalog.TabletID
 	for id, tablet := range writes.tablets {
-		if !alone || len(tablet.small) < least {
-			continue
+		if alone && len(tablet.small) >= least {
+			due = append(due, id)
 		}
-		if err := t.compactTablet(ctx, writes, id); err != nil {
-			tablet.small = nil // They are not tried again.
-			t.manager.log.Info("compacting the writes of a transaction failed", "txn", t.id, "tablet", id, "err", err)
+	}
+	slices.Sort(due)
+	// A query visits all tablets of the table, so it takes as many as are likely to fill one small write.
+	for n := 1; len(due) > 0; {
+		ids := due[:min(n, len(due))]
+		rows, err := t.compactTablets(ctx, writes, ids)
+		if err != nil {
+			for _, id := range ids {
+				writes.tablets[id].small = nil // They are not tried again.
+			}
+			t.manager.log.Info("compacting the writes of a transaction failed", "txn", t.id, "tablets", ids, "err", err)
 		}
+		due, n = due[len(ids):], max(min(len(ids)*batchsize.HeldRows/max(rows, 1), 4*len(ids), compactedTablets), 1)
 	}
 }
 
-func (t *Transaction) compactTablet(ctx context.Context, writes *tableWrites, id catalog.TabletID) error {
+// compactTablets returns how many rows it has moved.
+func (t *Transaction) compactTablets(ctx context.Context, writes *tableWrites, ids []catalog.TabletID) (rows int, _ error) {
 	table, err := t.latest(writes.table)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	scan := &planner.Scan{Table: table, Alias: table.Name}
 	for at := range table.Columns {
 		scan.Projection = append(scan.Projection, at)
 	}
-	scan.Projection = append(scan.Projection, planner.RowIDColumn)
-	tablet, width := writes.tablets[id], len(table.Columns)
-	merged := newLayer(table, writes.level)
-	var dead roaring64.Bitmap
-	small := constraint.Read{Validation: &pb.Uncommitted{TabletId: uint64(id), Subtransactions: tablet.small}}
-	err = t.manager.checker.Query(ctx, constraint.OwnRows(scan), small, func(b *columnar.Batch) error {
+	scan.Projection = append(scan.Projection, planner.TabletColumn, planner.RowIDColumn)
+	small := make([]*pb.Uncommitted, len(ids))
+	for i, id := range ids {
+		small[i] = &pb.Uncommitted{TabletId: uint64(id), Subtransactions: writes.tablets[id].small}
+	}
+	merged, dead, width := newLayer(table, writes.level), RowSet{}, len(table.Columns)
+	err = t.manager.checker.Query(ctx, constraint.OwnRows(scan), constraint.Read{Validation: small[0], Others: small[1:]}, func(b *columnar.Batch) error {
 		b, err := batchutil.Compact(b)
 		if err != nil {
 			return err
 		}
-		live := &columnar.Batch{Cols: b.Cols[:width], Len: b.Len, Sel: []int32{}}
-		for row, rowID := range columnar.Values[uint64](b.Cols[width])[:b.Len] {
-			if tablet.deleted.Contains(rowID) {
-				dead.Add(rowID)
+		tablets, err := b.Cols[width].Flatten()
+		if err != nil {
+			return err
+		}
+		live, of := &columnar.Batch{Cols: b.Cols[:width], Len: b.Len, Sel: []int32{}}, columnar.Values[catalog.TabletID](tablets)
+		for row, rowID := range columnar.Values[uint64](b.Cols[width+1])[:b.Len] {
+			if writes.tablet(of[row]).deleted.Contains(rowID) {
+				dead.Add(Row{of[row], rowID})
 			} else {
 				live.Sel = append(live.Sel, int32(row))
 			}
@@ -80,18 +96,21 @@ func (t *Transaction) compactTablet(ctx context.Context, writes *tableWrites, id
 		live = live.Clone()
 		return t.buffer(merged, &tableWrites{buffer: []*columnar.Batch{live}, rows: live.Len, bytes: batchutil.VectorBytes(live.Cols)})
 	})
-	if err == nil {
+	if rows = merged.rows; err == nil {
 		err = t.flush(ctx, merged)
 	}
 	if err != nil {
 		t.drop(merged)
-		return err
+		return rows, err
 	}
-	old := tablet.small
-	tablet.staged = slices.DeleteFunc(tablet.staged, func(s *pb.Subtransaction) bool { return slices.Contains(old, s) })
-	tablet.small = nil
-	tablet.deleted.AndNot(&dead)
+	replaced := newLayer(table, writes.level)
+	for _, id := range ids {
+		tablet := writes.tablets[id]
+		tablet.staged = slices.DeleteFunc(tablet.staged, func(s *pb.Subtransaction) bool { return slices.Contains(tablet.small, s) })
+		replaced.tablet(id).staged, tablet.small = tablet.small, nil
+		tablet.deleted.AndNot(dead.of(id))
+	}
 	writes.add(merged)
-	t.drop(&tableWrites{tablets: map[catalog.TabletID]*tabletWrites{id: {staged: old}}})
-	return nil
+	t.drop(replaced)
+	return rows, nil
 }
