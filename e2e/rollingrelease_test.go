@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/app/cli/client"
 	"skein/internal/base/compat"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"
@@ -34,6 +35,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	step := func(name string) {
 		t.Log(name)
 		u.changeDefinitions(name)
+		u.upload(name + "_upload")
 		u.work()
 	}
 
@@ -70,6 +72,17 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	}
 	u.StopAll()
 	refusesDirectory(t, old, u.Data[0], "was finalized", u.WorkerArgs[0]...)
+}
+
+// upload fills a table through every gateway. Each worker leads several of its tablets.
+func (u *rollingUpgrade) upload(table string) {
+	u.T.Helper()
+	for i, gateway := range u.Flights {
+		c, name := harness.Dial(u.T, gateway), fmt.Sprint(table, i)
+		harness.MustExec(u.T, c, "CREATE TABLE "+name+" (id BIGINT) PARTITION BY HASH (id) WITH (tablets = 6)")
+		ingestSeries(u.T, c, name, client.Append, 40_000, nil)
+		wantSeries(u.T, c, name, 1, 40_000)
+	}
 }
 
 // changeDefinitions runs, in a new schema, the statements whose commands differ between the releases.

@@ -40,6 +40,7 @@ type BatchWriter struct {
 	packs    bool          // integers may be sent in fewer bytes
 	unpacked columnar.Unpacker
 	divert   func(arrow.RecordBatch) error // takes the records instead of payloads
+	runs     *pendingRuns                  // of an upload for several tablets
 	rows     int64
 }
 
@@ -156,11 +157,11 @@ func (w *BatchWriter) write(b *columnar.Batch, metadata []byte) error {
 }
 
 // writeRecord sends a record in one or more messages. The last one carries the metadata.
-func (w *BatchWriter) writeRecord(record arrow.RecordBatch, metadata []byte) (err error) {
+func (w *BatchWriter) writeRecord(record arrow.RecordBatch, metadata []byte) error {
+	riding, err := w.runs.take()
 	parts := SplitRecord(record)
 	for i, part := range parts {
-		var riding []byte
-		if i == len(parts)-1 {
+		if i == len(parts)-1 && metadata != nil {
 			riding = metadata
 		}
 		switch {
@@ -173,6 +174,7 @@ func (w *BatchWriter) writeRecord(record arrow.RecordBatch, metadata []byte) (er
 			err = w.payloads.sendRecord(part, riding)
 		}
 		part.Release()
+		riding = nil
 	}
 	return err
 }

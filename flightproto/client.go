@@ -417,7 +417,7 @@ func (s *Stream) Close() error {
 	return nil
 }
 
-// Write opens a stream of rows to one tablet, in the table's column order, with
+// Write opens a stream of rows to the tablets of a worker, in the table's column order, with
 // the schema's types in public or physical form. Ctx bounds the whole stream.
 // The caller ends it with Finish or Abort.
 func (c *Conn) Write(ctx context.Context, header *pb.WriteHeader, schema *arrow.Schema) (*Writer, error) {
@@ -438,7 +438,7 @@ func (c *Conn) Write(ctx context.Context, header *pb.WriteHeader, schema *arrow.
 	return &Writer{conn: c, caller: caller, cancel: cancel, put: put, batches: batches}, nil
 }
 
-// Writer sends rows to one tablet. It is used by one goroutine.
+// Writer sends rows to a worker. It is used by one goroutine.
 type Writer struct {
 	conn    *Conn
 	caller  context.Context // that the stream was opened with

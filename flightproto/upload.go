@@ -30,12 +30,14 @@ func (t tally) endOf() (*flight.FlightData, error) {
 // UploadReader receives the rows of a Writer. It is used by one goroutine.
 type UploadReader struct {
 	*BatchReader
+	upload *upload
 }
 
 // NewUploadReader reads batches of the given physical schema. Nothing is
 // received before the first Next.
 func NewUploadReader(from flight.DataStreamReader, schema *arrow.Schema) *UploadReader {
-	return &UploadReader{NewBatchReader(&upload{from: from}, schema)}
+	u := &upload{from: from}
+	return &UploadReader{NewBatchReader(u, schema), u}
 }
 
 // Next is BatchReader.Next, but the end is one only when all rows came that the
@@ -58,6 +60,7 @@ type upload struct {
 	from flight.DataStreamReader
 	came tally
 	over bool
+	runs *announcedRuns // nil unless the stream is for several tablets
 }
 
 // Recv implements flight.DataStreamReader.
@@ -72,6 +75,9 @@ func (u *upload) Recv() (*flight.FlightData, error) {
 		return nil, wire.Malformed("a write goes on behind its end")
 	case len(m.GetDataHeader()) > 0:
 		u.came.addData(m)
+		if err := u.runs.add(m.GetAppMetadata()); err != nil {
+			return nil, err
+		}
 		return m, nil
 	}
 	end := &pb.WriteEnd{}

@@ -31,18 +31,15 @@ func rowIDSchema() *arrow.Schema {
 	return arrow.NewSchema([]arrow.Field{{Name: planner.RowIDName, Type: catalog.BigInt}}, nil)
 }
 
-// addDeletes takes row ids and stages full lists of them.
-func (w *write) addDeletes(batch *columnar.Batch) error {
+// addDeletes takes a range of a batch of row ids, and stages full lists of them.
+func (w *write) addDeletes(batch *columnar.Batch, from, to int) error {
 	v, err := batch.Cols[0].Flatten()
 	if err != nil {
 		return err
 	}
-	ids := columnar.Values[uint64](v)
+	ids := columnar.Values[uint64](v)[from:to]
 	for len(ids) > 0 {
 		n := min(len(ids), deleteListRows-len(w.deletes.pending))
-		if w.deletes.lists > 0 && len(w.deletes.pending) == 0 { // Most lists after the first become full too.
-			w.deletes.pending = make([]uint64, 0, deleteListRows)
-		}
 		w.deletes.pending, ids = append(w.deletes.pending, ids[:n]...), ids[n:]
 		if len(w.deletes.pending) == deleteListRows {
 			if err := w.stageList(); err != nil {
@@ -56,7 +53,7 @@ func (w *write) addDeletes(batch *columnar.Batch) error {
 // stageDeletes stages what rows to delete are left, those that came in the
 // header included.
 func (w *write) stageDeletes() error {
-	w.deletes.pending = append(w.deletes.pending, w.header.GetDeletedRows()...)
+	w.deletes.pending = append(w.deletes.pending, w.deleted...)
 	return w.stageList()
 }
 

@@ -294,19 +294,20 @@ func (w *write) lockRequest() *locktable.Request {
 	return &locktable.Request{Owner: owner, Tablet: w.tablet}
 }
 
-// passLockedKeys returns when no other transaction has locked a key of the rows, or the row that
+// passLockedKeys returns when no other transaction has locked a key in a range of a batch, or the row that
 // has such a key. A write that has read nothing waits for that, and any other fails.
-func (w *write) passLockedKeys(batch *columnar.Batch) error {
+func (w *write) passLockedKeys(batch *columnar.Batch, from, to int) error {
 	if len(w.table.PrimaryKey) == 0 {
 		return nil
 	}
 	wanted := w.lockRequest()
 	rows, keys := w.service.locks.HeldByOthers(w.tablet, wanted.Owner)
 	// Looking the keys up would slow a bulk load, and an UPDATE locks its rows itself.
-	inserts := w.total+uint64(batch.Len) <= fewRows && len(w.header.GetDeletedRows()) == 0
+	inserts := w.total+uint64(to-from) <= fewRows && len(w.deleted) == 0
 	if rows = rows && (inserts || w.header.GetOnConflict() == pb.WriteHeader_REPLACE); !rows && !keys {
 		return nil
 	}
+	batch = sliceBatch(batch, from, to)
 	columns := make([]*columnar.Vector, len(w.table.PrimaryKey))
 	for i, at := range w.table.PrimaryKey {
 		var err error

@@ -11,6 +11,7 @@ import (
 	"skein/columnar"
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/flightproto/pb"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -21,22 +22,25 @@ type patchWrite struct {
 	*write
 	builder *storage.PatchBuilder
 	release func()
-	schema  *arrow.Schema // of the stream
-	roomy   bool          // see haveRoom
+	roomy   bool // see haveRoom
 }
 
-// patching starts the patchWrite of a stream. The caller calls its release after finish or fail.
-func (w *write) patching() (*patchWrite, error) {
-	fields, all := rowIDSchema().Fields(), w.table.ArrowSchema()
-	var changed []int
-	for _, c := range w.header.GetChangedColumns() {
+// changedColumns returns the ordinals of the columns that an upload changes, and the schema of its stream.
+func changedColumns(header *pb.WriteHeader, table *catalog.Table) (changed []int, _ *arrow.Schema, _ error) {
+	fields, all := rowIDSchema().Fields(), table.ArrowSchema()
+	for _, c := range header.GetChangedColumns() {
 		at := int(c)
-		if at >= len(w.table.Columns) || slices.Contains(changed, at) || slices.Contains(w.table.PrimaryKey, at) ||
-			slices.Contains(w.table.Partitioning.Columns, at) || w.header.GetAutoCommit() || w.header.GetDeletes() {
-			return nil, sqlstate.New(sqlstate.ProtocolViolation, "this write cannot change column %d of table %s alone", at, w.table.QualifiedName())
+		if at >= len(table.Columns) || slices.Contains(changed, at) || slices.Contains(table.PrimaryKey, at) ||
+			slices.Contains(table.Partitioning.Columns, at) || header.GetAutoCommit() || header.GetDeletes() {
+			return nil, nil, sqlstate.New(sqlstate.ProtocolViolation, "this write cannot change column %d of table %s alone", at, table.QualifiedName())
 		}
 		changed, fields = append(changed, at), append(fields, all.Field(at))
 	}
+	return changed, arrow.NewSchema(fields, nil), nil
+}
+
+// patching starts a patchWrite. The caller calls its release after finish or fail.
+func (w *write) patching(changed []int, replicas replicaCounts) (*patchWrite, error) {
 	// The scan may have read the rows on a replica that is ahead of this one.
 	if node, ok := w.service.node.(interface {
 		ReadIndex(context.Context, catalog.TabletID) error
@@ -61,24 +65,30 @@ func (w *write) patching() (*patchWrite, error) {
 	if err != nil {
 		return nil, w.errUnreadable(err)
 	}
-	roomy := haveRoom(w.service.node.Metadata().Space, w.table, w.tablet, int64(local.Bytes()))
-	return &patchWrite{w, builder, release, arrow.NewSchema(fields, nil), roomy}, nil
+	placed, _ := w.table.Tablet(w.tablet)
+	return &patchWrite{w, builder, release, replicas.haveRoom(w.service.node.Metadata().Space, placed, int64(local.Bytes()))}, nil
+}
+
+// replicaCounts says how many tablets of a table each worker has.
+type replicaCounts map[catalog.NodeID]int64
+
+func countReplicas(table *catalog.Table) replicaCounts {
+	counts := replicaCounts{}
+	for _, t := range table.Tablets {
+		for _, r := range t.Replicas {
+			counts[r.Node]++
+		}
+	}
+	return counts
 }
 
 // haveRoom reports whether each worker of a tablet could store its tablets of the table once more, if they
 // all have so many bytes. A replica that encodes patches anew writes much more than its log has announced,
 // so the workers could otherwise fill up before one of them refuses rows.
-func haveRoom(spaces map[catalog.NodeID]consensus.NodeSpace, table *catalog.Table, id catalog.TabletID, bytes int64) bool {
-	needed := map[catalog.NodeID]int64{}
-	for _, t := range table.Tablets {
-		for _, r := range t.Replicas {
-			needed[r.Node] += bytes
-		}
-	}
-	tablet, ok := table.Tablet(id)
-	return ok && !slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool {
+func (c replicaCounts) haveRoom(spaces map[catalog.NodeID]consensus.NodeSpace, tablet *catalog.Tablet, bytes int64) bool {
+	return !slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool {
 		space := spaces[r.Node]
-		return space.Total > 0 && space.Room < needed[r.Node]
+		return space.Total > 0 && space.Room < c[r.Node]*bytes
 	})
 }
 
@@ -98,7 +108,7 @@ func (w *patchWrite) add(batch *columnar.Batch) error {
 	if err != nil {
 		return err
 	}
-	if most := w.service.pendingShare(); w.builder.Bytes() > most {
+	if most := w.service.share(1); w.builder.Bytes() > most {
 		pieces = append(pieces, w.builder.Shrink(most*3/4)...)
 	}
 	return w.stagePieces(pieces)
@@ -144,7 +154,7 @@ func (w *patchWrite) stageWhole(piece *storage.PatchPiece) error {
 	w.service.copiedRows.Add(uint64(piece.Len()))
 	var failed error
 	err := piece.WholeRows(func(rows *columnar.Batch) error {
-		if failed = w.write.add(rows); failed == nil && w.bytes >= w.service.pendingShare() {
+		if failed = w.write.add(rows); failed == nil && w.bytes >= w.service.share(1) {
 			failed = w.flush()
 		}
 		return failed

@@ -14,7 +14,7 @@ func TestPatchesNeedRoomOnAllReplicas(t *testing.T) {
 	}}
 	for room, want := range map[int64]bool{199: false, 200: true} {
 		spaces := map[catalog.NodeID]consensus.NodeSpace{2: {Total: 1000, Room: room}, 3: {Total: 1000}}
-		if got := haveRoom(spaces, table, 1, 100); got != want {
+		if got := countReplicas(table).haveRoom(spaces, &table.Tablets[0], 100); got != want {
 			t.Errorf("with room for %d bytes: %t", room, got)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/singleflight"
 
 	"skein/catalog"
@@ -115,7 +116,9 @@ func (r *resolver) round(ctx context.Context) {
 	}
 	r.renewed = nil
 	r.mu.Unlock()
-	seen := map[waiting]sighting{}
+	seen, alive := map[waiting]sighting{}, map[string]bool{}
+	var ending errgroup.Group
+	ending.SetLimit(releaseCalls)
 	for _, status := range r.service.node.Tablets() {
 		id := status.Tablet
 		if leader, ok := r.service.node.Leader(id); !ok || leader != r.service.node.ID() {
@@ -126,17 +129,23 @@ func (r *resolver) round(ctx context.Context) {
 			continue
 		}
 		for _, t := range tablet.InDoubt() {
-			if r.idle(seen, waiting{id, t.Txn, storage.Prepared}, 0, now) >= r.service.cfg.resolveAfter {
-				r.attempt(ctx, id, t)
+			// A transaction may be prepared on thousands of tablets. The first one finds out whether to wait.
+			switch lives, asked := alive[t.Txn]; {
+			case r.idle(seen, waiting{id, t.Txn, storage.Prepared}, 0, now) < r.service.cfg.resolveAfter:
+			case !asked:
+				alive[t.Txn] = r.attempt(ctx, id, t)
+			case !lives:
+				ending.Go(func() error { r.attempt(ctx, id, t); return nil })
 			}
 		}
 		for _, t := range tablet.Staged() {
 			idle, alone := r.idle(seen, waiting{id, t.Txn, storage.Staged}, t.Bytes, now), r.service.cfg.stagedAlone
 			if idle >= r.service.cfg.stagedIdle && !r.mayIdle(id, t.Txn) || idle >= alone && !r.lives(t.Txn, alone) {
-				r.drop(ctx, id, t.Txn)
+				ending.Go(func() error { r.drop(ctx, id, t.Txn); return nil })
 			}
 		}
 	}
+	_ = ending.Wait() // Failures are logged.
 	r.seen = seen
 }
 

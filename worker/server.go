@@ -54,7 +54,7 @@ type Config struct {
 	MaxPlans         int           // kept for further executions, default 4,096
 	PlanBytes        int64         // of them in all, about, default 64 MiB
 
-	MaxWrites       int           // streams open at once, default 256
+	MaxWrites       int           // uploads and writing fragments at once, default 256
 	EncodeWorkers   int           // segments encoded at once, default GOMAXPROCS
 	StageInFlight   int           // proposals per stream, default 4
 	WriteBytes      int64         // rows and segments of all writes, default 512 MiB

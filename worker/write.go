@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/consensus"
+	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/cpusched"
 	"skein/sqlstate"
@@ -22,67 +23,101 @@ const (
 	segmentBytes = 64 << 20
 	// smallSegmentBytes of rows are encoded at once.
 	smallSegmentBytes = 64 << 10
+	// builderBytes is about the memory of an empty columnar.Builder.
+	builderBytes = 256
 	// abortPatience bounds the abort of a write that failed.
 	abortPatience = 10 * time.Second
 )
 
-// write is one stream of rows on its way into a tablet. Rows are gathered into
+// write is the rows of a transaction on their way into one tablet. Rows are gathered into
 // segments; each full segment is encoded and staged by a goroutine of the
 // group, so receiving, encoding and replication overlap. add and finish or fail
-// are called by one goroutine.
+// are called by one goroutine at a time.
 type write struct {
 	service *writeService
-	header  *pb.WriteHeader
+	header  *pb.WriteHeader // may be shared with the writes to other tablets
 	table   *catalog.Table
 	tablet  catalog.TabletID
+	deleted []uint64        // rows to delete that came with the header
+	upload  *upload         // nil if a fragment writes
 	parent  context.Context // of the stream
 	cancel  context.CancelCauseFunc
 	group   *errgroup.Group
 	ctx     context.Context // of the group
 	slots   chan struct{}   // one token per Stage in flight
 
-	pending  []*columnar.Batch // of the next segment
-	rows     int               // in pending
-	bytes    int64             // in pending
-	total    uint64            // rows received
-	segments uint32            // handed to the group
-	touched  bool              // something may have been proposed
+	pending  []*columnar.Batch   // of the next segment
+	tail     []*columnar.Builder // copies of the rows that follow pending
+	tailRows int
+	rows     int    // in pending and tail
+	bytes    int64  // in pending and tail
+	total    uint64 // rows received
+	segments uint32 // handed to the group
+	touched  bool   // something may have been proposed
+	ended    bool
 	deletes  deletions
 }
 
+// newWrite starts the write to the tablet of a header. The caller ends it with finish or fail.
 func newWrite(ctx context.Context, cancel context.CancelCauseFunc, s *writeService, header *pb.WriteHeader, table *catalog.Table) *write {
-	// All writes share the encoders, so one with a low weight would delay the others.
-	ctx = s.cpu.NewTask(cpusched.Priority{}).Attach(ctx)
+	return s.startWrite(s.asTask(ctx), cancel, header, table, catalog.TabletID(header.GetTabletId()))
+}
+
+// asTask makes writes a task of the CPU scheduler. All writes share the encoders, so one with
+// a low weight would delay the others.
+func (s *writeService) asTask(ctx context.Context) context.Context {
+	return s.cpu.NewTask(cpusched.Priority{}).Attach(ctx)
+}
+
+func (s *writeService) startWrite(ctx context.Context, cancel context.CancelCauseFunc, header *pb.WriteHeader, table *catalog.Table, tablet catalog.TabletID) *write {
+	s.openWrites.Add(1)
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(s.cfg.encodeWorkers + 1)
 	return &write{
-		service: s, header: header, table: table, tablet: catalog.TabletID(header.GetTabletId()),
+		service: s, header: header, table: table, tablet: tablet, deleted: header.GetDeletedRows(),
 		parent: ctx, cancel: cancel, group: group, ctx: groupCtx,
 		slots: make(chan struct{}, s.cfg.stageInFlight),
 	}
 }
 
+// close stops counting the write as open.
+func (w *write) close() {
+	if !w.ended {
+		w.ended = true
+		w.service.openWrites.Add(-1)
+	}
+}
+
 // add takes a batch, which must not change afterwards, and hands full segments
 // to the group. It blocks while the group has enough to do.
-func (w *write) add(batch *columnar.Batch) error {
+func (w *write) add(batch *columnar.Batch) error { return w.addRows(batch, 0, batch.Len) }
+
+// addRows is add for a range of a batch. It copies a part, which would keep the whole batch in
+// memory, and a short batch, whose vectors outweigh its rows.
+//
+// A write that is sent again must yield the same segments on every worker. In an upload for several
+// tablets, a short run may or may not fill its batch, and is copied either way. An upload for
+// one tablet is never copied, as on workers that know only this form.
+func (w *write) addRows(batch *columnar.Batch, from, to int) error {
 	if batch.Sel != nil {
 		return fmt.Errorf("writing to tablet %d: batch is not dense", w.tablet)
 	}
-	if err := w.passLockedKeys(batch); err != nil {
+	if err := w.passLockedKeys(batch, from, to); err != nil {
 		return err
 	}
-	w.total += uint64(batch.Len)
-	for batch.Len > 0 {
-		room := storage.SegmentRows - w.rows
-		head := batch
-		if batch.Len > room {
-			head, batch = sliceBatch(batch, 0, room), sliceBatch(batch, room, batch.Len)
-		} else {
-			batch = &columnar.Batch{}
+	w.total += uint64(to - from)
+	keep := to-from == batch.Len && (batch.Len > flightproto.ShortRun || w.upload != nil && !w.header.GetSeveralTablets())
+	for from < to {
+		end := min(to, from+storage.SegmentRows-w.rows)
+		if keep {
+			head := sliceBatch(batch, from, end)
+			w.endTail()
+			w.pending = append(w.pending, head)
+			w.bytes += batchBytes(head)
+		} else if err := w.appendTail(batch, from, end); err != nil {
+			return err
 		}
-		w.pending = append(w.pending, head)
-		w.rows += head.Len
-		w.bytes += batchBytes(head)
+		w.rows, from = w.rows+end-from, end
 		if w.rows == storage.SegmentRows || w.bytes >= segmentBytes {
 			if err := w.flush(); err != nil {
 				return err
@@ -92,7 +127,42 @@ func (w *write) add(batch *columnar.Batch) error {
 	return nil
 }
 
+func (w *write) appendTail(batch *columnar.Batch, from, to int) error {
+	for _, v := range batch.Cols[len(w.tail):] {
+		builder, err := columnar.NewBuilder(v.Type)
+		if err != nil {
+			return err
+		}
+		w.tail = append(w.tail, builder)
+		w.bytes += builderBytes
+	}
+	for i, builder := range w.tail {
+		before := builder.Size()
+		if err := builder.AppendRange(batch.Cols[i], from, to); err != nil {
+			return err
+		}
+		w.bytes += int64(builder.Size() - before)
+	}
+	w.tailRows += to - from
+	return nil
+}
+
+// endTail moves the copied rows to pending.
+func (w *write) endTail() {
+	if w.tailRows == 0 {
+		return
+	}
+	batch := &columnar.Batch{Len: w.tailRows, Cols: make([]*columnar.Vector, len(w.tail))}
+	for i, builder := range w.tail {
+		batch.Cols[i] = builder.Finish()
+	}
+	w.pending, w.tail, w.tailRows = append(w.pending, batch), nil, 0
+}
+
 func sliceBatch(b *columnar.Batch, from, to int) *columnar.Batch {
+	if to-from == b.Len {
+		return b
+	}
 	out := &columnar.Batch{Len: to - from, Cols: make([]*columnar.Vector, len(b.Cols))}
 	for i, v := range b.Cols {
 		out.Cols[i] = v.Slice(from, to)
@@ -105,6 +175,7 @@ func (w *write) flush() error {
 	if w.rows == 0 {
 		return nil
 	}
+	w.endTail()
 	batches, bytes := w.pending, w.bytes
 	w.pending, w.rows, w.bytes = nil, 0, 0
 	return w.startSegment(bytes, func(seq uint32) error {
@@ -125,9 +196,12 @@ func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
 	seq := w.segments
 	w.segments++
 	w.touched = true
+	w.upload.segmentStarts()
 	w.group.Go(func() error {
 		defer w.service.memory.Release(weight)
-		return stage(seq)
+		err := stage(seq)
+		w.upload.segmentEnded(err)
+		return err
 	})
 	return nil
 }
@@ -190,6 +264,7 @@ func (w *write) cause() error {
 
 // finish stages what is pending, commits if asked to, and reports.
 func (w *write) finish() (*pb.WriteResult, error) {
+	defer w.close()
 	if w.header.GetAutoCommit() && w.segments == 0 {
 		return w.commitInline()
 	}
@@ -211,7 +286,7 @@ func (w *write) finish() (*pb.WriteResult, error) {
 // commitInline commits a write that fits one segment, in one log entry if the
 // segment is small.
 func (w *write) commitInline() (*pb.WriteResult, error) {
-	deleted := w.header.GetDeletedRows()
+	deleted := w.deleted
 	if err := w.lockRows(deleted); err != nil {
 		return nil, w.fail(err)
 	}
@@ -221,6 +296,7 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 	case w.rows == 0:
 		return w.commit(storage.Commit{InlineDelete: deleted})
 	}
+	w.endTail()
 	segment, err := w.service.encode(w.parent, 0, w.table, w.pending)
 	if err != nil {
 		return nil, w.fail(err)
@@ -272,6 +348,7 @@ func (w *write) result(r storage.Result) *pb.WriteResult {
 // fail ends the group and aborts the transaction on the tablet, so that nothing
 // staged stays behind. It returns the error to report.
 func (w *write) fail(err error) error {
+	defer w.close()
 	w.cancel(err)
 	if groupErr := w.group.Wait(); groupErr != nil && isCancellation(err) && !isCancellation(groupErr) {
 		err = groupErr

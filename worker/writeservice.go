@@ -7,6 +7,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"skein/catalog"
+	"skein/flightproto"
+	"skein/sqlstate"
 	"skein/worker/internal/encoders"
 	"skein/worker/internal/locktable"
 )
@@ -30,7 +32,8 @@ type writeConfig struct {
 type writeService struct {
 	serviceEnv
 	cfg        writeConfig
-	streams    chan struct{} // one token per open write
+	streams    chan struct{} // one token per admitted upload or fragment
+	openWrites atomic.Int64  // of those, one for each tablet
 	encoders   encoders.Pool
 	memory     *semaphore.Weighted // bytes of all writes
 	resolver   *resolver
@@ -76,3 +79,29 @@ func newWriteService(env serviceEnv, cfg *Config) *writeService {
 
 // openStreams returns the number of writes in progress.
 func (s *writeService) openStreams() int { return len(s.streams) }
+
+// admit counts one more upload or writing fragment, whatever its tablets, or refuses it.
+func (s *writeService) admit() (release func(), err error) {
+	select {
+	case s.streams <- struct{}{}:
+		return func() { <-s.streams }, nil
+	default:
+		return nil, flightproto.WithReason(flightproto.Reservation,
+			sqlstate.New(sqlstate.TooManyRequests, "worker has %d writes open, which is its limit", s.cfg.maxWrites).
+				WithHint("Retry when others have finished."))
+	}
+}
+
+// share is how many bytes the writes of one admission may gather for their next segments. A tablet
+// gets an eighth of WriteBytes at most, and all admissions together half.
+func (s *writeService) share(tablets int64) int64 {
+	const least = 1 << 20
+	return max(min(tablets*(s.cfg.writeBytes/8), s.cfg.writeBytes/int64(2*max(len(s.streams), 1))), least)
+}
+
+// pendingShare is share for one write, if the admissions have equally many writes.
+func (s *writeService) pendingShare() int64 {
+	const least = 4 << 10
+	each := max(s.openWrites.Load()/int64(max(len(s.streams), 1)), 1)
+	return max(s.share(each)/each, least)
+}

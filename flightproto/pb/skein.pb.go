@@ -147,7 +147,7 @@ func (x TransactRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactRequest_Step.Descriptor instead.
 func (TransactRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{71, 0}
+	return file_skein_proto_rawDescGZIP(), []int{72, 0}
 }
 
 type TransactResponse_Outcome int32
@@ -202,7 +202,7 @@ func (x TransactResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactResponse_Outcome.Descriptor instead.
 func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{72, 0}
+	return file_skein_proto_rawDescGZIP(), []int{73, 0}
 }
 
 type LockRequest_Mode int32
@@ -260,7 +260,7 @@ func (x LockRequest_Mode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Mode.Descriptor instead.
 func (LockRequest_Mode) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79, 0}
+	return file_skein_proto_rawDescGZIP(), []int{80, 0}
 }
 
 // Join makes the transaction one of the table's writers, for which CLOSE waits.
@@ -310,7 +310,7 @@ func (x LockRequest_Join) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Join.Descriptor instead.
 func (LockRequest_Join) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79, 1}
+	return file_skein_proto_rawDescGZIP(), []int{80, 1}
 }
 
 type LockResponse_Outcome int32
@@ -374,7 +374,7 @@ func (x LockResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockResponse_Outcome.Descriptor instead.
 func (LockResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80, 0}
+	return file_skein_proto_rawDescGZIP(), []int{81, 0}
 }
 
 type Type struct {
@@ -5628,8 +5628,14 @@ type WriteHeader struct {
 	// The stream's batches hold the ids of rows that the transaction deletes, and the values of the
 	// columns with these ordinals. The new rows have the old values in all other columns.
 	ChangedColumns []uint32 `protobuf:"varint,14,rep,packed,name=changed_columns,json=changedColumns,proto3" json:"changed_columns,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The stream is for several tablets, which its WriteRuns name. It has no tablet_id, deleted_rows
+	// or auto_commit.
+	SeveralTablets bool                         `protobuf:"varint,15,opt,name=several_tablets,json=severalTablets,proto3" json:"several_tablets,omitempty"`
+	TabletDeletes  []*WriteHeader_TabletDeletes `protobuf:"bytes,16,rep,name=tablet_deletes,json=tabletDeletes,proto3" json:"tablet_deletes,omitempty"`
+	// With several_tablets: the rows are never sent again, so a segment may end at any row.
+	SentOnce      bool `protobuf:"varint,17,opt,name=sent_once,json=sentOnce,proto3" json:"sent_once,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WriteHeader) Reset() {
@@ -5760,6 +5766,89 @@ func (x *WriteHeader) GetChangedColumns() []uint32 {
 	return nil
 }
 
+func (x *WriteHeader) GetSeveralTablets() bool {
+	if x != nil {
+		return x.SeveralTablets
+	}
+	return false
+}
+
+func (x *WriteHeader) GetTabletDeletes() []*WriteHeader_TabletDeletes {
+	if x != nil {
+		return x.TabletDeletes
+	}
+	return nil
+}
+
+func (x *WriteHeader) GetSentOnce() bool {
+	if x != nil {
+		return x.SentOnce
+	}
+	return false
+}
+
+// WriteRuns is the app_metadata of a batch in a stream for several tablets. It continues the list
+// that assigns the stream's rows, in their order, to tablets. A run comes with its first row or before it.
+type WriteRuns struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	TabletIds       []uint64               `protobuf:"varint,1,rep,packed,name=tablet_ids,json=tabletIds,proto3" json:"tablet_ids,omitempty"`
+	Rows            []uint32               `protobuf:"varint,2,rep,packed,name=rows,proto3" json:"rows,omitempty"`                                       // for each of them
+	MetadataVersion uint64                 `protobuf:"varint,3,opt,name=metadata_version,json=metadataVersion,proto3" json:"metadata_version,omitempty"` // which has these tablets
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *WriteRuns) Reset() {
+	*x = WriteRuns{}
+	mi := &file_skein_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteRuns) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteRuns) ProtoMessage() {}
+
+func (x *WriteRuns) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteRuns.ProtoReflect.Descriptor instead.
+func (*WriteRuns) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *WriteRuns) GetTabletIds() []uint64 {
+	if x != nil {
+		return x.TabletIds
+	}
+	return nil
+}
+
+func (x *WriteRuns) GetRows() []uint32 {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *WriteRuns) GetMetadataVersion() uint64 {
+	if x != nil {
+		return x.MetadataVersion
+	}
+	return 0
+}
+
 // WriteEnd is the app_metadata of the last message of a DoPut to a worker, which
 // has no data: what was sent before it. A stream without it is not complete.
 type WriteEnd struct {
@@ -5773,7 +5862,7 @@ type WriteEnd struct {
 
 func (x *WriteEnd) Reset() {
 	*x = WriteEnd{}
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5785,7 +5874,7 @@ func (x *WriteEnd) String() string {
 func (*WriteEnd) ProtoMessage() {}
 
 func (x *WriteEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5798,7 +5887,7 @@ func (x *WriteEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteEnd.ProtoReflect.Descriptor instead.
 func (*WriteEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68}
+	return file_skein_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *WriteEnd) GetMessages() uint64 {
@@ -5830,13 +5919,16 @@ type WriteResult struct {
 	Clock           uint64                 `protobuf:"varint,4,opt,name=clock,proto3" json:"clock,omitempty"`
 	Deletes         uint32                 `protobuf:"varint,5,opt,name=deletes,proto3" json:"deletes,omitempty"` // lists of deleted rows staged, to be named too
 	Changes         *Changes               `protobuf:"bytes,6,opt,name=changes,proto3" json:"changes,omitempty"`  // of an auto-committed write
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// A stream for several tablets is answered with a clock, and with a result for each tablet.
+	Tablets       []*WriteResult `protobuf:"bytes,7,rep,name=tablets,proto3" json:"tablets,omitempty"`
+	TabletId      uint64         `protobuf:"varint,8,opt,name=tablet_id,json=tabletId,proto3" json:"tablet_id,omitempty"` // of such a result
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WriteResult) Reset() {
 	*x = WriteResult{}
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5848,7 +5940,7 @@ func (x *WriteResult) String() string {
 func (*WriteResult) ProtoMessage() {}
 
 func (x *WriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5861,7 +5953,7 @@ func (x *WriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResult.ProtoReflect.Descriptor instead.
 func (*WriteResult) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69}
+	return file_skein_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *WriteResult) GetRows() uint64 {
@@ -5906,6 +5998,20 @@ func (x *WriteResult) GetChanges() *Changes {
 	return nil
 }
 
+func (x *WriteResult) GetTablets() []*WriteResult {
+	if x != nil {
+		return x.Tablets
+	}
+	return nil
+}
+
+func (x *WriteResult) GetTabletId() uint64 {
+	if x != nil {
+		return x.TabletId
+	}
+	return 0
+}
+
 // Changes counts what a commit did to the rows of one tablet.
 type Changes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5919,7 +6025,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5931,7 +6037,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5944,7 +6050,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{70}
+	return file_skein_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Changes) GetInserted() uint64 {
@@ -6000,7 +6106,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6012,7 +6118,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6025,7 +6131,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{71}
+	return file_skein_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *TransactRequest) GetStep() TransactRequest_Step {
@@ -6133,7 +6239,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6145,7 +6251,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6158,7 +6264,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{72}
+	return file_skein_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *TransactResponse) GetOutcome() TransactResponse_Outcome {
@@ -6216,7 +6322,7 @@ type MetaRequest struct {
 
 func (x *MetaRequest) Reset() {
 	*x = MetaRequest{}
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6228,7 +6334,7 @@ func (x *MetaRequest) String() string {
 func (*MetaRequest) ProtoMessage() {}
 
 func (x *MetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6241,7 +6347,7 @@ func (x *MetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaRequest.ProtoReflect.Descriptor instead.
 func (*MetaRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73}
+	return file_skein_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *MetaRequest) GetCommand() string {
@@ -6276,7 +6382,7 @@ type MetaResponse struct {
 
 func (x *MetaResponse) Reset() {
 	*x = MetaResponse{}
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6288,7 +6394,7 @@ func (x *MetaResponse) String() string {
 func (*MetaResponse) ProtoMessage() {}
 
 func (x *MetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6301,7 +6407,7 @@ func (x *MetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaResponse.ProtoReflect.Descriptor instead.
 func (*MetaResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{74}
+	return file_skein_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *MetaResponse) GetBody() []byte {
@@ -6343,7 +6449,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6355,7 +6461,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6368,7 +6474,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{75}
+	return file_skein_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ErrorDetail) GetSqlstate() string {
@@ -6425,7 +6531,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6437,7 +6543,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6450,7 +6556,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{76}
+	return file_skein_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -6485,7 +6591,7 @@ type Subtransaction struct {
 
 func (x *Subtransaction) Reset() {
 	*x = Subtransaction{}
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6497,7 +6603,7 @@ func (x *Subtransaction) String() string {
 func (*Subtransaction) ProtoMessage() {}
 
 func (x *Subtransaction) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6510,7 +6616,7 @@ func (x *Subtransaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtransaction.ProtoReflect.Descriptor instead.
 func (*Subtransaction) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{77}
+	return file_skein_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Subtransaction) GetId() string {
@@ -6544,7 +6650,7 @@ type Uncommitted struct {
 
 func (x *Uncommitted) Reset() {
 	*x = Uncommitted{}
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6556,7 +6662,7 @@ func (x *Uncommitted) String() string {
 func (*Uncommitted) ProtoMessage() {}
 
 func (x *Uncommitted) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6569,7 +6675,7 @@ func (x *Uncommitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncommitted.ProtoReflect.Descriptor instead.
 func (*Uncommitted) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{78}
+	return file_skein_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Uncommitted) GetTabletId() uint64 {
@@ -6638,7 +6744,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6650,7 +6756,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6663,7 +6769,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79}
+	return file_skein_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *LockRequest) GetTransactionId() string {
@@ -6786,7 +6892,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6798,7 +6904,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6811,7 +6917,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80}
+	return file_skein_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *LockResponse) GetOutcome() LockResponse_Outcome {
@@ -6871,7 +6977,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6883,7 +6989,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6896,7 +7002,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{81}
+	return file_skein_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *KeepRequest) GetAuthorization() []byte {
@@ -6950,7 +7056,7 @@ type KeepResponse struct {
 
 func (x *KeepResponse) Reset() {
 	*x = KeepResponse{}
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6962,7 +7068,7 @@ func (x *KeepResponse) String() string {
 func (*KeepResponse) ProtoMessage() {}
 
 func (x *KeepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6975,12 +7081,65 @@ func (x *KeepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse.ProtoReflect.Descriptor instead.
 func (*KeepResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{82}
+	return file_skein_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *KeepResponse) GetWaits() []*KeepResponse_Wait {
 	if x != nil {
 		return x.Waits
+	}
+	return nil
+}
+
+// With several_tablets: deleted_rows by tablet.
+type WriteHeader_TabletDeletes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TabletId      uint64                 `protobuf:"varint,1,opt,name=tablet_id,json=tabletId,proto3" json:"tablet_id,omitempty"`
+	Rows          []uint64               `protobuf:"varint,2,rep,packed,name=rows,proto3" json:"rows,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteHeader_TabletDeletes) Reset() {
+	*x = WriteHeader_TabletDeletes{}
+	mi := &file_skein_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteHeader_TabletDeletes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteHeader_TabletDeletes) ProtoMessage() {}
+
+func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteHeader_TabletDeletes.ProtoReflect.Descriptor instead.
+func (*WriteHeader_TabletDeletes) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{67, 0}
+}
+
+func (x *WriteHeader_TabletDeletes) GetTabletId() uint64 {
+	if x != nil {
+		return x.TabletId
+	}
+	return 0
+}
+
+func (x *WriteHeader_TabletDeletes) GetRows() []uint64 {
+	if x != nil {
+		return x.Rows
 	}
 	return nil
 }
@@ -6995,7 +7154,7 @@ type KeepResponse_Wait struct {
 
 func (x *KeepResponse_Wait) Reset() {
 	*x = KeepResponse_Wait{}
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7007,7 +7166,7 @@ func (x *KeepResponse_Wait) String() string {
 func (*KeepResponse_Wait) ProtoMessage() {}
 
 func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7020,7 +7179,7 @@ func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse_Wait.ProtoReflect.Descriptor instead.
 func (*KeepResponse_Wait) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{82, 0}
+	return file_skein_proto_rawDescGZIP(), []int{83, 0}
 }
 
 func (x *KeepResponse_Wait) GetWaiter() string {
@@ -7454,7 +7613,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06blocks\x18\x03 \x01(\x04R\x06blocks\x12\x1f\n" +
 	"\vblocks_read\x18\x04 \x01(\x04R\n" +
 	"blocksRead\x12\x12\n" +
-	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xa6\x04\n" +
+	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xfa\x05\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +
@@ -7472,24 +7631,37 @@ const file_skein_proto_rawDesc = "" +
 	"\rtable_version\x18\v \x01(\x04R\ftableVersion\x12\x14\n" +
 	"\x05since\x18\f \x01(\x04R\x05since\x12\x14\n" +
 	"\x05draft\x18\r \x01(\fR\x05draft\x12'\n" +
-	"\x0fchanged_columns\x18\x0e \x03(\rR\x0echangedColumns\"0\n" +
+	"\x0fchanged_columns\x18\x0e \x03(\rR\x0echangedColumns\x12'\n" +
+	"\x0fseveral_tablets\x18\x0f \x01(\bR\x0eseveralTablets\x12J\n" +
+	"\x0etablet_deletes\x18\x10 \x03(\v2#.skein.v1.WriteHeader.TabletDeletesR\rtabletDeletes\x12\x1b\n" +
+	"\tsent_once\x18\x11 \x01(\bR\bsentOnce\x1a@\n" +
+	"\rTabletDeletes\x12\x1b\n" +
+	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12\x12\n" +
+	"\x04rows\x18\x02 \x03(\x04R\x04rows\"0\n" +
 	"\n" +
 	"OnConflict\x12\t\n" +
 	"\x05ERROR\x10\x00\x12\n" +
 	"\n" +
 	"\x06IGNORE\x10\x01\x12\v\n" +
-	"\aREPLACE\x10\x02\"V\n" +
+	"\aREPLACE\x10\x02\"i\n" +
+	"\tWriteRuns\x12\x1d\n" +
+	"\n" +
+	"tablet_ids\x18\x01 \x03(\x04R\ttabletIds\x12\x12\n" +
+	"\x04rows\x18\x02 \x03(\rR\x04rows\x12)\n" +
+	"\x10metadata_version\x18\x03 \x01(\x04R\x0fmetadataVersion\"V\n" +
 	"\bWriteEnd\x12\x1a\n" +
 	"\bmessages\x18\x01 \x01(\x04R\bmessages\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x18\n" +
-	"\aheaders\x18\x03 \x01(\aR\aheaders\"\xc5\x01\n" +
+	"\aheaders\x18\x03 \x01(\aR\aheaders\"\x93\x02\n" +
 	"\vWriteResult\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\x04R\x04rows\x12\x1a\n" +
 	"\bsegments\x18\x02 \x01(\rR\bsegments\x12)\n" +
 	"\x10commit_timestamp\x18\x03 \x01(\x04R\x0fcommitTimestamp\x12\x14\n" +
 	"\x05clock\x18\x04 \x01(\x04R\x05clock\x12\x18\n" +
 	"\adeletes\x18\x05 \x01(\rR\adeletes\x12+\n" +
-	"\achanges\x18\x06 \x01(\v2\x11.skein.v1.ChangesR\achanges\"u\n" +
+	"\achanges\x18\x06 \x01(\v2\x11.skein.v1.ChangesR\achanges\x12/\n" +
+	"\atablets\x18\a \x03(\v2\x15.skein.v1.WriteResultR\atablets\x12\x1b\n" +
+	"\ttablet_id\x18\b \x01(\x04R\btabletId\"u\n" +
 	"\aChanges\x12\x1a\n" +
 	"\binserted\x18\x01 \x01(\x04R\binserted\x12\x1a\n" +
 	"\breplaced\x18\x02 \x01(\x04R\breplaced\x12\x18\n" +
@@ -7650,98 +7822,100 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 84)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
 var file_skein_proto_goTypes = []any{
-	(WriteHeader_OnConflict)(0),   // 0: skein.v1.WriteHeader.OnConflict
-	(TransactRequest_Step)(0),     // 1: skein.v1.TransactRequest.Step
-	(TransactResponse_Outcome)(0), // 2: skein.v1.TransactResponse.Outcome
-	(LockRequest_Mode)(0),         // 3: skein.v1.LockRequest.Mode
-	(LockRequest_Join)(0),         // 4: skein.v1.LockRequest.Join
-	(LockResponse_Outcome)(0),     // 5: skein.v1.LockResponse.Outcome
-	(*Type)(nil),                  // 6: skein.v1.Type
-	(*Field)(nil),                 // 7: skein.v1.Field
-	(*Schema)(nil),                // 8: skein.v1.Schema
-	(*Expr)(nil),                  // 9: skein.v1.Expr
-	(*Param)(nil),                 // 10: skein.v1.Param
-	(*Column)(nil),                // 11: skein.v1.Column
-	(*Literal)(nil),               // 12: skein.v1.Literal
-	(*Decimal)(nil),               // 13: skein.v1.Decimal
-	(*Interval)(nil),              // 14: skein.v1.Interval
-	(*Call)(nil),                  // 15: skein.v1.Call
-	(*Cast)(nil),                  // 16: skein.v1.Cast
-	(*Case)(nil),                  // 17: skein.v1.Case
-	(*When)(nil),                  // 18: skein.v1.When
-	(*InList)(nil),                // 19: skein.v1.InList
-	(*AggCall)(nil),               // 20: skein.v1.AggCall
-	(*WindowCall)(nil),            // 21: skein.v1.WindowCall
-	(*WindowFrame)(nil),           // 22: skein.v1.WindowFrame
-	(*FrameBound)(nil),            // 23: skein.v1.FrameBound
-	(*SortKey)(nil),               // 24: skein.v1.SortKey
-	(*JoinKey)(nil),               // 25: skein.v1.JoinKey
-	(*Operator)(nil),              // 26: skein.v1.Operator
-	(*FileScan)(nil),              // 27: skein.v1.FileScan
-	(*File)(nil),                  // 28: skein.v1.File
-	(*FilePart)(nil),              // 29: skein.v1.FilePart
-	(*TabletWrite)(nil),           // 30: skein.v1.TabletWrite
-	(*FileWrite)(nil),             // 31: skein.v1.FileWrite
-	(*UnnestOp)(nil),              // 32: skein.v1.UnnestOp
-	(*TabletScan)(nil),            // 33: skein.v1.TabletScan
-	(*ValuesSource)(nil),          // 34: skein.v1.ValuesSource
-	(*Row)(nil),                   // 35: skein.v1.Row
-	(*ExchangeSource)(nil),        // 36: skein.v1.ExchangeSource
-	(*ExchangeSink)(nil),          // 37: skein.v1.ExchangeSink
-	(*FilterOp)(nil),              // 38: skein.v1.FilterOp
-	(*ProjectOp)(nil),             // 39: skein.v1.ProjectOp
-	(*Aggregate)(nil),             // 40: skein.v1.Aggregate
-	(*HashJoin)(nil),              // 41: skein.v1.HashJoin
-	(*WindowOp)(nil),              // 42: skein.v1.WindowOp
-	(*UnionAll)(nil),              // 43: skein.v1.UnionAll
-	(*MergeSort)(nil),             // 44: skein.v1.MergeSort
-	(*TopK)(nil),                  // 45: skein.v1.TopK
-	(*LimitOp)(nil),               // 46: skein.v1.LimitOp
-	(*Exchange)(nil),              // 47: skein.v1.Exchange
-	(*Fragment)(nil),              // 48: skein.v1.Fragment
-	(*Claims)(nil),                // 49: skein.v1.Claims
-	(*Coverage)(nil),              // 50: skein.v1.Coverage
-	(*StartRequest)(nil),          // 51: skein.v1.StartRequest
-	(*Program)(nil),               // 52: skein.v1.Program
-	(*StartResponse)(nil),         // 53: skein.v1.StartResponse
-	(*Ticket)(nil),                // 54: skein.v1.Ticket
-	(*PullEnd)(nil),               // 55: skein.v1.PullEnd
-	(*CancelRequest)(nil),         // 56: skein.v1.CancelRequest
-	(*CancelResponse)(nil),        // 57: skein.v1.CancelResponse
-	(*Unseen)(nil),                // 58: skein.v1.Unseen
-	(*RefillRequest)(nil),         // 59: skein.v1.RefillRequest
-	(*RefillResponse)(nil),        // 60: skein.v1.RefillResponse
-	(*KeysRequest)(nil),           // 61: skein.v1.KeysRequest
-	(*KeysResponse)(nil),          // 62: skein.v1.KeysResponse
-	(*KeySet)(nil),                // 63: skein.v1.KeySet
-	(*RenewRequest)(nil),          // 64: skein.v1.RenewRequest
-	(*RenewResponse)(nil),         // 65: skein.v1.RenewResponse
-	(*ReportRequest)(nil),         // 66: skein.v1.ReportRequest
-	(*ReportResponse)(nil),        // 67: skein.v1.ReportResponse
-	(*ScanProgress)(nil),          // 68: skein.v1.ScanProgress
-	(*Delivery)(nil),              // 69: skein.v1.Delivery
-	(*FragmentReport)(nil),        // 70: skein.v1.FragmentReport
-	(*OperatorReport)(nil),        // 71: skein.v1.OperatorReport
-	(*ScanReport)(nil),            // 72: skein.v1.ScanReport
-	(*WriteHeader)(nil),           // 73: skein.v1.WriteHeader
-	(*WriteEnd)(nil),              // 74: skein.v1.WriteEnd
-	(*WriteResult)(nil),           // 75: skein.v1.WriteResult
-	(*Changes)(nil),               // 76: skein.v1.Changes
-	(*TransactRequest)(nil),       // 77: skein.v1.TransactRequest
-	(*TransactResponse)(nil),      // 78: skein.v1.TransactResponse
-	(*MetaRequest)(nil),           // 79: skein.v1.MetaRequest
-	(*MetaResponse)(nil),          // 80: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),           // 81: skein.v1.ErrorDetail
-	(*Frame)(nil),                 // 82: skein.v1.Frame
-	(*Subtransaction)(nil),        // 83: skein.v1.Subtransaction
-	(*Uncommitted)(nil),           // 84: skein.v1.Uncommitted
-	(*LockRequest)(nil),           // 85: skein.v1.LockRequest
-	(*LockResponse)(nil),          // 86: skein.v1.LockResponse
-	(*KeepRequest)(nil),           // 87: skein.v1.KeepRequest
-	(*KeepResponse)(nil),          // 88: skein.v1.KeepResponse
-	(*KeepResponse_Wait)(nil),     // 89: skein.v1.KeepResponse.Wait
+	(WriteHeader_OnConflict)(0),       // 0: skein.v1.WriteHeader.OnConflict
+	(TransactRequest_Step)(0),         // 1: skein.v1.TransactRequest.Step
+	(TransactResponse_Outcome)(0),     // 2: skein.v1.TransactResponse.Outcome
+	(LockRequest_Mode)(0),             // 3: skein.v1.LockRequest.Mode
+	(LockRequest_Join)(0),             // 4: skein.v1.LockRequest.Join
+	(LockResponse_Outcome)(0),         // 5: skein.v1.LockResponse.Outcome
+	(*Type)(nil),                      // 6: skein.v1.Type
+	(*Field)(nil),                     // 7: skein.v1.Field
+	(*Schema)(nil),                    // 8: skein.v1.Schema
+	(*Expr)(nil),                      // 9: skein.v1.Expr
+	(*Param)(nil),                     // 10: skein.v1.Param
+	(*Column)(nil),                    // 11: skein.v1.Column
+	(*Literal)(nil),                   // 12: skein.v1.Literal
+	(*Decimal)(nil),                   // 13: skein.v1.Decimal
+	(*Interval)(nil),                  // 14: skein.v1.Interval
+	(*Call)(nil),                      // 15: skein.v1.Call
+	(*Cast)(nil),                      // 16: skein.v1.Cast
+	(*Case)(nil),                      // 17: skein.v1.Case
+	(*When)(nil),                      // 18: skein.v1.When
+	(*InList)(nil),                    // 19: skein.v1.InList
+	(*AggCall)(nil),                   // 20: skein.v1.AggCall
+	(*WindowCall)(nil),                // 21: skein.v1.WindowCall
+	(*WindowFrame)(nil),               // 22: skein.v1.WindowFrame
+	(*FrameBound)(nil),                // 23: skein.v1.FrameBound
+	(*SortKey)(nil),                   // 24: skein.v1.SortKey
+	(*JoinKey)(nil),                   // 25: skein.v1.JoinKey
+	(*Operator)(nil),                  // 26: skein.v1.Operator
+	(*FileScan)(nil),                  // 27: skein.v1.FileScan
+	(*File)(nil),                      // 28: skein.v1.File
+	(*FilePart)(nil),                  // 29: skein.v1.FilePart
+	(*TabletWrite)(nil),               // 30: skein.v1.TabletWrite
+	(*FileWrite)(nil),                 // 31: skein.v1.FileWrite
+	(*UnnestOp)(nil),                  // 32: skein.v1.UnnestOp
+	(*TabletScan)(nil),                // 33: skein.v1.TabletScan
+	(*ValuesSource)(nil),              // 34: skein.v1.ValuesSource
+	(*Row)(nil),                       // 35: skein.v1.Row
+	(*ExchangeSource)(nil),            // 36: skein.v1.ExchangeSource
+	(*ExchangeSink)(nil),              // 37: skein.v1.ExchangeSink
+	(*FilterOp)(nil),                  // 38: skein.v1.FilterOp
+	(*ProjectOp)(nil),                 // 39: skein.v1.ProjectOp
+	(*Aggregate)(nil),                 // 40: skein.v1.Aggregate
+	(*HashJoin)(nil),                  // 41: skein.v1.HashJoin
+	(*WindowOp)(nil),                  // 42: skein.v1.WindowOp
+	(*UnionAll)(nil),                  // 43: skein.v1.UnionAll
+	(*MergeSort)(nil),                 // 44: skein.v1.MergeSort
+	(*TopK)(nil),                      // 45: skein.v1.TopK
+	(*LimitOp)(nil),                   // 46: skein.v1.LimitOp
+	(*Exchange)(nil),                  // 47: skein.v1.Exchange
+	(*Fragment)(nil),                  // 48: skein.v1.Fragment
+	(*Claims)(nil),                    // 49: skein.v1.Claims
+	(*Coverage)(nil),                  // 50: skein.v1.Coverage
+	(*StartRequest)(nil),              // 51: skein.v1.StartRequest
+	(*Program)(nil),                   // 52: skein.v1.Program
+	(*StartResponse)(nil),             // 53: skein.v1.StartResponse
+	(*Ticket)(nil),                    // 54: skein.v1.Ticket
+	(*PullEnd)(nil),                   // 55: skein.v1.PullEnd
+	(*CancelRequest)(nil),             // 56: skein.v1.CancelRequest
+	(*CancelResponse)(nil),            // 57: skein.v1.CancelResponse
+	(*Unseen)(nil),                    // 58: skein.v1.Unseen
+	(*RefillRequest)(nil),             // 59: skein.v1.RefillRequest
+	(*RefillResponse)(nil),            // 60: skein.v1.RefillResponse
+	(*KeysRequest)(nil),               // 61: skein.v1.KeysRequest
+	(*KeysResponse)(nil),              // 62: skein.v1.KeysResponse
+	(*KeySet)(nil),                    // 63: skein.v1.KeySet
+	(*RenewRequest)(nil),              // 64: skein.v1.RenewRequest
+	(*RenewResponse)(nil),             // 65: skein.v1.RenewResponse
+	(*ReportRequest)(nil),             // 66: skein.v1.ReportRequest
+	(*ReportResponse)(nil),            // 67: skein.v1.ReportResponse
+	(*ScanProgress)(nil),              // 68: skein.v1.ScanProgress
+	(*Delivery)(nil),                  // 69: skein.v1.Delivery
+	(*FragmentReport)(nil),            // 70: skein.v1.FragmentReport
+	(*OperatorReport)(nil),            // 71: skein.v1.OperatorReport
+	(*ScanReport)(nil),                // 72: skein.v1.ScanReport
+	(*WriteHeader)(nil),               // 73: skein.v1.WriteHeader
+	(*WriteRuns)(nil),                 // 74: skein.v1.WriteRuns
+	(*WriteEnd)(nil),                  // 75: skein.v1.WriteEnd
+	(*WriteResult)(nil),               // 76: skein.v1.WriteResult
+	(*Changes)(nil),                   // 77: skein.v1.Changes
+	(*TransactRequest)(nil),           // 78: skein.v1.TransactRequest
+	(*TransactResponse)(nil),          // 79: skein.v1.TransactResponse
+	(*MetaRequest)(nil),               // 80: skein.v1.MetaRequest
+	(*MetaResponse)(nil),              // 81: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),               // 82: skein.v1.ErrorDetail
+	(*Frame)(nil),                     // 83: skein.v1.Frame
+	(*Subtransaction)(nil),            // 84: skein.v1.Subtransaction
+	(*Uncommitted)(nil),               // 85: skein.v1.Uncommitted
+	(*LockRequest)(nil),               // 86: skein.v1.LockRequest
+	(*LockResponse)(nil),              // 87: skein.v1.LockResponse
+	(*KeepRequest)(nil),               // 88: skein.v1.KeepRequest
+	(*KeepResponse)(nil),              // 89: skein.v1.KeepResponse
+	(*WriteHeader_TabletDeletes)(nil), // 90: skein.v1.WriteHeader.TabletDeletes
+	(*KeepResponse_Wait)(nil),         // 91: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
 	6,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -7831,7 +8005,7 @@ var file_skein_proto_depIdxs = []int32{
 	47,  // 84: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
 	12,  // 85: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
 	73,  // 86: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	84,  // 87: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	85,  // 87: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
 	48,  // 88: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
 	47,  // 89: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
 	51,  // 90: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
@@ -7842,23 +8016,25 @@ var file_skein_proto_depIdxs = []int32{
 	71,  // 95: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
 	72,  // 96: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
 	0,   // 97: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	76,  // 98: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	1,   // 99: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	83,  // 100: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
-	2,   // 101: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	76,  // 102: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	83,  // 103: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	84,  // 104: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	3,   // 105: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 106: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	5,   // 107: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	89,  // 108: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	89,  // 109: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	110, // [110:110] is the sub-list for method output_type
-	110, // [110:110] is the sub-list for method input_type
-	110, // [110:110] is the sub-list for extension type_name
-	110, // [110:110] is the sub-list for extension extendee
-	0,   // [0:110] is the sub-list for field type_name
+	90,  // 98: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
+	77,  // 99: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	76,  // 100: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
+	1,   // 101: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	84,  // 102: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	2,   // 103: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	77,  // 104: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	84,  // 105: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	85,  // 106: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 107: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 108: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	5,   // 109: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	91,  // 110: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	91,  // 111: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	112, // [112:112] is the sub-list for method output_type
+	112, // [112:112] is the sub-list for method input_type
+	112, // [112:112] is the sub-list for extension type_name
+	112, // [112:112] is the sub-list for extension extendee
+	0,   // [0:112] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -7911,7 +8087,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   84,
+			NumMessages:   86,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

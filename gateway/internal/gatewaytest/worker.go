@@ -37,6 +37,8 @@ type Worker struct {
 	OnStart func(ctx context.Context, r *pb.StartRequest) error
 	// OnTransact answers transaction steps.
 	OnTransact func(*pb.TransactRequest) (*pb.TransactResponse, error)
+	// OnUpload takes the rows of an upload.
+	OnUpload func(*pb.WriteHeader, []flightproto.RoutedBatch)
 	// OnPublish may fail the publication of a table.
 	OnPublish func() error
 	// OnCommit answers the commit of a transaction that changes the catalog.

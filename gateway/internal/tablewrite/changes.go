@@ -19,10 +19,12 @@ type Changes struct {
 	Pending constraint.Pending
 }
 
-// Changes takes from a subtransaction what it has not sent. Stage finishes the rest.
+// Changes takes from a subtransaction its deletes, and its rows unless it is Large. Stage finishes the rest.
 func (w *Writer) Changes() Changes {
-	c := Changes{Rows: w.held, Deletes: map[catalog.TabletID]*roaring64.Bitmap{}, Pending: w.pending}
-	w.held, w.deleted = nil, 0
+	c := Changes{Deletes: map[catalog.TabletID]*roaring64.Bitmap{}, Pending: w.pending}
+	if w.deleted = 0; !w.Large() {
+		c.Rows, w.held = w.held, nil
+	}
 	for _, p := range w.parts {
 		if p != nil && !p.deletes.IsEmpty() {
 			ids := p.deletes
@@ -67,7 +69,7 @@ func (w *Writer) Stage(ctx context.Context) (staged []Staged, err error) {
 	switch {
 	case w.delegated:
 	case w.streaming():
-		if err = w.finishStreams(ctx); err != nil {
+		if err = w.finishRows(ctx); err != nil {
 			w.Abort()
 		}
 	default:
@@ -76,13 +78,15 @@ func (w *Writer) Stage(ctx context.Context) (staged []Staged, err error) {
 	if err != nil {
 		return nil, err
 	}
+	var empty []*writePart
 	for _, p := range w.stagedParts() {
 		if p.result.GetSegments() == 0 {
-			w.abortPart(p)
+			empty = append(empty, p)
 			continue
 		}
 		staged = append(staged, Staged{p.tablet, &pb.Subtransaction{Id: w.txn, Segments: p.result.GetSegments()}, p.result.GetRows()})
 	}
+	w.abortParts(empty)
 	return staged, nil
 }
 

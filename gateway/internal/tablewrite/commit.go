@@ -109,13 +109,8 @@ func (w *Writer) absorbs() bool {
 }
 
 // stagedParts returns the parts that have something staged.
-func (w *Writer) stagedParts() (parts []*writePart) {
-	for _, p := range w.parts {
-		if p != nil && p.result != nil {
-			parts = append(parts, p)
-		}
-	}
-	return parts
+func (w *Writer) stagedParts() []*writePart {
+	return w.partsWith(func(p *writePart) bool { return p.result != nil })
 }
 
 // Stored returns the number of rows that a committed write inserted or replaced.
@@ -132,12 +127,13 @@ func (w *Writer) stage(ctx context.Context) (committedAt uint64, err error) {
 	if w.delegated {
 		return 0, nil
 	}
-	small, err := w.settleDeletes(ctx)
-	if small {
+	if w.countDeletes(); !w.streaming() && w.deleted <= batchsize.InlineDeletes {
 		return w.sendSmall(ctx)
 	}
-	if err == nil {
-		err = w.finishStreams(ctx)
+	w.startHeartbeat(ctx) // beyond the uploads
+	// The rows end before the deletes begin, so that the write has one upload on a worker at a time.
+	if err = w.finishRows(ctx); err == nil {
+		err = w.sendDeletes(ctx)
 	}
 	if err != nil {
 		w.Abort()
@@ -145,24 +141,33 @@ func (w *Writer) stage(ctx context.Context) (committedAt uint64, err error) {
 	return 0, err
 }
 
+// finishRows sends what a large write still holds, and waits until all its rows are staged.
+func (w *Writer) finishRows(ctx context.Context) error {
+	w.DisablePresplit()
+	if err := w.streamHeld(ctx); err != nil {
+		return err
+	}
+	return w.patch.note(w.uploads.finish(ctx))
+}
+
 // Abort drops everything that was staged. It never fails: what it cannot reach
 // expires on the workers.
 func (w *Writer) Abort() {
 	w.DisablePresplit()
 	w.heartbeat.Stop()
-	for _, p := range w.parts {
-		if p == nil {
-			continue
-		}
-		p.close()
-		if p.addr != "" || p.begun {
-			w.abortPart(p)
-		}
-	}
+	w.uploads.close()
+	w.abortParts(w.partsWith(func(p *writePart) bool { return p.addr != "" || p.begun }))
 }
 
-// abortPart tells one tablet to abort, in the background.
-func (w *Writer) abortPart(p *writePart) {
-	snap, txn := w.snap, w.txn
-	w.cfg.Background.Go(func() { w.cfg.Commits.Abort(snap, txn, p.tablet) })
+// abortParts tells tablets to abort, in the background.
+func (w *Writer) abortParts(parts []*writePart) {
+	if len(parts) == 0 {
+		return
+	}
+	staged := make([]twophase.Staged, len(parts))
+	for i, p := range parts {
+		staged[i] = twophase.Staged{Txn: w.txn, Tablet: p.tablet}
+	}
+	snap := w.snap
+	w.cfg.Background.Go(func() { w.cfg.Commits.Abort(snap, staged) })
 }

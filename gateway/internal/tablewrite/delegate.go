@@ -157,7 +157,7 @@ func (w *Writer) equallyLed(ordinals []int) []int {
 // Delegate lets workers stage all rows of the transaction. Run executes the plan with the
 // header, and passes the plan's output to report.
 func (w *Writer) Delegate(ctx context.Context, to *planner.WriteTarget, run func(header *pb.WriteHeader, report func(*columnar.Batch) error) error) error {
-	header := w.header(&writePart{}, false)
+	header := w.header()
 	var err error
 	if header.Authorization, err = w.sign(ctx); err != nil {
 		return err
@@ -183,11 +183,12 @@ func (w *Writer) Delegate(ctx context.Context, to *planner.WriteTarget, run func
 	if err != nil {
 		return err
 	}
+	if renewed {
+		w.abortParts(w.partsWith(func(p *writePart) bool { return p.result == nil }))
+	}
 	for i, p := range w.parts {
 		if p != nil && p.result == nil {
-			if w.parts[i] = nil; renewed {
-				w.abortPart(p)
-			}
+			w.parts[i] = nil
 		}
 	}
 	if w.rows == 0 {

@@ -2,17 +2,17 @@ package tablewrite
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
 	"github.com/apache/arrow-go/v18/arrow"
-	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
+	"skein/internal/base/parallel"
 	"skein/planner"
 	"skein/storage"
 )
@@ -20,27 +20,6 @@ import (
 // deletedSchema is what a stream of rows to delete holds.
 func deletedSchema() *arrow.Schema {
 	return arrow.NewSchema([]arrow.Field{{Name: planner.RowIDName, Type: catalog.BigInt}}, nil)
-}
-
-// part is the part of a tablet, by its place in the table's layout.
-func (w *Writer) part(ordinal int) *writePart {
-	if w.parts[ordinal] == nil {
-		w.parts[ordinal] = &writePart{tablet: w.table.Tablets[ordinal].ID}
-	}
-	return w.parts[ordinal]
-}
-
-// header describes a stream to one tablet.
-func (w *Writer) header(p *writePart, autoCommit bool) *pb.WriteHeader {
-	header := &pb.WriteHeader{
-		TransactionId: w.txn, TableId: uint64(w.table.ID), TabletId: uint64(p.tablet),
-		MetadataVersion: max(w.table.Version, w.table.Layout), TableVersion: w.table.Version,
-		AutoCommit: autoCommit, OnConflict: w.OnConflict, Snapshot: w.Snapshot, Draft: w.draft,
-	}
-	if w.collected() { // A subtransaction deletes nothing, and waits for locked keys.
-		header.Snapshot = 0
-	}
-	return header
 }
 
 // Delete adds rows to delete. The first two columns of the batch hold the tablet
@@ -63,7 +42,7 @@ func (w *Writer) Delete(b *columnar.Batch) error {
 		for to < len(of) && of[to] == of[from] {
 			to++
 		}
-		ordinal := slices.IndexFunc(w.table.Tablets, func(t catalog.Tablet) bool { return t.ID == catalog.TabletID(of[from]) })
+		ordinal := w.ordinalOf(catalog.TabletID(of[from]))
 		if ordinal < 0 {
 			return cluster.TabletsChanged(w.table)
 		}
@@ -73,65 +52,64 @@ func (w *Writer) Delete(b *columnar.Batch) error {
 	return nil
 }
 
-// settleDeletes counts the rows to delete and reports whether the whole write is
-// still small enough to go to each tablet in one message. If not, what was held
-// back is streamed, and the rows to delete by streams of their own.
-func (w *Writer) settleDeletes(ctx context.Context) (small bool, err error) {
+// countDeletes counts the distinct rows to delete.
+func (w *Writer) countDeletes() {
 	w.deleted = 0
 	for _, p := range w.parts {
 		if p != nil {
 			w.deleted += int(p.deletes.GetCardinality())
 		}
 	}
-	if !w.streaming() && w.deleted <= batchsize.InlineDeletes {
-		return true, nil
-	}
-	w.startHeartbeat(ctx) // beyond the streams
-	group, sending := errgroup.WithContext(ctx)
-	for _, p := range w.parts {
-		if p != nil && !p.deletes.IsEmpty() {
-			group.Go(func() error { return w.sendDeletes(sending, p) })
-		}
-	}
-	if err := group.Wait(); err != nil {
-		return false, err
-	}
-	for _, h := range w.held {
-		if err := w.send(ctx, h); err != nil {
-			return false, err
-		}
-	}
-	w.held, w.heldRows, w.heldBytes = nil, 0, 0
-	return false, nil
 }
 
-// sendDeletes stages the rows to delete in one tablet.
-func (w *Writer) sendDeletes(ctx context.Context, p *writePart) error {
-	list := &writePart{tablet: p.tablet}
-	header := w.header(list, false)
-	header.Deletes = true
-	if err := w.open(ctx, list, header); err != nil {
+// sendDeletes stages the rows to delete of a large write, by uploads of their own.
+func (w *Writer) sendDeletes(ctx context.Context) error {
+	parts := w.partsWith(func(p *writePart) bool { return !p.deletes.IsEmpty() })
+	lists, from := make([]*writePart, len(parts)), make(map[*writePart]*writePart, len(parts))
+	for i, p := range parts {
+		lists[i] = &writePart{tablet: p.tablet}
+		from[lists[i]] = p
+	}
+	var all uploads
+	defer all.close()
+	err := all.open(ctx, w, lists, func(header *pb.WriteHeader, parts []*writePart) {
+		sentOnce(header, parts)
+		header.Deletes = true
+	})
+	if err != nil {
 		return err
 	}
-	for rows, left := p.deletes.ManyIterator(), int(p.deletes.GetCardinality()); left > 0; left -= batchsize.HeldRows {
+	for list, p := range from {
+		p.addr = list.addr
+	}
+	err = parallel.Each(len(all), twophase.Parallelism, func(i int) error {
+		for _, list := range all[i].parts {
+			if err := list.sendRowIDs(&from[list].deletes); err != nil {
+				return err
+			}
+		}
+		return all[i].finish(ctx)
+	})
+	if err != nil {
+		return err
+	}
+	for list, p := range from {
+		p.deletes.Clear()
+		if p.lists = list.result.GetDeletes(); p.result == nil {
+			p.result = &pb.WriteResult{} // a participant, with rows or without
+		}
+	}
+	return nil
+}
+
+func (p *writePart) sendRowIDs(set *roaring64.Bitmap) error {
+	for rows, left := set.ManyIterator(), int(set.GetCardinality()); left > 0; left -= batchsize.HeldRows {
 		ids := make([]uint64, min(left, batchsize.HeldRows))
 		rows.NextMany(ids)
 		v := &columnar.Vector{Type: catalog.BigInt, Len: len(ids), Data: columnar.Bytes(ids)}
-		if err := list.stream.Send(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: len(ids)}); err != nil {
-			w.cluster.Workers().ReportError(list.addr, err)
-			return fmt.Errorf("sending rows to delete from table %s to worker %s: %w", w.table.QualifiedName(), list.addr, err)
+		if err := p.send(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: len(ids)}); err != nil {
+			return err
 		}
-	}
-	res, err := list.stream.Finish()
-	if err != nil {
-		w.cluster.Workers().ReportError(list.addr, err)
-		return fmt.Errorf("deleting from table %s on worker %s: %w", w.table.QualifiedName(), list.addr, err)
-	}
-	w.cluster.Observe(res.GetClock())
-	p.deletes.Clear()
-	p.addr, p.lists = list.addr, res.GetDeletes()
-	if p.result == nil {
-		p.result = &pb.WriteResult{} // a participant, with rows or without
 	}
 	return nil
 }

@@ -1,6 +1,6 @@
 // Package tablewrite routes and stages the rows of one table.
 //
-// A Writer streams rows to workers with a replica of their tablet, which stage them. It can also
+// A Writer streams rows to the leaders of their tablets, with one upload per worker. It can also
 // delegate the staging to the workers that run a query. A small write to one tablet commits with
 // one log entry. Other writes commit through package twophase. A Group commits the Writers of
 // several tables together.

@@ -11,13 +11,13 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/twophase"
+	"skein/internal/base/parallel"
 	"skein/sqlstate"
 )
 
@@ -195,11 +195,7 @@ func endWrite(ctx context.Context, cfg *Config, snap *cluster.Snapshot, tablets 
 		})
 		return err
 	}
-	group, groupCtx := errgroup.WithContext(ctx)
-	for i := range tablets {
-		group.Go(func() error { return ask(groupCtx, i) })
-	}
-	if err := group.Wait(); err != nil {
+	if err := parallel.Each(len(tablets), twophase.Parallelism, func(i int) error { return ask(ctx, i) }); err != nil {
 		return false, 0, fmt.Errorf("asking what became of an earlier attempt: %w", err)
 	}
 	for _, a := range answers {

@@ -47,7 +47,7 @@ func (w *Writer) sendKeyless(ctx context.Context, b *columnar.Batch) error {
 			}
 		}
 		n, p := min(b.Rows()-from, w.run.rows), w.run.part
-		if err := w.sendTo(p, batchutil.SliceRows(b, from, from+n)); err != nil {
+		if err := p.send(batchutil.SliceRows(b, from, from+n)); err != nil {
 			return err
 		}
 		bytes := width * int64(n)

@@ -114,44 +114,40 @@ func (w *Writer) WritePatch(ctx context.Context, b *columnar.Batch) error {
 		for _, at := range w.patch.Changed {
 			sent.Cols = append(sent.Cols, rows.Cols[at])
 		}
-		return w.patch.note(w.sendPatch(ctx, rows.Cols[width], sent))
+		sent.Cols = append(sent.Cols, rows.Cols[width])
+		if !w.streaming() { // A patch is never a small write.
+			return w.stream(ctx, sent)
+		}
+		return w.hold(ctx, sent)
 	})
 }
 
-// sendPatch sends each row to its tablet.
-func (w *Writer) sendPatch(ctx context.Context, tablets *columnar.Vector, b *columnar.Batch) error {
-	if err := w.renew(ctx); err != nil {
-		return err
-	}
-	send := func(tablet int64, sel []int32) error {
-		ordinal := slices.IndexFunc(w.table.Tablets, func(t catalog.Tablet) bool { return t.ID == catalog.TabletID(tablet) })
-		if ordinal < 0 {
-			return cluster.TabletsChanged(w.table)
-		}
-		if err := w.openStream(ctx, w.part(ordinal)); err != nil {
-			return err
-		}
-		return w.sendTo(w.parts[ordinal], &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: sel})
-	}
-	tablets, err := tablets.Flatten()
+// sendPatch sends each row to its tablet, which the last column has.
+func (w *Writer) sendPatch(ctx context.Context, b *columnar.Batch) error {
+	last := len(b.Cols) - 1
+	tablets, err := b.Cols[last].Flatten()
 	if err != nil {
 		return err
 	}
-	of := columnar.Values[int64](tablets)[:b.Len]
-	if !slices.ContainsFunc(of, func(tablet int64) bool { return tablet != of[0] }) {
-		return send(of[0], b.Sel)
-	}
-	rows := map[int64][]int32{}
-	_ = batchutil.EachRow(b, func(row int) error {
-		rows[of[row]] = append(rows[of[row]], int32(row))
+	of, ordinal := columnar.Values[int64](tablets), -1
+	w.ordinals = slices.Grow(w.ordinals[:0], b.Len)[:b.Len]
+	err = batchutil.EachRow(b, func(row int) error {
+		if id := catalog.TabletID(of[row]); ordinal < 0 || w.table.Tablets[ordinal].ID != id {
+			if ordinal = w.ordinalOf(id); ordinal < 0 {
+				return cluster.TabletsChanged(w.table)
+			}
+		}
+		w.ordinals[row] = int32(ordinal)
 		return nil
 	})
-	for tablet, sel := range rows {
-		if err := send(tablet, sel); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
-	return nil
+	parts := w.selectRows(b)
+	if err := w.openStream(ctx, parts...); err != nil {
+		return err
+	}
+	return w.uploads.send(parts, &columnar.Batch{Cols: b.Cols[:last], Len: b.Len, Sel: b.Sel})
 }
 
 // note returns the error of a stream, and remembers its kind. p may be nil.

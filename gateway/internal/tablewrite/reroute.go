@@ -2,9 +2,7 @@ package tablewrite
 
 import (
 	"context"
-	"slices"
 
-	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 )
@@ -58,12 +56,12 @@ func (w *Writer) follow(snap *cluster.Snapshot) bool {
 	if err != nil {
 		return false
 	}
-	parts := make([]*writePart, len(table.Tablets))
+	parts, index := make([]*writePart, len(table.Tablets)), TabletIndex{Table: table}
 	for _, p := range w.parts {
 		if !p.participates() {
 			continue
 		}
-		at := slices.IndexFunc(table.Tablets, func(t catalog.Tablet) bool { return t.ID == p.tablet })
+		at := index.Ordinal(p.tablet)
 		if at < 0 {
 			return false
 		}
@@ -75,5 +73,5 @@ func (w *Writer) follow(snap *cluster.Snapshot) bool {
 
 // participates reports whether the transaction involves the part's tablet.
 func (p *writePart) participates() bool {
-	return p != nil && (p.begun || p.stream != nil || !p.deletes.IsEmpty() || p.lists > 0)
+	return p != nil && (p.begun || p.upload != nil || !p.deletes.IsEmpty() || p.lists > 0)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
@@ -36,11 +35,7 @@ func (w *Writer) sendSmall(ctx context.Context) (committedAt uint64, err error) 
 // answers what it did.
 func (w *Writer) settle(ctx context.Context, since uint64, failure error) (committedAt uint64, _ error) {
 	if w.autoCommit && w.opts.Repeatable {
-		for _, p := range w.parts {
-			if p != nil {
-				p.close()
-			}
-		}
+		w.uploads.close()
 		return 0, failure
 	}
 	if !w.autoCommit || (ctx.Err() == nil && !w.unheard && flightproto.ReasonOf(failure) != flightproto.Unavailable) {
@@ -49,11 +44,11 @@ func (w *Writer) settle(ctx context.Context, since uint64, failure error) (commi
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
 	defer cancel()
+	w.uploads.close()
 	for _, p := range w.parts {
 		if p == nil {
 			continue
 		}
-		p.close()
 		resp, _, err := w.cfg.Commits.Step(ctx, w.snap, &pb.TransactRequest{
 			Step: pb.TransactRequest_ABORT, TransactionId: w.txn, TabletId: uint64(p.tablet), Since: since,
 		})
@@ -80,11 +75,7 @@ func (w *Writer) sendHeld(ctx context.Context, since uint64) error {
 			return err // the table's layout is part of this writer
 		}
 		w.unheard = w.unheard || (w.autoCommit && flightproto.ReasonOf(err) == flightproto.Unavailable)
-		for _, p := range w.parts {
-			if p != nil {
-				p.close()
-			}
-		}
+		w.uploads.close()
 		if err := w.cluster.Backoff(ctx, attempt, err); err != nil {
 			return err
 		}
@@ -97,47 +88,36 @@ func (w *Writer) sendHeldOnce(ctx context.Context, since uint64) error {
 	if err != nil {
 		return fmt.Errorf("gathering the rows of a write: %w", err)
 	}
-	var whole *writePart // gets all rows, where they are not routed by key
+	var receivers []*writePart
 	switch {
 	case rows.Len == 0:
 	case w.table.Keyless():
 		if w.run.part == nil { // a repetition must reach the same tablet
 			w.startRun(ctx, true)
 		}
-		whole = w.run.part
-	case len(w.table.Tablets) == 1:
-		whole = w.part(0)
+		receivers = []*writePart{w.run.part}
 	default:
-		if err := w.route(rows); err != nil {
+		if receivers, err = w.route(rows); err != nil {
 			return err
 		}
 	}
-	count := 0
-	for _, p := range w.parts {
-		if p != nil {
-			count++
+	parts := w.partsWith(func(*writePart) bool { return true })
+	w.autoCommit = len(parts) == 1 && !w.grouped && w.pending.Empty()
+	err = w.uploads.open(ctx, w, parts, func(header *pb.WriteHeader, sent []*writePart) {
+		header.AutoCommit, header.Since = w.autoCommit, since
+		if header.SeveralTablets = header.GetSeveralTablets() && len(parts) > 1; !header.GetSeveralTablets() {
+			header.DeletedRows = sent[0].deletes.ToArray()
+			return
 		}
+		for _, p := range sent { // A part without rows is named only here.
+			header.TabletDeletes = append(header.TabletDeletes, &pb.WriteHeader_TabletDeletes{TabletId: uint64(p.tablet), Rows: p.deletes.ToArray()})
+		}
+	})
+	if err == nil {
+		err = w.uploads.send(receivers, rows)
 	}
-	w.autoCommit = count == 1 && !w.grouped && w.pending.Empty()
-	for _, p := range w.parts {
-		if p == nil {
-			continue
-		}
-		header := w.header(p, w.autoCommit)
-		header.DeletedRows, header.Since = p.deletes.ToArray(), since
-		if err := w.open(ctx, p, header); err != nil {
-			return err
-		}
-		if p != whole && len(p.sel) == 0 {
-			continue // it only deletes
-		}
-		part := rows
-		if p != whole {
-			part = &columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: p.sel}
-		}
-		if err := w.sendTo(p, part); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
-	return w.finishStreams(ctx)
+	return w.uploads.finish(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/twophase"
+	"skein/internal/base/parallel"
 	"skein/sqlstate"
 )
 
@@ -29,7 +30,7 @@ func (c *Client) Truncate(ctx context.Context, t *catalog.Table) error {
 	}
 	w.startHeartbeat(ctx)
 	defer w.heartbeat.Stop()
-	for i := range t.Tablets {
+	err = parallel.Each(len(t.Tablets), twophase.Parallelism, func(i int) (err error) {
 		p := w.part(i)
 		p.result = &pb.WriteResult{}
 		if p.addr, err = w.cluster.Workers().Place(w.snap, p.tablet); err == nil {
@@ -37,10 +38,11 @@ func (c *Client) Truncate(ctx context.Context, t *catalog.Table) error {
 				Step: pb.TransactRequest_TRUNCATE, TransactionId: w.txn, TabletId: uint64(p.tablet),
 			})
 		}
-		if err != nil {
-			w.Abort()
-			return err
-		}
+		return err
+	})
+	if err != nil {
+		w.Abort()
+		return err
 	}
 	if err := commitStaged(ctx, w.cfg, commit, w); err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/twophase"
@@ -60,13 +61,15 @@ type Writer struct {
 	deleted   int                     // rows to delete, over all parts
 	committed []*twophase.Participant // what the commit has done
 
-	held      []*columnar.Batch // own copies, in order, while streams are not open
+	held      []*columnar.Batch // own copies, in order, of rows that are not sent yet
 	heldRows  int
 	heldBytes int                 // of variable-length values
 	parts     []*writePart        // per tablet ordinal; nil until a row goes there
+	uploads   uploads             // of rows
 	heartbeat *twophase.Heartbeat // while something is staged
 
-	ordinals []int32 // scratch of route
+	index                    TabletIndex // see ordinalOf
+	ordinals, counts, routed []int32     // scratch of route
 
 	named   *IdempotencyKey // nil unless the client may repeat the write
 	renewed time.Time       // when renew last ran
@@ -74,12 +77,12 @@ type Writer struct {
 	replay  replayBuffer
 }
 
-// writePart is the stream to one tablet.
+// writePart is what a write sends to one tablet.
 type writePart struct {
 	tablet catalog.TabletID
 	addr   string
-	stream *flightproto.Writer
-	sel    []int32
+	upload *upload // nil until rows may be sent
+	sel    []int32 // its rows in the batch that was routed last
 	result *pb.WriteResult
 	begun  bool           // the tablet knows the transaction
 	sent   consensus.Size // estimated; kept for keyless tables only
@@ -184,7 +187,13 @@ func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
 	if err := w.pending.Note(ctx, w.cfg.Budget, w.table, b, w.Assigns); err != nil {
 		return err
 	}
-	if w.held == nil && w.streaming() {
+	return w.hold(ctx, b)
+}
+
+// hold keeps a copy of a batch until there are enough rows to stream. Once the write is streamed,
+// it does so only for a table that gathers.
+func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
+	if w.held == nil && w.streaming() && (!w.gathers() || b.Rows() >= batchsize.HeldRows) {
 		return w.stream(ctx, b)
 	}
 	w.held = append(w.held, b.Clone())
@@ -193,12 +202,34 @@ func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
 	if w.heldRows < batchsize.HeldRows && w.heldBytes < HoldBytes {
 		return nil
 	}
-	for _, h := range w.held {
-		if err := w.stream(ctx, h); err != nil {
+	return w.streamHeld(ctx)
+}
+
+// gatherTablets is the number of tablets from which a table gathers.
+const gatherTablets = 16
+
+// gathers reports whether batches are joined before they are routed. Each tablet then gets a longer
+// run of rows. Rows that come tablet by tablet, as those of an UPDATE do, wait for many Begins at once.
+func (w *Writer) gathers() bool {
+	return len(w.parts) >= gatherTablets && (w.patch != nil || !w.table.Keyless())
+}
+
+// streamHeld streams the rows that are held.
+func (w *Writer) streamHeld(ctx context.Context) error {
+	held := w.held
+	w.held, w.heldRows, w.heldBytes = nil, 0, 0
+	if len(held) > 1 && w.gathers() {
+		all, err := batchutil.Concat(held)
+		if err != nil {
+			return fmt.Errorf("gathering the rows of a write: %w", err)
+		}
+		held = []*columnar.Batch{all}
+	}
+	for _, b := range held {
+		if err := w.stream(ctx, b); err != nil {
 			return err
 		}
 	}
-	w.held, w.heldRows, w.heldBytes = nil, 0, 0
 	return nil
 }
 

@@ -3,9 +3,7 @@ package twophase
 import (
 	"cmp"
 	"context"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
+	"slices"
 
 	"skein/catalog"
 	"skein/consensus"
@@ -13,6 +11,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/internal/base/compat"
+	"skein/internal/base/parallel"
 	"skein/sqlstate"
 )
 
@@ -77,7 +76,8 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 		return retry.Cause(ctx, err)
 	}
 	// A cancellation must not hide the outcome.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
+	ctx = context.WithoutCancel(ctx)
+	deciding, cancel := context.WithTimeout(ctx, retry.DecisionTimeout)
 	defer cancel()
 	decide := c.decideOnTablet
 	if t.primary() == catalog.MetaGroupID {
@@ -91,7 +91,7 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 			}
 		}()
 	}
-	d, err := decide(ctx, t)
+	d, err := decide(deciding, t)
 	if err != nil {
 		return err
 	}
@@ -100,6 +100,8 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 		h.Stop()
 	}
 	c.announce(ctx, t, d.timestamp)
+	ctx, cancel = context.WithTimeout(ctx, retry.DecisionTimeout)
+	defer cancel()
 	if d.version != 0 {
 		if err := c.cluster.SyncCommitted(ctx, d.version); err != nil {
 			return err
@@ -170,25 +172,25 @@ func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 func (c *Client) prepareTablets(ctx context.Context, t *Commit) error {
 	// A conflict on any tablet takes precedence over a duplicate key, which it may have caused.
 	duplicates := make([]error, len(t.Participants))
-	group, ctx := errgroup.WithContext(ctx)
-	for i, p := range t.Participants {
-		group.Go(func() error {
-			request := t.request(pb.TransactRequest_PREPARE, p)
-			request.PrimaryTabletId, request.Subtransactions = uint64(t.primary()), p.Subtransactions
-			resp, _, err := c.Step(ctx, t.Snapshot, request)
-			switch {
-			case sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
-				duplicates[i] = err
-			case err != nil:
-				return err
-			case resp.GetOutcome() != pb.TransactResponse_PREPARED:
-				return sqlstate.New(sqlstate.SerializationFailure, "the write was aborted on tablet %d before it was prepared", p.Tablet).
-					WithHint("retry the statement")
-			}
-			return nil
-		})
-	}
-	if err := group.Wait(); err != nil {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	err := parallel.Each(len(t.Participants), Parallelism, func(i int) error {
+		p := t.Participants[i]
+		request := t.request(pb.TransactRequest_PREPARE, p)
+		request.PrimaryTabletId, request.Subtransactions = uint64(t.primary()), p.Subtransactions
+		resp, _, err := c.Step(ctx, t.Snapshot, request)
+		switch {
+		case sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
+			duplicates[i] = err
+		case err != nil:
+			cancel(err)
+		case resp.GetOutcome() != pb.TransactResponse_PREPARED:
+			cancel(sqlstate.New(sqlstate.SerializationFailure, "the write was aborted on tablet %d before it was prepared", p.Tablet).
+				WithHint("retry the statement"))
+		}
+		return context.Cause(ctx)
+	})
+	if err != nil {
 		return err
 	}
 	return cmp.Or(duplicates...)
@@ -248,20 +250,16 @@ func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, er
 // announce is the third phase. It runs before the client is told, so that the next read need not
 // wait. A participant that it does not reach asks the primary, so that is no error.
 func (c *Client) announce(ctx context.Context, t *Commit, timestamp uint64) {
-	var told sync.WaitGroup
-	for _, p := range t.Participants {
-		if p.Tablet == t.primary() {
-			continue
+	others := slices.DeleteFunc(slices.Clone(t.Participants), func(p *Participant) bool { return p.Tablet == t.primary() })
+	tellAll(ctx, len(others), retry.DecisionTimeout, func(ctx context.Context, i int) bool {
+		p := others[i]
+		request := t.request(pb.TransactRequest_COMMIT, p)
+		request.CommitTimestamp = timestamp
+		resp, worker, err := c.Step(ctx, t.Snapshot, request)
+		if err != nil {
+			c.log.Warn("a participant did not hear of a commit and will ask for it", "txn", t.ID, "tablet", p.Tablet, "err", err)
 		}
-		told.Go(func() {
-			request := t.request(pb.TransactRequest_COMMIT, p)
-			request.CommitTimestamp = timestamp
-			resp, worker, err := c.Step(ctx, t.Snapshot, request)
-			if err != nil {
-				c.log.Warn("a participant did not hear of a commit and will ask for it", "txn", t.ID, "tablet", p.Tablet, "err", err)
-			}
-			p.Worker, p.Changes = worker, resp.GetChanges()
-		})
-	}
-	told.Wait()
+		p.Worker, p.Changes = worker, resp.GetChanges()
+		return err == nil
+	})
 }

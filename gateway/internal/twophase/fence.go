@@ -13,12 +13,8 @@ import (
 	"skein/gateway/internal/retry"
 )
 
-const (
-	// fenceParallelism bounds the tablets that are fenced at a time.
-	fenceParallelism = 16
-	// fencePoll is the pause while a tablet has prepared transactions.
-	fencePoll = 20 * time.Millisecond
-)
+// fencePoll is the pause while a tablet has prepared transactions.
+const fencePoll = 20 * time.Millisecond
 
 // Fence stops the writes that began before a table was locked. When it returns, each
 // of them has either committed below the gateway's clock or will never commit. Fence returns
@@ -26,7 +22,7 @@ const (
 func (c *Client) Fence(ctx context.Context, locked *catalog.Table) (uint64, error) {
 	last := make([]uint64, len(locked.Tablets))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(fenceParallelism)
+	group.SetLimit(Parallelism)
 	for i, tablet := range locked.Tablets {
 		group.Go(func() error {
 			request := &pb.TransactRequest{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"skein/catalog"
@@ -12,6 +13,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/parallel"
 	"skein/sqlstate"
 )
 
@@ -104,19 +106,46 @@ func patience(ctx context.Context, step pb.TransactRequest_Step) (context.Contex
 	return context.WithCancel(ctx)
 }
 
+// Parallelism bounds the steps of a transaction that are under way at a time. It is enough to fill
+// the workers' shared log writes, and leaves room for their heartbeats.
+const Parallelism = 128
+
+// tellAll calls tell for n tablets, each with a timeout. tell reports whether its tablet has
+// answered. When none has for as long as the timeout, the others are not told.
+func tellAll(ctx context.Context, n int, timeout time.Duration, tell func(ctx context.Context, i int) bool) {
+	began := time.Now()
+	var answered atomic.Int64 // how long after began
+	_ = parallel.Each(n, Parallelism, func(i int) error {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		if tell(ctx, i) {
+			answered.Store(int64(time.Since(began)))
+		} else if time.Since(began)-time.Duration(answered.Load()) >= timeout {
+			return context.DeadlineExceeded
+		}
+		return nil
+	})
+}
+
 // abortTimeout bounds telling one tablet to abort.
 const abortTimeout = 5 * time.Second
 
-// Abort tells one tablet to abort, and reports whether it has answered.
-func (c *Client) Abort(snap *cluster.Snapshot, txn string, tablet catalog.TabletID) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
-	defer cancel()
-	_, _, err := c.Step(ctx, snap, &pb.TransactRequest{
-		Step: pb.TransactRequest_ABORT, TransactionId: txn, TabletId: uint64(tablet),
-		Since: c.cluster.Now(), // above that of any step still on its way
+// Staged names what a transaction or subtransaction may have on one tablet.
+type Staged struct {
+	Txn    string
+	Tablet catalog.TabletID
+}
+
+// Abort tells tablets to abort. One that it does not reach aborts when the heartbeat has stopped.
+func (c *Client) Abort(snap *cluster.Snapshot, all []Staged) {
+	tellAll(context.Background(), len(all), abortTimeout, func(ctx context.Context, i int) bool {
+		_, _, err := c.Step(ctx, snap, &pb.TransactRequest{
+			Step: pb.TransactRequest_ABORT, TransactionId: all[i].Txn, TabletId: uint64(all[i].Tablet),
+			Since: c.cluster.Now(), // above that of any step still on its way
+		})
+		if err != nil {
+			c.log.Info("abort did not reach the tablet", "txn", all[i].Txn, "tablet", all[i].Tablet, "err", err)
+		}
+		return err == nil
 	})
-	if err != nil {
-		c.log.Info("abort did not reach the tablet", "txn", txn, "tablet", tablet, "err", err)
-	}
-	return err == nil
 }

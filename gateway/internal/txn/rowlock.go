@@ -13,6 +13,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/tablewrite"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -66,8 +67,9 @@ func (t *Transaction) noteLocked(table *catalog.Table, shared bool, rows RowSet)
 		return cluster.Locked(table)
 	}
 	t.firstLock = cmp.Or(t.firstLock, t.Snapshot())
+	tablets := tablewrite.TabletIndex{Table: table}
 	for id, ids := range rows {
-		if _, ok := table.Tablet(id); !ok {
+		if tablets.Ordinal(id) < 0 {
 			return cluster.TabletsChanged(table)
 		}
 		if to := t.top(table).tablet(id); shared {

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
+	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
 	"skein/flightproto/pb"
@@ -29,6 +29,9 @@ const (
 	// for which the change waits may need those locks.
 	closedPatience = 250 * time.Millisecond
 	closedPoll     = 10 * time.Millisecond
+	// closeParallelism bounds the tablets that are asked at a time. A busy one answers after a quarter
+	// of a second, and a round over 4,096 must end within the two seconds for which a tablet stays closed.
+	closeParallelism = 1024
 )
 
 // AwaitWriters keeps new writers out of tables, and waits until the other transactions that have written
@@ -89,14 +92,15 @@ func (m *Manager) askTablets(ctx context.Context, owner string, tables []*catalo
 		return false
 	}
 	var busy atomic.Bool
-	var asked sync.WaitGroup
+	var asked errgroup.Group
+	asked.SetLimit(closeParallelism)
 	for _, was := range tables {
 		table, ok := m.cluster.Current().TableByID(was.ID)
 		if !ok || table.Version != was.Version {
 			continue
 		}
 		for _, tablet := range table.Tablets {
-			asked.Go(func() {
+			asked.Go(func() error {
 				request := &pb.LockRequest{
 					TransactionId: owner, Authorization: authorization, TableId: uint64(table.ID), MetadataVersion: max(table.Version, table.Layout),
 					Uncommitted: &pb.Uncommitted{TabletId: uint64(tablet.ID)}, Mode: mode, LeaderOnly: true,
@@ -110,10 +114,11 @@ func (m *Manager) askTablets(ctx context.Context, owner string, tables []*catalo
 				if response.GetOutcome() == pb.LockResponse_BUSY {
 					busy.Store(true)
 				}
+				return nil
 			})
 		}
 	}
-	asked.Wait()
+	_ = asked.Wait()
 	return busy.Load()
 }
 

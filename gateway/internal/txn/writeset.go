@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"maps"
-	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
@@ -15,17 +14,14 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/tablewrite"
+	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
 	"skein/sqlstate"
 	"skein/storage"
 )
 
-const (
-	// dropParallelism bounds the concurrent aborts of subtransactions in one tablet.
-	dropParallelism = 16
-	// maxStaged bounds a transaction's segments in one tablet, with room for the commit's.
-	maxStaged = storage.MaxSegments - 8
-)
+// maxStaged bounds a transaction's segments in one tablet, with room for the commit's.
+const maxStaged = storage.MaxSegments - 8
 
 // tableWrites is a layer: what one level of a transaction has done to a table, or a run of levels.
 //
@@ -86,6 +82,7 @@ func (w *tableWrites) add(later *tableWrites) {
 
 // writesTo returns a copy of the stack of a table. It fails if the writes no longer fit the table.
 func (t *Transaction) writesTo(table *catalog.Table) (all []*tableWrites, err error) {
+	tablets := tablewrite.TabletIndex{Table: table}
 	for _, writes := range t.layers[table.ID] {
 		if !writable(writes.table, table) {
 			return nil, errChanged(table, "was altered")
@@ -94,7 +91,7 @@ func (t *Transaction) writesTo(table *catalog.Table) (all []*tableWrites, err er
 			writes.table = table
 		}
 		for id := range writes.tablets {
-			if _, ok := table.Tablet(id); !ok {
+			if tablets.Ordinal(id) < 0 {
 				return nil, errChanged(table, "was split or merged")
 			}
 		}
@@ -221,28 +218,20 @@ func (t *Transaction) free(writes *tableWrites) {
 
 // drop frees layers that will not be committed. It aborts the subtransactions that no other layer has.
 func (t *Transaction) drop(layers ...*tableWrites) {
-	unused := map[catalog.TabletID][]*pb.Subtransaction{}
+	var unused []twophase.Staged
 	for _, writes := range layers {
 		t.free(writes)
 		for id, tablet := range writes.tablets {
 			for _, sub := range tablet.staged {
 				if t.shares[sub]--; t.shares[sub] < 0 {
 					delete(t.shares, sub)
-					unused[id] = append(unused[id], sub)
+					unused = append(unused, twophase.Staged{Txn: sub.GetId(), Tablet: id})
 				}
 			}
 		}
 	}
-	for id, all := range unused {
-		for subs := range slices.Chunk(all, (len(all)+dropParallelism-1)/dropParallelism) {
-			t.manager.background.Go(func() {
-				for _, sub := range subs {
-					if !t.manager.commits.Abort(t.manager.cluster.Current(), sub.GetId(), id) {
-						return // the tablet drops the others when their heartbeat has stopped
-					}
-				}
-			})
-		}
+	if len(unused) > 0 {
+		t.manager.background.Go(func() { t.manager.commits.Abort(t.manager.cluster.Current(), unused) })
 	}
 }
 

@@ -1,0 +1,254 @@
+package tablewrite
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/internal/base/compat"
+	"skein/internal/base/parallel"
+	"skein/sqlstate"
+)
+
+// upload is a stream to one worker. It carries the rows of all parts that are placed there. While
+// compat.WorkerUploads is closed, it carries those of one part.
+type upload struct {
+	writer  *Writer
+	addr    string
+	several bool // see pb.WriteHeader.SeveralTablets
+	stream  *flightproto.Writer
+	parts   []*writePart
+
+	// The short runs of the batch that is being sent.
+	sel  []int32
+	runs []flightproto.Run
+}
+
+// uploads are open together.
+type uploads []*upload
+
+// close breaks the uploads off.
+func (all *uploads) close() {
+	for _, u := range *all {
+		if u.stream != nil {
+			u.stream.Abort()
+		}
+		for _, p := range u.parts {
+			p.upload = nil
+		}
+	}
+	*all = nil
+}
+
+// headerFunc completes the header of a new upload, which is for some parts so far.
+type headerFunc func(header *pb.WriteHeader, parts []*writePart)
+
+// sentOnce is the headerFunc of rows that are never sent again.
+func sentOnce(header *pb.WriteHeader, _ []*writePart) { header.SentOnce = header.GetSeveralTablets() }
+
+// header describes the write, without its tablets.
+func (w *Writer) header() *pb.WriteHeader {
+	header := &pb.WriteHeader{
+		TransactionId: w.txn, TableId: uint64(w.table.ID), MetadataVersion: w.metadataVersion(), TableVersion: w.table.Version,
+		OnConflict: w.OnConflict, Snapshot: w.Snapshot, Draft: w.draft,
+	}
+	if w.collected() { // A subtransaction deletes nothing, and waits for locked keys.
+		header.Snapshot = 0
+	}
+	return header
+}
+
+func (w *Writer) metadataVersion() uint64 { return max(w.table.Version, w.table.Layout) }
+
+// open adds each part to the upload of its worker, which it starts if there is none.
+func (all *uploads) open(ctx context.Context, w *Writer, parts []*writePart, complete headerFunc) error {
+	var added uploads
+	defer added.close() // Only those that have not started are left.
+	several := w.snap.Meta.Compatibility.Open(compat.WorkerUploads)
+	for _, p := range parts {
+		addr, err := w.place(ctx, p.tablet)
+		if err != nil {
+			return err
+		}
+		u := all.sharedTo(addr)
+		if u == nil {
+			u = added.sharedTo(addr)
+		}
+		if u == nil {
+			u = &upload{writer: w, addr: addr, several: several}
+			added = append(added, u)
+		}
+		p.upload, p.result, u.parts = u, nil, append(u.parts, p)
+		if u.stream != nil {
+			p.addr = addr
+		}
+	}
+	for len(added) > 0 {
+		if err := added[0].start(ctx, complete); err != nil {
+			return err
+		}
+		*all, added = append(*all, added[0]), added[1:]
+	}
+	return nil
+}
+
+// sharedTo returns the upload to a worker that takes further parts, or nil.
+func (all uploads) sharedTo(addr string) *upload {
+	if at := slices.IndexFunc(all, func(u *upload) bool { return u.several && u.addr == addr }); at >= 0 {
+		return all[at]
+	}
+	return nil
+}
+
+// place chooses the worker that gets the rows of a tablet.
+func (w *Writer) place(ctx context.Context, tablet catalog.TabletID) (string, error) {
+	if err := w.cluster.AwaitQuorum(ctx, w.table, tablet); err != nil {
+		return "", err
+	}
+	if _, known := w.snap.Leaders[tablet]; !known && !w.searched { // The leader has the locks.
+		w.snap, w.searched = w.cluster.RefreshLeaders(ctx), true
+	}
+	return w.cluster.Workers().Place(w.snap, tablet)
+}
+
+// start opens the stream.
+func (u *upload) start(ctx context.Context, complete headerFunc) error {
+	w := u.writer
+	conn, err := w.cluster.Workers().Conn(u.addr)
+	if err != nil {
+		return err
+	}
+	header := w.header()
+	header.SeveralTablets = u.several
+	complete(header, u.parts)
+	if u.several = header.GetSeveralTablets(); !u.several {
+		header.TabletId = uint64(u.parts[0].tablet)
+	}
+	if header.Authorization, err = w.sign(ctx); err != nil {
+		return err
+	}
+	schema := w.schema
+	if header.GetDeletes() {
+		schema = deletedSchema()
+	} else if w.patch != nil {
+		schema = w.patch.schema
+		for _, at := range w.patch.Changed {
+			header.ChangedColumns = append(header.ChangedColumns, uint32(at))
+		}
+	}
+	if header.GetAutoCommit() { // The permit follows all waits, so that the commit is within it.
+		permit, err := w.cluster.PermitWrite(ctx, w.bound)
+		if err != nil {
+			return err // An earlier attempt keeps its permit.
+		}
+		w.permit = permit
+	} else {
+		w.startHeartbeat(ctx)
+	}
+	if u.stream, err = conn.Write(ctx, header, schema); err != nil {
+		w.cluster.Workers().ReportError(u.addr, err)
+		return fmt.Errorf("opening a write to worker %s: %w", u.addr, err)
+	}
+	for _, p := range u.parts {
+		p.addr = u.addr
+	}
+	return nil
+}
+
+// sign returns the envelope that lets workers take the writer's rows.
+func (w *Writer) sign(ctx context.Context) ([]byte, error) {
+	return w.cluster.SignFor(ctx, w.txn, flightproto.Coverage{Tables: []catalog.TableID{w.table.ID}})
+}
+
+// send sends the rows of a batch to the parts that route has returned. The short runs for
+// one worker share a message.
+func (all uploads) send(parts []*writePart, b *columnar.Batch) error {
+	if len(parts) == 1 {
+		return parts[0].send(b)
+	}
+	for _, p := range parts {
+		if u := p.upload; u.several && len(p.sel) <= flightproto.ShortRun {
+			u.sel, u.runs = append(u.sel, p.sel...), append(u.runs, flightproto.Run{Tablet: p.tablet, Rows: len(p.sel)})
+		} else if err := p.send(&columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: p.sel}); err != nil {
+			return err
+		}
+	}
+	for _, u := range all {
+		if len(u.runs) == 0 {
+			continue
+		}
+		if err := u.send(&columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: u.sel}, u.runs...); err != nil {
+			return err
+		}
+		u.sel, u.runs = u.sel[:0], u.runs[:0]
+	}
+	return nil
+}
+
+// send sends all rows of a batch to the part's tablet.
+func (p *writePart) send(b *columnar.Batch) error {
+	return p.upload.send(b, flightproto.Run{Tablet: p.tablet, Rows: b.Rows()})
+}
+
+func (u *upload) send(b *columnar.Batch, runs ...flightproto.Run) (err error) {
+	w := u.writer
+	if u.several {
+		err = u.stream.SendRouted(flightproto.RoutedBatch{Batch: b, Runs: runs, MetadataVersion: w.metadataVersion()})
+	} else {
+		err = u.stream.Send(b)
+	}
+	if err != nil {
+		w.cluster.Workers().ReportError(u.addr, err)
+		return fmt.Errorf("sending rows of table %s to worker %s: %w", w.table.QualifiedName(), u.addr, err)
+	}
+	return nil
+}
+
+// finish ends the uploads, and waits until what they carried is staged.
+func (all uploads) finish(ctx context.Context) error {
+	return parallel.Each(len(all), len(all), func(i int) error { return all[i].finish(ctx) })
+}
+
+// finish ends the upload, and gives each of its parts its result.
+func (u *upload) finish(ctx context.Context) error {
+	w := u.writer
+	res, err := u.endStream(ctx)
+	if err != nil {
+		w.cluster.Workers().ReportError(u.addr, err)
+		return fmt.Errorf("writing to table %s on worker %s: %w", w.table.QualifiedName(), u.addr, err)
+	}
+	w.cluster.Observe(res.GetClock())
+	if !u.several {
+		u.parts[0].result = res
+		return nil
+	}
+	results := make(map[catalog.TabletID]*pb.WriteResult, len(u.parts))
+	for _, r := range res.GetTablets() {
+		results[catalog.TabletID(r.GetTabletId())] = r
+	}
+	for _, p := range u.parts {
+		if p.result = results[p.tablet]; p.result == nil {
+			return sqlstate.New(sqlstate.ProtocolViolation, "worker %s has sent no write result for tablet %d", u.addr, p.tablet)
+		}
+	}
+	return nil
+}
+
+// endStream waits for the answer to the stream. A write that commits by itself can be sent to another
+// replica, so it does not wait for a worker that hangs.
+func (u *upload) endStream(ctx context.Context) (*pb.WriteResult, error) {
+	w := u.writer
+	if tablet := w.snap.TabletsByID[u.parts[0].tablet]; !w.autoCommit || tablet == nil || len(tablet.Replicas) == 1 {
+		return u.stream.Finish()
+	}
+	stop := w.cluster.OnHang(u.addr, u.stream.Abort)
+	res, err := u.stream.Finish()
+	if hang := stop(); hang != nil && err != nil && ctx.Err() == nil {
+		return nil, hang
+	}
+	return res, err
+}
