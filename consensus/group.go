@@ -123,7 +123,11 @@ func (g *group) fail(what string, cause error) {
 	}
 	g.log.Error("replica stops: its state machine failed", "during", what, "error", cause)
 	g.notify()
-	g.host.background(func(context.Context) {
+	g.host.background(func(ctx context.Context) {
+		if g.rest.lock(ctx) == nil { // Otherwise the host is closing.
+			g.unpark(ctx) // It is not parked again, because it has failed.
+			g.rest.unlock()
+		}
 		if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {
 			g.log.Debug("stopping failed replica", "error", err)
 		}
@@ -175,6 +179,10 @@ const loneLogShare = 4
 // cut has the state machine synced and the log removed up to an index.
 func (g *group) cut(ctx context.Context, upTo uint64) {
 	const patience = time.Minute
+	if g.rest.resting.Load() || g.enter(ctx) != nil {
+		return
+	}
+	defer g.leave()
 	request, err := g.host.raft.RequestSnapshot(g.id, dragonboat.SnapshotOption{
 		OverrideCompactionOverhead: true,
 		CompactionIndex:            upTo,

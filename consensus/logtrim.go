@@ -103,7 +103,7 @@ func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64) l
 
 // logExceeds reports whether the entries up to an index take more than limit bytes.
 func (g *group) logExceeds(upTo, limit uint64) (bool, error) {
-	reader, err := g.host.raft.GetLogReader(g.id)
+	reader, err := g.logReader()
 	if err != nil {
 		return false, err
 	}

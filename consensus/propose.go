@@ -186,7 +186,12 @@ func (g *group) attempt(ctx context.Context, patience time.Duration, start start
 	}
 	leader, changed := g.leaderReplica(), g.changed.Next()
 	// Timeouts are counted in ticks; less than one is refused.
-	request, err := start(max(timeout, 2*g.host.cfg.RTT))
+	timeout = max(timeout, 2*g.host.cfg.RTT)
+	request, err := start(timeout)
+	if queues := g.host.queues.Load(); queues != nil && errors.Is(err, dragonboat.ErrSystemBusy) {
+		queues.FitRequest(g.id)
+		request, err = start(timeout)
+	}
 	if err != nil {
 		return sm.Result{}, err
 	}

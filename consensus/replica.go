@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -81,6 +82,7 @@ type replicaSet struct {
 
 	mu       sync.Mutex
 	started  map[catalog.TabletID]*replica
+	sorted   []*replica                  // started, by tablet; nil until all needs it
 	unopened map[catalog.TabletID]damage // replicas that are too damaged to open
 	logged   map[catalog.TabletID]uint64 // Raft ids of the replicas that have a log here
 	closed   bool
@@ -99,7 +101,7 @@ func (s *replicaSet) add(r *replica) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.closed {
-		s.started[r.tabletID] = r
+		s.started[r.tabletID], s.sorted = r, nil
 	}
 	return !s.closed
 }
@@ -109,6 +111,7 @@ func (s *replicaSet) remove(id catalog.TabletID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.started, id)
+	s.sorted = nil
 }
 
 // close makes further calls of add fail.
@@ -126,18 +129,26 @@ func (s *replicaSet) get(id catalog.TabletID) (*replica, bool) {
 	return r, ok
 }
 
-// all returns the started replicas in no particular order.
+// all returns the started replicas by tablet id.
 func (s *replicaSet) all() []*replica {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Collect(maps.Values(s.started))
+	return s.list()
+}
+
+// list needs s.mu. Several loops ask for it each second.
+func (s *replicaSet) list() []*replica {
+	if s.sorted == nil {
+		s.sorted = slices.SortedFunc(maps.Values(s.started), func(a, b *replica) int { return cmp.Compare(a.tabletID, b.tabletID) })
+	}
+	return slices.Clone(s.sorted)
 }
 
 // inventory returns the started and the unopened replicas as of one moment.
 func (s *replicaSet) inventory() ([]*replica, []damage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Collect(maps.Values(s.started)), slices.Collect(maps.Values(s.unopened))
+	return s.list(), slices.Collect(maps.Values(s.unopened))
 }
 
 // running returns an open replica in good health.

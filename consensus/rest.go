@@ -9,6 +9,8 @@ import (
 
 	"github.com/lni/dragonboat/v4"
 	sm "github.com/lni/dragonboat/v4/statemachine"
+
+	"skein/consensus/internal/nodehost"
 )
 
 // defaultRest is for how long nobody must have written to a tablet before it rests.
@@ -17,6 +19,9 @@ const defaultRest = time.Minute
 // retiredShare: a tablet of a retired table takes no writes, and rests after one part in so many of that time.
 const retiredShare = 60
 
+// parkShare: an idle replica is parked after one part in so many of that time.
+const parkShare = 30
+
 // rest lets the library stop the replica of a group that has no work, and start it
 // for the next request. The library looks at each replica that it runs several times
 // a second, used or not: thousands of idle tablets would take a core.
@@ -24,6 +29,9 @@ const retiredShare = 60
 // Only a tablet's sole replica rests. There is nobody who could write to its log,
 // miss it or lead in its place. Its state machine stays open meanwhile: reads, which
 // ask such a replica alone, go on, and it counts as the leader that it will be again.
+//
+// A stop and a start cost an election, so the replica is only parked at first. That saves
+// the processor time but not the memory, and is undone at no cost.
 //
 // The invariant: the library runs the replica while a request is inside, and no commit
 // of unknown fate is left in the log of one that rests.
@@ -34,6 +42,8 @@ type rest struct {
 	resting atomic.Bool   // written by who holds the door
 	ended   bool          // the replica was stopped for good
 	shift   *shift
+	// parked is not nil while the replica is parked. It is written by who holds the door.
+	parked atomic.Pointer[nodehost.Parked]
 }
 
 // shift is a state machine from one start by the library to the stop after it.
@@ -95,6 +105,7 @@ func (g *group) enter(ctx context.Context) error {
 			return fmt.Errorf("starting a replica that rested: %w", err)
 		}
 	}
+	g.unpark(ctx)
 	g.rest.inside++
 	return nil
 }
@@ -126,16 +137,42 @@ func (g *group) wake(ctx context.Context) error {
 	return nil
 }
 
-// mayRest lets the library stop the replica if no request was inside for a while.
-func (g *group) mayRest(ctx context.Context, idle time.Duration) error {
+// unpark has the library run the replica if it is parked. The caller holds the door.
+func (g *group) unpark(ctx context.Context) {
+	if parked := g.rest.parked.Load(); parked != nil {
+		g.host.parking.Unpark(ctx, parked)
+		g.rest.parked.Store(nil)
+	}
+}
+
+// logReader reads the log of a replica that runs or is parked.
+func (g *group) logReader() (dragonboat.ReadonlyLogReader, error) {
+	if parked := g.rest.parked.Load(); parked != nil {
+		return parked.Log, nil
+	}
+	return g.host.raft.GetLogReader(g.id)
+}
+
+// mayRest lets the library stop the replica if no request was inside for restAfter. After
+// parkAfter it parks the replica.
+func (g *group) mayRest(ctx context.Context, parkAfter, restAfter time.Duration) error {
 	if err := g.rest.lock(ctx); err != nil {
 		return err
 	}
 	defer g.rest.unlock()
 	r := &g.rest
-	if r.resting.Load() || r.ended || r.inside > 0 || time.Since(r.left) < idle || !g.lone.Load() || !g.leads() || g.err() != nil {
+	if r.resting.Load() || r.ended || r.inside > 0 || !g.lone.Load() || !g.leads() || g.err() != nil {
 		return nil
 	}
+	if idle := time.Since(r.left); idle < restAfter {
+		if idle < parkAfter || r.parked.Load() != nil {
+			return nil
+		}
+		parked, err := g.host.parking.Park(g.id)
+		r.parked.Store(parked)
+		return err
+	}
+	g.unpark(ctx)
 	r.shift.rests = true
 	if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {
 		r.shift.rests = false
@@ -153,6 +190,7 @@ func (g *group) end(ctx context.Context) error {
 	}
 	defer g.rest.unlock()
 	g.rest.ended = true
+	g.unpark(ctx)
 	if g.rest.resting.Load() {
 		select {
 		case <-g.rest.shift.over:
@@ -185,10 +223,18 @@ func (h *Host) restIdle(ctx context.Context) {
 	}
 }
 
-// idle lists the replicas that may rest by what is known without asking them.
+// idle lists the replicas that may be parked or rest by what is known without asking them.
 func (h *Host) idle() (list []*replica) {
+	now := time.Now()
 	for _, r := range h.replicas.all() {
-		if !r.rest.resting.Load() && r.lone.Load() && r.sole() && r.leads() && r.isOpen() && r.health() == nil && time.Since(time.Unix(0, r.proposed.Load())) > r.restAfter() {
+		if r.rest.resting.Load() || !r.lone.Load() {
+			continue
+		}
+		after := r.restAfter()
+		if r.rest.parked.Load() == nil {
+			after = min(after, h.cfg.RestAfter/parkShare)
+		}
+		if now.Sub(time.Unix(0, r.proposed.Load())) > after && r.sole() && r.leads() && r.isOpen() && r.health() == nil {
 			list = append(list, r)
 		}
 	}
@@ -203,6 +249,15 @@ func (r *replica) restAfter() time.Duration {
 	return r.host.cfg.RestAfter
 }
 
+// unparkAll lets the library close the parked replicas with the others. The host's context has ended.
+func (h *Host) unparkAll() {
+	for _, r := range h.replicas.all() {
+		r.rest.door <- struct{}{}
+		r.unpark(h.ctx)
+		r.rest.unlock()
+	}
+}
+
 // closeResting closes what the library does not run when it is closed.
 func (h *Host) closeResting() {
 	replicas := h.replicas.all()
@@ -215,7 +270,7 @@ func (h *Host) closeResting() {
 	}
 }
 
-// settleDown has a replica rest if it is idle. A read finds out first whether all that
+// settleDown parks an idle replica, or has it rest. A read finds out first whether all that
 // decides what readers see has been applied or is void; the rest does no harm later.
 func (r *replica) settleDown(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, minPatience)
@@ -223,5 +278,5 @@ func (r *replica) settleDown(ctx context.Context) error {
 	if err := r.reads.at(ctx, r.host.clock.Now()); err != nil {
 		return err
 	}
-	return r.mayRest(ctx, r.restAfter())
+	return r.mayRest(ctx, r.host.cfg.RestAfter/parkShare, r.restAfter())
 }

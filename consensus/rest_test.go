@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"cmp"
+	"errors"
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
@@ -141,4 +143,58 @@ func TestRestingTabletMoves(t *testing.T) {
 	}
 	c.moved(from, to)
 	c.insert(5000)
+}
+
+// TestParkedTabletWorks: a write, a burst of writes, a failure and the host's end all find it.
+func TestParkedTabletWorks(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Hour })
+	c.start(1)
+	c.ready()
+	table := c.create(1, consensustest.PlainTable("t", 1))
+	tablet := table.Tablets[0].ID
+	park := func() *replica {
+		t.Helper()
+		h := c.nodes[1].Host()
+		r, _ := h.replicas.get(tablet)
+		for ctx := consensustest.Context(t); r.rest.parked.Load() == nil; syncutil.Sleep(ctx, time.Millisecond) {
+			if err := cmp.Or(ctx.Err(), r.mayRest(ctx, 0, time.Hour)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, listed := h.applied(r.group); listed || !h.IsLeader(tablet) {
+			t.Fatal("the library runs a parked replica, or it is not led")
+		}
+		return r
+	}
+	c.commit(1, table, tablet, 0)
+	elections := c.nodes[1].Host().Elections()
+	park()
+	c.commit(1, table, tablet, 1)
+	if _, err := park().logExceeds(1, 0); err != nil {
+		t.Errorf("reading the log of a parked replica: %v", err)
+	}
+	const burst = 200 // more than the queue of proposals has room for at first
+	var writers errgroup.Group
+	for key := range int64(burst) {
+		writers.Go(func() error {
+			commit, err := insertOf(c.nodes[1], table, 2+key)
+			if err == nil {
+				_, err = c.nodes[1].Host().Propose(consensustest.Context(t), tablet, commit)
+			}
+			return err
+		})
+	}
+	if err := writers.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	if now := c.nodes[1].Host().Elections(); now != elections {
+		t.Errorf("%d elections have become %d", elections, now)
+	}
+	park()
+	c.stop(1)
+	c.start(1)
+	c.ready()
+	c.expectRows(tablet, 2+burst)
+	park().fail("a test", errors.New("broken")) // returns once the library has stopped it
 }

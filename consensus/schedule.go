@@ -1,10 +1,8 @@
 package consensus
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"skein/catalog"
 	"skein/consensus/internal/meta"
@@ -25,11 +23,11 @@ func (n *Node) schedule(ctx context.Context) {
 type schedulerHost struct{ *Host }
 
 func (h schedulerHost) Replicas() []scheduler.Replica {
-	var list []scheduler.Replica
-	for _, r := range h.replicas.all() {
-		list = append(list, r.describe())
+	replicas := h.replicas.all()
+	list := make([]scheduler.Replica, len(replicas))
+	for i, r := range replicas {
+		list[i] = r.describe()
 	}
-	slices.SortFunc(list, func(a, b scheduler.Replica) int { return cmp.Compare(a.Tablet, b.Tablet) })
 	return list
 }
 

@@ -46,7 +46,9 @@ func (h *Host) Tablets() []TabletStatus {
 	for _, d := range unopened {
 		list = append(list, TabletStatus{Tablet: d.tablet, Table: d.table, Replica: d.replica, Failure: d.cause.Error()})
 	}
-	slices.SortFunc(list, func(a, b TabletStatus) int { return cmp.Compare(a.Tablet, b.Tablet) })
+	if len(unopened) > 0 {
+		slices.SortFunc(list, func(a, b TabletStatus) int { return cmp.Compare(a.Tablet, b.Tablet) })
+	}
 	return list
 }
 

@@ -2,9 +2,9 @@
 // into errors.
 //
 // It is also the only package that uses unexported fields of the library. The revision in
-// go.mod has no option for a node registry, does not export its log store, and leaves a part of a
-// replica's start to timers. If another revision lacks such a field, every call here fails with
-// an error that names it.
+// go.mod has no option for a node registry, does not export its log store, leaves a part of a
+// replica's start to timers, and spends memory and time on idle replicas.
+// If another revision lacks such a field, every call here fails with an error that names it.
 package nodehost
 
 import (

@@ -35,6 +35,9 @@ type worker struct {
 
 	mu     *sync.Mutex
 	marked *map[uint64]struct{}
+
+	listing chan struct{} // held by the caller who uses listed
+	listed  uint64        // a change of the list of groups that it knows; see Parking
 }
 
 // NewStarter returns the Starter of an open host.
@@ -43,19 +46,21 @@ func NewStarter(host *dragonboat.NodeHost, deployment uint64) (*Starter, error) 
 	return s, catch(func() error {
 		s.dirs = field(host, "env").Interface().(snapshotDirs)
 		s.replicas = field(host, "mu", "shards").Addr().Interface().(*sync.Map)
-		s.step, s.apply = workers(host, "step"), workers(host, "apply")
+		engine := field(host, "engine").Interface()
+		s.step, s.apply = workers(engine, "stepCCIReady", "stepWorkReady"), workers(engine, "applyCCIReady", "applyWorkReady")
 		return nil
 	})
 }
 
-func workers(host *dragonboat.NodeHost, kind string) []worker {
-	reload := field(host, "engine", kind+"CCIReady", "channels").Interface().([]chan struct{})
-	work := field(host, "engine", kind+"WorkReady", "channels").Interface().([]chan struct{})
+// workers returns the goroutines that wait for the signals in two fields of their owner.
+func workers(owner any, reloads, works string) []worker {
+	reload := field(owner, reloads, "channels").Interface().([]chan struct{})
+	work := field(owner, works, "channels").Interface().([]chan struct{})
 	list := make([]worker, len(work))
 	for i := range list {
-		marks := field(host, "engine", kind+"WorkReady", "maps").Index(i).Interface()
+		marks := field(owner, works, "maps").Index(i).Interface()
 		list[i] = worker{
-			reload: reload[i], work: work[i],
+			reload: reload[i], work: work[i], listing: make(chan struct{}, 1),
 			mu:     field(marks, "mu").Addr().Interface().(*sync.Mutex),
 			marked: field(marks, "ready").Addr().Interface().(*map[uint64]struct{}),
 		}
@@ -112,7 +117,7 @@ func (s *Starter) Prime(ctx context.Context, group uint64) error {
 	}); err != nil {
 		return err
 	}
-	step, apply := &s.step[group%uint64(len(s.step))], &s.apply[group%uint64(len(s.apply))]
+	step, apply := s.workersOf(group)
 	apply.serve(ctx, group) // has the state machine opened
 	select {
 	case <-opened:
@@ -126,22 +131,31 @@ func (s *Starter) Prime(ctx context.Context, group uint64) error {
 	return nil
 }
 
+func (s *Starter) workersOf(group uint64) (step, apply *worker) {
+	return &s.step[group%uint64(len(s.step))], &s.apply[group%uint64(len(s.apply))]
+}
+
 // serve returns when the worker has served a group once, or when ctx ends.
 func (w *worker) serve(ctx context.Context, group uint64) {
-	signal := func(to chan<- struct{}) {
-		select {
-		case to <- struct{}{}:
-		case <-ctx.Done():
-		}
-	}
-	signal(w.reload) // It has taken the signal of the replica's start.
+	signal(ctx, w.reload) // It has taken the signal of the replica's start.
 	// It takes a mark before the second signal returns. Without a mark it would serve all groups.
-	for range 2 {
-		w.mu.Lock()
-		(*w.marked)[group] = struct{}{}
-		w.mu.Unlock()
-		signal(w.work)
+	w.mark(ctx, group)
+	w.mark(ctx, group)
+	signal(ctx, w.reload)
+	signal(ctx, w.reload) // It has come back for another signal.
+}
+
+// mark asks the worker to serve a group.
+func (w *worker) mark(ctx context.Context, group uint64) {
+	w.mu.Lock()
+	(*w.marked)[group] = struct{}{}
+	w.mu.Unlock()
+	signal(ctx, w.work)
+}
+
+func signal(ctx context.Context, to chan<- struct{}) {
+	select {
+	case to <- struct{}{}:
+	case <-ctx.Done():
 	}
-	signal(w.reload)
-	signal(w.reload) // It has come back for another signal.
 }

@@ -174,11 +174,10 @@ func (r *reshaper) end(id uint64, err error) {
 // effect.
 func (r *reshaper) openForgotten(ctx context.Context, snapshot *meta.MetaSnapshot) {
 	for _, status := range r.Host.Replicas() {
-		tablet, ok := r.Host.Tablet(status.Tablet)
-		if !ok || !r.leads(status.Tablet) {
+		if !status.Healthy || !status.Leader {
 			continue
 		}
-		seal := tablet.Seal()
+		seal := status.Data.Seal()
 		if !seal.Sealed || !meta.JobEnded(snapshot, seal.Job) || snapshot.Replaced(status.Tablet) {
 			continue
 		}

@@ -1,0 +1,160 @@
+package nodehost
+
+import (
+	"fmt"
+	"reflect"
+	"sync"
+	"unsafe"
+
+	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/raftpb"
+)
+
+// The library allocates a replica's buffers at their greatest size, which takes more than 1 MiB.
+// It reads these sizes from variables whenever a replica starts.
+
+//go:linkname receiveQueueLen github.com/lni/dragonboat/v4.receiveQueueLen
+var receiveQueueLen uint64
+
+//go:linkname proposalQueueLen github.com/lni/dragonboat/v4.incomingProposalsMaxLen
+var proposalQueueLen uint64
+
+//go:linkname readQueueLen github.com/lni/dragonboat/v4.incomingReadIndexMaxLen
+var readQueueLen uint64
+
+//go:linkname proposalShards github.com/lni/dragonboat/v4.pendingProposalShards
+var proposalShards uint64
+
+//go:linkname entrySliceSize github.com/lni/dragonboat/v4/internal/raft.entrySliceSize
+var entrySliceSize uint64
+
+//go:linkname entrySliceFree github.com/lni/dragonboat/v4/internal/raft.minEntrySliceSize
+var entrySliceFree uint64
+
+// The library's sizes, up to which Queues grows the queues.
+var mostMessages, mostProposals, mostReads = receiveQueueLen, proposalQueueLen, readQueueLen
+
+// sizesFound is false if a variable is missing in this revision, which leaves it 0 here.
+var sizesFound = min(receiveQueueLen, proposalQueueLen, readQueueLen, proposalShards, entrySliceSize, entrySliceFree) > 0
+
+func init() {
+	receiveQueueLen, proposalQueueLen, readQueueLen = 16, 32, 64
+	proposalShards = 1 // Each has a random source of 5 KiB, and is visited at every tick.
+	entrySliceSize, entrySliceFree = 64, 16
+}
+
+// Queues grows the queues of a host's replicas on demand. It is safe for concurrent use.
+type Queues struct {
+	replicas                   *sync.Map // the library's, by group
+	messages, proposals, reads queueLayout
+}
+
+// queueLayout locates one queue of a replica. Producers fill one of its two slices, left and
+// right, up to idx. The consumer takes that slice, and producers go on with the other.
+type queueLayout struct {
+	at            int     // field of the replica that points to it
+	mu, size, idx uintptr // offsets
+	most          uint64
+}
+
+// queue is a locked queue.
+type queue struct {
+	value     reflect.Value
+	mu        *sync.Mutex
+	size, idx *uint64
+}
+
+// NewQueues returns the Queues of an open host.
+func NewQueues(host *dragonboat.NodeHost) (*Queues, error) {
+	q := &Queues{}
+	return q, catch(func() error {
+		if !sizesFound {
+			panic("the variables for the sizes of queues are missing in this revision")
+		}
+		q.replicas = field(host, "mu", "shards").Addr().Interface().(*sync.Map)
+		replica := field(host, "engine", "wp", "nodes").Type().Elem().Elem()
+		q.messages = layoutOf(replica, "mq", mostMessages)
+		q.proposals = layoutOf(replica, "incomingProposals", mostProposals)
+		q.reads = layoutOf(replica, "incomingReadIndexes", mostReads)
+		return nil
+	})
+}
+
+func layoutOf(replica reflect.Type, name string, most uint64) queueLayout {
+	find := func(in reflect.Type, name string, fits func(reflect.Type) bool) reflect.StructField {
+		f, ok := in.FieldByName(name)
+		if !ok || !fits(f.Type) {
+			panic(fmt.Sprintf("%s has no fitting field %s in this revision", in, name))
+		}
+		return f
+	}
+	is := func(kind reflect.Kind) func(reflect.Type) bool {
+		return func(t reflect.Type) bool { return t.Kind() == kind }
+	}
+	pointer := find(replica, name, is(reflect.Pointer))
+	of := pointer.Type.Elem()
+	find(of, "left", is(reflect.Slice))
+	find(of, "right", is(reflect.Slice))
+	find(of, "leftInWrite", is(reflect.Bool))
+	return queueLayout{
+		at: pointer.Index[0], most: most, mu: find(of, "mu", func(t reflect.Type) bool { return t == reflect.TypeFor[sync.Mutex]() }).Offset,
+		size: find(of, "size", is(reflect.Uint64)).Offset, idx: find(of, "idx", is(reflect.Uint64)).Offset,
+	}
+}
+
+func (l *queueLayout) lock(replica any) queue {
+	value := reflect.ValueOf(replica).Elem().Field(l.at)
+	p := value.UnsafePointer()
+	q := queue{value, (*sync.Mutex)(unsafe.Add(p, l.mu)), (*uint64)(unsafe.Add(p, l.size)), (*uint64)(unsafe.Add(p, l.idx))}
+	q.mu.Lock()
+	return q
+}
+
+// fit makes a queue twice as large as it needs to be for n more elements. That leaves room for
+// other producers. The slice that the consumer holds stays as it is.
+func (l *queueLayout) fit(replica any, n uint64) {
+	q := l.lock(replica)
+	defer q.mu.Unlock()
+	size := *q.size
+	for size < 2*(*q.idx+n) && size < l.most {
+		size = min(2*size, l.most)
+	}
+	if size == *q.size {
+		return
+	}
+	open := reflect.NewAt(q.value.Type().Elem(), q.value.UnsafePointer()).Interface()
+	for _, name := range []string{"left", "right"} {
+		side := field(open, name)
+		grown := reflect.MakeSlice(side.Type(), int(size), int(size))
+		if field(open, "leftInWrite").Bool() == (name == "left") {
+			reflect.Copy(grown, side.Slice(0, int(*q.idx)))
+		}
+		side.Set(grown)
+	}
+	*q.size = size
+}
+
+// FitMessages makes room for messages that the library is about to receive. The library
+// drops those that do not fit. The receiver may be nil.
+func (q *Queues) FitMessages(messages []raftpb.Message) {
+	if q == nil {
+		return
+	}
+	counts := make(map[uint64]uint64, len(messages))
+	for i := range messages {
+		counts[messages[i].ShardID]++
+	}
+	for group, n := range counts {
+		if replica, ok := q.replicas.Load(group); ok {
+			q.messages.fit(replica, n)
+		}
+	}
+}
+
+// FitRequest makes room for another proposal and another read, after the library has refused one as busy.
+func (q *Queues) FitRequest(group uint64) {
+	if replica, ok := q.replicas.Load(group); ok {
+		q.proposals.fit(replica, 1)
+		q.reads.fit(replica, 1)
+	}
+}
