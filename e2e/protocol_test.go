@@ -380,7 +380,7 @@ func protocolCorpus(t *testing.T) []protocolCase {
 		"SetSessionOptions":       packed(&pb.SetSessionOptionsRequest{}),
 		"skein.cancel_query":      []byte(`{"query_id": "x"}`), "skein.cluster_status": nil,
 		"skein.status": nil, "skein.start": {1, 8, 1}, "skein.cancel": {1, 8, 1}, "skein.refill": {1, 8, 1}, "skein.keys": {1, 8, 1}, "skein.renew": {1, 8, 1}, "skein.report": {1, 8, 1},
-		"skein.transact": {1, 8, 1}, "skein.meta": {1, 8, 1},
+		"skein.status_changes": []byte("{}"), "skein.transact": {1, 8, 1}, "skein.meta": {1, 8, 1},
 	} {
 		add("DoAction", &flight.Action{Type: kind, Body: body})
 	}

@@ -59,6 +59,9 @@ type TabletStatus struct {
 	HistoryBytes uint64 `json:"history_bytes,omitempty"`
 	// IndexBytes has the size of the stored pages of each secondary index, by its name.
 	IndexBytes map[string]int64 `json:"index_bytes,omitempty"`
+	// FirstRow is the lowest row id of the segments with live rows, and EndRow the id after the highest.
+	FirstRow uint64 `json:"first_row,omitempty"`
+	EndRow   uint64 `json:"end_row,omitempty"`
 	// Oldest is the least timestamp at which the replica can be read. It is 0 if no history is gone.
 	Oldest uint64 `json:"oldest,omitempty"`
 	// Failure is why the replica serves nothing, "" if it works. Its sizes are then unknown.

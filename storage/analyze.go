@@ -13,7 +13,7 @@ import (
 )
 
 // Analyze rebuilds the statistics from the live rows. The statistics that writes maintain
-// still count deleted rows and ignore small segments. The result is kept in memory.
+// still count deleted rows and may ignore small segments. The result is kept in memory.
 func (t *Tablet) Analyze(ctx context.Context) error {
 	t.compactMu.Lock() // keeps the segments of the view readable
 	defer t.compactMu.Unlock()
@@ -47,6 +47,7 @@ func (t *Tablet) Analyze(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.instance, k.seen, k.rows, k.columns, k.summary, k.live = v.instance, fresh.seen, fresh.rows, fresh.columns, nil, live
+	k.analyses.Add(1)
 	return nil
 }
 

@@ -3,8 +3,10 @@ package storage
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"skein/catalog"
 	"skein/storage/internal/chunks"
@@ -20,6 +22,54 @@ type Stats struct {
 	Bytes    uint64 // encoded
 	Segments int
 	Columns  []ColumnStats
+	// Sketches has, by column id, the sketches that Distinct comes from. They must not be modified.
+	Sketches map[int]*Sketch
+}
+
+// Sketch estimates a number of distinct values. The sketches of a column in several tablets can be merged.
+type Sketch = segment.Sketch
+
+// Revision identifies the state that a tablet's sizes and statistics come from. Log entries that
+// change no row, such as read leases, leave it equal.
+type Revision struct {
+	table    *catalog.Table
+	manifest **manifest.Entry
+	history  **manifest.HistorySegment
+
+	segments, historySegments           int
+	instance, horizon, lastTS, analyses uint64
+}
+
+// Revision returns the current revision, which is not the zero value.
+func (t *Tablet) Revision() Revision {
+	v := t.view.Load()
+	r := Revision{
+		table: t.Table(), segments: len(v.manifest), historySegments: len(v.history.segments),
+		instance: v.instance, horizon: v.horizon, lastTS: v.lastTS, analyses: t.sketches.analyses.Load(),
+	}
+	// Neither list is changed in place, so its address and length identify its content.
+	if r.segments > 0 {
+		r.manifest = &v.manifest[0]
+	}
+	if r.historySegments > 0 {
+		r.history = &v.history.segments[0]
+	}
+	return r
+}
+
+// RowIDs returns the lowest row id of the segments with live rows, and the id after the highest.
+// Both are 0 if there is no such segment.
+func (t *Tablet) RowIDs() (first, end uint64) {
+	for _, seg := range t.view.Load().manifest {
+		if seg.LiveRows() == 0 {
+			continue
+		}
+		if end == 0 {
+			first = seg.FirstRow
+		}
+		end = max(end, seg.LastRow()+1)
+	}
+	return first, end
 }
 
 // ColumnStats describes one column. Min and Max bound its values in the forms
@@ -45,6 +95,7 @@ func (s *Snapshot) Stats() Stats {
 	table := s.tablet.Table()
 	out := Stats{Rows: s.Rows(), Segments: len(s.segments()), Columns: make([]ColumnStats, len(table.Columns))}
 	sketched := s.sketched()
+	out.Sketches = make(map[int]*Sketch, len(sketched))
 	analyzed := s.tablet.sketches.analyzed()
 	for c := range table.Columns {
 		col := &out.Columns[c]
@@ -76,6 +127,9 @@ func (s *Snapshot) Stats() Stats {
 			col.MinKey, col.MaxKey = encodedBound(table.Columns[c], col.Min), encodedBound(table.Columns[c], col.Max)
 		}
 		col.Distinct = min(sketched[id].distinct, out.Rows)
+		if sketch := sketched[id].sketch; sketch != nil && out.Rows > 0 {
+			out.Sketches[id] = sketch
+		}
 		col.Frequent = sketched[id].frequentOf(out.Rows)
 		out.Bytes += col.Bytes
 	}
@@ -104,12 +158,13 @@ type sketches struct {
 	columns  map[int]*columnSketch  // by column id
 	summary  map[int]sketchedColumn // of columns; not changed but replaced, nil until asked for
 	// live describes the live rows of the segments that Analyze has read.
-	live map[uint64]*segment.Meta
+	live     map[uint64]*segment.Meta
+	analyses atomic.Uint64 // counts the calls of Analyze
 }
 
 // columnSketch describes the values of a column in the segments seen.
 type columnSketch struct {
-	segment.Sketch
+	sketch   *Sketch                 // replaced, never changed, so that Stats can share it
 	frequent []segment.FrequentValue // the most frequent first
 }
 
@@ -120,8 +175,17 @@ const leastFrequent = 0.01
 // It leaves room for those that are frequent in later ones.
 const rememberedFrequent = 4 * segment.MaxMostCommon
 
+// Small segments have no sketches. Their rows are read if they are more than one part in
+// smallShare of the tablet's, as in a table with few rows per tablet. Compaction soon merges
+// them, so one call reads at most smallReads.
+const (
+	smallShare = 8
+	smallReads = 4
+)
+
 // sketchedColumn is what sketches say of a column.
 type sketchedColumn struct {
+	sketch   *Sketch
 	distinct uint64
 	frequent []segment.FrequentValue // among rows
 	rows     uint64
@@ -136,12 +200,22 @@ func (s *Snapshot) sketched() map[int]sketchedColumn {
 		k.instance, k.rows, k.summary, k.live = s.view.instance, 0, nil, nil
 		k.seen, k.columns = make(map[uint64]bool), make(map[int]*columnSketch)
 	}
-	r := s.tablet.store.reader(s.tablet.Table(), s.view)
+	table := s.tablet.Table()
+	r, reads := s.tablet.store.reader(table, s.view), smallBudget(s.segments())
 	for _, seg := range s.segments() {
-		if k.seen[seg.ID] || seg.Meta.Rows < segment.MinSketchRows {
+		var err error
+		switch {
+		case k.seen[seg.ID]:
 			continue
+		case seg.Meta.Rows >= segment.MinSketchRows:
+			err = k.add(r, seg)
+		case reads == 0 || seg.LiveRows() == 0:
+			continue
+		default:
+			reads--
+			_, err = k.addRows(r, table, newMerge([]*manifest.Entry{seg}, math.MaxUint64, math.MaxUint64))
 		}
-		if err := k.add(r, seg); err != nil {
+		if err != nil {
 			// The planner does without; a scan will report damaged data.
 			s.tablet.store.log.Warn("reading the sketches of a segment failed", "tablet", uint64(s.tablet.id), "segment", seg.ID, "error", err)
 		}
@@ -152,19 +226,33 @@ func (s *Snapshot) sketched() map[int]sketchedColumn {
 		k.summary = make(map[int]sketchedColumn, len(k.columns))
 		for id, c := range k.columns {
 			most := c.frequent[:min(len(c.frequent), segment.MaxMostCommon)]
-			k.summary[id] = sketchedColumn{distinct: c.Estimate(), frequent: slices.Clone(most), rows: k.rows}
+			k.summary[id] = sketchedColumn{sketch: c.sketch, distinct: c.sketch.Estimate(), frequent: slices.Clone(most), rows: k.rows}
 		}
 	}
 	return k.summary
 }
 
-// stale reports whether more has been replaced than is left.
-func (k *sketches) stale(segments []*manifest.Entry) bool {
-	rows := uint64(0)
+// smallBudget returns how many small segments are worth reading.
+func smallBudget(segments []*manifest.Entry) int {
+	small, all := 0, 0
 	for _, seg := range segments {
-		rows += uint64(seg.Meta.Rows)
+		if all += seg.Meta.Rows; seg.Meta.Rows < segment.MinSketchRows {
+			small += seg.Meta.Rows
+		}
 	}
-	return k.rows > 2*rows || len(k.seen) > 2*len(segments)+64
+	if small*smallShare <= all {
+		return 0
+	}
+	return smallReads
+}
+
+// stale reports whether more has been replaced than is left, or all that was seen.
+func (k *sketches) stale(segments []*manifest.Entry) bool {
+	rows, replaced := uint64(0), len(k.seen) > 0
+	for _, seg := range segments {
+		rows, replaced = rows+uint64(seg.Meta.Rows), replaced && !k.seen[seg.ID]
+	}
+	return replaced || k.rows > 2*rows || len(k.seen) > 2*len(segments)+64
 }
 
 // add reads the sketches of a segment, of which old ones have none.
@@ -183,16 +271,21 @@ func (k *sketches) add(r *chunks.Reader, seg *manifest.Entry) error {
 	return nil
 }
 
-// merge adds the sketch of a column, which may be nil.
+// merge adds the sketch of a column, which may be nil, and takes it over.
 func (k *sketches) merge(id int, s *segment.Sketch, frequent []segment.FrequentValue) {
 	if s == nil {
 		return
 	}
-	if k.columns[id] == nil {
-		k.columns[id] = &columnSketch{}
+	c := k.columns[id]
+	if c == nil {
+		c = &columnSketch{sketch: s}
+		k.columns[id] = c
 	}
-	k.columns[id].Merge(s)
-	k.columns[id].frequent = segment.MergeMostCommon(k.columns[id].frequent, frequent, rememberedFrequent)
+	if !c.sketch.Covers(s) {
+		s.Merge(c.sketch)
+		c.sketch = s
+	}
+	c.frequent = segment.MergeMostCommon(c.frequent, frequent, rememberedFrequent)
 }
 
 // frequentOf scales the frequent values to the rows there are. Those of segments

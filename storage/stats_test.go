@@ -103,3 +103,44 @@ func TestRememberedValuesAreBounded(t *testing.T) {
 		t.Errorf("%s has %d rows", sum[0].Key, sum[0].Rows)
 	}
 }
+
+// A tablet with a few rows has no stored sketches. Its values count all the same, and only rows change its revision.
+func TestStatisticsOfASmallTablet(t *testing.T) {
+	tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{}), vectortest.IntsTable())
+	add := func(txn string, ts uint64, firstKey int64) Stats {
+		insert(t, tab, txn, ts, vectortest.BatchOf(vectortest.Ints(vectortest.Sequence(firstKey, 4)...), vectortest.Ints(7, 7, 8, firstKey)))
+		return mustSnapshot(t, tab, ts).Stats()
+	}
+	before, revision := add("a", 1, 100), tab.Revision()
+	apply(t, tab, Hold{})
+	if tab.Revision() != revision {
+		t.Error("a read lease has changed the revision")
+	}
+	after := add("b", 2, 200)
+	id := tab.Table().ColumnID(1)
+	if got := []uint64{before.Columns[1].Distinct, before.Sketches[id].Estimate(), after.Columns[1].Distinct, after.Sketches[id].Estimate()}; !slices.Equal(got, []uint64{3, 3, 4, 4}) {
+		t.Errorf("distinct counts and estimates of the sketches, before and after a write: %v", got)
+	}
+	first, end := tab.RowIDs()
+	if end-first != 8 {
+		t.Errorf("8 rows have the ids from %d to %d", first, end)
+	}
+	for what, change := range map[string]func(){
+		"a delete": func() {
+			mustOutcome(t, tab, Committed, Commit{Txn: "gone", Timestamp: 3, InlineDelete: []uint64{first, first + 1, first + 2, first + 3}})
+		},
+		"Analyze": func() {
+			if err := tab.Analyze(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		},
+	} {
+		revision = tab.Revision()
+		if change(); tab.Revision() == revision {
+			t.Errorf("%s has kept the revision", what)
+		}
+	}
+	if low, high := tab.RowIDs(); low != first+4 || high != end {
+		t.Errorf("after the delete the ids are from %d to %d", low, high)
+	}
+}

@@ -2,8 +2,6 @@ package worker
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/protobuf/proto"
@@ -39,6 +37,7 @@ func (s *Server) actionTypes() []actionType {
 		{flightproto.ActionKeep, "Renew open transactions and release the locks of ended ones", framed(s.auth, s.writes.keep)},
 		{flightproto.ActionMeta, "Run a command or read of the meta group", s.metaAction},
 		{flightproto.ActionStatus, "Tell the state of the worker and its tablets, as JSON", s.statusAction},
+		{flightproto.ActionStatusChanges, "Tell what has changed of that state, as JSON in pieces", s.statusChangesAction},
 		{flightproto.ActionMaintain, "Compact or analyze the replica of a tablet", s.maintainAction},
 	}
 	if compat.Rehearsal.Known() {
@@ -79,7 +78,7 @@ func (s *Server) ListActions(_ *flight.Empty, stream flight.FlightService_ListAc
 	return nil
 }
 
-// DoAction runs one action; each answers with one result, but for skein.meta.
+// DoAction runs one action; each answers with one result, but for skein.meta and skein.status_changes.
 func (s *Server) DoAction(action *flight.Action, stream flight.FlightService_DoActionServer) error {
 	leave, err := s.enter()
 	if err != nil {
@@ -159,19 +158,4 @@ func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaRes
 		return nil, err
 	}
 	return &pb.MetaResponse{Body: body, Clock: s.cfg.Node.Clock().Now(), WallMicros: s.cfg.Node.Clock().Wall().UnixMicro()}, nil
-}
-
-func (s *Server) statusAction(ctx context.Context, body []byte) ([][]byte, error) {
-	if err := s.auth.authorize(ctx, flightproto.SubjectStatus, body); err != nil {
-		return nil, err
-	}
-	status, err := s.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	out, err := json.Marshal(status)
-	if err != nil {
-		return nil, fmt.Errorf("encoding the worker's status: %w", err)
-	}
-	return [][]byte{out}, nil
 }

@@ -18,6 +18,7 @@ import (
 	"skein/internal/base/cpusched"
 	"skein/internal/files/store"
 	"skein/sqlstate"
+	"skein/worker/internal/statuslog"
 )
 
 // Config is what a Server needs. Zero limits stand for the defaults named.
@@ -120,6 +121,7 @@ type Server struct {
 	callers   *callerCheck
 	fragments *fragmentService
 	writes    *writeService
+	status    *statuslog.Log
 	actions   []actionType
 	pool      *flightproto.Pool
 
@@ -144,6 +146,7 @@ func New(cfg Config) (*Server, error) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	s := &Server{
 		cfg:     cfg,
+		status:  statuslog.New(),
 		auth:    &authorizer{authority: cfg.Authority, node: cfg.Node, now: cfg.Now},
 		pool:    flightproto.NewPool(cfg.DialOptions...),
 		ctx:     ctx,

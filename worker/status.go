@@ -2,78 +2,132 @@ package worker
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/sqlstate"
+	"skein/storage"
+	"skein/worker/internal/statuslog"
 )
 
-// Status describes the worker and its replicas as of now.
+// Status describes the worker and its replicas as of now. The caller must not modify the statistics.
 func (s *Server) Status(ctx context.Context) (*flightproto.WorkerStatus, error) {
-	metadata := s.cfg.Node.Metadata()
+	changes, err := s.statusSince(ctx, flightproto.StatusVersion{}, false)
+	if err != nil {
+		return nil, err
+	}
+	return &changes.Worker, nil
+}
+
+// statusAction answers skein.status.
+func (s *Server) statusAction(ctx context.Context, body []byte) ([][]byte, error) {
+	if err := s.auth.authorize(ctx, flightproto.SubjectStatus, body); err != nil {
+		return nil, err
+	}
+	status, err := s.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out, err := json.Marshal(status)
+	if err != nil {
+		return nil, fmt.Errorf("encoding the worker's status: %w", err)
+	}
+	return [][]byte{out}, nil
+}
+
+// statusChangesAction answers skein.status_changes.
+func (s *Server) statusChangesAction(ctx context.Context, body []byte) ([][]byte, error) {
+	var request flightproto.StatusRequest
+	if json.Unmarshal(body, &request) != nil {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the body of %s is not a status request", flightproto.ActionStatusChanges)
+	}
+	if err := s.auth.authorize(ctx, flightproto.SubjectStatus, request.Authorization); err != nil {
+		return nil, err
+	}
+	changes, err := s.statusSince(ctx, request.Since, true)
+	if err != nil {
+		return nil, err
+	}
+	return changes.Pieces()
+}
+
+func (s *Server) statusSince(ctx context.Context, since flightproto.StatusVersion, sketches bool) (*flightproto.StatusChanges, error) {
+	node := s.cfg.Node
+	metadata := node.Metadata()
+	changes, err := s.status.Changes(ctx, statuslog.Source{
+		Metadata: metadata, Replicas: node.Tablets, Describe: func(r *statuslog.Replica) bool { return describe(node, r) },
+	}, since, sketches)
+	if err != nil {
+		return nil, err
+	}
 	queries, fragments := s.fragments.registry.size()
-	status := &flightproto.WorkerStatus{
-		Node:            s.cfg.Node.ID(),
+	meta, status := node.MetaStatus(), &changes.Worker
+	*status = flightproto.WorkerStatus{
+		Node:            node.ID(),
 		Version:         flightproto.Version,
-		Clock:           s.cfg.Node.Clock().Now(),
+		Clock:           node.Clock().Now(),
 		MetadataVersion: metadata.Version,
 		Fragments:       fragments,
 		Queries:         queries,
 		Writes:          s.writes.openStreams(),
 		MemoryBytes:     s.fragments.budget.Used(),
-		Tablets:         []flightproto.TabletStatus{},
+		Tablets:         status.Tablets,
 		Build:           s.cfg.Version,
+		MetaLeader:      meta.Leader,
+		MetaApplied:     meta.Applied,
 		Seen:            make(map[catalog.NodeID]int64, len(metadata.Seen)),
 	}
-	meta := s.cfg.Node.MetaStatus()
-	status.MetaLeader, status.MetaApplied = meta.Leader, meta.Applied
-	if node, ok := s.cfg.Node.(realNode); ok {
+	if node, ok := node.(realNode); ok {
 		space := node.node.Host().Space()
 		status.FreeBytes, status.VolumeBytes, status.LowDisk = space.Free, space.Total, space.Low
 	}
 	for id, beat := range metadata.Seen {
 		status.Seen[id] = beat.UnixMS
 	}
-	for _, replica := range s.cfg.Node.Tablets() {
-		if err := ctx.Err(); err != nil {
-			return nil, context.Cause(ctx)
-		}
-		entry := flightproto.TabletStatus{
-			Tablet: replica.Tablet, Table: replica.Table, Leader: replica.Leader, Applied: replica.Applied, Failure: replica.Failure,
-		}
-		if table, ok := metadata.Table(replica.Table); ok {
-			entry.Name = table.QualifiedName()
-		}
-		if tablet, ok := s.cfg.Node.Tablet(replica.Tablet); ok {
-			describe(&entry, tablet, status.Clock)
-		}
-		if _, retired := metadata.RetiredByID(replica.Table); retired {
-			entry.Columns = nil // They are most of a status, which gateways ask for after each new table.
-		}
-		status.Tablets = append(status.Tablets, entry)
-	}
-	return status, nil
+	return changes, nil
 }
 
-// describe adds what a replica holds. While transactions are in doubt the
-// statistics of columns are left out.
-func describe(entry *flightproto.TabletStatus, tablet Tablet, now uint64) {
-	entry.Rows = tablet.Rows()
-	if stored, ok := tablet.(realTablet); ok {
-		entry.HistoryBytes, entry.Oldest = stored.HistoryBytes(), stored.OldestTimestamp()
-		entry.Bytes, entry.IndexBytes = stored.LiveBytes(), stored.IndexBytes()
+// describe updates what a replica holds, and returns false if that is as before. While
+// transactions are in doubt, the columns keep their last statistics.
+func describe(node Node, r *statuslog.Replica) bool {
+	tablet, ok := node.Tablet(r.Tablet)
+	if !ok {
+		*r = statuslog.Replica{TabletStatus: flightproto.TabletStatus{
+			Tablet: r.Tablet, Table: r.Table, Name: r.Name, Leader: r.Leader, Applied: r.Applied, Failure: r.Failure,
+		}}
+		return true
 	}
-	snapshot, err := tablet.Snapshot(now)
+	var revision storage.Revision
+	var newest uint64
+	if stored, ok := tablet.(realTablet); ok {
+		indexes := stored.IndexBytes()
+		if revision = stored.Revision(); revision == r.Revision && maps.Equal(indexes, r.IndexBytes) {
+			return false
+		}
+		r.HistoryBytes, r.Oldest = stored.HistoryBytes(), stored.OldestTimestamp()
+		r.Bytes, r.IndexBytes, newest = stored.LiveBytes(), indexes, stored.LastTimestamp()
+		r.FirstRow, r.EndRow = stored.RowIDs()
+	}
+	r.Rows, r.Revision = tablet.Rows(), storage.Revision{}
+	snapshot, err := tablet.Snapshot(max(node.Clock().Now(), newest))
 	if err != nil {
-		return
+		if len(r.Columns) != len(tablet.Table().Columns) {
+			r.Columns = nil
+		}
+		return true
 	}
 	defer snapshot.Release()
 	stats := snapshot.Stats()
-	entry.Bytes = stats.Bytes
-	for _, c := range stats.Columns {
-		column := flightproto.ColumnStatus{Nulls: c.Nulls, Bytes: c.Bytes, Distinct: c.Distinct, Min: c.MinKey, Max: c.MaxKey}
+	r.Bytes, r.Sketches, r.Revision = stats.Bytes, stats.Sketches, revision
+	r.Columns = make([]flightproto.ColumnStatus, len(stats.Columns))
+	for i, c := range stats.Columns {
+		r.Columns[i] = flightproto.ColumnStatus{Nulls: c.Nulls, Bytes: c.Bytes, Distinct: c.Distinct, Min: c.MinKey, Max: c.MaxKey}
 		for _, f := range c.Frequent {
-			column.Frequent = append(column.Frequent, flightproto.FrequentValue(f))
+			r.Columns[i].Frequent = append(r.Columns[i].Frequent, flightproto.FrequentValue(f))
 		}
-		entry.Columns = append(entry.Columns, column)
 	}
+	return true
 }

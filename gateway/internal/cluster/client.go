@@ -57,7 +57,7 @@ type Config struct {
 }
 
 // Client is the gateway's connection to the cluster. It follows the meta group and
-// polls the workers. Each change replaces the current Snapshot as a whole. It is
+// pings and polls the workers. Each change replaces the current Snapshot. It is
 // safe for concurrent use.
 type Client struct {
 	workers    *Workers
@@ -83,7 +83,7 @@ type Client struct {
 	// there now.
 	quorum, replicas *coalescer // reads of the metadata
 	statuses         *coalescer // of the workers
-	liveness         liveness
+	reports          reports
 	logged           string // the last message of checkVersions
 
 	mu      sync.Mutex      // serialises updates of current
@@ -106,7 +106,7 @@ func New(cfg Config) *Client {
 		c.onLockWait = func(context.Context, *catalog.Table, time.Duration) error { return nil }
 	}
 	c.admitted, c.refuse = context.WithCancelCause(context.Background())
-	c.liveness.latest = make(map[catalog.NodeID]*report)
+	c.reports.latest = make(map[catalog.NodeID]*tracked)
 	c.current.Store(newSnapshot(&consensus.MetaSnapshot{}, nil))
 	c.authority = flightproto.NewAuthority(func() []catalog.SigningKey { return c.Current().Meta.Keys }, cfg.Secret, time.Now)
 	c.statuses = newCoalescer(ctx, c.askWorkers)
@@ -123,6 +123,7 @@ func (c *Client) Start() {
 	}
 	c.running.Go(func() { c.watch(c.life) })
 	c.running.Go(func() { c.poll(c.life) })
+	c.running.Go(func() { c.keepPinging(c.life) })
 	c.running.Go(func() { c.keepLease(c.life) })
 	if c.self.ID != "" {
 		c.running.Go(func() { c.announce(c.life) })
@@ -290,7 +291,7 @@ func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) 
 		if reply.Version > old.Meta.Version {
 			c.lease.changed.Store(int64(c.clocks.now()))
 		}
-		return newSnapshot(reply, old.reports)
+		return old.next(reply, old.reports)
 	})
 	return nil
 }

@@ -4,12 +4,14 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"skein/flightproto"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/compat"
 )
 
 // connect returns a client that has heard of all workers.
@@ -64,7 +66,7 @@ func TestSilentWorkersAreRemembered(t *testing.T) {
 	if err := d.statuses.ask(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took > statusTimeout {
+	if took := time.Since(began); took > pingTimeout {
 		t.Errorf("a worker that does not answer held a round up for %s", took)
 	}
 	f.Eventually("it shows that a worker does not answer", func() bool { return len(d.Current().Status()) == 2 })
@@ -125,5 +127,45 @@ func TestRoundsAreShared(t *testing.T) {
 	}
 	if f.QuorumReads.Load() != quorum {
 		t.Error("the quorum was asked for what any replica knows")
+	}
+}
+
+// A worker that answers pings is alive, however late its status is.
+func TestLateStatusMarksNoWorkerDown(t *testing.T) {
+	t.Parallel()
+	f := gatewaytest.NewCluster(t, 1)
+	w, release := f.Workers[0], make(chan struct{})
+	var late, waiting atomic.Bool
+	w.OnReport = func(s *flightproto.WorkerStatus) {
+		if late.Load() {
+			waiting.Store(true)
+			<-release
+			s.Queries = 1
+		}
+	}
+	c := connect(t, f)
+	late.Store(true)
+	c.RequestStatus()
+	f.Eventually("a status is late", waiting.Load)
+	pings := w.Pings.Load()
+	f.Eventually("it is later than a ping may be", func() bool { return w.Pings.Load() > pings+int32(pingTimeout/pingEvery) })
+	if c.workers.IsDown(w.Address) || len(c.Current().Unreachable()) > 0 {
+		t.Error("the worker is taken for down")
+	}
+	close(release)
+	f.Eventually("the status counts when it comes", func() bool { return c.Current().Status()[0].Queries == 1 })
+}
+
+func TestChangesAreAskedForBehindTheGate(t *testing.T) {
+	t.Parallel()
+	for _, active := range []int{int(compat.StatusChanges) - 1, int(compat.StatusChanges)} {
+		f := gatewaytest.NewCluster(t, 1)
+		meta := *f.Metadata.Load()
+		meta.Compatibility.Active = active
+		f.Metadata.Store(&meta)
+		connect(t, f)
+		if asked := f.Workers[0].ChangeRequests.Load() > 0; asked != meta.Compatibility.Open(compat.StatusChanges) {
+			t.Errorf("asked for changes at version %d: %t", active, asked)
+		}
 	}
 }

@@ -15,22 +15,22 @@ const quorumPatience = 3 * time.Second
 
 // reportOf returns the last report of the worker at an address, or nil.
 func (s *Snapshot) reportOf(addr string) *report {
-	for i := range s.reports {
-		if n, ok := s.Meta.Node(s.reports[i].Node); ok && n.FlightAddress == addr {
-			return &s.reports[i]
+	for i := range s.Meta.Nodes {
+		if n := &s.Meta.Nodes[i]; n.FlightAddress == addr && s.byNode[n.ID] != nil {
+			return s.byNode[n.ID]
 		}
 	}
 	return nil
 }
 
-// answers reports whether a worker has answered the last status request.
+// answers reports whether a worker has a status and is not silent.
 func (s *Snapshot) answers(addr string) bool {
 	r := s.reportOf(addr)
 	return r != nil && !r.silent
 }
 
 // hung reports whether a worker that once answered has been silent for hungAfter. A busy worker
-// may miss one status request.
+// may miss one ping.
 func (s *Snapshot) hung(addr string) bool { return s.reportOf(addr).hung() }
 
 func (r *report) hung() bool { return r != nil && r.silent && time.Since(r.at) > hungAfter }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 
@@ -26,58 +27,121 @@ type Snapshot struct {
 	Stats map[catalog.TableID]planner.TableStats
 	// Sizes has the last reported size of each tablet.
 	Sizes map[catalog.TabletID]consensus.Size
+
+	tables  []*catalog.Table // all that have tablets
+	byNode  map[catalog.NodeID]*report
+	sources map[catalog.TabletID]tabletSources
+	sums    map[catalog.TableID]*tableSum
+}
+
+// tabletSources are the replicas that a snapshot takes a tablet's figures from.
+type tabletSources struct {
+	furthest replicaStatus // has applied most
+	// described gives the statistics of the columns. It has as many rows as furthest, and stays
+	// the same while replicas overtake each other.
+	described replicaStatus
+}
+
+type replicaStatus struct {
+	*flightproto.TabletStatus
+	node catalog.NodeID
 }
 
 func newSnapshot(meta *consensus.MetaSnapshot, reports []report) *Snapshot {
-	var all []*catalog.Table
-	consensus.EachTable(meta, func(t *catalog.Table) { all = append(all, t) })
-	s := &Snapshot{
-		CatalogLocator: planner.NewCatalogLocator(all...), Meta: meta, reports: reports,
-		TabletsByID: make(map[catalog.TabletID]*catalog.Tablet),
-		Leaders:     make(map[catalog.TabletID]catalog.NodeID),
-		Stats:       make(map[catalog.TableID]planner.TableStats),
-		Sizes:       make(map[catalog.TabletID]consensus.Size),
-	}
-	for _, t := range all {
-		for i := range t.Tablets {
-			s.TabletsByID[t.Tablets[i].ID] = &t.Tablets[i]
-		}
-	}
-	s.addStatus()
-	return s
+	return new(Snapshot).next(meta, reports)
 }
 
-// addStatus takes sizes from the replica that has applied most of each tablet.
-func (s *Snapshot) addStatus() {
-	best := make(map[catalog.TabletID]*flightproto.TabletStatus)
-	for _, w := range s.reports {
-		for i := range w.Tablets {
-			t := &w.Tablets[i]
-			if t.Failure != "" {
+// next returns the snapshot of newer metadata or reports. It shares what they leave unchanged.
+func (s *Snapshot) next(meta *consensus.MetaSnapshot, reports []report) *Snapshot {
+	n := *s
+	n.Meta, n.reports, n.byNode = meta, reports, make(map[catalog.NodeID]*report, len(reports))
+	same := len(reports) == len(s.reports)
+	for i := range reports {
+		n.byNode[reports[i].Node] = &reports[i]
+		same = same && reports[i].sameReplicas(s.byNode[reports[i].Node])
+	}
+	if meta != s.Meta {
+		n.tables = nil
+		consensus.EachTable(meta, func(t *catalog.Table) { n.tables = append(n.tables, t) })
+	}
+	if meta != s.Meta && (s.Meta == nil || !slices.Equal(n.tables, s.tables)) {
+		n.CatalogLocator, n.TabletsByID = planner.NewCatalogLocator(n.tables...), make(map[catalog.TabletID]*catalog.Tablet, len(s.TabletsByID))
+		for _, t := range n.tables {
+			for i := range t.Tablets {
+				n.TabletsByID[t.Tablets[i].ID] = &t.Tablets[i]
+			}
+		}
+		same = false
+	}
+	if !same {
+		n.chooseSources()
+		n.addUp(s.sums)
+	}
+	return &n
+}
+
+// sameReplicas reports whether an older report, which may be nil, says the same of the worker's replicas.
+func (r *report) sameReplicas(old *report) bool {
+	return old != nil && r.silent == old.silent && len(r.Tablets) == len(old.Tablets) &&
+		(len(r.Tablets) == 0 || &r.Tablets[0] == &old.Tablets[0]) && maps.Equal(r.sketches, old.sketches)
+}
+
+// chooseSources sets Leaders and sources.
+func (s *Snapshot) chooseSources() {
+	s.Leaders = make(map[catalog.TabletID]catalog.NodeID, len(s.TabletsByID))
+	s.sources = make(map[catalog.TabletID]tabletSources, len(s.TabletsByID))
+	each := func(visit func(r replicaStatus, known tabletSources)) {
+		for _, w := range s.reports {
+			for i := range w.Tablets {
+				if t := &w.Tablets[i]; t.Failure == "" {
+					visit(replicaStatus{t, w.Node}, s.sources[t.Tablet])
+				}
+			}
+		}
+	}
+	each(func(r replicaStatus, known tabletSources) {
+		if known.furthest.TabletStatus == nil || r.Applied >= known.furthest.Applied {
+			s.sources[r.Tablet] = tabletSources{r, r}
+		}
+		if r.Leader == r.node { // a leader knows best that it is one
+			s.Leaders[r.Tablet] = r.Leader
+		}
+	})
+	each(func(r replicaStatus, known tabletSources) {
+		chosen := known.described
+		if r == chosen || r.Rows != known.furthest.Rows || len(r.Columns) == 0 || s.byNode[r.node].silent {
+			return
+		}
+		if r.node < chosen.node || len(chosen.Columns) == 0 || s.byNode[chosen.node].silent {
+			s.sources[r.Tablet] = tabletSources{known.furthest, r}
+		}
+	})
+}
+
+// addUp sets Sizes and Stats. It leaves out the tablets that a split or merge is building, or has replaced.
+func (s *Snapshot) addUp(old map[catalog.TableID]*tableSum) {
+	s.Sizes = make(map[catalog.TabletID]consensus.Size, len(s.TabletsByID))
+	s.Stats = make(map[catalog.TableID]planner.TableStats, len(s.tables))
+	s.sums = make(map[catalog.TableID]*tableSum, len(s.tables))
+	for _, t := range s.tables {
+		var stats planner.TableStats
+		sum := &tableSum{table: t, tablets: make([]tabletColumns, 0, len(t.Tablets)), sketches: map[catalog.NodeID]*tableSketches{}}
+		for i := range t.Tablets {
+			from, reported := s.sources[t.Tablets[i].ID]
+			if !reported {
 				continue
 			}
-			if b := best[t.Tablet]; b == nil || t.Applied >= b.Applied {
-				best[t.Tablet] = t
+			s.Sizes[t.Tablets[i].ID] = consensus.Size{Rows: from.furthest.Rows, Bytes: from.furthest.Bytes}
+			stats.Rows, stats.Bytes = stats.Rows+from.furthest.Rows, stats.Bytes+from.furthest.Bytes
+			sum.tablets = append(sum.tablets, tabletColumns{from.described.Rows, from.described.Columns})
+			if node := from.described.node; from.described.Rows > 0 && sum.sketches[node] == nil {
+				sum.sketches[node] = s.byNode[node].sketches[t.ID]
 			}
-			if t.Leader == w.Node { // a leader knows best that it is one
-				s.Leaders[t.Tablet] = t.Leader
-			}
 		}
-	}
-	sums := make(map[catalog.TableID]*tableSum)
-	for _, t := range best {
-		if _, listed := s.TabletsByID[t.Tablet]; !listed {
-			continue // a split or merge is building it, or has replaced it
-		}
-		s.Sizes[t.Tablet] = consensus.Size{Rows: t.Rows, Bytes: t.Bytes}
-		if sums[t.Table] == nil {
-			sums[t.Table] = &tableSum{}
-		}
-		sums[t.Table].add(t)
-	}
-	for id, sum := range sums {
-		if table, known := s.Meta.Stored(id); known {
-			s.Stats[id] = sum.stats(table)
+		if len(sum.tablets) > 0 {
+			sum.addUp(old[t.ID], stats.Rows)
+			stats.Columns = sum.columns
+			s.Stats[t.ID], s.sums[t.ID] = stats, sum
 		}
 	}
 }
@@ -240,13 +304,13 @@ func (s *Snapshot) WorkerCount() int { return len(s.FileWorkers()) }
 
 // LowOnSpace reports whether a worker has last said that it is low on disk space.
 func (s *Snapshot) LowOnSpace(node catalog.NodeID) bool {
-	return slices.ContainsFunc(s.reports, func(r report) bool { return r.Node == node && r.LowDisk })
+	return s.byNode[node] != nil && s.byNode[node].LowDisk
 }
 
-// Unreachable lists the workers that did not answer the last status request.
+// Unreachable lists the workers that are silent, or have not told their status yet.
 func (s *Snapshot) Unreachable() (nodes []catalog.NodeID) {
 	for _, n := range s.Meta.InUse() {
-		if !slices.ContainsFunc(s.reports, func(r report) bool { return r.Node == n.ID && !r.silent }) {
+		if r := s.byNode[n.ID]; r == nil || r.silent {
 			nodes = append(nodes, n.ID)
 		}
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/planner"
+	"skein/storage"
 )
 
 const (
@@ -20,39 +22,109 @@ const (
 	leastFrequent = 0.01
 )
 
-// tableSum adds up what the tablets of a table told of themselves.
+// tableSum adds up what the tablets of a table told of their columns. It is immutable after addUp.
 type tableSum struct {
-	rows, bytes uint64
-	columns     []columnSum
+	table   *catalog.Table
+	tablets []tabletColumns
+	// sketches are those of the workers that have described tablets. A worker's is nil
+	// while the gate compat.StatusChanges is closed.
+	sketches map[catalog.NodeID]*tableSketches
+
+	columns []planner.ColumnStats
+	// drift counts the rows of the tablets that have changed since the frequent values were added up.
+	drift uint64
+}
+
+// tabletColumns is one tablet's part of a tableSum.
+type tabletColumns struct {
+	rows    uint64
+	columns []flightproto.ColumnStatus // empty if the replica has none
+}
+
+// same compares addresses, which a report keeps until the worker sends the tablet again.
+func (t tabletColumns) same(old tabletColumns) bool {
+	return t.rows == old.rows && len(t.columns) == len(old.columns) && (len(t.columns) == 0 || &t.columns[0] == &old.columns[0])
+}
+
+// addUp sets the columns of a table with so many rows. It reuses what it can of an older sum, which may be nil.
+func (s *tableSum) addUp(old *tableSum, rows uint64) {
+	width := 0
+	if at := slices.IndexFunc(s.tablets, func(t tabletColumns) bool { return len(t.columns) > 0 }); at >= 0 {
+		width = len(s.tablets[at].columns)
+	}
+	keepFrequent := false
+	if old != nil && old.table == s.table && len(old.tablets) == len(s.tablets) && len(old.columns) == width {
+		same := maps.Equal(s.sketches, old.sketches)
+		s.drift = old.drift
+		for i, t := range s.tablets {
+			if !t.same(old.tablets[i]) {
+				s.drift, same = s.drift+max(t.rows, old.tablets[i].rows), false
+			}
+		}
+		if same {
+			s.columns = old.columns
+			return
+		}
+		// The frequent values are most of the work, and so few rows cannot make a value frequent.
+		keepFrequent = float64(s.drift) < leastFrequent*float64(rows)
+	}
+	sums := make([]columnSum, width)
+	for _, t := range s.tablets {
+		for i := range min(len(t.columns), width) {
+			if sums[i].add(&t.columns[i], t.rows); !keepFrequent {
+				sums[i].addFrequent(t.columns[i].Frequent)
+			}
+		}
+	}
+	if s.columns = make([]planner.ColumnStats, width); !keepFrequent {
+		s.drift = 0
+	}
+	for i := range min(width, len(s.table.Columns)) {
+		c, dt := &sums[i], s.table.Columns[i].Type
+		s.columns[i] = planner.ColumnStats{Distinct: s.distinct(i, c), Nulls: c.nulls, Min: keyValue(dt, c.min), Max: keyValue(dt, c.max)}
+		if keepFrequent {
+			s.columns[i].Frequent = old.columns[i].Frequent
+		} else {
+			s.columns[i].Frequent = c.frequentOf(dt, rows)
+		}
+	}
+}
+
+// distinct estimates the number of a column's values in the whole table.
+func (s *tableSum) distinct(ordinal int, c *columnSum) uint64 {
+	if slices.Equal(s.table.Partitioning.Columns, []int{ordinal}) {
+		return c.distinct // No two tablets share a value.
+	}
+	var union storage.Sketch
+	for _, worker := range s.sketches {
+		if worker == nil {
+			return c.guess
+		}
+		if sketch := worker.columns[s.table.ColumnID(ordinal)]; sketch != nil {
+			union.Merge(sketch)
+		}
+	}
+	return min(union.Estimate(), c.distinct) // Sketches still count deleted rows.
 }
 
 type columnSum struct {
 	distinct, nulls uint64
-	min, max        []byte // encoded keys, empty for unknown
-	frequent        []flightproto.FrequentValue
+	// guess stands in for the union of the sketches. It supposes that tablets share the values of
+	// a column with few of them, and have their own where nearly all differ.
+	guess    uint64
+	min, max []byte // encoded keys, empty for unknown
+	frequent []flightproto.FrequentValue
 }
 
-func (s *tableSum) add(t *flightproto.TabletStatus) {
-	s.rows += t.Rows
-	s.bytes += t.Bytes
-	if len(s.columns) == 0 { // others were in doubt, or this is the first one
-		s.columns = make([]columnSum, len(t.Columns))
-	}
-	for i := range min(len(t.Columns), len(s.columns)) {
-		s.columns[i].add(&t.Columns[i], t.Rows)
-	}
-}
-
-// add adds one tablet's statistics of a column. Tablets share the values of a
-// column with few of them, and have their own where nearly all differ.
+// add adds one tablet's statistics of a column, but for its frequent values.
 func (s *columnSum) add(c *flightproto.ColumnStatus, rows uint64) {
 	s.nulls += c.Nulls
+	s.distinct += c.Distinct
 	if 2*c.Distinct >= rows {
-		s.distinct += c.Distinct
+		s.guess += c.Distinct
 	} else {
-		s.distinct = max(s.distinct, c.Distinct)
+		s.guess = max(s.guess, c.Distinct)
 	}
-	s.addFrequent(c.Frequent)
 	if len(c.Min) == 0 || len(c.Max) == 0 {
 		return // an empty tablet, or a type without bounds: both leave the others' bounds an estimate
 	}
@@ -76,21 +148,6 @@ func (s *columnSum) addFrequent(values []flightproto.FrequentValue) {
 			s.frequent = append(s.frequent, v)
 		}
 	}
-}
-
-// stats are the sums in the planner's terms.
-func (s *tableSum) stats(table *catalog.Table) planner.TableStats {
-	out := planner.TableStats{Rows: s.rows, Bytes: s.bytes, Columns: make([]planner.ColumnStats, len(s.columns))}
-	for i := range s.columns {
-		c := &s.columns[i]
-		out.Columns[i] = planner.ColumnStats{Distinct: c.distinct, Nulls: c.nulls}
-		if i < len(table.Columns) {
-			dt := table.Columns[i].Type
-			out.Columns[i].Min, out.Columns[i].Max = keyValue(dt, c.min), keyValue(dt, c.max)
-			out.Columns[i].Frequent = c.frequentOf(dt, s.rows)
-		}
-	}
-	return out
 }
 
 // frequentOf lists the values that are frequent among the rows of the table.

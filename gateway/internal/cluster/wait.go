@@ -99,7 +99,7 @@ func (c *Client) WaitCreated(ctx context.Context, t *catalog.Table, version uint
 	if err := c.SyncVersion(ctx, version); err != nil {
 		return err
 	}
-	if _, ok := c.Current().TableByID(t.ID); ok && len(leaders) == len(t.Tablets) && c.liveness.lead(t.ID, leaders) {
+	if _, ok := c.Current().TableByID(t.ID); ok && len(leaders) == len(t.Tablets) && c.reports.lead(t.ID, leaders) {
 		c.publish()
 		return nil
 	}

@@ -55,12 +55,15 @@ type Worker struct {
 
 	// StatusRequests counts the status requests.
 	StatusRequests atomic.Int32
-	mu             sync.Mutex
-	started        []*pb.StartRequest
-	pulled         []*pb.Ticket
-	cancelled      []string
-	delivered      map[string]int    // fragments read to their end, by query
-	plans          map[string][]byte // by digest
+	// ChangeRequests counts those of them that ask for changes only. Pings counts the answered pings.
+	ChangeRequests, Pings atomic.Int32
+
+	mu        sync.Mutex
+	started   []*pb.StartRequest
+	pulled    []*pb.Ticket
+	cancelled []string
+	delivered map[string]int    // fragments read to their end, by query
+	plans     map[string][]byte // by digest
 }
 
 // DoAction implements the worker's actions.
@@ -72,19 +75,28 @@ func (w *Worker) DoAction(a *flight.Action, stream flight.FlightService_DoAction
 	return stream.Send(&flight.Result{Body: body})
 }
 
-// BeforeStatus makes the worker call f before it reports its status.
+// BeforeStatus makes the worker call f before it reports its status or answers a ping.
 func (w *Worker) BeforeStatus(f func(ctx context.Context) error) { w.status.Store(&f) }
+
+func (w *Worker) beforeAnswer(ctx context.Context) error {
+	if first := w.status.Load(); first != nil {
+		return (*first)(ctx)
+	}
+	return nil
+}
 
 func (w *Worker) act(ctx context.Context, a *flight.Action) ([]byte, error) {
 	decode := func(m proto.Message) error { return flightproto.Decode(a.GetBody(), m, flightproto.MaxMessageBytes) }
 	encode := func(m proto.Message) ([]byte, error) { return flightproto.Encode(m, flightproto.MaxMessageBytes) }
 	switch a.GetType() {
-	case flightproto.ActionStatus:
+	case flightproto.ActionStatus, flightproto.ActionStatusChanges:
 		w.StatusRequests.Add(1)
-		if first := w.status.Load(); first != nil {
-			if err := (*first)(ctx); err != nil {
-				return nil, err
-			}
+		if err := w.beforeAnswer(ctx); err != nil {
+			return nil, err
+		}
+		if a.GetType() == flightproto.ActionStatusChanges {
+			w.ChangeRequests.Add(1)
+			return json.Marshal(flightproto.StatusChanges{Worker: *w.tell(), Whole: true})
 		}
 		return json.Marshal(w.tell())
 	case flightproto.ActionMeta:
@@ -161,6 +173,12 @@ func (w *Worker) meta(ctx context.Context, request *pb.MetaRequest) ([]byte, err
 			w.all.QuorumReads.Add(1)
 		}
 		return json.Marshal(w.all.Metadata.Load())
+	case consensus.MetaReadVersion:
+		if err := w.beforeAnswer(ctx); err != nil {
+			return nil, err
+		}
+		w.Pings.Add(1)
+		return json.Marshal(consensus.WatchReply{Version: w.all.Metadata.Load().Version})
 	case consensus.MetaWatch:
 		<-ctx.Done() // nothing is ever announced
 		return nil, ctx.Err()

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -53,6 +54,33 @@ func (s *Sketch) Merge(o *Sketch) {
 			s[i] = r
 		}
 	}
+}
+
+// Covers reports whether merging o would leave s as it is.
+func (s *Sketch) Covers(o *Sketch) bool {
+	if s == o {
+		return true
+	}
+	for i, r := range o {
+		if s[i] < r {
+			return false
+		}
+	}
+	return true
+}
+
+// MarshalBinary returns the sketch as a segment stores it.
+func (s *Sketch) MarshalBinary() ([]byte, error) { return s.append(nil), nil }
+
+// UnmarshalBinary reads what MarshalBinary has returned.
+func (s *Sketch) UnmarshalBinary(src []byte) error {
+	r := wire.NewReader(src)
+	read, err := readSketch(r)
+	if err != nil {
+		return err
+	}
+	*s = *cmp.Or(read, &Sketch{})
+	return r.Done()
 }
 
 // Estimate returns the approximate number of distinct values.

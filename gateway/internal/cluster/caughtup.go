@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"skein/catalog"
+	"skein/flightproto"
+)
+
+// nearEntries is how many log entries a replica that keeps up may lack, because they are on their way.
+const nearEntries = 16
+
+// CaughtUp reports whether a replica can be expected to serve a read without a wait for its log.
+// Its worker answers, it works and knows a leader, and it has applied about as much as any other.
+// The answer is a hint: the read itself waits for what the replica lacks.
+func (s *Snapshot) CaughtUp(tablet catalog.TabletID, node catalog.NodeID) bool {
+	r := s.byNode[node]
+	if r == nil || r.silent {
+		return false
+	}
+	at, reported := flightproto.FindTablet(r.Tablets, tablet)
+	if !reported || r.Tablets[at].Failure != "" || r.Tablets[at].Leader == 0 {
+		return false
+	}
+	furthest := s.sources[tablet].furthest
+	return r.Tablets[at].Applied+nearEntries+appliedSince(r, s.byNode[furthest.node], furthest.TabletStatus) >= furthest.Applied
+}
+
+// appliedSince estimates how many entries a replica in a report has applied after an older report
+// came. It counts at most those since the replica's own previous report.
+func appliedSince(older, newer *report, replica *flightproto.TabletStatus) uint64 {
+	at, known := flightproto.FindTablet(newer.earlier, replica.Tablet)
+	age, interval := newer.told.Sub(older.told), newer.told.Sub(newer.toldEarlier)
+	if !known || age <= 0 || interval <= 0 || newer.earlier[at].Applied >= replica.Applied {
+		return 0
+	}
+	return uint64(float64(replica.Applied-newer.earlier[at].Applied) * min(1, float64(age)/float64(interval)))
+}
+
+// RowIDs returns the lowest row id of a tablet's live segments and the id after the highest, as
+// last reported. Both are 0 if they are unknown. Later writes add rows above end.
+func (s *Snapshot) RowIDs(tablet catalog.TabletID) (first, end uint64) {
+	if from, ok := s.sources[tablet]; ok {
+		return from.furthest.FirstRow, from.furthest.EndRow
+	}
+	return 0, 0
+}

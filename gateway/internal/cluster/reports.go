@@ -1,0 +1,155 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
+)
+
+// reports holds what is known of each worker. A status is kept when its worker
+// falls silent, because its sizes remain good estimates.
+type reports struct {
+	mu     sync.Mutex
+	latest map[catalog.NodeID]*tracked
+}
+
+// report is what snapshots know of one worker.
+type report struct {
+	*flightproto.WorkerStatus           // nil before the first one
+	told                      time.Time // when that came
+	sketches                  workerSketches
+	// earlier has the tablets of the status before, which came at toldEarlier.
+	earlier     []flightproto.TabletStatus
+	toldEarlier time.Time
+
+	at     time.Time // when the worker last answered a ping or a status request
+	silent bool      // it has missed a ping since
+}
+
+// tracked is a report with the state of the calls that maintain it.
+type tracked struct {
+	report
+	mirror  mirror
+	abandon context.CancelFunc // ends the status request under way; nil if there is none
+	pinging bool
+}
+
+// track needs h.mu.
+func (h *reports) track(id catalog.NodeID) *tracked {
+	if h.latest[id] == nil {
+		h.latest[id] = &tracked{}
+	}
+	return h.latest[id]
+}
+
+// startPing notes a ping until done is called, unless one is under way.
+func (h *reports) startPing(id catalog.NodeID) (done func(), ok bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.track(id)
+	ok, r.pinging = !r.pinging, true
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		r.pinging = false
+	}, ok
+}
+
+// heard notes an answer to a ping, and reports whether it ends a silence.
+func (h *reports) heard(id catalog.NodeID) (back bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.track(id)
+	back, r.silent, r.at = r.silent, false, time.Now()
+	return back
+}
+
+// missed notes a ping without an answer. It returns false if the worker has answered another call meanwhile.
+func (h *reports) missed(id catalog.NodeID, began time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.track(id)
+	if r.at.After(began) {
+		return false
+	}
+	if r.silent = true; r.hung() && r.abandon != nil { // It may come back at another address.
+		r.abandon()
+	}
+	return true
+}
+
+// ask notes a status request and returns the state that it builds on, unless one is under way.
+func (h *reports) ask(id catalog.NodeID, abandon context.CancelFunc) (known mirror, ok bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.track(id)
+	if r.abandon != nil {
+		return mirror{}, false
+	}
+	r.abandon = abandon
+	return r.mirror, true
+}
+
+// answer ends what ask began; nil is no answer. It reports whether the worker answers
+// for the first time, or again after a silence.
+func (h *reports) answer(id catalog.NodeID, status *flightproto.WorkerStatus, next mirror) (back bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.latest[id]
+	if r.abandon, r.mirror = nil, next; status == nil {
+		return false
+	}
+	back = r.silent || r.WorkerStatus == nil
+	if r.WorkerStatus != nil {
+		r.earlier, r.toldEarlier = r.Tablets, r.told
+	}
+	r.WorkerStatus, r.sketches, r.told = status, next.sketches, time.Now()
+	r.at, r.silent = r.told, false
+	return back
+}
+
+// lead adds the new tablets of a table to the reports of their leaders, which stand until the next
+// status. It returns false if a leader has no report.
+func (h *reports) lead(table catalog.TableID, leaders map[catalog.TabletID]catalog.NodeID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	copied := map[*tracked]bool{}
+	for _, id := range slices.Sorted(maps.Keys(leaders)) {
+		r := h.latest[leaders[id]]
+		if r == nil || r.WorkerStatus == nil {
+			return false
+		}
+		if !copied[r] { // Snapshots and the mirror share the old one.
+			status := *r.WorkerStatus
+			status.Tablets = slices.Clone(status.Tablets)
+			r.WorkerStatus, copied[r] = &status, true
+		}
+		at, found := flightproto.FindTablet(r.Tablets, id)
+		if !found {
+			r.Tablets = slices.Insert(r.Tablets, at, flightproto.TabletStatus{Tablet: id, Table: table})
+		}
+		r.Tablets[at].Leader = cmp.Or(r.Tablets[at].Leader, leaders[id])
+	}
+	return true
+}
+
+// of lists the reports of some workers, the newest last.
+func (h *reports) of(nodes []consensus.NodeInfo) []report {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	list := make([]report, 0, len(nodes))
+	for _, n := range nodes {
+		if r := h.latest[n.ID]; r != nil && r.WorkerStatus != nil {
+			list = append(list, r.report)
+		}
+	}
+	slices.SortFunc(list, func(a, b report) int { return a.told.Compare(b.told) })
+	return list
+}
