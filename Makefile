@@ -358,7 +358,7 @@ bench-failover: build ## The worker that leads all tablets is killed 20 times wh
 	cd bench && $(GO) build -o bin/failover ./cmd/failover && ./bin/failover --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-idle
-bench-idle: build ## Memory and processor time of a thousand tablets that nobody uses
+bench-idle: build ## Processor time, memory and status traffic of 2,000 tablets that nobody uses
 	cd bench && $(GO) build -o bin/idle ./cmd/idle && ./bin/idle --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-history

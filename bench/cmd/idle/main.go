@@ -1,5 +1,6 @@
-// Command idle measures what a thousand tablets cost that nobody uses: memory and
-// processor time of one worker with a replica of each, and of three workers.
+// Command idle measures what thousands of tablets cost that nobody uses, just after their load and
+// minutes later. It reports the processor time, memory and status traffic of one worker with a
+// replica of each, and of three workers.
 package main
 
 import (
@@ -17,9 +18,15 @@ import (
 
 // Bounds for the single worker.
 const (
-	mostMemory    = 1500 << 20
-	mostProcessor = 0.05 // of one core
-	mostSettling  = 2 * time.Minute
+	mostMemory    = 475 << 20
+	mostProcessor = 0.043     // of one core
+	mostSent      = 400 << 10 // bytes a second
+)
+
+const (
+	// afterLoad lets the gateway read the sizes that the load has left.
+	afterLoad    = 5 * time.Second
+	mostSettling = 2 * time.Minute
 )
 
 // tabletsPerTable leaves more than one table, as there would be.
@@ -40,8 +47,8 @@ func mainError(ctx context.Context, args []string) (err error) {
 	fs := flag.NewFlagSet("idle", flag.ContinueOnError)
 	fs.StringVar(&o.skein, "skein", "../bin/skein", "Skein's binary")
 	fs.StringVar(&o.scratch, "scratch", "", "where data directories are made (default the system's)")
-	fs.IntVar(&o.tablets, "tablets", 1000, "tablets, a multiple of 100")
-	fs.DurationVar(&o.unused, "unused", 3*time.Minute, "how long nobody has written to them before; they rest after a minute or two")
+	fs.IntVar(&o.tablets, "tablets", 2000, "tablets, a multiple of 100")
+	fs.DurationVar(&o.unused, "unused", 3*time.Minute, "how long nobody has written to them before the second look, 0 for none; they rest after a minute or two")
 	fs.DurationVar(&o.measured, "time", 30*time.Second, "how long they are watched")
 	fs.IntVar(&o.replicas, "replicas", 0, "only this many workers, and replicas of each tablet (default: 1, then 3)")
 	if err := fs.Parse(args); err != nil {
@@ -72,23 +79,45 @@ func measure(ctx context.Context, o *options, n int) (err error) {
 		return err
 	}
 	fmt.Printf("%d tablets with %d replica(s) on %d worker(s), made in %.1f s\n", o.tablets, n, n, time.Since(began).Seconds())
+	if err := wait(ctx, afterLoad); err != nil {
+		return err
+	}
+	missed := watch(ctx, o, cluster, "just after the load")
+	if o.unused == 0 {
+		return missed
+	}
 	if err := errors.Join(wait(ctx, o.unused), settle(ctx, cluster)); err != nil {
 		return err
+	}
+	return errors.Join(missed, watch(ctx, o, cluster, "later"))
+}
+
+// watch prints what each worker uses. It fails if a single worker exceeds the bounds.
+func watch(ctx context.Context, o *options, cluster *skeinproc.Cluster, when string) (err error) {
+	sent := make([]int64, len(cluster.Workers()))
+	for i := range sent {
+		if sent[i], err = cluster.SentBytes(ctx, i); err != nil {
+			return err
+		}
 	}
 	before, began := cluster.Workers(), time.Now()
 	if err := wait(ctx, o.measured); err != nil {
 		return err
 	}
-	took := time.Since(began)
-	var missed []error
+	took := time.Since(began).Seconds()
 	for i, now := range cluster.Workers() {
-		processor := (now.Processor - before[i].Processor).Seconds() / took.Seconds()
-		fmt.Printf("worker %d: %.1f %% of a core over %.0f s, %d MiB resident\n", i+1, 100*processor, took.Seconds(), now.Memory>>20)
-		if n == 1 && (processor > mostProcessor || now.Memory > mostMemory) {
-			missed = append(missed, fmt.Errorf("at most %.0f %% of a core and %d MiB were to be used", 100*mostProcessor, mostMemory>>20))
+		total, err := cluster.SentBytes(ctx, i)
+		if err != nil {
+			return err
+		}
+		processor, rate := (now.Processor-before[i].Processor).Seconds()/took, float64(total-sent[i])/took
+		fmt.Printf("worker %d, %s: %.1f %% of a core over %.0f s, %d MiB resident, %.1f KiB/s to the gateway\n",
+			i+1, when, 100*processor, took, now.Memory>>20, rate/1024)
+		if len(sent) == 1 && (processor > mostProcessor || now.Memory > mostMemory || rate > mostSent) {
+			return fmt.Errorf("%s, at most %.1f %% of a core, %d MiB and %d KiB/s were to be used", when, 100*mostProcessor, mostMemory>>20, mostSent>>10)
 		}
 	}
-	return errors.Join(missed...)
+	return nil
 }
 
 // fill makes the tablets, each with some rows.
@@ -100,8 +129,10 @@ func fill(ctx context.Context, o *options, address string, replicas int) (err er
 	defer func() { err = errors.Join(err, client.Close()) }()
 	for i := range o.tablets / tabletsPerTable {
 		for _, statement := range []string{
-			fmt.Sprintf("CREATE TABLE t%d (k BIGINT PRIMARY KEY, v TEXT) PARTITION BY HASH (k) WITH (tablets = %d, replicas = %d)", i, tabletsPerTable, replicas),
-			fmt.Sprintf("INSERT INTO t%d SELECT g, 'row ' || g FROM generate_series(1, 10000) AS s (g)", i),
+			fmt.Sprintf("CREATE TABLE t%d (k BIGINT PRIMARY KEY, a INT, b INT, c BIGINT, d FLOAT8, e TEXT, f TEXT, g INT) "+
+				"PARTITION BY HASH (k) WITH (tablets = %d, replicas = %d)", i, tabletsPerTable, replicas),
+			fmt.Sprintf("INSERT INTO t%d SELECT g, g %% 10, g %% 1000, g * 7919, g / 7.0, 'kind ' || g %% 50, 'row ' || g, g %% 3 "+
+				"FROM generate_series(1, 30000) AS s (g)", i),
 		} {
 			if err := client.Exec(ctx, statement); err != nil {
 				return fmt.Errorf("%s: %w", statement, err)

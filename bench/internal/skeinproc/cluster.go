@@ -223,6 +223,11 @@ func (c *Cluster) Fragments(ctx context.Context) (int64, error) {
 	return total, nil
 }
 
+// SentBytes is how much a worker has sent in answers to Flight calls.
+func (c *Cluster) SentBytes(ctx context.Context, worker int) (int64, error) {
+	return metric(ctx, c.metrics[worker], "skein_flight_sent_bytes_total")
+}
+
 // ProcessorTime is what all workers have used so far, 0 where the operating system
 // does not tell. It counts in steps of some milliseconds.
 func (c *Cluster) ProcessorTime() time.Duration {
@@ -233,7 +238,7 @@ func (c *Cluster) ProcessorTime() time.Duration {
 	return total
 }
 
-// metric asks a process for one of its metrics, which has no labels.
+// metric asks a process for one of its metrics, summed over its labels.
 func metric(ctx context.Context, address, name string) (int64, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
 	if err != nil {
@@ -248,12 +253,21 @@ func metric(ctx context.Context, address, name string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+	sum, found := 0.0, false
 	for line := range strings.SplitSeq(string(body), "\n") {
-		if value, ok := strings.CutPrefix(line, name+" "); ok {
-			return strconv.ParseInt(value, 10, 64)
+		if !strings.HasPrefix(line, name+" ") && !strings.HasPrefix(line, name+"{") {
+			continue
 		}
+		value, err := strconv.ParseFloat(line[strings.LastIndexByte(line, ' ')+1:], 64)
+		if err != nil {
+			return 0, err
+		}
+		sum, found = sum+value, true
 	}
-	return 0, fmt.Errorf("no %s among the metrics", name)
+	if !found {
+		return 0, fmt.Errorf("no %s among the metrics", name)
+	}
+	return int64(sum), nil
 }
 
 // DiskBytes is the space that the data directories' files take on disk.
