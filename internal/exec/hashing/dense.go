@@ -162,9 +162,11 @@ func (t *groupTable) clear() {
 		t.hash.clear()
 		return
 	}
-	t.DenseTable.clear()
+	if t.based { // The array has room on both sides of the keys, which is still clear.
+		clear(t.ids[uint64(t.first)-t.low : uint64(t.last)-t.low+1])
+	}
 	t.dropPages()
-	t.based = false
+	t.count, t.nullID, t.based = 0, -1, false
 }
 
 func (t *groupTable) dropPages() {
