@@ -243,7 +243,6 @@ type counted struct {
 	// asks for that has done with the one before.
 	packed   []byte
 	unpacked unpacker
-	rows     []uint64
 }
 
 // Recv implements flight.DataStreamReader.
@@ -273,7 +272,7 @@ func (c *counted) unpack(data *flight.FlightData) error {
 	}
 	c.packed, data.FlightDescriptor = data.DataBody, nil
 	var err error
-	c.unpacked, c.rows, err = unpackBody(c.packed, size, c.rows)
+	c.unpacked, err = unpackBody(c.packed, size)
 	if !c.plain {
 		c.unpacked.unpack()
 	}
@@ -286,9 +285,11 @@ func (c *counted) free() {
 	if c.packed == nil {
 		return
 	}
-	packed := c.packed
+	if c.unpacked.memory != nil {
+		bodyPool.Put(c.unpacked.memory)
+	}
+	bodyPool.Put(new(c.packed))
 	c.packed, c.unpacked = nil, unpacker{}
-	bodyPool.Put(&packed)
 }
 
 // ReceivedBytes is the size of the messages received so far.
@@ -314,7 +315,7 @@ func (r *BatchReader) Next() (*columnar.Batch, error) {
 	if r.done {
 		return nil, nil
 	}
-	if r.batch != nil && r.at < r.batch.Len {
+	if r.buffered() {
 		return r.slice(), nil
 	}
 	if r.reader == nil {
@@ -372,6 +373,9 @@ func (r *BatchReader) takePacked(record arrow.RecordBatch) error {
 	}
 	return nil
 }
+
+// buffered reports whether the current batch has rows left.
+func (r *BatchReader) buffered() bool { return !r.done && r.batch != nil && r.at < r.batch.Len }
 
 // slice returns the next rows of the current batch, as many as operators like to work
 // on: what is unpacked for them is then in the processor's cache.

@@ -340,6 +340,9 @@ func (s *Stream) Schema() *arrow.Schema { return s.reader.Schema() }
 // marker of a stream that came whole. The batch is valid until the next call.
 // When ctx ends, so does the stream.
 func (s *Stream) Next(ctx context.Context) (*columnar.Batch, error) {
+	if s.Buffered() {
+		return s.reader.slice(), nil
+	}
 	var batch *columnar.Batch
 	err := withContext(ctx, s.cancel, func() (err error) {
 		batch, err = s.reader.Next()
@@ -356,6 +359,9 @@ func (s *Stream) Next(ctx context.Context) (*columnar.Batch, error) {
 	}
 	return batch, nil
 }
+
+// Buffered reports whether the newest message has more rows, which Next returns without waiting.
+func (s *Stream) Buffered() bool { return s.reader.buffered() }
 
 // Clock is the worker's clock at the end of the stream, 0 before.
 func (s *Stream) Clock() uint64 {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -142,6 +144,20 @@ func (p *Pool) Incompatible(own string, addresses []string) error {
 		}
 	}
 	return found.Err(own)
+}
+
+// Connect connects to those workers at some addresses that were not reached yet, all at once.
+// Otherwise each first call would wait for its own round trips. Calls report any failure.
+func (p *Pool) Connect(ctx context.Context, addresses iter.Seq[string]) {
+	var probes sync.WaitGroup
+	defer probes.Wait()
+	var asked []*Conn
+	for address := range addresses {
+		if c, err := p.Conn(address); err == nil && c.check != nil && !c.check.verified.Load() && !slices.Contains(asked, c) {
+			asked = append(asked, c)
+			probes.Go(func() { c.Probe(ctx) })
+		}
+	}
 }
 
 // Probe asks the worker for its compatibility version, unless that is known. Pool.Incompatible

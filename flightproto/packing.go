@@ -122,12 +122,15 @@ func (w *BatchWriter) WritePacked(b *columnar.PackedBatch) error {
 	return w.Write(w.unpacked.Rows(b, 0, b.Len))
 }
 
+// standIn serves all streams. Nothing reads or writes it, so it takes no memory.
+var standIn [1 << 20]byte
+
 // writeReady sends a packed batch in one message, or returns errLong.
 func (w *BatchWriter) writeReady(b *columnar.PackedBatch) error {
 	// The library that lays a message out is given memory of the unpacked size in the
 	// place of each packed column, and never looks into it.
-	if need := 8 * b.Len; need > len(w.payloads.standIn) {
-		w.payloads.standIn = make([]byte, need+need/2)
+	if w.payloads.standIn = standIn[:]; 8*b.Len > len(standIn) {
+		w.payloads.standIn = make([]byte, 8*b.Len)
 	}
 	out := b.Batch
 	out.Cols = slices.Clone(b.Cols)

@@ -19,8 +19,8 @@ import (
 )
 
 // unpackAll reverses packing.
-func unpackAll(packed []byte, size uint64, memory []uint64) ([]byte, error) {
-	u, _, err := unpackBody(packed, size, memory)
+func unpackAll(packed []byte, size uint64) ([]byte, error) {
+	u, err := unpackBody(packed, size)
 	u.unpack()
 	return u.body, err
 }
@@ -38,19 +38,19 @@ func TestPackingRoundTrip(t *testing.T) {
 			}
 			want = append(want, buffer...)
 		}
-		got, err := unpackAll(packed.body, uint64(len(want)), make([]uint64, rapid.SampledFrom([]int{0, 100, 10_000}).Draw(t, "memory")))
+		got, err := unpackAll(packed.body, uint64(len(want)))
 		if err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("%d bytes came as %d, error %v", len(want), len(got), err)
 		}
-		if _, err := unpackAll(packed.body, uint64(len(want)+1), nil); err == nil {
+		if _, err := unpackAll(packed.body, uint64(len(want)+1)); err == nil {
 			t.Fatal("a body was accepted that is longer than its buffers")
 		}
-		if _, err := unpackAll(packed.body[:len(packed.body)-1], uint64(len(want)), nil); err == nil && len(want) > 0 {
+		if _, err := unpackAll(packed.body[:len(packed.body)-1], uint64(len(want))); err == nil && len(want) > 0 {
 			t.Fatal("a body was accepted that lacks a byte")
 		}
 		spoilt := slices.Clone(packed.body)
 		spoilt[rapid.IntRange(0, len(spoilt)-1).Draw(t, "at")] ^= byte(rapid.IntRange(1, 255).Draw(t, "bits"))
-		if got, err := unpackAll(spoilt, uint64(len(want)), nil); err == nil && len(got) != len(want) {
+		if got, err := unpackAll(spoilt, uint64(len(want))); err == nil && len(got) != len(want) {
 			t.Fatalf("a damaged body has %d bytes instead of %d", len(got), len(want))
 		}
 	})
@@ -88,7 +88,7 @@ func TestPackingNeverChanges(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if back, err := unpackAll(packed, uint64(len(tc.buffer)), nil); err != nil || !bytes.Equal(back, tc.buffer) {
+		if back, err := unpackAll(packed, uint64(len(tc.buffer))); err != nil || !bytes.Equal(back, tc.buffer) {
 			t.Errorf("%s is unpacked as %x, %v", name, back, err)
 		}
 	}
@@ -107,7 +107,7 @@ func FuzzUnpackBody(f *testing.F) {
 	}
 	f.Add(packed.body, size)
 	f.Fuzz(func(t *testing.T, packed []byte, size uint64) {
-		if got, err := unpackAll(packed, size, nil); err == nil && uint64(len(got)) != size {
+		if got, err := unpackAll(packed, size); err == nil && uint64(len(got)) != size {
 			t.Fatalf("%d bytes came of %d", len(got), size)
 		}
 	})
@@ -363,7 +363,7 @@ func TestPackedStreamsKeepDictionaries(t *testing.T) {
 			t.Fatalf("batch %d came with other rows", i)
 		}
 	}
-	if in.from.rows == nil {
+	if in.from.unpacked.memory == nil {
 		t.Error("nothing was packed")
 	}
 }

@@ -10,22 +10,21 @@ import (
 // unpacker is a body that is being unpacked: memory of its size, which lacks the
 // integers in later.
 type unpacker struct {
-	body  []byte
-	later []packedColumn
+	body   []byte
+	memory *[]byte // of body, from bodyPool
+	later  []packedColumn
 }
 
 // unpackBody reverses packing but for the integers, which unpack does; size is that of
-// the result. It lies in memory, or in what is returned instead because that is too
-// small.
-func unpackBody(packed []byte, size uint64, memory []uint64) (unpacker, []uint64, error) {
+// the result.
+func unpackBody(packed []byte, size uint64) (unpacker, error) {
 	if size > mostUnpacked*uint64(len(packed)) {
-		return unpacker{}, memory, damagedPacking()
+		return unpacker{}, damagedPacking()
 	}
-	if need := int(size+7) / 8; need > len(memory) {
-		memory = make([]uint64, need) // aligned for every type
-	}
-	u := unpacker{body: unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(memory))), len(memory)*8)[:0:size]}
-	return u, memory, u.fill(packed)
+	u := unpacker{memory: bodyPool.Get(int(size))}
+	u.body = (*u.memory)[:0:size]
+	err := u.fill(packed)
+	return u, err
 }
 
 // fill fills the capacity of the body.
