@@ -3,12 +3,14 @@ package exchange
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/growstack"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -20,44 +22,39 @@ import (
 // Fanout delivers one operator's rows to several consumers through bounded
 // queues: it is the producing end of a repartition or broadcast exchange.
 //
-// The input runs in one goroutine, started by the first Next of any output. A
-// full queue stops it, so the slowest consumer sets the pace, unless another one
+// Each part of the input routes its own rows in a goroutine, from the first Next of any
+// output on. A full queue stops it, so the slowest consumer sets the pace, unless another one
 // has nothing to read: then what comes for one that does not read on is put
 // aside, in memory and then on disk. Closing an output drops what is addressed to it and lets the others go on; when all are
 // closed the input is stopped and closed. An error of the input reaches every
 // output that is still open.
 type Fanout struct {
 	input   operator.Operator
+	schema  *arrow.Schema
+	name    string // in errors
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
-	route   router
 	outputs []*fanoutOutput
 	start   sync.Once
 	wg      sync.WaitGroup
 
-	env      *operator.Env     // what is put aside is charged to its budget and spilled as it says
-	limit    int               // of each queue
-	changed  chan struct{}     // a token when an output has changed
-	full     []*fanoutOutput   // send's own
-	logged   columnar.Unpacker // putAside's own
-	patience time.Duration     // with a consumer that does not read while another waits
+	targets [][]*fanoutOutput // by outbox of a router: whom it sends to
+	// router returns what puts the batches of one part into its outboxes.
+	router func(s *sender, boxes []outbox, part int) func(*columnar.Batch) error
+	serial bool // one goroutine routes the union of the parts
+	spare  spareBuffers
+
+	env      *operator.Env // what is put aside is charged to its budget and spilled as it says
+	limit    int           // of each queue
+	patience time.Duration // with a consumer that does not read while another waits
 
 	mu       sync.Mutex
+	senders  []*sender
 	open     int
 	running  bool
 	finished bool  // the input is closed
 	over     bool  // nothing more comes
 	err      error // of the input; set before over
-}
-
-// router copies the rows of a batch to the queues they belong to.
-type router interface {
-	add(f *Fanout, b *columnar.Batch) error
-	// end sends the rows that are still gathered.
-	end(f *Fanout) error
-	// close gives the memory of unsent rows back.
-	close()
-	schema() *arrow.Schema
 }
 
 // Partitioning says how rows are divided: by a hash of the key columns, so that
@@ -119,33 +116,22 @@ func NewPartitioner(ctx context.Context, input operator.Operator, by Partitionin
 	if err := by.check(input.Schema()); err != nil {
 		return nil, err
 	}
-	r := &hashRouter{
-		hasher: hashing.PartitionHasher{Keys: by.Keys},
-		grain:  by.Grain,
-		acct:   mem.NewWorkingAccount(env.Budget, "repartition"),
-		spare:  &spareStores{limit: by.Partitions * (queue + 2)},
-		stores: make([]*rowstore.Store, by.Partitions),
-		place:  newModulus(by.Partitions),
-		ends:   make([]int32, by.Partitions),
-		gone:   make([]bool, by.Partitions),
-		in:     input.Schema(),
-		spread: by.SpreadNulls,
-	}
+	var frequent *frequentKeys
 	if len(by.Spread)+len(by.Copied) > 0 {
 		var err error
-		if r.frequent, err = newFrequentKeys(by); err != nil {
+		if frequent, err = newFrequentKeys(by); err != nil {
 			return nil, err
 		}
 	}
-	r.divider = newDivider(by)
-	for i := range r.stores {
-		store, err := rowstore.New(r.in, r.acct)
-		if err != nil {
-			return nil, err
-		}
-		r.stores[i] = store
+	f, err := newFanout(ctx, input, "repartition", by.Partitions, queue, env)
+	if err != nil {
+		return nil, err
 	}
-	f := newFanout(ctx, input, r, by.Partitions, queue, env)
+	f.targets = slices.Collect(slices.Chunk(f.outputs, 1))
+	f.router = func(s *sender, boxes []outbox, part int) func(*columnar.Batch) error {
+		return newHashRouter(s, boxes, by, frequent, part).add
+	}
+	f.serial = by.RunRows > 0 // Runs are counted over all rows.
 	if by.Independent {
 		f.patience = math.MaxInt64 / unreadPatience
 	}
@@ -158,15 +144,22 @@ func NewTee(ctx context.Context, input operator.Operator, consumers, queue int, 
 	if consumers < 1 {
 		return nil, execerr.Malformed("a broadcast to %d consumers", consumers)
 	}
-	compact, err := operator.NewCompact(input, env.Budget)
+	f, err := newFanout(ctx, input, "broadcast", consumers, queue, env)
 	if err != nil {
 		return nil, err
 	}
-	return newFanout(ctx, compact, &teeRouter{in: input.Schema(), acct: mem.NewWorkingAccount(env.Budget, "broadcast")}, consumers, queue, env), nil
+	f.targets = [][]*fanoutOutput{f.outputs}
+	f.router = func(s *sender, boxes []outbox, _ int) func(*columnar.Batch) error {
+		return func(b *columnar.Batch) error { return s.putRows(&boxes[0], b, b.Sel) }
+	}
+	return f, nil
 }
 
-func newFanout(ctx context.Context, input operator.Operator, route router, n, queue int, env *operator.Env) *Fanout {
-	f := &Fanout{input: input, route: route, open: n, env: env.Shared(), limit: max(1, queue), patience: spillAfter, changed: make(chan struct{}, 1)}
+func newFanout(ctx context.Context, input operator.Operator, name string, n, queue int, env *operator.Env) (*Fanout, error) {
+	if _, err := rowstore.New(input.Schema(), &mem.Account{}); err != nil {
+		return nil, err
+	}
+	f := &Fanout{input: input, schema: input.Schema(), name: name, open: n, env: env.Shared(), limit: max(1, queue), patience: spillAfter}
 	f.ctx, f.cancel = context.WithCancelCause(ctx)
 	mem.Register(env.Budget, mem.Queues, n)
 	for range n {
@@ -174,8 +167,11 @@ func newFanout(ctx context.Context, input operator.Operator, route router, n, qu
 			fanout: f, wake: make(chan struct{}, 1), stalledAt: -1, aside: make(chan struct{}, 1),
 		})
 	}
-	return f
+	return f, nil
 }
+
+// Start sets the input running before an output is read.
+func Start(f *Fanout) { f.begin() }
 
 // Outputs are the consuming ends, one per partition or consumer. Each may be
 // used by a goroutine of its own and must be closed.
@@ -200,44 +196,77 @@ func (f *Fanout) Close() error {
 	return first
 }
 
-// ownedBatch is a batch whose memory nobody reuses before all of refs outputs
-// have released it.
-type ownedBatch struct {
-	batch columnar.PackedBatch
-	acct  *mem.Account
-	store *rowstore.Store // that the batch is a view of, and
-	spare *spareStores    // where that goes for reuse; nil to leave both to the collector
-	mu    sync.Mutex
-	refs  int
-	bytes int64 // that acct held when the batch was sent
+// outboxesPerPart is how many outboxes there are at least for each part, so that parts seldom
+// wait for each other. Beyond that the parts share them, which bounds their memory.
+const outboxesPerPart = 2
+
+const routing = "sending rows to an exchange"
+
+// route runs the input to its end, and sends all its rows.
+func (f *Fanout) route() error {
+	parts := []operator.Operator{f.input}
+	if !f.serial {
+		var err error
+		if parts, err = operator.Parts(f.ctx, f.input); err != nil {
+			return err
+		}
+	}
+	n := len(f.targets)
+	sets := min(len(parts), (outboxesPerPart*min(len(parts), max(1, f.env.Parallelism))+n-1)/n)
+	boxes := make([]outbox, sets*n)
+	for i := range boxes {
+		boxes[i].to = f.targets[i%n]
+	}
+	f.spare.limit = n * (f.limit + 2)
+	defer func() {
+		f.spare.close()
+		for i := range boxes {
+			boxes[i].discard()
+		}
+	}()
+	drain := func(ctx context.Context, part int) error {
+		add := f.router(f.newSender(ctx), boxes[part%sets*n:][:n], part)
+		for {
+			if err := execerr.Canceled(ctx); err != nil {
+				return err
+			}
+			b, err := parts[part].Next(ctx)
+			if b == nil || err != nil {
+				return err
+			}
+			if b.Rows() == 0 {
+				continue
+			}
+			if err := add(b); err != nil {
+				return err
+			}
+		}
+	}
+	var err error
+	if len(parts) == 1 {
+		growstack.Now()
+		err = drain(f.ctx, 0)
+	} else {
+		err = operator.RunParallel(f.ctx, routing, len(parts), drain)
+	}
+	s := f.newSender(f.ctx)
+	for i := 0; err == nil && i < len(boxes); i++ {
+		err = s.flush(&boxes[i])
+	}
+	return err
 }
 
-func (b *ownedBatch) release() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.refs--
-	if b.refs > 0 || b.spare != nil && b.spare.put(b.store, b.acct) {
-		return
-	}
-	b.acct.Close()
+func (f *Fanout) newSender(ctx context.Context) *sender {
+	s := &sender{Fanout: f, ctx: ctx, changed: make(chan struct{}, 1)}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.senders = append(f.senders, s)
+	return s
 }
 
 func (f *Fanout) run() {
 	defer f.wg.Done()
-	err := execerr.Guard("sending rows to an exchange", func() error {
-		for {
-			b, err := f.input.Next(f.ctx)
-			if err != nil {
-				return err
-			}
-			if b == nil {
-				return f.route.end(f)
-			}
-			if err := f.route.add(f, b); err != nil {
-				return err
-			}
-		}
-	})
+	err := execerr.Guard(routing, f.route)
 	if e := f.finish(); err == nil {
 		err = e
 	}

@@ -41,17 +41,17 @@ func (f *Fanout) messageBytes() int {
 
 // send puts a batch into the queues of the given outputs, first into those that
 // have room.
-func (f *Fanout) send(b *ownedBatch, outputs []*fanoutOutput) error {
+func (s *sender) send(b *ownedBatch, outputs []*fanoutOutput) error {
 	b.refs, b.bytes = len(outputs), b.acct.Held()
-	f.full = f.full[:0]
+	s.full = s.full[:0]
 	for _, o := range outputs {
 		if !o.offer(b) {
-			f.full = append(f.full, o)
+			s.full = append(s.full, o)
 		}
 	}
-	for i, o := range f.full {
-		if err := f.await(o, b); err != nil {
-			for range f.full[i:] {
+	for i, o := range s.full {
+		if err := s.await(o, b); err != nil {
+			for range s.full[i:] {
 				b.release()
 			}
 			return err
@@ -65,7 +65,8 @@ func (f *Fanout) send(b *ownedBatch, outputs []*fanoutOutput) error {
 // another one has nothing it may be that they wait for each other, for instance
 // to merge the outputs of several producers: if this consumer does not read
 // on soon, the batch goes to its log.
-func (f *Fanout) await(o *fanoutOutput, b *ownedBatch) error {
+func (s *sender) await(o *fanoutOutput, b *ownedBatch) error {
+	f := s.Fanout
 	var timer *time.Timer
 	var expired <-chan time.Time
 	seen := 0
@@ -85,14 +86,14 @@ func (f *Fanout) await(o *fanoutOutput, b *ownedBatch) error {
 			expired = timer.C
 		}
 		select {
-		case <-f.changed:
+		case <-s.changed:
 		case <-expired:
 			if !f.stall(o, seen) {
 				_, seen, _ = f.starving(o)
 			}
 			timer.Reset(patience)
-		case <-f.ctx.Done():
-			return execerr.Canceled(f.ctx)
+		case <-s.ctx.Done():
+			return execerr.Canceled(s.ctx)
 		}
 	}
 	return nil
@@ -104,7 +105,7 @@ func (f *Fanout) starving(o *fanoutOutput) (starving bool, taken int, stalled bo
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, other := range f.outputs {
-		starving = starving || other != o && other.waiting && !other.left
+		starving = starving || other != o && other.waiting && !other.left.Load()
 	}
 	return starving, o.taken, o.stalledAt == o.taken
 }
@@ -120,11 +121,13 @@ func (f *Fanout) stall(o *fanoutOutput, seen int) bool {
 	return true
 }
 
-// wakeProducer tells the producer that an output has changed.
-func (f *Fanout) wakeProducer() {
-	select {
-	case f.changed <- struct{}{}:
-	default:
+// wakeSenders tells the senders that an output has changed; the fanout's mutex is held.
+func (f *Fanout) wakeSenders() {
+	for _, s := range f.senders {
+		select {
+		case s.changed <- struct{}{}:
+		default:
+		}
 	}
 }
 
@@ -140,13 +143,13 @@ type fanoutOutput struct {
 	rows   columnar.Unpacker // of last
 	cursor spill.LogCursor
 	packs  atomic.Bool // the consumer takes packed rows
+	left   atomic.Bool // it is not interested any more; set under the fanout's mutex
 
 	// Guarded by the fanout's mutex.
 	queue     []*ownedBatch
 	queued    int64 // bytes of queue
 	logged    int   // entries of the log that were not read
 	waiting   bool  // the consumer has nothing to read
-	left      bool  // it is not interested any more
 	taken     int   // batches, in all
 	stalledAt int   // of taken, when the producer gave up waiting
 
@@ -154,6 +157,7 @@ type fanoutOutput struct {
 	aside chan struct{}
 	log   *spill.Log // nil until it is needed
 	read  int        // entries of the log that were read
+	toLog columnar.Unpacker
 }
 
 // offer puts a batch into the queue, or drops it where nobody wants it. It
@@ -163,7 +167,7 @@ func (o *fanoutOutput) offer(b *ownedBatch) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case o.left:
+	case o.left.Load():
 		b.release()
 	case o.logged == 0 && len(o.queue) < f.limit && o.queued < f.queueBytes():
 		o.queued += b.bytes
@@ -189,10 +193,7 @@ func (o *fanoutOutput) putAside(b *ownedBatch) error {
 	f := o.fanout
 	o.aside <- struct{}{}
 	defer func() { <-o.aside }()
-	f.mu.Lock()
-	left := o.left
-	f.mu.Unlock()
-	if left {
+	if o.left.Load() {
 		b.release()
 		return nil
 	}
@@ -200,7 +201,7 @@ func (o *fanoutOutput) putAside(b *ownedBatch) error {
 		o.log = spill.NewLog("an exchange", o.Schema(), f.env)
 		o.log.ShareMemory(len(f.outputs), mem.QueueShare(f.env.Budget))
 	}
-	if err := o.log.Append(f.logged.Rows(&b.batch, 0, b.batch.Len)); err != nil {
+	if err := o.log.Append(o.toLog.Rows(&b.batch, 0, b.batch.Len)); err != nil {
 		return err
 	}
 	b.release()
@@ -211,7 +212,7 @@ func (o *fanoutOutput) putAside(b *ownedBatch) error {
 	return nil
 }
 
-func (o *fanoutOutput) Schema() *arrow.Schema { return o.fanout.route.schema() }
+func (o *fanoutOutput) Schema() *arrow.Schema { return o.fanout.schema }
 
 // Next returns as many rows as operators like to work on of what was sent, so that they
 // find in the processor's cache what was unpacked for them. What was put aside comes whole.
@@ -226,6 +227,9 @@ func (o *fanoutOutput) Next(ctx context.Context) (*columnar.Batch, error) {
 	o.at = min(from+threshold.BatchRows.Int(), o.last.batch.Len)
 	return o.rows.Rows(&o.last.batch, from, o.at), nil
 }
+
+// Buffered implements operator.Buffered.
+func (o *fanoutOutput) Buffered() bool { return o.last != nil && o.at < o.last.batch.Len }
 
 // NextPacked is Next for a consumer that takes rows as they were sent, all at once.
 func (o *fanoutOutput) NextPacked(ctx context.Context) (*columnar.PackedBatch, error) {
@@ -295,7 +299,7 @@ func (o *fanoutOutput) take() (b *ownedBatch, logged, over bool, err error) {
 	default:
 		o.waiting = true
 	}
-	f.wakeProducer()
+	f.wakeSenders()
 	return b, logged, false, nil
 }
 
@@ -344,12 +348,12 @@ func (o *fanoutOutput) Close() error {
 	f.mu.Lock()
 	f.open--
 	last, running := f.open == 0, f.running
-	o.left = true
+	o.left.Store(true)
 	for _, b := range o.queue {
 		b.release()
 	}
 	o.queue, o.logged = nil, 0
-	f.wakeProducer()
+	f.wakeSenders()
 	f.mu.Unlock()
 	if e := o.forget(); err == nil {
 		err = e
@@ -363,7 +367,6 @@ func (o *fanoutOutput) Close() error {
 	} else if e := f.finish(); err == nil {
 		err = e
 	}
-	f.route.close()
 	return err
 }
 
@@ -376,10 +379,4 @@ func (o *fanoutOutput) forget() error {
 	}
 	o.read = 0
 	return o.log.Reset()
-}
-
-func (o *fanoutOutput) isGone() bool {
-	o.fanout.mu.Lock()
-	defer o.fanout.mu.Unlock()
-	return o.left
 }

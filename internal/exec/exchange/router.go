@@ -3,32 +3,27 @@ package exchange
 import (
 	"math"
 	"math/bits"
-	"sync"
-
-	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
-	"skein/internal/exec/mem"
-	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 )
 
-// hashRouter gathers rows per partition and sends batches of about threshold.RoutedRows.
+// hashRouter divides the batches of one part among the outboxes of the partitions.
 type hashRouter struct {
-	in     *arrow.Schema
+	*sender
+	boxes  []outbox // by partition
+	first  int      // partition that it fills first, so that parts do not queue for the same outbox
 	hasher hashing.PartitionHasher
-	grain  uint // see Partitioning
-	acct   *mem.Account
-	stores []*rowstore.Store
+	grain  uint    // see Partitioning
 	place  modulus // of hashes: their partition
 	parts  []int32 // by row of the batch: its partition
 	ends   []int32 // by partition: where its rows end in sel
 	sel    []int32 // rows of the batch, by partition; there may be more elements
 	runs   []keyRun
-	gone   []bool // by partition: nobody wants its rows
-	spare  *spareStores
+	chosen []keyRun        // those of one partition
+	view   columnar.Vector // of a run
 
 	divider divider // nil: a hash of the keys decides
 
@@ -36,6 +31,17 @@ type hashRouter struct {
 
 	spread bool  // see Partitioning.SpreadNulls
 	next   int32 // partition for the next row that may go anywhere
+}
+
+func newHashRouter(s *sender, boxes []outbox, by Partitioning, frequent *frequentKeys, part int) *hashRouter {
+	r := &hashRouter{
+		sender: s, boxes: boxes, first: part % by.Partitions, hasher: hashing.PartitionHasher{Keys: by.Keys}, grain: by.Grain,
+		place: newModulus(by.Partitions), ends: make([]int32, by.Partitions), divider: newDivider(by), spread: by.SpreadNulls,
+	}
+	if r.next = int32(r.first); frequent != nil {
+		r.frequent = &frequentKeys{spread: frequent.spread, copied: frequent.copied}
+	}
+	return r
 }
 
 // modulus is a divisor whose remainders take no division. A hash modulo the number
@@ -57,89 +63,35 @@ func (m modulus) of(x uint64) uint64 {
 	return r
 }
 
-// spareStores are stores whose rows have been read. Filling them again saves
-// allocating, clearing and growing memory for every batch.
-type spareStores struct {
-	limit int
-
-	mu     sync.Mutex
-	closed bool
-	list   []spareStore
-}
-
-type spareStore struct {
-	store *rowstore.Store
-	acct  *mem.Account // holds its memory
-}
-
-// put keeps a store unless there are enough.
-func (s *spareStores) put(store *rowstore.Store, acct *mem.Account) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed || len(s.list) >= s.limit {
-		return false
-	}
-	s.list = append(s.list, spareStore{store, acct})
-	return true
-}
-
-// take returns an empty store whose memory acct holds from now on, nil if there
-// is none.
-func (s *spareStores) take(acct *mem.Account) *rowstore.Store {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := len(s.list)
-	if n == 0 {
-		return nil
-	}
-	last := s.list[n-1]
-	s.list = s.list[:n-1]
-	mem.Absorb(acct, last.acct)
-	last.store.Reset()
-	return last.store
-}
-
-func (s *spareStores) close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
-	for _, spare := range s.list {
-		spare.acct.Close()
-	}
-	s.list = nil
-}
-
-func (r *hashRouter) schema() *arrow.Schema { return r.in }
-
-func (r *hashRouter) add(f *Fanout, b *columnar.Batch) error {
+func (r *hashRouter) add(b *columnar.Batch) error {
 	switch {
 	case r.divider != nil:
 		r.parts = r.divider.divide(b, r.parts[:0])
 	case r.frequent != nil:
-		if err := r.placeFrequent(f, b); err != nil {
+		if err := r.placeFrequent(b); err != nil {
 			return err
 		}
 	case r.spread:
 		r.placeRows(r.hasher.HashGrains(b, r.grain))
 	default:
-		return r.addHashed(f, b)
+		return r.addHashed(b)
 	}
 	if r.spread {
 		r.spreadNulls(b)
 	}
-	return r.addDivided(f, b, r.sortRows(b))
+	return r.addDivided(b, r.sortRows(b))
 }
 
 // addHashed is add where nothing but the hash of its keys says where a row goes.
-func (r *hashRouter) addHashed(f *Fanout, b *columnar.Batch) error {
+func (r *hashRouter) addHashed(b *columnar.Batch) error {
 	if r.grain > 0 && r.findRuns(b) {
 		if r.long(b) {
-			return r.addRuns(f, b)
+			return r.addRuns(b)
 		}
-		return r.addDivided(f, b, r.divideRuns(b))
+		return r.addDivided(b, r.divideRuns(b))
 	}
 	r.placeRows(r.hasher.HashGrains(b, r.grain))
-	return r.addDivided(f, b, r.sortRows(b))
+	return r.addDivided(b, r.sortRows(b))
 }
 
 // spreadNulls changes parts for rows with a NULL among their keys: each goes to the
@@ -170,43 +122,20 @@ func (r *hashRouter) anywhere() int32 {
 
 // addDivided gathers the rows that are sorted into sel by partition; those of each
 // end at ends.
-func (r *hashRouter) addDivided(f *Fanout, b *columnar.Batch, ends []int32) error {
-	from := int32(0)
-	for p, to := range ends {
-		sel := r.sel[from:to]
-		from = to
-		if len(sel) == 0 {
+func (r *hashRouter) addDivided(b *columnar.Batch, ends []int32) error {
+	for i := range ends {
+		p, from := (r.first+i)%len(ends), int32(0)
+		if p > 0 {
+			from = ends[p-1]
+		}
+		if from == ends[p] {
 			continue
 		}
-		if err := r.gather(f, p, b.Cols, sel); err != nil {
+		if err := r.putRows(&r.boxes[p], b, r.sel[from:ends[p]]); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// gather copies the rows of one partition that are at sel.
-func (r *hashRouter) gather(f *Fanout, p int, cols []*columnar.Vector, sel []int32) error {
-	gone := f.outputs[p].isGone()
-	if !gone {
-		if err := r.stores[p].Append(cols, sel, len(sel)); err != nil {
-			return err
-		}
-	}
-	return r.settle(f, p, gone)
-}
-
-// settle sends what was gathered for a partition once that is enough. If nobody wants
-// it, it is dropped.
-func (r *hashRouter) settle(f *Fanout, p int, gone bool) error {
-	switch {
-	case gone:
-		r.stores[p].Free()
-		return nil
-	case r.stores[p].Len() < threshold.RoutedRows.Int() && r.stores[p].Size() < f.messageBytes():
-		return nil
-	}
-	return r.send(f, p)
 }
 
 // placeRows finds the partition of each row by its hash.
@@ -272,73 +201,3 @@ func toStarts(counts []int32) {
 		counts[p], start = start, start+n
 	}
 }
-
-// send sends the rows gathered for a partition and begins with the next ones, which are
-// packed if their consumer takes that: who reads them here would only have to unpack them.
-func (r *hashRouter) send(f *Fanout, p int) error {
-	full := r.stores[p]
-	next := r.spare.take(r.acct)
-	fresh := next == nil
-	if fresh {
-		next = full.CloneEmpty()
-	}
-	next.Pack(f.outputs[p].packs.Load())
-	r.stores[p] = next
-	if fresh && full.Len() >= threshold.RoutedRows.Int() {
-		if err := next.Presize(threshold.RoutedRows.Int() + threshold.BatchRows.Int()); err != nil {
-			return err
-		}
-	}
-	return r.handOver(f, p, full)
-}
-
-// handOver sends the rows of a store with their memory.
-func (r *hashRouter) handOver(f *Fanout, p int, full *rowstore.Store) error {
-	acct := mem.Split(r.acct, full.Held())
-	b := &ownedBatch{batch: full.PackedBatch(), acct: acct}
-	if acct.Held() <= f.queueBytes() { // a store that grew for large rows is not reused
-		b.store, b.spare = full, r.spare
-	}
-	return f.send(b, f.outputs[p:p+1])
-}
-
-// end sends what is left.
-func (r *hashRouter) end(f *Fanout) error {
-	for p, store := range r.stores {
-		if store.Len() == 0 {
-			continue
-		}
-		r.stores[p] = nil
-		if err := r.handOver(f, p, store); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *hashRouter) close() {
-	r.spare.close()
-	r.acct.Close()
-}
-
-// teeRouter copies every batch once, for all consumers.
-type teeRouter struct {
-	in   *arrow.Schema
-	acct *mem.Account
-}
-
-func (r *teeRouter) schema() *arrow.Schema { return r.in }
-
-func (r *teeRouter) add(f *Fanout, b *columnar.Batch) error {
-	store, err := rowstore.New(r.in, r.acct)
-	if err != nil {
-		return err
-	}
-	if err := store.Append(b.Cols, b.Sel, b.Len); err != nil {
-		return err
-	}
-	return f.send(&ownedBatch{batch: store.PackedBatch(), acct: mem.Split(r.acct, store.Held())}, f.outputs)
-}
-
-func (r *teeRouter) end(*Fanout) error { return nil }
-func (r *teeRouter) close()            { r.acct.Close() }

@@ -6,6 +6,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
+	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 )
 
@@ -15,8 +16,8 @@ import (
 
 // keyRun is rows of a batch, one after the other, that go to one partition.
 type keyRun struct {
-	part int32
-	end  int32
+	part       int32
+	start, end int32
 }
 
 // findRuns lists the runs of a batch. It returns false where most keys differ from
@@ -45,7 +46,7 @@ func (r *hashRouter) findRuns(b *columnar.Batch) bool {
 // listRuns appends the runs of keys, of which so many of the lowest bits do not count.
 func listRuns[T int32 | int64 | uint64](runs []keyRun, keys []T, grain uint, place modulus) []keyRun {
 	for i := 0; i < len(keys); {
-		word := uint64(keys[i]) >> (grain & 63)
+		start, word := int32(i), uint64(keys[i])>>(grain&63)
 		for i++; i < len(keys) && uint64(keys[i])>>(grain&63) == word; i++ {
 		}
 		part := int32(place.of(hashing.Mix64(word, hashing.PartitionSeed)))
@@ -53,7 +54,7 @@ func listRuns[T int32 | int64 | uint64](runs []keyRun, keys []T, grain uint, pla
 			runs[n-1].end = int32(i)
 			continue
 		}
-		runs = append(runs, keyRun{part: part, end: int32(i)})
+		runs = append(runs, keyRun{part: part, start: start, end: int32(i)})
 	}
 	return runs
 }
@@ -81,35 +82,40 @@ func (r *hashRouter) long(b *columnar.Batch) bool {
 	return b.Sel == nil && each*len(r.runs) <= b.Len
 }
 
-// addRuns gathers the rows of a batch without a selection run by run: one column after
-// the other, for memory is read fastest from front to back.
-func (r *hashRouter) addRuns(f *Fanout, b *columnar.Batch) error {
-	for p := range r.stores {
-		r.gone[p] = f.outputs[p].isGone()
-	}
-	var view columnar.Vector
-	for i, v := range b.Cols {
-		from := 0
-		for _, run := range r.runs {
-			to := int(run.end)
-			if !r.gone[run.part] {
-				v.SliceTo(&view, from, to)
-				if err := r.stores[run.part].Cols[i].Append(&view, nil, to-from); err != nil {
-					return err
-				}
-			}
-			from = to
+// addRuns gathers the rows of a batch without a selection run by run.
+func (r *hashRouter) addRuns(b *columnar.Batch) error {
+	done := r.ends // by partition: 1 once its runs are gathered
+	clear(done)
+	for i, run := range r.runs {
+		if done[run.part] != 0 {
+			continue
 		}
-	}
-	from := int32(0)
-	for _, run := range r.runs {
-		r.stores[run.part].CountRows(int(run.end - from))
-		from = run.end
-	}
-	for p := range r.stores {
-		if err := r.settle(f, p, r.gone[p]); err != nil {
+		done[run.part], r.chosen = 1, r.chosen[:0]
+		for _, other := range r.runs[i:] {
+			if other.part == run.part {
+				r.chosen = append(r.chosen, other)
+			}
+		}
+		if err := r.put(&r.boxes[run.part], func(store *rowstore.Store) error { return r.copyRuns(store, b) }); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// copyRuns appends the chosen runs: one column after the other, for memory is read fastest
+// from front to back.
+func (r *hashRouter) copyRuns(store *rowstore.Store, b *columnar.Batch) error {
+	for i, v := range b.Cols {
+		for _, run := range r.chosen {
+			v.SliceTo(&r.view, int(run.start), int(run.end))
+			if err := store.Cols[i].Append(&r.view, nil, int(run.end-run.start)); err != nil {
+				return err
+			}
+		}
+	}
+	for _, run := range r.chosen {
+		store.CountRows(int(run.end - run.start))
 	}
 	return nil
 }
@@ -119,24 +125,20 @@ func (r *hashRouter) addRuns(f *Fanout, b *columnar.Batch) error {
 func (r *hashRouter) divideRuns(b *columnar.Batch) []int32 {
 	r.sel = vec.Resize(r.sel, b.Rows())
 	clear(r.ends)
-	from := int32(0)
 	for _, run := range r.runs {
-		r.ends[run.part] += run.end - from
-		from = run.end
+		r.ends[run.part] += run.end - run.start
 	}
 	toStarts(r.ends)
-	from = 0
 	for _, run := range r.runs {
-		to := r.sel[r.ends[run.part]:][:run.end-from]
+		to := r.sel[r.ends[run.part]:][:run.end-run.start]
 		r.ends[run.part] += int32(len(to))
 		if b.Sel != nil {
-			copy(to, b.Sel[from:])
+			copy(to, b.Sel[run.start:])
 		} else {
 			for k := range to {
-				to[k] = from + int32(k)
+				to[k] = run.start + int32(k)
 			}
 		}
-		from = run.end
 	}
 	return r.ends
 }

@@ -64,7 +64,7 @@ func (s *hashSet) find(hashes []uint64, at []int32) []int32 {
 // placeFrequent finds the partition of each row, which for keys that are spread is any.
 // Rows whose keys are copied get that of their hash, and are gathered for all others at
 // once.
-func (r *hashRouter) placeFrequent(f *Fanout, b *columnar.Batch) error {
+func (r *hashRouter) placeFrequent(b *columnar.Batch) error {
 	hashes, k := r.hasher.Hash(b), r.frequent
 	r.placeRows(hashes)
 	k.rows = k.spread.find(hashes, k.rows[:0])
@@ -72,7 +72,7 @@ func (r *hashRouter) placeFrequent(f *Fanout, b *columnar.Batch) error {
 		r.parts[i] = r.anywhere()
 	}
 	k.rows = k.copied.find(hashes, k.rows[:0])
-	for p := range r.stores {
+	for p := range r.boxes {
 		k.sel = k.sel[:0]
 		for _, i := range k.rows {
 			if r.parts[i] != int32(p) {
@@ -82,7 +82,7 @@ func (r *hashRouter) placeFrequent(f *Fanout, b *columnar.Batch) error {
 		if len(k.sel) == 0 {
 			continue
 		}
-		if err := r.gather(f, p, b.Cols, k.sel); err != nil {
+		if err := r.putRows(&r.boxes[p], b, k.sel); err != nil {
 			return err
 		}
 	}

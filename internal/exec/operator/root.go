@@ -45,6 +45,25 @@ func (r *rootOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	return b, nil
 }
 
+// Parts takes the place of op's first Next. It returns operators that share op's rows, for
+// the caller to run in parallel and to guard against panics. op still owns them.
+func Parts(ctx context.Context, op Operator) ([]Operator, error) {
+	if root, ok := op.(*rootOp); ok {
+		if err := root.awaitKeys(ctx); err != nil {
+			return nil, err
+		}
+		op = root.input
+	}
+	below := op
+	if meter, ok := op.(*meterOp); ok { // that of MeteredUnion
+		below = meter.input
+	}
+	if union, ok := below.(*unionOp); ok {
+		return union.in.inputs, nil
+	}
+	return []Operator{op}, nil
+}
+
 func (r *rootOp) awaitKeys(ctx context.Context) error {
 	if r.keys == nil {
 		return nil

@@ -1,6 +1,9 @@
 package rowstore
 
 import (
+	"cmp"
+	"math"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
@@ -120,18 +123,21 @@ func (s *Store) Free() {
 }
 
 // CloneEmpty returns an empty store for the same columns and account.
-func (s *Store) CloneEmpty() *Store {
+func (s *Store) CloneEmpty() *Store { return s.CloneEmptyIn(nil) }
+
+// CloneEmptyIn is CloneEmpty with another account, unless acct is nil.
+func (s *Store) CloneEmptyIn(acct *mem.Account) *Store {
 	next := &Store{Cols: make([]*Column, len(s.Cols))}
 	for i, c := range s.Cols {
-		next.Cols[i] = c.successor()
+		next.Cols[i] = c.successor(acct)
 	}
 	return next
 }
 
-func (c *Column) successor() *Column {
-	next := &Column{typ: c.typ, width: c.width, acct: c.acct, plain: c.plain, packs: c.packs, packed: c.packed}
+func (c *Column) successor(acct *mem.Account) *Column {
+	next := &Column{typ: c.typ, width: c.width, acct: cmp.Or(acct, c.acct), plain: c.plain, packs: c.packs, packed: c.packed}
 	for _, k := range c.kids {
-		next.kids = append(next.kids, k.successor())
+		next.kids = append(next.kids, k.successor(acct))
 	}
 	return next
 }
@@ -179,6 +185,14 @@ func (s *Store) Batch() *columnar.Batch {
 		if c.dict != nil {
 			b.Cols[i].Len, b.Cols[i].Valid = c.n, c.valid
 			b.Cols[i].Dict, b.Cols[i].Codes = c.dict.pool, c.dict.codes
+			continue
+		}
+		if c.isText() && len(c.data) <= math.MaxInt32 {
+			offsets := make([]int32, c.n+1)
+			for row, end := range c.ends {
+				offsets[row+1] = int32(end)
+			}
+			*b.Cols[i] = columnar.Vector{Type: c.typ, Len: c.n, Valid: c.valid, Offsets: offsets, Data: c.data}
 			continue
 		}
 		c.View(0, s.n, b.Cols[i])
