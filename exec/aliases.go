@@ -39,7 +39,7 @@ type ExchangeReader = operator.ExchangeReader
 // Env is what a fragment runs with. See [operator.Env].
 type Env = operator.Env
 
-// MaxKeyWords is the most words in a KeySet.
+// MaxKeyWords is the most words in a KeySet that is sent without Env.LargeKeyFilters.
 const MaxKeyWords = operator.MaxKeyWords
 
 // KeySet is which values of one column of an exchange its consumer looks for: rows with

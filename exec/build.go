@@ -63,6 +63,11 @@ type stream struct {
 	input int
 	// sources are the parts of a group without the meters on them.
 	sources []operator.Operator
+	// keys is what the sources of a group tell their producers, nil if those await no keys.
+	keys *operator.Announcement
+	// received is an exchange of the input whose sources are still the parts, below
+	// filters and projections at most. It is nil if the parts must stay as they are.
+	received *planner.Exchange
 }
 
 type builder struct {
@@ -202,6 +207,7 @@ func (b *builder) step(ctx context.Context, op planner.Operator) error {
 	if len(b.stack) == 0 {
 		return execerr.Malformed("%T has no input", op)
 	}
+	b.dealFor(op)
 	return b.unary(op)
 }
 
@@ -417,32 +423,17 @@ func (b *builder) checkScan(op *planner.TabletScan, got *arrow.Schema) error {
 	return nil
 }
 
-func (b *builder) exchange(ctx context.Context, op *planner.ExchangeSource) error {
-	if b.env.Exchanges == nil {
-		return execerr.Malformed("exchange %d cannot be read here", op.Exchange)
-	}
-	source, err := b.env.Exchanges.OpenExchange(ctx, op)
-	if err != nil {
-		return err
-	}
-	if awaiting, ok := source.(operator.KeyAwaiter); ok {
-		source = operator.NewKeyAnnouncer(awaiting)
-	}
-	if len(b.stack) > 0 && b.top().group && b.top().input == op.Input {
-		b.top().parts = append(b.top().parts, source)
-		b.top().sources = append(b.top().sources, source)
-	} else {
-		b.push(&stream{parts: []operator.Operator{source}, sources: []operator.Operator{source}, group: true, input: op.Input})
-	}
-	return checkTypes(source.Schema(), vec.PhysicalSchema(op.Schema))
-}
-
 func (b *builder) join(op *planner.HashJoin) error {
 	if len(b.stack) < 2 {
 		return execerr.Malformed("a join has %d inputs", len(b.stack))
 	}
 	n := len(b.stack)
 	left, right := b.stack[n-2], b.stack[n-1]
+	if op.Build == planner.BuildLeft {
+		b.deal(right)
+	} else {
+		b.deal(left)
+	}
 	parts, err := join.New(op, left.parts, right.parts, b.columnsRead(op.Schema), b.env)
 	if err != nil {
 		return err

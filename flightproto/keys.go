@@ -2,6 +2,7 @@ package flightproto
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"skein/exec"
@@ -13,7 +14,7 @@ import (
 func EncodeKeys(keys []exec.KeySet) []*pb.KeySet {
 	out := make([]*pb.KeySet, len(keys))
 	for i, k := range keys {
-		out[i] = &pb.KeySet{Column: uint32(k.Column), Exact: k.Exact, Low: k.Low, Words: k.Words}
+		out[i] = &pb.KeySet{Column: uint32(k.Column), Exact: k.Exact, Low: k.Low, Words: k.Words, List: k.List, Digest: k.Digest}
 	}
 	return out
 }
@@ -23,18 +24,37 @@ func EncodeKeys(keys []exec.KeySet) []*pb.KeySet {
 func DecodeKeys(list []*pb.KeySet) []exec.KeySet {
 	out := make([]exec.KeySet, len(list))
 	for i, k := range list {
-		out[i] = exec.KeySet{Column: int(k.GetColumn()), Exact: k.GetExact(), Low: k.GetLow(), Words: k.GetWords()}
+		out[i] = exec.KeySet{Column: int(k.GetColumn()), Exact: k.GetExact(), Low: k.GetLow(), Words: k.GetWords(), List: k.GetList(), Digest: k.GetDigest()}
 	}
 	return out
 }
 
 // TellKeys tells the worker, which has not begun for it waits for that, which rows
-// are looked for. It is of use before the first Next only.
+// are looked for. It is of use before the first Next only. A set with a digest is offered
+// first, and sent only if no other consumer sends it.
 func (s *Stream) TellKeys(ctx context.Context, keys []exec.KeySet) error {
-	return s.conn.call(ctx, ActionKeys, &pb.KeysRequest{
+	wanted, err := s.tell(ctx, keys, nil)
+	if err != nil || len(wanted) == 0 {
+		return err
+	}
+	_, err = s.tell(ctx, keys, wanted)
+	return err
+}
+
+// tell sends the sets of the wanted columns and those without a digest, and offers the others.
+func (s *Stream) tell(ctx context.Context, keys []exec.KeySet, wanted []uint32) ([]uint32, error) {
+	sets := EncodeKeys(keys)
+	for i, set := range sets {
+		if len(set.Digest) > 0 && !slices.Contains(wanted, set.Column) {
+			sets[i] = &pb.KeySet{Column: set.Column, Digest: set.Digest}
+		}
+	}
+	response := &pb.KeysResponse{}
+	err := s.conn.call(ctx, ActionKeys, &pb.KeysRequest{
 		QueryId: s.ticket.GetQueryId(), Fragment: s.ticket.GetFragment(), Exchange: s.ticket.GetExchange(),
-		Sets: EncodeKeys(keys), Authorization: s.envelope(),
-	}, &pb.KeysResponse{})
+		Sets: sets, Authorization: s.envelope(),
+	}, response)
+	return response.GetWanted(), err
 }
 
 // TellKeysWithin is TellKeys with a time limit. After a failure it asks for all rows instead, so

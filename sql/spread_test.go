@@ -310,7 +310,7 @@ type awaited struct {
 
 func (r *running) awaiting(ctx context.Context, x *planner.Exchange) (exec.Operator, error) {
 	a := &awaited{schema: x.Schema}
-	env := &exec.Env{Tables: r, Exchanges: r, Parallelism: 2, Budget: exec.NewBudget("test", 1<<30, nil),
+	env := &exec.Env{Tables: r, Exchanges: r, Parallelism: 2, Budget: exec.NewBudget("test", 1<<30, nil), LargeKeyFilters: true,
 		Keys: func(context.Context) *exec.KeyUnion { return a.keys }}
 	op, err := exec.Build(ctx, r.plan.Fragments[x.Producer].Operators, env)
 	if a.Operator = op; err != nil || x.Kind != planner.HashRepartitionExchange {
@@ -498,4 +498,9 @@ func TestSpreadPlansAnswerAsWholeOnes(t *testing.T) {
 			r.Fatal(err)
 		}
 	})
+}
+
+// DescribeExchange lets the fragments shuffle their inputs, as those of a worker do.
+func (r *running) DescribeExchange(source *planner.ExchangeSource) *planner.Exchange {
+	return r.plan.Exchanges[source.Exchange]
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/compat"
 	"skein/internal/base/growstack"
 	"skein/internal/base/threshold"
 	"skein/planner"
@@ -46,6 +48,7 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 			return &tabletWriteOp{service: s.resolver.service, query: f.query, plan: plan, input: input}
 		}
 	}
+	env.LargeKeyFilters = s.node.Metadata().Compatibility.Open(compat.LargeKeyFilters)
 	if f.keys != nil {
 		env.Keys = func(ctx context.Context) *exec.KeyUnion { return f.keys.wait(ctx, s.cfg.joinKeyWait) }
 	}
@@ -169,6 +172,7 @@ func (s *shared) leave() {
 // nobody claims, in a goroutine of its own.
 func (s *fragmentService) runShared(f *fragment) {
 	defer s.registry.end(f)
+	growstack.Now()
 	began := time.Now()
 	fan, err := s.fanOut(f.query.ctx, f)
 	if err != nil {
@@ -209,15 +213,17 @@ func (s *fragmentService) fanOut(ctx context.Context, f *fragment) (fanout, erro
 		return nil, err
 	}
 	var fan fanout
-	switch x := f.outputs[0].exchange; x.Kind {
-	case planner.HashRepartitionExchange:
+	switch x := f.outputs[0].exchange; {
+	case f.queued:
+		fan, err = queueOutput(ctx, op, env)
+	case x.Kind == planner.HashRepartitionExchange:
 		by := exec.Partitioning{Keys: x.Keys, Partitions: x.Partitions, Grain: x.Grain, Owners: f.owners, SpreadNulls: x.SpreadsNulls}
 		by.Spread, by.Copied = planner.FrequentKeys(exchangesOf(f.outputs))
 		if x.ToWriter {
 			routeToWriters(&by, f.outputs)
 		}
 		fan, err = exec.NewPartitioner(ctx, op, by, threshold.QueuedBatches.Int(), env)
-	case planner.SharedExchange:
+	case x.Kind == planner.SharedExchange:
 		fan, err = exec.NewSpool(ctx, op, len(f.outputs), env)
 	default:
 		fan, err = exec.NewTee(ctx, op, len(f.outputs), threshold.QueuedBatches.Int(), env)
@@ -230,7 +236,7 @@ func (s *fragmentService) fanOut(ctx context.Context, f *fragment) (fanout, erro
 
 // slot is the index of an output among those of the fan-out.
 func (o *output) slot() int {
-	if o.exchange.Kind == planner.HashRepartitionExchange {
+	if o.exchange.Kind == planner.HashRepartitionExchange && !o.fragment.queued {
 		return o.exchange.Partition
 	}
 	return o.index
@@ -323,6 +329,7 @@ func isCancellation(err error) bool {
 type exchangeReader struct {
 	service  *fragmentService
 	fragment *fragment
+	connect  sync.Once
 }
 
 // OpenExchange claims the exchange at once, rows flow as they are read: were it
@@ -335,6 +342,7 @@ func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.Excha
 	if local, err := r.service.openLocal(r.fragment.query, end); local != nil || err != nil {
 		return local, err
 	}
+	r.connect.Do(func() { r.service.pool.Connect(ctx, r.remoteProducers) })
 	conn, err := r.service.pool.Conn(end.address)
 	if err != nil {
 		return nil, err

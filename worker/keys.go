@@ -9,6 +9,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/exec/operator"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -20,6 +21,7 @@ type keyGate struct {
 	mu      sync.Mutex  // released by unlock
 	union   *exec.KeyUnion
 	heard   []bool // by output
+	asked   []bool // by output: it was asked for sets that it has offered
 	missing int
 	closed  bool          // what is said now comes too late
 	first   chan struct{} // closed when one is heard
@@ -29,22 +31,30 @@ type keyGate struct {
 func newKeyGate(f *fragment) *keyGate {
 	return &keyGate{
 		union: exec.NewKeyUnion(f.outputs[0].exchange.Schema, f.query.budget),
-		heard: make([]bool, len(f.outputs)), missing: len(f.outputs), first: make(chan struct{}), all: make(chan struct{}),
+		heard: make([]bool, len(f.outputs)), asked: make([]bool, len(f.outputs)),
+		missing: len(f.outputs), first: make(chan struct{}), all: make(chan struct{}),
 	}
 }
 
-// announce takes what the consumer of one output looks for.
-func (g *keyGate) announce(output int, keys []exec.KeySet) error {
+// announce takes what the consumer of one output looks for. If that consumer is the first to
+// offer some sets, announce returns their columns instead, and expects a second call.
+func (g *keyGate) announce(output int, keys []exec.KeySet) (wanted []int, err error) {
 	g.mu.Lock()
 	defer g.unlock()
 	if g.closed || g.heard[output] {
-		return nil
+		return nil, nil
+	}
+	if !g.asked[output] {
+		if wanted, err = operator.RequestKeys(g.union, keys); err != nil || len(wanted) > 0 {
+			g.asked[output] = err == nil
+			return wanted, err
+		}
 	}
 	if err := g.union.Add(keys); err != nil {
-		return err
+		return nil, err
 	}
 	g.hear(output)
-	return nil
+	return nil, nil
 }
 
 // leave notes that nobody reads an output any more. A fragment that waits for
@@ -136,10 +146,15 @@ func (s *fragmentService) keys(ctx context.Context, request *pb.KeysRequest) (*p
 	if err != nil {
 		return nil, err
 	}
-	if err := out.fragment.keys.announce(out.index, flightproto.DecodeKeys(request.GetSets())); err != nil {
+	wanted, err := out.fragment.keys.announce(out.index, flightproto.DecodeKeys(request.GetSets()))
+	if err != nil {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "keys for exchange %d of query %s: %w", out.exchange.ID, request.GetQueryId(), err)
 	}
-	return &pb.KeysResponse{}, nil
+	response := &pb.KeysResponse{}
+	for _, column := range wanted {
+		response.Wanted = append(response.Wanted, uint32(column))
+	}
+	return response, nil
 }
 
 // awaiting is an output of a fragment that waits for keys.
@@ -164,7 +179,8 @@ type awaitedLocal struct{ *localExchange }
 // Announce implements exec.KeyAwaiter.
 func (e awaitedLocal) Announce(_ context.Context, keys []exec.KeySet) {
 	f := e.out.fragment
-	e.service.announced(f.query, e.out.exchange, f.keys.announce(e.out.index, keys))
+	_, err := f.keys.announce(e.out.index, keys) // The sets are whole, so none is asked for.
+	e.service.announced(f.query, e.out.exchange, err)
 }
 
 // awaitedStream is an exchange from elsewhere whose producer waits for keys.

@@ -10,7 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/exec"
+	"skein/flightproto"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker"
@@ -284,4 +286,37 @@ func TestWaitingProducersCanBeCancelled(t *testing.T) {
 		t.Errorf("error is %v", err)
 	}
 	c.idle(t)
+}
+
+// Two consumers look for the same keys. The second only offers them.
+func TestEqualKeysAreSentOnce(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, patient)
+	p, ends := awaited(c, t)
+	ctx, digest := soon(t), make([]byte, 32)
+	sets := []exec.KeySet{
+		{Exact: true, Low: 3, List: []byte{0, 4, 0xe1, 1}, Digest: digest},
+		{Exact: true, Low: 500, List: []byte{0}, Digest: digest}, // would show in the rows if it were sent
+	}
+	var streams []*flightproto.Stream
+	for i, x := range ends {
+		s, err := p.fetch(ctx, x)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		if err := s.TellKeys(ctx, sets[i:i+1]); err != nil {
+			t.Fatal(err)
+		}
+		streams = append(streams, s)
+	}
+	for _, s := range streams {
+		b, err := s.Next(ctx)
+		if err != nil || b == nil {
+			t.Fatalf("rows are %v, %v", b, err)
+		}
+		if ids := columnar.Values[int64](b.Cols[0])[:b.Len]; !slices.Equal(ids, []int64{3, 7, 232}) {
+			t.Errorf("ids are %v", ids)
+		}
+	}
 }

@@ -8,15 +8,15 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/internal/base/fingerprint"
+	"skein/internal/base/threshold"
+	"skein/internal/exec/exchange"
+	"skein/internal/exec/operator"
 	"skein/planner"
 )
 
 // localExchange is the consuming end of an exchange whose producer runs on the
-// same worker and serves several consumers: the batches that wait for this one
-// are handed over as they are, without encoding, transport and decoding.
-//
-// Other exchanges within a worker go through the transport: the goroutine that
-// sends is what lets a fragment without a queue of its own run ahead.
+// same worker: the batches that wait in its queue are handed over as they are,
+// without encoding, transport and decoding.
 type localExchange struct {
 	service *fragmentService
 	out     *output
@@ -24,10 +24,10 @@ type localExchange struct {
 	closed  bool
 }
 
-// openLocal claims an exchange of a fragment that fans out on this worker, and
+// openLocal claims an exchange of a fragment on this worker, and
 // sets the fragment running if nobody has. It returns nil for all others.
 func (s *fragmentService) openLocal(q *query, end input) (exec.Operator, error) {
-	if !s.registry.fansOutHere(q, end.exchange.Producer) {
+	if !s.registry.queueHere(q, end.exchange.Producer) {
 		return nil, nil
 	}
 	out, start, err := s.registry.claim(q.id, end.exchange.Producer, end.exchange.ID, end.generation)
@@ -48,13 +48,40 @@ func (s *fragmentService) openLocal(q *query, end input) (exec.Operator, error) 
 	return local, nil
 }
 
-// fansOutHere reports whether a fragment of a query is on this worker and serves
-// several consumers.
-func (r *registry) fansOutHere(q *query, id planner.FragmentID) bool {
+// queueHere reports whether a fragment of a query is on this worker and puts its rows into
+// queues. It gives a queue to a fragment with one consumer, unless that needs a stream for refills.
+func (r *registry) queueHere(q *query, id planner.FragmentID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f, ok := q.fragments[id]
+	if ok && !f.running && !f.fansOut() && f.refills == nil && !f.outputs[0].exchange.Public {
+		f.queued = true
+	}
 	return ok && f.fansOut()
+}
+
+// queueOutput runs a fragment ahead of its only consumer, which is on this worker.
+func queueOutput(ctx context.Context, op exec.Operator, env *exec.Env) (fanout, error) {
+	fan, err := exec.NewTee(ctx, op, 1, threshold.QueuedBatches.Int(), env)
+	if err == nil {
+		exchange.Start(fan)
+	}
+	return fan, err
+}
+
+// DescribeExchange implements operator.ExchangeDescriber.
+func (r *exchangeReader) DescribeExchange(source *planner.ExchangeSource) *planner.Exchange {
+	return r.fragment.inputs[source.Exchange].exchange
+}
+
+// remoteProducers yields the addresses of the fragment's producers on other workers.
+func (r *exchangeReader) remoteProducers(yield func(string) bool) {
+	self, _ := r.service.node.Metadata().Node(r.service.node.ID())
+	for _, end := range r.fragment.inputs {
+		if end.address != self.FlightAddress && !yield(end.address) {
+			return
+		}
+	}
 }
 
 func (e *localExchange) Schema() *arrow.Schema { return e.out.stream.Schema() }
@@ -74,6 +101,12 @@ func (e *localExchange) Next(ctx context.Context) (*columnar.Batch, error) {
 	}
 	b, err := e.from.Next(ctx)
 	return b, e.service.ended(ctx, f, err)
+}
+
+// Buffered implements operator.Buffered.
+func (e *localExchange) Buffered() bool {
+	from, ok := e.from.(operator.Buffered)
+	return ok && from.Buffered()
 }
 
 func (e *localExchange) Close() error {

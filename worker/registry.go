@@ -78,6 +78,7 @@ type fragment struct {
 
 	// Guarded by registry.mu.
 	running bool
+	queued  bool       // its only consumer is on this worker, and reads from a queue
 	shared  *shared    // of a running fragment with several consumers
 	refills chan int64 // rows asked for; nil unless the fragment sends portions
 }
@@ -243,9 +244,9 @@ func notStarted(format string, args ...any) error {
 		WithHint("Run the statement again."))
 }
 
-// fansOut reports whether the fragment's rows must be divided or copied.
+// fansOut reports whether the fragment's rows must be divided or copied into queues.
 func (f *fragment) fansOut() bool {
-	return len(f.outputs) > 1 ||
+	return f.queued || len(f.outputs) > 1 ||
 		f.outputs[0].exchange.Kind == planner.HashRepartitionExchange && f.outputs[0].exchange.Partitions > 1
 }
 

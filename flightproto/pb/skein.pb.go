@@ -4755,7 +4755,7 @@ func (*RefillResponse) Descriptor() ([]byte, []int) {
 }
 
 // Action skein.keys: tells the producer of an exchange that awaits it which rows the
-// consumer looks for, once and before it reads. Others may still be sent.
+// consumer looks for, before it reads. Others may still be sent.
 type KeysRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	QueryId       string                 `protobuf:"bytes,1,opt,name=query_id,json=queryId,proto3" json:"query_id,omitempty"`
@@ -4833,7 +4833,10 @@ func (x *KeysRequest) GetAuthorization() []byte {
 }
 
 type KeysResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The columns whose offered sets the producer lacks. The consumer repeats its request with
+	// those in full, and the producer waits for that.
+	Wanted        []uint32 `protobuf:"varint,1,rep,packed,name=wanted,proto3" json:"wanted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4868,15 +4871,27 @@ func (*KeysResponse) Descriptor() ([]byte, []int) {
 	return file_skein_proto_rawDescGZIP(), []int{56}
 }
 
+func (x *KeysResponse) GetWanted() []uint32 {
+	if x != nil {
+		return x.Wanted
+	}
+	return nil
+}
+
 // KeySet is values of one column, stored as integers, and maybe others.
 type KeySet struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Column uint32                 `protobuf:"varint,1,opt,name=column,proto3" json:"column,omitempty"`
 	// A bitmap of the values from low on, a multiple of 64; else the words are a Bloom
-	// filter, see exec/op_joinfilter.go.
-	Exact         bool     `protobuf:"varint,2,opt,name=exact,proto3" json:"exact,omitempty"`
-	Low           int64    `protobuf:"zigzag64,3,opt,name=low,proto3" json:"low,omitempty"`
-	Words         []uint64 `protobuf:"fixed64,4,rep,packed,name=words,proto3" json:"words,omitempty"`
+	// filter, see internal/base/simd/members.go.
+	Exact bool     `protobuf:"varint,2,opt,name=exact,proto3" json:"exact,omitempty"`
+	Low   int64    `protobuf:"zigzag64,3,opt,name=low,proto3" json:"low,omitempty"`
+	Words []uint64 `protobuf:"fixed64,4,rep,packed,name=words,proto3" json:"words,omitempty"`
+	// Replaces the words of an exact set: each key's distance from the one before as a varint,
+	// beginning at low. This field and the next are behind the gate LargeKeyFilters.
+	List []byte `protobuf:"bytes,5,opt,name=list,proto3" json:"list,omitempty"`
+	// The SHA-256 of a large set. With neither words nor a list, the set is only offered.
+	Digest        []byte `protobuf:"bytes,6,opt,name=digest,proto3" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4935,6 +4950,20 @@ func (x *KeySet) GetLow() int64 {
 func (x *KeySet) GetWords() []uint64 {
 	if x != nil {
 		return x.Words
+	}
+	return nil
+}
+
+func (x *KeySet) GetList() []byte {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+func (x *KeySet) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
 	}
 	return nil
 }
@@ -7550,13 +7579,16 @@ const file_skein_proto_rawDesc = "" +
 	"\bfragment\x18\x02 \x01(\rR\bfragment\x12\x1a\n" +
 	"\bexchange\x18\x03 \x01(\rR\bexchange\x12$\n" +
 	"\x04sets\x18\x04 \x03(\v2\x10.skein.v1.KeySetR\x04sets\x12$\n" +
-	"\rauthorization\x18\x05 \x01(\fR\rauthorization\"\x0e\n" +
-	"\fKeysResponse\"^\n" +
+	"\rauthorization\x18\x05 \x01(\fR\rauthorization\"&\n" +
+	"\fKeysResponse\x12\x16\n" +
+	"\x06wanted\x18\x01 \x03(\rR\x06wanted\"\x8a\x01\n" +
 	"\x06KeySet\x12\x16\n" +
 	"\x06column\x18\x01 \x01(\rR\x06column\x12\x14\n" +
 	"\x05exact\x18\x02 \x01(\bR\x05exact\x12\x10\n" +
 	"\x03low\x18\x03 \x01(\x12R\x03low\x12\x14\n" +
-	"\x05words\x18\x04 \x03(\x06R\x05words\"\x8e\x01\n" +
+	"\x05words\x18\x04 \x03(\x06R\x05words\x12\x12\n" +
+	"\x04list\x18\x05 \x01(\fR\x04list\x12\x16\n" +
+	"\x06digest\x18\x06 \x01(\fR\x06digest\"\x8e\x01\n" +
 	"\fRenewRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x1a\n" +
 	"\bfragment\x18\x02 \x01(\rR\bfragment\x12!\n" +

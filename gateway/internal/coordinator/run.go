@@ -17,6 +17,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
+	"skein/internal/base/compat"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
@@ -268,6 +269,7 @@ func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 		MaxSpill:    f.MaxSpill,
 		Profile:     r.profile(f),
 	}
+	env.LargeKeyFilters = r.snap.Meta.Compatibility.Open(compat.LargeKeyFilters)
 	if env.Budget == nil {
 		env.Budget = r.newBudget(ctx)
 	}

@@ -102,8 +102,10 @@ var (
 	LargestFilterSpan = Size{1 << 27, 3}
 	// BloomBitsPerKey is the least size of a Bloom filter.
 	BloomBitsPerKey = Size{16, 2}
-	// SentBitmapWords is the largest bitmap of keys that a worker sends. A larger one becomes a Bloom filter.
-	SentBitmapWords = Size{1 << 17, 1}
+	// SentKeyWords is the largest bitmap or list of keys that a worker sends. A larger one becomes a Bloom filter.
+	SentKeyWords = Size{1 << 20, 8}
+	// OfferedKeyBytes is the size from which a set of keys is offered by its digest before it is sent.
+	OfferedKeyBytes = Size{32 << 10, 0}
 	// FilterTrialRows is after how many rows filters are reordered, and dropped if they remove few.
 	FilterTrialRows = Size{1 << 15, 4}
 )

@@ -251,12 +251,6 @@ func Split(a *Account, bytes int64) *Account {
 	return &Account{budget: a.budget, operator: a.operator, held: bytes, granted: a.granted}
 }
 
-// Absorb moves all bytes of other to a. Both accounts must have the same budget.
-func Absorb(a *Account, other *Account) {
-	a.held += other.held
-	other.held = 0
-}
-
 // Held is how many bytes the account holds.
 func (a *Account) Held() int64 { return a.held }
 

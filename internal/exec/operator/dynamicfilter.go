@@ -40,6 +40,9 @@ type keySet struct {
 	shift uint // of a Bloom filter: takes a hash to a word
 	// bounds are the least and the greatest key, if they are known.
 	bounds *[2]int64
+	count  uint64 // about how many keys were added
+	// keys are those of a Bloom filter, if they are known. They lie in the join's build side.
+	keys *columnar.Vector
 }
 
 // The bits per key that an exact set may have.
@@ -81,7 +84,9 @@ func newKeySet(col *rowstore.Column, acct *mem.Account) *keySet {
 	if s == nil {
 		return nil
 	}
-	s.bounds = &[2]int64{low, high}
+	if s.bounds, s.count = &[2]int64{low, high}, uint64(len(keys)); s.span == 0 {
+		s.keys = v
+	}
 	for i, k := range keys {
 		if col.Valid() == nil || !col.IsNull(i) {
 			s.add(k)

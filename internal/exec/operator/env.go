@@ -27,6 +27,8 @@ type Env struct {
 	// Keys, if not nil, is called before anything is read, and tells which rows the
 	// consumers look for; nil for all. It is closed by the caller, after the tree.
 	Keys func(context.Context) *KeyUnion
+	// LargeKeyFilters says that producers take the lists, digests and large sets of KeySet.
+	LargeKeyFilters bool
 	// Write, if not nil, returns the operator that stages its input in a tablet.
 	Write func(Operator, *planner.TabletWrite) Operator
 	// Files, if not nil, returns at least one and at most parallelism operators that share

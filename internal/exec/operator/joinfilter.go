@@ -62,7 +62,7 @@ func PushFilter(op Operator, col int, f *DynamicFilter) Operator {
 		return op
 	case *announceOp:
 		// The producer may drop rows first; what still comes is filtered here.
-		op.wants = append(op.wants, soughtColumn{col: col, filter: f})
+		op.all.want(col, f)
 	case *meterOp:
 		op.input = PushFilter(op.input, col, f)
 		if at, ok := op.input.(*joinFilterOp); ok {

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"errors"
 	"math"
 	"reflect"
 	"slices"
@@ -68,7 +69,7 @@ func TestKeySetsNeverChange(t *testing.T) {
 }
 
 // TestUnionsLoseNoKey unites sets of keys that lie close together, far apart, at the
-// ends of what there is, or nowhere.
+// ends of what there is, or nowhere. The sets come as they are, or compacted to some size.
 func TestUnionsLoseNoKey(t *testing.T) {
 	schema := vectest.Schema(catalog.Text, catalog.BigInt)
 	rapid.Check(t, func(r *rapid.T) {
@@ -77,30 +78,135 @@ func TestUnionsLoseNoKey(t *testing.T) {
 		var all []uint64
 		for range rapid.IntRange(1, 5).Draw(r, "consumers") {
 			from := rapid.SampledFrom([]int64{0, -100, 1 << 20, 1 << 50, math.MinInt64, math.MaxInt64 - 5000}).Draw(r, "from")
-			step := rapid.SampledFrom([]int64{1, 3, 1 << 45}).Draw(r, "step")
+			step := rapid.SampledFrom([]int64{1, 3, 400, -70_001, 1 << 45, 0x5851f42d4c957f2d}).Draw(r, "step")
 			keys := make([]int64, rapid.IntRange(0, 300).Draw(r, "keys"))
 			for i := range keys {
-				keys[i] = from + int64(i)*step // it may wrap
+				keys[i] = from + int64(i%200)*step // it may wrap
 				all = append(all, uint64(keys[i]))
 			}
 			set := setOf(r, keys).told(1)
-			before := slices.Clone(set.Words)
+			if most := rapid.SampledFrom([]int{0, 1, 3, 40, allKeyWords}).Draw(r, "words"); most > 0 {
+				if set, _ = setOf(r, keys).compacted(1, most, &mem.Account{}); set.bytes() > 8*most {
+					r.Fatalf("%d bytes are sent", set.bytes())
+				}
+			}
+			before := set.digest()
 			if err := union.Add([]KeySet{set}); err != nil {
 				r.Fatal(err)
 			}
-			if !slices.Equal(before, set.Words) {
+			if !slices.Equal(before, set.digest()) {
 				r.Fatal("the union has changed a consumer's set")
 			}
 		}
-		if got := chosen(union.columns[1], all); len(got) != len(all) {
+		set := union.columns[1].unite(union.acct)
+		if got := chosen(set, all); len(got) != len(all) {
 			r.Fatalf("%d of %d keys are found", len(got), len(all))
 		}
-		if held := int64(cap(union.columns[1].words)) * 8; budget.Used() != held {
+		filter := &DynamicFilter{}
+		filter.ready.Store(set)
+		if slices.ContainsFunc(all, func(k uint64) bool { return !filter.mayHold(int64(k), int64(k)) }) {
+			r.Fatal("a block with a key is skipped")
+		}
+		if held := int64(cap(set.words)) * 8; len(all) > 0 && budget.Used() != held {
 			r.Fatalf("%d bytes are reserved for %d", budget.Used(), held)
 		}
 		union.Close()
 		vectest.MustBeEmpty(t, budget)
 	})
+}
+
+// announced is what an input tells that is probed in joins with these sets, by column.
+func announced(large bool, sets ...*keySet) []KeySet {
+	a := NewAnnouncement(&Env{LargeKeyFilters: large})
+	for col, set := range sets {
+		f := &DynamicFilter{}
+		f.ready.Store(set)
+		a.want(col, f)
+	}
+	return a.keys()
+}
+
+// Eight consumers have keys that lie too far apart for a bitmap. Their union is exact again.
+func TestSparseKeysTravelAsLists(t *testing.T) {
+	const consumers, each, step = 8, 40_000, 37
+	union := NewKeyUnion(vectest.Schema(catalog.BigInt), nil)
+	g := vectest.NewGenerator(1)
+	var members, others []uint64
+	for c := range consumers {
+		keys := make([]int64, each)
+		for i, at := range g.Perm(each) {
+			keys[i] = int64(at*consumers+c)*step - 5_000_000
+			members, others = append(members, uint64(keys[i])), append(others, uint64(keys[i]+1))
+		}
+		if old := announced(false, setOf(t, keys)); len(old) != 1 || old[0].Exact || old[0].List != nil || old[0].Digest != nil {
+			t.Fatal("the closed gate does not send a plain Bloom filter")
+		}
+		sets := announced(true, setOf(t, keys))
+		if n := len(sets[0].List); n == 0 || n > 2*each {
+			t.Fatalf("a list of %d bytes", n)
+		}
+		slices.Sort(keys)
+		if again := announced(true, setOf(t, keys)); sets[0].Digest == nil || !slices.Equal(again[0].Digest, sets[0].Digest) {
+			t.Fatal("the digest depends on the order of the keys")
+		}
+		if err := union.Add(sets); err != nil {
+			t.Fatal(err)
+		}
+	}
+	set := union.columns[0].unite(union.acct)
+	if found, passed := len(chosen(set, members)), len(chosen(set, others)); found != len(members) || passed != 0 {
+		t.Errorf("%d of %d members are found, and %d others", found, len(members), passed)
+	}
+}
+
+func TestListsNeverChange(t *testing.T) {
+	got, _ := setOf(t, []int64{1 << 40, -3, 297, -3, -2}).compacted(0, allKeyWords, &mem.Account{})
+	want := KeySet{Exact: true, Low: -3, List: []byte{0, 1, 0xab, 2, 0xd7, 0xfd, 0xff, 0xff, 0xff, 0x1f}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("sent as %#v", got)
+	}
+}
+
+// Of the consumers that offer one set, the first is asked for it. Until it comes, no row may be dropped.
+func TestEqualSetsAreSentOnce(t *testing.T) {
+	whole := setOf(t, []int64{5, 7}).told(0)
+	whole.Digest = whole.digest()
+	offer := []KeySet{{Digest: whole.Digest}}
+	for _, delivered := range []bool{false, true} {
+		union := NewKeyUnion(vectest.Schema(catalog.BigInt), nil)
+		if first := vectest.Must(RequestKeys(union, offer)); !slices.Equal(first, []int{0}) {
+			t.Fatalf("the first consumer is asked for %v", first)
+		}
+		if second := vectest.Must(RequestKeys(union, offer)); second != nil {
+			t.Fatalf("the second consumer is asked for %v", second)
+		}
+		err := union.Add(offer)
+		if delivered {
+			err = errors.Join(err, union.Add([]KeySet{whole}), union.Add([]KeySet{whole}))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		set := union.columns[0].unite(union.acct)
+		if (set != nil) != delivered || delivered && !slices.Equal(chosen(set, []uint64{5, 6, 7}), []int32{0, 2}) {
+			t.Errorf("delivered %t: the union is %+v", delivered, set)
+		}
+	}
+}
+
+// A union without memory has no filter.
+func TestUnionsGiveWay(t *testing.T) {
+	budget := mem.NewBudget("query", 1<<10, nil)
+	union := NewKeyUnion(vectest.Schema(catalog.BigInt), budget)
+	for _, keys := range [][]int64{{1}, {1, 100_000}, {2}} {
+		if err := union.Add([]KeySet{setOf(t, keys).told(0)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if union.columns[0].unite(union.acct) != nil {
+		t.Error("there is a filter")
+	}
+	vectest.MustBeEmpty(t, budget)
 }
 
 // TestUnionsStayExact checks that what lies close together, or nowhere, needs no
@@ -117,8 +223,9 @@ func TestUnionsStayExact(t *testing.T) {
 	add(setOf(t, []int64{1 << 40, 1<<40 + 7}).told(0))
 	add(setOf(t, []int64{1<<40 - 1000}).told(0))
 	var got []int64
+	set := union.columns[0].unite(union.acct)
 	for i := int64(1<<40 - 2000); i < 1<<40+2000; i++ {
-		if len(chosen(union.columns[0], []uint64{uint64(i)})) > 0 {
+		if len(chosen(set, []uint64{uint64(i)})) > 0 {
 			got = append(got, i-1<<40)
 		}
 	}
@@ -127,7 +234,7 @@ func TestUnionsStayExact(t *testing.T) {
 	}
 	add()
 	add(setOf(t, []int64{1}).told(0))
-	if union.columns[0] != nil {
+	if union.columns[0].unite(union.acct) != nil {
 		t.Error("a filter is left where any value is wanted")
 	}
 }
@@ -139,7 +246,12 @@ func TestBadKeySetsAreRefused(t *testing.T) {
 		"no column":            {Column: 2, Words: make([]uint64, 1)},
 		"a negative column":    {Column: -1, Words: make([]uint64, 1)},
 		"no words":             {Column: 1},
-		"too many words":       {Column: 1, Words: make([]uint64, 2*MaxKeyWords)},
+		"too many words":       {Column: 1, Words: make([]uint64, 2*allKeyWords)},
+		"a cut list":           {Column: 1, Exact: true, List: []byte{0, 0x80}},
+		"a list beyond all":    {Column: 1, Exact: true, Low: math.MaxInt64, List: []byte{0, 1}},
+		"a list with words":    {Column: 1, Exact: true, List: []byte{0}, Words: make([]uint64, 1)},
+		"an inexact list":      {Column: 1, List: []byte{0}},
+		"a short digest":       {Column: 1, Digest: []byte{1}},
 		"an odd start":         {Column: 1, Exact: true, Low: 3, Words: make([]uint64, 1)},
 		"an end beyond all":    {Column: 1, Exact: true, Low: math.MaxInt64 - 63, Words: make([]uint64, 2)},
 		"an uneven filter":     {Column: 1, Words: make([]uint64, 3)},
@@ -154,14 +266,14 @@ func TestBadKeySetsAreRefused(t *testing.T) {
 // TestKeysFitInAMessage has more joins look for keys in one exchange than can be told.
 func TestKeysFitInAMessage(t *testing.T) {
 	large := newBloomSet(MaxKeyWords, &mem.Account{})
-	op := &announceOp{}
-	for col := range 20 {
-		f := &DynamicFilter{}
-		f.ready.Store(large)
-		op.wants = append(op.wants, soughtColumn{col: col, filter: f})
+	for _, open := range []bool{false, true} {
+		if told := announced(open, slices.Repeat([]*keySet{large}, 20)...); len(told) != allKeyWords/MaxKeyWords {
+			t.Errorf("%d sets are told", len(told))
+		}
 	}
-	if told := op.keys(); len(told) != allKeyWords/MaxKeyWords {
-		t.Errorf("%d sets are told", len(told))
+	larger := newBloomSet(4*allKeyWords, &mem.Account{})
+	if closed, open := announced(false, larger), announced(true, larger); closed != nil || len(open[0].Words) != allKeyWords {
+		t.Errorf("%d sets behind the closed gate, and %d words behind the open one", len(closed), len(open[0].Words))
 	}
 }
 

@@ -33,6 +33,12 @@ type TableReader interface {
 	OpenScan(ctx context.Context, scan *planner.TabletScan, parallelism int) ([]Operator, error)
 }
 
+// ExchangeDescriber is an ExchangeReader that knows its exchanges. Only the fragments of such
+// a reader deal their inputs to Env.Parallelism parts. Others have one part per source.
+type ExchangeDescriber interface {
+	DescribeExchange(source *planner.ExchangeSource) *planner.Exchange
+}
+
 // ExchangeReader opens the consuming end of an exchange.
 type ExchangeReader interface {
 	OpenExchange(ctx context.Context, source *planner.ExchangeSource) (Operator, error)

@@ -146,6 +146,10 @@ func (c *ParallelInputs) failure(ctx context.Context) error {
 // giveBack ends the loan of input i's last batch.
 func (c *ParallelInputs) giveBack(i int) { c.lanes[i].resume <- struct{}{} }
 
+// nextBuffered reads an input that hasBuffered. The caller holds the input's last batch, so
+// the input's goroutine is waiting.
+func (c *ParallelInputs) nextBuffered(i int) (*columnar.Batch, error) { return c.inputs[i].Next(c.ctx) }
+
 // Close stops the goroutines, waits for them and closes the inputs.
 func (c *ParallelInputs) Close() error {
 	if c.started() {
@@ -196,6 +200,9 @@ func (u *unionOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		u.ready = u.in.lanes[0].ready
 	}
 	if u.lent >= 0 {
+		if hasBuffered(u.in.inputs[u.lent]) {
+			return u.in.nextBuffered(u.lent)
+		}
 		u.in.giveBack(u.lent)
 		u.lent = -1
 	}
