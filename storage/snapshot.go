@@ -133,6 +133,16 @@ func (s *Snapshot) Scan(opts ScanOptions) ([]*Scanner, error) {
 	return scan.Open(scanSource{s}, r, s.tablet.store.db, s.tablet.store.cache, opts)
 }
 
+// JoinScans returns scanners that share the rows of several scans. See [scan.Join].
+func JoinScans(scanners []*Scanner, parallelism int) []*Scanner {
+	return scan.Join(scanners, parallelism)
+}
+
+// JoinChangeScans is JoinScans for scans of changes.
+func JoinChangeScans(scanners []ChangeScanner, parallelism int) []ChangeScanner {
+	return scan.JoinChanges(scanners, parallelism)
+}
+
 // ChangeScanner returns part of the rows of ScanChanges.
 type ChangeScanner = scan.ChangeScanner
 
@@ -180,6 +190,7 @@ func (s *Snapshot) readerFor(opts *ScanOptions) (*chunks.Reader, error) {
 type scanSource struct{ *Snapshot }
 
 func (s scanSource) Segments() []*manifest.Entry { return s.segments() }
+func (s scanSource) Tablet() catalog.TabletID    { return s.tablet.id }
 func (s scanSource) Past() []*manifest.Entry     { return s.past }
 func (s scanSource) Hold(bytes int64)            { s.hold(bytes) }
 

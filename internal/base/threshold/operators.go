@@ -189,7 +189,7 @@ var (
 	// ScatteredBlocks is the most blocks of a query whose batches a worker gathers into one message.
 	ScatteredBlocks = Size{8, 1}
 	// StealAfterMillis is how long a scan must have run before replicas take rows from each other.
-	StealAfterMillis = Size{40, 0}
+	StealAfterMillis = Size{15, 0}
 	// StolenRows is the fewest rows of a segment that another replica may take.
 	StolenRows = Size{1 << 14, 1}
 	// BriefRows is the most estimated rows of a fragment that the gateway treats as brief.

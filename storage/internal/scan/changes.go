@@ -27,6 +27,9 @@ func (s ChangeScanner) ScanStats() ScanStats { return s.rows.ScanStats() }
 // Progress is Scanner.Progress.
 func (s ChangeScanner) Progress() (done, blocks int) { return s.rows.Progress() }
 
+// Tablet is Scanner.Tablet.
+func (s ChangeScanner) Tablet() catalog.TabletID { return s.rows.Tablet() }
+
 // Parts is Scanner.Parts.
 func (s ChangeScanner) Parts() int { return s.rows.Parts() }
 
@@ -37,18 +40,30 @@ func OpenChanges(s Snapshot, after uint64, r *chunks.Reader, db *kv.DB, decoded 
 	if err != nil {
 		return nil, err
 	}
-	sc := &scan{reader: r, db: db, ts: s.Timestamp(), after: max(after, 1), columns: opts.Columns, snap: s}
+	sc := &scan{reader: r, db: db, ts: s.Timestamp(), after: max(after, 1), columns: opts.Columns, snap: s, cache: decoded}
 	for _, seg := range s.Segments() {
 		if max(seg.MaxTS, seg.LastDelete()) > after && !segment.Prune(r.Table(), seg.Meta, filters) {
 			sc.planChanges(seg, true)
 			sc.planChanges(seg, false)
 		}
 	}
-	var scanners []ChangeScanner
-	for _, rows := range sc.scanners(decoded, opts.Parallelism) {
-		scanners = append(scanners, ChangeScanner{rows})
+	return changeScanners(newScanners([]*scan{sc}, opts.Parallelism)), nil
+}
+
+// JoinChanges is Join for scans of changes.
+func JoinChanges(scanners []ChangeScanner, parallelism int) []ChangeScanner {
+	rows := make([]*Scanner, len(scanners))
+	for i, s := range scanners {
+		rows[i] = s.rows
 	}
-	return scanners, nil
+	return changeScanners(Join(rows, parallelism))
+}
+
+func changeScanners(rows []*Scanner) (scanners []ChangeScanner) {
+	for _, s := range rows {
+		scanners = append(scanners, ChangeScanner{s})
+	}
+	return scanners
 }
 
 // planChanges adds a unit with the blocks of a segment that have a delete, or an insert.

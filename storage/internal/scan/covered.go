@@ -17,7 +17,7 @@ func (s *Scanner) OnlyTests(predicates []segment.Predicate) error {
 	if err != nil || len(sc.columns) != 1 {
 		return err
 	}
-	for _, u := range sc.units {
+	for _, u := range s.queue.units {
 		meta := u.segment.Meta
 		if u.row != nil || slices.ContainsFunc(filters, func(f segment.Filter) bool { return !f.HoldsFor(table, meta) }) {
 			continue

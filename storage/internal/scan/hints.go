@@ -27,20 +27,20 @@ func (s *Scanner) SkipUnless(column int, mayHold func(low, high int64) bool) {
 // ReadInOrder makes all scanners begin with the blocks that sort first by a column. If
 // bound is not nil, they skip the blocks that sort wholly after the key that it holds.
 func (s *Scanner) ReadInOrder(column int, descending, nullsFirst bool, bound *atomic.Pointer[[]byte]) {
-	sc := s.scan
-	if sc.order != nil {
+	q := s.queue
+	if q.order != nil {
 		return
 	}
-	sc.order, sc.bound = &segment.Order{Column: sc.columns[column], Descending: descending, NullsFirst: nullsFirst}, bound
-	sc.queue = slices.Clone(sc.units)
-	slices.SortStableFunc(sc.queue, func(a, b *scanUnit) int {
-		return sc.order.CompareSegments(sc.reader.Table(), a.segment.Meta, b.segment.Meta)
+	q.order, q.bound = &segment.Order{Column: s.scan.columns[column], Descending: descending, NullsFirst: nullsFirst}, bound
+	q.ordered = slices.Clone(q.units)
+	slices.SortStableFunc(q.ordered, func(a, b *scanUnit) int {
+		return q.order.CompareSegments(s.scan.reader.Table(), a.segment.Meta, b.segment.Meta)
 	})
 }
 
 // blockAt returns the block that is read at a position of a unit.
-func (s *scan) blockAt(u *scanUnit, position int) int {
-	if s.order == nil {
+func (q *queue) blockAt(u *scanUnit, position int) int {
+	if q.order == nil {
 		return position
 	}
 	first := u.from / segment.BlockRows
@@ -48,7 +48,7 @@ func (s *scan) blockAt(u *scanUnit, position int) int {
 		for b := first; b < int(u.end); b++ {
 			u.order = append(u.order, int32(b))
 		}
-		s.order.SortBlocks(s.reader.Table(), u.segment.Meta, u.order)
+		q.order.SortBlocks(u.scan.reader.Table(), u.segment.Meta, u.order)
 	})
 	return int(u.order[position-first])
 }
@@ -56,8 +56,8 @@ func (s *scan) blockAt(u *scanUnit, position int) int {
 // unwanted reports whether the bound or a test rules a block out.
 func (s *Scanner) unwanted(meta *segment.Meta, block int) bool {
 	table := s.scan.reader.Table()
-	if s.scan.bound != nil {
-		if key := s.scan.bound.Load(); key != nil && s.scan.order.After(table, meta, block, *key) {
+	if s.queue.bound != nil {
+		if key := s.queue.bound.Load(); key != nil && s.queue.order.After(table, meta, block, *key) {
 			return true
 		}
 	}
@@ -90,21 +90,20 @@ const (
 // the scan. For each statistic it returns one constant per such segment.
 func (s *Scanner) Summarize(statistics []Statistic) [][]*columnar.Vector {
 	out, row := make([][]*columnar.Vector, len(statistics)), make([]*columnar.Vector, len(statistics))
-	for _, u := range s.scan.units {
+	for _, u := range s.queue.units {
 		if u.wanted() < u.segment.Meta.Rows {
 			continue
 		}
-		visible := u.segment.VisibleRows(s.scan.ts)
+		visible := u.segment.VisibleRows(u.scan.ts)
 		for i, statistic := range statistics {
-			row[i] = s.scan.statistic(u.segment.Meta, visible, statistic)
+			row[i] = u.scan.statistic(u.segment.Meta, visible, statistic)
 		}
-		if slices.Contains(row, nil) {
+		if slices.Contains(row, nil) || !u.claim() {
 			continue
 		}
 		for i, v := range row {
 			out[i] = append(out[i], v)
 		}
-		u.next.Store(u.end)
 		u.skipped.Store(int64(u.blocks()))
 	}
 	return out

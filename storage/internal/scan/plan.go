@@ -3,6 +3,7 @@ package scan
 import (
 	"bytes"
 	"slices"
+	"sort"
 
 	"skein/internal/base/threshold"
 	"skein/storage/internal/chunks"
@@ -27,7 +28,7 @@ func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOpti
 		return nil, err
 	}
 	for _, seg := range s.Segments() {
-		if opts.FirstRow > 0 && seg.LastRow() < opts.FirstRow || opts.EndRow > 0 && seg.FirstRow >= opts.EndRow {
+		if outside(seg, opts.FirstRow, opts.EndRow) {
 			continue
 		}
 		if units, err = wantedRows(units, r, seg, filters, index); err != nil {
@@ -35,6 +36,32 @@ func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOpti
 		}
 	}
 	return units, nil
+}
+
+// outside reports whether no row of a segment has an id in [first, end). An end of 0 is no bound.
+func outside(seg *manifest.Entry, first, end uint64) bool {
+	return first > 0 && seg.LastRow() < first || end > 0 && seg.FirstRow >= end
+}
+
+// trim leaves only the rows in the scan's range of ids.
+func (s *scan) trim() {
+	if s.first == 0 && s.end == 0 {
+		return
+	}
+	kept := s.units[:0]
+	for _, u := range s.units {
+		below := func(id uint64) int {
+			return sort.Search(u.segment.Meta.Rows, func(row int) bool { return u.segment.RowID(row) >= id })
+		}
+		from, to := max(u.from, below(s.first)), u.to
+		if s.end > 0 {
+			to = min(to, below(s.end))
+		}
+		if from < to {
+			kept = append(kept, newScanUnit(u.segment, from, to, u.skip))
+		}
+	}
+	s.units = kept
 }
 
 // lookUp lists the rows that have one of the keys. No two rows of a snapshot

@@ -36,9 +36,9 @@ type ScanOptions struct {
 	Parallelism int
 	// RowIDs appends a BIGINT column with the rows' ids.
 	RowIDs bool
-	// FirstRow lets the scan skip the segments that have only smaller row ids.
+	// FirstRow leaves out the rows with smaller ids.
 	FirstRow uint64
-	// EndRow, unless it is 0, lets the scan skip the segments that have no smaller row id.
+	// EndRow, unless it is 0, leaves out the rows with this or a greater id.
 	EndRow uint64
 	// DefaultOf returns, as a constant vector of the physical type, the value
 	// of a column (its ordinal in the table) in rows that were written before
@@ -46,67 +46,20 @@ type ScanOptions struct {
 	DefaultOf func(column int) *columnar.Vector
 }
 
-// scan is what the scanners of one Scan call share.
+// scan is the planned rows of one snapshot.
 type scan struct {
-	reader  *chunks.Reader
-	ts      uint64
-	after   uint64 // if not 0, the scan returns the changes after this timestamp
-	columns []int
-	rowIDs  bool
-	large   bool // more than the cache can hold next to anything else
-	snap    Snapshot
-	db      *kv.DB
-	units   []*scanUnit
-	queue   []*scanUnit  // the units in reading order
-	next    atomic.Int64 // index in queue of the first unit nobody started
-	// Set by ReadInOrder.
-	order *segment.Order
-	bound *atomic.Pointer[[]byte]
+	reader     *chunks.Reader
+	ts         uint64
+	after      uint64 // if not 0, the scan returns the changes after this timestamp
+	columns    []int
+	rowIDs     bool
+	large      bool // more than the cache can hold next to anything else
+	snap       Snapshot
+	db         *kv.DB
+	units      []*scanUnit
+	cache      *cache.Cache
+	first, end uint64 // see ScanOptions.FirstRow and EndRow
 }
-
-// ScanStats says how much of a snapshot a scan looks at. What it does not read
-// holds, by bounds and key indexes, no row that the predicates may be true of.
-type ScanStats struct {
-	Segments, SegmentsRead int
-	Blocks, BlocksRead     int // of a few thousand rows
-}
-
-// ScanStats is that of the whole scan, of which the scanner returns a part. The
-// snapshot must not be released yet.
-func (s *Scanner) ScanStats() ScanStats {
-	var stats ScanStats
-	for _, seg := range s.scan.snap.Segments() {
-		stats.Segments++
-		stats.Blocks += (seg.Meta.Rows + segment.BlockRows - 1) / segment.BlockRows
-	}
-	var last *manifest.Entry
-	for _, u := range s.scan.units {
-		read := u.blocks() - int(u.skipped.Load())
-		if u.segment != last && read > 0 {
-			last = u.segment
-			stats.SegmentsRead++
-		}
-		stats.BlocksRead += read
-	}
-	stats.BlocksRead = min(stats.BlocksRead, stats.Blocks) // single rows may share one
-	return stats
-}
-
-// Progress is how many blocks the whole scan reads and how many of these are
-// taken by now. It may be asked at any time, also by other goroutines.
-func (s *Scanner) Progress() (done, blocks int) {
-	for _, u := range s.scan.units {
-		first := int64(u.from / segment.BlockRows)
-		end := int64(u.end)
-		blocks += int(end - first)
-		done += int(min(max(int64(u.next.Load()), first), end) - first)
-	}
-	return done, blocks
-}
-
-// Parts is in how many runs of rows the whole scan is read: a segment each, or a
-// single row where keys are looked up.
-func (s *Scanner) Parts() int { return len(s.scan.units) }
 
 // blocks is how many blocks of the unit are read.
 func (u *scanUnit) blocks() int {
@@ -122,6 +75,7 @@ func (u *scanUnit) blocks() int {
 // scanUnit is the wanted rows of one segment. Scanners take a block at a time,
 // so those that run out of segments help with others' last ones.
 type scanUnit struct {
+	scan     *scan
 	segment  *manifest.Entry
 	from, to int // rows
 	skip     []bool
@@ -132,6 +86,7 @@ type scanUnit struct {
 	deletes  bool               // a scan of changes wants its deletes, and not its inserts
 	// sparse units are decoded block by block, not whole columns at once.
 	sparse   bool
+	given    atomic.Bool  // to another replica
 	skipped  atomic.Int64 // blocks that were left out after planning
 	read     atomic.Int64 // blocks that were read under a bound
 	order    []int32      // the blocks in reading order, if the scan has one
@@ -169,6 +124,8 @@ func (u *scanUnit) wanted() int {
 
 // Snapshot is the pinned rows that a scan reads.
 type Snapshot interface {
+	// Tablet is the tablet that has the rows.
+	Tablet() catalog.TabletID
 	// Timestamp is the time at which rows must be visible.
 	Timestamp() uint64
 	// Segments lists the segments with a visible row.
@@ -188,13 +145,14 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	if err != nil {
 		return nil, err
 	}
-	sc := &scan{reader: r, db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, snap: s}
+	sc := &scan{reader: r, db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, snap: s, cache: decoded, first: opts.FirstRow, end: opts.EndRow}
 	database := db.NewReader()
 	defer database.Close()
 	planning := r.Through(database.Read)
 	if sc.units, err = plan(s, planning, filters, &opts); err != nil {
 		return nil, err
 	}
+	sc.trim()
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {
 		// What found the row has most of what it is read from at hand.
 		u := sc.units[0]
@@ -202,27 +160,13 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 			return nil, err
 		}
 	}
-	return sc.scanners(decoded, opts.Parallelism), nil
-}
-
-// scanners returns at least one scanner of the planned units.
-func (s *scan) scanners(decoded *cache.Cache, parallelism int) []*Scanner {
-	s.queue = s.units
-	batches := 0
-	s.large = decoded.IsLarge(s.decodedSize())
-	for _, u := range s.units {
-		batches += (u.wanted() + segment.BlockRows - 1) / segment.BlockRows
-	}
-	scanners := make([]*Scanner, max(1, min(parallelism, batches)))
-	for i := range scanners {
-		scanners[i] = &Scanner{scan: s}
-	}
-	return scanners
+	return newScanners([]*scan{sc}, opts.Parallelism), nil
 }
 
 // Scanner returns part of a scan's rows.
 type Scanner struct {
-	scan  *scan
+	queue *queue
+	scan  *scan // of the last unit, or else the first scan
 	unit  *scanUnit
 	rows  manifest.Selector
 	tests []blockTest
@@ -298,10 +242,11 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 			return nil, context.Cause(ctx)
 		}
 		if s.unit == nil {
-			if s.unit = s.scan.take(); s.unit == nil {
+			if s.unit = s.queue.take(); s.unit == nil {
 				s.windows, s.vectors, s.dense, s.windowed, s.gapless = nil, nil, nil, false, false
 				return nil, nil
 			}
+			s.scan = s.unit.scan
 		}
 		position := s.unit.next.Add(1) - 1
 		if position >= s.unit.end {
@@ -309,7 +254,7 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 			s.unit = nil
 			continue
 		}
-		block := s.scan.blockAt(s.unit, int(position))
+		block := s.queue.blockAt(s.unit, int(position))
 		if s.unit.skip != nil && s.unit.skip[block] {
 			continue
 		}
@@ -327,20 +272,6 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 			return batch, nil
 		}
 	}
-}
-
-// take returns a unit nobody has started, else one that still has rows.
-func (s *scan) take() *scanUnit {
-	if i := s.next.Add(1) - 1; i < int64(len(s.units)) {
-		return s.queue[i]
-	}
-	s.next.Store(int64(len(s.units))) // keeps the counter from running away
-	for i := len(s.units) - 1; i >= 0; i-- {
-		if u := s.queue[i]; u.next.Load() < u.end {
-			return u
-		}
-	}
-	return nil
 }
 
 // batch returns the rows [from, to) of a unit, nil when none is visible.
@@ -363,7 +294,7 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		b.Cols = u.row
 	case u.standIn != nil:
 		b.Cols = append(make([]*columnar.Vector, 0, 2), u.standIn.Slice(from, to))
-	case u.sparse || s.scan.bound != nil && int(u.read.Add(1))*segment.BlockRows*sparseShare <= u.segment.Meta.Rows:
+	case u.sparse || s.queue.bound != nil && int(u.read.Add(1))*segment.BlockRows*sparseShare <= u.segment.Meta.Rows:
 		// A bound usually rules out the rest of a segment after its first blocks.
 		database := s.scan.db.NewReader()
 		defer database.Close()

@@ -1,0 +1,135 @@
+package scan
+
+import (
+	"sync/atomic"
+
+	"skein/catalog"
+	"skein/storage/internal/segment"
+)
+
+// queue is the units that some scanners share. They may be of several tablets of one table.
+type queue struct {
+	scans   []*scan
+	units   []*scanUnit  // in the order of the scans and their row ids
+	ordered []*scanUnit  // in reading order
+	next    atomic.Int64 // index in ordered of the first unit nobody started
+	// Set by ReadInOrder.
+	order *segment.Order
+	bound *atomic.Pointer[[]byte]
+}
+
+// newScanners returns at least one scanner of the planned units of some scans.
+func newScanners(scans []*scan, parallelism int) []*Scanner {
+	q := &queue{scans: scans}
+	batches, size := 0, int64(0)
+	for _, s := range scans {
+		for _, u := range s.units {
+			u.scan = s
+			batches += (u.wanted() + segment.BlockRows - 1) / segment.BlockRows
+		}
+		q.units, size = append(q.units, s.units...), size+s.decodedSize()
+	}
+	q.ordered = q.units
+	for _, s := range scans {
+		s.large = s.cache.IsLarge(size)
+	}
+	scanners := make([]*Scanner, max(1, min(parallelism, batches)))
+	for i := range scanners {
+		scanners[i] = &Scanner{queue: q, scan: scans[0]}
+	}
+	return scanners
+}
+
+// Join returns scanners that share the rows of several scans, and that replace all scanners of those.
+// It takes one unused scanner of each. The scans must have the same Table, Columns and RowIDs.
+func Join(scanners []*Scanner, parallelism int) []*Scanner {
+	scans := make([]*scan, len(scanners))
+	for i, s := range scanners {
+		scans[i] = s.scan
+	}
+	return newScanners(scans, parallelism)
+}
+
+// Tablet returns the tablet from which the last batch or error came.
+func (s *Scanner) Tablet() catalog.TabletID { return s.scan.snap.Tablet() }
+
+// Continue lets a scanner that has reached its end share the rows of another one. The scans must
+// have the same Table, Columns and RowIDs.
+func (s *Scanner) Continue(other *Scanner) { s.queue = other.queue }
+
+// take returns a unit nobody has started, else one that still has rows.
+func (q *queue) take() *scanUnit {
+	if i := q.next.Add(1) - 1; i < int64(len(q.units)) {
+		return q.ordered[i]
+	}
+	q.next.Store(int64(len(q.units))) // keeps the counter from running away
+	for i := len(q.units) - 1; i >= 0; i-- {
+		if u := q.ordered[i]; u.next.Load() < u.end {
+			return u
+		}
+	}
+	return nil
+}
+
+// claim takes a whole unit away from the scanners. It fails if one of them has started it.
+func (u *scanUnit) claim() bool {
+	return u.next.CompareAndSwap(int64(u.from/segment.BlockRows), u.end)
+}
+
+// ScanStats says how much of a snapshot a scan looks at. What it does not read
+// holds, by bounds and key indexes, no row that the predicates may be true of.
+type ScanStats struct {
+	Segments, SegmentsRead int
+	Blocks, BlocksRead     int // of a few thousand rows
+}
+
+// ScanStats is that of the whole scan, of which the scanner returns a part. It omits the segments that
+// were left to other replicas. The snapshots must not be released yet.
+func (s *Scanner) ScanStats() ScanStats {
+	var stats ScanStats
+	count := func(rows, sign int) {
+		stats.Segments += sign
+		stats.Blocks += sign * ((rows + segment.BlockRows - 1) / segment.BlockRows)
+	}
+	for _, sc := range s.queue.scans {
+		for _, seg := range sc.snap.Segments() {
+			if !outside(seg, sc.first, sc.end) {
+				count(seg.Meta.Rows, 1)
+			}
+		}
+	}
+	var last *scanUnit
+	for _, u := range s.queue.units {
+		if u.given.Load() {
+			count(u.segment.Meta.Rows, -1)
+			continue
+		}
+		read := u.blocks() - int(u.skipped.Load())
+		if read > 0 && (last == nil || u.segment != last.segment) {
+			last = u
+			stats.SegmentsRead++
+		}
+		stats.BlocksRead += read
+	}
+	stats.BlocksRead = min(stats.BlocksRead, stats.Blocks) // single rows may share one
+	return stats
+}
+
+// Progress is how many blocks the whole scan reads and how many of these are
+// taken by now. It may be asked at any time, also by other goroutines, unless Continue is used.
+func (s *Scanner) Progress() (done, blocks int) {
+	for _, u := range s.queue.units {
+		first := int64(u.from / segment.BlockRows)
+		blocks += int(u.end - first)
+		done += int(min(max(u.next.Load(), first), u.end) - first)
+	}
+	return done, blocks
+}
+
+// Parts is in how many runs of rows the whole scan is read: a segment each, or a
+// single row where keys are looked up.
+func (s *Scanner) Parts() int { return len(s.queue.units) }
+
+// Observer returns a scanner of the same rows that is only asked for figures, and for rows to give away.
+// Any goroutine may do that, whatever the other scanners do.
+func (s *Scanner) Observer() *Scanner { return &Scanner{queue: s.queue, scan: s.scan} }
