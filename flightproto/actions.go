@@ -12,6 +12,8 @@ const (
 	ActionRefill   = "skein.refill"
 	ActionKeys     = "skein.keys"
 	ActionRenew    = "skein.renew"
+	ActionSteal    = "skein.steal"
+	ActionBarrier  = "skein.barrier"
 	ActionReport   = "skein.report"
 	ActionTransact = "skein.transact"
 	// ActionTransactRehearsal is ActionTransact behind the gate compat.Rehearsal. No release serves it.

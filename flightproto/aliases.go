@@ -106,6 +106,16 @@ func NewDataCheck(limit int64) *DataCheck { return arrowipc.NewDataCheck(limit) 
 // TableResolver is [plancodec.TableResolver].
 type TableResolver = plancodec.TableResolver
 
+// EncodeRanges calls [plancodec.EncodeRanges].
+func EncodeRanges(ranges []planner.TabletRange) []*pb.TabletRange {
+	return plancodec.EncodeRanges(ranges)
+}
+
+// DecodeRanges calls [plancodec.DecodeRanges].
+func DecodeRanges(ranges []*pb.TabletRange) []planner.TabletRange {
+	return plancodec.DecodeRanges(ranges)
+}
+
 // EncodeFragment calls [plancodec.EncodeFragment].
 func EncodeFragment(f *planner.Fragment, generation uint64) (*pb.Fragment, error) {
 	return plancodec.EncodeFragment(f, generation)

@@ -159,6 +159,18 @@ func (c *Conn) Renew(ctx context.Context, request *pb.RenewRequest) error {
 	return c.call(ctx, ActionRenew, request, &pb.RenewResponse{})
 }
 
+// Steal takes rows from a scan that is behind. After an error, the rows may have been taken.
+func (c *Conn) Steal(ctx context.Context, request *pb.StealRequest) (*pb.StealResponse, error) {
+	response := &pb.StealResponse{}
+	return response, c.call(ctx, ActionSteal, request, response)
+}
+
+// Barrier asks a leader up to which log index its followers must apply, to be read at a timestamp.
+func (c *Conn) Barrier(ctx context.Context, request *pb.BarrierRequest) (*pb.BarrierResponse, error) {
+	response := &pb.BarrierResponse{}
+	return response, c.call(ctx, ActionBarrier, request, response)
+}
+
 // Transact runs one step of a transaction on one participant. After an error of kind
 // Unavailable the step may have been taken; steps are idempotent, so the caller may
 // repeat it.

@@ -168,6 +168,10 @@ func everyOperator() *planner.Fragment {
 			&planner.TabletScan{Table: &catalog.Table{ID: 22, Draft: true}, Tablet: 21},
 			&planner.ExchangeSink{Exchange: 9},
 			&planner.TabletScan{Table: &catalog.Table{ID: 22, Draft: true, AsOf: 24, ChangesAfter: 23}, Tablet: 21},
+			&planner.TabletScan{
+				Table: table, Tablet: 21, Ranges: []planner.TabletRange{{Tablet: 21, FirstRow: 25, EndRow: 26}}, Share: 27, Peers: []planner.ScanPeer{{Node: 28, Share: 29}},
+			},
+			&planner.TabletWrite{Table: table, Tablet: 21, Group: &planner.WriteGroup{Tablets: []catalog.TabletID{21, 30}, RunRows: 31}},
 		},
 	}
 }
@@ -202,7 +206,14 @@ func TestPlanGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	toRanges, err := flightproto.EncodeExchange(&planner.Exchange{
+		Kind: planner.HashRepartitionExchange, Schema: arrow.NewSchema(nil, nil), MoreBuckets: []planner.BucketRange{{Low: 1, High: 2}}, MoreKeyLows: [][]byte{{3}},
+	}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
 	set := map[protoreflect.FullName]bool{}
+	noteFields(toRanges.ProtoReflect(), set)
 	noteFields(toWriter.ProtoReflect(), set)
 	noteFields(fragment.ProtoReflect(), set)
 	noteFields(exchange.ProtoReflect(), set)
@@ -229,6 +240,7 @@ func TestPlanGolden(t *testing.T) {
 	line("Exchange", exchange)
 	line("Exchange by tablet", byTablet)
 	line("Exchange to writer", toWriter)
+	line("Exchange to several ranges", toRanges)
 	golden(t, "plan.txt", out.String())
 }
 

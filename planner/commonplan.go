@@ -5,7 +5,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/catalog"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -67,23 +66,27 @@ func (p *distributor) planCommonScan(n *logical.CommonScan) (*stage, error) {
 		p.wire(&stage{producers: group, schema: c.stage.schema}, []*building{b}, physical.SharedExchange, nil, false)
 		out.producers = append(out.producers, b)
 		if !b.onCoordinator() {
-			out.tablets = append(out.tablets, b.Assignment.Tablet)
+			out.places = append(out.places, b.Assignment)
 		}
 	}
 	return p.onlyColumns(out, n.Columns), nil
 }
 
-// readerGroups groups the producers of a common table by tablet. A scan reads each
+// readerGroups groups the producers of a common table by worker, or else by tablet. A scan reads each
 // group with one fragment. With one fragment per producer, every union of two scans
 // in a chain of common tables would double the fragments.
 func readerGroups(producers []*building) [][]*building {
 	var groups [][]*building
 	index := make(map[physical.Assignment]int)
 	for _, b := range producers {
-		i, ok := index[b.Assignment]
+		at := b.Assignment
+		if at.Node != 0 {
+			at.Tablet = 0
+		}
+		i, ok := index[at]
 		if !ok {
 			i = len(groups)
-			index[b.Assignment], groups = i, append(groups, nil)
+			index[at], groups = i, append(groups, nil)
 		}
 		groups[i] = append(groups[i], b)
 	}
@@ -113,13 +116,13 @@ func (p *distributor) onlyColumns(s *stage, columns []int) *stage {
 	return s
 }
 
-// relocate moves a fragment from the coordinator to a tablet's worker, with
+// relocate moves a fragment from the coordinator to a worker, with
 // those on the coordinator that it reads from: a worker pulls from workers only.
-func (p *distributor) relocate(b *building, tablet catalog.TabletID) {
-	b.Assignment = physical.Assignment{Tablet: tablet}
-	for _, e := range p.edges {
-		if e.consumer == b && e.producer.onCoordinator() {
-			p.relocate(e.producer, tablet)
+func (p *distributor) relocate(b *building, to physical.Assignment) {
+	b.Assignment = to
+	for _, e := range b.incoming {
+		if e.producer.onCoordinator() {
+			p.relocate(e.producer, to)
 		}
 	}
 }
@@ -144,8 +147,8 @@ func (p *distributor) allMovable(b *building, seen map[*building]bool) bool {
 			}
 		}
 	}
-	for _, e := range p.edges {
-		if e.consumer == b && e.producer.onCoordinator() && !seen[e.producer] && !p.allMovable(e.producer, seen) {
+	for _, e := range b.incoming {
+		if e.producer.onCoordinator() && !seen[e.producer] && !p.allMovable(e.producer, seen) {
 			return false
 		}
 	}

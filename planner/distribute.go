@@ -2,6 +2,7 @@ package planner
 
 import (
 	"context"
+	"slices"
 
 	"skein/catalog"
 	"skein/internal/base/fingerprint"
@@ -20,6 +21,8 @@ type Description struct {
 	// Bind, for a tree whose parameters are open and stay so in the plan, gives
 	// them values to choose tablets by; nil for a tree without parameters.
 	Bind Binder
+	// Cluster gives each stage one fragment per worker. If it is nil, each tablet has its own.
+	Cluster Cluster
 }
 
 // Options tune Distribute.
@@ -56,7 +59,7 @@ func DefaultOptions() Options {
 // Metadata answered.
 //
 // Every operator runs in as many fragments as its input allows: scans in one
-// fragment per tablet, filters, projections and the first half of aggregates,
+// fragment per worker, filters, projections and the first half of aggregates,
 // sorts and limits with them; the second half runs on the coordinator, but that of
 // aggregates with many groups in fragments that these are divided among. Joins
 // are, by first that applies, gathered (an input already is on the
@@ -69,7 +72,7 @@ func Distribute(d Description, locator Locator, metadata Metadata) (*Plan, error
 // DistributeContext is Distribute, and returns the cause of ctx when that ends.
 // It leaves out the rules that ctx turns off.
 func DistributeContext(ctx context.Context, d Description, locator Locator, metadata Metadata) (*Plan, error) {
-	p, s, err := distribute(ctx, d, locator, metadata)
+	p, s, err := distribute(ctx, d, locator, metadata, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -77,19 +80,33 @@ func DistributeContext(ctx context.Context, d Description, locator Locator, meta
 	return p.finish(d, s), nil
 }
 
-// distribute validates and lowers a tree, up to the stage that yields its rows.
-func distribute(ctx context.Context, d Description, locator Locator, metadata Metadata) (*distributor, *stage, error) {
+// distribute validates and lowers a tree, up to the stage that yields its rows. to is nil
+// unless workers write those rows.
+func distribute(ctx context.Context, d Description, locator Locator, metadata Metadata, to *WriteTarget) (*distributor, *stage, error) {
 	if _, err := logical.Validate(d.Root, d.Bind != nil); err != nil {
 		return nil, nil, err
 	}
-	p := &distributor{ctx: ctx, locator: locator, metadata: metadata, options: d.Options, bind: d.Bind, on: rules.From(ctx).On}
-	fresh := *p
-	s, err := p.plan(d.Root)
-	if err == nil && p.needsPacking() {
-		p, fresh.packs = &fresh, true
-		s, err = p.plan(d.Root)
+	fresh := distributor{ctx: ctx, locator: locator, metadata: metadata, options: d.Options, bind: d.Bind, on: rules.From(ctx).On}
+	if fresh.on(rules.WorkerFragments) {
+		fresh.cluster = d.Cluster
 	}
-	return p, s, err
+	pass := func(c choices) (*distributor, *stage, error) {
+		p := fresh
+		p.choices, p.scanOf = c, make(map[*physical.TabletScan]*tableScan)
+		s, err := p.plan(d.Root)
+		return &p, s, err
+	}
+	p, s, err := pass(choices{})
+	if err != nil {
+		return nil, nil, err
+	}
+	if to != nil && len(to.Table.Partitioning.Columns) > 0 { // The rows may be at their writers already.
+		s.placement.rely()
+	}
+	if c, again := p.choose(); again {
+		return pass(c)
+	}
+	return p, s, nil
 }
 
 // distributor builds one plan. Fragments and edges are appended as they come
@@ -101,14 +118,21 @@ type distributor struct {
 	options  Options
 	bind     physical.Binder
 	on       func(rules.Rule) bool
+	cluster  Cluster // nil: each tablet has its own fragments
+	choices
 
 	fragments []*building
 	edges     []*edge // index: exchange id
 	inputs    int     // groups of exchange sources so far
 	commons   map[logical.CommonID]*commonTable
 
+	scans      []*tableScan // in planning order
+	scanOf     map[*physical.TabletScan]*tableScan
+	layouts    []*layout // of the hashed tables among them
+	shares     uint32    // scans that have a Share
+	readsFiles bool
+
 	branches int  // of all unions so far
-	packs    bool // unions are packed
 	inPacked bool // a branch of a packed union is being planned
 }
 
@@ -117,10 +141,12 @@ type building struct {
 	physical.Fragment
 	// tablets are those that the fragment scans, nodes the workers known to
 	// host all of them (nil: not known).
-	tablets []catalog.TabletID
-	nodes   []catalog.NodeID
-	pinned  bool // to the coordinator: it needs the session
-	fused   bool // into another fragment: not part of the plan
+	tablets  []catalog.TabletID
+	nodes    []catalog.NodeID
+	scanned  uint64 // stored rows that it reads
+	incoming []*edge
+	pinned   bool // to the coordinator: it needs the session
+	fused    bool // into another fragment: not part of the plan
 }
 
 func (b *building) onCoordinator() bool { return b.Assignment == physical.Coordinator }
@@ -128,6 +154,25 @@ func (b *building) onCoordinator() bool { return b.Assignment == physical.Coordi
 func (b *building) push(ops ...physical.Operator) {
 	b.settle()
 	b.Operators = append(b.Operators, ops...)
+}
+
+// insert adds operators with their estimated rows, at the end or in front.
+func (b *building) insert(ops []physical.Operator, rows []uint64, front bool) {
+	b.settle()
+	if front {
+		b.Operators, b.OperatorRows = slices.Concat(ops, b.Operators), slices.Concat(rows, b.OperatorRows)
+	} else {
+		b.Operators, b.OperatorRows = append(b.Operators, ops...), append(b.OperatorRows, rows...)
+	}
+}
+
+// restrict notes that only some workers can run the fragment. nil says nothing.
+func (b *building) restrict(nodes []catalog.NodeID) {
+	if b.nodes == nil {
+		b.nodes = nodes
+	} else if nodes != nil {
+		b.nodes = logical.IntersectNodes(b.nodes, nodes)
+	}
 }
 
 // settle notes the fragment's estimate as that of the operators pushed last: by
@@ -232,21 +277,15 @@ func (p *distributor) wire(s *stage, consumers []*building, kind physical.Exchan
 			if kind == physical.HashRepartitionExchange {
 				x.Partition, x.Partitions = i, len(consumers)
 			}
-			p.edges = append(p.edges, &edge{Exchange: x, producer: producer, consumer: consumer})
+			e := &edge{Exchange: x, producer: producer, consumer: consumer}
+			p.edges, consumer.incoming = append(p.edges, e), append(consumer.incoming, e)
 			producer.push(&physical.ExchangeSink{Exchange: id})
 			sources[i] = append(sources[i], &physical.ExchangeSource{Exchange: id, Input: input, Schema: s.schema})
 			rows[i] = append(rows[i], cost.CeilDiv(sent, uint64(x.Partitions)))
 		}
 	}
 	for i, consumer := range consumers {
-		consumer.settle()
-		if front {
-			consumer.Operators = append(sources[i], consumer.Operators...)
-			consumer.OperatorRows = append(rows[i], consumer.OperatorRows...)
-		} else {
-			consumer.Operators = append(consumer.Operators, sources[i]...)
-			consumer.OperatorRows = append(consumer.OperatorRows, rows[i]...)
-		}
+		consumer.insert(sources[i], rows[i], front)
 	}
 }
 
@@ -280,6 +319,7 @@ func (p *distributor) gather(s *stage) *stage {
 // the inputs of each.
 func (p *distributor) finish(d Description, root *stage) *physical.Plan {
 	plan := &physical.Plan{QueryID: d.QueryID, MetadataVersion: p.metadata.Version(), Schema: root.schema}
+	p.keepRestartable()
 	for _, b := range p.fragments {
 		if b.fused {
 			continue

@@ -74,10 +74,10 @@ func (p *distributor) planFileScan(n *logical.Scan) *stage {
 		if len(share) > 0 {
 			share[0].Layout = slices.Concat(n.Files.Header, share[0].Layout)
 		}
-		slot := physical.Slot((first + i) % workers)
+		slot := physical.Assignment{Tablet: physical.Slot((first + i) % workers)}
 		scan := &physical.FileScan{Schema: schema, Projection: n.Projection, Filter: n.Filter, Files: share, Summary: summary}
-		s.producers = append(s.producers, p.newFragment(physical.Assignment{Tablet: slot}, 0, 0, scan))
-		s.tablets = append(s.tablets, slot)
+		s.producers = append(s.producers, p.newFragment(slot, 0, 0, scan))
+		s.places = append(s.places, slot)
 	}
 	s.share()
 	return s

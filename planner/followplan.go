@@ -85,13 +85,14 @@ func (p *distributor) followingJoin(j *joinPlan, stays logical.BuildSide, keys [
 	placed, moves := j.side(stays), j.side(otherSide(stays))
 	build, from := j.smaller(), len(p.edges)
 	est := j.plainEstimate(cost.SaturatingAdd(placed.est.Bytes, moves.est.Bytes))
+	placed.placement.rely()
 	j.dropNullKeys(otherSide(stays))
 	p.wireAfter(moves, placed, keys, stays == logical.BuildRight)
 	placed.push(j.operator(physical.Repartition, build))
 	moves.placement = placed.placement.followed(keys)
 	p.spreadNullKeys(j, otherSide(stays), keys, from)
 	s := &stage{
-		producers: placed.producers, schema: j.schema, tablets: placed.tablets, placement: j.placedAnywhere(),
+		producers: placed.producers, schema: j.schema, places: placed.places, placement: j.placedAnywhere(),
 		est: est,
 	}
 	s.share()
@@ -106,9 +107,20 @@ func (p *distributor) wireAfter(s, placed *stage, keys []int, front bool) {
 	if by.partitions > 0 {
 		return
 	}
-	for _, e := range p.edges[before:] {
-		own := &by.ranges[e.Partition]
-		e.Buckets, e.BucketLow, e.BucketHigh = by.buckets, own.BucketLow, own.BucketHigh
+	followBuckets(p.edges[before:], by.buckets, by.ranges)
+}
+
+// followBuckets gives each consumer of a repartition the rows whose keys are in its ranges of so many buckets.
+func followBuckets(edges []*edge, buckets uint32, ranges [][]catalog.Tablet) {
+	more := make([][]physical.BucketRange, len(ranges))
+	for i, own := range ranges {
+		for _, r := range own[1:] {
+			more[i] = append(more[i], physical.BucketRange{Low: r.BucketLow, High: r.BucketHigh})
+		}
+	}
+	for _, e := range edges {
+		first := &ranges[e.Partition][0]
+		e.Buckets, e.BucketLow, e.BucketHigh, e.MoreBuckets = buckets, first.BucketLow, first.BucketHigh, more[e.Partition]
 	}
 }
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/catalog"
 	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -91,11 +91,11 @@ func (p *distributor) dividingKeys(s *stage, groupBy []int) []int {
 	return all
 }
 
-// pick returns the columns at some positions.
-func pick(columns, positions []int) []int {
-	picked := make([]int, len(positions))
+// pick returns the items at some positions.
+func pick[T any](items []T, positions []int) []T {
+	picked := make([]T, len(positions))
 	for i, at := range positions {
-		picked[i] = columns[at]
+		picked[i] = items[at]
 	}
 	return picked
 }
@@ -143,7 +143,8 @@ func (p *distributor) gathered(s *stage, keys []int, ops []physical.Operator, sc
 	return p.repartitioned(s, keys, 0).inPlace(ops, schema, est, origin)
 }
 
-// whole reports whether all rows that agree on the keys are in one fragment.
+// whole reports whether all rows that agree on the keys are in one fragment. If its placement
+// says so, the stage keeps that placement.
 func (p *distributor) whole(s *stage, keys []int) bool {
 	if len(s.producers) == 1 {
 		return len(keys) > 0 || s.coordinator() != nil
@@ -156,6 +157,7 @@ func (p *distributor) whole(s *stage, keys []int) bool {
 			return false
 		}
 	}
+	s.placement.rely()
 	return true
 }
 
@@ -165,15 +167,15 @@ func (s *stage) inPlace(ops []physical.Operator, schema *arrow.Schema, est cost.
 	for _, op := range ops {
 		s.push(op)
 	}
-	out := &stage{producers: s.producers, schema: schema, est: est, tablets: s.tablets, placement: s.placement.remapped(origin)}
+	out := &stage{producers: s.producers, schema: schema, est: est, places: s.places, placement: s.placement.remapped(origin)}
 	out.share()
 	return out
 }
 
-// repartitioned sends a stage's rows to new fragments next to the same tablets,
+// repartitioned sends a stage's rows to new fragments on the same workers,
 // by the hash of keys.
 func (p *distributor) repartitioned(s *stage, keys []int, grain uint) *stage {
-	out := p.meeting(s.meetingPoints())
+	out := p.meeting(s.meetingPoints(), s.est.Rows)
 	out.schema, out.est = s.schema, s.est
 	out.placement = exchanged(s.schema, keys, len(out.producers), grain)
 	out.share()
@@ -181,19 +183,22 @@ func (p *distributor) repartitioned(s *stage, keys []int, grain uint) *stage {
 	return out
 }
 
-// meetingPoints are the tablets next to which the stage's rows are repartitioned.
-func (s *stage) meetingPoints() []catalog.TabletID {
+// meetingPoints are the places at which the stage's rows are repartitioned.
+func (s *stage) meetingPoints() []physical.Assignment {
 	if s.sites != nil {
 		return s.sites
 	}
-	return s.tablets
+	return s.places
 }
 
-// meeting is a stage of new fragments, one next to each of the tablets.
-func (p *distributor) meeting(tablets []catalog.TabletID) *stage {
-	out := &stage{tablets: tablets}
-	for _, t := range tablets {
-		out.producers = append(out.producers, p.newFragment(physical.Assignment{Tablet: t}, 0, 0))
+// meeting is a stage of new fragments at the sites, or at as many of them as so many rows are worth.
+func (p *distributor) meeting(sites []physical.Assignment, rows uint64) *stage {
+	if p.cluster != nil && rows > 0 && p.on(rules.FewWorkers) {
+		sites = sites[:min(uint64(len(sites)), cost.CeilDiv(rows, threshold.PartitionRows.Uint()))]
+	}
+	out := &stage{places: sites}
+	for _, at := range sites {
+		out.producers = append(out.producers, p.newFragment(at, 0, 0))
 	}
 	return out
 }
@@ -213,7 +218,7 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 		branches[i], estimates[i] = s, s.est
 	}
 	p.spreadBranches(branches)
-	if p.packs {
+	if p.packs || p.cluster != nil && !slices.ContainsFunc(branches, func(s *stage) bool { return s.coordinator() != nil }) {
 		branches = p.pack(branches)
 	}
 	var root *building
@@ -231,7 +236,7 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 		out := &stage{schema: schema, est: est}
 		for _, s := range branches {
 			out.producers = append(out.producers, s.producers...)
-			out.tablets = append(out.tablets, s.tablets...)
+			out.places = append(out.places, s.places...)
 			if at := s.meetingPoints(); len(at) > len(out.sites) {
 				out.sites = at
 			}
@@ -258,13 +263,13 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 // gathered.
 func (p *distributor) spreadBranches(branches []*stage) {
 	var here, there uint64 // rows
-	var tablets []catalog.TabletID
+	var places []physical.Assignment
 	for _, s := range branches {
 		c := s.coordinator()
 		switch {
 		case c == nil:
 			there = cost.SaturatingAdd(there, s.est.Rows)
-			tablets = append(tablets, s.tablets...)
+			places = append(places, s.places...)
 		case !p.movable(c):
 			return
 		default:
@@ -276,7 +281,7 @@ func (p *distributor) spreadBranches(branches []*stage) {
 	}
 	for _, s := range branches {
 		if s.coordinator() != nil {
-			p.move(s, tablets[0])
+			p.move(s, places[0])
 		}
 	}
 }

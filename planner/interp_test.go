@@ -382,7 +382,7 @@ func (r *planRun) run(ops []Operator, stored [][]row) []row {
 				return r.run(op.Step, append([][]row{working}, inputs[1:]...))
 			}))
 		case *TabletScan:
-			stack = append(stack, scanRows(op.Tablet, r.owned(op.Table, op.Tablet), op.Projection, op.Filter))
+			stack = append(stack, r.scan(op))
 		case *ValuesSource:
 			stack = append(stack, valuesRows(op.Rows))
 		case *ExchangeSource:
@@ -426,6 +426,36 @@ func (r *planRun) run(ops []Operator, stored [][]row) []row {
 		}
 	}
 	return stack[0]
+}
+
+// scan returns the rows of a scan. The first scan that names a peer takes all rows of that peer.
+func (r *planRun) scan(op *TabletScan) (rows []row) {
+	for _, other := range scansOf(r.plan) {
+		if r.readerOf(other) != op {
+			continue
+		}
+		for _, part := range other.Reads() {
+			numbered := scanRows(part.Tablet, r.owned(op.Table, part.Tablet), append(slices.Clone(op.Projection), RowIDColumn), op.Filter)
+			for _, v := range numbered {
+				if id := uint64(v[len(v)-1].(int64)); id >= part.FirstRow && (part.EndRow == 0 || id < part.EndRow) {
+					rows = append(rows, v[:len(v)-1])
+				}
+			}
+		}
+		if op.Share == 0 { // Several fragments may have the same operator.
+			break
+		}
+	}
+	return rows
+}
+
+func (r *planRun) readerOf(op *TabletScan) *TabletScan {
+	for _, thief := range scansOf(r.plan) {
+		if slices.ContainsFunc(thief.Peers, func(p ScanPeer) bool { return p.Share == op.Share }) {
+			return thief
+		}
+	}
+	return op
 }
 
 // checkSortedInputs holds the planner to what a merge relies on.

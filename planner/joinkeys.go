@@ -35,6 +35,7 @@ type keySearch struct {
 	metadata logical.Metadata
 	least    uint64 // Options.AwaitingRows
 	done     map[joinPlace]bool
+	outgoing [][]*physical.Exchange // by producer
 }
 
 // joinPlace is a join in all fragments of a stage: by a fragment that sends rows
@@ -50,6 +51,10 @@ func (p *distributor) awaitKeys(plan *physical.Plan) {
 		return
 	}
 	s := &keySearch{plan: plan, metadata: p.metadata, least: p.options.AwaitingRows, done: map[joinPlace]bool{}}
+	s.outgoing = make([][]*physical.Exchange, len(plan.Fragments))
+	for _, x := range plan.Exchanges {
+		s.outgoing[x.Producer] = append(s.outgoing[x.Producer], x)
+	}
 	for _, f := range plan.Fragments {
 		if joinsReceived(f.Operators) {
 			s.fragment(f)
@@ -219,7 +224,7 @@ func (s *keySearch) mark(f *physical.Fragment, at int, probe []*physical.Exchang
 		sending = cost.SaturatingAdd(sending, s.below(x.Producer, seen))
 		streaming = streaming && onlyStreams(s.plan.Fragments[x.Producer])
 	}
-	siblings := uint64(len(s.plan.ExchangesFrom(first.Producer)))
+	siblings := uint64(len(s.outgoing[first.Producer]))
 	storing := cost.SaturatingMul(s.work(f, from, end), siblings)
 	seen = map[physical.FragmentID]bool{}
 	for _, op := range f.Operators[from:end] {
@@ -231,7 +236,7 @@ func (s *keySearch) mark(f *physical.Fragment, at int, probe []*physical.Exchang
 		return
 	}
 	for _, source := range probe {
-		for _, x := range s.plan.ExchangesFrom(s.plan.Exchanges[source.Exchange].Producer) {
+		for _, x := range s.outgoing[s.plan.Exchanges[source.Exchange].Producer] {
 			x.AwaitsKeys = true
 		}
 	}
@@ -277,7 +282,7 @@ func (s *keySearch) work(f *physical.Fragment, from, end int) uint64 {
 		sum = cost.SaturatingAdd(sum, f.OperatorRows[from+i])
 		if scan, ok := op.(*physical.TabletScan); ok && scan.Filter != nil {
 			if stats, err := s.metadata.TableStats(scan.Table); err == nil {
-				sum = cost.SaturatingAdd(sum, stats.Rows/uint64(max(1, len(scan.Table.Tablets)))/readRows)
+				sum = cost.SaturatingAdd(sum, stats.Rows/uint64(max(1, len(scan.Table.Tablets)))*uint64(len(scan.Reads()))/readRows)
 			}
 		}
 	}

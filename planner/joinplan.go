@@ -3,7 +3,6 @@ package planner
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/catalog"
 	"skein/internal/base/rules"
 	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
@@ -51,12 +50,15 @@ func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 // exchangedJoin joins inputs on tablets whose rows have to meet first, by the
 // exchange that moves the least.
 func (p *distributor) exchangedJoin(j *joinPlan) (*stage, error) {
+	if s := p.replicatedJoin(j); s != nil {
+		return s, nil
+	}
 	copied, ok := p.broadcastSide(j)
 	if stays, keys := j.stayingSide(); keys != nil && p.on(rules.BucketShuffleJoin) && !(ok && j.cheaperCopied(copied, stays)) && !p.crowds(j, stays) {
 		return p.followingJoin(j, stays, keys), nil
 	}
 	keyed := len(j.node.On) > 0 && j.splits()
-	if ok && !(keyed && j.cheaperRepartitioned(copied)) {
+	if ok && !(keyed && p.cheaperRepartitioned(j, copied)) {
 		return p.broadcastJoin(j, copied), nil
 	}
 	if keyed {
@@ -65,17 +67,17 @@ func (p *distributor) exchangedJoin(j *joinPlan) (*stage, error) {
 	return p.gatherBoth(j), nil
 }
 
-// maxRepartitionedProducers bounds the stages whose broadcast a repartition replaces. It adds a
-// stage, whose fragments count against the query's limit.
+// maxRepartitionedProducers bounds the stages whose broadcast a repartition replaces, where each
+// tablet has a fragment. It adds a stage, whose fragments count against the query's limit.
 const maxRepartitionedProducers = 32
 
 // cheaperRepartitioned reports whether the copies of a side, each of which is hashed where
 // it arrives, are far more rows than both sides have. For a large hash table, it is enough
 // that the additional copies are more rows than the other side has.
-func (j *joinPlan) cheaperRepartitioned(copied logical.BuildSide) bool {
+func (p *distributor) cheaperRepartitioned(j *joinPlan, copied logical.BuildSide) bool {
 	small, big := j.side(copied), j.side(otherSide(copied))
 	copies := cost.SaturatingMul(small.est.Rows, uint64(len(big.producers)))
-	if small.est.Rows < threshold.RepartitionedRows.Uint() || len(big.producers) > maxRepartitionedProducers {
+	if small.est.Rows < threshold.RepartitionedRows.Uint() || p.cluster == nil && len(big.producers) > maxRepartitionedProducers {
 		return false
 	}
 	return copies/2 > cost.SaturatingAdd(small.est.Rows, big.est.Rows) ||
@@ -98,16 +100,16 @@ func (p *distributor) joinWithGathered(j *joinPlan) (*stage, error) {
 	}
 	side, ok := p.broadcastSide(j)
 	if ok && side == j.sideOf(here) || len(j.node.On) > 0 && j.splits() {
-		p.move(here, there.tablets[0])
+		p.move(here, there.places[0])
 		return p.exchangedJoin(j)
 	}
 	return p.gatheredJoin(j), nil
 }
 
-// move moves a stage from the coordinator to a tablet's worker.
-func (p *distributor) move(s *stage, tablet catalog.TabletID) {
-	p.relocate(s.producers[0], tablet)
-	s.tablets = []catalog.TabletID{tablet}
+// move moves a stage from the coordinator to a worker.
+func (p *distributor) move(s *stage, to physical.Assignment) {
+	p.relocate(s.producers[0], to)
+	s.places = []physical.Assignment{to}
 }
 
 // gatherBoth joins on the coordinator with both sides pulled in.
@@ -268,13 +270,17 @@ func (p *distributor) colocated(j *joinPlan) bool {
 
 // colocatedJoin fuses the fragments pairwise: no rows move.
 func (p *distributor) colocatedJoin(j *joinPlan) *stage {
+	j.left.placement.rely()
+	j.right.placement.rely()
 	op := j.operator(physical.Colocated, j.smaller())
+	var places []physical.Assignment
 	for i, b := range j.left.producers {
 		p.fuse(b, j.right.producers[i])
 		b.push(op)
+		places = append(places, b.Assignment)
 	}
 	s := &stage{
-		producers: j.left.producers, schema: j.schema, tablets: j.left.tablets, placement: j.placedAnywhere(),
+		producers: j.left.producers, schema: j.schema, places: places, placement: j.placedAnywhere(),
 		est: j.plainEstimate(max(j.left.est.Bytes, j.right.est.Bytes)),
 	}
 	s.share()
@@ -314,15 +320,21 @@ func (j *joinPlan) placed(side logical.BuildSide) *placement {
 
 // broadcastJoin sends one side to every fragment of the other one.
 func (p *distributor) broadcastJoin(j *joinPlan, side logical.BuildSide) *stage {
-	stays := otherSide(side)
-	big, small := j.side(stays), j.side(side)
+	big, small := j.side(otherSide(side)), j.side(side)
 	if len(big.producers) > 1 {
 		p.coalesce(small)
 	}
 	p.wire(small, big.producers, physical.BroadcastExchange, nil, side == logical.BuildLeft)
-	big.push(j.operator(physical.Broadcast, j.smaller()))
+	return j.besideCopies(side, physical.Broadcast)
+}
+
+// besideCopies joins in the fragments of one side, each of which has a copy of the other side.
+func (j *joinPlan) besideCopies(copied logical.BuildSide, strategy physical.JoinStrategy) *stage {
+	stays := otherSide(copied)
+	big, small := j.side(stays), j.side(copied)
+	big.push(j.operator(strategy, j.smaller()))
 	s := &stage{
-		producers: big.producers, schema: j.schema, tablets: big.tablets, sites: big.sites,
+		producers: big.producers, schema: j.schema, places: big.places, sites: big.sites,
 		est:       j.plainEstimate(cost.SaturatingAdd(big.est.Bytes, small.est.Bytes)),
 		placement: j.placed(stays),
 	}
@@ -335,18 +347,18 @@ func (p *distributor) broadcastJoin(j *joinPlan, side logical.BuildSide) *stage 
 // repartitionJoin sends both sides to new fragments by the hash of their keys.
 func (p *distributor) repartitionJoin(j *joinPlan) (*stage, error) {
 	l, r := j.left, j.right
-	tablets := l.meetingPoints()
-	if others := r.meetingPoints(); len(others) > len(tablets) {
-		tablets = others
+	sites := l.meetingPoints()
+	if others := r.meetingPoints(); len(others) > len(sites) {
+		sites = others
 	}
-	if len(tablets) == 0 {
+	if len(sites) == 0 {
 		return nil, logical.Invalidf("a repartitioned join needs an input on tablets")
 	}
-	s := p.meeting(tablets)
+	s := p.meeting(sites, max(cost.SaturatingAdd(l.est.Rows, r.est.Rows), j.est.Rows))
 	s.schema, s.est = j.schema, j.plainEstimate(cost.SaturatingAdd(l.est.Bytes, r.est.Bytes))
 	s.share()
-	crowd := p.crowdOf(j, len(tablets))
-	grain, build := j.grain(len(tablets)), j.smaller()
+	crowd := p.crowdOf(j, len(s.producers))
+	grain, build := j.grain(len(s.producers)), j.smaller()
 	if crowd.spared > 0 {
 		grain = 0
 	}

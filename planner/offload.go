@@ -1,8 +1,8 @@
 package planner
 
 import (
-	"skein/catalog"
 	"skein/internal/base/rules"
+	"skein/planner/internal/physical"
 )
 
 // large reports whether a stage has too many rows or bytes for the coordinator to
@@ -15,25 +15,22 @@ func (p *distributor) large(s *stage) bool {
 // that reads no tablet, or that only the coordinator can run, stays.
 func (p *distributor) offload(s *stage) *stage {
 	if b := s.coordinator(); b != nil && p.on(rules.Offload) && p.large(s) && p.movable(b) {
-		if tablet, ok := p.feeder(b); ok {
-			p.move(s, tablet)
+		if at, ok := p.feeder(b); ok {
+			p.move(s, at)
 		}
 	}
 	return s
 }
 
-// feeder is the tablet of a worker fragment that sends rows to b.
-func (p *distributor) feeder(b *building) (catalog.TabletID, bool) {
-	for _, e := range p.edges {
-		if e.consumer != b {
-			continue
-		}
+// feeder is the place of a worker fragment that sends rows to b.
+func (p *distributor) feeder(b *building) (physical.Assignment, bool) {
+	for _, e := range b.incoming {
 		if !e.producer.onCoordinator() {
-			return e.producer.Assignment.Tablet, true
+			return e.producer.Assignment, true
 		}
-		if tablet, ok := p.feeder(e.producer); ok {
-			return tablet, true
+		if at, ok := p.feeder(e.producer); ok {
+			return at, true
 		}
 	}
-	return 0, false
+	return physical.Coordinator, false
 }

@@ -10,9 +10,9 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// A union has a fragment for each tablet of each branch. Thousands of branches would exceed the
-// fragments that a query may have, so such a union is packed. Each branch then stays in one
-// fragment, if a worker hosts all its tablets, and the branches of a worker share fragments.
+// The branches of a union on one worker share fragments. In a plan without a Cluster, they do so only
+// if thousands of branches would exceed the fragments that a query may have. Such a union is packed:
+// each branch then stays in one fragment, if a worker hosts all its tablets.
 
 // needsPacking reports whether the unions planned so far have too many fragments.
 func (p *distributor) needsPacking() bool {
@@ -41,7 +41,7 @@ func (p *distributor) finishesInPlace(s *stage) bool {
 // accompany moves one input of a join in a packed branch from the coordinator to the other input.
 func (p *distributor) accompany(s, other *stage) {
 	if c := s.coordinator(); p.inPacked && c != nil && other.coordinator() == nil && len(other.producers) == 1 && p.movable(c) {
-		p.move(s, other.producers[0].Assignment.Tablet)
+		p.move(s, other.producers[0].Assignment)
 	}
 }
 
@@ -49,6 +49,7 @@ func (p *distributor) accompany(s, other *stage) {
 func (p *distributor) pack(branches []*stage) (out []*stage) {
 	var groups [][]*building
 	var estimates []cost.Estimate
+	var firsts []int // the first group of each place
 	type filling struct{ group, operators int }
 	open := make(map[string]*filling)
 	for _, s := range branches {
@@ -59,10 +60,15 @@ func (p *distributor) pack(branches []*stage) (out []*stage) {
 		estimates = append(estimates, s.est)
 		for _, b := range s.producers {
 			place := fmt.Sprint(b.nodes)
-			if b.nodes == nil {
+			if b.Assignment.Node != 0 {
+				place = fmt.Sprint(b.Assignment.Node)
+			} else if b.nodes == nil {
 				place = fmt.Sprint(b.Assignment, b.tablets)
 			}
 			f := open[place]
+			if f == nil {
+				firsts = append(firsts, len(groups))
+			}
 			if f == nil || f.operators >= threshold.PackedOperators.Int() {
 				f = &filling{group: len(groups)}
 				open[place], groups = f, append(groups, nil)
@@ -82,12 +88,14 @@ func (p *distributor) pack(branches []*stage) (out []*stage) {
 		if len(group) > 1 {
 			first.push(&physical.UnionAll{Inputs: len(group), Schema: packed.schema})
 		}
-		if len(first.tablets) > 0 { // The leaders of different tablets share the work.
+		if len(first.tablets) > 0 && first.Assignment.Node == 0 { // The leaders of different tablets share the work.
 			first.Assignment.Tablet = first.tablets[i%len(first.tablets)]
 		}
-		packed.producers, packed.tablets = append(packed.producers, first), append(packed.tablets, first.Assignment.Tablet)
+		packed.producers, packed.places = append(packed.producers, first), append(packed.places, first.Assignment)
 	}
-	packed.sites = packed.tablets[:min(len(groups), maxUnited)]
+	if packed.sites = pick(packed.places, firsts); p.cluster == nil {
+		packed.sites = packed.places[:min(len(groups), maxUnited)]
+	}
 	packed.share()
 	return append(out, packed)
 }

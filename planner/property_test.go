@@ -411,13 +411,19 @@ func checkTree(rt *rapid.T, t *testing.T, draw func(*generator) Node) {
 		GatheredRows:       uint64(rapid.SampledFrom([]int{0, 5, 1 << 30}).Draw(rt, "gathered")),
 		FrequentRows:       uint64(rapid.IntRange(0, 1).Draw(rt, "frequent rows")),
 	}
-	for _, n := range []Node{root, optimized} {
-		plan, err := Distribute(Description{QueryID: "q", Root: n, Options: options}, w, w)
+	cluster := randomCluster(rt, w)
+	for _, d := range []Description{{Root: root}, {Root: optimized}, {Root: root, Cluster: cluster}, {Root: optimized, Cluster: cluster}} {
+		n := d.Root
+		d.Options = options
+		plan, err := Distribute(d, w, w)
 		if err != nil {
 			rt.Fatalf("%v distributing\n%s", err, ExplainLite(n))
 		}
 		if err := ValidatePlan(plan); err != nil {
 			rt.Fatalf("%v in\n%s", err, Explain(plan))
+		}
+		if d.Cluster != nil {
+			cluster.checkHosts(rt, plan)
 		}
 		if !plan.Schema.Equal(n.Schema()) {
 			rt.Fatalf("plan schema %v of\n%s", plan.Schema, ExplainLite(n))

@@ -18,13 +18,12 @@ type stage struct {
 	producers []*building
 	schema    *arrow.Schema
 	est       cost.Estimate
-	// tablets are where the stage runs: one per producer for scans and what is
+	// places are where the stage runs: one per producer for scans and what is
 	// fused onto them; empty on the coordinator.
-	tablets   []catalog.TabletID
+	places    []physical.Assignment
 	placement *placement // nil: rows are not placed by their values
-	// sites are the tablets next to which its rows meet when they are
-	// repartitioned; nil: tablets.
-	sites []catalog.TabletID
+	// sites are where its rows meet when they are repartitioned; nil: places.
+	sites []physical.Assignment
 	// fewGroups marks groups that were gathered because statistics show few or none.
 	fewGroups bool
 }
@@ -40,7 +39,32 @@ type placement struct {
 	// ordinals that hold it; joins add the ordinals that must be equal.
 	columns [][]int
 	types   []arrow.DataType
-	ranges  []catalog.Tablet // of a table, per producer: the bucket or key range
+	ranges  [][]catalog.Tablet // of a table, per producer: its ranges of buckets or keys, coalesced
+	scan    *tableScan         // that has placed the rows, or nil
+}
+
+// rely notes that an operator needs the rows where they are. It does nothing for a nil placement.
+func (p *placement) rely() {
+	if p != nil && p.scan != nil {
+		p.scan.relied = true
+	}
+}
+
+// coalesceRanges returns the ranges of tablets in layout order, with adjacent ones joined.
+func coalesceRanges(tablets []catalog.Tablet) (ranges []catalog.Tablet) {
+	for i := range tablets {
+		t := &tablets[i]
+		if n := len(ranges); n > 0 && ranges[n-1].BucketHigh == t.BucketLow && bytes.Equal(ranges[n-1].KeyHigh, t.KeyLow) {
+			ranges[n-1].BucketHigh, ranges[n-1].KeyHigh = t.BucketHigh, t.KeyHigh
+		} else {
+			ranges = append(ranges, catalog.Tablet{BucketLow: t.BucketLow, BucketHigh: t.BucketHigh, KeyLow: t.KeyLow, KeyHigh: t.KeyHigh})
+		}
+	}
+	return ranges
+}
+
+func sameRange(a, b catalog.Tablet) bool {
+	return a.BucketLow == b.BucketLow && a.BucketHigh == b.BucketHigh && bytes.Equal(a.KeyLow, b.KeyLow) && bytes.Equal(a.KeyHigh, b.KeyHigh)
 }
 
 // exchanged is the placement of rows that an exchange has divided by the hash of
@@ -132,14 +156,7 @@ func (p *placement) alignedWith(q *placement, on []logical.JoinKey) bool {
 			return false
 		}
 	}
-	for i := range p.ranges {
-		a, b := &p.ranges[i], &q.ranges[i]
-		if a.BucketLow != b.BucketLow || a.BucketHigh != b.BucketHigh ||
-			!bytes.Equal(a.KeyLow, b.KeyLow) || !bytes.Equal(a.KeyHigh, b.KeyHigh) {
-			return false
-		}
-	}
-	return true
+	return slices.EqualFunc(p.ranges, q.ranges, func(a, b []catalog.Tablet) bool { return slices.EqualFunc(a, b, sameRange) })
 }
 
 func pairsUp(left, right []int, on []logical.JoinKey) bool {
@@ -150,8 +167,10 @@ func pairsUp(left, right []int, on []logical.JoinKey) bool {
 
 // together reports whether one worker can run both fragments' scans.
 func (p *distributor) together(a, b *building) bool {
-	if a.nodes != nil && b.nodes != nil && len(logical.IntersectNodes(a.nodes, b.nodes)) == 0 {
-		return false
+	if a.nodes != nil && b.nodes != nil {
+		if common := len(logical.IntersectNodes(a.nodes, b.nodes)) > 0; !common || p.cluster != nil {
+			return common
+		}
 	}
 	for _, x := range a.tablets {
 		for _, y := range b.tablets {
@@ -166,26 +185,19 @@ func (p *distributor) together(a, b *building) bool {
 // fuse appends b's operators to a's and makes a take over b's exchanges.
 func (p *distributor) fuse(a, b *building) {
 	b.settle()
-	a.push(b.Operators...)
-	a.OperatorRows = append(a.OperatorRows, b.OperatorRows...)
-	if len(a.tablets) == 0 {
-		a.Assignment = b.Assignment // a could run anywhere, b may not
+	a.insert(b.Operators, b.OperatorRows, false)
+	other := b.Assignment
+	if len(a.tablets) == 0 || b.scanned > a.scanned { // a could run anywhere, or b's worker has more rows in its cache
+		a.Assignment, other = b.Assignment, a.Assignment
 	}
-	for _, t := range b.tablets {
-		if !slices.Contains(a.tablets, t) {
-			a.tablets = append(a.tablets, t)
-		}
-	}
-	switch {
-	case a.nodes == nil:
-		a.nodes = b.nodes
-	case b.nodes != nil:
-		a.nodes = logical.IntersectNodes(a.nodes, b.nodes)
+	a.tablets, a.scanned = append(a.tablets, b.tablets...), a.scanned+b.scanned
+	a.restrict(b.nodes)
+	if a.Assignment.Node != 0 && len(a.nodes) > 0 && !slices.Contains(a.nodes, a.Assignment.Node) {
+		a.Assignment.Node = a.nodes[max(slices.Index(a.nodes, other.Node), 0)]
 	}
 	a.pinned, b.fused = a.pinned || b.pinned, true
-	for _, e := range p.edges {
-		if e.consumer == b {
-			e.consumer = a
-		}
+	for _, e := range b.incoming {
+		e.consumer = a
 	}
+	a.incoming = append(a.incoming, b.incoming...)
 }

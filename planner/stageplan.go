@@ -3,88 +3,10 @@ package planner
 import (
 	"math"
 
-	"skein/catalog"
-	"skein/internal/base/rules"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
 )
-
-func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
-	if n.Table.System {
-		return p.planSystemScan(n)
-	}
-	if NeedsSession(n) {
-		return p.planSessionScan(n)
-	}
-	if n.Files != nil {
-		return p.planFileScan(n), nil
-	}
-	pruned := n
-	if !p.on(rules.PruneTablets) {
-		pruned = &logical.Scan{Table: n.Table, Projection: n.Projection}
-	}
-	tablets, partitioning, err := physical.ScanTablets(pruned, p.bind, p.locator)
-	if err != nil {
-		return nil, err
-	}
-	stats, err := p.metadata.TableStats(n.Table)
-	if err != nil {
-		return nil, err
-	}
-	s := &stage{schema: n.Schema(), est: cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)}
-	count := uint64(len(tablets))
-	for i := range tablets {
-		t := &tablets[i]
-		b := p.newFragment(physical.Assignment{Tablet: t.ID}, cost.CeilDiv(s.est.Rows, count), cost.CeilDiv(s.est.Bytes, count),
-			&physical.TabletScan{Table: n.Table, Tablet: t.ID, Projection: n.Projection, Filter: n.Filter})
-		b.tablets = []catalog.TabletID{t.ID}
-		if len(t.Replicas) > 0 {
-			b.nodes = logical.ReplicaNodes(t)
-		}
-		s.producers = append(s.producers, b)
-		s.tablets = append(s.tablets, t.ID)
-	}
-	s.placement = scanPlacement(n, tablets, partitioning)
-	if p.inPacked {
-		p.unite(s)
-	}
-	return s, nil
-}
-
-// planSystemScan reads a table that only the coordinator has, as tablet 0.
-func (p *distributor) planSystemScan(n *logical.Scan) (*stage, error) {
-	stats, err := p.metadata.TableStats(n.Table)
-	if err != nil {
-		return nil, err
-	}
-	est := cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)
-	b := p.newFragment(physical.Coordinator, est.Rows, est.Bytes,
-		&physical.TabletScan{Table: n.Table, Projection: n.Projection, Filter: n.Filter})
-	return &stage{producers: []*building{b}, schema: n.Schema(), est: est}, nil
-}
-
-// scanPlacement is nil when a partition column is not part of the output.
-func scanPlacement(n *logical.Scan, tablets []catalog.Tablet, partitioning catalog.Partitioning) *placement {
-	if len(partitioning.Columns) == 0 {
-		return nil
-	}
-	out := &placement{kind: partitioning.Kind, buckets: partitioning.Buckets, ranges: tablets}
-	for _, ordinal := range partitioning.Columns {
-		var set []int
-		for i, c := range n.Projection {
-			if c == ordinal {
-				set = append(set, i)
-			}
-		}
-		if len(set) == 0 {
-			return nil
-		}
-		out.columns = append(out.columns, set)
-		out.types = append(out.types, n.Table.Columns[ordinal].Type)
-	}
-	return out
-}
 
 func (p *distributor) planValues(n *logical.Values) *stage {
 	est := cost.Values(n)

@@ -37,13 +37,16 @@ func (p *distributor) unite(s *stage) {
 		p.fuse(first, b)
 	}
 	first.push(&physical.UnionAll{Inputs: len(s.producers), Schema: s.schema})
-	s.producers, s.tablets, s.placement, s.sites = s.producers[:1], []catalog.TabletID{first.Assignment.Tablet}, nil, nil
+	s.producers, s.places, s.placement, s.sites = s.producers[:1], []physical.Assignment{first.Assignment}, nil, nil
 	s.share()
 }
 
 // coalesce unites the scans of a small table before a broadcast, which otherwise takes a
-// stream for each pair of tablets.
+// stream for each pair of tablets. A plan with a Cluster has few streams without that.
 func (p *distributor) coalesce(s *stage) {
+	if p.cluster != nil {
+		return
+	}
 	for _, b := range s.producers {
 		scan, ok := b.Operators[0].(*physical.TabletScan)
 		if !ok || slices.ContainsFunc(b.Operators[1:], func(op physical.Operator) bool {

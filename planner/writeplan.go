@@ -37,7 +37,7 @@ type WriteTarget struct {
 // WriteEstimate describes the query of a write before its target is chosen.
 type WriteEstimate struct {
 	Rows, Bytes uint64
-	// Fragments bounds the fragments of the plan, without the one per target tablet.
+	// Fragments bounds the fragments of the plan, without those of its writers.
 	Fragments int
 	// NeedsCoordinator says that a part of the query cannot run on a worker.
 	NeedsCoordinator bool
@@ -45,11 +45,11 @@ type WriteEstimate struct {
 
 // EstimateWrite plans the query of a write to a table with so many tablets.
 func EstimateWrite(ctx context.Context, d Description, tablets int, locator Locator, metadata Metadata) (WriteEstimate, error) {
-	p, s, err := distribute(ctx, d, locator, metadata)
+	p, s, err := distribute(ctx, d, locator, metadata, nil)
 	if err != nil {
 		return WriteEstimate{}, err
 	}
-	out := WriteEstimate{Rows: s.est.Rows, Bytes: s.est.Bytes, NeedsCoordinator: !p.leaveCoordinator(s, NewTablet)}
+	out := WriteEstimate{Rows: s.est.Rows, Bytes: s.est.Bytes, NeedsCoordinator: !p.leaveCoordinator(s, physical.Assignment{Tablet: NewTablet})}
 	p.narrow(s, tablets)
 	for _, b := range p.fragments {
 		if !b.fused {
@@ -62,29 +62,45 @@ func EstimateWrite(ctx context.Context, d Description, tablets int, locator Loca
 // DistributeWrite is DistributeContext for a query whose rows workers stage in a table.
 // The root receives only the results of the TabletWrite operators.
 func DistributeWrite(ctx context.Context, d Description, to *WriteTarget, locator Locator, metadata Metadata) (*Plan, error) {
-	p, s, err := distribute(ctx, d, locator, metadata)
+	p, s, err := distribute(ctx, d, locator, metadata, to)
 	if err != nil {
 		return nil, err
-	}
-	if len(to.Tablets) == 0 || !p.leaveCoordinator(s, to.Tablets[0].ID) {
-		return nil, logical.Invalidf("workers cannot write this query to %d tablets", len(to.Tablets))
 	}
 	// A writer is never fused with a scan. The coordinator restarts a failed fragment
 	// that reads no exchange, and that would stage its rows twice.
 	out := &stage{schema: WriteSchema(), est: cost.Estimate{Rows: uint64(len(to.Tablets))}}
-	for _, t := range to.Tablets {
-		out.producers = append(out.producers, p.newFragment(physical.Assignment{Tablet: t.ID}, 1, 0))
+	states := p.states(to.Tablets)
+	groups := groupByNode(len(states), func(i int) catalog.NodeID { return states[i].leader() })
+	ranges := make([][]catalog.Tablet, len(groups))
+	for i, group := range groups {
+		at := physical.Assignment{Tablet: to.Tablets[group[0]].ID, Node: states[group[0]].leader()}
+		out.producers, ranges[i] = append(out.producers, p.newFragment(at, uint64(len(group)), 0)), coalesceRanges(pick(to.Tablets, group))
 	}
-	p.wireWriters(s, out.producers, to)
-	for _, b := range out.producers {
-		b.push(&TabletWrite{Table: to.Table, Tablet: b.Assignment.Tablet, MaxRows: to.MaxRows, MaxBytes: to.MaxBytes})
+	if len(groups) == 0 || !p.leaveCoordinator(s, out.producers[0].Assignment) {
+		return nil, logical.Invalidf("workers cannot write this query to %d tablets", len(to.Tablets))
+	}
+	p.wireWriters(s, out.producers, ranges, to)
+	for i, b := range out.producers {
+		b.push(to.operator(groups[i]))
 	}
 	return p.finish(d, p.gather(out)), nil
 }
 
-// leaveCoordinator moves the coordinator fragments of a stage next to a tablet. It
+// operator returns the TabletWrite for the tablets at some positions.
+func (to *WriteTarget) operator(group []int) *TabletWrite {
+	op := &TabletWrite{Table: to.Table, Tablet: to.Tablets[group[0]].ID, MaxRows: to.MaxRows, MaxBytes: to.MaxBytes}
+	if len(group) > 1 {
+		op.Group = &WriteGroup{RunRows: to.RunRows}
+		for _, at := range group {
+			op.Group.Tablets = append(op.Group.Tablets, to.Tablets[at].ID)
+		}
+	}
+	return op
+}
+
+// leaveCoordinator moves the coordinator fragments of a stage to a worker. It
 // reports false if one of them cannot move.
-func (p *distributor) leaveCoordinator(s *stage, tablet catalog.TabletID) bool {
+func (p *distributor) leaveCoordinator(s *stage, to physical.Assignment) bool {
 	for _, b := range s.producers {
 		if !b.onCoordinator() {
 			continue
@@ -92,18 +108,18 @@ func (p *distributor) leaveCoordinator(s *stage, tablet catalog.TabletID) bool {
 		if !p.movable(b) {
 			return false
 		}
-		p.relocate(b, tablet)
+		p.relocate(b, to)
 	}
 	return true
 }
 
-// wireWriters sends each row of a stage to the writer of its tablet.
-func (p *distributor) wireWriters(s *stage, writers []*building, to *WriteTarget) {
+// wireWriters sends each row of a stage to the writer of its tablet. ranges has the buckets or keys of each.
+func (p *distributor) wireWriters(s *stage, writers []*building, ranges [][]catalog.Tablet, to *WriteTarget) {
 	switch {
 	case len(writers) == 1:
 		p.wire(s, writers, physical.MergeExchange, nil, false)
 		return
-	case s.placedAs(to):
+	case s.placedAs(to.Table, ranges):
 		for i := range writers {
 			p.wire(&stage{producers: s.producers[i : i+1], schema: s.schema}, writers[i:i+1], physical.MergeExchange, nil, false)
 		}
@@ -112,13 +128,18 @@ func (p *distributor) wireWriters(s *stage, writers []*building, to *WriteTarget
 	s = p.narrow(s, len(writers))
 	by, before := to.Table.Partitioning, len(p.edges)
 	p.wire(s, writers, physical.HashRepartitionExchange, by.Columns, false)
+	if by.Kind == catalog.Hash || by.Kind == catalog.Tenant {
+		followBuckets(p.edges[before:], by.Buckets, ranges)
+	}
 	for i, e := range p.edges[before:] {
 		e.ToWriter = true
-		switch tablet := &to.Tablets[e.Partition]; by.Kind {
+		switch own := ranges[e.Partition]; by.Kind {
 		case catalog.Hash, catalog.Tenant:
-			e.Buckets, e.BucketLow, e.BucketHigh = by.Buckets, tablet.BucketLow, tablet.BucketHigh
 		case catalog.Range, catalog.TimeRange:
-			e.KeyLow = tablet.KeyLow
+			e.KeyLow = own[0].KeyLow
+			for _, r := range own[1:] {
+				e.MoreKeyLows = append(e.MoreKeyLows, r.KeyLow)
+			}
 		default:
 			e.RunRows = to.RunRows
 			if s.est.Rows > uint64(to.RunRows) { // each producer starts at another tablet
@@ -128,29 +149,29 @@ func (p *distributor) wireWriters(s *stage, writers []*building, to *WriteTarget
 	}
 }
 
-// placedAs reports whether each producer has only rows of the target's tablet with the
+// placedAs reports whether each producer has only rows of the table's ranges with the
 // same index.
-func (s *stage) placedAs(to *WriteTarget) bool {
-	by := to.Table.Partitioning
-	want := &placement{kind: by.Kind, buckets: by.Buckets, ranges: to.Tablets}
+func (s *stage) placedAs(table *catalog.Table, ranges [][]catalog.Tablet) bool {
+	by := table.Partitioning
+	want := &placement{kind: by.Kind, buckets: by.Buckets, ranges: ranges}
 	var same []logical.JoinKey
 	for _, c := range by.Columns {
-		column := &to.Table.Columns[c]
+		column := &table.Columns[c]
 		if column.Nullable { // an outer join makes NULL keys in any producer
 			return false
 		}
 		want.columns, want.types = append(want.columns, []int{c}), append(want.types, column.Type)
 		same = append(same, logical.JoinKey{Left: c, Right: c})
 	}
-	return len(s.producers) == len(to.Tablets) && s.placement.alignedWith(want, same) &&
+	return len(s.producers) == len(ranges) && s.placement.alignedWith(want, same) &&
 		slices.EqualFunc(s.placement.types, want.types, func(a, b arrow.DataType) bool { return arrow.TypeEqual(a, b) })
 }
 
 // narrow merges the producers of a stage in groups, so that an exchange to so many
-// writers stays within threshold.WriteExchanges.
+// writers stays within threshold.WriteExchanges. With a Cluster there is one writer per worker, and no need.
 func (p *distributor) narrow(s *stage, writers int) *stage {
 	most := max(threshold.WriteExchanges.Int()/max(writers, 1), 1)
-	if len(s.producers) <= most {
+	if len(s.producers) <= most || p.cluster != nil {
 		return s
 	}
 	out := &stage{schema: s.schema, est: s.est}

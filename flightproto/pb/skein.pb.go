@@ -71,7 +71,7 @@ func (x WriteHeader_OnConflict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WriteHeader_OnConflict.Descriptor instead.
 func (WriteHeader_OnConflict) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67, 0}
+	return file_skein_proto_rawDescGZIP(), []int{73, 0}
 }
 
 type TransactRequest_Step int32
@@ -147,7 +147,7 @@ func (x TransactRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactRequest_Step.Descriptor instead.
 func (TransactRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{72, 0}
+	return file_skein_proto_rawDescGZIP(), []int{78, 0}
 }
 
 type TransactResponse_Outcome int32
@@ -202,7 +202,7 @@ func (x TransactResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactResponse_Outcome.Descriptor instead.
 func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73, 0}
+	return file_skein_proto_rawDescGZIP(), []int{79, 0}
 }
 
 type LockRequest_Mode int32
@@ -260,7 +260,7 @@ func (x LockRequest_Mode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Mode.Descriptor instead.
 func (LockRequest_Mode) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80, 0}
+	return file_skein_proto_rawDescGZIP(), []int{86, 0}
 }
 
 // Join makes the transaction one of the table's writers, for which CLOSE waits.
@@ -310,7 +310,7 @@ func (x LockRequest_Join) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Join.Descriptor instead.
 func (LockRequest_Join) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80, 1}
+	return file_skein_proto_rawDescGZIP(), []int{86, 1}
 }
 
 type LockResponse_Outcome int32
@@ -374,7 +374,7 @@ func (x LockResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockResponse_Outcome.Descriptor instead.
 func (LockResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{81, 0}
+	return file_skein_proto_rawDescGZIP(), []int{87, 0}
 }
 
 type Type struct {
@@ -2408,8 +2408,12 @@ type TabletWrite struct {
 	TableId  uint64                 `protobuf:"varint,1,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"`
 	TabletId uint64                 `protobuf:"varint,2,opt,name=tablet_id,json=tabletId,proto3" json:"tablet_id,omitempty"`
 	// Bounds of the input, 0 for none. At a bound, nothing is staged.
-	MaxRows       uint64 `protobuf:"varint,3,opt,name=max_rows,json=maxRows,proto3" json:"max_rows,omitempty"`
-	MaxBytes      uint64 `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	MaxRows  uint64 `protobuf:"varint,3,opt,name=max_rows,json=maxRows,proto3" json:"max_rows,omitempty"`
+	MaxBytes uint64 `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	// If there are tablet_ids, the rows are divided among them. Those of a keyless table take
+	// runs of run_rows rows in turn.
+	TabletIds     []uint64 `protobuf:"varint,5,rep,packed,name=tablet_ids,json=tabletIds,proto3" json:"tablet_ids,omitempty"`
+	RunRows       uint32   `protobuf:"varint,6,opt,name=run_rows,json=runRows,proto3" json:"run_rows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2468,6 +2472,20 @@ func (x *TabletWrite) GetMaxRows() uint64 {
 func (x *TabletWrite) GetMaxBytes() uint64 {
 	if x != nil {
 		return x.MaxBytes
+	}
+	return 0
+}
+
+func (x *TabletWrite) GetTabletIds() []uint64 {
+	if x != nil {
+		return x.TabletIds
+	}
+	return nil
+}
+
+func (x *TabletWrite) GetRunRows() uint32 {
+	if x != nil {
+		return x.RunRows
 	}
 	return 0
 }
@@ -2652,7 +2670,12 @@ type TabletScan struct {
 	Draft        []byte                 `protobuf:"bytes,6,opt,name=draft,proto3" json:"draft,omitempty"`                                    // the definition to read by, as JSON, if a transaction has not committed it
 	// If not 0, the scan returns the changes after this timestamp. It is no part of the draft, because
 	// a worker that does not know it must refuse the scan.
-	ChangesAfter  uint64 `protobuf:"varint,7,opt,name=changes_after,json=changesAfter,proto3" json:"changes_after,omitempty"`
+	ChangesAfter uint64 `protobuf:"varint,7,opt,name=changes_after,json=changesAfter,proto3" json:"changes_after,omitempty"`
+	// If there are ranges, the scan reads them and not the whole of tablet_id, which is the first one's tablet.
+	Ranges []*TabletRange `protobuf:"bytes,8,rep,name=ranges,proto3" json:"ranges,omitempty"`
+	// If not 0, the scan's number in its plan. Its peers may then take rows from it with skein.steal.
+	Share         uint32      `protobuf:"varint,9,opt,name=share,proto3" json:"share,omitempty"`
+	Peers         []*ScanPeer `protobuf:"bytes,10,rep,name=peers,proto3" json:"peers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2736,6 +2759,141 @@ func (x *TabletScan) GetChangesAfter() uint64 {
 	return 0
 }
 
+func (x *TabletScan) GetRanges() []*TabletRange {
+	if x != nil {
+		return x.Ranges
+	}
+	return nil
+}
+
+func (x *TabletScan) GetShare() uint32 {
+	if x != nil {
+		return x.Share
+	}
+	return 0
+}
+
+func (x *TabletScan) GetPeers() []*ScanPeer {
+	if x != nil {
+		return x.Peers
+	}
+	return nil
+}
+
+// The rows of a tablet whose ids are at least first_row and, unless end_row is 0, below end_row.
+type TabletRange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TabletId      uint64                 `protobuf:"varint,1,opt,name=tablet_id,json=tabletId,proto3" json:"tablet_id,omitempty"`
+	FirstRow      uint64                 `protobuf:"varint,2,opt,name=first_row,json=firstRow,proto3" json:"first_row,omitempty"`
+	EndRow        uint64                 `protobuf:"varint,3,opt,name=end_row,json=endRow,proto3" json:"end_row,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TabletRange) Reset() {
+	*x = TabletRange{}
+	mi := &file_skein_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TabletRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TabletRange) ProtoMessage() {}
+
+func (x *TabletRange) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TabletRange.ProtoReflect.Descriptor instead.
+func (*TabletRange) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *TabletRange) GetTabletId() uint64 {
+	if x != nil {
+		return x.TabletId
+	}
+	return 0
+}
+
+func (x *TabletRange) GetFirstRow() uint64 {
+	if x != nil {
+		return x.FirstRow
+	}
+	return 0
+}
+
+func (x *TabletRange) GetEndRow() uint64 {
+	if x != nil {
+		return x.EndRow
+	}
+	return 0
+}
+
+// A scan on another worker that feeds the same operators.
+type ScanPeer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          uint64                 `protobuf:"varint,1,opt,name=node,proto3" json:"node,omitempty"`
+	Share         uint32                 `protobuf:"varint,2,opt,name=share,proto3" json:"share,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScanPeer) Reset() {
+	*x = ScanPeer{}
+	mi := &file_skein_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScanPeer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScanPeer) ProtoMessage() {}
+
+func (x *ScanPeer) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScanPeer.ProtoReflect.Descriptor instead.
+func (*ScanPeer) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *ScanPeer) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *ScanPeer) GetShare() uint32 {
+	if x != nil {
+		return x.Share
+	}
+	return 0
+}
+
 type ValuesSource struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schema        *Schema                `protobuf:"bytes,1,opt,name=schema,proto3" json:"schema,omitempty"`
@@ -2746,7 +2904,7 @@ type ValuesSource struct {
 
 func (x *ValuesSource) Reset() {
 	*x = ValuesSource{}
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2758,7 +2916,7 @@ func (x *ValuesSource) String() string {
 func (*ValuesSource) ProtoMessage() {}
 
 func (x *ValuesSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2771,7 +2929,7 @@ func (x *ValuesSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValuesSource.ProtoReflect.Descriptor instead.
 func (*ValuesSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{28}
+	return file_skein_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ValuesSource) GetSchema() *Schema {
@@ -2797,7 +2955,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2809,7 +2967,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2822,7 +2980,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{29}
+	return file_skein_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Row) GetValues() []*Expr {
@@ -2843,7 +3001,7 @@ type ExchangeSource struct {
 
 func (x *ExchangeSource) Reset() {
 	*x = ExchangeSource{}
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2855,7 +3013,7 @@ func (x *ExchangeSource) String() string {
 func (*ExchangeSource) ProtoMessage() {}
 
 func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2868,7 +3026,7 @@ func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSource.ProtoReflect.Descriptor instead.
 func (*ExchangeSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{30}
+	return file_skein_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ExchangeSource) GetExchange() uint32 {
@@ -2901,7 +3059,7 @@ type ExchangeSink struct {
 
 func (x *ExchangeSink) Reset() {
 	*x = ExchangeSink{}
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2913,7 +3071,7 @@ func (x *ExchangeSink) String() string {
 func (*ExchangeSink) ProtoMessage() {}
 
 func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2926,7 +3084,7 @@ func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSink.ProtoReflect.Descriptor instead.
 func (*ExchangeSink) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{31}
+	return file_skein_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ExchangeSink) GetExchange() uint32 {
@@ -2945,7 +3103,7 @@ type FilterOp struct {
 
 func (x *FilterOp) Reset() {
 	*x = FilterOp{}
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2957,7 +3115,7 @@ func (x *FilterOp) String() string {
 func (*FilterOp) ProtoMessage() {}
 
 func (x *FilterOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2970,7 +3128,7 @@ func (x *FilterOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilterOp.ProtoReflect.Descriptor instead.
 func (*FilterOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{32}
+	return file_skein_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FilterOp) GetPredicate() *Expr {
@@ -2990,7 +3148,7 @@ type ProjectOp struct {
 
 func (x *ProjectOp) Reset() {
 	*x = ProjectOp{}
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3002,7 +3160,7 @@ func (x *ProjectOp) String() string {
 func (*ProjectOp) ProtoMessage() {}
 
 func (x *ProjectOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3015,7 +3173,7 @@ func (x *ProjectOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProjectOp.ProtoReflect.Descriptor instead.
 func (*ProjectOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{33}
+	return file_skein_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ProjectOp) GetExprs() []*Expr {
@@ -3043,7 +3201,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3055,7 +3213,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3068,7 +3226,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{34}
+	return file_skein_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Aggregate) GetGroupBy() []uint32 {
@@ -3106,7 +3264,7 @@ type HashJoin struct {
 
 func (x *HashJoin) Reset() {
 	*x = HashJoin{}
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3118,7 +3276,7 @@ func (x *HashJoin) String() string {
 func (*HashJoin) ProtoMessage() {}
 
 func (x *HashJoin) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3131,7 +3289,7 @@ func (x *HashJoin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashJoin.ProtoReflect.Descriptor instead.
 func (*HashJoin) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{35}
+	return file_skein_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *HashJoin) GetStrategy() string {
@@ -3188,7 +3346,7 @@ type WindowOp struct {
 
 func (x *WindowOp) Reset() {
 	*x = WindowOp{}
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3200,7 +3358,7 @@ func (x *WindowOp) String() string {
 func (*WindowOp) ProtoMessage() {}
 
 func (x *WindowOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3213,7 +3371,7 @@ func (x *WindowOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowOp.ProtoReflect.Descriptor instead.
 func (*WindowOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{36}
+	return file_skein_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WindowOp) GetPartitionBy() []uint32 {
@@ -3254,7 +3412,7 @@ type UnionAll struct {
 
 func (x *UnionAll) Reset() {
 	*x = UnionAll{}
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3266,7 +3424,7 @@ func (x *UnionAll) String() string {
 func (*UnionAll) ProtoMessage() {}
 
 func (x *UnionAll) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3279,7 +3437,7 @@ func (x *UnionAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnionAll.ProtoReflect.Descriptor instead.
 func (*UnionAll) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{37}
+	return file_skein_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *UnionAll) GetInputs() uint32 {
@@ -3307,7 +3465,7 @@ type MergeSort struct {
 
 func (x *MergeSort) Reset() {
 	*x = MergeSort{}
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3319,7 +3477,7 @@ func (x *MergeSort) String() string {
 func (*MergeSort) ProtoMessage() {}
 
 func (x *MergeSort) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3332,7 +3490,7 @@ func (x *MergeSort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MergeSort.ProtoReflect.Descriptor instead.
 func (*MergeSort) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{38}
+	return file_skein_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *MergeSort) GetKeys() []*SortKey {
@@ -3369,7 +3527,7 @@ type TopK struct {
 
 func (x *TopK) Reset() {
 	*x = TopK{}
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3381,7 +3539,7 @@ func (x *TopK) String() string {
 func (*TopK) ProtoMessage() {}
 
 func (x *TopK) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3394,7 +3552,7 @@ func (x *TopK) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopK.ProtoReflect.Descriptor instead.
 func (*TopK) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{39}
+	return file_skein_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *TopK) GetK() int64 {
@@ -3442,7 +3600,7 @@ type LimitOp struct {
 
 func (x *LimitOp) Reset() {
 	*x = LimitOp{}
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3454,7 +3612,7 @@ func (x *LimitOp) String() string {
 func (*LimitOp) ProtoMessage() {}
 
 func (x *LimitOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3467,7 +3625,7 @@ func (x *LimitOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOp.ProtoReflect.Descriptor instead.
 func (*LimitOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{40}
+	return file_skein_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LimitOp) GetLimit() int64 {
@@ -3525,16 +3683,19 @@ type Exchange struct {
 	Copied []*Literal `protobuf:"bytes,21,rep,name=copied,proto3" json:"copied,omitempty"`
 	// The consumers of a repartition are TabletWrites. Without buckets, they get runs of
 	// run_rows rows in turn or, if that is 0, the encoded keys from their key_low on.
-	ToWriter      bool   `protobuf:"varint,22,opt,name=to_writer,json=toWriter,proto3" json:"to_writer,omitempty"`
-	RunRows       uint32 `protobuf:"varint,23,opt,name=run_rows,json=runRows,proto3" json:"run_rows,omitempty"`
-	KeyLow        []byte `protobuf:"bytes,24,opt,name=key_low,json=keyLow,proto3" json:"key_low,omitempty"`
+	ToWriter bool   `protobuf:"varint,22,opt,name=to_writer,json=toWriter,proto3" json:"to_writer,omitempty"`
+	RunRows  uint32 `protobuf:"varint,23,opt,name=run_rows,json=runRows,proto3" json:"run_rows,omitempty"`
+	KeyLow   []byte `protobuf:"bytes,24,opt,name=key_low,json=keyLow,proto3" json:"key_low,omitempty"`
+	// The consumer's further buckets, as pairs of low and high, or the lows of its further key ranges.
+	MoreBuckets   []uint32 `protobuf:"varint,30,rep,packed,name=more_buckets,json=moreBuckets,proto3" json:"more_buckets,omitempty"`
+	MoreKeyLows   [][]byte `protobuf:"bytes,31,rep,name=more_key_lows,json=moreKeyLows,proto3" json:"more_key_lows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3546,7 +3707,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3559,7 +3720,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{41}
+	return file_skein_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Exchange) GetId() uint32 {
@@ -3730,6 +3891,20 @@ func (x *Exchange) GetKeyLow() []byte {
 	return nil
 }
 
+func (x *Exchange) GetMoreBuckets() []uint32 {
+	if x != nil {
+		return x.MoreBuckets
+	}
+	return nil
+}
+
+func (x *Exchange) GetMoreKeyLows() [][]byte {
+	if x != nil {
+		return x.MoreKeyLows
+	}
+	return nil
+}
+
 type Fragment struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Id               uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -3745,7 +3920,7 @@ type Fragment struct {
 
 func (x *Fragment) Reset() {
 	*x = Fragment{}
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3757,7 +3932,7 @@ func (x *Fragment) String() string {
 func (*Fragment) ProtoMessage() {}
 
 func (x *Fragment) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3770,7 +3945,7 @@ func (x *Fragment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fragment.ProtoReflect.Descriptor instead.
 func (*Fragment) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{42}
+	return file_skein_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Fragment) GetId() uint32 {
@@ -3843,7 +4018,7 @@ type Claims struct {
 
 func (x *Claims) Reset() {
 	*x = Claims{}
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3855,7 +4030,7 @@ func (x *Claims) String() string {
 func (*Claims) ProtoMessage() {}
 
 func (x *Claims) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3868,7 +4043,7 @@ func (x *Claims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claims.ProtoReflect.Descriptor instead.
 func (*Claims) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{43}
+	return file_skein_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Claims) GetUser() string {
@@ -3930,7 +4105,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3942,7 +4117,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3955,7 +4130,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{44}
+	return file_skein_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Coverage) GetTables() []uint64 {
@@ -4006,7 +4181,7 @@ type StartRequest struct {
 
 func (x *StartRequest) Reset() {
 	*x = StartRequest{}
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4018,7 +4193,7 @@ func (x *StartRequest) String() string {
 func (*StartRequest) ProtoMessage() {}
 
 func (x *StartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4031,7 +4206,7 @@ func (x *StartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRequest.ProtoReflect.Descriptor instead.
 func (*StartRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{45}
+	return file_skein_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *StartRequest) GetQueryId() string {
@@ -4171,7 +4346,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4183,7 +4358,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4196,7 +4371,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{46}
+	return file_skein_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Program) GetFragments() []*Fragment {
@@ -4222,7 +4397,7 @@ type StartResponse struct {
 
 func (x *StartResponse) Reset() {
 	*x = StartResponse{}
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4234,7 +4409,7 @@ func (x *StartResponse) String() string {
 func (*StartResponse) ProtoMessage() {}
 
 func (x *StartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4247,7 +4422,7 @@ func (x *StartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartResponse.ProtoReflect.Descriptor instead.
 func (*StartResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{47}
+	return file_skein_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *StartResponse) GetClock() uint64 {
@@ -4281,7 +4456,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4293,7 +4468,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4306,7 +4481,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{48}
+	return file_skein_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Ticket) GetQueryId() string {
@@ -4401,7 +4576,7 @@ type PullEnd struct {
 
 func (x *PullEnd) Reset() {
 	*x = PullEnd{}
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4413,7 +4588,7 @@ func (x *PullEnd) String() string {
 func (*PullEnd) ProtoMessage() {}
 
 func (x *PullEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4426,7 +4601,7 @@ func (x *PullEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullEnd.ProtoReflect.Descriptor instead.
 func (*PullEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{49}
+	return file_skein_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PullEnd) GetQueryId() string {
@@ -4493,7 +4668,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4505,7 +4680,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4518,7 +4693,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{50}
+	return file_skein_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CancelRequest) GetQueryId() string {
@@ -4558,7 +4733,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4745,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4758,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{51}
+	return file_skein_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CancelResponse) GetFragments() uint32 {
@@ -4605,7 +4780,7 @@ type Unseen struct {
 
 func (x *Unseen) Reset() {
 	*x = Unseen{}
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4617,7 +4792,7 @@ func (x *Unseen) String() string {
 func (*Unseen) ProtoMessage() {}
 
 func (x *Unseen) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4630,7 +4805,7 @@ func (x *Unseen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unseen.ProtoReflect.Descriptor instead.
 func (*Unseen) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{52}
+	return file_skein_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Unseen) GetBound() []byte {
@@ -4655,7 +4830,7 @@ type RefillRequest struct {
 
 func (x *RefillRequest) Reset() {
 	*x = RefillRequest{}
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4667,7 +4842,7 @@ func (x *RefillRequest) String() string {
 func (*RefillRequest) ProtoMessage() {}
 
 func (x *RefillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4680,7 +4855,7 @@ func (x *RefillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillRequest.ProtoReflect.Descriptor instead.
 func (*RefillRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{53}
+	return file_skein_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RefillRequest) GetQueryId() string {
@@ -4726,7 +4901,7 @@ type RefillResponse struct {
 
 func (x *RefillResponse) Reset() {
 	*x = RefillResponse{}
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4738,7 +4913,7 @@ func (x *RefillResponse) String() string {
 func (*RefillResponse) ProtoMessage() {}
 
 func (x *RefillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4751,7 +4926,7 @@ func (x *RefillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillResponse.ProtoReflect.Descriptor instead.
 func (*RefillResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{54}
+	return file_skein_proto_rawDescGZIP(), []int{56}
 }
 
 // Action skein.keys: tells the producer of an exchange that awaits it which rows the
@@ -4769,7 +4944,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4781,7 +4956,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4794,7 +4969,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{55}
+	return file_skein_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *KeysRequest) GetQueryId() string {
@@ -4843,7 +5018,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4855,7 +5030,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4868,7 +5043,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{56}
+	return file_skein_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *KeysResponse) GetWanted() []uint32 {
@@ -4898,7 +5073,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4910,7 +5085,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4923,7 +5098,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{57}
+	return file_skein_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *KeySet) GetColumn() uint32 {
@@ -4982,7 +5157,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4994,7 +5169,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5007,7 +5182,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{58}
+	return file_skein_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RenewRequest) GetQueryId() string {
@@ -5046,7 +5221,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5058,7 +5233,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5071,7 +5246,242 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{59}
+	return file_skein_proto_rawDescGZIP(), []int{61}
+}
+
+// Action skein.steal: takes rows from a scan that is behind. Without tablet_ids it takes nothing.
+type StealRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	QueryId       string                 `protobuf:"bytes,1,opt,name=query_id,json=queryId,proto3" json:"query_id,omitempty"`
+	Share         uint32                 `protobuf:"varint,2,opt,name=share,proto3" json:"share,omitempty"`
+	TabletIds     []uint64               `protobuf:"varint,3,rep,packed,name=tablet_ids,json=tabletIds,proto3" json:"tablet_ids,omitempty"` // that the caller has pinned
+	Authorization []byte                 `protobuf:"bytes,4,opt,name=authorization,proto3" json:"authorization,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StealRequest) Reset() {
+	*x = StealRequest{}
+	mi := &file_skein_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StealRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StealRequest) ProtoMessage() {}
+
+func (x *StealRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StealRequest.ProtoReflect.Descriptor instead.
+func (*StealRequest) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *StealRequest) GetQueryId() string {
+	if x != nil {
+		return x.QueryId
+	}
+	return ""
+}
+
+func (x *StealRequest) GetShare() uint32 {
+	if x != nil {
+		return x.Share
+	}
+	return 0
+}
+
+func (x *StealRequest) GetTabletIds() []uint64 {
+	if x != nil {
+		return x.TabletIds
+	}
+	return nil
+}
+
+func (x *StealRequest) GetAuthorization() []byte {
+	if x != nil {
+		return x.Authorization
+	}
+	return nil
+}
+
+type StealResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ranges        []*TabletRange         `protobuf:"bytes,1,rep,name=ranges,proto3" json:"ranges,omitempty"`                                // The caller must read these, because the scan will not.
+	TabletIds     []uint64               `protobuf:"varint,2,rep,packed,name=tablet_ids,json=tabletIds,proto3" json:"tablet_ids,omitempty"` // that have further rows to take
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StealResponse) Reset() {
+	*x = StealResponse{}
+	mi := &file_skein_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StealResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StealResponse) ProtoMessage() {}
+
+func (x *StealResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StealResponse.ProtoReflect.Descriptor instead.
+func (*StealResponse) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *StealResponse) GetRanges() []*TabletRange {
+	if x != nil {
+		return x.Ranges
+	}
+	return nil
+}
+
+func (x *StealResponse) GetTabletIds() []uint64 {
+	if x != nil {
+		return x.TabletIds
+	}
+	return nil
+}
+
+// Action skein.barrier: makes the worker's replicas of tablets readable at a timestamp.
+type BarrierRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	QueryId       string                 `protobuf:"bytes,1,opt,name=query_id,json=queryId,proto3" json:"query_id,omitempty"`
+	Snapshot      uint64                 `protobuf:"varint,2,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	TabletIds     []uint64               `protobuf:"varint,3,rep,packed,name=tablet_ids,json=tabletIds,proto3" json:"tablet_ids,omitempty"`
+	Authorization []byte                 `protobuf:"bytes,4,opt,name=authorization,proto3" json:"authorization,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BarrierRequest) Reset() {
+	*x = BarrierRequest{}
+	mi := &file_skein_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BarrierRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BarrierRequest) ProtoMessage() {}
+
+func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BarrierRequest.ProtoReflect.Descriptor instead.
+func (*BarrierRequest) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *BarrierRequest) GetQueryId() string {
+	if x != nil {
+		return x.QueryId
+	}
+	return ""
+}
+
+func (x *BarrierRequest) GetSnapshot() uint64 {
+	if x != nil {
+		return x.Snapshot
+	}
+	return 0
+}
+
+func (x *BarrierRequest) GetTabletIds() []uint64 {
+	if x != nil {
+		return x.TabletIds
+	}
+	return nil
+}
+
+func (x *BarrierRequest) GetAuthorization() []byte {
+	if x != nil {
+		return x.Authorization
+	}
+	return nil
+}
+
+type BarrierResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For each tablet, a log index. Any replica that has applied it can be read at the timestamp. 0 is no answer.
+	Applied       []uint64 `protobuf:"varint,1,rep,packed,name=applied,proto3" json:"applied,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BarrierResponse) Reset() {
+	*x = BarrierResponse{}
+	mi := &file_skein_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BarrierResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BarrierResponse) ProtoMessage() {}
+
+func (x *BarrierResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BarrierResponse.ProtoReflect.Descriptor instead.
+func (*BarrierResponse) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *BarrierResponse) GetApplied() []uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return nil
 }
 
 // Action skein.report: ends a query that was started with measure, waits until
@@ -5089,7 +5499,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5101,7 +5511,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5114,7 +5524,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{60}
+	return file_skein_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ReportRequest) GetQueryId() string {
@@ -5149,7 +5559,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5161,7 +5571,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5174,7 +5584,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{61}
+	return file_skein_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ReportResponse) GetFragments() []*FragmentReport {
@@ -5212,7 +5622,7 @@ type ScanProgress struct {
 
 func (x *ScanProgress) Reset() {
 	*x = ScanProgress{}
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5224,7 +5634,7 @@ func (x *ScanProgress) String() string {
 func (*ScanProgress) ProtoMessage() {}
 
 func (x *ScanProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5237,7 +5647,7 @@ func (x *ScanProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanProgress.ProtoReflect.Descriptor instead.
 func (*ScanProgress) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{62}
+	return file_skein_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ScanProgress) GetScans() uint64 {
@@ -5289,7 +5699,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5301,7 +5711,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5314,7 +5724,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{63}
+	return file_skein_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Delivery) GetCompleted() uint32 {
@@ -5365,7 +5775,7 @@ type FragmentReport struct {
 
 func (x *FragmentReport) Reset() {
 	*x = FragmentReport{}
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5377,7 +5787,7 @@ func (x *FragmentReport) String() string {
 func (*FragmentReport) ProtoMessage() {}
 
 func (x *FragmentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5390,7 +5800,7 @@ func (x *FragmentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FragmentReport.ProtoReflect.Descriptor instead.
 func (*FragmentReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64}
+	return file_skein_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *FragmentReport) GetFragment() uint32 {
@@ -5448,7 +5858,7 @@ type OperatorReport struct {
 
 func (x *OperatorReport) Reset() {
 	*x = OperatorReport{}
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5460,7 +5870,7 @@ func (x *OperatorReport) String() string {
 func (*OperatorReport) ProtoMessage() {}
 
 func (x *OperatorReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5473,7 +5883,7 @@ func (x *OperatorReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorReport.ProtoReflect.Descriptor instead.
 func (*OperatorReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65}
+	return file_skein_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *OperatorReport) GetParts() uint32 {
@@ -5566,7 +5976,7 @@ type ScanReport struct {
 
 func (x *ScanReport) Reset() {
 	*x = ScanReport{}
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5578,7 +5988,7 @@ func (x *ScanReport) String() string {
 func (*ScanReport) ProtoMessage() {}
 
 func (x *ScanReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5591,7 +6001,7 @@ func (x *ScanReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanReport.ProtoReflect.Descriptor instead.
 func (*ScanReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{66}
+	return file_skein_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ScanReport) GetSegments() uint64 {
@@ -5669,7 +6079,7 @@ type WriteHeader struct {
 
 func (x *WriteHeader) Reset() {
 	*x = WriteHeader{}
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5681,7 +6091,7 @@ func (x *WriteHeader) String() string {
 func (*WriteHeader) ProtoMessage() {}
 
 func (x *WriteHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5694,7 +6104,7 @@ func (x *WriteHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader.ProtoReflect.Descriptor instead.
 func (*WriteHeader) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67}
+	return file_skein_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *WriteHeader) GetTransactionId() string {
@@ -5829,7 +6239,7 @@ type WriteRuns struct {
 
 func (x *WriteRuns) Reset() {
 	*x = WriteRuns{}
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5841,7 +6251,7 @@ func (x *WriteRuns) String() string {
 func (*WriteRuns) ProtoMessage() {}
 
 func (x *WriteRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5854,7 +6264,7 @@ func (x *WriteRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRuns.ProtoReflect.Descriptor instead.
 func (*WriteRuns) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68}
+	return file_skein_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *WriteRuns) GetTabletIds() []uint64 {
@@ -5891,7 +6301,7 @@ type WriteEnd struct {
 
 func (x *WriteEnd) Reset() {
 	*x = WriteEnd{}
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5903,7 +6313,7 @@ func (x *WriteEnd) String() string {
 func (*WriteEnd) ProtoMessage() {}
 
 func (x *WriteEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5916,7 +6326,7 @@ func (x *WriteEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteEnd.ProtoReflect.Descriptor instead.
 func (*WriteEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69}
+	return file_skein_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *WriteEnd) GetMessages() uint64 {
@@ -5957,7 +6367,7 @@ type WriteResult struct {
 
 func (x *WriteResult) Reset() {
 	*x = WriteResult{}
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5969,7 +6379,7 @@ func (x *WriteResult) String() string {
 func (*WriteResult) ProtoMessage() {}
 
 func (x *WriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5982,7 +6392,7 @@ func (x *WriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResult.ProtoReflect.Descriptor instead.
 func (*WriteResult) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{70}
+	return file_skein_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WriteResult) GetRows() uint64 {
@@ -6054,7 +6464,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6066,7 +6476,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6079,7 +6489,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{71}
+	return file_skein_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Changes) GetInserted() uint64 {
@@ -6135,7 +6545,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6147,7 +6557,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6160,7 +6570,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{72}
+	return file_skein_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *TransactRequest) GetStep() TransactRequest_Step {
@@ -6268,7 +6678,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6280,7 +6690,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6293,7 +6703,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73}
+	return file_skein_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *TransactResponse) GetOutcome() TransactResponse_Outcome {
@@ -6351,7 +6761,7 @@ type MetaRequest struct {
 
 func (x *MetaRequest) Reset() {
 	*x = MetaRequest{}
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6363,7 +6773,7 @@ func (x *MetaRequest) String() string {
 func (*MetaRequest) ProtoMessage() {}
 
 func (x *MetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6376,7 +6786,7 @@ func (x *MetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaRequest.ProtoReflect.Descriptor instead.
 func (*MetaRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{74}
+	return file_skein_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *MetaRequest) GetCommand() string {
@@ -6411,7 +6821,7 @@ type MetaResponse struct {
 
 func (x *MetaResponse) Reset() {
 	*x = MetaResponse{}
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6423,7 +6833,7 @@ func (x *MetaResponse) String() string {
 func (*MetaResponse) ProtoMessage() {}
 
 func (x *MetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6436,7 +6846,7 @@ func (x *MetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaResponse.ProtoReflect.Descriptor instead.
 func (*MetaResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{75}
+	return file_skein_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *MetaResponse) GetBody() []byte {
@@ -6478,7 +6888,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6490,7 +6900,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6503,7 +6913,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{76}
+	return file_skein_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ErrorDetail) GetSqlstate() string {
@@ -6560,7 +6970,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6572,7 +6982,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6585,7 +6995,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{77}
+	return file_skein_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -6620,7 +7030,7 @@ type Subtransaction struct {
 
 func (x *Subtransaction) Reset() {
 	*x = Subtransaction{}
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6632,7 +7042,7 @@ func (x *Subtransaction) String() string {
 func (*Subtransaction) ProtoMessage() {}
 
 func (x *Subtransaction) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6645,7 +7055,7 @@ func (x *Subtransaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtransaction.ProtoReflect.Descriptor instead.
 func (*Subtransaction) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{78}
+	return file_skein_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Subtransaction) GetId() string {
@@ -6679,7 +7089,7 @@ type Uncommitted struct {
 
 func (x *Uncommitted) Reset() {
 	*x = Uncommitted{}
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6691,7 +7101,7 @@ func (x *Uncommitted) String() string {
 func (*Uncommitted) ProtoMessage() {}
 
 func (x *Uncommitted) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6704,7 +7114,7 @@ func (x *Uncommitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncommitted.ProtoReflect.Descriptor instead.
 func (*Uncommitted) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79}
+	return file_skein_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Uncommitted) GetTabletId() uint64 {
@@ -6773,7 +7183,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6785,7 +7195,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6798,7 +7208,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80}
+	return file_skein_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *LockRequest) GetTransactionId() string {
@@ -6921,7 +7331,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6933,7 +7343,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6946,7 +7356,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{81}
+	return file_skein_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *LockResponse) GetOutcome() LockResponse_Outcome {
@@ -7006,7 +7416,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7018,7 +7428,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7031,7 +7441,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{82}
+	return file_skein_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *KeepRequest) GetAuthorization() []byte {
@@ -7085,7 +7495,7 @@ type KeepResponse struct {
 
 func (x *KeepResponse) Reset() {
 	*x = KeepResponse{}
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7097,7 +7507,7 @@ func (x *KeepResponse) String() string {
 func (*KeepResponse) ProtoMessage() {}
 
 func (x *KeepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7110,7 +7520,7 @@ func (x *KeepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse.ProtoReflect.Descriptor instead.
 func (*KeepResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{83}
+	return file_skein_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *KeepResponse) GetWaits() []*KeepResponse_Wait {
@@ -7131,7 +7541,7 @@ type WriteHeader_TabletDeletes struct {
 
 func (x *WriteHeader_TabletDeletes) Reset() {
 	*x = WriteHeader_TabletDeletes{}
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7143,7 +7553,7 @@ func (x *WriteHeader_TabletDeletes) String() string {
 func (*WriteHeader_TabletDeletes) ProtoMessage() {}
 
 func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7156,7 +7566,7 @@ func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader_TabletDeletes.ProtoReflect.Descriptor instead.
 func (*WriteHeader_TabletDeletes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67, 0}
+	return file_skein_proto_rawDescGZIP(), []int{73, 0}
 }
 
 func (x *WriteHeader_TabletDeletes) GetTabletId() uint64 {
@@ -7183,7 +7593,7 @@ type KeepResponse_Wait struct {
 
 func (x *KeepResponse_Wait) Reset() {
 	*x = KeepResponse_Wait{}
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7195,7 +7605,7 @@ func (x *KeepResponse_Wait) String() string {
 func (*KeepResponse_Wait) ProtoMessage() {}
 
 func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7208,7 +7618,7 @@ func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse_Wait.ProtoReflect.Descriptor instead.
 func (*KeepResponse_Wait) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{83, 0}
+	return file_skein_proto_rawDescGZIP(), []int{89, 0}
 }
 
 func (x *KeepResponse_Wait) GetWaiter() string {
@@ -7377,12 +7787,15 @@ const file_skein_proto_rawDesc = "" +
 	"\bFilePart\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x03R\x04rows\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"}\n" +
+	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xb7\x01\n" +
 	"\vTabletWrite\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
 	"\ttablet_id\x18\x02 \x01(\x04R\btabletId\x12\x19\n" +
 	"\bmax_rows\x18\x03 \x01(\x04R\amaxRows\x12\x1b\n" +
-	"\tmax_bytes\x18\x04 \x01(\x04R\bmaxBytes\"\x83\x02\n" +
+	"\tmax_bytes\x18\x04 \x01(\x04R\bmaxBytes\x12\x1d\n" +
+	"\n" +
+	"tablet_ids\x18\x05 \x03(\x04R\ttabletIds\x12\x19\n" +
+	"\brun_rows\x18\x06 \x01(\rR\arunRows\"\x83\x02\n" +
 	"\tFileWrite\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12(\n" +
@@ -7396,7 +7809,7 @@ const file_skein_proto_rawDesc = "" +
 	"\bUnnestOp\x12\x14\n" +
 	"\x05lists\x18\x01 \x01(\rR\x05lists\x12\x14\n" +
 	"\x05outer\x18\x02 \x01(\bR\x05outer\x12(\n" +
-	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"\xec\x01\n" +
+	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"\xdb\x02\n" +
 	"\n" +
 	"TabletScan\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
@@ -7407,7 +7820,18 @@ const file_skein_proto_rawDesc = "" +
 	"\x06filter\x18\x04 \x01(\v2\x0e.skein.v1.ExprR\x06filter\x12#\n" +
 	"\rtable_version\x18\x05 \x01(\x04R\ftableVersion\x12\x14\n" +
 	"\x05draft\x18\x06 \x01(\fR\x05draft\x12#\n" +
-	"\rchanges_after\x18\a \x01(\x04R\fchangesAfter\"[\n" +
+	"\rchanges_after\x18\a \x01(\x04R\fchangesAfter\x12-\n" +
+	"\x06ranges\x18\b \x03(\v2\x15.skein.v1.TabletRangeR\x06ranges\x12\x14\n" +
+	"\x05share\x18\t \x01(\rR\x05share\x12(\n" +
+	"\x05peers\x18\n" +
+	" \x03(\v2\x12.skein.v1.ScanPeerR\x05peers\"`\n" +
+	"\vTabletRange\x12\x1b\n" +
+	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12\x1b\n" +
+	"\tfirst_row\x18\x02 \x01(\x04R\bfirstRow\x12\x17\n" +
+	"\aend_row\x18\x03 \x01(\x04R\x06endRow\"4\n" +
+	"\bScanPeer\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\x04R\x04node\x12\x14\n" +
+	"\x05share\x18\x02 \x01(\rR\x05share\"[\n" +
 	"\fValuesSource\x12(\n" +
 	"\x06schema\x18\x01 \x01(\v2\x10.skein.v1.SchemaR\x06schema\x12!\n" +
 	"\x04rows\x18\x02 \x03(\v2\r.skein.v1.RowR\x04rows\"-\n" +
@@ -7455,7 +7879,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06refill\x18\x05 \x01(\bR\x06refill\"7\n" +
 	"\aLimitOp\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x12R\x05limit\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x12R\x06offset\"\x85\x06\n" +
+	"\x06offset\x18\x02 \x01(\x12R\x06offset\"\xcc\x06\n" +
 	"\bExchange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1a\n" +
 	"\bproducer\x18\x02 \x01(\rR\bproducer\x12\x1a\n" +
@@ -7486,7 +7910,9 @@ const file_skein_proto_rawDesc = "" +
 	"\x06copied\x18\x15 \x03(\v2\x11.skein.v1.LiteralR\x06copied\x12\x1b\n" +
 	"\tto_writer\x18\x16 \x01(\bR\btoWriter\x12\x19\n" +
 	"\brun_rows\x18\x17 \x01(\rR\arunRows\x12\x17\n" +
-	"\akey_low\x18\x18 \x01(\fR\x06keyLow\"\x8e\x02\n" +
+	"\akey_low\x18\x18 \x01(\fR\x06keyLow\x12!\n" +
+	"\fmore_buckets\x18\x1e \x03(\rR\vmoreBuckets\x12\"\n" +
+	"\rmore_key_lows\x18\x1f \x03(\fR\vmoreKeyLows\"\x8e\x02\n" +
 	"\bFragment\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1b\n" +
 	"\ttablet_id\x18\x02 \x01(\x04R\btabletId\x12+\n" +
@@ -7594,7 +8020,25 @@ const file_skein_proto_rawDesc = "" +
 	"\bfragment\x18\x02 \x01(\rR\bfragment\x12!\n" +
 	"\flease_millis\x18\x03 \x01(\rR\vleaseMillis\x12$\n" +
 	"\rauthorization\x18\x04 \x01(\fR\rauthorization\"\x0f\n" +
-	"\rRenewResponse\"j\n" +
+	"\rRenewResponse\"\x84\x01\n" +
+	"\fStealRequest\x12\x19\n" +
+	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x14\n" +
+	"\x05share\x18\x02 \x01(\rR\x05share\x12\x1d\n" +
+	"\n" +
+	"tablet_ids\x18\x03 \x03(\x04R\ttabletIds\x12$\n" +
+	"\rauthorization\x18\x04 \x01(\fR\rauthorization\"]\n" +
+	"\rStealResponse\x12-\n" +
+	"\x06ranges\x18\x01 \x03(\v2\x15.skein.v1.TabletRangeR\x06ranges\x12\x1d\n" +
+	"\n" +
+	"tablet_ids\x18\x02 \x03(\x04R\ttabletIds\"\x8c\x01\n" +
+	"\x0eBarrierRequest\x12\x19\n" +
+	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x1a\n" +
+	"\bsnapshot\x18\x02 \x01(\x04R\bsnapshot\x12\x1d\n" +
+	"\n" +
+	"tablet_ids\x18\x03 \x03(\x04R\ttabletIds\x12$\n" +
+	"\rauthorization\x18\x04 \x01(\fR\rauthorization\"+\n" +
+	"\x0fBarrierResponse\x12\x18\n" +
+	"\aapplied\x18\x01 \x03(\x04R\aapplied\"j\n" +
 	"\rReportRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x18\n" +
@@ -7854,7 +8298,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 92)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),       // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),         // 1: skein.v1.TransactRequest.Step
@@ -7890,64 +8334,70 @@ var file_skein_proto_goTypes = []any{
 	(*FileWrite)(nil),                 // 31: skein.v1.FileWrite
 	(*UnnestOp)(nil),                  // 32: skein.v1.UnnestOp
 	(*TabletScan)(nil),                // 33: skein.v1.TabletScan
-	(*ValuesSource)(nil),              // 34: skein.v1.ValuesSource
-	(*Row)(nil),                       // 35: skein.v1.Row
-	(*ExchangeSource)(nil),            // 36: skein.v1.ExchangeSource
-	(*ExchangeSink)(nil),              // 37: skein.v1.ExchangeSink
-	(*FilterOp)(nil),                  // 38: skein.v1.FilterOp
-	(*ProjectOp)(nil),                 // 39: skein.v1.ProjectOp
-	(*Aggregate)(nil),                 // 40: skein.v1.Aggregate
-	(*HashJoin)(nil),                  // 41: skein.v1.HashJoin
-	(*WindowOp)(nil),                  // 42: skein.v1.WindowOp
-	(*UnionAll)(nil),                  // 43: skein.v1.UnionAll
-	(*MergeSort)(nil),                 // 44: skein.v1.MergeSort
-	(*TopK)(nil),                      // 45: skein.v1.TopK
-	(*LimitOp)(nil),                   // 46: skein.v1.LimitOp
-	(*Exchange)(nil),                  // 47: skein.v1.Exchange
-	(*Fragment)(nil),                  // 48: skein.v1.Fragment
-	(*Claims)(nil),                    // 49: skein.v1.Claims
-	(*Coverage)(nil),                  // 50: skein.v1.Coverage
-	(*StartRequest)(nil),              // 51: skein.v1.StartRequest
-	(*Program)(nil),                   // 52: skein.v1.Program
-	(*StartResponse)(nil),             // 53: skein.v1.StartResponse
-	(*Ticket)(nil),                    // 54: skein.v1.Ticket
-	(*PullEnd)(nil),                   // 55: skein.v1.PullEnd
-	(*CancelRequest)(nil),             // 56: skein.v1.CancelRequest
-	(*CancelResponse)(nil),            // 57: skein.v1.CancelResponse
-	(*Unseen)(nil),                    // 58: skein.v1.Unseen
-	(*RefillRequest)(nil),             // 59: skein.v1.RefillRequest
-	(*RefillResponse)(nil),            // 60: skein.v1.RefillResponse
-	(*KeysRequest)(nil),               // 61: skein.v1.KeysRequest
-	(*KeysResponse)(nil),              // 62: skein.v1.KeysResponse
-	(*KeySet)(nil),                    // 63: skein.v1.KeySet
-	(*RenewRequest)(nil),              // 64: skein.v1.RenewRequest
-	(*RenewResponse)(nil),             // 65: skein.v1.RenewResponse
-	(*ReportRequest)(nil),             // 66: skein.v1.ReportRequest
-	(*ReportResponse)(nil),            // 67: skein.v1.ReportResponse
-	(*ScanProgress)(nil),              // 68: skein.v1.ScanProgress
-	(*Delivery)(nil),                  // 69: skein.v1.Delivery
-	(*FragmentReport)(nil),            // 70: skein.v1.FragmentReport
-	(*OperatorReport)(nil),            // 71: skein.v1.OperatorReport
-	(*ScanReport)(nil),                // 72: skein.v1.ScanReport
-	(*WriteHeader)(nil),               // 73: skein.v1.WriteHeader
-	(*WriteRuns)(nil),                 // 74: skein.v1.WriteRuns
-	(*WriteEnd)(nil),                  // 75: skein.v1.WriteEnd
-	(*WriteResult)(nil),               // 76: skein.v1.WriteResult
-	(*Changes)(nil),                   // 77: skein.v1.Changes
-	(*TransactRequest)(nil),           // 78: skein.v1.TransactRequest
-	(*TransactResponse)(nil),          // 79: skein.v1.TransactResponse
-	(*MetaRequest)(nil),               // 80: skein.v1.MetaRequest
-	(*MetaResponse)(nil),              // 81: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),               // 82: skein.v1.ErrorDetail
-	(*Frame)(nil),                     // 83: skein.v1.Frame
-	(*Subtransaction)(nil),            // 84: skein.v1.Subtransaction
-	(*Uncommitted)(nil),               // 85: skein.v1.Uncommitted
-	(*LockRequest)(nil),               // 86: skein.v1.LockRequest
-	(*LockResponse)(nil),              // 87: skein.v1.LockResponse
-	(*KeepRequest)(nil),               // 88: skein.v1.KeepRequest
-	(*KeepResponse)(nil),              // 89: skein.v1.KeepResponse
-	(*WriteHeader_TabletDeletes)(nil), // 90: skein.v1.WriteHeader.TabletDeletes
-	(*KeepResponse_Wait)(nil),         // 91: skein.v1.KeepResponse.Wait
+	(*TabletRange)(nil),               // 34: skein.v1.TabletRange
+	(*ScanPeer)(nil),                  // 35: skein.v1.ScanPeer
+	(*ValuesSource)(nil),              // 36: skein.v1.ValuesSource
+	(*Row)(nil),                       // 37: skein.v1.Row
+	(*ExchangeSource)(nil),            // 38: skein.v1.ExchangeSource
+	(*ExchangeSink)(nil),              // 39: skein.v1.ExchangeSink
+	(*FilterOp)(nil),                  // 40: skein.v1.FilterOp
+	(*ProjectOp)(nil),                 // 41: skein.v1.ProjectOp
+	(*Aggregate)(nil),                 // 42: skein.v1.Aggregate
+	(*HashJoin)(nil),                  // 43: skein.v1.HashJoin
+	(*WindowOp)(nil),                  // 44: skein.v1.WindowOp
+	(*UnionAll)(nil),                  // 45: skein.v1.UnionAll
+	(*MergeSort)(nil),                 // 46: skein.v1.MergeSort
+	(*TopK)(nil),                      // 47: skein.v1.TopK
+	(*LimitOp)(nil),                   // 48: skein.v1.LimitOp
+	(*Exchange)(nil),                  // 49: skein.v1.Exchange
+	(*Fragment)(nil),                  // 50: skein.v1.Fragment
+	(*Claims)(nil),                    // 51: skein.v1.Claims
+	(*Coverage)(nil),                  // 52: skein.v1.Coverage
+	(*StartRequest)(nil),              // 53: skein.v1.StartRequest
+	(*Program)(nil),                   // 54: skein.v1.Program
+	(*StartResponse)(nil),             // 55: skein.v1.StartResponse
+	(*Ticket)(nil),                    // 56: skein.v1.Ticket
+	(*PullEnd)(nil),                   // 57: skein.v1.PullEnd
+	(*CancelRequest)(nil),             // 58: skein.v1.CancelRequest
+	(*CancelResponse)(nil),            // 59: skein.v1.CancelResponse
+	(*Unseen)(nil),                    // 60: skein.v1.Unseen
+	(*RefillRequest)(nil),             // 61: skein.v1.RefillRequest
+	(*RefillResponse)(nil),            // 62: skein.v1.RefillResponse
+	(*KeysRequest)(nil),               // 63: skein.v1.KeysRequest
+	(*KeysResponse)(nil),              // 64: skein.v1.KeysResponse
+	(*KeySet)(nil),                    // 65: skein.v1.KeySet
+	(*RenewRequest)(nil),              // 66: skein.v1.RenewRequest
+	(*RenewResponse)(nil),             // 67: skein.v1.RenewResponse
+	(*StealRequest)(nil),              // 68: skein.v1.StealRequest
+	(*StealResponse)(nil),             // 69: skein.v1.StealResponse
+	(*BarrierRequest)(nil),            // 70: skein.v1.BarrierRequest
+	(*BarrierResponse)(nil),           // 71: skein.v1.BarrierResponse
+	(*ReportRequest)(nil),             // 72: skein.v1.ReportRequest
+	(*ReportResponse)(nil),            // 73: skein.v1.ReportResponse
+	(*ScanProgress)(nil),              // 74: skein.v1.ScanProgress
+	(*Delivery)(nil),                  // 75: skein.v1.Delivery
+	(*FragmentReport)(nil),            // 76: skein.v1.FragmentReport
+	(*OperatorReport)(nil),            // 77: skein.v1.OperatorReport
+	(*ScanReport)(nil),                // 78: skein.v1.ScanReport
+	(*WriteHeader)(nil),               // 79: skein.v1.WriteHeader
+	(*WriteRuns)(nil),                 // 80: skein.v1.WriteRuns
+	(*WriteEnd)(nil),                  // 81: skein.v1.WriteEnd
+	(*WriteResult)(nil),               // 82: skein.v1.WriteResult
+	(*Changes)(nil),                   // 83: skein.v1.Changes
+	(*TransactRequest)(nil),           // 84: skein.v1.TransactRequest
+	(*TransactResponse)(nil),          // 85: skein.v1.TransactResponse
+	(*MetaRequest)(nil),               // 86: skein.v1.MetaRequest
+	(*MetaResponse)(nil),              // 87: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),               // 88: skein.v1.ErrorDetail
+	(*Frame)(nil),                     // 89: skein.v1.Frame
+	(*Subtransaction)(nil),            // 90: skein.v1.Subtransaction
+	(*Uncommitted)(nil),               // 91: skein.v1.Uncommitted
+	(*LockRequest)(nil),               // 92: skein.v1.LockRequest
+	(*LockResponse)(nil),              // 93: skein.v1.LockResponse
+	(*KeepRequest)(nil),               // 94: skein.v1.KeepRequest
+	(*KeepResponse)(nil),              // 95: skein.v1.KeepResponse
+	(*WriteHeader_TabletDeletes)(nil), // 96: skein.v1.WriteHeader.TabletDeletes
+	(*KeepResponse_Wait)(nil),         // 97: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
 	6,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -7984,20 +8434,20 @@ var file_skein_proto_depIdxs = []int32{
 	23,  // 31: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
 	12,  // 32: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
 	33,  // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
-	34,  // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
-	36,  // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
-	37,  // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
-	38,  // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
-	39,  // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
-	40,  // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
-	40,  // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
-	41,  // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
-	44,  // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
-	45,  // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
-	46,  // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
-	40,  // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
-	42,  // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
-	43,  // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
+	36,  // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
+	38,  // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
+	39,  // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
+	40,  // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
+	41,  // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
+	42,  // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
+	42,  // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
+	43,  // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
+	46,  // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
+	47,  // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
+	48,  // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
+	42,  // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
+	44,  // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
+	45,  // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
 	32,  // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
 	30,  // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
 	27,  // 50: skein.v1.Operator.file_scan:type_name -> skein.v1.FileScan
@@ -8009,64 +8459,67 @@ var file_skein_proto_depIdxs = []int32{
 	8,   // 56: skein.v1.FileWrite.schema:type_name -> skein.v1.Schema
 	8,   // 57: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
 	9,   // 58: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
-	8,   // 59: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
-	35,  // 60: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
-	9,   // 61: skein.v1.Row.values:type_name -> skein.v1.Expr
-	8,   // 62: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
-	9,   // 63: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
-	9,   // 64: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
-	8,   // 65: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
-	20,  // 66: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
-	8,   // 67: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
-	25,  // 68: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
-	9,   // 69: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
-	8,   // 70: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
-	24,  // 71: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
-	21,  // 72: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
-	8,   // 73: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
-	8,   // 74: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
-	24,  // 75: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
-	24,  // 76: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
-	24,  // 77: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
-	8,   // 78: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
-	12,  // 79: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
-	12,  // 80: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
-	26,  // 81: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
-	50,  // 82: skein.v1.Claims.coverage:type_name -> skein.v1.Coverage
-	48,  // 83: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
-	47,  // 84: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
-	12,  // 85: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	73,  // 86: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	85,  // 87: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	48,  // 88: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
-	47,  // 89: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
-	51,  // 90: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	63,  // 91: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	70,  // 92: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	68,  // 93: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	69,  // 94: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
-	71,  // 95: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	72,  // 96: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,   // 97: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	90,  // 98: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
-	77,  // 99: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	76,  // 100: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
-	1,   // 101: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	84,  // 102: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
-	2,   // 103: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	77,  // 104: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	84,  // 105: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	85,  // 106: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	3,   // 107: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 108: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	5,   // 109: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	91,  // 110: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	91,  // 111: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	112, // [112:112] is the sub-list for method output_type
-	112, // [112:112] is the sub-list for method input_type
-	112, // [112:112] is the sub-list for extension type_name
-	112, // [112:112] is the sub-list for extension extendee
-	0,   // [0:112] is the sub-list for field type_name
+	34,  // 59: skein.v1.TabletScan.ranges:type_name -> skein.v1.TabletRange
+	35,  // 60: skein.v1.TabletScan.peers:type_name -> skein.v1.ScanPeer
+	8,   // 61: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
+	37,  // 62: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
+	9,   // 63: skein.v1.Row.values:type_name -> skein.v1.Expr
+	8,   // 64: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
+	9,   // 65: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
+	9,   // 66: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
+	8,   // 67: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
+	20,  // 68: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
+	8,   // 69: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
+	25,  // 70: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
+	9,   // 71: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
+	8,   // 72: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
+	24,  // 73: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
+	21,  // 74: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
+	8,   // 75: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
+	8,   // 76: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
+	24,  // 77: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
+	24,  // 78: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
+	24,  // 79: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
+	8,   // 80: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
+	12,  // 81: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
+	12,  // 82: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
+	26,  // 83: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
+	52,  // 84: skein.v1.Claims.coverage:type_name -> skein.v1.Coverage
+	50,  // 85: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
+	49,  // 86: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
+	12,  // 87: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
+	79,  // 88: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	91,  // 89: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	50,  // 90: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
+	49,  // 91: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
+	53,  // 92: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
+	65,  // 93: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	34,  // 94: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
+	76,  // 95: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	74,  // 96: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	75,  // 97: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
+	77,  // 98: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	78,  // 99: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,   // 100: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	96,  // 101: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
+	83,  // 102: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	82,  // 103: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
+	1,   // 104: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	90,  // 105: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	2,   // 106: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	83,  // 107: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	90,  // 108: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	91,  // 109: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 110: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 111: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	5,   // 112: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	97,  // 113: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	97,  // 114: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	115, // [115:115] is the sub-list for method output_type
+	115, // [115:115] is the sub-list for method input_type
+	115, // [115:115] is the sub-list for extension type_name
+	115, // [115:115] is the sub-list for extension extendee
+	0,   // [0:115] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -8119,7 +8572,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   86,
+			NumMessages:   92,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -88,10 +88,15 @@ func encodeScan(op *planner.TabletScan) (*pb.Operator, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &pb.Operator{Kind: &pb.Operator_TabletScan{TabletScan: &pb.TabletScan{
+	out := &pb.TabletScan{
 		TableId: uint64(op.Table.ID), TabletId: uint64(op.Tablet), Projection: projection, Filter: filter,
 		TableVersion: op.Table.Version, Draft: draft, ChangesAfter: op.Table.ChangesAfter,
-	}}}, nil
+		Ranges: EncodeRanges(op.Ranges), Share: op.Share,
+	}
+	for _, peer := range op.Peers {
+		out.Peers = append(out.Peers, &pb.ScanPeer{Node: uint64(peer.Node), Share: peer.Share})
+	}
+	return &pb.Operator{Kind: &pb.Operator_TabletScan{TabletScan: out}}, nil
 }
 
 func encodeValues(op *planner.ValuesSource) (*pb.Operator, error) {
@@ -275,8 +280,12 @@ func decodeScan(p *pb.TabletScan, tables TableResolver) (planner.Operator, error
 	if err != nil {
 		return nil, err
 	}
-	if _, ok := table.Tablet(catalog.TabletID(p.GetTabletId())); !ok {
-		return nil, wire.TabletReplaced(table, catalog.TabletID(p.GetTabletId()))
+	scan := &planner.TabletScan{Table: table, Tablet: catalog.TabletID(p.GetTabletId()), Ranges: DecodeRanges(p.GetRanges()), Share: p.GetShare()}
+	if err := checkRanges(scan); err != nil {
+		return nil, err
+	}
+	for _, peer := range p.GetPeers() {
+		scan.Peers = append(scan.Peers, planner.ScanPeer{Node: catalog.NodeID(peer.GetNode()), Share: peer.GetShare()})
 	}
 	if table, err = decodeScanned(p, table); err != nil {
 		return nil, err
@@ -292,9 +301,8 @@ func decodeScan(p *pb.TabletScan, tables TableResolver) (planner.Operator, error
 	if err != nil {
 		return nil, err
 	}
-	return &planner.TabletScan{
-		Table: table, Tablet: catalog.TabletID(p.GetTabletId()), Projection: projection, Filter: filter,
-	}, nil
+	scan.Table, scan.Projection, scan.Filter = table, projection, filter
+	return scan, nil
 }
 
 func decodeValues(p *pb.ValuesSource) (planner.Operator, error) {

@@ -103,6 +103,8 @@ func EncodeExchange(x *planner.Exchange, producerAddress string) (*pb.Exchange, 
 		ToWriter:        x.ToWriter,
 		RunRows:         x.RunRows,
 		KeyLow:          x.KeyLow,
+		MoreBuckets:     encodeBuckets(x.MoreBuckets),
+		MoreKeyLows:     x.MoreKeyLows,
 	}, nil
 }
 
@@ -123,6 +125,10 @@ func DecodeExchange(p *pb.Exchange) (*planner.Exchange, error) {
 		return nil, fmt.Errorf("exchange %d: %w", p.GetId(), err)
 	}
 	copied, err := decodeLiterals(p.GetCopied())
+	if err != nil {
+		return nil, fmt.Errorf("exchange %d: %w", p.GetId(), err)
+	}
+	buckets, err := decodeBuckets(p.GetMoreBuckets())
 	if err != nil {
 		return nil, fmt.Errorf("exchange %d: %w", p.GetId(), err)
 	}
@@ -148,5 +154,7 @@ func DecodeExchange(p *pb.Exchange) (*planner.Exchange, error) {
 		ToWriter:     p.GetToWriter(),
 		RunRows:      p.GetRunRows(),
 		KeyLow:       p.GetKeyLow(),
+		MoreBuckets:  buckets,
+		MoreKeyLows:  p.GetMoreKeyLows(),
 	}, nil
 }

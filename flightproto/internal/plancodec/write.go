@@ -1,15 +1,23 @@
 package plancodec
 
 import (
+	"slices"
+
 	"skein/catalog"
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/planner"
 )
 
 func encodeWrite(op *planner.TabletWrite) *pb.Operator {
-	return &pb.Operator{Kind: &pb.Operator_TabletWrite{TabletWrite: &pb.TabletWrite{
-		TableId: uint64(op.Table.ID), TabletId: uint64(op.Tablet), MaxRows: op.MaxRows, MaxBytes: op.MaxBytes,
-	}}}
+	out := &pb.TabletWrite{TableId: uint64(op.Table.ID), TabletId: uint64(op.Tablet), MaxRows: op.MaxRows, MaxBytes: op.MaxBytes}
+	if op.Group != nil {
+		out.RunRows = op.Group.RunRows
+		for _, id := range op.Group.Tablets {
+			out.TabletIds = append(out.TabletIds, uint64(id))
+		}
+	}
+	return &pb.Operator{Kind: &pb.Operator_TabletWrite{TabletWrite: out}}
 }
 
 func decodeWrite(p *pb.TabletWrite, tables TableResolver) (planner.Operator, error) {
@@ -17,5 +25,16 @@ func decodeWrite(p *pb.TabletWrite, tables TableResolver) (planner.Operator, err
 	if err != nil {
 		return nil, err
 	}
-	return &planner.TabletWrite{Table: table, Tablet: catalog.TabletID(p.GetTabletId()), MaxRows: p.GetMaxRows(), MaxBytes: p.GetMaxBytes()}, nil
+	out := &planner.TabletWrite{Table: table, Tablet: catalog.TabletID(p.GetTabletId()), MaxRows: p.GetMaxRows(), MaxBytes: p.GetMaxBytes()}
+	if len(p.GetTabletIds()) == 0 {
+		return out, nil
+	}
+	out.Group = &planner.WriteGroup{RunRows: p.GetRunRows()}
+	for _, id := range p.GetTabletIds() {
+		out.Group.Tablets = append(out.Group.Tablets, catalog.TabletID(id))
+	}
+	if at := slices.Index(planner.FindTablets(table, out.Group.Tablets), nil); at >= 0 {
+		return nil, wire.TabletReplaced(table, out.Group.Tablets[at])
+	}
+	return out, nil
 }

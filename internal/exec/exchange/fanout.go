@@ -73,6 +73,8 @@ type Partitioning struct {
 	RunRows int
 	// KeyLows, without Owners and RunRows, are the lowest encoded keys of the partitions.
 	KeyLows [][]byte
+	// KeyOwners, if there are any, are the partition of each of KeyLows, which may then be more.
+	KeyOwners []int32
 	// Independent says that no consumer waits for another. A slow one then stops the input,
 	// and no rows are spilled for it.
 	Independent bool
@@ -90,7 +92,7 @@ func (p Partitioning) check(schema *arrow.Schema) error {
 	if p.RunRows > 0 && p.Partitions > 0 && len(p.Keys)+len(p.Owners) == 0 {
 		return nil
 	}
-	if len(p.Keys) == 0 || p.Partitions < 1 || len(p.KeyLows) > p.Partitions {
+	if len(p.Keys) == 0 || p.Partitions < 1 || !p.keyRangesFit() {
 		return execerr.Malformed("a repartition over %d keys to %d consumers", len(p.Keys), p.Partitions)
 	}
 	for _, k := range p.Keys {

@@ -53,15 +53,24 @@ func (d *runDivider) divide(b *columnar.Batch, parts []int32) []int32 {
 
 // rangeDivider sends each row to the partition whose key range has it.
 type rangeDivider struct {
-	lows    [][]byte // by partition
-	order   []int32  // the partitions by their lowest keys
+	lows    [][]byte // by range
+	owners  []int32  // by range: its partition; nil if it has the same number
+	order   []int32  // the ranges by their lowest keys
 	keys    []int
 	columns []*columnar.Vector
 	key     []byte
 }
 
+// keyRangesFit reports whether each key range has a partition.
+func (p Partitioning) keyRangesFit() bool {
+	if p.KeyOwners == nil {
+		return len(p.KeyLows) <= p.Partitions
+	}
+	return len(p.KeyOwners) == len(p.KeyLows) && !slices.ContainsFunc(p.KeyOwners, func(owner int32) bool { return owner < 0 || int(owner) >= p.Partitions })
+}
+
 func newRangeDivider(by Partitioning) *rangeDivider {
-	d := &rangeDivider{lows: by.KeyLows, keys: by.Keys, columns: make([]*columnar.Vector, len(by.Keys))}
+	d := &rangeDivider{lows: by.KeyLows, owners: by.KeyOwners, keys: by.Keys, columns: make([]*columnar.Vector, len(by.Keys))}
 	for p := range d.lows {
 		d.order = append(d.order, int32(p))
 	}
@@ -76,7 +85,11 @@ func (d *rangeDivider) divide(b *columnar.Batch, parts []int32) []int32 {
 	above := func(i int) bool { return bytes.Compare(d.lows[d.order[i]], d.key) > 0 }
 	for i := range b.Rows() {
 		d.key = catalog.AppendKey(d.key[:0], d.columns, vec.RowAt(b.Sel, i))
-		parts = append(parts, d.order[max(sort.Search(len(d.order), above)-1, 0)])
+		part := d.order[max(sort.Search(len(d.order), above)-1, 0)]
+		if d.owners != nil {
+			part = d.owners[part]
+		}
+		parts = append(parts, part)
 	}
 	return parts
 }

@@ -109,6 +109,9 @@ func explainFragment(p *physical.Plan, b *strings.Builder, f *physical.Fragment)
 	if f.Assignment != physical.Coordinator {
 		where = fmt.Sprintf("tablet %d", f.Assignment.Tablet)
 	}
+	if f.Assignment.Node != 0 {
+		where = fmt.Sprintf("node %d", f.Assignment.Node)
+	}
 	if _, ok := f.Assignment.Slot(); ok {
 		where = "a worker"
 	}
@@ -123,6 +126,22 @@ func explainFragment(p *physical.Plan, b *strings.Builder, f *physical.Fragment)
 	})
 }
 
+// scanRanges names the tablets of a scan, with the row ids of those that it reads in part.
+func scanRanges(op *physical.TabletScan) string {
+	var list []string
+	for _, r := range op.Reads() {
+		switch text := fmt.Sprint(r.Tablet); {
+		case r.EndRow > 0:
+			list = append(list, fmt.Sprintf("%s[%d:%d]", text, r.FirstRow, r.EndRow))
+		case r.FirstRow > 0:
+			list = append(list, fmt.Sprintf("%s[%d:]", text, r.FirstRow))
+		default:
+			list = append(list, text)
+		}
+	}
+	return plural("tablet", len(list)) + " " + strings.Join(list, " ")
+}
+
 func operatorLine(p *physical.Plan, op physical.Operator, stack []*arrow.Schema) string {
 	top := func(depth int) []arrow.Field {
 		if len(stack) < depth {
@@ -132,7 +151,7 @@ func operatorLine(p *physical.Plan, op physical.Operator, stack []*arrow.Schema)
 	}
 	switch op := op.(type) {
 	case *physical.TabletScan:
-		return fmt.Sprintf("TabletScan of tablet %d, %s", op.Tablet, scanTarget(op.Table, op.Projection, op.Filter))
+		return fmt.Sprintf("TabletScan of %s, %s", scanRanges(op), scanTarget(op.Table, op.Projection, op.Filter))
 	case *physical.FileScan:
 		return fileScanLine(op)
 	case *physical.ValuesSource:

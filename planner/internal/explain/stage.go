@@ -13,8 +13,8 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// Explained is a plan as EXPLAIN shows it: fragments that do the same next to
-// different tablets are one stage. Its fields are those of EXPLAIN's JSON form.
+// Explained is a plan as EXPLAIN shows it: fragments that do the same in
+// different places are one stage. Its fields are those of EXPLAIN's JSON form.
 type Explained struct {
 	MetadataVersion uint64            `json:"metadata_version"`
 	FragmentCount   int               `json:"fragments"`
@@ -27,7 +27,7 @@ type ExplainedStage struct {
 	ID            int                   `json:"stage"` // from 1
 	Place         string                `json:"place"` // gateway, tablets, workers or the new table
 	Fragments     []physical.FragmentID `json:"fragments"`
-	Tablets       []catalog.TabletID    `json:"tablets,omitempty"` // parallel to Fragments
+	Tablets       []catalog.TabletID    `json:"tablets,omitempty"` // of each fragment in turn
 	Workers       []string              `json:"workers,omitempty"` // parallel to Fragments
 	EstimatedRows *uint64               `json:"estimated_rows,omitempty"`
 	EstimatedSize *uint64               `json:"estimated_bytes,omitempty"`
@@ -212,6 +212,23 @@ func isSlot(id catalog.TabletID) bool {
 	return ok
 }
 
+// ownTablets returns the tablets of the scan or write that a fragment is placed by.
+func ownTablets(f *physical.Fragment) []catalog.TabletID {
+	for _, op := range f.Operators {
+		switch op := op.(type) {
+		case *physical.TabletScan:
+			if op.Tablet == f.Assignment.Tablet {
+				return op.Tablets()
+			}
+		case *physical.TabletWrite:
+			if op.Group != nil {
+				return op.Group.Tablets
+			}
+		}
+	}
+	return []catalog.TabletID{f.Assignment.Tablet}
+}
+
 // describe fills in a stage whose fragments are known.
 func (e *explainer) describe(s *ExplainedStage) {
 	slices.Sort(s.Fragments)
@@ -229,7 +246,7 @@ func (e *explainer) describe(s *ExplainedStage) {
 			continue
 		}
 		s.Place = "tablets"
-		s.Tablets = append(s.Tablets, f.Assignment.Tablet)
+		s.Tablets = append(s.Tablets, ownTablets(f)...)
 		if e.options.Worker != nil {
 			s.Workers = append(s.Workers, e.options.Worker(id))
 		}

@@ -7,15 +7,26 @@ import (
 	"skein/planner/internal/logical"
 )
 
+// BucketRange is the buckets [Low, High) of a table that is partitioned by hash.
+type BucketRange struct{ Low, High uint32 }
+
+// bucketRanges returns all buckets of the exchange's consumer.
+func (x *Exchange) bucketRanges() []BucketRange {
+	return append([]BucketRange{{x.BucketLow, x.BucketHigh}}, x.MoreBuckets...)
+}
+
 // checkBuckets fails with an *InvalidPlanError unless the exchange follows no tablets
 // or has some buckets of a table.
 func (x *Exchange) checkBuckets() error {
-	valid := x.Kind == HashRepartitionExchange && x.Grain == 0 && len(x.Keys) > 0 &&
-		x.BucketLow < x.BucketHigh && x.BucketHigh <= x.Buckets && x.Buckets <= catalog.MaxBuckets
-	if valid || x.Buckets == 0 && x.BucketLow == 0 && x.BucketHigh == 0 {
+	if x.Buckets == 0 && x.BucketLow == 0 && x.BucketHigh == 0 && len(x.MoreBuckets) == 0 {
 		return nil
 	}
-	return logical.Invalidf("%s exchange %d gets buckets [%d, %d) of %d", x.Kind, x.ID, x.BucketLow, x.BucketHigh, x.Buckets)
+	for _, r := range x.bucketRanges() {
+		if x.Kind != HashRepartitionExchange || x.Grain != 0 || len(x.Keys) == 0 || r.Low >= r.High || r.High > x.Buckets || x.Buckets > catalog.MaxBuckets {
+			return logical.Invalidf("%s exchange %d gets buckets [%d, %d) of %d", x.Kind, x.ID, r.Low, r.High, x.Buckets)
+		}
+	}
+	return nil
 }
 
 // BucketOwners are, by bucket, the partitions of the exchanges that leave a fragment
@@ -36,11 +47,13 @@ func BucketOwners(exchanges []*Exchange) ([]int32, error) {
 		if i == 0 && buckets > 0 {
 			owners = slices.Repeat([]int32{nobody}, int(buckets))
 		}
-		for b := x.BucketLow; b < x.BucketHigh; b++ {
-			if owners[b] != nobody {
-				return nil, logical.Invalidf("exchange %d gets bucket %d, which another one has", x.ID, b)
+		for _, r := range x.bucketRanges() {
+			for b := r.Low; b < r.High; b++ {
+				if owners[b] != nobody {
+					return nil, logical.Invalidf("exchange %d gets bucket %d, which another one has", x.ID, b)
+				}
+				owners[b] = int32(x.Partition)
 			}
-			owners[b] = int32(x.Partition)
 		}
 	}
 	for b, owner := range owners {

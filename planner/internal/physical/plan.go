@@ -29,6 +29,8 @@ const (
 // when Tablet is 0, or on any worker when Tablet stands for a Slot.
 type Assignment struct {
 	Tablet catalog.TabletID
+	// Node is the worker that the planner has chosen, or 0. Another one with the replicas will do.
+	Node catalog.NodeID
 }
 
 // Coordinator is the assignment of fragments that run in the gateway.
@@ -54,6 +56,12 @@ type (
 		Tablet     catalog.TabletID
 		Projection []int
 		Filter     logical.Expr
+		// Ranges, if there are any, are read in place of the whole Tablet, which is the first one's.
+		Ranges []TabletRange
+		// Share, if not 0, numbers the scan in its plan. Other scans of its stage may then take
+		// rows from it, and it from its Peers. Such a fragment cannot be restarted alone.
+		Share uint32
+		Peers []ScanPeer
 	}
 	// ValuesSource pushes constant rows.
 	ValuesSource struct {
@@ -185,6 +193,8 @@ const (
 	Repartition JoinStrategy = "repartition"
 	// Gathered joins run on the coordinator, when an input already is there.
 	Gathered JoinStrategy = "gathered"
+	// Replicated joins read all of one side from the replicas on each worker of the other side.
+	Replicated JoinStrategy = "replicated"
 )
 
 func (op *TabletScan) streams() (int, *arrow.Schema) {
@@ -246,6 +256,9 @@ type Exchange struct {
 	ToWriter bool
 	RunRows  uint32
 	KeyLow   []byte
+	// MoreBuckets and MoreKeyLows are the further ranges of a consumer that has several.
+	MoreBuckets []BucketRange
+	MoreKeyLows [][]byte
 	// SpreadsNulls says that rows with a NULL among their keys may go to any consumer: they
 	// match nothing there.
 	SpreadsNulls bool

@@ -54,16 +54,28 @@ func (p *Plan) ExchangesInto(consumer FragmentID) []*Exchange {
 	return out
 }
 
-// Tablets returns the tablets that the fragment scans, without repeats. They
+// Tablets returns the tablets that the fragment scans or writes, without repeats. They
 // share a worker, and a worker that runs the fragment must host all of them.
 func (f *Fragment) Tablets() []catalog.TabletID {
 	var ids []catalog.TabletID
 	for _, op := range f.Operators {
-		if s, ok := op.(*TabletScan); ok && !s.Table.System && !slices.Contains(ids, s.Tablet) {
-			ids = append(ids, s.Tablet)
+		switch op := op.(type) {
+		case *TabletScan:
+			if !op.Table.System {
+				ids = append(ids, op.Tablets()...)
+			}
+		case *TabletWrite:
+			if op.Group != nil {
+				ids = append(ids, op.Group.Tablets...)
+			}
 		}
 	}
-	return ids
+	seen := make(map[catalog.TabletID]bool, len(ids))
+	return slices.DeleteFunc(ids, func(id catalog.TabletID) bool {
+		repeated := seen[id]
+		seen[id] = true
+		return repeated
+	})
 }
 
 // FrequentKeys are the frequent keys of the exchanges that leave a fragment: Spread and

@@ -1,0 +1,76 @@
+package planner
+
+import (
+	"skein/catalog"
+	"skein/planner/internal/physical"
+)
+
+// Cluster says where tablets can be read now. With a Cluster, a stage has one fragment for each
+// worker. Its answers steer plans, and never results.
+type Cluster interface {
+	Tablet(id catalog.TabletID) TabletState
+}
+
+// TabletState is what a Cluster knows of a tablet. It is zero for an unknown one.
+type TabletState struct {
+	// Live are the responsive workers with a replica. The first is the leader, if that is known.
+	Live []catalog.NodeID
+	// CaughtUp are those of them that can read without a long wait. It includes the first.
+	CaughtUp []catalog.NodeID
+	Rows     uint64
+	// FirstRow and EndRow bound the ids of the rows, or are 0.
+	FirstRow, EndRow uint64
+}
+
+// leader returns the worker that reads the tablet by default, or 0.
+func (s *TabletState) leader() catalog.NodeID {
+	if len(s.Live) == 0 {
+		return 0
+	}
+	return s.Live[0]
+}
+
+// The vocabulary of fragments that work on several tablets.
+type (
+	// TabletRange is a range of the row ids of a tablet.
+	TabletRange = physical.TabletRange
+	// ScanPeer is a scan on another worker from which a scan may take rows.
+	ScanPeer = physical.ScanPeer
+	// BucketRange is a range of the buckets of a table.
+	BucketRange = physical.BucketRange
+	// WriteGroup is the tablets among which a TabletWrite divides its rows.
+	WriteGroup = physical.WriteGroup
+)
+
+// Replicated is the strategy of a join whose workers each read one side from their own replicas.
+const Replicated = physical.Replicated
+
+// FindTablets returns the descriptor of each id, or nil for one that the table lacks.
+func FindTablets(table *catalog.Table, ids []catalog.TabletID) []*catalog.Tablet {
+	return physical.FindTablets(table, ids)
+}
+
+// states asks the cluster about tablets. Without a cluster, all are unknown.
+func (p *distributor) states(tablets []catalog.Tablet) []TabletState {
+	states := make([]TabletState, len(tablets))
+	for i := 0; p.cluster != nil && i < len(tablets); i++ {
+		states[i] = p.cluster.Tablet(tablets[i].ID)
+	}
+	return states
+}
+
+// groupByNode groups the items 0 to n-1 by their worker, in the order of their first items. An item
+// without a worker stays alone, which gives a plan without a Cluster its fragment for each tablet.
+func groupByNode(n int, nodeOf func(i int) catalog.NodeID) (groups [][]int) {
+	index := make(map[catalog.NodeID]int)
+	for i := range n {
+		node := nodeOf(i)
+		at, known := index[node]
+		if !known || node == 0 {
+			at = len(groups)
+			index[node], groups = at, append(groups, nil)
+		}
+		groups[at] = append(groups[at], i)
+	}
+	return groups
+}

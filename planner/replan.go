@@ -1,0 +1,72 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
+	"skein/planner/internal/cost"
+)
+
+// choices are decisions about scans and unions that depend on the whole plan. The first pass of a
+// distributor makes them, and a second pass plans with them. Any choices give a correct plan.
+type choices struct {
+	packs bool // unions are packed
+	// unplaced has the scans, numbered in planning order, that do without their placement.
+	unplaced map[int]bool
+	only     catalog.NodeID // the worker that reads all tablets, or 0
+}
+
+// choose returns the choices for a second pass, or false if the first one's plan stands.
+func (p *distributor) choose() (choices, bool) {
+	c := choices{packs: p.needsPacking(), only: p.soleWorker()}
+	for i, scan := range p.scans {
+		if scan.hampered && !scan.relied {
+			if c.unplaced == nil {
+				c.unplaced = map[int]bool{}
+			}
+			c.unplaced[i] = true
+		}
+	}
+	return c, c.packs || c.only != 0 || c.unplaced != nil
+}
+
+// soleWorker returns a worker that can run a small query alone, if the query has several scans or
+// moves rows between workers. That saves the streams, and all starts but one. It returns 0 otherwise.
+func (p *distributor) soleWorker() catalog.NodeID {
+	var first catalog.NodeID
+	spread := slices.ContainsFunc(p.fragments, func(b *building) bool {
+		if b.fused || b.onCoordinator() {
+			return false
+		}
+		first = cmp.Or(first, b.Assignment.Node)
+		return b.Assignment.Node != first
+	})
+	moves := slices.ContainsFunc(p.edges, func(e *edge) bool { return !e.consumer.onCoordinator() })
+	if !spread || !moves && len(p.scans) < 2 || p.readsFiles || !p.on(rules.FewWorkers) || !p.on(rules.ShareScans) {
+		return 0
+	}
+	var read, made uint64
+	var largest *tableScan
+	for _, scan := range p.scans {
+		if read = cost.SaturatingAdd(read, scan.rows); largest == nil || scan.rows > largest.rows {
+			largest = scan
+		}
+	}
+	for _, b := range p.fragments {
+		if b.settle(); !b.fused && len(b.OperatorRows) > 0 {
+			made = cost.SaturatingAdd(made, slices.Max(b.OperatorRows))
+		}
+	}
+	if read == 0 || max(read, made) > threshold.ScannedRowsPerWorker.Uint() {
+		return 0
+	}
+	for _, node := range largest.states[0].CaughtUp {
+		if !slices.ContainsFunc(p.scans, func(scan *tableScan) bool { return !scan.readableAt(node) }) {
+			return node
+		}
+	}
+	return 0
+}

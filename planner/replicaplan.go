@@ -1,0 +1,99 @@
+package planner
+
+import (
+	"slices"
+
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
+)
+
+// replicatedJoin joins without an exchange, if each worker of the larger side has replicas of all that
+// the smaller side reads. Each of them then computes that side for itself. It returns nil otherwise.
+func (p *distributor) replicatedJoin(j *joinPlan) *stage {
+	side, ok := p.broadcastSide(j)
+	if !ok || p.cluster == nil || !p.on(rules.LocalReplicaJoin) {
+		return nil
+	}
+	big, small := j.side(otherSide(side)), j.side(side)
+	program, scans := p.repeatable(small)
+	var rows uint64
+	for _, scan := range scans {
+		rows = cost.SaturatingAdd(rows, scan.rows)
+		if slices.ContainsFunc(big.producers, func(b *building) bool { return !scan.readableAt(b.Assignment.Node) }) {
+			return nil
+		}
+	}
+	if program == nil || rows > threshold.LocallyReadRows.Uint() || small.est.Rows > big.est.Rows {
+		return nil
+	}
+	estimates := make([]uint64, len(program))
+	for _, b := range small.producers {
+		b.settle()
+		for i, n := range b.OperatorRows {
+			estimates[i] = cost.SaturatingAdd(estimates[i], n)
+		}
+		b.fused = true
+	}
+	for _, b := range big.producers {
+		b.insert(program, estimates, side == logical.BuildLeft)
+		for _, scan := range scans {
+			for i := range scan.tablets {
+				b.restrict(scan.states[i].Live)
+				b.tablets = append(b.tablets, scan.tablets[i].ID)
+			}
+		}
+	}
+	return j.besideCopies(side, physical.Replicated)
+}
+
+// repeatable returns the operators with which one fragment computes all rows of a stage, and the scans
+// among them. It returns nil unless they yield the same rows wherever they run.
+func (p *distributor) repeatable(s *stage) (program []physical.Operator, scans []*tableScan) {
+	first := s.producers[0].Operators
+	for i, op := range first {
+		scan := p.scanAt(op)
+		differs := func(b *building) bool { // as the branches of a union do
+			return len(b.Operators) != len(first) || p.scanAt(b.Operators[i]) != scan || scan == nil && b.Operators[i] != op
+		}
+		if !deterministic(op) || slices.ContainsFunc(s.producers, differs) {
+			return nil, nil
+		}
+		if scan != nil {
+			whole := make([]physical.TabletRange, len(scan.tablets))
+			for k := range whole {
+				whole[k].Tablet = scan.tablets[k].ID
+			}
+			all := op.(*physical.TabletScan).Reading(whole)
+			op, scans, p.scanOf[all] = all, append(scans, scan), scan
+		}
+		program = append(program, op)
+	}
+	return program, scans
+}
+
+// scanAt returns the scan that an operator is part of, or nil.
+func (p *distributor) scanAt(op physical.Operator) *tableScan {
+	scan, _ := op.(*physical.TabletScan)
+	return p.scanOf[scan]
+}
+
+// deterministic reports whether an operator yields the same set of rows whenever it runs in a query.
+func deterministic(op physical.Operator) bool {
+	var exprs []logical.Expr
+	switch op := op.(type) {
+	case *physical.TabletScan:
+		exprs = logical.Optional(op.Filter)
+	case *physical.FilterOp:
+		exprs = []logical.Expr{op.Predicate}
+	case *physical.ProjectOp:
+		exprs = op.Exprs
+	case *physical.HashJoin:
+		exprs = logical.Optional(op.Residual)
+	default:
+		return false
+	}
+	return !slices.ContainsFunc(exprs, logical.IsVolatile)
+}

@@ -1,0 +1,163 @@
+package planner
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/base/rules"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
+)
+
+// tableScan is the scan of a stored table, in all its fragments.
+type tableScan struct {
+	tablets []catalog.Tablet
+	states  []TabletState // by tablet
+	rows    uint64        // stored in them
+	ops     []*physical.TabletScan
+	// hampered says that the scan would be divided better without its placement. relied says that
+	// an operator needs the placement.
+	hampered, relied bool
+}
+
+// piece is rows of one tablet that one worker reads.
+type piece struct {
+	physical.TabletRange
+	at   int            // of the tablet in its tableScan
+	node catalog.NodeID // 0 leaves the choice to the coordinator
+	rows uint64
+}
+
+func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
+	if n.Table.System {
+		return p.planSystemScan(n)
+	}
+	if NeedsSession(n) {
+		return p.planSessionScan(n)
+	}
+	if n.Files != nil {
+		p.readsFiles = true
+		return p.planFileScan(n), nil
+	}
+	pruned := n
+	if !p.on(rules.PruneTablets) {
+		pruned = &logical.Scan{Table: n.Table, Projection: n.Projection}
+	}
+	tablets, partitioning, err := physical.ScanTablets(pruned, p.bind, p.locator)
+	if err != nil {
+		return nil, err
+	}
+	stats, err := p.metadata.TableStats(n.Table)
+	if err != nil {
+		return nil, err
+	}
+	scan := &tableScan{tablets: tablets, states: p.states(tablets)}
+	s := &stage{schema: n.Schema(), est: cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)}
+	if !p.unplaced[len(p.scans)] {
+		s.placement = scanPlacement(n, scan, partitioning)
+	}
+	p.scans = append(p.scans, scan)
+	shared := p.mayShare(n, scan.measure(), s.est.Rows)
+	pieces := p.divide(scan, s, shared)
+	groups := groupByNode(len(pieces), func(i int) catalog.NodeID { return pieces[i].node })
+	for _, group := range groups {
+		p.addScanner(s, scan, n, pick(pieces, group))
+	}
+	s.share()
+	if shared && s.placement == nil && len(groups) > 1 {
+		p.introducePeers(scan, s)
+	}
+	if p.inPacked {
+		p.unite(s)
+	}
+	return s, nil
+}
+
+// measure returns the stored rows of the scan's tablets.
+func (t *tableScan) measure() uint64 {
+	for i := range t.states {
+		t.rows = cost.SaturatingAdd(t.rows, t.states[i].Rows)
+	}
+	return t.rows
+}
+
+// divide decides which worker reads which rows. A stage with a placement keeps its tablets whole.
+func (p *distributor) divide(scan *tableScan, s *stage, shared bool) []piece {
+	pieces := make([]piece, len(scan.tablets))
+	for i := range pieces {
+		state := &scan.states[i]
+		pieces[i] = piece{TabletRange: physical.TabletRange{Tablet: scan.tablets[i].ID}, at: i, node: state.leader(), rows: state.Rows}
+		if p.only != 0 {
+			pieces[i].node = p.only
+		}
+	}
+	switch {
+	case p.only != 0:
+	case s.placement != nil:
+		scan.hampered = p.followLayout(scan, s.placement, pieces) || shared
+	case shared:
+		return evenOut(scan, pieces, readRowsOf(scan.rows, s.est.Rows))
+	}
+	return pieces
+}
+
+// addScanner adds the fragment that reads the pieces of one worker.
+func (p *distributor) addScanner(s *stage, scan *tableScan, n *logical.Scan, pieces []piece) {
+	b := p.newFragment(physical.Assignment{Tablet: pieces[0].Tablet, Node: pieces[0].node}, 0, 0)
+	ranges, tablets := make([]physical.TabletRange, len(pieces)), make([]catalog.Tablet, len(pieces))
+	for i, pc := range pieces {
+		ranges[i], tablets[i] = pc.TabletRange, scan.tablets[pc.at]
+		nodes := scan.states[pc.at].Live
+		if len(nodes) == 0 && len(tablets[i].Replicas) > 0 {
+			nodes = logical.ReplicaNodes(&tablets[i])
+		}
+		b.restrict(nodes)
+		b.tablets, b.scanned = append(b.tablets, pc.Tablet), b.scanned+pc.rows
+	}
+	op := (&physical.TabletScan{Table: n.Table, Projection: n.Projection, Filter: n.Filter}).Reading(ranges)
+	b.Operators, scan.ops, p.scanOf[op] = []physical.Operator{op}, append(scan.ops, op), scan
+	s.producers, s.places = append(s.producers, b), append(s.places, b.Assignment)
+	if s.placement != nil {
+		s.placement.ranges = append(s.placement.ranges, coalesceRanges(tablets))
+	}
+}
+
+// readableAt reports whether a worker has a replica of each tablet that is caught up.
+func (t *tableScan) readableAt(node catalog.NodeID) bool {
+	return !slices.ContainsFunc(t.states, func(s TabletState) bool { return !slices.Contains(s.CaughtUp, node) })
+}
+
+// planSystemScan reads a table that only the coordinator has, as tablet 0.
+func (p *distributor) planSystemScan(n *logical.Scan) (*stage, error) {
+	stats, err := p.metadata.TableStats(n.Table)
+	if err != nil {
+		return nil, err
+	}
+	est := cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)
+	b := p.newFragment(physical.Coordinator, est.Rows, est.Bytes,
+		&physical.TabletScan{Table: n.Table, Projection: n.Projection, Filter: n.Filter})
+	return &stage{producers: []*building{b}, schema: n.Schema(), est: est}, nil
+}
+
+// scanPlacement is nil when a partition column is not part of the output. It has no ranges yet.
+func scanPlacement(n *logical.Scan, scan *tableScan, partitioning catalog.Partitioning) *placement {
+	if len(partitioning.Columns) == 0 {
+		return nil
+	}
+	out := &placement{kind: partitioning.Kind, buckets: partitioning.Buckets, scan: scan}
+	for _, ordinal := range partitioning.Columns {
+		var set []int
+		for i, c := range n.Projection {
+			if c == ordinal {
+				set = append(set, i)
+			}
+		}
+		if len(set) == 0 {
+			return nil
+		}
+		out.columns = append(out.columns, set)
+		out.types = append(out.types, n.Table.Columns[ordinal].Type)
+	}
+	return out
+}

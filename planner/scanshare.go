@@ -1,0 +1,124 @@
+package planner
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/base/rules"
+	"skein/internal/base/threshold"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
+)
+
+// Replicas share a scan in two ways. The planner gives ranges of row ids to followers where the
+// leaders would have uneven work. While the scan runs, a worker that has finished takes rows from one
+// that is behind. Either way a row can come out of any fragment, so the stage has no placement.
+
+const (
+	// readPerKept is how many rows a scan is taken to read for each one that its filter keeps.
+	// A filter that keeps fewer is likely to use keys or zone maps.
+	readPerKept = 64
+	// tolerance: a worker keeps its rows if they exceed the mean by less than one part in so many.
+	tolerance = 8
+	// maxPeers bounds the scans that one scan asks for rows.
+	maxPeers = 8
+)
+
+// readRowsOf estimates the rows that a scan reads.
+func readRowsOf(stored, kept uint64) uint64 {
+	return min(stored, cost.SaturatingMul(kept, readPerKept))
+}
+
+// mayShare reports whether a scan is large enough for two workers, and its table has followers.
+func (p *distributor) mayShare(n *logical.Scan, stored, kept uint64) bool {
+	return p.cluster != nil && p.only == 0 && p.on(rules.ShareScans) && n.Table.ChangesAfter == 0 && n.Table.Replicas > 1 &&
+		readRowsOf(stored, kept) >= 2*threshold.ScannedRowsPerWorker.Uint()
+}
+
+// evenOut moves rows from leaders with more than their share to followers with less. It returns
+// pieces that have each row id of each tablet exactly once. read is the scan's work, in rows.
+func evenOut(scan *tableScan, pieces []piece, read uint64) []piece {
+	loads, candidates := map[catalog.NodeID]uint64{}, map[catalog.NodeID]bool{}
+	for i, pc := range pieces {
+		loads[pc.node] += pc.rows
+		candidates[pc.node] = true
+		for _, node := range scan.states[i].CaughtUp {
+			candidates[node] = true
+		}
+	}
+	each := threshold.ScannedRowsPerWorker.Uint()
+	workers := min(uint64(len(candidates)), max(uint64(len(loads)), read/each))
+	mean := cost.CeilDiv(scan.rows, workers)
+	for i := range scan.tablets {
+		for _, node := range scan.states[i].CaughtUp {
+			from := pieces[i].node
+			load, busy := loads[node]
+			if loads[from] <= mean+mean/tolerance || load >= mean || !busy && uint64(len(loads)) >= workers {
+				continue
+			}
+			rows := min(loads[from]-mean, mean-load, pieces[i].rows)
+			if rows == pieces[i].rows {
+				pieces[i].node = node
+			} else if tail, ok := pieces[i].cut(&scan.states[i], rows); ok && rows >= each/4 {
+				pieces[i].EndRow, pieces[i].rows, tail.node = tail.FirstRow, pieces[i].rows-rows, node
+				pieces = append(pieces, tail)
+			} else {
+				continue
+			}
+			loads[from], loads[node] = loads[from]-rows, load+rows
+		}
+	}
+	return pieces
+}
+
+// cut returns the last rows of the piece that begins a tablet. It assumes evenly spread row ids.
+func (pc piece) cut(state *TabletState, rows uint64) (tail piece, ok bool) {
+	if state.EndRow <= state.FirstRow {
+		return tail, false
+	}
+	kept := float64(pc.rows-rows) / float64(state.Rows)
+	tail = pc
+	tail.FirstRow, tail.rows = state.FirstRow+uint64(kept*float64(state.EndRow-state.FirstRow)), rows
+	return tail, tail.FirstRow > 0 && (tail.EndRow == 0 || tail.FirstRow < tail.EndRow)
+}
+
+// introducePeers tells each fragment of a scan which others read tablets that it could read too.
+func (p *distributor) introducePeers(scan *tableScan, s *stage) {
+	states := make(map[catalog.TabletID]*TabletState, len(scan.tablets))
+	for i := range scan.tablets {
+		states[scan.tablets[i].ID] = &scan.states[i]
+	}
+	index := make(map[catalog.NodeID]int, len(s.places))
+	for i, at := range s.places {
+		index[at.Node] = i
+	}
+	helpers := make([][]int, len(scan.ops))
+	for i, op := range scan.ops {
+		p.shares++
+		op.Share = p.shares
+		for _, r := range op.Reads() {
+			for _, node := range states[r.Tablet].CaughtUp {
+				if k, scans := index[node]; scans && k != i && len(helpers[i]) < maxPeers && !slices.Contains(helpers[i], k) && len(scan.ops[k].Peers) < maxPeers {
+					helpers[i] = append(helpers[i], k)
+					scan.ops[k].Peers = append(scan.ops[k].Peers, physical.ScanPeer{Node: s.places[i].Node, Share: op.Share})
+				}
+			}
+		}
+	}
+}
+
+// keepRestartable ends the sharing of scans whose rows stream to the coordinator. The client may have
+// rows when such a fragment fails, so it must be able to restart alone.
+func (p *distributor) keepRestartable() {
+	for _, e := range p.edges {
+		if !e.consumer.onCoordinator() || !onlyStreams(&e.producer.Fragment) {
+			continue
+		}
+		if op, ok := e.producer.Operators[0].(*physical.TabletScan); ok && op.Share != 0 {
+			for _, sibling := range p.scanOf[op].ops {
+				sibling.Share, sibling.Peers = 0, nil
+			}
+		}
+	}
+}
