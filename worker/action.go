@@ -31,6 +31,8 @@ func (s *Server) actionTypes() []actionType {
 		{flightproto.ActionRefill, "Let a fragment send more of its best rows", framed(s.auth, s.fragments.refill)},
 		{flightproto.ActionKeys, "Tell a fragment which rows its consumer looks for", framed(s.auth, s.fragments.keys)},
 		{flightproto.ActionRenew, "Keep a fragment that nobody reads yet for another while", framed(s.auth, s.fragments.renew)},
+		{flightproto.ActionSteal, "Take rows from a scan that is behind", framed(s.auth, s.fragments.steal)},
+		{flightproto.ActionBarrier, "Tell how much of their logs followers need for a read", framed(s.auth, s.fragments.barrier)},
 		{flightproto.ActionReport, "End a query that is measured and tell what its fragments did", framed(s.auth, s.fragments.report)},
 		{flightproto.ActionTransact, "Prepare, commit, abort or resolve a transaction on one tablet", framed(s.auth, s.writes.transact)},
 		{flightproto.ActionLock, "Lock rows and keys of one tablet for a transaction", framed(s.auth, s.writes.lock)},

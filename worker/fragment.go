@@ -45,7 +45,7 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 	}
 	if f.query.write != nil {
 		env.Write = func(input exec.Operator, plan *planner.TabletWrite) exec.Operator {
-			return &tabletWriteOp{service: s.resolver.service, query: f.query, plan: plan, input: input}
+			return newWriter(s.resolver.service, f.query, plan, input, env.Shared())
 		}
 	}
 	env.LargeKeyFilters = s.node.Metadata().Compatibility.Open(compat.LargeKeyFilters)

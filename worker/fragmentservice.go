@@ -35,12 +35,13 @@ type fragmentConfig struct {
 // exchanges. It is safe for concurrent use.
 type fragmentService struct {
 	serviceEnv
-	cfg      fragmentConfig
-	resolver *resolver // settles the in-doubt transactions that a scan meets
-	registry *registry
-	plans    *plans
-	budget   *exec.Budget // memory of all queries
-	spilled  atomic.Int64 // bytes that operators have spilled
+	cfg         fragmentConfig
+	resolver    *resolver // settles the in-doubt transactions that a scan meets
+	registry    *registry
+	plans       *plans
+	budget      *exec.Budget // memory of all queries
+	spilled     atomic.Int64 // bytes that operators have spilled
+	givenRanges atomic.Int64 // ranges of rows that scans have left to other replicas
 }
 
 func newFragmentService(env serviceEnv, cfg *Config, resolver *resolver) *fragmentService {

@@ -43,6 +43,9 @@ func registerMetrics(to prometheus.Registerer, fragments *fragmentService, write
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "skein_worker_spilled_bytes_total", Help: "Bytes that operators out of memory have written to disk.",
 		}, func() float64 { return float64(fragments.spilled.Load()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "skein_worker_given_ranges_total", Help: "Ranges of rows that other replicas have taken from scans that were behind.",
+		}, func() float64 { return float64(fragments.givenRanges.Load()) }),
 	} {
 		if err := to.Register(c); err != nil {
 			return fmt.Errorf("registering the worker's metrics: %w", err)

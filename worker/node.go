@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/columnar"
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/storage"
+	"skein/worker/internal/tabletscan"
 )
 
 // Node is what the worker needs of a consensus node; NodeOf adapts the real
@@ -74,9 +74,7 @@ type Snapshot interface {
 }
 
 // Source yields batches, nil at the end; a batch is valid until the next call.
-type Source interface {
-	Next(ctx context.Context) (*columnar.Batch, error)
-}
+type Source = tabletscan.Source
 
 // NodeOf adapts a consensus node, which stays the caller's.
 func NodeOf(n *consensus.Node) Node { return realNode{n} }
@@ -173,14 +171,7 @@ type realSnapshot struct{ *storage.Snapshot }
 
 func (s realSnapshot) Scan(options storage.ScanOptions) ([]Source, error) {
 	scanners, err := s.Snapshot.Scan(options)
-	if err != nil {
-		return nil, err
-	}
-	sources := make([]Source, len(scanners))
-	for i, scanner := range scanners {
-		sources[i] = scanner
-	}
-	return sources, nil
+	return tabletscan.Sources(scanners), err
 }
 
 // edge translates errors of the consensus layer into what peers understand: a

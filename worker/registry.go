@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/cpusched"
 	"skein/planner"
 	"skein/sqlstate"
+	"skein/worker/internal/barrier"
 	"skein/worker/internal/delivery"
 )
 
@@ -55,6 +56,7 @@ type query struct {
 	budget          *exec.Budget
 	task            *cpusched.Task
 	pins            *pins
+	barriers        barrier.Set // for its snapshot
 	scans           scans
 	ctx             context.Context // ends with the query; the cause says why
 	cancel          context.CancelCauseFunc
@@ -290,6 +292,13 @@ func (r *registry) remove(f *fragment) {
 
 // errQueryOver is the cause of the context of a query that ended by itself.
 var errQueryOver = errors.New("query is over on this worker")
+
+// query returns a registered query, or nil.
+func (r *registry) query(id string) *query {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.queries[id]
+}
 
 // progress is how far the scans of a query are, nothing if it is not here.
 func (r *registry) progress(id string) *pb.ScanProgress {

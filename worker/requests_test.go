@@ -73,6 +73,12 @@ func everyRequest(t *testing.T, n *node, b *brief, header *pb.WriteHeader) []req
 		{"renewal", "DoAction", flightproto.ActionRenew, b.id, func(e []byte) proto.Message {
 			return &pb.RenewRequest{QueryId: b.id, LeaseMillis: 60_000, Authorization: e}
 		}},
+		{"steal", "DoAction", flightproto.ActionSteal, b.id, func(e []byte) proto.Message {
+			return &pb.StealRequest{QueryId: b.id, Share: 1, Authorization: e}
+		}},
+		{"barrier", "DoAction", flightproto.ActionBarrier, b.id, func(e []byte) proto.Message {
+			return &pb.BarrierRequest{QueryId: b.id, Snapshot: 1, Authorization: e}
+		}},
 		{"progress", "DoAction", flightproto.ActionReport, b.id, report(true)},
 		{"ticket", "DoGet", "", b.id, func(e []byte) proto.Message {
 			ticket := b.plan.ticket(b.exchange)

@@ -249,11 +249,13 @@ func (s *fragmentService) connect(f *fragment, op planner.Operator, ends exchang
 // checkScan refuses plans made for tablets that are not here or have changed
 // since: one that moved away says so even if it has changed, too.
 func (s *fragmentService) checkScan(f *fragment, scan *planner.TabletScan) error {
-	tablet, _ := scan.Table.Tablet(scan.Tablet)
-	if !hosts(tablet, s.node.ID()) {
-		return s.replicas.moved(scan.Table, tablet)
+	tablets := scan.Descriptors()
+	for _, tablet := range tablets {
+		if !hosts(tablet, s.node.ID()) {
+			return s.replicas.moved(scan.Table, tablet)
+		}
 	}
-	if scan.Tablet == f.plan.Assignment.Tablet && f.generation != 0 && f.generation != tablet.Generation {
+	if tablet := tablets[0]; scan.Tablet == f.plan.Assignment.Tablet && f.generation != 0 && f.generation != tablet.Generation {
 		return flightproto.WithReason(flightproto.StaleMetadata,
 			sqlstate.New(sqlstate.SerializationFailure, "tablet %d of table %s is of generation %d here, the plan is for %d",
 				scan.Tablet, scan.Table.QualifiedName(), tablet.Generation, f.generation).

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"google.golang.org/protobuf/proto"
@@ -11,18 +12,104 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/exec/operator"
 	"skein/internal/rowrules"
 	"skein/planner"
 	"skein/sqlstate"
 )
 
-// tabletWriteOp runs a planner.TabletWrite. It only stages rows. The gateway commits.
+// groupWriteOp runs a planner.TabletWrite of several tablets, with a tabletWriteOp for each.
+type groupWriteOp struct {
+	tabletWriteOp
+	env     *exec.Env
+	writers exec.Operator // nil before the first Next
+	release func()        // of the admission, once there is one
+}
+
+// newWriter returns the operator of a planner.TabletWrite.
+func newWriter(service *writeService, q *query, plan *planner.TabletWrite, input exec.Operator, env *exec.Env) exec.Operator {
+	op := tabletWriteOp{service: service, query: q, plan: plan, input: input, admit: service.admit}
+	if plan.Group == nil {
+		return &op
+	}
+	return &groupWriteOp{tabletWriteOp: op, env: env}
+}
+
+func (o *groupWriteOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	if o.writers == nil {
+		if err := o.start(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return o.writers.Next(ctx)
+}
+
+// start divides the input among the tablets. Their writes count as one against the worker's limit.
+func (o *groupWriteOp) start(ctx context.Context) error {
+	table, err := flightproto.DecodeDraft(o.query.write.GetDraft(), o.plan.Table) // The rows have the columns of the draft.
+	if err != nil {
+		return err
+	}
+	fan, err := exec.NewPartitioner(ctx, o.input, routeToTablets(o.plan, table.Partitioning), 1, o.env)
+	if err != nil {
+		return err
+	}
+	admit := sync.OnceValue(func() (err error) {
+		o.release, err = o.service.admit()
+		return err
+	})
+	writers := fan.Outputs()
+	for i, rows := range writers {
+		plan := &planner.TabletWrite{Table: o.plan.Table, Tablet: o.plan.Group.Tablets[i], MaxRows: o.plan.MaxRows, MaxBytes: o.plan.MaxBytes}
+		writers[i] = &tabletWriteOp{service: o.service, query: o.query, plan: plan, input: rows, admit: func() (func(), error) { return func() {}, admit() }}
+	}
+	o.writers = operator.NewUnion(writers)
+	return nil
+}
+
+func (o *groupWriteOp) Close() error {
+	if o.writers == nil {
+		return o.input.Close()
+	}
+	err := o.writers.Close()
+	if o.release != nil {
+		o.release()
+		o.release = nil
+	}
+	return err
+}
+
+// routeToTablets divides the rows of a write among the tablets of its group.
+func routeToTablets(plan *planner.TabletWrite, table catalog.Partitioning) exec.Partitioning {
+	by := exec.Partitioning{Keys: table.Columns, Partitions: len(plan.Group.Tablets), Independent: true}
+	tablets := planner.FindTablets(plan.Table, plan.Group.Tablets)
+	switch table.Kind {
+	case catalog.Hash, catalog.Tenant:
+		by.Owners = make([]int32, table.Buckets) // No row of another worker's buckets arrives.
+		for i, t := range tablets {
+			for bucket := t.BucketLow; bucket < t.BucketHigh; bucket++ {
+				by.Owners[bucket] = int32(i)
+			}
+		}
+	case catalog.Range, catalog.TimeRange:
+		for _, t := range tablets {
+			by.KeyLows = append(by.KeyLows, t.KeyLow)
+		}
+	default:
+		by.RunRows = int(plan.Group.RunRows)
+	}
+	return by
+}
+
+// tabletWriteOp runs a planner.TabletWrite of one tablet. It only stages rows. The gateway commits.
 type tabletWriteOp struct {
 	service *writeService
 	query   *query
 	plan    *planner.TabletWrite
 	input   exec.Operator
+	admit   func() (release func(), err error)
 	done    bool
 }
 
@@ -58,7 +145,7 @@ var errWriteBound = errors.New("the write has reached its bound")
 
 // stage stages a batch and the rest of the input.
 func (o *tabletWriteOp) stage(ctx context.Context, first *columnar.Batch) (*pb.WriteResult, error) {
-	release, err := o.service.admit()
+	release, err := o.admit()
 	if err != nil {
 		return nil, err
 	}
@@ -139,8 +226,9 @@ func flatCopy(b *columnar.Batch) (*columnar.Batch, error) {
 // routeToWriters completes the partitioning of a fragment that feeds TabletWrites.
 func routeToWriters(by *exec.Partitioning, outputs []*output) {
 	by.Independent, by.RunRows = true, int(outputs[0].exchange.RunRows)
-	by.KeyLows = make([][]byte, len(outputs))
 	for _, o := range outputs {
-		by.KeyLows[o.slot()] = o.exchange.KeyLow
+		for _, low := range append([][]byte{o.exchange.KeyLow}, o.exchange.MoreKeyLows...) {
+			by.KeyLows, by.KeyOwners = append(by.KeyLows, low), append(by.KeyOwners, int32(o.slot()))
+		}
 	}
 }

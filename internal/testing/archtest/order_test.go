@@ -50,7 +50,7 @@ var order = strings.Fields(`
 
 	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/reader internal/files/lakescan internal/files/delta
 
-	internal/indexkey internal/rowrules worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker
+	internal/indexkey internal/rowrules worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
 
 	gateway/internal/callheader gateway/internal/audit gateway/internal/activity gateway/auth gateway/session gateway/system
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/admission

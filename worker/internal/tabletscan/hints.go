@@ -1,4 +1,4 @@
-package worker
+package tabletscan
 
 import (
 	"sync/atomic"
@@ -10,22 +10,21 @@ import (
 	"skein/worker/internal/pushdown"
 )
 
-// hintedScan is a scanOperator over the store's own scanner, which can use the metadata of
+// hintedScan is a part over the store's own scanner, which can use the metadata of
 // segments. It implements operator.Scan.
 type hintedScan struct {
-	*scanOperator
+	*part
 	scanner *storage.Scanner
-	layout  *scanLayout
 }
 
 var _ operator.Scan = hintedScan{}
 
 // position returns the position of an output column in the scanner, or false if it is hidden.
 func (s hintedScan) position(column int) (int, bool) {
-	if s.layout.from != nil {
-		column = s.layout.from[column]
+	if s.scan.layout.from != nil {
+		column = s.scan.layout.from[column]
 	}
-	return column, column >= 0 && column < len(s.layout.stored)
+	return column, column >= 0 && column < len(s.scan.layout.stored)
 }
 
 func (s hintedScan) SkipUnless(column int, mayHold func(low, high int64) bool) {
@@ -35,7 +34,7 @@ func (s hintedScan) SkipUnless(column int, mayHold func(low, high int64) bool) {
 }
 
 func (s hintedScan) ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byte]) {
-	if at, ok := s.position(key.Column); ok && pushdown.HasZoneOrder(s.schema.Field(key.Column).Type) {
+	if at, ok := s.position(key.Column); ok && pushdown.HasZoneOrder(s.scan.schema.Field(key.Column).Type) {
 		s.scanner.ReadInOrder(at, key.Descending, key.NullsFirst, bound)
 	}
 }

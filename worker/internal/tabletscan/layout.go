@@ -1,8 +1,6 @@
-package worker
+package tabletscan
 
 import (
-	"context"
-
 	"skein/catalog"
 	"skein/columnar"
 	"skein/planner"
@@ -16,12 +14,11 @@ type scanLayout struct {
 	rowIDs bool
 	// from is, per projected column, its place among the store's columns, or
 	// planner.TabletColumn. It is nil when the store's columns are the scan's.
-	from   []int
-	tablet catalog.TabletID
+	from []int
 }
 
 func layoutOf(scan *planner.TabletScan) scanLayout {
-	l := scanLayout{tablet: scan.Tablet}
+	var l scanLayout
 	hidden := scan.Table.ChangesAfter != 0 // The store adds both columns of a change, wanted or not.
 	for _, ordinal := range scan.Projection {
 		hidden = hidden || ordinal < 0
@@ -54,38 +51,20 @@ func layoutOf(scan *planner.TabletScan) scanLayout {
 	return l
 }
 
-// over puts a source's columns in the scan's order.
-func (l *scanLayout) over(source Source) Source {
+// arrange puts the columns of a batch of a tablet in the scan's order.
+func (l *scanLayout) arrange(in *columnar.Batch, tablet catalog.TabletID) *columnar.Batch {
 	if l.from == nil {
-		return source
+		return in
 	}
-	id := &columnar.Vector{Type: catalog.BigInt, Len: 1, Const: true, Data: columnar.Bytes([]int64{int64(l.tablet)})}
-	return &arrangedSource{source: source, from: l.from, tablet: id}
-}
-
-type arrangedSource struct {
-	source Source
-	from   []int
-	tablet *columnar.Vector // constant, of any length
-}
-
-// Next returns the source's next batch with the hidden columns in place.
-func (s *arrangedSource) Next(ctx context.Context) (*columnar.Batch, error) {
-	in, err := s.source.Next(ctx)
-	if in == nil || err != nil {
-		return nil, err
-	}
-	out := &columnar.Batch{Len: in.Len, Sel: in.Sel, Cols: make([]*columnar.Vector, len(s.from))}
-	for i, from := range s.from {
-		if from != planner.TabletColumn {
+	out := &columnar.Batch{Len: in.Len, Sel: in.Sel, Cols: make([]*columnar.Vector, len(l.from))}
+	for i, from := range l.from {
+		if from == planner.TabletColumn {
+			out.Cols[i] = columnar.NewConst(catalog.BigInt, columnar.Bytes([]int64{int64(tablet)}), in.Len)
+		} else {
 			out.Cols[i] = in.Cols[from]
-			continue
 		}
-		tablet := *s.tablet
-		tablet.Len = in.Len
-		out.Cols[i] = &tablet
 	}
-	return out, nil
+	return out
 }
 
 // rowBound returns a constant that a scan's condition requires row ids to compare with in some

@@ -1,0 +1,213 @@
+// Package tabletscan runs a planner.TabletScan over the pinned snapshots of local tablets.
+//
+// The parts of a scan draw segments from all its tablets. A scan with peers takes rows from those that
+// are behind when it has read its own. Each row is read by exactly one scan of a stage.
+package tabletscan
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/internal/base/cpusched"
+	"skein/planner"
+	"skein/sqlstate"
+	"skein/storage"
+	"skein/worker/internal/pushdown"
+)
+
+// Source yields batches, nil at the end; a batch is valid until the next call.
+type Source interface {
+	Next(ctx context.Context) (*columnar.Batch, error)
+}
+
+// Store gives a scan the local replicas of its table, at its query's snapshot.
+type Store interface {
+	// Open pins a tablet and returns at least one source of its rows.
+	Open(ctx context.Context, tablet *catalog.Tablet, options storage.ScanOptions) ([]Source, error)
+	// Failed returns what to report for an error of reading a tablet.
+	Failed(tablet catalog.TabletID, err error) error
+}
+
+// Scan is one open TabletScan. Its methods may be called while its parts run.
+type Scan struct {
+	plan    *planner.TabletScan
+	schema  *arrow.Schema
+	layout  scanLayout
+	options storage.ScanOptions
+	store   Store
+	exact   bool
+	parts   []exec.Operator
+	opened  time.Time
+	robbed  atomic.Bool // it has given rows to a peer
+	thief   *thief      // nil without peers
+
+	mu sync.Mutex
+	// groups has a source that tells of the scan's own rows, and one for each theft.
+	groups []Source
+}
+
+// Open opens a scan with at most options.Parallelism parts. It fills in the other options but
+// DefaultOf. With nil peers the scan reads only its own ranges.
+func Open(ctx context.Context, plan *planner.TabletScan, options storage.ScanOptions, store Store, peers Peers) (*Scan, error) {
+	s := &Scan{plan: plan, schema: schemaOf(plan), layout: layoutOf(plan), store: store}
+	options.Table, options.Columns, options.RowIDs = plan.Table, s.layout.stored, s.layout.rowIDs
+	options.Predicates, options.Computed = pushdown.Predicates(plan), pushdown.ComputedLookups(ctx, plan)
+	options.FirstRow, options.EndRow = rowBound(plan, plan.Filter, ">="), rowBound(plan, plan.Filter, "<")
+	s.options, s.exact = options, plan.Table.ChangesAfter == 0 && pushdown.ByKey(plan, options.Predicates)
+	sources, err := s.open(ctx, plan)
+	if err != nil {
+		return nil, err
+	}
+	s.groups, s.opened = []Source{sources[0]}, time.Now()
+	if scanner, ok := sources[0].(*storage.Scanner); ok && plan.Share != 0 {
+		s.groups[0] = scanner.Observer()
+		if peers != nil && len(plan.Peers) > 0 {
+			s.thief = &thief{scan: s, peers: peers, victims: plan.Peers, turn: make(chan struct{}, 1)}
+		}
+	}
+	for _, source := range sources {
+		op := &part{scan: s, source: source}
+		if scanner, ok := source.(*storage.Scanner); ok {
+			scanner.ReuseMemory()
+			s.parts = append(s.parts, hintedScan{op, scanner})
+		} else {
+			s.parts = append(s.parts, op)
+		}
+	}
+	return s, nil
+}
+
+// open returns sources that share the rows of the ranges of a plan.
+func (s *Scan) open(ctx context.Context, plan *planner.TabletScan) ([]Source, error) {
+	ranges := plan.Reads()
+	var scanners []*storage.Scanner
+	var changes []storage.ChangeScanner
+	for i, tablet := range plan.Descriptors() {
+		r, options := ranges[i], s.options
+		if tablet == nil {
+			return nil, fmt.Errorf("scanning table %s: tablet %d is not its own", plan.Table.QualifiedName(), r.Tablet)
+		}
+		options.FirstRow = max(options.FirstRow, r.FirstRow)
+		if r.EndRow != 0 && (options.EndRow == 0 || r.EndRow < options.EndRow) {
+			options.EndRow = r.EndRow
+		}
+		sources, err := s.store.Open(ctx, tablet, options)
+		if err != nil || len(plan.Ranges) == 0 {
+			return sources, err
+		}
+		if scanner, ok := sources[0].(*storage.Scanner); ok {
+			scanners = append(scanners, scanner)
+		} else if change, ok := sources[0].(storage.ChangeScanner); ok && r == (planner.TabletRange{Tablet: r.Tablet}) {
+			changes = append(changes, change)
+		} else {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a source of type %T cannot read the range %v", sources[0], r)
+		}
+	}
+	if changes != nil {
+		return Sources(storage.JoinChangeScans(changes, s.options.Parallelism)), nil
+	}
+	return Sources(storage.JoinScans(scanners, s.options.Parallelism)), nil
+}
+
+// Sources converts a list of scanners.
+func Sources[S Source](scanners []S) []Source {
+	sources := make([]Source, len(scanners))
+	for i, scanner := range scanners {
+		sources[i] = scanner
+	}
+	return sources
+}
+
+// schemaOf is the physical schema of a scan's projection.
+func schemaOf(scan *planner.TabletScan) *arrow.Schema {
+	fields := make([]arrow.Field, len(scan.Projection))
+	for i, ordinal := range scan.Projection {
+		c := planner.ProjectedColumn(scan.Table, ordinal)
+		fields[i] = arrow.Field{Name: c.Name, Type: catalog.PhysicalType(c.Type), Nullable: c.Nullable}
+	}
+	return arrow.NewSchema(fields, nil)
+}
+
+// Parts returns the operators that share the scan's rows.
+func (s *Scan) Parts() []exec.Operator { return s.parts }
+
+// Own returns a source that tells how far the scan is with its own ranges. It must not be read.
+func (s *Scan) Own() Source { return s.group(0) }
+
+// group returns an element of groups, or nil if there is none yet.
+func (s *Scan) group(i int) Source {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i < len(s.groups) {
+		return s.groups[i]
+	}
+	return nil
+}
+
+// part is one source of a scan as an operator.
+type part struct {
+	scan   *Scan
+	source Source
+	group  int // that the source reads
+}
+
+// Exact reports whether the source's rows satisfy the scan's filter, all of them.
+func (p *part) Exact() bool { return p.scan.exact }
+
+// ScanStats is how much of the tablets the scan, all its parts, looks at.
+func (p *part) ScanStats() (sum planner.ScanStats) {
+	for i := 0; ; i++ {
+		scanner, ok := p.scan.group(i).(interface{ ScanStats() storage.ScanStats })
+		if !ok {
+			return sum
+		}
+		s := scanner.ScanStats()
+		sum.Segments, sum.SegmentsRead = sum.Segments+s.Segments, sum.SegmentsRead+s.SegmentsRead
+		sum.Blocks, sum.BlocksRead = sum.Blocks+s.Blocks, sum.BlocksRead+s.BlocksRead
+	}
+}
+
+// Schema is the projection, with physical types.
+func (p *part) Schema() *arrow.Schema { return p.scan.schema }
+
+// Next returns the next batch. All its rows are of one tablet.
+func (p *part) Next(ctx context.Context) (*columnar.Batch, error) {
+	for {
+		cpusched.Yield(ctx)
+		if err := ctx.Err(); err != nil {
+			return nil, context.Cause(ctx)
+		}
+		batch, err := p.source.Next(ctx)
+		if err != nil {
+			return nil, p.scan.store.Failed(p.tablet(), err)
+		}
+		if batch != nil {
+			return p.scan.layout.arrange(batch, p.tablet()), nil
+		}
+		more, err := p.scan.thief.after(ctx, p.group)
+		if more == nil || err != nil {
+			return nil, err
+		}
+		p.source.(*storage.Scanner).Continue(more)
+		p.group++
+	}
+}
+
+// tablet is the one from which the last batch or error came.
+func (p *part) tablet() catalog.TabletID {
+	if scanner, ok := p.source.(interface{ Tablet() catalog.TabletID }); ok {
+		return scanner.Tablet()
+	}
+	return p.scan.plan.Tablet
+}
+
+// Close does nothing: sources live as long as the query's pins.
+func (p *part) Close() error { return nil }

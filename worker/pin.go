@@ -1,0 +1,293 @@
+package worker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/planner"
+	"skein/sqlstate"
+	"skein/storage"
+	"skein/worker/internal/barrier"
+)
+
+// pinFor returns a query's snapshot of a tablet.
+func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
+	return q.pins.get(pinKey{tablet.ID, table.AsOf}, func() (Snapshot, error) {
+		if table.AsOf != 0 {
+			return s.pinPast(ctx, table, tablet)
+		}
+		if len(q.uncommitted) == 1 && q.uncommitted[0].GetPrepared() != "" {
+			return s.pinForValidation(ctx, table, tablet, q.snapshot, q.uncommitted[0])
+		}
+		at := slices.IndexFunc(q.uncommitted, func(u *pb.Uncommitted) bool { return u.GetTabletId() == uint64(tablet.ID) })
+		if at < 0 {
+			return s.pin(ctx, table, tablet, q.snapshot, nil, &q.barriers)
+		}
+		timestamp := cmp.Or(q.uncommitted[at].GetSnapshot(), q.snapshot)
+		own, err := decodeUncommitted(q.uncommitted[at])
+		if err = cmp.Or(err, s.observe(timestamp)); err != nil {
+			return nil, err
+		}
+		return s.pin(ctx, table, tablet, timestamp, own, nil)
+	})
+}
+
+// pinPast pins a tablet at the timestamp of an AS OF SYSTEM TIME, without the writes of any transaction.
+func (s *fragmentService) pinPast(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
+	if err := s.observe(table.AsOf); err != nil {
+		return nil, err
+	}
+	pinned, err := s.pin(ctx, table, tablet, table.AsOf, nil, nil)
+	return pinned, historyGone(table, err)
+}
+
+// historyGone makes a snapshot that is too old final if the statement has asked for its time.
+// Another attempt would ask for the same.
+func historyGone(table *catalog.Table, err error) error {
+	old, ok := errors.AsType[*storage.TooOldError](err)
+	if !ok || table.AsOf == 0 {
+		return err
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "table %s has no history at %s: the oldest time available is %s",
+		table.QualifiedName(), table.At(cmp.Or(table.ChangesAfter, table.AsOf)).AsOfText(), table.At(old.Oldest).AsOfText())
+}
+
+// pinEarly takes the snapshots that fragments will read as soon as they are
+// registered: by the time somebody pulls them, history may have moved on. They
+// are released with the query. What fails here is tried again, and reported, by
+// the scan.
+func (s *fragmentService) pinEarly(q *query, fragments []*fragment) {
+	var wanted []tabletOf
+	seen := map[pinKey]bool{}
+	for _, f := range fragments {
+		for _, op := range f.plan.Operators {
+			scan, ok := op.(*planner.TabletScan)
+			if !ok {
+				continue
+			}
+			for _, tablet := range scan.Descriptors() { // checked by checkScan
+				if key := (pinKey{tablet.ID, scan.Table.AsOf}); !seen[key] {
+					seen[key], wanted = true, append(wanted, tabletOf{scan.Table, tablet})
+				}
+			}
+		}
+	}
+	if len(wanted) > 0 {
+		s.requestBarriers(q, wanted)
+		s.tasks.Go(func() { s.pinAll(q.ctx, q, wanted) })
+	}
+}
+
+// tabletOf is a tablet with the definition of its table that a scan uses.
+type tabletOf struct {
+	table  *catalog.Table
+	tablet *catalog.Tablet
+}
+
+// concurrentReads bounds the tablets for whose logs one request waits at a time.
+const concurrentReads = 256
+
+// pinAll pins tablets for a query, and returns those for which that has worked.
+func (s *fragmentService) pinAll(ctx context.Context, q *query, tablets []tabletOf) []catalog.TabletID {
+	pinned := make([]catalog.TabletID, len(tablets))
+	var group errgroup.Group
+	group.SetLimit(concurrentReads)
+	for i, t := range tablets {
+		group.Go(func() error {
+			if _, err := s.pinFor(ctx, q, t.table, t.tablet); err == nil {
+				pinned[i] = t.tablet.ID
+			} else if !errors.Is(err, errQueryOver) {
+				s.log.Debug("pinning a tablet ahead of its scan failed", "query_id", q.id, "tablet", t.tablet.ID, "err", err)
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // no task fails
+	return slices.DeleteFunc(pinned, func(id catalog.TabletID) bool { return id == 0 })
+}
+
+// pin waits until the replica has applied all that was committed at or below the
+// timestamp and nothing can be committed there any more, and pins it. The snapshot also
+// has the writes of own. barriers are for that timestamp. Both may be nil.
+func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64, own *storage.Uncommitted, barriers *barrier.Set) (Snapshot, error) {
+	tablet, err := s.replicas.replica(ctx, table, descriptor)
+	if err != nil {
+		return nil, err
+	}
+	if log, ok := tablet.(logPosition); !ok || barriers == nil || !barriers.Passed(ctx, descriptor.ID, log.Applied) {
+		if err := s.node.ReadAt(ctx, descriptor.ID, timestamp); err != nil {
+			return nil, err
+		}
+	}
+	take := func() (Snapshot, error) { return snapshotWith(ctx, tablet, timestamp, own) }
+	pinned, err := take()
+	var doubt *storage.InDoubtError
+	if errors.As(err, &doubt) {
+		err = s.resolver.awaitOutcomes(ctx, doubt, func() (err error) {
+			pinned, err = take()
+			return err
+		})
+	}
+	var sealed *storage.SealedError
+	if errors.As(err, &sealed) {
+		pinned, err = s.awaitSeal(ctx, table, descriptor.ID, take)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading tablet %d of table %s: %w", descriptor.ID, table.QualifiedName(), err)
+	}
+	return pinned, nil
+}
+
+// pinForValidation pins a snapshot that knows all that was prepared before the call.
+func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64, of *pb.Uncommitted) (Snapshot, error) {
+	tablet, err := s.replicas.replica(ctx, table, descriptor)
+	if err != nil {
+		return nil, err
+	}
+	able, err := transactional(tablet)
+	if err != nil {
+		return nil, err
+	}
+	node, ok := s.node.(interface {
+		ReadIndex(context.Context, catalog.TabletID) error
+	})
+	if !ok {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a node of type %T does not support unique indexes and foreign keys", s.node)
+	}
+	// ReadAt alone may return at once, and miss a transaction that will commit above the timestamp.
+	if err := cmp.Or(s.node.ReadAt(ctx, descriptor.ID, timestamp), node.ReadIndex(ctx, descriptor.ID)); err != nil {
+		return nil, err
+	}
+	snapshot := able.ValidationSnapshot
+	if of.GetCertain() {
+		snapshot = able.CertainSnapshot
+	}
+	take := func() (Snapshot, error) {
+		pinned, err := snapshot(timestamp, of.GetPrepared())
+		if err != nil {
+			return nil, err
+		}
+		if of.GetCertain() { // The transaction must commit after the rows that it relies on.
+			if err := s.observe(pinned.LastCommit()); err != nil {
+				pinned.Release()
+				return nil, err
+			}
+		}
+		return realSnapshot{pinned}, nil
+	}
+	pinned, err := take()
+	if errors.As(err, new(*storage.SealedError)) {
+		return s.awaitSeal(ctx, table, descriptor.ID, take)
+	}
+	return pinned, err
+}
+
+func snapshotWith(ctx context.Context, tablet Tablet, timestamp uint64, own *storage.Uncommitted) (Snapshot, error) {
+	if own == nil {
+		return tablet.Snapshot(timestamp)
+	}
+	able, err := transactional(tablet)
+	if err != nil {
+		return nil, err
+	}
+	var pinned *storage.Snapshot
+	if err := whenStaged(ctx, func() (err error) { pinned, err = able.SnapshotWith(timestamp, own); return err }); err != nil {
+		return nil, err
+	}
+	return realSnapshot{pinned}, nil
+}
+
+// awaitSeal waits, within bounds, until a tablet that is being split or merged can
+// be read again or others have taken its place.
+func (s *fragmentService) awaitSeal(ctx context.Context, table *catalog.Table, id catalog.TabletID, read func() (Snapshot, error)) (Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.metadataWait)
+	defer cancel()
+	poll := newPoll(time.Millisecond, 20*time.Millisecond)
+	for poll.wait(ctx) {
+		if s.node.Metadata().Replaced(id) {
+			return nil, flightproto.TabletReplaced(table, id)
+		}
+		pinned, err := read()
+		var sealed *storage.SealedError
+		if !errors.As(err, &sealed) {
+			return pinned, err
+		}
+	}
+	return nil, flightproto.WithReason(flightproto.TabletSplit,
+		sqlstate.New(sqlstate.SerializationFailure, "tablet %d is being split or merged", id).WithHint("Run the statement again."))
+}
+
+// pins are the tablet snapshots that a query holds: all its scans of a tablet at one
+// time read the same one, which is what makes its reads repeatable.
+type pins struct {
+	mu      sync.Mutex
+	tablets map[pinKey]*pin
+	over    bool
+}
+
+type pinKey struct {
+	tablet catalog.TabletID
+	asOf   uint64 // 0 for the query's snapshot
+}
+
+type pin struct {
+	mu       sync.Mutex
+	snapshot Snapshot
+}
+
+func newPins() *pins { return &pins{tablets: map[pinKey]*pin{}} }
+
+// get returns the query's snapshot of a tablet, taking it if it is the first.
+func (p *pins) get(id pinKey, take func() (Snapshot, error)) (Snapshot, error) {
+	p.mu.Lock()
+	if p.over {
+		p.mu.Unlock()
+		return nil, errQueryOver
+	}
+	entry, ok := p.tablets[id]
+	if !ok {
+		entry = &pin{}
+		p.tablets[id] = entry
+	}
+	p.mu.Unlock()
+	entry.mu.Lock()
+	defer entry.mu.Unlock()
+	if entry.snapshot != nil {
+		return entry.snapshot, nil
+	}
+	snapshot, err := take()
+	if err != nil {
+		return nil, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.over {
+		snapshot.Release()
+		return nil, errQueryOver
+	}
+	entry.snapshot = snapshot
+	return snapshot, nil
+}
+
+// release gives all snapshots back. No scan may be open.
+func (p *pins) release() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.over = true
+	for _, entry := range p.tablets {
+		if entry.snapshot != nil {
+			entry.snapshot.Release()
+		}
+	}
+	p.tablets = nil
+}
