@@ -195,7 +195,7 @@ const bytesPerRow = planner.DefaultBroadcastThreshold / planner.DefaultGatheredR
 // Admission is the configuration of a gateway's admission of queries. The zero
 // values stand for defaults.
 type Admission struct {
-	MaxFragments      int           // on workers, of all queries (1,024)
+	MaxFragments      int           // on workers, of all queries (1,024, or 64 for each worker)
 	MaxBytes          uint64        // that plans are estimated to read and exchange, of all queries (16 GiB)
 	MaxQueryFragments int           // of one query (MaxFragments)
 	MaxQueryBytes     uint64        // of one query (any number: one above MaxBytes runs alone)
@@ -203,11 +203,17 @@ type Admission struct {
 	Wait              time.Duration // of one query (30 seconds)
 }
 
-func (a Admission) limits() admission.Limits {
+// fragmentsPerWorker raises the default limit of a large cluster, where each stage has many fragments.
+const fragmentsPerWorker = 64
+
+func (a Admission) limits(workers func() int) admission.Limits {
 	l := admission.Limits{
 		Fragments: cmp.Or(a.MaxFragments, 1024), Bytes: cmp.Or(a.MaxBytes, 16<<30), QueryBytes: a.MaxQueryBytes,
 		Queue: cmp.Or(a.Queue, 256), Wait: cmp.Or(a.Wait, 30*time.Second),
 	}
 	l.QueryFragments = min(cmp.Or(a.MaxQueryFragments, l.Fragments), l.Fragments)
+	if a.MaxFragments == 0 {
+		l.Floor = func() int { return fragmentsPerWorker * workers() }
+	}
 	return l
 }

@@ -77,10 +77,10 @@ func New(cfg Config) (*Server, error) {
 		cfg:     cfg,
 		pool:    flightproto.NewPool(cfg.DialOptions...).WithLocal(cfg.Local),
 		budget:  exec.NewBudget("gateway", cfg.Memory, cfg.ProcessMemory),
-		ledger:  admission.NewLedger(cfg.Admission.limits()),
 		queries: coordinator.NewRegistry(cfg.MaxStatements),
 		stop:    stop,
 	}
+	g.ledger = admission.NewLedger(cfg.Admission.limits(func() int { return len(g.cluster.Current().Meta.Nodes) }))
 	var self consensus.GatewayInfo
 	if id := cluster.NewID(); !cfg.Alone || len(cfg.Local) == 0 { // In skein dev, the worker's record stands for both.
 		self = consensus.GatewayInfo{ID: id, Address: cmp.Or(cfg.Address, id), Build: cfg.Version, Compatibility: compat.Version}

@@ -51,6 +51,9 @@ type Ledger struct {
 type Limits struct {
 	// Fragments bounds the fragments of all plans.
 	Fragments int
+	// Floor, if not nil, returns a bound that replaces Fragments and QueryFragments where it is greater.
+	// It applies to QueryFragments only if that equals Fragments.
+	Floor func() int
 	// Bytes bounds the bytes of all plans. A larger plan runs alone.
 	Bytes uint64
 	// QueryFragments bounds the fragments of one plan.
@@ -61,6 +64,20 @@ type Limits struct {
 	Queue int
 	// Wait bounds the wait of one plan.
 	Wait time.Duration
+}
+
+func (l *Limits) fragments() int {
+	if l.Floor == nil {
+		return l.Fragments
+	}
+	return max(l.Fragments, l.Floor())
+}
+
+func (l *Limits) queryFragments() int {
+	if l.QueryFragments == l.Fragments {
+		return l.fragments()
+	}
+	return l.QueryFragments
 }
 
 type waiter struct {
@@ -122,8 +139,8 @@ func (l *Ledger) check(n Cost) error {
 	var limit string
 	var got, most uint64
 	switch {
-	case n.Fragments > l.limits.QueryFragments:
-		limit, got, most = LimitFragments, uint64(n.Fragments), uint64(l.limits.QueryFragments)
+	case n.Fragments > l.limits.queryFragments():
+		limit, got, most = LimitFragments, uint64(n.Fragments), uint64(l.limits.queryFragments())
 	case l.limits.QueryBytes > 0 && n.Bytes > l.limits.QueryBytes:
 		limit, got, most = LimitBytes, n.Bytes, l.limits.QueryBytes
 	default:
@@ -164,12 +181,12 @@ func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Pe
 	l.denied[LimitWait]++
 	return nil, sqlstate.New(sqlstate.TooManyRequests,
 		"the query waited %s for other queries to end, which is the limit of %s: it needs %d fragments over an estimated %d bytes, and %d of %d fragments and %d of %d bytes are taken",
-		l.limits.Wait, LimitWait, w.cost.Fragments, w.cost.Bytes, l.held.Fragments, l.limits.Fragments, l.held.Bytes, l.limits.Bytes).
+		l.limits.Wait, LimitWait, w.cost.Fragments, w.cost.Bytes, l.held.Fragments, l.limits.fragments(), l.held.Bytes, l.limits.Bytes).
 		WithHint("Retry later, use another gateway, or raise max_fragments, max_bytes or %s.", LimitWait)
 }
 
 func (l *Ledger) fits(n Cost) bool {
-	return l.held.Fragments+n.Fragments <= l.limits.Fragments && l.held.Bytes+n.Bytes <= l.limits.Bytes
+	return l.held.Fragments+n.Fragments <= l.limits.fragments() && l.held.Bytes+n.Bytes <= l.limits.Bytes
 }
 
 func (l *Ledger) take(n Cost) {
@@ -223,5 +240,5 @@ func (l *Ledger) Stats() Stats {
 
 // Allows reports whether a cost is within the limits of one plan.
 func (l *Ledger) Allows(n Cost) bool {
-	return n.Fragments <= l.limits.QueryFragments && (l.limits.QueryBytes == 0 || n.Bytes <= l.limits.QueryBytes)
+	return n.Fragments <= l.limits.queryFragments() && (l.limits.QueryBytes == 0 || n.Bytes <= l.limits.QueryBytes)
 }

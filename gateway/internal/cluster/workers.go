@@ -140,5 +140,9 @@ func (w *Workers) PlaceFragment(snap *Snapshot, f *planner.Fragment) (string, er
 	if len(tablets) == 0 { // it only works on what it receives
 		tablets = append(tablets, f.Assignment.Tablet)
 	}
+	if chosen, ok := snap.Meta.Node(f.Assignment.Node); ok && w.usable(snap, chosen.FlightAddress) &&
+		slices.Contains(snap.ReplicaAddresses(tablets...), chosen.FlightAddress) {
+		return chosen.FlightAddress, nil
+	}
 	return w.Place(snap, tablets...)
 }

@@ -21,6 +21,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/rules"
 	"skein/internal/files/store"
 	"skein/planner"
 )
@@ -86,6 +87,7 @@ func (c *Coordinator) Run(ctx context.Context, id string, j *Job, to Sink) error
 		if flightproto.ReasonOf(err) == flightproto.UnknownPlan {
 			continue // the next attempt sends it along
 		}
+		to.Retried = true
 		if c.altered(j.Root) || errors.Is(err, ErrRedefined) {
 			return err
 		}
@@ -113,16 +115,19 @@ func (c *Coordinator) altered(root planner.Node) bool {
 }
 
 // template is the plan that a job is run with: its own, unless metadata has
-// moved on since that was made.
-func (c *Coordinator) template(ctx context.Context, j *Job, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
+// moved on since that was made. leadersOnly keeps optional work from followers.
+func (c *Coordinator) template(ctx context.Context, j *Job, snap *cluster.Snapshot, public *arrow.Schema, leadersOnly bool) (*Template, error) {
+	if t := j.Template; t != nil && t.plan.MetadataVersion == snap.Version() {
+		return c.suited(ctx, j, snap, leadersOnly)
+	}
+	if leadersOnly {
+		ctx = rules.With(ctx, withLeadersOnly(rules.From(ctx)))
+	}
 	if j.target != nil {
 		return c.writeTemplate(ctx, j, snap)
 	}
 	if j.files != nil {
 		return c.fileWriteTemplate(ctx, j, snap)
-	}
-	if t := j.Template; t != nil && t.plan.MetadataVersion == snap.Version() {
-		return t, nil
 	}
 	return c.newTemplate(ctx, j.Root, j.Binder(), snap, public)
 }
@@ -141,7 +146,8 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 		view.Uncommitted = append([]*pb.Uncommitted{to.Validation}, to.Others...)
 	}
 	snap := c.cluster.Current()
-	t, err := c.template(ctx, j, snap, to.Schema)
+	// A follower may lack a transaction's own rows, and may be why the last attempt has failed.
+	t, err := c.template(ctx, j, snap, to.Schema, len(view.Uncommitted) > 0 || to.Retried)
 	if err != nil {
 		return err
 	}

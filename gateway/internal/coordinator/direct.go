@@ -16,6 +16,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
+	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -65,7 +66,17 @@ func (t *Template) direct() bool {
 // PrepareDirect reports whether clients can fetch a job's rows from the workers.
 // If so, it stores the plan in the job.
 func (c *Coordinator) PrepareDirect(ctx context.Context, j *Job, schema *ResultSchema) (bool, error) {
-	t, err := c.template(ctx, j, c.cluster.Current(), schema.Stream.Schema())
+	snap, public := c.cluster.Current(), schema.Stream.Schema()
+	t, err := c.template(ctx, j, snap, public, false)
+	if err == nil && t.forwards && t.layout != nil && !readsOneTablet(t.plan) { // Each tablet is an endpoint.
+		byTablet, err := c.newTemplate(rules.With(ctx, t.switches.Without(rules.WorkerFragments)), j.Root, j.Binder(), snap, public)
+		if err != nil {
+			return false, err
+		}
+		if c.cfg.Ledger.Allows(byTablet.cost) {
+			t = byTablet
+		}
+	}
 	if err != nil || !t.direct() {
 		return false, err
 	}

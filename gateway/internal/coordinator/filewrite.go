@@ -22,7 +22,8 @@ func (c *Coordinator) WriteFiles(ctx context.Context, id string, root planner.No
 }
 
 func (c *Coordinator) fileWriteTemplate(ctx context.Context, j *Job, snap *cluster.Snapshot) (*Template, error) {
-	plan, err := planner.DistributeFileWrite(ctx, planner.Description{Root: j.Root, Options: c.cfg.Planner}, j.files, snap, snap)
+	d, _ := c.describe(j.Root, nil, snap)
+	plan, err := planner.DistributeFileWrite(ctx, d, j.files, snap, snap)
 	if err != nil {
 		return nil, fmt.Errorf("distributing the plan: %w", err)
 	}

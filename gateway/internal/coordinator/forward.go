@@ -108,12 +108,18 @@ func (r *run) open(ctx context.Context, conn *flightproto.Conn, from *producer) 
 
 func (r *run) passOnOne(ctx context.Context, source *planner.ExchangeSource, line *startingLine, emit func(*flightproto.Message) error) error {
 	from := r.producer(r.plan.Exchanges[source.Exchange])
+	from.divisible = true
 	for {
 		began, err := r.passOnFrom(ctx, from, line, emit)
-		if err == nil || began {
+		switch {
+		case err == nil && len(from.rest) > 0:
+			line, err = nil, r.proceed(ctx, from)
+		case err == nil || began:
 			return err
+		default:
+			err = r.again(ctx, from, err)
 		}
-		if err = r.again(ctx, from, err); err != nil {
+		if err != nil {
 			return err
 		}
 	}

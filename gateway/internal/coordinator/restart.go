@@ -8,6 +8,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/planner"
 	"skein/sqlstate"
@@ -20,6 +21,11 @@ type producer struct {
 	addr     string
 	ticket   *pb.Ticket
 	restarts int
+	// ranges are what the restarted fragment reads, if it scans only a part of its planned ranges.
+	// rest are those that another restart must read afterwards.
+	ranges, rest []planner.TabletRange
+	// divisible says that the consumer pulls the rest too.
+	divisible bool
 }
 
 func (r *run) producer(x *planner.Exchange) *producer {
@@ -91,7 +97,8 @@ func (r *run) movable(x *planner.Exchange) bool {
 	}
 	return !slices.ContainsFunc(r.plan.Fragments[x.Producer].Operators, func(op planner.Operator) bool {
 		_, reads := op.(*planner.ExchangeSource)
-		return reads
+		scan, scans := op.(*planner.TabletScan)
+		return reads || scans && scan.Share != 0
 	})
 }
 
@@ -100,6 +107,9 @@ func (r *run) movable(x *planner.Exchange) bool {
 func (r *run) restart(ctx context.Context, p *producer) error {
 	snap := r.cluster.Current()
 	f := r.plan.Fragments[p.exchange.Producer]
+	if p.divisible && rowByRow(f) {
+		f = p.divide(f, r.cluster.Workers(), snap)
+	}
 	addr, err := r.cluster.Workers().PlaceFragment(snap, f)
 	if err != nil {
 		return err
@@ -122,6 +132,49 @@ func (r *run) restart(ctx context.Context, p *producer) error {
 	p.ticket = &pb.Ticket{
 		QueryId: q.id, Fragment: uint32(f.ID), Exchange: uint32(p.exchange.ID),
 		MetadataVersion: snap.Version(), TabletGeneration: generation, Authorization: q.authorization,
+	}
+	return nil
+}
+
+// rowByRow reports whether a fragment only scans several ranges, filters and projects.
+func rowByRow(f *planner.Fragment) bool {
+	scan, ok := f.Operators[0].(*planner.TabletScan)
+	return ok && len(scan.Ranges) > 1 && !slices.ContainsFunc(f.Operators[1:], func(op planner.Operator) bool {
+		switch op.(type) {
+		case *planner.FilterOp, *planner.ProjectOp, *planner.ExchangeSink:
+			return false
+		}
+		return true
+	})
+}
+
+// divide returns a copy of a rowByRow fragment for those of its unread ranges that one worker hosts.
+// No other worker may have replicas of all tablets that the failed one led.
+func (p *producer) divide(f *planner.Fragment, workers *cluster.Workers, snap *cluster.Snapshot) *planner.Fragment {
+	scan, unread := f.Operators[0].(*planner.TabletScan), slices.Concat(p.ranges, p.rest)
+	if len(unread) == 0 {
+		unread = scan.Ranges
+	}
+	addr, _ := workers.Place(snap, unread[0].Tablet) // Placing the copy reports the error.
+	p.ranges, p.rest = nil, nil
+	for i, r := range unread {
+		if i == 0 || slices.Contains(snap.ReplicaAddresses(r.Tablet), addr) {
+			p.ranges = append(p.ranges, r)
+		} else {
+			p.rest = append(p.rest, r)
+		}
+	}
+	part := *f
+	part.Assignment = planner.Assignment{Tablet: unread[0].Tablet}
+	part.Operators = append([]planner.Operator{scan.Reading(p.ranges)}, f.Operators[1:]...)
+	return &part
+}
+
+// proceed starts the rest of a divided fragment, after the last part has been read.
+func (r *run) proceed(ctx context.Context, p *producer) error {
+	p.ranges, p.restarts = nil, 0
+	if err := r.restart(ctx, p); err != nil {
+		return r.again(ctx, p, err)
 	}
 	return nil
 }

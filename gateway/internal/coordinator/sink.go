@@ -40,6 +40,8 @@ type Sink struct {
 	// resend has the plan sent along also to workers that are thought to know it: in
 	// a changing cluster one after the other may turn out not to.
 	resend bool
+	// Retried says that an earlier attempt has failed. Followers then get no optional work.
+	Retried bool
 }
 
 // TrackOutput returns a sink that also sets *begun when it receives rows.

@@ -12,6 +12,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
+	"skein/internal/base/rules"
 	"skein/internal/base/threshold"
 	"skein/planner"
 	"skein/sqlstate"
@@ -36,6 +37,15 @@ type Template struct {
 	kept   bool
 	cost   admission.Cost // of each execution
 	placed atomic.Pointer[placement]
+
+	// What the plan was made with. layout is nil if each tablet has its own fragments.
+	public   *arrow.Schema
+	switches rules.Switches
+	layout   *cluster.Layout
+	checked  atomic.Pointer[cluster.Snapshot] // the last one for which the layout held
+	// successor replaces a cached template whose layout no longer holds. forLeaders does so in
+	// an attempt that avoids followers.
+	successor, forLeaders atomic.Pointer[Template]
 }
 
 // Prepare distributes a job's tree and places its fragments. Public is the schema
@@ -55,11 +65,13 @@ func (c *Coordinator) Prepare(ctx context.Context, j *Job, snap *cluster.Snapsho
 // newTemplate distributes a tree. Bind is nil for one without parameters, public
 // the schema of its client, nil for none.
 func (c *Coordinator) newTemplate(ctx context.Context, root planner.Node, bind planner.Binder, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
-	plan, err := planner.DistributeContext(ctx, planner.Description{Root: root, Options: c.cfg.Planner, Bind: bind}, snap, snap)
+	d, layout := c.describe(root, bind, snap)
+	plan, err := planner.DistributeContext(ctx, d, snap, snap)
 	if err != nil {
 		return nil, fmt.Errorf("distributing the plan: %w", err)
 	}
 	t := &Template{plan: plan, cost: admission.CostOf(plan), forwards: public != nil && passesOn(plan, public), kept: bind != nil}
+	t.public, t.switches, t.layout = public, rules.From(ctx), layout
 	if t.forwards {
 		for _, op := range plan.Root().Operators {
 			plan.Exchanges[op.(*planner.ExchangeSource).Exchange].Public = true

@@ -19,7 +19,8 @@ var ErrWriteTooLarge = errors.New("the plan of the write is too large for the wo
 // EstimateWrite describes the query of a write to a table with so many tablets.
 func (c *Coordinator) EstimateWrite(ctx context.Context, root planner.Node, tablets int) (planner.WriteEstimate, error) {
 	snap := c.cluster.Current()
-	return planner.EstimateWrite(ctx, planner.Description{Root: root, Options: c.cfg.Planner}, tablets, snap, snap)
+	d, _ := c.describe(root, nil, snap)
+	return planner.EstimateWrite(ctx, d, tablets, snap, snap)
 }
 
 // AllowsFragments reports whether one plan may have so many worker fragments.
@@ -37,7 +38,7 @@ func (c *Coordinator) Write(ctx context.Context, id string, root planner.Node, t
 
 // distribute plans a tree without parameters. Target is nil unless workers write its rows.
 func (c *Coordinator) distribute(ctx context.Context, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (plan *planner.Plan, err error) {
-	d := planner.Description{Root: root, Options: c.cfg.Planner}
+	d, _ := c.describe(root, nil, snap)
 	if target == nil {
 		plan, err = planner.DistributeContext(ctx, d, snap, snap)
 	} else {

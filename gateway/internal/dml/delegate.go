@@ -61,7 +61,7 @@ func (e *Executor) planInsert(ctx context.Context, b *sql.Insert) (insertPlan, e
 		return insertPlan{}, err
 	case estimate.NeedsCoordinator:
 		return insertPlan{path: pathPinned}, nil
-	case !e.coordinator.AllowsFragments(estimate.Fragments + len(t.Tablets)):
+	case !e.coordinator.AllowsFragments(estimate.Fragments + e.coordinator.Writers(ctx, len(t.Tablets))):
 		return insertPlan{path: pathTooLarge}, nil
 	}
 	plan := insertPlan{pathWorkers, root, tablewrite.Expected{Rows: estimate.Rows, Bytes: estimate.Bytes, Read: planner.FileRows(root)}}
@@ -136,7 +136,7 @@ func (c *change) stageOnWorkers(ctx context.Context, b *sql.Insert, plan insertP
 		if b.Conflict != nil && len(b.Table.PrimaryKey) > 0 {
 			c.w.OnConflict = pb.WriteHeader_IGNORE
 		}
-		if err = c.stageOnce(ctx, fmt.Sprintf("%s-w%d", c.id, attempt), plan); err == nil {
+		if err = c.stageOnce(ctx, attempt, plan); err == nil {
 			return nil
 		}
 		c.w.Abort()
@@ -157,14 +157,14 @@ func (c *change) stageOnWorkers(ctx context.Context, b *sql.Insert, plan insertP
 	}
 }
 
-func (c *change) stageOnce(ctx context.Context, id string, plan insertPlan) error {
+func (c *change) stageOnce(ctx context.Context, attempt int, plan insertPlan) error {
 	if err := c.w.Spread(ctx, plan.expected); err != nil {
 		return err
 	}
 	target := c.w.Target(plan.expected)
 	return c.w.Delegate(ctx, target, func(header *pb.WriteHeader, report func(*columnar.Batch) error) error {
-		return c.executor.coordinator.Write(ctx, id, plan.root, target, header, coordinator.Sink{
-			Batch: report, Analysis: c.analysis, Verify: c.executor.compiler.Verifier(c.st),
+		return c.executor.coordinator.Write(ctx, fmt.Sprintf("%s-w%d", c.id, attempt), plan.root, target, header, coordinator.Sink{
+			Batch: report, Analysis: c.analysis, Verify: c.executor.compiler.Verifier(c.st), Retried: attempt > 1,
 		})
 	})
 }

@@ -24,7 +24,7 @@ func copyTo(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error)
 		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY TO with several parameter sets is not supported")
 	}
 	for attempt := 1; ; attempt++ {
-		rows, err := copyOnce(ctx, e, r, fmt.Sprintf("%s-%d", r.ID, attempt))
+		rows, err := copyOnce(ctx, e, r, attempt)
 		if err == nil {
 			return dml.Result{Rows: rows}, nil
 		}
@@ -43,7 +43,7 @@ func copyTo(ctx context.Context, e *Executor, r dml.Request) (dml.Result, error)
 	}
 }
 
-func copyOnce(ctx context.Context, e *Executor, r dml.Request, id string) (int64, error) {
+func copyOnce(ctx context.Context, e *Executor, r dml.Request, attempt int) (int64, error) {
 	bound, err := r.Statement.Substitute(r.Sets[0])
 	if err != nil {
 		return 0, err
@@ -73,7 +73,8 @@ func copyOnce(ctx context.Context, e *Executor, r dml.Request, id string) (int64
 	if err != nil {
 		return 0, err
 	}
-	if err := e.coordinator.WriteFiles(ctx, id, root, job.Plan, coordinator.Sink{Batch: job.Record, Verify: e.compiler.Verifier(r.Statement)}); err != nil && !job.Visible() {
+	to := coordinator.Sink{Batch: job.Record, Verify: e.compiler.Verifier(r.Statement), Retried: attempt > 1}
+	if err := e.coordinator.WriteFiles(ctx, fmt.Sprintf("%s-%d", r.ID, attempt), root, job.Plan, to); err != nil && !job.Visible() {
 		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
 	}
 	return job.Commit(ctx)

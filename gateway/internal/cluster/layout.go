@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/base/compat"
+	"skein/planner"
+)
+
+// Layout tells the planner where tablets can be read, and remembers its answers. It implements
+// planner.Cluster. After planning it is only read, and is then safe for concurrent use.
+type Layout struct {
+	workers *Workers
+	snap    *Snapshot
+	told    map[catalog.TabletID]planner.TabletState
+}
+
+// Layout returns the layout for one plan, or nil while the cluster needs a fragment for each tablet.
+func (w *Workers) Layout(snap *Snapshot) *Layout {
+	if !snap.Meta.Compatibility.Open(compat.WorkerFragments) {
+		return nil
+	}
+	return &Layout{workers: w, snap: snap, told: map[catalog.TabletID]planner.TabletState{}}
+}
+
+// Tablet implements planner.Cluster.
+func (l *Layout) Tablet(id catalog.TabletID) planner.TabletState {
+	state, known := l.told[id]
+	if !known {
+		state = l.workers.tabletState(l.snap, id)
+		l.told[id] = state
+	}
+	return state
+}
+
+// rowsTolerance: a plan outlasts a change of a tablet's rows by one part in so many, or by fewRows.
+const rowsTolerance, fewRows = 8, 1 << 14
+
+// Holds reports whether a plan that was made with the layout still suits a snapshot of the same metadata.
+func (l *Layout) Holds(snap *Snapshot) bool {
+	near := func(a, b uint64) bool { return max(a, b)-min(a, b) <= max(min(a, b)/rowsTolerance, fewRows) }
+	for id, then := range l.told {
+		now := l.workers.tabletState(snap, id)
+		if !slices.Equal(now.Live, then.Live) || !slices.Equal(now.CaughtUp, then.CaughtUp) || !near(now.Rows, then.Rows) ||
+			(now.Rows == 0) != (then.Rows == 0) || !near(now.EndRow-now.FirstRow, then.EndRow-then.FirstRow) || !near(now.FirstRow-min(now.FirstRow, then.FirstRow), 0) {
+			return false
+		}
+	}
+	return true
+}
+
+// tabletState puts the worker that Place chooses first.
+func (w *Workers) tabletState(snap *Snapshot, id catalog.TabletID) planner.TabletState {
+	first, err := w.Place(snap, id)
+	if err != nil {
+		return planner.TabletState{}
+	}
+	state := planner.TabletState{Rows: snap.Sizes[id].Rows}
+	state.FirstRow, state.EndRow = snap.RowIDs(id)
+	for _, replica := range snap.TabletsByID[id].Replicas {
+		switch node, ok := snap.Meta.Node(replica.Node); {
+		case !ok || node.Lost:
+		case node.FlightAddress == first:
+			state.Live, state.CaughtUp = slices.Insert(state.Live, 0, node.ID), slices.Insert(state.CaughtUp, 0, node.ID)
+		case w.usable(snap, node.FlightAddress):
+			if state.Live = append(state.Live, node.ID); snap.CaughtUp(id, node.ID) {
+				state.CaughtUp = append(state.CaughtUp, node.ID)
+			}
+		}
+	}
+	return state
+}
+
+// usable reports whether a worker is neither marked as down nor hung.
+func (w *Workers) usable(snap *Snapshot, addr string) bool {
+	return addr != "" && !w.IsDown(addr) && !snap.hung(addr)
+}
+
+// AnyDown reports whether some worker is marked as down.
+func (w *Workers) AnyDown() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, until := range w.down {
+		if !w.now().After(until) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,63 @@
+package coordinator
+
+import (
+	"context"
+
+	"skein/gateway/internal/cluster"
+	"skein/internal/base/rules"
+	"skein/planner"
+)
+
+// describe returns what the planner distributes a tree from, and the layout in it, which may be nil.
+func (c *Coordinator) describe(root planner.Node, bind planner.Binder, snap *cluster.Snapshot) (planner.Description, *cluster.Layout) {
+	d, layout := planner.Description{Root: root, Options: c.cfg.Planner, Bind: bind}, c.cluster.Workers().Layout(snap)
+	if layout != nil {
+		d.Cluster = layout
+	}
+	return d, layout
+}
+
+// withLeadersOnly returns switches under which a plan reads a follower only for a join in place.
+func withLeadersOnly(s rules.Switches) rules.Switches {
+	return s.Without(rules.ShareScans).Without(rules.LocalReplicaJoin)
+}
+
+// readsOneTablet reports whether one worker fragment does all the work of a plan, on one tablet's leader.
+func readsOneTablet(plan *planner.Plan) bool {
+	return len(plan.Fragments) <= 2 && len(plan.Fragments[0].Tablets()) <= 1
+}
+
+// Writers returns the most fragments that write to a table with so many tablets.
+func (c *Coordinator) Writers(ctx context.Context, tablets int) int {
+	snap := c.cluster.Current()
+	if c.cluster.Workers().Layout(snap) == nil || !rules.From(ctx).On(rules.WorkerFragments) {
+		return tablets
+	}
+	return min(tablets, len(snap.Meta.Nodes))
+}
+
+// suited returns a job's cached template. If leaders, live workers or sizes have changed since that
+// was planned, it returns a successor, which later jobs find too.
+func (c *Coordinator) suited(ctx context.Context, j *Job, snap *cluster.Snapshot, leadersOnly bool) (*Template, error) {
+	t := j.Template
+	slot, switches := &t.successor, t.switches
+	if leadersOnly && t.layout != nil {
+		slot, switches = &t.forLeaders, withLeadersOnly(switches)
+	}
+	if next := slot.Load(); next != nil {
+		t = next
+	}
+	down := c.cluster.Workers().AnyDown()
+	if t.switches == switches && (t.layout == nil || t.checked.Load() == snap && !down || t.layout.Holds(snap)) {
+		if down {
+			snap = nil // The mark expires without a new snapshot.
+		}
+		t.checked.Store(snap)
+		return t, nil
+	}
+	t, err := c.newTemplate(rules.With(ctx, switches), j.Root, j.Binder(), snap, j.Template.public)
+	if err == nil {
+		slot.Store(t)
+	}
+	return t, err
+}
