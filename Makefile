@@ -43,7 +43,7 @@ SEQUENTIAL := /exec/(scalar|calendar|eval|numformat|regex)|/flightproto/internal
 export GORACE ?= atexit_sleep_ms=0
 
 # Tests that only `make test-long` runs, because each takes long and a shorter one covers its subject.
-LONGEST := TestWorkersAreIdleSoonAfterACancel|TestCommitOutlivesTheHistoryOfItsPrimary|TestIsolationAtLength|TestBackupUnderFaultsKeepsTheBanksSum|TestSLTAtSmallestThresholds|TestSLTWithoutEachRule
+LONGEST := TestWorkersAreIdleSoonAfterACancel|TestCommitOutlivesTheHistoryOfItsPrimary|TestIsolationAtLength|TestBackupUnderFaultsKeepsTheBanksSum|TestSLTAtSmallestThresholds|TestSLTWithoutEachRule|TestSLTUnderChurn|TestRandomQueriesUnderChurn
 
 # The Python code that ruff and mypy check.
 PYTHON := bench/python examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata
@@ -136,6 +136,10 @@ test-slt: ## Run the SQL suites of e2e/testdata/slt
 .PHONY: test-plans
 test-plans: ## Run the SQL suites with the smallest thresholds, and without each rule of the planner
 	$(GO) test ./e2e -run '^TestSLT(AtSmallestThresholds|WithoutEachRule)$$' -count=1 -timeout 30m
+
+.PHONY: test-churn
+test-churn: ## Run SQL suites and random queries on 1, 3 and 8 workers, during splits, moves, pauses and kills
+	$(GO) test ./e2e -run 'UnderChurn$$' -count=1 -timeout 60m
 
 .PHONY: test-upgrade
 test-upgrade: ## Open the data and backups of the releases, upgrade a cluster, and try mixed releases

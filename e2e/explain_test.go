@@ -221,6 +221,7 @@ func TestExplainGolden(t *testing.T) {
 		}
 		return nil
 	})
+	harness.MustExec(t, c, "SET disabled_rules = worker_fragments") // One node then draws several stages.
 	var out strings.Builder
 	for _, statement := range []string{
 		"EXPLAIN SELECT a.g, count(*) FROM a JOIN b ON id = aid GROUP BY a.g ORDER BY a.g LIMIT 2",

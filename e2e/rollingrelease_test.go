@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -49,6 +51,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	step("all_new")
 	const gated = "ALTER ROLE all_new_reader SET skein.division_notice = off"
 	harness.Refused(t, u.client(), gated, "55000")
+	u.expectFragmentPerTablet("all_new", true)
 	backup := filepath.Join(t.TempDir(), "backup")
 	mustRun(t, harness.Binary, "backup", backup, "--addr", u.Flight)
 
@@ -66,6 +69,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	u.expectVersions(compat.Version, "current,5")
 	step("finalized")
 	harness.MustExec(t, u.client(), gated)
+	u.expectFragmentPerTablet("all_new", false)
 	u.checkDefinitions("new_gateway", "mixed_workers", "all_new", "finalized")
 	for _, load := range u.loads {
 		harness.NoError(t, load.check(t, u.client()))
@@ -85,6 +89,19 @@ func (u *rollingUpgrade) upload(table string) {
 	}
 }
 
+// expectFragmentPerTablet waits until a scan of six tablets has a fragment for each, or no longer has.
+func (u *rollingUpgrade) expectFragmentPerTablet(schema string, want bool) {
+	u.T.Helper()
+	c := u.client()
+	harness.Eventually(u.T, "the fragments of a scan", func(ctx context.Context) error {
+		lines, err := explainLines(ctx, c, "EXPLAIN SELECT sum(x) FROM "+schema+".hashed")
+		if plan := strings.Join(lines, "\n"); err == nil && strings.Contains(plan, "2 stages, 7 fragments") != want {
+			err = fmt.Errorf("the plan is\n%s", plan)
+		}
+		return err
+	})
+}
+
 // changeDefinitions runs, in a new schema, the statements whose commands differ between the releases.
 func (u *rollingUpgrade) changeDefinitions(schema string) {
 	u.T.Helper()
@@ -100,6 +117,7 @@ func (u *rollingUpgrade) changeDefinitions(schema string) {
 		"SET TimeZone = 'America/Los_Angeles'; ALTER TABLE events ALTER seen TYPE TIMESTAMP",
 		"DROP TABLE child; UNDROP TABLE child",
 		"CREATE TABLE report AS SELECT 1 AS a; CREATE OR REPLACE TABLE report AS SELECT 2 AS a; INSERT INTO report VALUES (3)",
+		"CREATE TABLE hashed (id INT PRIMARY KEY, x INT) WITH (tablets = 6); INSERT INTO hashed SELECT i, i * 7 % 3000 FROM generate_series(0, 2999) AS s(i)",
 	} {
 		harness.MustExec(u.T, c, statement)
 	}
@@ -114,6 +132,7 @@ func (u *rollingUpgrade) checkDefinitions(schemas ...string) {
 		for _, schema := range schemas {
 			harness.ExpectAnswer(u.T, c, fmt.Sprintf("SELECT sum(cents), (SELECT sum(a) FROM %[1]s.report), (SELECT count(*) FROM %[1]s.events) FROM %[1]s.parent", schema), "3000,5,1")
 			harness.ExpectAnswer(u.T, c, fmt.Sprintf("SELECT id + 1, count(*) FROM %s.parent GROUP BY ROLLUP (id) ORDER BY 1", schema), "2,1 3,1 ,2")
+			harness.ExpectAnswer(u.T, c, fmt.Sprintf("SELECT count(*), sum(a.id) FROM %[1]s.hashed a JOIN %[1]s.hashed b USING (x)", schema), "3000,4498500")
 			harness.Refused(u.T, c, fmt.Sprintf("INSERT INTO %s.child VALUES (9)", schema), "23503")
 		}
 	}

@@ -19,6 +19,7 @@ func TestCrowdedKeysAreJoinedEverywhere(t *testing.T) {
 	cluster, _ := harness.StartFaultyCluster(t, "--broadcast-threshold", "1")
 	c := harness.Dial(t, cluster.Flight)
 	harness.AwaitNodes(t, c, 3)
+	harness.MustExec(t, c, "SET disabled_rules = few_workers")
 	harness.MustExec(t, c, "CREATE TABLE visits (id BIGINT PRIMARY KEY, page BIGINT) WITH (tablets = 3)")
 	harness.MustExec(t, c, "CREATE TABLE pages (page BIGINT PRIMARY KEY, title TEXT) WITH (tablets = 3)")
 	harness.MustExec(t, c, "INSERT INTO visits SELECT g, CASE WHEN g % 2 = 0 THEN 7 ELSE g END FROM generate_series(1, 30000) AS s(g)")

@@ -18,13 +18,16 @@ import (
 
 // These tests run the suites under other plans and other paths of the operators. The rows must stay the same.
 
+// querySuites are the suites with the most kinds of plans.
+var querySuites = regexp.MustCompile(`^(aggregates|ctes|grouping|hash_keys|ignore_nulls|joins|many_tablets|topk|windows)\.`)
+
 // TestSLTAtSmallestThresholds also turns off the rules of a tenth of the records.
 func TestSLTAtSmallestThresholds(t *testing.T) {
 	t.Parallel()
 	harness.ShrinkThresholds(t)
 	suites := allSuites
 	if testtier.Reduced(t) {
-		suites = regexp.MustCompile(`^(aggregates|ctes|grouping|hash_keys|ignore_nulls|joins|topk|windows)\.`)
+		suites = querySuites
 	}
 	runSuites(t, suites, startSuiteDev, forAnyPlan, func(ctx context.Context, c *client.Client, r slt.Record) error {
 		if r.Line%10 == 0 {

@@ -59,6 +59,7 @@ func TestTopKOutlivesItsWorkers(t *testing.T) {
 		{Kind: faultproxy.Reset, Place: faultproxy.Request}, {Kind: faultproxy.Drop, Place: faultproxy.Response},
 		{Kind: faultproxy.Reset, Place: faultproxy.End},
 	} {
+		awaitPlan(t, c, text, "at first") // The gateway avoids a worker for a while after a fault.
 		f.Match = refill
 		fired := 0
 		for _, p := range proxies {
@@ -79,6 +80,7 @@ func TestTopKOutlivesItsWorkers(t *testing.T) {
 	}
 	w := harness.Watch(t, cluster)
 	w.Await(harness.Context(t), "getting idle", harness.AllIdle)
+	awaitPlan(t, c, text, "at first")
 	var killed atomic.Bool // refills arrive concurrently, and a second kill would end the quorum
 	for i, p := range proxies {
 		p.Arm(&faultproxy.Fault{Match: func(method string, request []byte) bool {
