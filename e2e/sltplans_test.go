@@ -19,7 +19,7 @@ import (
 // These tests run the suites under other plans and other paths of the operators. The rows must stay the same.
 
 // querySuites are the suites with the most kinds of plans.
-var querySuites = regexp.MustCompile(`^(aggregates|ctes|grouping|hash_keys|ignore_nulls|joins|many_tablets|topk|windows)\.`)
+var querySuites = regexp.MustCompile(`^(aggregates|ctes|grouping|hash_keys|ignore_nulls|joins|late_columns|many_tablets|topk|windows)\.`)
 
 // TestSLTAtSmallestThresholds also turns off the rules of a tenth of the records.
 func TestSLTAtSmallestThresholds(t *testing.T) {
@@ -56,6 +56,9 @@ func startSuiteDev(t *testing.T) (address string) { return harness.StartDev(t, "
 // usualPlan marks a query whose result depends on its plan, or that is too slow under another one.
 const usualPlan = "-- usual plan"
 
+// allRules marks a query whose result needs a rule, as the order of ties needs a top-k. It holds for any thresholds.
+const allRules = "-- all rules"
+
 var (
 	explains = regexp.MustCompile(`(?i)^explain\b`)
 	queries  = regexp.MustCompile(`(?i)^(select|with|values|from|table|\()`)
@@ -88,7 +91,7 @@ func isQuery(r slt.Record) bool { return queries.MatchString(r.SQL) && !hasEffec
 // can run only once, so it runs without one of its rules.
 func checkWithoutRules(ctx context.Context, c *client.Client, r slt.Record) error {
 	isChange := r.Kind != slt.Error && changes.MatchString(r.SQL) && !strings.Contains(r.SQL, ";")
-	if (r.Kind != slt.Query || !isQuery(r)) && !isChange || strings.Contains(r.SQL, usualPlan) {
+	if (r.Kind != slt.Query || !isQuery(r)) && !isChange || strings.Contains(r.SQL, usualPlan) || strings.Contains(r.SQL, allRules) {
 		return checkOnce(ctx, c, r)
 	}
 	names, err := harness.Query(ctx, c, "EXPLAIN (RULES) "+r.SQL)

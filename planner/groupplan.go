@@ -117,7 +117,7 @@ func (p *distributor) planWindow(n *logical.Window, filter logical.Expr) (*stage
 	for range n.Calls {
 		origin = append(origin, -1)
 	}
-	ops, est := []physical.Operator{op}, s.est.Window(n.Calls)
+	ops, est := []physical.Operator{op}, s.est.Ranked(n)
 	p.keepFirstRanks(s, op, filter)
 	if len(n.PartitionBy) == 0 && (len(s.producers) > 1 || !p.large(s)) {
 		s = p.gather(s)

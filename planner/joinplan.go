@@ -93,7 +93,7 @@ func (p *distributor) joinWithGathered(j *joinPlan) (*stage, error) {
 	if j.left.coordinator() != nil {
 		there, here = j.right, j.left
 	}
-	little := there.est.Bytes <= max(p.options.BroadcastThreshold, here.est.Bytes) &&
+	little := there.est.SentBytes() <= max(p.options.BroadcastThreshold, here.est.SentBytes()) &&
 		(len(j.node.On) > 0 || there.est.Rows <= max(threshold.PulledRows.Uint(), here.est.Rows))
 	if little || !p.movable(here.producers[0]) {
 		return p.gatheredJoin(j), nil
@@ -172,7 +172,7 @@ func (p *distributor) broadcastSide(j *joinPlan) (logical.BuildSide, bool) {
 		return "", false
 	}
 	must := len(j.node.On) == 0 || !j.splits()
-	return side, must || p.on(rules.BroadcastJoin) && j.side(side).est.Bytes <= p.options.BroadcastThreshold
+	return side, must || p.on(rules.BroadcastJoin) && j.side(side).est.SentBytes() <= p.options.BroadcastThreshold
 }
 
 // operator is the join itself.

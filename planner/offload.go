@@ -8,7 +8,7 @@ import (
 // large reports whether a stage has too many rows or bytes for the coordinator to
 // sort.
 func (p *distributor) large(s *stage) bool {
-	return !s.fewGroups && (s.est.Rows > p.options.GatheredRows || s.est.Bytes > p.options.BroadcastThreshold)
+	return !s.fewGroups && (s.est.Rows > p.options.GatheredRows || s.est.SentBytes() > p.options.BroadcastThreshold)
 }
 
 // offload moves a large stage from the coordinator to a worker that feeds it. A stage

@@ -81,7 +81,7 @@ func (s *tableSum) addUp(old *tableSum, rows uint64) {
 	}
 	for i := range min(width, len(s.table.Columns)) {
 		c, dt := &sums[i], s.table.Columns[i].Type
-		s.columns[i] = planner.ColumnStats{Distinct: s.distinct(i, c), Nulls: c.nulls, Min: keyValue(dt, c.min), Max: keyValue(dt, c.max)}
+		s.columns[i] = planner.ColumnStats{Distinct: s.distinct(i, c), Nulls: c.nulls, StoredBytes: c.bytes, Min: keyValue(dt, c.min), Max: keyValue(dt, c.max)}
 		if keepFrequent {
 			s.columns[i].Frequent = old.columns[i].Frequent
 		} else {
@@ -108,7 +108,7 @@ func (s *tableSum) distinct(ordinal int, c *columnSum) uint64 {
 }
 
 type columnSum struct {
-	distinct, nulls uint64
+	distinct, nulls, bytes uint64
 	// guess stands in for the union of the sketches. It supposes that tablets share the values of
 	// a column with few of them, and have their own where nearly all differ.
 	guess    uint64
@@ -119,6 +119,7 @@ type columnSum struct {
 // add adds one tablet's statistics of a column, but for its frequent values.
 func (s *columnSum) add(c *flightproto.ColumnStatus, rows uint64) {
 	s.nulls += c.Nulls
+	s.bytes += c.Bytes
 	s.distinct += c.Distinct
 	if 2*c.Distinct >= rows {
 		s.guess += c.Distinct

@@ -27,8 +27,8 @@ const (
 	// treeFactor estimates the memory of a bound statement from its text.
 	treeFactor    = 32
 	statementBase = 4 << 10
-	// growth is by what factor the rows of a table may change before its plans are
-	// made anew.
+	// growth is by what factor the rows of a table, or the workers, may change before
+	// plans are made anew.
 	growth = 2
 	// fewRows is a size below which growth changes no plan.
 	fewRows = 1000
@@ -80,9 +80,10 @@ func (c *planCache) keep(st *Statement) {
 
 // openPlan is a query's tree, optimized with its parameters open.
 type openPlan struct {
-	root   planner.Node
-	steers bool // parameters decide what the best plan is
-	sizes  []tableSize
+	root    planner.Node
+	steers  bool // parameters decide what the best plan is
+	sizes   []tableSize
+	workers int // for which it was optimized
 	// fresh is the newest snapshot whose sizes were near enough to sizes.
 	fresh atomic.Pointer[cluster.Snapshot]
 }
@@ -93,8 +94,8 @@ type tableSize struct {
 	rows  uint64
 }
 
-// open returns the tree of a query, optimized anew when tables have grown or
-// shrunk much since it was.
+// open returns the tree of a query, optimized anew when tables or the cluster have
+// grown or shrunk much since it was.
 func (c *Compiler) open(ctx context.Context, st *Statement, q *sql.Query, snap *cluster.Snapshot) (*openPlan, error) {
 	if o := st.opened.Load(); o != nil && o.stillGood(snap) {
 		return o, nil
@@ -103,7 +104,7 @@ func (c *Compiler) open(ctx context.Context, st *Statement, q *sql.Query, snap *
 	if err != nil {
 		return nil, fmt.Errorf("optimizing the plan: %w", err)
 	}
-	o := &openPlan{root: root, steers: planner.ParamsSteer(root)}
+	o := &openPlan{root: root, steers: planner.ParamsSteer(root), workers: snap.WorkerCount()}
 	for _, t := range coordinator.ScannedTables(root, nil) {
 		o.sizes = append(o.sizes, tableSize{t.ID, snap.Stats[t.ID].Rows})
 	}
@@ -115,6 +116,9 @@ func (c *Compiler) open(ctx context.Context, st *Statement, q *sql.Query, snap *
 func (o *openPlan) stillGood(snap *cluster.Snapshot) bool {
 	if o.fresh.Load() == snap {
 		return true
+	}
+	if workers := snap.WorkerCount(); max(workers, o.workers) >= growth*max(min(workers, o.workers), 1) {
+		return false
 	}
 	for _, size := range o.sizes {
 		rows := snap.Stats[size.table].Rows

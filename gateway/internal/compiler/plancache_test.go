@@ -5,14 +5,19 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/sessionctx"
 	"skein/planner"
 	"skein/sql"
 )
 
-func sized(rows uint64) *cluster.Snapshot {
-	return &cluster.Snapshot{Stats: map[catalog.TableID]planner.TableStats{1: {Rows: rows}}}
+func sized(rows uint64, workers int) *cluster.Snapshot {
+	meta := &consensus.MetaSnapshot{}
+	for i := range workers {
+		meta.Nodes = append(meta.Nodes, consensus.NodeInfo{ID: catalog.NodeID(i + 1), FlightAddress: fmt.Sprint("worker", i)})
+	}
+	return &cluster.Snapshot{Meta: meta, Stats: map[catalog.TableID]planner.TableStats{1: {Rows: rows}}}
 }
 
 // A tree is optimized anew when a table has doubled or halved.
@@ -24,12 +29,23 @@ func TestOpenPlansAgeWithTheirTables(t *testing.T) {
 		{10_000, 10_000, true}, {10_000, 20_000, true}, {10_000, 20_001, false}, {10_000, 5_000, true}, {10_000, 4_999, false},
 		{0, 10, true}, {0, 2_000, true}, {0, 2_001, false}, {2_000, 0, true}, {2_001, 0, false},
 	} {
-		o := &openPlan{sizes: []tableSize{{1, tc.was}}}
-		snap := sized(tc.is)
+		o := &openPlan{sizes: []tableSize{{1, tc.was}}, workers: 1}
+		snap := sized(tc.is, 1)
 		for range 2 { // the second time from memory
 			if got := o.stillGood(snap); got != tc.good {
 				t.Errorf("from %d to %d rows: %t", tc.was, tc.is, got)
 			}
+		}
+	}
+}
+
+func TestOpenPlansAgeWithTheCluster(t *testing.T) {
+	for _, tc := range []struct {
+		was, is int
+		good    bool
+	}{{1, 1, true}, {1, 2, false}, {2, 1, false}, {3, 2, true}, {3, 5, true}, {3, 6, false}, {8, 4, false}} {
+		if got := (&openPlan{workers: tc.was}).stillGood(sized(0, tc.is)); got != tc.good {
+			t.Errorf("from %d to %d workers: %t", tc.was, tc.is, got)
 		}
 	}
 }

@@ -17,10 +17,11 @@ import (
 // of its inputs. Methods return a new Estimate.
 type Estimate struct {
 	Rows     uint64   // number of rows
-	Bytes    uint64   // size of all rows
+	Bytes    uint64   // size of all rows, as compressed in storage
 	base     uint64   // rows before filters
 	fraction float64  // selectivity of the filters
 	Columns  []Column // one per output column
+	measured bool     // the stored sizes of some columns are known
 }
 
 // Column holds the estimated statistics of one output column.
@@ -29,7 +30,9 @@ type Column struct {
 	atMost       uint64  // bounds Distinct after filters, or where that is unknown; 0: no bound
 	NullFraction float64 // share of NULLs, negative: unknown
 	min, max     any     // nil: unknown; literal form
-	width        float64 // bytes per value
+	width        float64 // bytes per value, by which Bytes is divided among the columns
+	// sent and decoded are the bytes per value in an exchange and in memory; 0: width.
+	sent, decoded float64
 	// frequent are the values that many rows have, the most frequent first; nil: unknown.
 	// Joins are taken to leave their shares as they are.
 	frequent []frequentShare
@@ -52,14 +55,16 @@ func Scan(table *catalog.Table, projection []int, stats logical.TableStats) Esti
 	known := len(stats.Columns) == len(table.Columns)
 	widths := make([]float64, len(table.Columns))
 	var total, kept float64
+	measured := false
 	for i, c := range table.Columns {
 		widths[i] = TypeWidth(c.Type)
 		if known && stats.Columns[i].Width > 0 {
 			widths[i] = stats.Columns[i].Width
 		}
 		total += widths[i]
+		measured = measured || known && stats.Columns[i].StoredBytes > 0
 	}
-	e := Estimate{Rows: stats.Rows, base: stats.Rows, fraction: 1, Columns: make([]Column, len(projection))}
+	e := Estimate{Rows: stats.Rows, base: stats.Rows, fraction: 1, Columns: make([]Column, len(projection)), measured: measured}
 	for i, ordinal := range projection {
 		if ordinal < 0 { // row ids differ, tablets hardly
 			kept += TypeWidth(catalog.BigInt)
@@ -76,6 +81,7 @@ func Scan(table *catalog.Table, projection []int, stats logical.TableStats) Esti
 			c.Distinct, c.min, c.max, c.frequent = s.Distinct, s.Min, s.Max, sharesOf(s.Frequent, stats.Rows)
 			if stats.Rows > 0 {
 				c.NullFraction = float64(s.Nulls) / float64(stats.Rows)
+				c.sent, c.decoded = widthsOf(table.Columns[ordinal].Type, s, stats.Rows)
 			}
 		}
 		if !table.Columns[ordinal].Nullable {
@@ -118,7 +124,7 @@ func (e Estimate) Project(exprs []logical.Expr) Estimate {
 			same = same && c.Index == i
 		} else if c := widened(x); c != nil {
 			columns[i] = e.Columns[c.Index]
-			columns[i].width, same = TypeWidth(x.Type()), false
+			columns[i].width, columns[i].decoded, same = TypeWidth(x.Type()), 0, false
 		} else {
 			columns[i] = Column{atMost: e.combinations(x), width: TypeWidth(x.Type()), NullFraction: -1}
 			same = false
@@ -192,6 +198,7 @@ func (e Estimate) Grain(column, partitions int) uint {
 // are known. Otherwise it assumes a foreign key from the larger input.
 func (e Estimate) InnerJoin(r Estimate, on []logical.JoinKey, residual logical.Expr) Estimate {
 	out := Estimate{fraction: 1, Columns: append(append(make([]Column, 0, len(e.Columns)+len(r.Columns)), e.Columns...), r.Columns...)}
+	out.measured = e.measured || r.measured
 	divisor, known := 1.0, false
 	for _, k := range on {
 		if d := keyDomain(e, r, k); d > 0 {
@@ -333,10 +340,12 @@ func Union(branches []Estimate) Estimate {
 	out.Columns = append([]Column(nil), out.Columns...)
 	for _, b := range branches[1:] {
 		out.Rows, out.Bytes = SaturatingAdd(out.Rows, b.Rows), SaturatingAdd(out.Bytes, b.Bytes)
+		out.measured = out.measured || b.measured
 		for i := range out.Columns {
 			c, d := &out.Columns[i], &b.Columns[i]
 			c.atMost = SaturatingAdd(c.values(), d.values()) * min(c.values(), d.values(), 1)
 			c.Distinct = max(c.Distinct, d.Distinct)
+			c.sent, c.decoded = max(c.SentWidth(), d.SentWidth()), max(c.decodedWidth(), d.decodedWidth())
 			c.min, c.max, c.NullFraction = nil, nil, -1
 		}
 	}
@@ -528,7 +537,7 @@ func (s *Estimator) Estimate(n logical.Node) (Estimate, error) {
 	case *logical.Unnest:
 		return in.Unnest(n), nil
 	case *logical.Window:
-		return in.Window(n.Calls), nil
+		return in.Ranked(n), nil
 	case *logical.Sort:
 		return in.Limit(n.Limit, 0), nil
 	case *logical.Limit:

@@ -18,7 +18,7 @@ func (e Estimate) Aggregate(groupBy []int, calls []logical.AggCall) Estimate {
 		}
 	}
 	perRow := max(e.Bytes/max(e.Rows, 1), 1)
-	out := Estimate{Rows: rows, Bytes: SaturatingMul(rows, perRow), base: rows, fraction: 1}
+	out := Estimate{Rows: rows, Bytes: SaturatingMul(rows, perRow), base: rows, fraction: 1, measured: e.measured}
 	for _, g := range groupBy {
 		c := e.Columns[g]
 		c.Distinct, c.frequent = min(c.Distinct, rows), nil
@@ -28,7 +28,11 @@ func (e Estimate) Aggregate(groupBy []int, calls []logical.AggCall) Estimate {
 		out.Columns = append(out.Columns, c)
 	}
 	for _, c := range calls {
-		out.Columns = append(out.Columns, Column{width: TypeWidth(c.DataType), NullFraction: -1})
+		column := Column{width: TypeWidth(c.DataType), NullFraction: -1}
+		if c.Func == logical.AnyValue || c.Func == logical.Min || c.Func == logical.Max {
+			column.sent, column.decoded = e.Columns[c.Arg].sent, e.Columns[c.Arg].decoded
+		}
+		out.Columns = append(out.Columns, column)
 	}
 	return out
 }

@@ -5,5 +5,5 @@ const RowOverhead = 16
 
 // NetworkCost returns the cost of sending all rows once, in bytes.
 func (e Estimate) NetworkCost() uint64 {
-	return SaturatingAdd(e.Bytes, SaturatingMul(e.Rows, RowOverhead))
+	return SaturatingAdd(e.SentBytes(), SaturatingMul(e.Rows, RowOverhead))
 }

@@ -48,6 +48,8 @@ type ColumnStats struct {
 	Min, Max any
 	// Width is the mean bytes per value.
 	Width float64
+	// StoredBytes is the encoded size of all values.
+	StoredBytes uint64
 	// Frequent are values that many rows share, the most frequent first.
 	Frequent []FrequentValue
 }

@@ -14,6 +14,7 @@ import (
 type estimates struct {
 	ctx       context.Context
 	estimator *cost.Estimator
+	cluster   *cluster
 	on        func(rules.Rule) bool
 	err       error
 }

@@ -16,6 +16,7 @@ import (
 // the leaves' outputs one after another.
 type joinRegion struct {
 	switches rules.Switches
+	cluster  *cluster // nil if the join order ignores exchanges
 	leaves   []*leaf
 	columns  []globalColumn
 	conds    []logical.Expr // over global columns
@@ -54,6 +55,9 @@ func (p *pushdown) throughJoins(n *logical.Join, conds []logical.Expr) (logical.
 	}
 	if p.on(rules.LateJoinKeys) {
 		r, out = r.delayFragileKeys(out)
+	}
+	if p.on(rules.JoinMovement) {
+		r.cluster = p.cluster
 	}
 	top := r.distributeConditions()
 	if err := r.planLeaves(p); err != nil {

@@ -28,14 +28,26 @@ type joinSearch struct {
 	leaves []*component // by position, the bits of the sets below
 	links  []leafSet    // positions that have members of one class, for each class
 	best   []*searched  // by set; nil if the set is not connected
+	// movement is nil if no rows move between workers. A set then has one way.
+	movement *movement
 }
 
-// searched is the cheapest way found to join a set of leaves.
+// searched is what the search knows of a set of leaves.
 type searched struct {
 	component *component // without a node and with columns that decide its size only
-	cost      float64
-	input     uint64  // bytes that the last join reads
-	left      leafSet // 0 for a single leaf
+	weight    uint64     // as a build side
+	traits
+	// ways has the cheapest first. A dearer one may leave its rows where a later join needs them.
+	ways []way
+}
+
+// way is one tree of joins over a set.
+type way struct {
+	cost   float64
+	at     distribution
+	input  uint64  // bytes that the last join reads
+	left   leafSet // 0 for a single leaf
+	inputs [2]int  // the ways of left and of the other leaves
 }
 
 // search joins those of the parts that keys connect, and returns what remains to
@@ -49,7 +61,7 @@ func (r *joinRegion) search(parts []*component, conds []logical.Expr) ([]*compon
 		}
 		s := &joinSearch{region: r, conds: conds, leaves: group}
 		s.run()
-		joined := s.build(leafSet(1)<<len(group) - 1)
+		joined := s.build(leafSet(1)<<len(group)-1, 0)
 		_, conds = partition(conds, func(e logical.Expr) bool { return r.decided(e, joined.leaves) })
 		out = append(out, joined)
 	}
@@ -121,10 +133,15 @@ func (r *joinRegion) links(parts []*component) []leafSet {
 func (s *joinSearch) run() {
 	s.links = s.region.links(s.leaves)
 	s.best = make([]*searched, 1<<len(s.leaves))
+	s.movement = newMovement(s)
 	decisive := s.decisive()
 	for set := leafSet(1); int(set) < len(s.best); set++ {
 		if set.single() {
-			s.best[set] = &searched{component: s.leaves[set.first()].only(decisive)}
+			leaf := s.newSearched(set, s.leaves[set.first()].only(decisive))
+			if leaf.ways = make([]way, 1); s.movement != nil {
+				leaf.ways[0].at = s.movement.leaves[set.first()]
+			}
+			s.best[set] = leaf
 			continue
 		}
 		s.best[set] = s.cheapest(set)
@@ -162,9 +179,8 @@ func (c *component) only(keep []bool) *component {
 	return out
 }
 
-// cheapest is the best way to join a set, nil if it is not connected. How many
-// rows a set has does not depend on the way. Of equal costs, large inputs come
-// last: what is joined before may turn out to drop more than was expected.
+// cheapest finds the best ways to join a set, nil if it is not connected. How many
+// rows a set has does not depend on the way.
 func (s *joinSearch) cheapest(set leafSet) *searched {
 	var out *searched
 	lowest := set & -set // stays on the left, so each pair comes once
@@ -176,15 +192,70 @@ func (s *joinSearch) cheapest(set leafSet) *searched {
 			continue
 		}
 		if out == nil {
-			out = &searched{component: s.joined(a.component, b.component), cost: -1}
+			out = s.newSearched(set, s.joined(a.component, b.component))
 		}
-		total := a.cost + b.cost + joinCost(a.component.est, b.component.est, out.component.est)
-		input := cost.SaturatingAdd(a.component.est.Bytes, b.component.est.Bytes)
-		if out.cost < 0 || total < out.cost || total == out.cost && input > out.input {
-			out.cost, out.input, out.left = total, input, left
-		}
+		s.join(out, left, a, b)
 	}
 	return out
+}
+
+func (s *joinSearch) newSearched(set leafSet, c *component) *searched {
+	out := &searched{component: c, weight: cost.HashWeight(c.est.Rows, c.est.Bytes)}
+	if s.movement != nil {
+		out.traits = s.movement.traitsOf(set)
+		out.weight = cost.HashWeight(c.est.Rows, cost.ToCount(float64(c.est.Rows)*out.width))
+	}
+	return out
+}
+
+// join offers out the ways to join a, which has the leaves left, with b.
+func (s *joinSearch) join(out *searched, left leafSet, a, b *searched) {
+	build, probe := a, b
+	if b.weight <= a.weight {
+		build, probe = b, a
+	}
+	work := joinCost(build.component.est.Rows, probe.component.est.Rows, out.component.est.Rows)
+	input := cost.SaturatingAdd(a.component.est.Bytes, b.component.est.Bytes)
+	for i := range a.ways {
+		for j := range b.ways {
+			w := way{cost: a.ways[i].cost + b.ways[j].cost + work, input: input, left: left, inputs: [2]int{i, j}}
+			if s.movement == nil {
+				out.offer(w)
+				continue
+			}
+			built, probed := a.ways[i].at, b.ways[j].at
+			if build == b {
+				built, probed = probed, built
+			}
+			var room [4]exchange
+			for _, x := range s.movement.exchanges(room[:0], build, probe, built, probed, out.component.est.Rows) {
+				moved := w
+				moved.cost, moved.at = w.cost+x.cost, x.out.usefulFor(out.open)
+				out.offer(moved)
+			}
+		}
+	}
+}
+
+// mostWays bounds the ways that are kept of a set.
+const mostWays = 3
+
+// offer keeps a way if it is among the best, and the best for its distribution. Of equal
+// costs, large inputs come last: what is joined before may turn out to drop more than was expected.
+func (s *searched) offer(w way) {
+	before := func(other way) bool { return w.cost < other.cost || w.cost == other.cost && w.input > other.input }
+	if same := slices.IndexFunc(s.ways, func(other way) bool { return other.at == w.at }); same >= 0 {
+		if !before(s.ways[same]) {
+			return
+		}
+		s.ways = slices.Delete(s.ways, same, same+1)
+	}
+	at := slices.IndexFunc(s.ways, before)
+	if at < 0 {
+		at = len(s.ways)
+	}
+	s.ways = slices.Insert(s.ways, at, w)
+	s.ways = s.ways[:min(len(s.ways), mostWays)]
 }
 
 func (s *joinSearch) linked(left, right leafSet) bool {
@@ -205,14 +276,14 @@ func (s *joinSearch) joined(a, b *component) *component {
 	}
 }
 
-// build makes the tree that was found for a set. Inputs stay in the order of
+// build makes the tree of one way to join a set. Inputs stay in the order of
 // their first leaves.
-func (s *joinSearch) build(set leafSet) *component {
+func (s *joinSearch) build(set leafSet, nth int) *component {
 	if set.single() {
 		return s.leaves[set.first()]
 	}
-	left := s.best[set].left
-	a, b := s.build(left), s.build(set&^left)
+	w := &s.best[set].ways[nth]
+	a, b := s.build(w.left, w.inputs[0]), s.build(set&^w.left, w.inputs[1])
 	return s.region.join(a, b, s.region.candidate(a, b, s.conds))
 }
 
@@ -225,10 +296,6 @@ const (
 // joinCost is the work of one join: the rows of its smaller input go into a hash
 // table, those of the other are looked up, and its output is written. Looking
 // rows up is cheap, for runtime filters drop most that have no match early.
-func joinCost(left, right, out cost.Estimate) float64 {
-	build, probe := left, right
-	if right.HashedBytes() <= left.HashedBytes() {
-		build, probe = right, left
-	}
-	return buildRowCost*float64(build.Rows) + probeRowCost*float64(probe.Rows) + float64(out.Rows)
+func joinCost(built, probed, joined uint64) float64 {
+	return buildRowCost*float64(built) + probeRowCost*float64(probed) + float64(joined)
 }

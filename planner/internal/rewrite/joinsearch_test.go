@@ -53,12 +53,20 @@ func treeCost(t *rapid.T, n logical.Node, tables map[string]int, est map[leafSet
 	case *logical.Join:
 		l, a := treeCost(t, n.Left, tables, est)
 		r, b := treeCost(t, n.Right, tables, est)
-		return l | r, a + b + joinCost(est[l], est[r], est[l|r])
+		return l | r, a + b + cheaperBuild(est[l], est[r], est[l|r])
 	case *logical.Project:
 		return treeCost(t, n.Input, tables, est)
 	}
 	t.Fatalf("%T in a tree of joins", n)
 	return 0, 0
+}
+
+// cheaperBuild is the cost of a join that builds on its lighter input.
+func cheaperBuild(left, right, out cost.Estimate) float64 {
+	if right.HashedBytes() <= left.HashedBytes() {
+		left, right = right, left
+	}
+	return joinCost(left.Rows, right.Rows, out.Rows)
 }
 
 // cheapestTree is the least cost of joining a set of tables without cross joins,
@@ -73,7 +81,7 @@ func cheapestTree(set leafSet, links func(a, b leafSet) bool, est map[leafSet]co
 		if rest&(set&-set) != 0 || !links(part, rest) {
 			continue // the first table is on the left
 		}
-		cost := cheapestTree(part, links, est) + cheapestTree(rest, links, est) + joinCost(est[part], est[rest], est[set])
+		cost := cheapestTree(part, links, est) + cheapestTree(rest, links, est) + cheaperBuild(est[part], est[rest], est[set])
 		best = min(best, cost)
 	}
 	return best
@@ -117,8 +125,8 @@ func TestJoinSearchFindsTheCheapestTree(t *testing.T) {
 			}
 		}
 		all := leafSet(1)<<n - 1
-		if _, got := treeCost(rt, search.build(all).node, tables, est); math.Abs(got-cheapestTree(all, links, est)) > 1e-6*got {
-			rt.Fatalf("cost %v instead of %v:\n%s", got, cheapestTree(all, links, est), explain.ExplainLite(search.build(all).node))
+		if _, got := treeCost(rt, search.build(all, 0).node, tables, est); math.Abs(got-cheapestTree(all, links, est)) > 1e-6*got {
+			rt.Fatalf("cost %v instead of %v:\n%s", got, cheapestTree(all, links, est), explain.ExplainLite(search.build(all, 0).node))
 		}
 	})
 }
@@ -128,7 +136,7 @@ func searchOf(t *rapid.T, w *plantest.Catalog, root logical.Node) *joinSearch {
 	r := &joinRegion{}
 	r.collect(root)
 	conds := r.distributeConditions()
-	if err := r.planLeaves(newPushdown(t.Context(), cost.NewEstimator(w), 0)); err != nil {
+	if err := r.planLeaves(newPushdown(t.Context(), cost.NewEstimator(w), nil, 0)); err != nil {
 		t.Fatal(err)
 	}
 	groups := r.connected(r.components())

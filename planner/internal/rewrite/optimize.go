@@ -16,7 +16,8 @@ import (
 // Optimize rewrites a tree into an equivalent, cheaper one. The output schema
 // stays exactly the same: names, order, types and nullability. Statements may
 // still hold unbound parameters. A nil Metadata means that nothing is known of
-// the tables.
+// the tables. One that is a planner.WorkerCounter makes the rules count the rows
+// that move between workers.
 //
 // In order: common tables that are cheap or read once are merged into what reads
 // them; aggregates of distinct values are split; projections that can fail move up;
@@ -25,7 +26,8 @@ import (
 // aggregates below joins; windows over whole partitions become aggregates; joins
 // that would compare all pairs get keys or aggregated
 // inputs; limits move down and into sorts; subtrees without rows collapse; columns that
-// nobody reads are dropped; and equal subexpressions and subtrees are computed once.
+// nobody reads are dropped; wide columns are fetched after a top-k; and equal
+// subexpressions and subtrees are computed once.
 func Optimize(root logical.Node, metadata logical.Metadata) (logical.Node, error) {
 	return OptimizeContext(context.Background(), root, metadata)
 }
@@ -38,7 +40,7 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 		return nil, err
 	}
 	estimator, on := cost.NewEstimator(metadata), rules.From(ctx).On
-	sizes := &estimates{ctx: ctx, estimator: estimator, on: on}
+	sizes := &estimates{ctx: ctx, estimator: estimator, cluster: newCluster(metadata, root), on: on}
 	n, err := sizes.apply(inlineCommons(root, sizes.inlinesFreely), beforePushdown)
 	if err != nil {
 		return nil, err
@@ -50,7 +52,7 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 	if err := estimator.AddCTEs(n); err != nil {
 		return nil, err
 	}
-	if n, err = newPushdown(ctx, estimator, size).push(n, nil); err != nil {
+	if n, err = newPushdown(ctx, estimator, sizes.cluster, size).push(n, nil); err != nil {
 		return nil, err
 	}
 	if n, err = sizes.apply(n, afterPushdown); err != nil {
@@ -94,6 +96,7 @@ var (
 		{inlineAgain, []rules.Rule{rules.InlineCTEs, rules.CopyJoinCTEs}},
 		{reduceGroupKeys, []rules.Rule{rules.ReduceGroupKeys}},
 		passOf(rules.PruneColumns, pruneColumns),
+		{fetchLate, []rules.Rule{rules.LateColumns}},
 		passOf(rules.ShareSubexpressions, shareSubexpressions),
 	}
 )

@@ -21,6 +21,7 @@ const (
 type pushdown struct {
 	ctx       context.Context
 	estimator *cost.Estimator
+	cluster   *cluster
 	on        func(rules.Rule) bool
 	// budget is how many terms conditions may still gain by inlining and copying.
 	// A condition that exceeds it stays where it is.
@@ -28,8 +29,8 @@ type pushdown struct {
 }
 
 // newPushdown prepares the pushdown for a tree of the given planSize.
-func newPushdown(ctx context.Context, estimator *cost.Estimator, size int) *pushdown {
-	return &pushdown{ctx: ctx, estimator: estimator, on: rules.From(ctx).On, budget: minGrowthBudget + 8*size}
+func newPushdown(ctx context.Context, estimator *cost.Estimator, c *cluster, size int) *pushdown {
+	return &pushdown{ctx: ctx, estimator: estimator, cluster: c, on: rules.From(ctx).On, budget: minGrowthBudget + 8*size}
 }
 
 // grow takes terms from the budget and reports whether it had enough.
