@@ -187,7 +187,7 @@ type Tablet struct {
 	Founders []Replica `json:"founders,omitempty"`
 	// Added is the metadata version that added the tablet to a visible keyless
 	// table, or 0. A plan made from older metadata would miss the tablet's rows.
-	// Splits and merges pass the value on.
+	// Splits and merges pass the value on. It is 1 in the copy of a keyed table that had spread.
 	Added uint64 `json:"added,omitempty"`
 }
 

@@ -47,7 +47,9 @@ func TestLayoutIsEvenAndColocated(t *testing.T) {
 	cluster := newGrownCluster(t)
 	cluster.found(1, 2)
 	cluster.start(1, 2)
-	c := cluster.gateway(1)
+	address := harness.FreePorts(t, 1)[0]
+	harness.Start(t, "gateway", "--workers", cluster.flight[1], "--flight", address, "--http", "", "--log-level", "warn")
+	c := harness.Dial(t, address)
 	harness.Until(t, c, "SELECT count(*) FROM skein.nodes WHERE state = 'active'", "2")
 	for _, table := range []string{"a (id BIGINT PRIMARY KEY) WITH (tablets = 4)", "between_them (id BIGINT)", "b (id BIGINT PRIMARY KEY) WITH (tablets = 4)"} {
 		harness.MustExec(t, c, "CREATE TABLE "+table)
@@ -65,14 +67,20 @@ func TestLayoutIsEvenAndColocated(t *testing.T) {
 	ingestSeries(t, c, "ingested", client.Append, rows, nil)
 	harness.MustExec(t, c, "CREATE TABLE selected (id BIGINT PRIMARY KEY)")
 	harness.MustExec(t, c, "INSERT INTO selected SELECT * FROM keyless")
+	harness.MustExec(t, c, "CREATE TABLE rewritten AS SELECT * FROM keyless")
+	harness.MustExec(t, c, "ALTER TABLE rewritten ADD PRIMARY KEY (id)")
+	folder := t.TempDir()
+	succeeds(t, "7 tables", "backup", folder, "--addr", address)
+	succeeds(t, "rows", "restore", folder, "--addr", address, "--table", "ingested", "--replace")
 	harness.MustExec(t, c, "CALL skein.split_tablet("+tabletsOf(t, c, "a")[0]+")")
 	cluster.place(3)
 	cluster.admin(cluster.joining(3, cluster.token(1))...)
 	cluster.start(3)
-	for _, table := range []string{"keyless", "ingested", "selected"} {
+	for _, table := range []string{"keyless", "ingested", "selected", "rewritten"} {
 		awaitEven(t, c, table, 3)
 		wantSeries(t, c, table, 1, rows)
 	}
 	awaitColocated(t, c, "ingested", "selected")
+	awaitColocated(t, c, "ingested", "rewritten")
 	awaitColocated(t, c, "a", "b")
 }

@@ -34,6 +34,8 @@ const (
 	longestRest  = time.Minute
 	// briskRounds is how many times as often rounds follow each other while tablets move.
 	briskRounds = 5
+	// manualRounds is for how many rounds a table is left as a user has arranged it.
+	manualRounds = 2
 	// rowBits are the significant bits of a reported row count, whose unit is rowUnit.
 	rowBits = 7
 	rowUnit = 64
@@ -251,10 +253,10 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 			nodes[at].Room -= membership.CopySpace(reports[m.Tablet].Stored())
 		}
 	}
+	changing := b.changing(snapshot)
 	var tablets []placement.Tablet
 	meta.EachTable(snapshot, func(t *catalog.Table) {
 		_, retired := snapshot.RetiredByID(t.ID)
-		reshaping := len(t.Tablets) > 1 && meta.HasSplitOrMerge(snapshot, t.ID) // The sizes of new tablets are not final.
 		for i := range t.Tablets {
 			if (retired || meta.IsInternal(t.ID) && !resizing(t)) && !mustLeave(nodes, &t.Tablets[i]) {
 				continue
@@ -262,7 +264,7 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 			tablet := describeTablet(snapshot, &t.Tablets[i], reports, leaders, gone)
 			if tablet.Want = t.Replicas; snapshot.Compatibility.Open(compat.ColocationGroups) {
 				role := roles[tablet.ID]
-				tablet.Set, tablet.Weight, tablet.Anchor, tablet.Fixed = role.set, role.weight, role.anchor, role.fixed || reshaping
+				tablet.Set, tablet.Weight, tablet.Anchor, tablet.Fixed = role.set, role.weight, role.anchor, role.fixed || changing[t.ID]
 			} else {
 				tablet.Set = setOf(t, i, len(nodes))
 			}
@@ -270,6 +272,19 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 		}
 	})
 	return nodes, tablets
+}
+
+// changing returns the tables that are not evened out for now. While a split or merge runs, the sizes of
+// its tablets are not final. After a user's move, split or merge, the user may take the next step.
+func (b *balancer) changing(snapshot *meta.MetaSnapshot) map[catalog.TableID]bool {
+	tables := map[catalog.TableID]bool{}
+	for _, j := range snapshot.Jobs {
+		reshapes := j.State == meta.JobRunning && (j.Kind == meta.JobSplit || j.Kind == meta.JobMerge)
+		if reshapes || time.Since(time.UnixMilli(j.UpdatedUnixMS)).Abs() < manualRounds*b.BalanceEvery && j.Manual() {
+			tables[j.Table] = true
+		}
+	}
+	return tables
 }
 
 // mustLeave reports whether a tablet has a replica on a node that keeps none. Only such tablets of

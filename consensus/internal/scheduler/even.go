@@ -76,7 +76,7 @@ func (r *reshaper) even(ctx context.Context, snapshot *meta.MetaSnapshot, s *sha
 		}
 		at := gridSplitter(t, tablet, s.grid)
 		cut := slices.IndexFunc(cuts, func(c placement.Cut) bool { return c.Tablet == tablet.ID })
-		if at == nil && (cut < 0 || replica.Rows() <= 2*r.indivisible[tablet.ID]) || !maySpread(snapshot, t, tablet.ID) || r.checkCopy(snapshot, tablet) != nil {
+		if at == nil && (cut < 0 || replica.Rows() <= 2*r.indivisible[tablet.ID]) || !maySpread(snapshot, t, tablet) || r.checkCopy(snapshot, tablet) != nil {
 			continue
 		}
 		var err error

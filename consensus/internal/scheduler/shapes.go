@@ -85,7 +85,7 @@ func (o *observer) observe(snapshot *meta.MetaSnapshot, gone map[catalog.NodeID]
 				}
 			}
 			complete = complete && ok
-			s.spreads = s.spreads && (len(t.Tablets) == 1 || t.Keyless() || successors[id])
+			s.spreads = s.spreads && (len(t.Tablets) == 1 || t.Keyless() || successors[id] || inherited(t, &t.Tablets[i]))
 			s.size = s.size.Plus(meta.Size{Rows: uint64(report.Rows), Bytes: uint64(report.Bytes)})
 			s.rows, s.leader = append(s.rows, report.Rows), append(s.leader, leaders[id])
 		}
@@ -109,6 +109,11 @@ func (o *observer) observe(snapshot *meta.MetaSnapshot, gone map[catalog.NodeID]
 	}
 	o.reports, o.trends = reports, trends
 	return shapes
+}
+
+// inherited reports whether a restore or a rewrite took a tablet's bounds from a table that had spread.
+func inherited(t *catalog.Table, tablet *catalog.Tablet) bool {
+	return !t.Keyless() && tablet.Added != 0
 }
 
 // leadersReports returns the last report of each tablet, and the node that made it. The report

@@ -43,7 +43,7 @@ func (r *reshaper) spread(ctx context.Context, snapshot *meta.MetaSnapshot, t *c
 		}
 		size := meta.Size{Rows: replica.Rows(), Bytes: replica.LiveBytes()}
 		parts := splitParts(policy, t, size, total)
-		if parts < 2 || size.Rows <= 2*r.indivisible[tablet.ID] || !maySpread(snapshot, t, tablet.ID) || r.checkCopy(snapshot, tablet) != nil {
+		if parts < 2 || size.Rows <= 2*r.indivisible[tablet.ID] || !maySpread(snapshot, t, tablet) || r.checkCopy(snapshot, tablet) != nil {
 			continue
 		}
 		at, err := replica.Quantiles(ctx, t, tablet, parts)
@@ -86,8 +86,9 @@ func (r *reshaper) checkCopy(snapshot *meta.MetaSnapshot, tablets ...*catalog.Ta
 // maySpread reports whether a tablet may be split to spread its table. Tablets
 // that CREATE TABLE declared stay, because colocated joins depend on them.
 // reshape_pause applies only after a job that was aborted or that a user started.
-func maySpread(s *meta.MetaSnapshot, t *catalog.Table, id catalog.TabletID) bool {
-	declared := len(t.Tablets) > 1 && !t.Keyless() && !isSuccessor(s, id)
+func maySpread(s *meta.MetaSnapshot, t *catalog.Table, tablet *catalog.Tablet) bool {
+	id := tablet.ID
+	declared := len(t.Tablets) > 1 && !t.Keyless() && !isSuccessor(s, id) && !inherited(t, tablet)
 	_, busy := s.JobOf(id)
 	return !declared && !busy && !reshapedLately(s, id, func(job *meta.Job, r meta.Reshape) bool { return job.State == meta.JobAborted || !r.Automatic })
 }

@@ -23,7 +23,7 @@ func prepareRows(ctx context.Context, e *Executor, plan *bind.AlterPlan, locked 
 		if err := runValidations(ctx, e, plan, locked); err != nil {
 			return 0, err
 		}
-		target, err := e.ddl.CreateTable(ctx, plan.Copy(locked), true)
+		target, err := e.ddl.CreateTable(ctx, inheritLayout(plan.Copy(locked), plan.Table), true)
 		if err != nil {
 			return 0, err
 		}

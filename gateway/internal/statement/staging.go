@@ -67,7 +67,7 @@ func (e *Executor) stageTable(ctx context.Context, r staging.Request) error {
 	for i, from := range t.Tablets {
 		t.Tablets[i] = catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh}
 	}
-	if err := e.claim(ctx, t, false); err != nil {
+	if err := e.claim(ctx, inheritLayout(t, stored), false); err != nil {
 		return err
 	}
 	_, err = e.ddl.CreateTable(ctx, t, false)

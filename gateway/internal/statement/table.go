@@ -89,6 +89,18 @@ func tabletBounds(b *bind.CreateTable) ([]catalog.Tablet, error) {
 	return tablets, nil
 }
 
+// inheritLayout marks the tablets that a new table takes from one that has spread, and returns the table.
+// They are not declared, so the new table goes on spreading. Version 1 precedes every plan.
+func inheritLayout(t, source *catalog.Table) *catalog.Table {
+	if source.Layout != 0 && len(t.Tablets) > 1 {
+		t.Layout = 1
+		for i := range t.Tablets {
+			t.Tablets[i].Added = 1
+		}
+	}
+	return t
+}
+
 // dropTables runs DROP TABLE and DROP VIEW.
 func dropTables(ctx context.Context, e *Executor, b *bind.DropTable) error {
 	var tables []*catalog.Table

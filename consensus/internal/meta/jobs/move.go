@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/consensus/internal/meta/membership"
@@ -45,6 +46,17 @@ type Move struct {
 
 // Resizes reports whether the move changes the number of replicas.
 func (m Move) Resizes() bool { return m.Old.Node == 0 || m.New.Node == 0 }
+
+// askedFor is the cause of a move that a user has started or aborted.
+const askedFor = "asked for"
+
+// Manual reports whether a job is a move, split or merge that a user has started.
+func (j *Job) Manual() bool {
+	if r, ok := j.Reshape(); ok {
+		return !r.Automatic
+	}
+	return j.Kind == JobMove && strings.HasSuffix(j.Note, askedFor)
+}
 
 // route describes the move for messages.
 func (m Move) route() string {
@@ -160,7 +172,7 @@ func (s *Set) startMove(m Move) Result {
 	s.putMove(m)
 	return s.Store(Job{
 		ID: m.Job, Kind: JobMove, Table: m.Table, Tablets: []catalog.TabletID{m.Tablet}, State: JobRunning,
-		Phase: string(m.Phase), Note: m.route() + ": " + cmp.Or(m.Cause, "asked for"),
+		Phase: string(m.Phase), Note: m.route() + ": " + cmp.Or(m.Cause, askedFor),
 		CreatedUnixMS: m.StartedUnixMS, UpdatedUnixMS: m.StartedUnixMS,
 	})
 }
@@ -250,7 +262,7 @@ func (s *Set) AbortMove(r *AbortMove) (Result, *sqlstate.Error) {
 	under.Phase, under.Vouching = MoveAborting, Vouching{Round: under.Round + 1}
 	s.host.NewVersion()
 	s.putMove(under)
-	s.update(under.Job, r.AtUnixMS, func(j *Job) { j.Phase, j.Error = string(MoveAborting), cmp.Or(r.Cause, "asked for") })
+	s.update(under.Job, r.AtUnixMS, func(j *Job) { j.Phase, j.Error = string(MoveAborting), cmp.Or(r.Cause, askedFor) })
 	return Result{}, nil
 }
 
