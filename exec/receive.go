@@ -27,7 +27,11 @@ func (b *builder) exchange(ctx context.Context, op *planner.ExchangeSource) erro
 	s := b.top()
 	if awaiting, ok := source.(operator.KeyAwaiter); ok {
 		if s.keys == nil {
-			s.keys = operator.NewAnnouncement(b.env)
+			consumers := 1
+			if s.received != nil {
+				consumers = max(1, s.received.Partitions)
+			}
+			s.keys = operator.NewAnnouncement(b.env, consumers)
 		}
 		source = s.keys.Source(awaiting)
 	}

@@ -29,9 +29,10 @@ type KeyAwaiter interface {
 // sources of the input. All joins above have loaded their build sides by the time they read
 // from a source, so their filters are known then, or never will be.
 type Announcement struct {
-	large bool // see Env.LargeKeyFilters
-	acct  *mem.Account
-	wants []soughtColumn
+	large     bool // see Env.LargeKeyFilters
+	consumers int  // of the producers
+	acct      *mem.Account
+	wants     []soughtColumn
 
 	encode sync.Once
 	sets   []KeySet
@@ -49,9 +50,9 @@ type soughtColumn struct {
 	filter *DynamicFilter
 }
 
-// NewAnnouncement returns an announcement without sources.
-func NewAnnouncement(env *Env) *Announcement {
-	return &Announcement{large: env.LargeKeyFilters, acct: env.Budget.Account("join keys")}
+// NewAnnouncement returns an announcement without sources, for one of so many consumers.
+func NewAnnouncement(env *Env, consumers int) *Announcement {
+	return &Announcement{large: env.LargeKeyFilters, consumers: consumers, acct: env.Budget.Account("join keys")}
 }
 
 // Source returns an operator that reads an exchange. Before its first read it sends the
@@ -84,7 +85,7 @@ func (a *Announcement) keys() []KeySet {
 		s := w.filter.ready.Load()
 		k, ok := s.told(w.col), len(s.words) <= min(room, MaxKeyWords)
 		if a.large {
-			if k, ok = s.compacted(w.col, min(room, threshold.SentKeyWords.Int()), a.acct); ok && k.bytes() >= threshold.OfferedKeyBytes.Int() {
+			if k, ok = s.compacted(w.col, min(room, threshold.SentKeyWords.Int()), a.consumers, a.acct); ok && k.bytes() >= threshold.OfferedKeyBytes.Int() {
 				k.Digest = k.digest()
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
+	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/planner"
@@ -121,9 +122,12 @@ func (s *keySet) told(column int) KeySet {
 
 // compacted is the set in at most most words: a dense bitmap as it is, other keys as a
 // list, and as a Bloom filter if the list is too long. Producers can size the union of
-// lists for all their keys, whereas a union of Bloom filters fills up. It returns false if
-// acct has no memory.
-func (s *keySet) compacted(column, most int, acct *mem.Account) (KeySet, bool) {
+// lists for all their keys, whereas a union of Bloom filters fills up. consumers is how
+// many sets the union takes. It returns false if acct has no memory.
+func (s *keySet) compacted(column, most, consumers int, acct *mem.Account) (KeySet, bool) {
+	if bloom := s.bloomForAll(most, consumers, acct); bloom != nil {
+		return bloom.told(column), true
+	}
 	words := len(s.words)
 	if s.span > 0 && words <= most && (words <= smallKeyWords || s.members() >= 2*uint64(words)) {
 		return s.told(column), true
@@ -144,6 +148,36 @@ func (s *keySet) compacted(column, most int, acct *mem.Account) (KeySet, bool) {
 	}
 	bloom.include(s)
 	return bloom.told(column), true
+}
+
+// bloomForAll returns a Bloom filter with room for the keys of all consumers, if that is
+// smaller than the list of this one's. So it is for a few consumers, and keys such as hashes.
+func (s *keySet) bloomForAll(most, consumers int, acct *mem.Account) *keySet {
+	if s.keys == nil {
+		return nil
+	}
+	gap := (uint64(s.bounds[1]) - uint64(s.bounds[0])) / s.count
+	each := uint64(bits.Len64(gap)+6) / 7 // bytes of a key in the list
+	size := max(uint64(len(s.words)), bloomWords(s.count*uint64(consumers)/2))
+	switch {
+	case each <= 2 || size <= smallKeyWords || size > uint64(most) || 8*size > each*s.count:
+		return nil
+	case size == uint64(len(s.words)):
+		return s
+	}
+	keys, err := mem.Grow[uint64](acct, nil, s.keys.Len)
+	if err != nil {
+		return nil
+	}
+	defer mem.Free(acct, keys)
+	bloom := newBloomSet(size, acct)
+	if bloom != nil {
+		hashing.LoadWords(keys[:s.keys.Len], s.keys, nil)
+		for _, key := range keys[:s.keys.Len] { // The values of NULLs do no harm.
+			bloom.add(key)
+		}
+	}
+	return bloom
 }
 
 // members counts those of an exact set.

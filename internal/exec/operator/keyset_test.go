@@ -86,7 +86,7 @@ func TestUnionsLoseNoKey(t *testing.T) {
 			}
 			set := setOf(r, keys).told(1)
 			if most := rapid.SampledFrom([]int{0, 1, 3, 40, allKeyWords}).Draw(r, "words"); most > 0 {
-				if set, _ = setOf(r, keys).compacted(1, most, &mem.Account{}); set.bytes() > 8*most {
+				if set, _ = setOf(r, keys).compacted(1, most, 2, &mem.Account{}); set.bytes() > 8*most {
 					r.Fatalf("%d bytes are sent", set.bytes())
 				}
 			}
@@ -117,7 +117,7 @@ func TestUnionsLoseNoKey(t *testing.T) {
 
 // announced is what an input tells that is probed in joins with these sets, by column.
 func announced(large bool, sets ...*keySet) []KeySet {
-	a := NewAnnouncement(&Env{LargeKeyFilters: large})
+	a := NewAnnouncement(&Env{LargeKeyFilters: large}, 8)
 	for col, set := range sets {
 		f := &DynamicFilter{}
 		f.ready.Store(set)
@@ -159,8 +159,38 @@ func TestSparseKeysTravelAsLists(t *testing.T) {
 	}
 }
 
+// Hashes make long lists. A few consumers send Bloom filters instead, whose union is not full.
+func TestScatteredKeysTravelAsBloomFilters(t *testing.T) {
+	const each = 8000
+	g := vectest.NewGenerator(2)
+	random := func() (keys []int64, words []uint64) {
+		for range each {
+			key := g.IntN(1 << 62)
+			keys, words = append(keys, int64(key)), append(words, uint64(key))
+		}
+		return keys, words
+	}
+	for consumers, listed := range map[int]bool{1: false, 4: false, 16: true} {
+		union := NewKeyUnion(vectest.Schema(catalog.BigInt), nil)
+		var members []uint64
+		for range consumers {
+			keys, words := random()
+			members = append(members, words...)
+			set, _ := setOf(t, keys).compacted(0, allKeyWords, consumers, &mem.Account{})
+			if err := union.Add([]KeySet{set}); err != nil || (set.List != nil) != listed {
+				t.Fatalf("%d consumers: a list of %d bytes, error %v", consumers, len(set.List), err)
+			}
+		}
+		set := union.columns[0].unite(union.acct)
+		_, others := random()
+		if found, passed := len(chosen(set, members)), len(chosen(set, others)); found != len(members) || passed > each/15 {
+			t.Errorf("%d consumers: %d of %d members are found, and %d others", consumers, found, len(members), passed)
+		}
+	}
+}
+
 func TestListsNeverChange(t *testing.T) {
-	got, _ := setOf(t, []int64{1 << 40, -3, 297, -3, -2}).compacted(0, allKeyWords, &mem.Account{})
+	got, _ := setOf(t, []int64{1 << 40, -3, 297, -3, -2}).compacted(0, allKeyWords, 1, &mem.Account{})
 	want := KeySet{Exact: true, Low: -3, List: []byte{0, 1, 0xab, 2, 0xd7, 0xfd, 0xff, 0xff, 0xff, 0x1f}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("sent as %#v", got)
