@@ -24,10 +24,21 @@ const (
 	smallLogStore = 8 << 20
 )
 
+// Each cut compacts a log store, however little it frees. On a node with more than manyReplicas,
+// the tablets below smallTablet bytes therefore take turns. A round spends about smallBudget on
+// them: 1 for a look at a log, and cutCost for a cut.
+const (
+	manyReplicas = 256
+	smallTablet  = 1 << 20
+	smallBudget  = 96
+	cutCost      = 16
+)
+
 // logTrimmer frees the disk space of old log entries. One goroutine uses it.
 type logTrimmer struct {
 	host  *Host
 	seen  map[*replica]logPosition // in the last round
+	first int                      // the position at which the next round begins
 	sizes [logStores]int64         // after the last shrinking
 }
 
@@ -58,12 +69,20 @@ func (t *logTrimmer) round(ctx context.Context) {
 	h := t.host
 	replicas := h.replicas.all()
 	seen := make(map[*replica]logPosition, len(replicas))
-	for _, r := range replicas {
+	first, budget := t.first, smallBudget
+	for i := range replicas {
 		if ctx.Err() != nil {
 			return
 		}
-		if r.isOpen() && r.err() == nil && !r.rest.resting.Load() {
-			seen[r] = r.trimLog(ctx, t.seen[r], sharedLogBytes/uint64(len(replicas)))
+		at := (first + i) % len(replicas)
+		r := replicas[at]
+		if !r.isOpen() || r.err() != nil || r.rest.resting.Load() {
+			continue
+		}
+		paced := len(replicas) > manyReplicas && r.sm.tablet.Bytes() < smallTablet
+		position, cost := r.trimLog(ctx, t.seen[r], sharedLogBytes/uint64(len(replicas)), paced && budget <= 0)
+		if seen[r] = position; paced && cost > 0 {
+			budget, t.first = budget-cost, at+1
 		}
 	}
 	t.seen = seen
@@ -75,30 +94,31 @@ func (t *logTrimmer) round(ctx context.Context) {
 }
 
 // trimLog cuts the entries that were applied in the last round if they take more
-// than the replica's allowance.
-func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64) logPosition {
-	now := last
+// than the replica's allowance. With postpone it only notes that a look is due.
+func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, postpone bool) (now logPosition, cost int) {
+	now = last
 	now.applied, now.streams = r.sm.tablet.Applied(), r.streams.Load()
 	if r.streaming.Load() > 0 || now.streams != last.streams {
-		return now // the receiver of a snapshot needs the entries that follow it
+		return now, 0 // the receiver of a snapshot needs the entries that follow it
 	}
 	old, allowed := last.applied, share+r.sm.tablet.Bytes()/tabletLogShare
 	if r.lone.Load() {
 		old, allowed = now.applied, 0 // nobody catches up, and a resting replica cannot be cut
 	}
-	if old == last.checked && allowed >= last.allowed {
-		return now
+	due := old != last.checked || allowed < last.allowed
+	if r.rest.untrimmed.Store(due && postpone); !due || postpone {
+		return now, 0
 	}
 	exceeds, err := r.logExceeds(old, max(allowed, smallEntry))
-	if exceeds {
-		err = r.cutIdle(ctx, old)
+	if cost = 1; exceeds {
+		cost, err = cutCost, r.cutIdle(ctx, old)
 	} else if err == nil {
 		now.checked, now.allowed = old, allowed
 	}
 	if err != nil {
 		r.log.Debug("trimming the log", "error", err)
 	}
-	return now
+	return now, cost
 }
 
 // logExceeds reports whether the entries up to an index take more than limit bytes.

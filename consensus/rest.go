@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +45,8 @@ type rest struct {
 	shift   *shift
 	// parked is not nil while the replica is parked. It is written by who holds the door.
 	parked atomic.Pointer[nodehost.Parked]
+	// untrimmed says that the log waits for its turn to be cut, which a resting replica would miss.
+	untrimmed atomic.Bool
 }
 
 // shift is a state machine from one start by the library to the stop after it.
@@ -243,6 +246,9 @@ func (h *Host) idle() (list []*replica) {
 
 // restAfter is for how long the replica must have been idle before it rests.
 func (r *replica) restAfter() time.Duration {
+	if r.rest.untrimmed.Load() {
+		return math.MaxInt64
+	}
 	if r.sm.tablet.Retired() {
 		return r.host.cfg.RestAfter / retiredShare
 	}
