@@ -45,7 +45,7 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	if p.whole(s, n.GroupBy) || p.finishesInPlace(s) {
 		return s.inPlace([]physical.Operator{partial, final}, schema, est, origin), nil
 	}
-	many := len(groups) > 0 && s.est.KnownGroups(n.GroupBy) > p.options.GatheredRows
+	many := len(groups) > 0 && p.manyGroups(s, n.GroupBy)
 	by := p.dividingKeys(s, n.GroupBy)
 	if many && s.est.LowReduction(n.GroupBy, len(s.producers)) {
 		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
@@ -73,6 +73,14 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	s = s.moved(schema, est, b)
 	s.fewGroups = true
 	return s, nil
+}
+
+// manyGroups reports whether a stage has too many groups for the coordinator to finish. With several
+// workers, the coordinator would get each group from each of them, and combine them in one thread.
+func (p *distributor) manyGroups(s *stage, groupBy []int) bool {
+	groups := s.est.KnownGroups(groupBy)
+	states := min(cost.SaturatingMul(groups, uint64(len(s.producers))), s.est.Rows)
+	return groups > p.options.GatheredRows || p.cluster != nil && len(s.producers) > 1 && states > p.options.GatheredRows/2
 }
 
 // dividingKeys are the positions of the group keys by which to repartition. One integer key with

@@ -67,23 +67,6 @@ func (p *distributor) exchangedJoin(j *joinPlan) (*stage, error) {
 	return p.gatherBoth(j), nil
 }
 
-// maxRepartitionedProducers bounds the stages whose broadcast a repartition replaces, where each
-// tablet has a fragment. It adds a stage, whose fragments count against the query's limit.
-const maxRepartitionedProducers = 32
-
-// cheaperRepartitioned reports whether the copies of a side, each of which is hashed where
-// it arrives, are far more rows than both sides have. For a large hash table, it is enough
-// that the additional copies are more rows than the other side has.
-func (p *distributor) cheaperRepartitioned(j *joinPlan, copied logical.BuildSide) bool {
-	small, big := j.side(copied), j.side(otherSide(copied))
-	copies := cost.SaturatingMul(small.est.Rows, uint64(len(big.producers)))
-	if small.est.Rows < threshold.RepartitionedRows.Uint() || p.cluster == nil && len(big.producers) > maxRepartitionedProducers {
-		return false
-	}
-	return copies/2 > cost.SaturatingAdd(small.est.Rows, big.est.Rows) ||
-		small.est.Rows >= threshold.UncachedRows.Uint() && j.smaller() == copied && copies-min(copies, small.est.Rows) > big.est.Rows
-}
-
 // joinWithGathered joins an input on the coordinator with one on tablets. It
 // runs on the coordinator if little has to move there; else the coordinator's
 // part of the plan is moved to a tablet's worker, for only the root can stay, and
@@ -95,6 +78,9 @@ func (p *distributor) joinWithGathered(j *joinPlan) (*stage, error) {
 	}
 	little := there.est.SentBytes() <= max(p.options.BroadcastThreshold, here.est.SentBytes()) &&
 		(len(j.node.On) > 0 || there.est.Rows <= max(threshold.PulledRows.Uint(), here.est.Rows))
+	if p.cluster != nil && len(there.producers) > 1 { // The coordinator has one thread for what they would share.
+		little = little && there.est.Rows <= max(threshold.PartitionRows.Uint(), here.est.Rows)
+	}
 	if little || !p.movable(here.producers[0]) {
 		return p.gatheredJoin(j), nil
 	}

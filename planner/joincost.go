@@ -1,0 +1,71 @@
+package planner
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/base/threshold"
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+)
+
+// What the parts of a join cost one worker, in about nanoseconds. Only their ratios matter.
+// One end of a stream costs threshold.ShuffleBytes.
+const (
+	rowCost, byteCost = 4.0, 0.4 // to send a row, and again to receive it
+	insertCost        = 20.0     // of a row of the build side
+	keyCost           = 4.0      // of a key in a runtime filter that crosses an exchange
+)
+
+// transferCost is what sending, or receiving, all rows costs.
+func transferCost(e cost.Estimate) float64 {
+	return rowCost*float64(e.Rows) + byteCost*float64(e.SentBytes())
+}
+
+// cheaperRepartitioned reports whether a repartition leaves the busiest worker less to do than
+// the broadcast of a side. Each worker receives and hashes all of a broadcast, however many there are.
+func (p *distributor) cheaperRepartitioned(j *joinPlan, copied logical.BuildSide) bool {
+	small, big := j.side(copied), j.side(otherSide(copied))
+	if small.est.Rows < threshold.RepartitionedRows.Uint() {
+		return false
+	}
+	if p.cluster == nil {
+		return j.copiesExceedRows(copied)
+	}
+	senders, workers := float64(len(small.producers)), float64(len(big.producers))
+	stream, inserted := threshold.ShuffleBytes.Float(), insertCost*float64(j.side(j.smaller()).est.Rows)
+	broadcast := transferCost(small.est)*(1+workers/senders) + (senders+workers)*stream
+	if j.smaller() == copied {
+		broadcast += inserted
+	} else {
+		broadcast += inserted / workers
+	}
+	sites := max(senders, workers)
+	moved, filter := transferCost(big.est), 0.0
+	if j.filtersAtSource(copied) {
+		moved *= min(1, float64(max(j.est.Rows, small.est.Rows))/float64(max(big.est.Rows, 1)))
+		filter = keyCost*float64(small.est.Rows) + (sites+workers)*stream
+	}
+	repartition := transferCost(small.est)*(1/senders+1/sites) + moved*(1/workers+1/sites) + inserted/sites + filter + (senders+workers+2*sites)*stream
+	return workers > 1 && repartition < broadcast
+}
+
+// filtersAtSource reports whether the keys of a side can keep rows of the other side out of an exchange.
+func (j *joinPlan) filtersAtSource(build logical.BuildSide) bool {
+	probe := j.side(otherSide(build))
+	return j.smaller() == build && j.node.Kind.DropsUnmatched(build) && !nullsMatch(j.node) && len(j.node.On) == 1 &&
+		selective(j.est.Rows, j.side(build).est.Rows, probe.est.Rows) && arrow.IsInteger(probe.schema.Field(j.keys(otherSide(build))[0]).Type.ID())
+}
+
+// maxRepartitionedProducers bounds the stages whose broadcast a repartition replaces, where each
+// tablet has a fragment. It adds a stage, whose fragments count against the query's limit.
+const maxRepartitionedProducers = 32
+
+// copiesExceedRows decides where each tablet has a fragment. It reports whether the copies of a side
+// are far more rows than both sides have. For a large hash table, it is enough that the additional
+// copies are more rows than the other side has.
+func (j *joinPlan) copiesExceedRows(copied logical.BuildSide) bool {
+	small, big := j.side(copied), j.side(otherSide(copied))
+	copies := cost.SaturatingMul(small.est.Rows, uint64(len(big.producers)))
+	return len(big.producers) <= maxRepartitionedProducers && (copies/2 > cost.SaturatingAdd(small.est.Rows, big.est.Rows) ||
+		small.est.Rows >= threshold.UncachedRows.Uint() && j.smaller() == copied && copies-min(copies, small.est.Rows) > big.est.Rows)
+}
