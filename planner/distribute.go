@@ -128,8 +128,9 @@ type distributor struct {
 
 	scans      []*tableScan // in planning order
 	scanOf     map[*physical.TabletScan]*tableScan
-	layouts    []*layout // of the hashed tables among them
-	shares     uint32    // scans that have a Share
+	layouts    []*layout             // of the hashed tables among them
+	shares     uint32                // scans that have a Share
+	widest     []physical.Assignment // the places of the scan with the most workers
 	readsFiles bool
 
 	branches int  // of all unions so far

@@ -200,8 +200,12 @@ func (s *stage) meetingPoints() []physical.Assignment {
 }
 
 // meeting is a stage of new fragments at the sites, or at as many of them as so many rows are worth.
+// It takes the workers of the plan's widest scan instead, if they are more.
 func (p *distributor) meeting(sites []physical.Assignment, rows uint64) *stage {
 	if p.cluster != nil && rows > 0 && p.on(rules.FewWorkers) {
+		if len(p.widest) > len(sites) {
+			sites = p.widest
+		}
 		sites = sites[:min(uint64(len(sites)), cost.CeilDiv(rows, threshold.PartitionRows.Uint()))]
 	}
 	out := &stage{places: sites}

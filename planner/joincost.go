@@ -11,9 +11,10 @@ import (
 // What the parts of a join cost one worker, in about nanoseconds. Only their ratios matter.
 // One end of a stream costs threshold.ShuffleBytes.
 const (
-	rowCost, byteCost = 4.0, 0.4 // to send a row, and again to receive it
-	insertCost        = 20.0     // of a row of the build side
-	keyCost           = 4.0      // of a key in a runtime filter that crosses an exchange
+	rowCost, byteCost = 8.0, 0.8 // to send a row, and again to receive it
+	insertCost        = 80.0     // of a row of the build side
+	keyCost           = 8.0      // of a key in a runtime filter that crosses an exchange
+	outputCost        = 150.0    // of a joined row, in the operators that follow in its fragment
 )
 
 // transferCost is what sending, or receiving, all rows costs.
@@ -33,7 +34,8 @@ func (p *distributor) cheaperRepartitioned(j *joinPlan, copied logical.BuildSide
 	}
 	senders, workers := float64(len(small.producers)), float64(len(big.producers))
 	stream, inserted := threshold.ShuffleBytes.Float(), insertCost*float64(j.side(j.smaller()).est.Rows)
-	broadcast := transferCost(small.est)*(1+workers/senders) + (senders+workers)*stream
+	output := outputCost * float64(j.est.Rows)
+	broadcast := transferCost(small.est)*(1+workers/senders) + output/workers + (senders+workers)*stream
 	if j.smaller() == copied {
 		broadcast += inserted
 	} else {
@@ -45,15 +47,15 @@ func (p *distributor) cheaperRepartitioned(j *joinPlan, copied logical.BuildSide
 		moved *= min(1, float64(max(j.est.Rows, small.est.Rows))/float64(max(big.est.Rows, 1)))
 		filter = keyCost*float64(small.est.Rows) + (sites+workers)*stream
 	}
-	repartition := transferCost(small.est)*(1/senders+1/sites) + moved*(1/workers+1/sites) + inserted/sites + filter + (senders+workers+2*sites)*stream
-	return workers > 1 && repartition < broadcast
+	repartition := transferCost(small.est)*(1/senders+1/sites) + moved*(1/workers+1/sites) + (inserted+output)/sites + filter + (senders+workers+2*sites)*stream
+	return sites > 1 && repartition < broadcast
 }
 
 // filtersAtSource reports whether the keys of a side can keep rows of the other side out of an exchange.
 func (j *joinPlan) filtersAtSource(build logical.BuildSide) bool {
 	probe := j.side(otherSide(build))
 	return j.smaller() == build && j.node.Kind.DropsUnmatched(build) && !nullsMatch(j.node) && len(j.node.On) == 1 &&
-		selective(j.est.Rows, j.side(build).est.Rows, probe.est.Rows) && arrow.IsInteger(probe.schema.Field(j.keys(otherSide(build))[0]).Type.ID())
+		selective(j.est.Rows, j.side(build).est.Rows, probe.est.Rows, threshold.Reduction) && arrow.IsInteger(probe.schema.Field(j.keys(otherSide(build))[0]).Type.ID())
 }
 
 // maxRepartitionedProducers bounds the stages whose broadcast a repartition replaces, where each

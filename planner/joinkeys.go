@@ -166,7 +166,11 @@ func (s *keySearch) join(f *physical.Fragment, at int, op *physical.HashJoin, le
 	if op.Build == logical.BuildLeft {
 		probe, stored, end = right, left, right.first
 	}
-	if op.Kind.DropsUnmatched(op.Build) && selective(f.OperatorRows[at], stored.rows, probe.rows) && probe.hasKeySet(op) {
+	by := threshold.AwaitedSelectivity
+	if f.Assignment.Node != 0 && len(probe.sources) > 1 && onlyStreams(s.plan.Fragments[s.plan.Exchanges[probe.sources[0].Exchange].Producer]) {
+		by = threshold.Reduction // The wait costs nothing, and each dropped row would have crossed the network.
+	}
+	if op.Kind.DropsUnmatched(op.Build) && selective(f.OperatorRows[at], stored.rows, probe.rows, by) && probe.hasKeySet(op) {
 		s.mark(f, at, probe.sources, stored.first, end)
 	}
 	return &received{first: left.first, sources: probe.sources, columns: passedColumns(op, probe.columns)}
@@ -201,9 +205,9 @@ func passedColumns(op *physical.HashJoin, probe []int) []int {
 	return append(others, probe...)
 }
 
-// selective reports whether a join keeps few of the rows that it looks up.
-func selective(kept, stored, probed uint64) bool {
-	return cost.SaturatingMul(max(kept, stored), threshold.AwaitedSelectivity.Uint()) <= probed
+// selective reports whether a join keeps few of the rows that it looks up: one in by, or fewer.
+func selective(kept, stored, probed uint64, by threshold.Size) bool {
+	return cost.SaturatingMul(max(kept, stored), by.Uint()) <= probed
 }
 
 // mark has the producers of a join's probe side wait for the keys of its stored side,

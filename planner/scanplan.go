@@ -64,7 +64,9 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	for _, group := range groups {
 		p.addScanner(s, scan, n, pick(pieces, group))
 	}
-	s.share()
+	if s.share(); len(s.places) > len(p.widest) {
+		p.widest = s.places
+	}
 	if shared && s.placement == nil && len(groups) > 1 {
 		p.introducePeers(scan, s)
 	}

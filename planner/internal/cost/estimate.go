@@ -33,6 +33,8 @@ type Column struct {
 	width        float64 // bytes per value, by which Bytes is divided among the columns
 	// sent and decoded are the bytes per value in an exchange and in memory; 0: width.
 	sent, decoded float64
+	// clustered says that rows with equal values lie close together in their table.
+	clustered bool
 	// frequent are the values that many rows have, the most frequent first; nil: unknown.
 	// Joins are taken to leave their shares as they are.
 	frequent []frequentShare
@@ -82,6 +84,7 @@ func Scan(table *catalog.Table, projection []int, stats logical.TableStats) Esti
 			if stats.Rows > 0 {
 				c.NullFraction = float64(s.Nulls) / float64(stats.Rows)
 				c.sent, c.decoded = widthsOf(table.Columns[ordinal].Type, s, stats.Rows)
+				c.clustered = isClustered(table.Columns[ordinal].Type, s, stats.Rows)
 			}
 		}
 		if !table.Columns[ordinal].Nullable {

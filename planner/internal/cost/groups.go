@@ -82,6 +82,9 @@ func (e Estimate) LowReduction(groupBy []int, producers int) bool {
 	if groups == 0 {
 		return false
 	}
+	if len(groupBy) == 1 && e.Columns[groupBy[0]].clustered { // One producer has nearly all rows of a group.
+		producers = 1
+	}
 	// A producer has no row of a group of n rows with probability (1-1/producers)^n.
 	of, n := float64(producers), float64(e.Rows)/float64(groups)
 	return of*(1-math.Pow(1-1/of, n)) > n*hardlyLess

@@ -2,6 +2,7 @@ package cost
 
 import (
 	"cmp"
+	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -50,6 +51,13 @@ func widthsOf(dt arrow.DataType, s *logical.ColumnStats, rows uint64) (sent, dec
 		return packedWidth(s.Distinct), decoded
 	}
 	return decoded, decoded
+}
+
+// isClustered reports whether an integer column is stored in far fewer bits than its distinct values
+// need. Each segment then has only a narrow range of them.
+func isClustered(dt arrow.DataType, s *logical.ColumnStats, rows uint64) bool {
+	const sparedBits = 3
+	return arrow.IsInteger(dt.ID()) && s.StoredBytes > 0 && 8*float64(s.StoredBytes)/float64(rows)+sparedBits <= math.Log2(float64(s.Distinct))
 }
 
 // spanOf returns the distance between the bounds of integers, dates or short decimals.
