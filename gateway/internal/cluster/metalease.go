@@ -37,6 +37,7 @@ type metaLease struct {
 	closed   atomic.Uint64 // Current has every change up to this timestamp
 	commits  atomic.Int64  // of definitions together with rows, which Current may lack
 	used     atomic.Int64
+	running  atomic.Int64  // plans on the workers
 	changed  atomic.Int64  // when the gateway first saw its current version
 	noQuorum atomic.Bool   // the last renewal has failed
 	lost     atomic.Int64  // when the first of the failed renewals began
@@ -114,6 +115,21 @@ func (c *Client) CloseCatalog(ctx context.Context, timestamp uint64) error {
 func (c *Client) BeginCatalogCommit() (end func()) {
 	c.lease.commits.Add(1)
 	return func() { c.lease.commits.Add(-1) }
+}
+
+// idleLimit is how long after its last use the lease is renewed in the background. Each renewal is a log
+// entry on every worker. While a long query runs, the next statement can better afford to wait for one.
+func (l *metaLease) idleLimit() time.Duration {
+	if l.running.Load() > 0 {
+		return min(metadataLease, retention.IdleLease)
+	}
+	return retention.IdleLease
+}
+
+// BeginPlan notes that a plan runs on the workers, until the caller calls end.
+func (c *Client) BeginPlan() (end func()) {
+	c.lease.running.Add(1)
+	return func() { c.lease.running.Add(-1) }
 }
 
 // useLease reports whether the lease is valid and covers a timestamp. It keeps the renewals going.
@@ -224,7 +240,7 @@ func (c *Client) keepLease(ctx context.Context) {
 			return
 		case <-l.wake:
 		}
-		for ctx.Err() == nil && (l.noQuorum.Load() || c.clocks.now()-time.Duration(l.used.Load()) < retention.IdleLease) {
+		for ctx.Err() == nil && (l.noQuorum.Load() || c.clocks.now()-time.Duration(l.used.Load()) < l.idleLimit()) {
 			retry.Sleep(ctx, metadataLease/2)
 			if l.renewals.ask(ctx) != nil {
 				retry.Sleep(ctx, watchBackoff)
