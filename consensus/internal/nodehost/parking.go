@@ -87,7 +87,10 @@ func (p *Parking) Park(group uint64) (parked *Parked, err error) {
 	return parked, err
 }
 
-// Unpark has the library run a replica again. If ctx ends first, the next request may wait for a timer of 200 ms.
+// reloadTimer is how often the library's workers read the list by themselves.
+const reloadTimer = 200 * time.Millisecond
+
+// Unpark has the library run a replica again. If ctx ends first, the next request may wait for reloadTimer.
 func (p *Parking) Unpark(ctx context.Context, r *Parked) {
 	stale := p.queues.messages.lock(r.replica)
 	*stale.idx = 0 // A tick from before would set the clocks back.
@@ -105,8 +108,10 @@ func (p *Parking) Unpark(ctx context.Context, r *Parked) {
 	default:
 	}
 	step, apply := p.starter.workersOf(r.group)
-	p.awaitList(ctx, step, listed)
-	p.awaitList(ctx, apply, listed)
+	waiting, cancel := context.WithTimeout(ctx, reloadTimer) // A worker may be held by a replica that has failed.
+	defer cancel()
+	p.awaitList(waiting, step, listed)
+	p.awaitList(waiting, apply, listed)
 	if atomic.LoadUint32(r.saving) != 0 { // The library has asked for a snapshot just as the replica was parked.
 		p.snapshot.mark(ctx, r.group)
 	}

@@ -114,11 +114,14 @@ func (s *shape) staysEven(lower, upper int) bool {
 	case s.grid != nil && !s.skewed:
 		return s.onGrid
 	default:
-		led := int64(0)
+		led, leaders := int64(0), map[catalog.NodeID]bool{}
 		for i, rows := range s.rows {
-			if s.leader[i] == s.leader[lower] {
+			if leaders[s.leader[i]] = true; s.leader[i] == s.leader[lower] {
 				led += rows
 			}
+		}
+		if len(leaders) < min(s.policy.Tablets(s.size), s.policy.Workers) { // The pieces wait for a worker that takes none yet.
+			return false
 		}
 		return len(s.rows) > want && s.leader[lower] == s.leader[upper] && float64(led)*float64(want) <= placement.MostShare*float64(s.size.Rows)
 	}

@@ -143,8 +143,11 @@ func (p *Placer) Place(want int) []catalog.NodeID {
 	order := make([]placedNode, len(p.nodes))
 	copy(order, p.nodes)
 	slices.SortStableFunc(order, func(a, b placedNode) int {
-		return cmp.Or(cmp.Compare(a.handicap(), b.handicap()), cmp.Compare(a.siblings, b.siblings), cmp.Compare(a.siblingsLed, b.siblingsLed),
-			cmp.Compare(a.replicas, b.replicas))
+		led := cmp.Compare(a.siblingsLed, b.siblingsLed)
+		if p.even { // A node that leads less will get a replica as a leader, so it needs none as a follower.
+			led = -led
+		}
+		return cmp.Or(cmp.Compare(a.handicap(), b.handicap()), cmp.Compare(a.siblings, b.siblings), led, cmp.Compare(a.replicas, b.replicas))
 	})
 	if p.even { // A node that leads least of the table must be among them.
 		leader := 0
