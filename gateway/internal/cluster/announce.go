@@ -67,7 +67,7 @@ func (c *Client) Admitted() context.Context { return c.admitted }
 func (c *Client) AwaitAnswers(ctx context.Context) []catalog.NodeID {
 	for began := time.Now(); ; retry.Sleep(ctx, statusPause) {
 		err := c.statuses.ask(ctx)
-		if away := c.Current().Unreachable(); away == nil || err != nil || time.Since(began) > 2*statusTimeout {
+		if away := c.Current().Unreachable(); away == nil || err != nil || time.Since(began) > 2*pingTimeout {
 			return away
 		}
 	}

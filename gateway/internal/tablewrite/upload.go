@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
@@ -165,13 +166,15 @@ func (w *Writer) sign(ctx context.Context) ([]byte, error) {
 }
 
 // send sends the rows of a batch to the parts that route has returned. The short runs for
-// one worker share a message.
+// one worker share a message, unless the batch is large. A large message is cut, and where a tablet's
+// rows are cut must not depend on the other tablets: a write that is sent again needs the same segments.
 func (all uploads) send(parts []*writePart, b *columnar.Batch) error {
 	if len(parts) == 1 {
 		return parts[0].send(b)
 	}
+	short := exec.VariableBytes(b) <= 2*HoldBytes
 	for _, p := range parts {
-		if u := p.upload; u.several && len(p.sel) <= flightproto.ShortRun {
+		if u := p.upload; short && u.several && len(p.sel) <= flightproto.ShortRun {
 			u.sel, u.runs = append(u.sel, p.sel...), append(u.runs, flightproto.Run{Tablet: p.tablet, Rows: len(p.sel)})
 		} else if err := p.send(&columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: p.sel}); err != nil {
 			return err

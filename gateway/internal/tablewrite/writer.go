@@ -199,10 +199,13 @@ func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
 	w.held = append(w.held, b.Clone())
 	w.heldRows += b.Rows()
 	w.heldBytes += exec.VariableBytes(b)
-	if w.heldRows < batchsize.HeldRows && w.heldBytes < HoldBytes {
-		return nil
+	switch {
+	case w.heldRows >= batchsize.HeldRows || w.heldBytes >= HoldBytes:
+		return w.streamHeld(ctx)
+	case w.streaming(): // The tablets must hear that rows still arrive.
+		return w.renew(ctx)
 	}
-	return w.streamHeld(ctx)
+	return nil
 }
 
 // gatherTablets is the number of tablets from which a table gathers.

@@ -9,6 +9,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/tablewrite"
 	"skein/internal/base/batchsize"
 	"skein/planner"
 )
@@ -46,19 +47,20 @@ func (t *Transaction) compact(ctx context.Context, writes *tableWrites, least in
 	// A query visits all tablets of the table, so it takes as many as are likely to fill one small write.
 	for n := 1; len(due) > 0; {
 		ids := due[:min(n, len(due))]
-		rows, err := t.compactTablets(ctx, writes, ids)
+		fill, err := t.compactTablets(ctx, writes, ids)
 		if err != nil {
 			for _, id := range ids {
 				writes.tablets[id].small = nil // They are not tried again.
 			}
 			t.manager.log.Info("compacting the writes of a transaction failed", "txn", t.id, "tablets", ids, "err", err)
+			fill = float64(len(ids))
 		}
-		due, n = due[len(ids):], max(min(len(ids)*batchsize.HeldRows/max(rows, 1), 4*len(ids), compactedTablets), 1)
+		due, n = due[len(ids):], max(min(int(float64(len(ids))/max(fill, 0.25)), compactedTablets), 1)
 	}
 }
 
-// compactTablets returns how many rows it has moved.
-func (t *Transaction) compactTablets(ctx context.Context, writes *tableWrites, ids []catalog.TabletID) (rows int, _ error) {
+// compactTablets returns which share of one small write the moved rows have filled.
+func (t *Transaction) compactTablets(ctx context.Context, writes *tableWrites, ids []catalog.TabletID) (fill float64, _ error) {
 	table, err := t.latest(writes.table)
 	if err != nil {
 		return 0, err
@@ -96,12 +98,13 @@ func (t *Transaction) compactTablets(ctx context.Context, writes *tableWrites, i
 		live = live.Clone()
 		return t.buffer(merged, &tableWrites{buffer: []*columnar.Batch{live}, rows: live.Len, bytes: batchutil.VectorBytes(live.Cols)})
 	})
-	if rows = merged.rows; err == nil {
+	fill = max(float64(merged.rows)/float64(batchsize.HeldRows), float64(merged.bytes)/tablewrite.HoldBytes)
+	if err == nil {
 		err = t.flush(ctx, merged)
 	}
 	if err != nil {
 		t.drop(merged)
-		return rows, err
+		return fill, err
 	}
 	replaced := newLayer(table, writes.level)
 	for _, id := range ids {
@@ -112,5 +115,5 @@ func (t *Transaction) compactTablets(ctx context.Context, writes *tableWrites, i
 	}
 	writes.add(merged)
 	t.drop(replaced)
-	return rows, nil
+	return fill, nil
 }
