@@ -170,7 +170,7 @@ func TestLaggingFollowersAndPointReadsShareNothing(t *testing.T) {
 	w := twoTables(t, [2]int{1, 1}, [2]uint64{9e6, 1})
 	c, point := evenCluster(w, 3), w.Scan("a")
 	point.Filter = plantest.Call("=", plantest.Col(point, "aid"), plantest.Lit(7))
-	expectPlan(t, planOn(t, w, c, point), 2, 1, "on node 1")
+	expectPlan(t, planOn(t, w, c, point), 2, 1, "on tablet 100000")
 	state := c[100_000]
 	state.CaughtUp = []catalog.NodeID{1, 3}
 	c[100_000] = state

@@ -60,7 +60,7 @@ func newLayout(scan *tableScan, by *placement, pieces []piece) *layout {
 	return l
 }
 
-// nodesFor returns the layout's worker for each tablet of a scan, or nil if one has no replica there.
+// nodesFor returns the layout's worker for each tablet of a scan, or nil if one is not caught up there.
 func (l *layout) nodesFor(scan *tableScan, by *placement) []catalog.NodeID {
 	if by.kind != l.placement.kind || by.buckets != l.placement.buckets || !slices.EqualFunc(by.types, l.placement.types, logical.SameKeyType) {
 		return nil
@@ -69,7 +69,7 @@ func (l *layout) nodesFor(scan *tableScan, by *placement) []catalog.NodeID {
 	for i := range scan.tablets {
 		t := &scan.tablets[i]
 		at, _ := slices.BinarySearchFunc(l.spans, t.BucketHigh, func(s span, high uint32) int { return cmp.Compare(s.high, high) })
-		if at == len(l.spans) || l.spans[at].low > t.BucketLow || !slices.Contains(scan.states[i].Live, l.spans[at].node) {
+		if at == len(l.spans) || l.spans[at].low > t.BucketLow || !slices.Contains(scan.states[i].CaughtUp, l.spans[at].node) {
 			return nil
 		}
 		nodes[i] = l.spans[at].node

@@ -183,7 +183,11 @@ func (j *joinPlan) grain(partitions int) uint {
 
 // smaller is the side to build the hash table from; the right one in a tie.
 func (j *joinPlan) smaller() logical.BuildSide {
-	if !j.switches.On(rules.SmallerBuildSide) || j.right.est.HashedBytes() <= j.left.est.HashedBytes() {
+	left, right := j.left.est.HashedBytes(), j.right.est.HashedBytes()
+	if max(j.left.est.Rows, j.right.est.Rows) <= threshold.CachedBuildRows.Uint() { // Either fits the cache, and the decoded sizes are guesses.
+		left, right = j.left.est.Bytes, j.right.est.Bytes
+	}
+	if !j.switches.On(rules.SmallerBuildSide) || right <= left {
 		return logical.BuildRight
 	}
 	return logical.BuildLeft

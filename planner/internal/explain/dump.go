@@ -109,7 +109,7 @@ func explainFragment(p *physical.Plan, b *strings.Builder, f *physical.Fragment)
 	if f.Assignment != physical.Coordinator {
 		where = fmt.Sprintf("tablet %d", f.Assignment.Tablet)
 	}
-	if f.Assignment.Node != 0 {
+	if f.Assignment.Node != 0 && slices.ContainsFunc(f.Operators, readsRanges) {
 		where = fmt.Sprintf("node %d", f.Assignment.Node)
 	}
 	if _, ok := f.Assignment.Slot(); ok {
@@ -124,6 +124,11 @@ func explainFragment(p *physical.Plan, b *strings.Builder, f *physical.Fragment)
 	_, _ = physical.WalkOperators(f.Operators, func(op physical.Operator, stack []*arrow.Schema) {
 		fmt.Fprintf(b, "  %s\n", operatorLine(p, op, stack))
 	})
+}
+
+func readsRanges(op physical.Operator) bool {
+	scan, ok := op.(*physical.TabletScan)
+	return ok && len(scan.Ranges) > 0
 }
 
 // scanRanges names the tablets of a scan, with the row ids of those that it reads in part.
