@@ -22,7 +22,8 @@ type outbox struct {
 	to []*fanoutOutput
 
 	mu     sync.Mutex
-	buffer // empty until the first row comes
+	buffer     // empty until the first row comes
+	sent   int // rows
 }
 
 // wanted reports whether any output still reads, and whether any takes packed rows.
@@ -80,9 +81,14 @@ func (f *Fanout) gather(x *outbox, fill func(*rowstore.Store) error) (full buffe
 		return buffer{}, err
 	}
 	rows := threshold.RoutedRows.Int()
-	if x.store.Len() < rows && x.store.Size() < f.messageBytes() {
+	least := rows
+	if len(x.to) == len(f.outputs) { // Rows that are not divided may meet a limit, so the first ones leave early.
+		least = min(rows, max(x.sent, rows/4))
+	}
+	if x.store.Len() < least && x.store.Size() < f.messageBytes() {
 		return buffer{}, nil
 	}
+	x.sent += x.store.Len()
 	next := f.spare.take()
 	if next.store == nil {
 		next.acct = f.account()
