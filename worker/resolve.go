@@ -139,7 +139,7 @@ func (r *resolver) round(ctx context.Context) {
 			}
 		}
 		for _, t := range tablet.Staged() {
-			idle, alone := r.idle(seen, waiting{id, t.Txn, storage.Staged}, t.Bytes, now), r.service.cfg.stagedAlone
+			idle, alone := r.idle(seen, waiting{id, t.Txn, storage.Staged}, t.Bytes, r.service.now()), r.service.cfg.stagedAlone
 			if idle >= r.service.cfg.stagedIdle && !r.mayIdle(id, t.Txn) || idle >= alone && !r.lives(t.Txn, alone) {
 				ending.Go(func() error { r.drop(ctx, id, t.Txn); return nil })
 			}
