@@ -30,7 +30,8 @@ func (t *explainText) stage(s *ExplainedStage) {
 	if s.Place == newTableText {
 		head = fmt.Sprintf("Stage %d on %s", s.ID, s.Place)
 	} else if s.Place != "gateway" {
-		head = fmt.Sprintf("Stage %d on %s %s", s.ID, plural("tablet", len(s.Tablets)), ranges(s.Tablets))
+		tablets := slices.Compact(slices.Sorted(slices.Values(s.Tablets))) // Several fragments may share one.
+		head = fmt.Sprintf("Stage %d on %s %s", s.ID, plural("tablet", len(tablets)), ranges(tablets))
 		if s.Place == workersText {
 			head = fmt.Sprintf("Stage %d on %s", s.ID, s.Place)
 		}

@@ -43,6 +43,20 @@ func outside(seg *manifest.Entry, first, end uint64) bool {
 	return first > 0 && seg.LastRow() < first || end > 0 && seg.FirstRow >= end
 }
 
+// rowsIn returns the rows of a segment that are in the scan's range of ids.
+func (s *scan) rowsIn(seg *manifest.Entry) (from, to int) {
+	below := func(id uint64) int {
+		return sort.Search(seg.Meta.Rows, func(row int) bool { return seg.RowID(row) >= id })
+	}
+	if to = seg.Meta.Rows; s.end > 0 {
+		to = below(s.end)
+	}
+	if s.first > 0 {
+		from = below(s.first)
+	}
+	return from, to
+}
+
 // trim leaves only the rows in the scan's range of ids.
 func (s *scan) trim() {
 	if s.first == 0 && s.end == 0 {
@@ -50,14 +64,8 @@ func (s *scan) trim() {
 	}
 	kept := s.units[:0]
 	for _, u := range s.units {
-		below := func(id uint64) int {
-			return sort.Search(u.segment.Meta.Rows, func(row int) bool { return u.segment.RowID(row) >= id })
-		}
-		from, to := max(u.from, below(s.first)), u.to
-		if s.end > 0 {
-			to = min(to, below(s.end))
-		}
-		if from < to {
+		from, to := s.rowsIn(u.segment)
+		if from, to = max(from, u.from), min(to, u.to); from < to {
 			kept = append(kept, newScanUnit(u.segment, from, to, u.skip))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"skein/catalog"
+	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
 
@@ -87,21 +88,21 @@ type ScanStats struct {
 // were left to other replicas. The snapshots must not be released yet.
 func (s *Scanner) ScanStats() ScanStats {
 	var stats ScanStats
-	count := func(rows, sign int) {
-		stats.Segments += sign
-		stats.Blocks += sign * ((rows + segment.BlockRows - 1) / segment.BlockRows)
+	count := func(sc *scan, seg *manifest.Entry, sign int) {
+		if from, to := sc.rowsIn(seg); from < to {
+			stats.Segments += sign
+			stats.Blocks += sign * ((to+segment.BlockRows-1)/segment.BlockRows - from/segment.BlockRows)
+		}
 	}
 	for _, sc := range s.queue.scans {
 		for _, seg := range sc.snap.Segments() {
-			if !outside(seg, sc.first, sc.end) {
-				count(seg.Meta.Rows, 1)
-			}
+			count(sc, seg, 1)
 		}
 	}
 	var last *scanUnit
 	for _, u := range s.queue.units {
 		if u.given.Load() {
-			count(u.segment.Meta.Rows, -1)
+			count(u.scan, u.segment, -1)
 			continue
 		}
 		read := u.blocks() - int(u.skipped.Load())
