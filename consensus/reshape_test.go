@@ -73,12 +73,15 @@ func (c *testCluster) load(on catalog.NodeID, table catalog.TableID, first int64
 	for w := range 4 {
 		rng := rand.New(rand.NewPCG(uint64(w), 3))
 		l.done.Go(func() {
+			var own []int64 // Another writer may not have inserted its key yet.
 			for !syncutil.IsClosed(l.stop) {
-				key, replace := l.keys.Load(), false
-				if rng.IntN(4) == 0 && key > 8 {
-					key, replace = rng.Int64N(key-8), true // of those there for sure, with 4 writers
-				} else {
+				var key int64
+				replace := rng.IntN(4) == 0 && len(own) > 0
+				if !replace {
 					key = l.keys.Add(1) - 1
+					own = append(own, key)
+				} else if key = rng.Int64N(first + int64(len(own))); key >= first {
+					key = own[key-first]
 				}
 				began := time.Now()
 				r, err := routed(consensustest.Context(l.t), l.n, l.table, key, replace)
