@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/app/cli/client"
 	"skein/internal/testing/faultproxy"
 	"skein/internal/testing/testtier"
 )
@@ -75,6 +76,14 @@ func isAction(name string) func(string, []byte) bool {
 	}
 }
 
+// withFragmentPerTablet makes the fragments of a session's queries independent of where the leaders are.
+func withFragmentPerTablet(t *testing.T, c *client.Client) *client.Client {
+	if _, err := c.Exec(harness.Context(t), "SET disabled_rules = worker_fragments"); err != nil {
+		t.Error(err)
+	}
+	return c
+}
+
 // What a gateway may run at a time is taken by a statement whose client does not
 // read: another one waits for it, is refused when it has waited long enough, and
 // runs as soon as there is room.
@@ -97,6 +106,8 @@ func TestAdmission(t *testing.T) {
 		_, err := harness.Query(ctx, conn, "SELECT count(*) FROM a")
 		return err
 	})
+	dial := func() *client.Client { return withFragmentPerTablet(t, harness.Dial(t, narrow)) }
+	conn = dial()
 	const count = "SELECT count(*) FROM a"
 	ctx := harness.Context(t)
 	// More fragments than there may be are never admitted.
@@ -117,7 +128,7 @@ func TestAdmission(t *testing.T) {
 	waited := make(chan error, 2)
 	for range 2 {
 		go func() {
-			_, err := harness.Query(ctx, harness.Dial(t, narrow), count)
+			_, err := harness.Query(ctx, dial(), count)
 			waited <- err
 		}()
 	}
@@ -131,7 +142,7 @@ func TestAdmission(t *testing.T) {
 	}
 	// With room again the next one runs.
 	go func() {
-		_, err := harness.Query(ctx, harness.Dial(t, narrow), count)
+		_, err := harness.Query(ctx, dial(), count)
 		waited <- err
 	}()
 	// What needs no worker is not held up, so that it can be seen what is.
@@ -157,7 +168,7 @@ func TestWorkerHasRoomForSoManyFragments(t *testing.T) {
 	f.WorkerArgs[0] = append(f.WorkerArgs[0], "--max-fragments", "2")
 	f.StartAll()
 	f.AwaitAll()
-	c := harness.Dial(t, f.Flights[0])
+	c := withFragmentPerTablet(t, harness.Dial(t, f.Flights[0]))
 	harness.MustExec(t, c, "CREATE TABLE n (id BIGINT PRIMARY KEY) PARTITION BY HASH (id) WITH (tablets = 3, replicas = 1)")
 	harness.MustExec(t, c, "INSERT INTO n VALUES (1), (2), (3)")
 	if got, err := harness.Query(harness.Context(t), c, "SELECT id FROM n WHERE id = 2"); err != nil || !slices.Equal(got, []string{"2"}) {
