@@ -43,7 +43,7 @@ SEQUENTIAL := /exec/(scalar|calendar|eval|numformat|regex)|/flightproto/internal
 export GORACE ?= atexit_sleep_ms=0
 
 # Tests that only `make test-long` runs, because each takes long and a shorter one covers its subject.
-LONGEST := TestWorkersAreIdleSoonAfterACancel|TestCommitOutlivesTheHistoryOfItsPrimary|TestIsolationAtLength|TestBackupUnderFaultsKeepsTheBanksSum|TestSLTAtSmallestThresholds|TestSLTWithoutEachRule|TestSLTUnderChurn|TestRandomQueriesUnderChurn
+LONGEST := TestWorkersAreIdleSoonAfterACancel|TestCommitOutlivesTheHistoryOfItsPrimary|TestIsolationAtLength|TestBackupUnderFaultsKeepsTheBanksSum|TestSLTAtSmallestThresholds|TestSLTWithoutEachRule|TestSLTUnderChurn|TestRandomQueriesUnderChurn|TestRollingUpgrade|TestAgainstModel|TestTopKMatchesSortOverTheWire
 
 # The Python code that ruff and mypy check.
 PYTHON := bench/python examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata
