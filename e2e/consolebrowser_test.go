@@ -252,23 +252,23 @@ func TestBrowserCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	harness.MustExec(t, c, "CREATE TABLE sightings (id BIGINT PRIMARY KEY, tag TEXT, km INT) WITH (tablets = 3)")
-	harness.MustExec(t, c, "INSERT INTO sightings SELECT n, tag, n % 90 FROM (SELECT tag, row_number() OVER () AS n FROM geese, generate_series(1, 5000)) AS s")
+	harness.MustExec(t, c, "INSERT INTO sightings SELECT n, tag, n % 90 FROM (SELECT tag, row_number() OVER () AS n FROM geese, generate_series(1, 6000)) AS s") // too many for one worker
 	p.do(chromedp.Navigate("http://" + f.Healths[harness.Workers] + "/#sql"))
 
 	const join = "SELECT g.species, count(*) AS sightings, max(s.km) AS farthest\nFROM sightings AS s JOIN geese AS g USING (tag)\nGROUP BY g.species ORDER BY sightings DESC"
-	awaitPlan(t, c, join, "(rows=120000)", "merge [tag, species]") // The statistics arrive after the commit.
+	awaitPlan(t, c, join, "(rows=144000)", "merge [tag, species]") // The statistics arrive after the commit.
 	p.fill("#editor", join)
 	p.click("#profile", "")
 	p.see(".stage", "on the gateway")
 	p.see(".stage", "on 3 tablets")
-	p.see(".operator", "120,000")
+	p.see(".operator", "144,000")
 	p.see(".operator", " ms")
 	p.see(".exchange", "24 rows")
 	p.screenshot("stages")
 
 	harness.MustExec(t, c, "CREATE VIEW far AS SELECT * FROM sightings WHERE km > 80; CREATE MATERIALIZED VIEW tags AS SELECT DISTINCT tag FROM sightings")
 	p.click("nav a", "Tables")
-	p.see("#table-list tr", "public.sightingshealthy120,000")
+	p.see("#table-list tr", "public.sightingshealthy144,000")
 	p.see("#view-list tr", "public.tagsmaterialized view")
 	p.screenshot("tables")
 	p.click("#view-list .link", "far")

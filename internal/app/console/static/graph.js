@@ -51,7 +51,7 @@ function drawStage({ stage, lines, x, y, height }, slowest) {
     return row(i + 1, "operator", `${op.operator} ${detail}`, [indent + op.operator, svg("tspan", { class: "muted" }, ` ${short}`)],
       rowsOf(op), op.actual?.time_ms == null ? "" : duration(op.actual.time_ms));
   };
-  const place = stage.tablets ? plural(stage.tablets.length, "tablet") : stage.place === "gateway" ? "the gateway" : stage.place;
+  const place = stage.tablets ? plural(new Set(stage.tablets).size, "tablet") : stage.place === "gateway" ? "the gateway" : stage.place;
   const totals = [stage.actual?.memory_bytes && `${bytes(stage.actual.memory_bytes)} memory`, timed && duration(ms)].filter(Boolean);
   return svg("g", { class: "stage", transform: `translate(${x} ${y})` },
     svg("rect", { class: "frame", width: box.width, height, rx: 6 }),
