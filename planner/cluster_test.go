@@ -163,6 +163,11 @@ func TestReplicasEvenOutAScan(t *testing.T) {
 		if streamed := planOn(t, w, c, w.Scan("a")); scansOf(streamed)[0].Share != 0 {
 			t.Error("a fragment that streams to the client cannot be restarted")
 		}
+		filtered := w.Scan("a")
+		filtered.Filter = plantest.Call("<", plantest.Col(filtered, "aid"), plantest.Col(filtered, "ax"))
+		if scansOf(planOn(t, w, c, filtered))[0].Share == 0 {
+			t.Error("a slow worker keeps its part of a filtered scan")
+		}
 	}
 }
 

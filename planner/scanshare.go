@@ -108,14 +108,14 @@ func (p *distributor) introducePeers(scan *tableScan, s *stage) {
 	}
 }
 
-// keepRestartable ends the sharing of scans whose rows stream to the coordinator. The client may have
-// rows when such a fragment fails, so it must be able to restart alone.
+// keepRestartable ends the sharing of scans that stream all their rows to the coordinator. The client
+// sets their pace, and may have rows when a fragment fails, which should then be able to restart alone.
 func (p *distributor) keepRestartable() {
 	for _, e := range p.edges {
 		if !e.consumer.onCoordinator() || !onlyStreams(&e.producer.Fragment) {
 			continue
 		}
-		if op, ok := e.producer.Operators[0].(*physical.TabletScan); ok && op.Share != 0 {
+		if op, ok := e.producer.Operators[0].(*physical.TabletScan); ok && op.Share != 0 && op.Filter == nil {
 			for _, sibling := range p.scanOf[op].ops {
 				sibling.Share, sibling.Peers = 0, nil
 			}
