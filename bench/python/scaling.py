@@ -26,10 +26,10 @@ from servers import Servers
 
 MIB = 1 << 20
 LONGEST_SETTLING = 1800  # seconds
-THROTTLE_PERIOD = 0.011  # seconds
-# Three workers share the cores while the throttled one runs, and two while it is
-# stopped. Running for this share of the time gives it a fifth of another's CPU time.
-THROTTLE_DUTY = 3 / 11
+THROTTLE_PERIOD = 0.022  # seconds
+# Linux gives a process that has just woken all cores, and the two other workers share
+# them while it is stopped. For this share of the time, it gets a fifth of another's CPU.
+THROTTLE_DUTY = 1 / 11
 
 
 def parse_flags() -> argparse.Namespace:
