@@ -274,7 +274,7 @@ func (b *balancer) describe(snapshot *meta.MetaSnapshot) ([]placement.Node, []pl
 	return nodes, tablets
 }
 
-// changing returns the tables that are not evened out for now. While a split or merge runs, the sizes of
+// changing returns the tables that this round does not even out. While a split or merge runs, the sizes of
 // its tablets are not final. After a user's move, split or merge, the user may take the next step.
 func (b *balancer) changing(snapshot *meta.MetaSnapshot) map[catalog.TableID]bool {
 	tables := map[catalog.TableID]bool{}
