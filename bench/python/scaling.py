@@ -50,6 +50,8 @@ def parse_flags() -> argparse.Namespace:
     flag("--only", help="queries to run, such as q01,q06")
     flag("--queries", action="store_true", help="also print each query's figures")
     flag("--calm", type=float, default=12, help="seconds that the layout must last")
+    flag("--pin", action="store_true", help="give each worker one core")
+    flag("--keep", type=Path, help="a folder that keeps loaded clusters for later runs")
     flag("--flags", default="", help="for the servers: --flags='--cache 1GiB'")
     args = parser.parse_args()
     if unknown := set(args.modes) - set(MODES):
@@ -58,6 +60,10 @@ def parse_flags() -> argparse.Namespace:
         parser.error("--runs, --delay and --replicas must be positive")
     if args.data and not (args.data / "lineitem.parquet").exists():
         parser.error(f"{args.data} has no lineitem.parquet")
+    if "workers" in args.modes and len(args.workers) < 2:
+        parser.error("--workers needs two sizes or more")
+    if args.keep and "delay" in args.modes:
+        parser.error("the mode delay cannot use --keep")
     return args
 
 
@@ -83,34 +89,45 @@ class Suite:
     def cluster(
         self, workers: int, tablets: int = 0, hosts: Sequence[str] = ()
     ) -> Iterator[Skein]:
-        """Load a new cluster, and wait until its layout has settled."""
-        with tempfile.TemporaryDirectory() as data:
-            flags = shlex.split(self.args.flags)
-            servers = Servers(self.args.skein, Path(data), workers, flags, hosts=hosts)
-            replicas = min(self.args.replicas, workers)
+        """Start a loaded cluster, and wait until its layout has settled."""
+        args = self.args
+        replicas = min(args.replicas, workers)
+        with tempfile.TemporaryDirectory() as scratch:
+            name = f"sf{args.sf}-workers{workers}-tablets{tablets}-replicas{replicas}"
+            data = (args.keep or Path(scratch)) / name
+            loaded = data / "loaded"
+            if data.exists() and not loaded.exists():
+                raise SystemExit(f"the load of {data} did not end: remove that folder")
+            flags = shlex.split(args.flags)
+            servers = Servers(args.skein, data, workers, flags, args.pin, hosts)
             with closing(Skein(servers, tablets, replicas)) as skein:
-                skein.load(self.work.tables)
-                settle(skein, self.args.calm)
+                if loaded.exists():
+                    skein.open()
+                else:
+                    skein.load(self.work.tables)
+                    loaded.touch()
+                settle(skein, args.calm)
                 yield skein
 
     def run(self, skein: Skein) -> dict[str, Work]:
-        """Measure each query, and compare its rows."""
-        measured = {}
-        for name, sql in self.work.statements.items():
-            rows, work = meters.measure(skein, sql, self.args.runs)
-            measured[name] = work
-            if found := difference(rows, self.expected.setdefault(name, rows)):
-                self.failed = True
-                print(f"  {name} DIFFERS: {found}")
-            if self.args.queries:
-                workers = " ".join(f"{1000 * cpu:.0f}" for cpu in work.workers)
-                print(
-                    f"  {name} {1000 * work.seconds:7.1f} ms, CPU {1000 * work.cpu:7.1f},"
-                    f" modelled {1000 * work.modelled:7.1f}, {work.moved / MIB:7.1f} MiB,"
-                    f" {work.streams:4.0f} streams; gateway {1000 * work.gateway:.0f},"
-                    f" workers {workers}"
-                )
-        return measured
+        """Measure each query."""
+        return {name: self.measure(skein, name) for name in self.work.statements}
+
+    def measure(self, skein: Skein, name: str) -> Work:
+        """Measure a query, and compare its rows."""
+        rows, work = meters.measure(skein, self.work.statements[name], self.args.runs)
+        if found := difference(rows, self.expected.setdefault(name, rows)):
+            self.failed = True
+            print(f"  {name} DIFFERS: {found}")
+        if self.args.queries:
+            workers = " ".join(f"{1000 * cpu:.0f}" for cpu in work.workers)
+            print(
+                f"  {name} {1000 * work.seconds:7.1f} ms, CPU {1000 * work.cpu:7.1f},"
+                f" modelled {1000 * work.modelled:7.1f}, {work.moved / MIB:7.1f} MiB,"
+                f" {work.streams:4.0f} streams; gateway {1000 * work.gateway:.0f},"
+                f" workers {workers}"
+            )
+        return work
 
 
 def settle(skein: Skein, calm: float) -> None:
@@ -130,26 +147,31 @@ def settle(skein: Skein, calm: float) -> None:
 
 
 def by_workers(suite: Suite) -> None:
-    """Compare clusters of several sizes."""
+    """Compare each size with the first. The two take turns, so drift affects both."""
     print(
-        "workers   CPU s  ratio  modelled s  speed-up  MiB moved  streams  peak MiB"
-        "  busiest scan / mean"
+        "workers   CPU s  ratio  modelled s  speed-up  real speed-up  MiB moved  streams"
+        "  peak MiB  busiest scan / mean"
     )
-    first = None
-    for workers in suite.args.workers:
-        with suite.cluster(workers) as skein:
-            with closing(Sampler({"all": skein.pids()})) as memory:
-                work = suite.run(skein).values()
-            busiest = max(meters.scan_shares(skein, suite.args.runs)) * workers
-        cpu, modelled = sum(w.cpu for w in work), sum(w.modelled for w in work)
-        first = first or (cpu, modelled)
-        print(
-            f"{workers:7} {cpu:7.2f} {cpu / first[0]:6.2f} {modelled:11.2f}"
-            f" {first[1] / modelled:9.2f} {sum(w.moved for w in work) / MIB:10.0f}"
-            f" {sum(w.streams for w in work):8.0f} {memory.peaks['all'] / MIB:9.0f}"
-            f" {busiest:20.2f}",
-            flush=True,
-        )
+    with suite.cluster(suite.args.workers[0]) as first:
+        for workers in suite.args.workers[1:]:
+            with suite.cluster(workers) as skein:
+                with closing(Sampler({"all": skein.pids()})) as memory:
+                    turns = [
+                        (suite.measure(first, name), suite.measure(skein, name))
+                        for name in suite.work.statements
+                    ]
+                busiest = max(meters.scan_shares(skein, suite.args.runs)) * workers
+            base, work = zip(*turns, strict=True)
+            cpu, modelled = sum(w.cpu for w in work), sum(w.modelled for w in work)
+            real = sum(w.seconds for w in base) / sum(w.seconds for w in work)
+            print(
+                f"{workers:7} {cpu:7.2f} {cpu / sum(w.cpu for w in base):6.2f}"
+                f" {modelled:11.2f} {sum(w.modelled for w in base) / modelled:9.2f}"
+                f" {real:14.2f} {sum(w.moved for w in work) / MIB:10.0f}"
+                f" {sum(w.streams for w in work):8.0f} {memory.peaks['all'] / MIB:9.0f}"
+                f" {busiest:20.2f}",
+                flush=True,
+            )
 
 
 def by_tablets(suite: Suite) -> None:

@@ -22,6 +22,7 @@ def free_addresses(count: int) -> list[str]:
 class Servers:
     """`skein dev` if workers is 0, and otherwise workers and a gateway.
 
+    The addresses are kept in data, because the workers store each other's.
     With pin, each worker has one core. With hosts, each worker and then the gateway
     runs at one of these addresses, in the network namespace of that name.
     """
@@ -35,7 +36,11 @@ class Servers:
         pin: bool = False,
         hosts: Sequence[str] = (),
     ) -> None:
-        flight, *self.http = free_addresses(2 + 3 * workers)
+        kept = data / "addresses"
+        if workers and not kept.exists():
+            data.mkdir(parents=True, exist_ok=True)
+            kept.write_text(" ".join(free_addresses(2 + 3 * workers)))
+        flight, *self.http = kept.read_text().split() if workers else free_addresses(2)
         peers, self.http = self.http[1 + workers :], self.http[: 1 + workers]
         if hosts:
             flight, self.http = f"{hosts[-1]}:8815", [f"{h}:8816" for h in hosts]
