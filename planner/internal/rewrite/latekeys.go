@@ -144,3 +144,27 @@ func (r *joinRegion) hasPlainKey(leaves [2]int) bool {
 		return ok && (owners == leaves || owners == [2]int{leaves[1], leaves[0]}) && !slices.ContainsFunc(keys[:], raisesDeferred)
 	})
 }
+
+// raisedAfter moves the join that raises the key errors of a LATERAL subquery above the subquery's
+// own join, which a condition has made an inner one. Below it, the rows that this join drops would
+// raise errors unless a dynamic filter removed them. It returns nil if n has no such left input.
+func raisedAfter(n *logical.Join) logical.Node {
+	in, exprs := underProjection(n.Left)
+	raising, ok := in.(*logical.Join)
+	if !ok || !onlyRaises(raising) || !slices.EqualFunc(exprs, columnExprs(logical.OutputFields(raising.Left)), logical.EqualExpr) {
+		return nil
+	}
+	inner := logical.WithInputs(n, []logical.Node{raising.Left, n.Right})
+	width := logical.OutputWidth(inner)
+	moved := slices.Concat(sequence(0, len(exprs)), sequence(width, logical.OutputWidth(raising.Right)))
+	lifted := &logical.Join{Kind: raising.Kind, Left: inner, Right: raising.Right, On: raising.On, Residual: logical.Remap(raising.Residual, moved)}
+	return logical.SelectColumns(lifted, sequence(0, width))
+}
+
+// onlyRaises reports whether a join passes each left row on once, unless it raises an error.
+func onlyRaises(n *logical.Join) bool {
+	return n.Kind == logical.LeftJoin && slices.ContainsFunc(logical.Conjuncts(n.Residual), func(e logical.Expr) bool {
+		value, ok := logical.ArgumentOf(logical.UnlessErrorFunc, e).(*logical.Literal)
+		return ok && value.Value == false
+	})
+}

@@ -14,6 +14,9 @@ import (
 func (p *pushdown) throughJoin(n *logical.Join, conds []logical.Expr) (logical.Node, error) {
 	switch n.Kind {
 	case logical.InnerJoin, logical.CrossJoin:
+		if lifted := raisedAfter(n); lifted != nil {
+			return p.push(lifted, conds)
+		}
 		if regional(n) {
 			return p.throughJoins(n, conds)
 		}
