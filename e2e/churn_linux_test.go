@@ -149,18 +149,27 @@ func TestRandomQueriesUnderChurn(t *testing.T) {
 	})
 }
 
+// withFollowers gives the tables of a suite three tablets with the default replicas.
+func withFollowers(records []slt.Record) []slt.Record {
+	records = slices.DeleteFunc(forAnyPlan(inTablets(records)), func(r slt.Record) bool { return isQuery(r) && strings.Contains(r.SQL, "skein.") })
+	for i, r := range records {
+		records[i].SQL = strings.Replace(r.SQL, "(tablets = 3, replicas = 1)", "(tablets = 3)", 1)
+	}
+	return records
+}
+
+// changeSuites are the suites whose reads feed writes, locks and checks, or are of the past.
+var changeSuites = regexp.MustCompile(`^(alter_columns|asof|changes|create_as|dml|excluded_rows|foreign_keys|indexes|locking|merge|transactions|volatile_once)\.`)
+
 func TestSLTUnderChurn(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
+	t.Run("changes", func(t *testing.T) { // Followers share every scan, and read the small side of every join.
+		harness.ShrinkThresholds(t)
+		runSuites(t, changeSuites, func(t *testing.T) string { return startChurn(t, harness.Workers).Flight }, withFollowers, checkOnce)
+	})
 	onClusters(t, func(t *testing.T, c *churn) {
-		replicated := func(records []slt.Record) []slt.Record {
-			records = slices.DeleteFunc(forAnyPlan(inTablets(records)), func(r slt.Record) bool { return isQuery(r) && strings.Contains(r.SQL, "skein.") })
-			for i, r := range records {
-				records[i].SQL = strings.Replace(r.SQL, "(tablets = 3, replicas = 1)", "(tablets = 3)", 1)
-			}
-			return records
-		}
-		runSuites(t, querySuites, func(*testing.T) string { return c.Flight }, replicated, func(ctx context.Context, conn *client.Client, r slt.Record) error {
+		runSuites(t, querySuites, func(*testing.T) string { return c.Flight }, withFollowers, func(ctx context.Context, conn *client.Client, r slt.Record) error {
 			if r.Kind == slt.Query && isQuery(r) {
 				return c.read(25, func() error { return checkOnce(ctx, conn, r) })
 			}
@@ -207,7 +216,30 @@ func TestSharedScansReadEachRowOnce(t *testing.T) {
 	harness.MustExec(t, conn, "BEGIN; DELETE FROM t WHERE id % 1000 = 0; INSERT INTO t SELECT i * 1000, 0 FROM generate_series(1, 2000) AS s(i)")
 	harness.NoError(t, check())
 	harness.MustExec(t, conn, "COMMIT")
+	alterUnderSharedScan(t, c, conn, rows)
 	for range 8 {
 		harness.NoError(t, c.read(1, check))
+	}
+}
+
+// alterUnderSharedScan changes the table while a client reads it. The workers that have no matching
+// rows are done early, and would take those of the others.
+func alterUnderSharedScan(t *testing.T, c *churn, conn *client.Client, rows int64) {
+	result, err := conn.Run(harness.Context(t), fmt.Sprintf("SELECT id, repeat('x', 50) FROM t WHERE id %% %d > %d", rows+1, rows/4))
+	harness.NoError(t, err)
+	defer result.Close()
+	for read := int64(0); ; {
+		b, err := result.Next()
+		harness.NoError(t, err)
+		if b == nil {
+			if read != rows-rows/4 {
+				t.Fatalf("%d rows", read)
+			}
+			return
+		}
+		if read == 0 {
+			harness.MustExec(t, c.admin, "ALTER TABLE t ADD COLUMN added INT")
+		}
+		read += b.NumRows()
 	}
 }

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -132,7 +133,11 @@ func (s *scanStore) Pin(ctx context.Context, ids []catalog.TabletID) []catalog.T
 	s.service.requestBarriers(s.query, hosted)
 	ctx, cancel := context.WithTimeout(ctx, pinPatience)
 	defer cancel()
-	return s.service.pinAll(ctx, s.query, hosted)
+	// A scan that is open outlasts an ALTER TABLE or a move, so these rows stay with theirs.
+	return slices.DeleteFunc(s.service.pinAll(ctx, s.query, hosted), func(id catalog.TabletID) bool {
+		tablet, _ := s.table.Tablet(id)
+		return s.current(ctx, tablet) != nil
+	})
 }
 
 func convertIDs[To, From ~uint64](ids []From) (out []To) {

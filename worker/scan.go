@@ -47,15 +47,29 @@ type scanStore struct {
 }
 
 func (s *scanStore) Open(ctx context.Context, tablet *catalog.Tablet, options storage.ScanOptions) ([]Source, error) {
-	pinned, err := s.service.pinFor(ctx, s.query, s.table, tablet)
+	_, err := s.service.pinFor(ctx, s.query, s.table, tablet)
+	if err == nil {
+		err = s.current(ctx, tablet)
+	}
 	if err != nil {
 		return nil, edge(err)
 	}
-	// A query of one snapshot may outlive its table's columns.
-	if s.table.AsOf == 0 {
-		if err := s.service.replicas.current(ctx, s.table, tablet); err != nil {
-			return nil, edge(err)
-		}
+	return s.OpenPinned(ctx, tablet, options)
+}
+
+// current fails if the replica knows a newer version of the table. A query of one snapshot may
+// outlive its table's columns.
+func (s *scanStore) current(ctx context.Context, tablet *catalog.Tablet) error {
+	if s.table.AsOf != 0 {
+		return nil
+	}
+	return s.service.replicas.current(ctx, s.table, tablet)
+}
+
+func (s *scanStore) OpenPinned(ctx context.Context, tablet *catalog.Tablet, options storage.ScanOptions) ([]Source, error) {
+	pinned, err := s.service.pinFor(ctx, s.query, s.table, tablet)
+	if err != nil {
+		return nil, edge(err)
 	}
 	sources, err := openSources(pinned, options)
 	if err != nil {

@@ -62,7 +62,7 @@ func Open(ctx context.Context, plan *planner.TabletScan, options storage.ScanOpt
 	options.Predicates, options.Computed = pushdown.Predicates(plan), pushdown.ComputedLookups(ctx, plan)
 	options.FirstRow, options.EndRow = rowBound(plan, plan.Filter, ">="), rowBound(plan, plan.Filter, "<")
 	s.options, s.exact = options, plan.Table.ChangesAfter == 0 && pushdown.ByKey(plan, options.Predicates)
-	sources, err := s.open(ctx, plan)
+	sources, err := s.open(ctx, plan, store.Open)
 	if err != nil {
 		return nil, err
 	}
@@ -85,8 +85,11 @@ func Open(ctx context.Context, plan *planner.TabletScan, options storage.ScanOpt
 	return s, nil
 }
 
+// opener is Store.Open or Peers.OpenPinned.
+type opener func(context.Context, *catalog.Tablet, storage.ScanOptions) ([]Source, error)
+
 // open returns sources that share the rows of the ranges of a plan.
-func (s *Scan) open(ctx context.Context, plan *planner.TabletScan) ([]Source, error) {
+func (s *Scan) open(ctx context.Context, plan *planner.TabletScan, open opener) ([]Source, error) {
 	ranges := plan.Reads()
 	var scanners []*storage.Scanner
 	var changes []storage.ChangeScanner
@@ -99,7 +102,7 @@ func (s *Scan) open(ctx context.Context, plan *planner.TabletScan) ([]Source, er
 		if r.EndRow != 0 && (options.EndRow == 0 || r.EndRow < options.EndRow) {
 			options.EndRow = r.EndRow
 		}
-		sources, err := s.store.Open(ctx, tablet, options)
+		sources, err := open(ctx, tablet, options)
 		if err != nil || len(plan.Ranges) == 0 {
 			return sources, err
 		}

@@ -20,6 +20,8 @@ const (
 	offeredTablets = 32
 	// longRest is the time to its end from which a scan is behind, however much it has read.
 	longRest = 500 * time.Millisecond
+	// askPatience bounds the wait for the answer of the first step.
+	askPatience = 2 * time.Second
 )
 
 // Peers reaches the other scans of a stage.
@@ -28,6 +30,8 @@ type Peers interface {
 	Steal(ctx context.Context, peer planner.ScanPeer, pinned []catalog.TabletID) (ranges []planner.TabletRange, spare []catalog.TabletID, err error)
 	// Pin returns those of the tablets that this worker can read now.
 	Pin(ctx context.Context, tablets []catalog.TabletID) []catalog.TabletID
+	// OpenPinned is Store.Open for a tablet that Pin has returned. It works whatever has changed since.
+	OpenPinned(ctx context.Context, tablet *catalog.Tablet, options storage.ScanOptions) ([]Source, error)
 }
 
 // Give hands rows of the pinned tablets to a peer if the scan is behind. The peer must read the ranges.
@@ -88,8 +92,10 @@ func (t *thief) after(ctx context.Context, group int) (*storage.Scanner, error) 
 func (t *thief) steal(ctx context.Context) (err error) {
 	victim := t.victims[0]
 	if t.spare == nil {
-		// A peer that has finished may be gone. One that has not is missed by its consumers.
-		_, t.spare, _ = t.peers.Steal(ctx, victim, nil)
+		// A peer that has finished may be gone, or hang. One that has not is missed by its consumers.
+		asking, cancel := context.WithTimeout(ctx, askPatience)
+		_, t.spare, _ = t.peers.Steal(asking, victim, nil)
+		cancel()
 	}
 	var ranges []planner.TabletRange
 	if pinned := t.peers.Pin(ctx, t.spare); len(pinned) > 0 {
@@ -103,7 +109,7 @@ func (t *thief) steal(ctx context.Context) (err error) {
 	if len(ranges) == 0 {
 		return nil
 	}
-	sources, err := t.scan.open(ctx, t.scan.plan.Reading(ranges))
+	sources, err := t.scan.open(ctx, t.scan.plan.Reading(ranges), t.peers.OpenPinned)
 	if err != nil {
 		return err
 	}
