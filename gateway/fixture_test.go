@@ -30,7 +30,12 @@ type fixture struct {
 
 func newFixture(t *testing.T, workers int, configure func(*Config)) *fixture {
 	t.Helper()
-	f := &fixture{Cluster: gatewaytest.NewCluster(t, workers), t: t}
+	return newFixtureOn(t, gatewaytest.NewCluster(t, workers), configure)
+}
+
+func newFixtureOn(t *testing.T, workers *gatewaytest.Cluster, configure func(*Config)) *fixture {
+	t.Helper()
+	f := &fixture{Cluster: workers, t: t}
 	cfg := Config{Workers: f.Addresses(), Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), SpillDir: t.TempDir()}
 	if configure != nil {
 		configure(&cfg)

@@ -16,6 +16,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/compat"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
@@ -89,6 +90,111 @@ func TestFragmentsAreStartedAgain(t *testing.T) {
 				}
 				f.MustEndAll()
 			})
+		}
+	}
+}
+
+// planByWorker opens the gates, and gives the table a tablet on each list of nodes, led by the first.
+func (f *fixture) planByWorker(replicas ...[]catalog.NodeID) {
+	f.t.Helper()
+	meta := *f.Metadata.Load()
+	meta.Compatibility = compat.Cluster{Active: compat.Version, Required: compat.Version}
+	f.Metadata.Store(&meta)
+	f.ChangeTable(func(table *catalog.Table) {
+		table.Tablets, table.Replicas, table.Partitioning.Buckets = nil, len(replicas[0]), uint32(len(replicas))
+		for i, nodes := range replicas {
+			tablet := catalog.Tablet{ID: catalog.TabletID(i + 1), Generation: 1, BucketLow: uint32(i), BucketHigh: uint32(i + 1)}
+			for _, node := range nodes {
+				tablet.Replicas = append(tablet.Replicas, catalog.Replica{ID: uint64(node), Node: node})
+			}
+			table.Tablets = append(table.Tablets, tablet)
+		}
+	})
+	if _, err := f.gateway.cluster.Fresh(f.t.Context()); err != nil {
+		f.t.Fatal(err)
+	}
+	f.Eventually("the gateway knows the leaders", func() bool {
+		leaders := f.gateway.cluster.RefreshLeaders(f.t.Context()).Leaders
+		return !slices.ContainsFunc(f.Metadata.Load().Tables[0].Tablets, func(t catalog.Tablet) bool { return leaders[t.ID] != t.Replicas[0].Node })
+	})
+}
+
+// The scan of a lost worker goes on in parts if no other worker has all its tablets. Each row comes once.
+func TestLostScansRestartInParts(t *testing.T) {
+	forgotten := flightproto.WithReason(flightproto.NotStarted, sqlstate.New(sqlstate.UndefinedObject, "never heard of it"))
+	for name, c := range map[string]struct {
+		first catalog.TabletID // of the part that fails once, or 0
+		cut   int
+		err   error
+		parts string // that are started
+	}{
+		"at once":                   {parts: "[[1 3] [2 4]]"},
+		"the first part again":      {first: 1, err: forgotten, parts: "[[1 3] [1 3] [2 4]]"},
+		"the last part again":       {first: 2, err: forgotten, parts: "[[1 3] [2 4] [2 4]]"},
+		"the last part breaks off":  {first: 2, cut: 10, err: gatewaytest.ErrWorkerLost, parts: "[[1 3] [2 4]]"},
+		"the first part breaks off": {first: 1, cut: 10, err: gatewaytest.ErrWorkerLost, parts: "[[1 3]]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, 3, func(c *Config) { c.now = gatewaytest.StoppedClock })
+			f.planByWorker([]catalog.NodeID{1, 2}, []catalog.NodeID{1, 3}, []catalog.NodeID{1, 2}, []catalog.NodeID{1, 3}, []catalog.NodeID{2, 3})
+			var failed atomic.Bool
+			for _, w := range f.Workers {
+				w.OnGet = func(tablet catalog.TabletID, _ string) (int, error) {
+					if w.ID == 1 {
+						return 0, gatewaytest.ErrWorkerLost
+					}
+					if tablet == c.first && !failed.Swap(true) {
+						return c.cut, c.err
+					}
+					return 0, nil
+				}
+			}
+			ids, err := f.ids(t.Context(), fakeQueries["forwarded"])
+			slices.Sort(ids)
+			if c.cut == 0 && (err != nil || !slices.Equal(ids, wantIDs(1, 2, 3, 4, 5))) ||
+				c.cut > 0 && (sqlstate.CodeOf(err) != sqlstate.ConnectionFailure || len(slices.Compact(slices.Clone(ids))) != len(ids)) {
+				t.Errorf("%d ids, error %v", len(ids), err)
+			}
+			var parts [][]catalog.TabletID // by worker, and then in their order
+			for _, r := range f.Restarts() {
+				var tablets []catalog.TabletID
+				for _, read := range gatewaytest.Ranges(r.Fragments[0]) {
+					tablets = append(tablets, read.Tablet)
+				}
+				if parts = append(parts, tablets); r.GetSnapshot() != f.Starts()[0].GetSnapshot() {
+					t.Errorf("tablets %v are read at another snapshot", tablets)
+				}
+			}
+			if got := fmt.Sprint(parts); got != c.parts {
+				t.Errorf("the parts are %s instead of %s", got, c.parts)
+			}
+			f.MustEndAll()
+		})
+	}
+}
+
+// A follower may have given up history that its leader still has.
+func TestReadsOfThePastFallBackToLeaders(t *testing.T) {
+	for lacking, want := range map[catalog.NodeID]sqlstate.Code{1: sqlstate.ObjectNotInState, 2: ""} {
+		workers := gatewaytest.NewCluster(t, 3)
+		for _, w := range workers.Workers {
+			w.OnReport = func(status *flightproto.WorkerStatus) {
+				status.Tablets = []flightproto.TabletStatus{
+					{Tablet: 1, Table: 7, Leader: 1, Applied: 1, Rows: 1 << 20, EndRow: gatewaytest.TabletRows}, {Tablet: 2, Table: 7, Leader: 3, Applied: 1},
+				}
+			}
+		}
+		f := newFixtureOn(t, workers, func(c *Config) { c.startPatience = time.Hour })
+		f.planByWorker([]catalog.NodeID{1, 2}, []catalog.NodeID{3, 2})
+		var refused atomic.Int32
+		f.Workers[lacking-1].OnGet = func(catalog.TabletID, string) (int, error) {
+			refused.Add(1)
+			return 0, sqlstate.New(sqlstate.ObjectNotInState, "the history is gone")
+		}
+		ids, err := f.ids(t.Context(), "SELECT id FROM t AS OF SYSTEM TIME '-1s'")
+		slices.Sort(ids)
+		if refused.Load() == 0 || (err == nil) != (want == "") || err == nil && !slices.Equal(ids, wantIDs(1, 2)) || err != nil && sqlstate.CodeOf(err) != want {
+			t.Errorf("worker %d has refused %d reads: %d ids, error %v", lacking, refused.Load(), len(ids), err)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skein/catalog"
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -24,6 +25,7 @@ import (
 	"skein/internal/base/rules"
 	"skein/internal/files/store"
 	"skein/planner"
+	"skein/sqlstate"
 )
 
 // Config configures a Coordinator.
@@ -81,7 +83,11 @@ func (c *Coordinator) Run(ctx context.Context, id string, j *Job, to Sink) error
 		if ctx.Err() != nil {
 			return retry.Cause(ctx, err)
 		}
-		if emitted || attempt == retry.MaxAttempts || !retry.IsTransient(err) {
+		if !emitted && !to.Retried && lacksHistory(j.Root, err) { // A follower may have less of it than its leader.
+			to.Retried = true
+			continue
+		}
+		if emitted || attempt >= retry.MaxAttempts || !retry.IsTransient(err) {
 			return c.cluster.ReportHistoryGone(ctx, err, ScannedTables(j.Root, nil))
 		}
 		if flightproto.ReasonOf(err) == flightproto.UnknownPlan {
@@ -99,6 +105,12 @@ func (c *Coordinator) Run(ctx context.Context, id string, j *Job, to Sink) error
 			return retry.AsStale(err) // the plan must be bound anew
 		}
 	}
+}
+
+// lacksHistory reports whether a plan may have failed because a replica has no history of the time that it reads.
+func lacksHistory(root planner.Node, err error) bool {
+	return sqlstate.CodeOf(err) == sqlstate.ObjectNotInState &&
+		slices.ContainsFunc(ScannedTables(root, nil), func(t *catalog.Table) bool { return t.AsOf != 0 })
 }
 
 // altered reports whether a table of a plan is known to have changed since the

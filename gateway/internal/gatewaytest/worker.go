@@ -19,6 +19,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -43,7 +44,7 @@ type Worker struct {
 	OnPublish func() error
 	// OnCommit answers the commit of a transaction that changes the catalog.
 	OnCommit func(consensus.CommitTransaction) (consensus.TableReply, error)
-	// OnGet may fail a stream. If cut is above 0, the stream fails after that many
+	// OnGet may fail a stream, of which it gets the first tablet. If cut is above 0, the stream fails after that many
 	// rows.
 	OnGet func(tablet catalog.TabletID, query string) (cut int, err error)
 	// Column, if set, replaces the name of the column that the worker sends.
@@ -230,7 +231,7 @@ func (w *Worker) register(ctx context.Context, r *pb.StartRequest) error {
 	return nil
 }
 
-// DoGet sends the ids of the fragment's tablet.
+// DoGet sends the ids in the ranges that the fragment scans.
 func (w *Worker) DoGet(t *flight.Ticket, stream flight.FlightService_DoGetServer) error {
 	ticket := &pb.Ticket{}
 	if err := flightproto.Decode(t.GetTicket(), ticket, flightproto.MaxTicketBytes); err != nil {
@@ -243,14 +244,14 @@ func (w *Worker) deliver(ticket *pb.Ticket, stream flight.FlightService_DoGetSer
 	w.mu.Lock()
 	w.pulled = append(w.pulled, ticket)
 	w.mu.Unlock()
-	tablet, ok := w.tablet(ticket)
-	if !ok {
+	ranges := w.ranges(ticket)
+	if ranges == nil {
 		return flightproto.WithReason(flightproto.NotStarted, fmt.Errorf("fragment %d of %s is not started", ticket.GetFragment(), ticket.GetQueryId()))
 	}
 	cut := 0
 	if w.OnGet != nil {
 		var err error
-		if cut, err = w.OnGet(tablet, ticket.GetQueryId()); err != nil && cut == 0 {
+		if cut, err = w.OnGet(ranges[0].Tablet, ticket.GetQueryId()); err != nil && cut == 0 {
 			return err
 		}
 	}
@@ -260,13 +261,15 @@ func (w *Worker) deliver(ticket *pb.Ticket, stream flight.FlightService_DoGetSer
 	if err != nil {
 		return err
 	}
-	for i := range int64(TabletRows) {
-		if int64(cut) == i && cut > 0 {
-			break
+	for _, r := range ranges {
+		for i := r.FirstRow; i < min(cmp.Or(r.EndRow, TabletRows), TabletRows); i++ {
+			columnar.AppendFixed(b, int64(r.Tablet)*TabletRows+int64(i))
 		}
-		columnar.AppendFixed(b, int64(tablet)*TabletRows+i)
 	}
 	v := b.Finish()
+	if cut > 0 {
+		v = v.Slice(0, cut)
+	}
 	if err := out.Write(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len}); err != nil {
 		return err
 	}
@@ -283,18 +286,24 @@ func (w *Worker) deliver(ticket *pb.Ticket, stream flight.FlightService_DoGetSer
 	return nil
 }
 
-// tablet is the tablet of the fragment that a ticket is for.
-func (w *Worker) tablet(ticket *pb.Ticket) (catalog.TabletID, bool) {
+// ranges are what the fragment of a ticket scans, or nil if it is not started.
+func (w *Worker) ranges(ticket *pb.Ticket) []planner.TabletRange {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, r := range w.started {
 		for _, f := range r.GetFragments() {
 			if r.GetQueryId() == ticket.GetQueryId() && f.GetId() == ticket.GetFragment() {
-				return catalog.TabletID(f.GetTabletId()), true
+				return Ranges(f)
 			}
 		}
 	}
-	return 0, false
+	return nil
+}
+
+// Ranges returns what a fragment that begins with a scan reads.
+func Ranges(f *pb.Fragment) []planner.TabletRange {
+	scan := planner.TabletScan{Tablet: catalog.TabletID(f.GetTabletId()), Ranges: flightproto.DecodeRanges(f.GetOperators()[0].GetTabletScan().GetRanges())}
+	return scan.Reads()
 }
 
 // ErrWorkerLost is the error of an unreachable worker.
