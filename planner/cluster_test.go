@@ -140,6 +140,21 @@ func TestJoinStaysInPlaceWithOtherLeadersAndSplits(t *testing.T) {
 	}
 }
 
+func TestJoinInPlaceAvoidsLaggingFollowers(t *testing.T) {
+	w := twoTables(t, [2]int{4, 8}, [2]uint64{1e7, 1e7})
+	c := evenCluster(w, 3)
+	for id, state := range c {
+		state.CaughtUp = state.Live[:1]
+		c[id] = state
+	}
+	plan := planOn(t, w, c, countOf(plantest.Join(w.Scan("a"), w.Scan("b"), "aid", "bid")))
+	for _, f := range plan.Fragments {
+		if slices.ContainsFunc(f.Tablets(), func(id catalog.TabletID) bool { return c[id].Live[0] != f.Assignment.Node }) {
+			t.Fatalf("fragment %d reads a follower in\n%s", f.ID, Explain(plan))
+		}
+	}
+}
+
 func TestReplicasEvenOutAScan(t *testing.T) {
 	for _, sizes := range [][]uint64{{9e6}, {6e6, 3e6}, {52e5, 20e5, 18e5}, {8e6, 4e5, 3e5, 3e5}} {
 		w := twoTables(t, [2]int{len(sizes), 1}, [2]uint64{9e6, 1})

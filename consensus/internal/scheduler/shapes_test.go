@@ -112,3 +112,15 @@ func TestRowsCountOnceTheyAreSteady(t *testing.T) {
 		t.Fatalf("a table with a declared tablet spreads: %+v", s)
 	}
 }
+
+// Pieces that were cut for a worker are not merged while it takes none. They would be cut again.
+func TestPiecesWaitForTheirWorker(t *testing.T) {
+	policy, _ := newReported(3).SpreadPolicy(&catalog.Table{})
+	s := &shape{policy: policy, steady: true, size: meta.Size{Rows: 1e6}, rows: []int64{150e3, 150e3, 350e3, 350e3}, leader: []catalog.NodeID{1, 1, 2, 2}}
+	if s.staysEven(0, 1) {
+		t.Error("they are merged while two of three workers lead")
+	}
+	if s.leader[3] = 3; !s.staysEven(0, 1) {
+		t.Error("they are not merged when all workers lead")
+	}
+}
