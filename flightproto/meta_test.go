@@ -8,10 +8,14 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/testing/testtier"
 )
 
 // The metadata of many tables takes several messages, which come as one answer.
-func TestLongAnswersOfTheMetaGroup(t *testing.T) { overBoth(t, testLongAnswersOfTheMetaGroup) }
+func TestLongAnswersOfTheMetaGroup(t *testing.T) {
+	testtier.Sequential(t)
+	overBoth(t, testLongAnswersOfTheMetaGroup)
+}
 
 func testLongAnswersOfTheMetaGroup(t *testing.T, serve serving) {
 	var results [][]byte

@@ -17,6 +17,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/vectortest"
@@ -108,6 +109,7 @@ func formerStore(t *testing.T, file string, change func(key, value []byte)) *Sto
 // TestFormerReleases opens what former releases stored. Each inserted 5,000 rows
 // and 20, deleted three of them if it could, prepared three and staged three.
 func TestFormerReleases(t *testing.T) {
+	testtier.Sequential(t)
 	for _, tc := range []struct {
 		name              string
 		segments, records byte // versions

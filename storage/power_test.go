@@ -89,7 +89,7 @@ func TestPowerFailure(t *testing.T) {
 // Sync a store can have, as it may until its database is closed: the versions
 // of that Sync must outlive it.
 func TestPowerFailureWhileClosing(t *testing.T) {
-	testtier.Long(t)
+	testtier.LongSequential(t)
 	t.Parallel()
 	const seed = 4
 	log := newScript(t, seed, 20)

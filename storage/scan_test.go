@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/testing/testtier"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/segment"
 	"skein/storage/internal/vectortest"
@@ -128,6 +129,7 @@ func TestParallelScannersShareRows(t *testing.T) {
 // stays for the next scan, chunks that were there stay, too, and what a scan
 // holds counts until it is let go of.
 func TestLargeScansLeaveTheCacheAlone(t *testing.T) {
+	testtier.Sequential(t)
 	const budget = 640 << 10
 	s := openQuiet(t, t.TempDir(), Options{CacheBytes: budget, Now: func() time.Time { return time.Unix(0, 0) }})
 	table := vectortest.IntsTable()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/gateway/internal/coordinator"
+	"skein/internal/testing/testtier"
 )
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -43,10 +44,15 @@ func TestAFloodLeavesRoomForOtherStatements(t *testing.T) {
 }
 
 func TestTheBufferIsBounded(t *testing.T) {
+	testtier.Sequential(t)
 	b, drops := bufferWith(1<<30), map[drop]int{}
 	const statements = 3 * maxTotals
 	for i := range statements {
-		drops[b.run(fmt.Sprintf("SELECT c%d, '%s'", i, strings.Repeat("é", i%2*maxText)), noon, 0)]++
+		var text string
+		if i%2 == 1 && i < 4*maxBuffered/maxText { // twice as much as the buffer holds
+			text = strings.Repeat("é", maxText)
+		}
+		drops[b.run(fmt.Sprintf("SELECT c%d, '%s'", i, text), noon, 0)]++
 	}
 	if drops[dropBuffer] == 0 || b.bytes > maxBuffered || len(b.totals) != maxTotals+1 || len(b.listed[1].Text) > maxText+len("...") {
 		t.Fatalf("%v, %d bytes, %d totals", drops, b.bytes, len(b.totals))

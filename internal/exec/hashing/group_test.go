@@ -13,12 +13,14 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 )
 
 func noStates(int) error { return nil }
 
 // TestCellsChangeNoGroup compares a grouper with one whose cells never start.
 func TestCellsChangeNoGroup(t *testing.T) {
+	testtier.Sequential(t)
 	types := []arrow.DataType{catalog.Text, catalog.Text, catalog.Boolean, catalog.SmallInt, catalog.Integer, catalog.BigInt,
 		catalog.Double, catalog.Real, catalog.Interval, catalog.Decimal(30, 2), arrow.ListOf(catalog.Integer)}
 	served := 0

@@ -14,6 +14,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 )
 
@@ -82,6 +83,7 @@ func TestNullKeysOfManyRows(t *testing.T) {
 
 // TestNullKeysOfManyPatterns exceeds maxIndexesPerRow, and the bits of a pattern.
 func TestNullKeysOfManyPatterns(t *testing.T) {
+	testtier.Sequential(t)
 	for _, keys := range []int{9, 70} {
 		t.Run(fmt.Sprint(keys), func(t *testing.T) {
 			left := func(row, key int) int64 { // only the first key is never NULL

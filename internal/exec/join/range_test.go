@@ -90,6 +90,7 @@ func runJoin(g *vectest.Generator, spec *joinSpec, schema *arrow.Schema, left, r
 }
 
 func TestRangeJoinMatchesNestedLoop(t *testing.T) {
+	testtier.Sequential(t)
 	t.Run("and", func(t *testing.T) { compareWithNestedLoop(t, randomRange) })
 	t.Run("or", func(t *testing.T) { compareWithNestedLoop(t, randomBranches) })
 }

@@ -14,6 +14,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 )
 
@@ -27,6 +28,7 @@ func withCalls(in *arrow.Schema, op planner.WindowOp, calls ...planner.WindowCal
 }
 
 func TestTopNKeepsTheFirstRanks(t *testing.T) {
+	testtier.Sequential(t)
 	for seed := range uint64(150) {
 		g := vectest.NewGenerator(seed)
 		keyType := func() arrow.DataType { return vectest.KeyTypes[g.IntN(len(vectest.KeyTypes))] }
@@ -84,6 +86,7 @@ func TestTopNDropsOvertakenRows(t *testing.T) {
 // TestBatchesMatchWholePartitions adds cume_dist to make the operator gather whole partitions.
 // An end of 0 FOLLOWING makes it compute a running total like any other frame.
 func TestBatchesMatchWholePartitions(t *testing.T) {
+	testtier.Sequential(t)
 	offset := func(kind planner.BoundKind, n int) planner.FrameBound {
 		return planner.FrameBound{Kind: kind, Offset: &planner.Literal{Value: int64(n), DataType: catalog.BigInt}}
 	}

@@ -14,6 +14,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/internal/testing/testtier"
 	"skein/storage"
 )
 
@@ -82,6 +83,7 @@ func (f *follower) poll(t *testing.T, l *Log, m model) *flightproto.StatusChange
 // Gateways that ask at different times all end up with the worker's state, also across its
 // restarts and after calls that were cancelled.
 func TestFollowersConverge(t *testing.T) {
+	testtier.Sequential(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	l, m, followers := New(), model{}, make([]follower, 3)
 	for step := range 3000 {
