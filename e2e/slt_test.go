@@ -101,10 +101,16 @@ func withTablets(sql string) string {
 }
 
 // TestSLTOnCluster runs the suites on three workers, with tables of several tablets.
+// Three clusters share the suites by their names, because one would outlast all other tests.
 func TestSLTOnCluster(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	runSuites(t, allSuites, startSuiteCluster, inTablets, checkOnce)
+	for name, first := range map[string]string{"a-f": "[a-f]", "g-r": "[g-r]", "s-z": "[^a-r]"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runSuites(t, regexp.MustCompile("^"+first), startSuiteCluster, inTablets, checkOnce)
+		})
+	}
 }
 
 func startSuiteCluster(t *testing.T) (address string) {
