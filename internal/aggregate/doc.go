@@ -4,7 +4,7 @@
 //
 // To add a function, add one file that calls register from init. A decomposable function
 // has a State and an Accumulator, as in variance.go. A function that needs all rows of a
-// group is Holistic, as in percentile.go. TestContract checks every registered function.
+// group is Holistic, as in percentile.go. Package contracttest checks every registered function.
 //
 // The planner imports this package, so it must not import the planner or an operator.
 package aggregate

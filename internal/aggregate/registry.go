@@ -1,6 +1,10 @@
 package aggregate
 
-import "cmp"
+import (
+	"cmp"
+	"iter"
+	"maps"
+)
 
 // registry maps names and aliases to functions. It does not change after initialization.
 var registry = map[string]*Func{}
@@ -20,6 +24,9 @@ func register(f Func) {
 		addPhases(&f)
 	}
 }
+
+// All yields each name and alias with its function.
+func All() iter.Seq2[string, *Func] { return maps.All(registry) }
 
 // Resolve returns the function with a SQL name or alias.
 func Resolve(name string) (*Func, bool) {

@@ -1,4 +1,4 @@
-package aggregate_test
+package contracttest
 
 import (
 	"context"
@@ -32,7 +32,7 @@ import (
 // of its values.
 func TestContract(t *testing.T) {
 	testtier.Sequential(t)
-	for name, f := range aggregate.Registered {
+	for name, f := range aggregate.All() {
 		if name != f.Name {
 			continue
 		}
