@@ -30,14 +30,18 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 STAND_INS := github.com/lni/goutils/... github.com/lni/vfs/... github.com/cockroachdb/pebble github.com/cockroachdb/pebble/vfs github.com/dgraph-io/ristretto/v2/...
 
 # $(call gotest,NAME) runs `go test`, prints a line per package, and writes the events to .cache/test/NAME.json.
-gotest = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(1).json -- -vet=off $(TEST_FLAGS)
+# `go tool` would ignore GOFLAGS, and so compile the standard library a second time.
+gotest = $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(1).json -- -vet=off $(TEST_FLAGS)
 
 # The packages that start goroutines. `make test-long` runs them with the race detector.
 CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... \
 	./flightproto/... ./internal/app/cli/client/... ./internal/app/console/... ./internal/app/server/ops/... ./internal/files/store/... ./internal/files/reader/...
 
 # Those among them whose tests run in one goroutine.
-SEQUENTIAL := /exec/(scalar|calendar|eval|numformat|regex)|/flightproto/internal/(plancodec|wire)|/storage/internal/(command|manifest)
+SEQUENTIAL := /exec/(scalar|calendar|eval|numformat|regex|i128|jsonpath)|/aggregate/contracttest|/flightproto/internal/(plancodec|wire)|/storage/internal/(command|manifest)|/gateway/(system|internal/(arrowconv|batchutil))
+
+# A build for the detector compiles all C code again. The tests spend less time in it than the optimizer would.
+RACE_ENV := CGO_ENABLED=1 CGO_CFLAGS=-O0
 
 # The detector would otherwise sleep for a second at the end of each package.
 export GORACE ?= atexit_sleep_ms=0
@@ -117,12 +121,12 @@ test-race: ## Run the concurrent packages with the race detector
 # packages are built first, because -p 1 would compile on one core.
 .PHONY: test-race-consensus
 test-race-consensus:
-	CGO_ENABLED=1 $(GO) build -race ./consensus/...
-	CGO_ENABLED=1 $(call gotest,race-consensus) -race -short -timeout 20m -p 1 ./consensus/...
+	$(RACE_ENV) $(GO) build -race ./consensus/...
+	$(RACE_ENV) $(call gotest,race-consensus) -race -short -timeout 20m -p 1 ./consensus/...
 
 .PHONY: test-race-others
 test-race-others:
-	CGO_ENABLED=1 $(call gotest,race) -race -short -timeout 20m $$($(GO) list $(CONCURRENT) | grep -Ev '$(SEQUENTIAL)')
+	$(RACE_ENV) $(call gotest,race) -race -short -timeout 20m $$($(GO) list $(CONCURRENT) | grep -Ev '$(SEQUENTIAL)')
 
 .PHONY: test-remaining
 test-remaining: ## After test and test-race, run at full size the tests that those have skipped or reduced
@@ -162,7 +166,7 @@ download: ## Check that the modules of every go.mod download into an empty cache
 	for file in $$(git ls-files '*go.mod'); do \
 	  echo "$$file"; dir=$$(dirname "$$file"); \
 	  rm -f "$$scratch"/go.*; cp "$$dir"/go.* "$$scratch"; \
-	  GOMODCACHE="$$scratch/modules" $(GO) -C "$$dir" mod download -modcacherw -modfile "$$scratch/go.mod"; \
+	  GOWORK=off GOMODCACHE="$$scratch/modules" $(GO) -C "$$dir" mod download -modcacherw -modfile "$$scratch/go.mod"; \
 	done
 
 .PHONY: test-lake
@@ -214,13 +218,18 @@ $(CURDIR)/.cache/prometheus/usr/bin/promtool:
 	mkdir -p .cache/prometheus
 	cd .cache/prometheus && apt-get download prometheus && dpkg --extract prometheus_*.deb . && rm prometheus_*.deb
 
+STATICCHECK := GOGC=400 GOMEMLIMIT=4GiB $(CURDIR)/.cache/bin/staticcheck
+
+# `go list` checks that e2e/adbc/go.mod is complete, which the workspace there would hide.
 .PHONY: lint
 lint: ## Check formatting, vet and staticcheck, of the nested modules too
 	@unformatted=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not formatted: $$unformatted" >&2; exit 1; fi
 	$(GO) vet ./... $(STAND_INS)
-	$(GO) tool staticcheck ./... $(STAND_INS)
-	set -e; staticcheck=$$($(GO) tool -n staticcheck); for module in e2e/adbc examples/go_adbc; do (cd $$module && $(GO) vet ./... && "$$staticcheck" ./...); done
+	$(GO) build -ldflags=-w -o .cache/bin/staticcheck honnef.co/go/tools/cmd/staticcheck
+	$(STATICCHECK) ./... $(STAND_INS)
+	set -e; for module in e2e/adbc examples/go_adbc; do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
+	GOWORK=off $(GO) -C e2e/adbc list -deps -test ./... >/dev/null
 	cd bench && $(GO) vet ./...
 
 # The environment in which the Python package is tested. It cannot hold mypy, whose dependencies conflict with dbt's.
@@ -264,6 +273,10 @@ $(PYTHON_SUITES): test-python-%: .cache/venv/clients/python/suites/%/installed b
 	set -e; for file in $$(find clients/python/suites/$* -name pytest.ini); do \
 	  (cd $$(dirname $$file) && $(CURDIR)/$(<D)/bin/pytest -q -p no:cacheprovider); \
 	done
+
+# What test-python, test-adbc and test-lake install.
+.PHONY: test-environments
+test-environments: $(CLIENT_VENV)/installed .cache/venv/clients/python/suites/oldest/installed $(ADBC_LIBRARY) .cache/venv/e2e/lake/installed
 
 # One Python environment for each requirements.txt.
 .cache/venv/%/installed: %/requirements.txt
