@@ -34,12 +34,34 @@ const (
 	cutCost      = 16
 )
 
+// cutTurns paces the cuts of small tablets.
+type cutTurns struct {
+	first int // the position at which the next round begins
+}
+
+// round calls trim for each of n replicas that has a size, and postpones small ones beyond the budget.
+// The next round begins after the last small replica that was served.
+func (t *cutTurns) round(n int, size func(at int) (bytes uint64, ok bool), trim func(at int, postpone bool) (cost int)) {
+	first, budget := t.first, smallBudget
+	for i := range n {
+		at := (first + i) % n
+		bytes, ok := size(at)
+		if !ok {
+			continue
+		}
+		paced := n > manyReplicas && bytes < smallTablet
+		if cost := trim(at, paced && budget <= 0); paced && cost > 0 {
+			budget, t.first = budget-cost, at+1
+		}
+	}
+}
+
 // logTrimmer frees the disk space of old log entries. One goroutine uses it.
 type logTrimmer struct {
 	host  *Host
 	seen  map[*replica]logPosition // in the last round
-	first int                      // the position at which the next round begins
-	sizes [logStores]int64         // after the last shrinking
+	turns cutTurns
+	sizes [logStores]int64 // after the last shrinking
 }
 
 type logPosition struct {
@@ -69,21 +91,19 @@ func (t *logTrimmer) round(ctx context.Context) {
 	h := t.host
 	replicas := h.replicas.all()
 	seen := make(map[*replica]logPosition, len(replicas))
-	first, budget := t.first, smallBudget
-	for i := range replicas {
-		if ctx.Err() != nil {
-			return
-		}
-		at := (first + i) % len(replicas)
+	t.turns.round(len(replicas), func(at int) (uint64, bool) {
 		r := replicas[at]
-		if !r.isOpen() || r.err() != nil || r.rest.resting.Load() {
-			continue
+		if ctx.Err() != nil || !r.isOpen() || r.err() != nil || r.rest.resting.Load() {
+			return 0, false
 		}
-		paced := len(replicas) > manyReplicas && r.sm.tablet.Bytes() < smallTablet
-		position, cost := r.trimLog(ctx, t.seen[r], sharedLogBytes/uint64(len(replicas)), paced && budget <= 0)
-		if seen[r] = position; paced && cost > 0 {
-			budget, t.first = budget-cost, at+1
-		}
+		return r.sm.tablet.Bytes(), true
+	}, func(at int, postpone bool) (cost int) {
+		r := replicas[at]
+		seen[r], cost = r.trimLog(ctx, t.seen[r], sharedLogBytes/uint64(len(replicas)), postpone)
+		return cost
+	})
+	if ctx.Err() != nil {
+		return
 	}
 	t.seen = seen
 	for number := range logStores {

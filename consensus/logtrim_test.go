@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"testing"
 	"time"
 
@@ -52,6 +53,67 @@ func TestIdleLogsAreTrimmed(t *testing.T) {
 	restart(1)
 	c.commit(1, table, tablet, 2)
 	c.expectRows(tablet, 2)
+}
+
+func TestSmallTabletsTakeTurns(t *testing.T) {
+	const cuts = smallBudget / cutCost
+	const large, resting = 100, 3 // positions
+	for name, c := range map[string]struct {
+		replicas, cost int
+		served         int // small ones, in each round
+	}{
+		"few replicas": {manyReplicas, cutCost, manyReplicas - 2},
+		"cuts":         {manyReplicas + 1, cutCost, cuts},
+		"looks":        {manyReplicas + 1, 1, smallBudget},
+		"thousands":    {4096, cutCost, cuts},
+	} {
+		// Every log is due in every round, so a round that began at the same place would starve most.
+		var turns cutTurns
+		counts := make([]int, c.replicas)
+		rounds := (c.replicas - 2 + c.served - 1) / c.served
+		for round := range rounds {
+			served, visited := 0, 0
+			turns.round(c.replicas, func(at int) (uint64, bool) {
+				if at == large {
+					return smallTablet, true
+				}
+				return smallTablet - 1, at != resting
+			}, func(at int, postpone bool) int {
+				if visited++; postpone {
+					return 0
+				}
+				if counts[at]++; at != large {
+					served++
+				}
+				return c.cost
+			})
+			if served != c.served || visited != c.replicas-1 {
+				t.Fatalf("%s: round %d visits %d replicas and serves %d small ones", name, round, visited, served)
+			}
+		}
+		if counts[large] != rounds || counts[resting] != 0 || slices.Contains(slices.Delete(slices.Clone(counts), resting, resting+1), 0) {
+			t.Errorf("%s: the turns in %d rounds are %v", name, rounds, counts)
+		}
+	}
+}
+
+// A replica whose cut is postponed must not rest, because a round passes over resting ones.
+func TestPostponedLogIsCutBeforeItRests(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = defaultRest })
+	c.start(1)
+	c.ready()
+	tablet := c.create(1, consensustest.PlainTable("t", 1)).Tablets[0].ID
+	c.propose(1, tablet, bulk("a", 4*smallEntry))
+	ctx := consensustest.Context(t)
+	r, _ := c.nodes[1].Host().replicas.get(tablet)
+	position, cost := r.trimLog(ctx, logPosition{}, 0, true)
+	if exceeds, err := r.logExceeds(position.applied, smallEntry); cost != 0 || !exceeds || err != nil || r.restAfter() <= defaultRest {
+		t.Fatalf("postponed: cost %d, log kept %t, rests after %v, error %v", cost, exceeds, r.restAfter(), err)
+	}
+	if _, cost := r.trimLog(ctx, position, 0, false); cost != cutCost || r.restAfter() != defaultRest {
+		t.Errorf("in its turn: cost %d, rests after %v", cost, r.restAfter())
+	}
 }
 
 // TestSnapshotFailuresAbort checks that the Raft library gets no error that it panics on.
