@@ -278,3 +278,19 @@ func BenchmarkPlanLargeCluster(b *testing.B) {
 		})
 	}
 }
+
+// Programs read the lists of a stage side by side, and count the tablets and the fragments.
+func TestExplainedListsStayParallel(t *testing.T) {
+	w := twoTables(t, [2]int{8, 1}, [2]uint64{1000, 1})
+	c := evenCluster(w, 3)
+	plan := planOn(t, w, c, countOf(w.Scan("a")))
+	s := ExplainStages(plan, ExplainOptions{Worker: func(id FragmentID) string { return fmt.Sprint(plan.Fragments[id].Assignment.Node) }}).Stages[1]
+	if len(s.Fragments) != 3 || len(s.Workers) != 8 || len(s.Tablets) != 8 || len(slices.Compact(slices.Sorted(slices.Values(s.Tablets)))) != 8 {
+		t.Fatalf("%+v", s)
+	}
+	for i, id := range s.Tablets {
+		if s.Workers[i] != fmt.Sprint(c[id].Live[0]) || i < len(s.Fragments) && plan.Fragments[s.Fragments[i]].Assignment.Tablet != id {
+			t.Errorf("entry %d of fragments %v, tablets %v and workers %v", i, s.Fragments, s.Tablets, s.Workers)
+		}
+	}
+}

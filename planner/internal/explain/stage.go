@@ -27,11 +27,11 @@ type ExplainedStage struct {
 	ID            int                   `json:"stage"` // from 1
 	Place         string                `json:"place"` // gateway, tablets, workers or the new table
 	Fragments     []physical.FragmentID `json:"fragments"`
-	Tablets       []catalog.TabletID    `json:"tablets,omitempty"` // of each fragment in turn
-	Workers       []string              `json:"workers,omitempty"` // parallel to Fragments
+	Tablets       []catalog.TabletID    `json:"tablets,omitempty"` // parallel to Fragments, then their further tablets
+	Workers       []string              `json:"workers,omitempty"` // parallel to Fragments and to Tablets
 	EstimatedRows *uint64               `json:"estimated_rows,omitempty"`
 	EstimatedSize *uint64               `json:"estimated_bytes,omitempty"`
-	MaxSpill      uint64                `json:"spill_limit_bytes"` // of each fragment
+	MaxSpill      uint64                `json:"spill_limit_bytes"` // of each fragment, for each of its tablets
 	Sends         []*ExplainedExchange  `json:"sends,omitempty"`
 	Root          *ExplainedOperator    `json:"plan"`
 	Actual        *ActualStage          `json:"actual,omitempty"`
@@ -235,6 +235,8 @@ func (e *explainer) describe(s *ExplainedStage) {
 	first := e.plan.Fragments[s.Fragments[0]]
 	s.Place, s.MaxSpill = "gateway", first.MaxSpill
 	var rows, bytes uint64
+	var moreTablets []catalog.TabletID
+	var moreWorkers []string
 	for _, id := range s.Fragments {
 		f := e.plan.Fragments[id]
 		rows, bytes = cost.SaturatingAdd(rows, f.EstimatedRows), cost.SaturatingAdd(bytes, f.EstimatedBytes)
@@ -246,13 +248,17 @@ func (e *explainer) describe(s *ExplainedStage) {
 			continue
 		}
 		s.Place = "tablets"
-		s.Tablets = append(s.Tablets, ownTablets(f)...)
+		own := ownTablets(f)
+		s.Tablets, moreTablets = append(s.Tablets, own[0]), append(moreTablets, own[1:]...)
 		if e.options.Worker != nil {
-			s.Workers = append(s.Workers, e.options.Worker(id))
+			worker := e.options.Worker(id)
+			s.Workers, moreWorkers = append(s.Workers, worker), append(moreWorkers, slices.Repeat([]string{worker}, len(own)-1)...)
 		}
 	}
 	if slices.ContainsFunc(s.Tablets, isSlot) {
 		s.Place, s.Tablets = workersText, nil
+	} else {
+		s.Tablets, s.Workers = append(s.Tablets, moreTablets...), append(s.Workers, moreWorkers...)
 	}
 	if e.options.Costs {
 		s.EstimatedRows, s.EstimatedSize = &rows, &bytes
