@@ -72,3 +72,16 @@ func TestWideChanges(t *testing.T) {
 		t.Errorf("RETURNING gave %d of 100 values, error %v", got, err)
 	}
 }
+
+// spill_limit counts per tablet, also where one fragment works on several.
+func TestSpillLimitIsPerTablet(t *testing.T) {
+	t.Parallel()
+	c := harness.Dial(t, harness.StartDev(t, t.TempDir(), "--query-memory", "16MiB", "--spill-limit", "4MiB").Flight)
+	const query = "SELECT sum(r) FROM (SELECT rank() OVER (PARTITION BY id %% 100 ORDER BY s) AS r FROM %s) AS x"
+	for table, tablets := range map[string]int{"one": 1, "many": 16} {
+		harness.MustExec(t, c, fmt.Sprintf("CREATE TABLE %s (id BIGINT PRIMARY KEY, s TEXT) WITH (tablets = %d)", table, tablets))
+		harness.MustExec(t, c, "INSERT INTO "+table+" SELECT g, md5(g::text) || md5(g || 'a') || md5(g || 'b') FROM generate_series(1, 100000) AS s(g)")
+	}
+	harness.Refused(t, c, fmt.Sprintf(query, "one"), "53100")
+	harness.ExpectAnswer(t, c, fmt.Sprintf(query, "many"), "50050000")
+}

@@ -212,7 +212,12 @@ func TestPlanGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	several, err := flightproto.EncodeFragment(&planner.Fragment{SpillShares: 3}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
 	set := map[protoreflect.FullName]bool{}
+	noteFields(several.ProtoReflect(), set)
 	noteFields(toRanges.ProtoReflect(), set)
 	noteFields(toWriter.ProtoReflect(), set)
 	noteFields(fragment.ProtoReflect(), set)
@@ -237,6 +242,7 @@ func TestPlanGolden(t *testing.T) {
 	}
 	fragment.Operators = nil
 	line("Fragment", fragment)
+	line("Fragment of several tablets", several)
 	line("Exchange", exchange)
 	line("Exchange by tablet", byTablet)
 	line("Exchange to writer", toWriter)

@@ -35,7 +35,7 @@ type Options struct {
 	// statistics tell, and the most rows that it pulls for a union with its own. More
 	// are handled next to the tablets.
 	GatheredRows uint64
-	// MaxSpill is stamped on every fragment: the bytes it may spill to disk. 0 leaves
+	// MaxSpill is stamped on every fragment: the bytes it may spill to disk for each tablet. 0 leaves
 	// the bound to the node that runs the fragment.
 	MaxSpill uint64
 	// AwaitingRows is the fewest rows that the fragments behind an exchange are
@@ -335,6 +335,9 @@ func (p *distributor) finish(d Description, root *stage) *physical.Plan {
 		plan.Exchanges = append(plan.Exchanges, &e.Exchange)
 	}
 	p.awaitKeys(plan)
+	if p.cluster != nil {
+		shareSpill(plan)
+	}
 	return plan
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -20,19 +21,21 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/growstack"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/operator"
 	"skein/planner"
 	"skein/sqlstate"
 )
 
 // env is what a fragment runs with.
 func (s *fragmentService) env(f *fragment) *exec.Env {
+	tables := &tableReader{service: s, query: f.query}
 	env := &exec.Env{
-		Tables:      &tableReader{service: s, query: f.query},
+		Tables:      tables,
 		Exchanges:   &exchangeReader{service: s, fragment: f},
 		Parallelism: max(1, s.cfg.parallelism/s.registry.siblings(f)),
 		Budget:      f.query.budget,
 		SpillDir:    s.cfg.spillDir,
-		MaxSpill:    lowerLimit(f.plan.MaxSpill, s.cfg.spillLimit),
+		MaxSpill:    spillLimit(f.plan, s.cfg.spillLimit),
 		Spilled:     &s.spilled,
 		WriteFiles:  s.cfg.writeFiles,
 	}
@@ -52,7 +55,17 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 	if f.keys != nil {
 		env.Keys = func(ctx context.Context) *exec.KeyUnion { return f.keys.wait(ctx, s.cfg.joinKeyWait) }
 	}
-	return env.Shared()
+	shared := env.Shared()
+	if env.MaxSpill > 0 {
+		tables.limited = operator.SpillSpace(shared)
+	}
+	return shared
+}
+
+// spillLimit returns the bytes that a fragment may spill on a worker with its own limit, or 0 for the default.
+func spillLimit(f *planner.Fragment, own uint64) uint64 {
+	shares := uint64(max(f.SpillShares, 1))
+	return min(lowerLimit(f.MaxSpill, own), math.MaxInt64/shares) * shares
 }
 
 // siblings returns how many fragments on this worker, f included, get the partitions of the

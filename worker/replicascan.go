@@ -121,6 +121,9 @@ func (s *scanStore) Steal(ctx context.Context, peer planner.ScanPeer, pinned []c
 }
 
 func (s *scanStore) Pin(ctx context.Context, ids []catalog.TabletID) []catalog.TabletID {
+	if s.limited != nil && s.limited.Used() > 0 {
+		return nil // The spill limit has no room for the rows of others.
+	}
 	var hosted []tabletOf
 	for _, id := range ids {
 		if tablet, ok := s.table.Tablet(id); ok && hosts(tablet, s.service.node.ID()) {

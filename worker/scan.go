@@ -9,6 +9,7 @@ import (
 	"skein/exec"
 	"skein/flightproto/pb"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/mem"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/storage"
@@ -19,6 +20,7 @@ import (
 type tableReader struct {
 	service *fragmentService
 	query   *query
+	limited *mem.SpillSpace // of the fragment, if it has a spill limit
 }
 
 // OpenScan pins the scan's tablets at the query's snapshot, once per query, and opens

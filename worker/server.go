@@ -45,7 +45,7 @@ type Config struct {
 	MemoryBytes      int64         // of all queries, default 2 GiB
 	QueryMemoryBytes int64         // of one query, default MemoryBytes
 	SpillDir         string        // where operators out of memory put rows aside; empty: they fail
-	SpillLimit       uint64        // bytes on disk of one fragment, default 80 % of the free space
+	SpillLimit       uint64        // bytes on disk of one fragment for each tablet, default 80 % of the free space
 	ProcessMemory    *exec.Budget  // shared with a gateway in the same process, or nil
 	DefaultLease     time.Duration // of queries that ask for none, default 10 min
 	MaxLease         time.Duration // default 24 h

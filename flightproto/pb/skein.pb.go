@@ -3914,8 +3914,10 @@ type Fragment struct {
 	EstimatedRows    uint64                 `protobuf:"varint,5,opt,name=estimated_rows,json=estimatedRows,proto3" json:"estimated_rows,omitempty"`
 	EstimatedBytes   uint64                 `protobuf:"varint,6,opt,name=estimated_bytes,json=estimatedBytes,proto3" json:"estimated_bytes,omitempty"`
 	MaxSpillBytes    uint64                 `protobuf:"varint,7,opt,name=max_spill_bytes,json=maxSpillBytes,proto3" json:"max_spill_bytes,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// If not 0, it multiplies max_spill_bytes and the worker's own limit, which are set per tablet.
+	SpillShares   uint32 `protobuf:"varint,8,opt,name=spill_shares,json=spillShares,proto3" json:"spill_shares,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Fragment) Reset() {
@@ -3993,6 +3995,13 @@ func (x *Fragment) GetEstimatedBytes() uint64 {
 func (x *Fragment) GetMaxSpillBytes() uint64 {
 	if x != nil {
 		return x.MaxSpillBytes
+	}
+	return 0
+}
+
+func (x *Fragment) GetSpillShares() uint32 {
+	if x != nil {
+		return x.SpillShares
 	}
 	return 0
 }
@@ -7912,7 +7921,7 @@ const file_skein_proto_rawDesc = "" +
 	"\brun_rows\x18\x17 \x01(\rR\arunRows\x12\x17\n" +
 	"\akey_low\x18\x18 \x01(\fR\x06keyLow\x12!\n" +
 	"\fmore_buckets\x18\x1e \x03(\rR\vmoreBuckets\x12\"\n" +
-	"\rmore_key_lows\x18\x1f \x03(\fR\vmoreKeyLows\"\x8e\x02\n" +
+	"\rmore_key_lows\x18\x1f \x03(\fR\vmoreKeyLows\"\xb1\x02\n" +
 	"\bFragment\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1b\n" +
 	"\ttablet_id\x18\x02 \x01(\x04R\btabletId\x12+\n" +
@@ -7920,7 +7929,8 @@ const file_skein_proto_rawDesc = "" +
 	"\toperators\x18\x04 \x03(\v2\x12.skein.v1.OperatorR\toperators\x12%\n" +
 	"\x0eestimated_rows\x18\x05 \x01(\x04R\restimatedRows\x12'\n" +
 	"\x0festimated_bytes\x18\x06 \x01(\x04R\x0eestimatedBytes\x12&\n" +
-	"\x0fmax_spill_bytes\x18\a \x01(\x04R\rmaxSpillBytes\"\xd6\x01\n" +
+	"\x0fmax_spill_bytes\x18\a \x01(\x04R\rmaxSpillBytes\x12!\n" +
+	"\fspill_shares\x18\b \x01(\rR\vspillShares\"\xd6\x01\n" +
 	"\x06Claims\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n" +
 	"\x05roles\x18\x02 \x03(\tR\x05roles\x12\x18\n" +

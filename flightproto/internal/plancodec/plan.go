@@ -24,6 +24,7 @@ func EncodeFragment(f *planner.Fragment, generation uint64) (*pb.Fragment, error
 		EstimatedRows:    f.EstimatedRows,
 		EstimatedBytes:   f.EstimatedBytes,
 		MaxSpillBytes:    f.MaxSpill,
+		SpillShares:      f.SpillShares,
 	}
 	for i, op := range f.Operators {
 		var err error
@@ -42,6 +43,7 @@ func DecodeFragment(p *pb.Fragment, tables TableResolver) (*planner.Fragment, er
 		EstimatedRows:  p.GetEstimatedRows(),
 		EstimatedBytes: p.GetEstimatedBytes(),
 		MaxSpill:       p.GetMaxSpillBytes(),
+		SpillShares:    p.GetSpillShares(),
 	}
 	for i, op := range p.GetOperators() {
 		decoded, err := decodeOperator(op, tables)

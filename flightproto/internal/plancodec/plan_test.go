@@ -31,6 +31,7 @@ func TestFragmentRoundTrip(t *testing.T) {
 			ID: planner.FragmentID(rapid.Uint32().Draw(t, "id")), Assignment: planner.Assignment{Tablet: catalog.TabletID(rapid.Uint64().Draw(t, "tablet"))},
 			Operators:     rapid.SliceOfN(genOperator(table), 1, 5).Draw(t, "operators"),
 			EstimatedRows: rapid.Uint64().Draw(t, "rows"), EstimatedBytes: rapid.Uint64().Draw(t, "bytes"), MaxSpill: rapid.Uint64().Draw(t, "spill"),
+			SpillShares: rapid.Uint32().Draw(t, "shares"),
 		}
 		encoded, err := EncodeFragment(f, 3)
 		if err != nil {

@@ -285,6 +285,8 @@ type Fragment struct {
 	EstimatedRows  uint64
 	EstimatedBytes uint64
 	MaxSpill       uint64 // bytes
+	// SpillShares, if not 0, multiplies MaxSpill and the worker's own limit, which are set per tablet.
+	SpillShares uint32
 	// OperatorRows are the rows that each operator is expected to put out. They
 	// serve EXPLAIN and do not travel.
 	OperatorRows []uint64
