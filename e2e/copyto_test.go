@@ -123,11 +123,9 @@ func (c copier) createSeries() {
 
 // writesFolders checks the rules for folders on the table series.
 func (c copier) writesFolders() {
-	workers, err := harness.Query(harness.Context(c.T), c.c, "SELECT DISTINCT node_id FROM skein.replicas")
-	harness.NoError(c.T, err)
 	c.copies("series TO 'parts/' (FORMAT csv)", 9000)
-	if n := c.hasSeries("parts/", 9000); n < 1 || n > len(workers) {
-		c.Errorf("%d workers wrote %d files", len(workers), n)
+	if n := c.hasSeries("parts/", 9000); n != 3 {
+		c.Errorf("three tablets wrote %d files", n)
 	}
 	c.fails("series TO 'parts/'", "58P02", "OVERWRITE or APPEND")
 	c.fails("(SELECT id + 0 / (id - 9000) FROM series) TO 'parts/' (OVERWRITE)", "22012", "division by zero")
@@ -138,8 +136,8 @@ func (c copier) writesFolders() {
 	c.fails("series TO 'parts/' (OVERWRITE)", "58P02", "mine.csv")
 
 	c.copies("(SELECT id % 2 AS odd, id FROM series) TO 'hive' (FORMAT csv, PARTITION_BY odd)", 9000)
-	if n := c.hasSeries("hive/odd=", 9000); n%2 != 0 || n > 2*len(workers) {
-		c.Errorf("%d workers wrote %d files for two partitions", len(workers), n)
+	if n := c.hasSeries("hive/odd=", 9000); n != 6 {
+		c.Errorf("three tablets wrote %d files for two partitions", n)
 	}
 	c.copies("(SELECT id, id % 2 AS odd FROM series WHERE id < 6 ORDER BY id DESC) TO 'sorted' (FORMAT csv, PARTITION_BY odd)", 5)
 	c.has("sorted/", "sorted/odd=0/part-00000.csv: id\n4\n2\n", "sorted/odd=1/part-00001.csv: id\n5\n3\n1\n")
@@ -251,6 +249,17 @@ func TestCopyTo(t *testing.T) {
 		cancel()
 		<-done
 		c.await(before)
+	}
+}
+
+func TestCopyToOfMoreTabletsThanFragments(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	c := copier{t, harness.Dial(t, harness.StartDev(t, ":memory:", "--file-roots", root, "--max-query-fragments", "2").Flight), localFiles(t, root)}
+	c.createSeries()
+	c.copies("series TO 'parts/' (FORMAT csv)", 9000)
+	if n := c.hasSeries("parts/", 9000); n != 1 {
+		t.Errorf("one worker wrote %d files", n)
 	}
 }
 

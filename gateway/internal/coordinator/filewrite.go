@@ -3,10 +3,12 @@ package coordinator
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/rules"
 	"skein/planner"
 )
 
@@ -23,9 +25,33 @@ func (c *Coordinator) WriteFiles(ctx context.Context, id string, root planner.No
 
 func (c *Coordinator) fileWriteTemplate(ctx context.Context, j *Job, snap *cluster.Snapshot) (*Template, error) {
 	d, _ := c.describe(j.Root, nil, snap)
-	plan, err := planner.DistributeFileWrite(ctx, d, j.files, snap, snap)
+	distribute := func(ctx context.Context) (*planner.Plan, error) {
+		return planner.DistributeFileWrite(ctx, d, j.files, snap, snap)
+	}
+	if strings.HasSuffix(j.files.URL, "/") && isPlainScan(j.Root) { // Each tablet has its own files.
+		plan, err := distribute(rules.With(ctx, rules.From(ctx).Without(rules.WorkerFragments)))
+		if err != nil {
+			return nil, fmt.Errorf("distributing the plan: %w", err)
+		}
+		if cost := admission.CostOf(plan); c.cfg.Ledger.Allows(cost) {
+			return &Template{plan: plan, cost: cost}, nil
+		}
+	}
+	plan, err := c.withinLimits(ctx, distribute)
 	if err != nil {
-		return nil, fmt.Errorf("distributing the plan: %w", err)
+		return nil, err
 	}
 	return &Template{plan: plan, cost: admission.CostOf(plan)}, nil
+}
+
+// isPlainScan reports whether a tree only scans, filters and projects.
+func isPlainScan(n planner.Node) bool {
+	switch n := n.(type) {
+	case *planner.Filter:
+		return isPlainScan(n.Input)
+	case *planner.Project:
+		return isPlainScan(n.Input)
+	}
+	_, scans := n.(*planner.Scan)
+	return scans
 }

@@ -2,7 +2,9 @@ package coordinator
 
 import (
 	"context"
+	"fmt"
 
+	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/internal/base/rules"
 	"skein/planner"
@@ -15,6 +17,23 @@ func (c *Coordinator) describe(root planner.Node, bind planner.Binder, snap *clu
 		d.Cluster = layout
 	}
 	return d, layout
+}
+
+// withinLimits calls distribute. If admission would refuse the plan, it tries one in which only the
+// workers with a tablet's leader take part, which may have fewer fragments.
+func (c *Coordinator) withinLimits(ctx context.Context, distribute func(context.Context) (*planner.Plan, error)) (*planner.Plan, error) {
+	plan, err := distribute(ctx)
+	if err == nil && !c.cfg.Ledger.Allows(admission.CostOf(plan)) && rules.From(ctx).On(rules.WorkerFragments) {
+		var narrow *planner.Plan
+		narrow, err = distribute(rules.With(ctx, rules.From(ctx).Without(rules.ShareScans).Without(rules.FewWorkers)))
+		if err == nil && c.cfg.Ledger.Allows(admission.CostOf(narrow)) {
+			plan = narrow
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("distributing the plan: %w", err)
+	}
+	return plan, nil
 }
 
 // withLeadersOnly returns switches under which a plan reads a follower only for a join in place.

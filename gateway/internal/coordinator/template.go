@@ -66,9 +66,11 @@ func (c *Coordinator) Prepare(ctx context.Context, j *Job, snap *cluster.Snapsho
 // the schema of its client, nil for none.
 func (c *Coordinator) newTemplate(ctx context.Context, root planner.Node, bind planner.Binder, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
 	d, layout := c.describe(root, bind, snap)
-	plan, err := planner.DistributeContext(ctx, d, snap, snap)
+	plan, err := c.withinLimits(ctx, func(ctx context.Context) (*planner.Plan, error) {
+		return planner.DistributeContext(ctx, d, snap, snap)
+	})
 	if err != nil {
-		return nil, fmt.Errorf("distributing the plan: %w", err)
+		return nil, err
 	}
 	t := &Template{plan: plan, cost: admission.CostOf(plan), forwards: public != nil && passesOn(plan, public), kept: bind != nil}
 	t.public, t.switches, t.layout = public, rules.From(ctx), layout

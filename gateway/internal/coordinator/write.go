@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"skein/flightproto/pb"
 	"skein/gateway/internal/admission"
@@ -37,17 +36,14 @@ func (c *Coordinator) Write(ctx context.Context, id string, root planner.Node, t
 }
 
 // distribute plans a tree without parameters. Target is nil unless workers write its rows.
-func (c *Coordinator) distribute(ctx context.Context, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (plan *planner.Plan, err error) {
+func (c *Coordinator) distribute(ctx context.Context, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (*planner.Plan, error) {
 	d, _ := c.describe(root, nil, snap)
-	if target == nil {
-		plan, err = planner.DistributeContext(ctx, d, snap, snap)
-	} else {
-		plan, err = planner.DistributeWrite(ctx, d, target, snap, snap)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("distributing the plan: %w", err)
-	}
-	return plan, nil
+	return c.withinLimits(ctx, func(ctx context.Context) (*planner.Plan, error) {
+		if target == nil {
+			return planner.DistributeContext(ctx, d, snap, snap)
+		}
+		return planner.DistributeWrite(ctx, d, target, snap, snap)
+	})
 }
 
 func (c *Coordinator) writeTemplate(ctx context.Context, j *Job, snap *cluster.Snapshot) (*Template, error) {
