@@ -34,15 +34,22 @@ type keySearch struct {
 	plan     *physical.Plan
 	metadata logical.Metadata
 	least    uint64 // Options.AwaitingRows
-	done     map[joinPlace]bool
+	deep     bool   // filters also reach exchanges through build sides and other exchanges
+	done     map[keyPlace]bool
 	outgoing [][]*physical.Exchange // by producer
+	streams  [][]*stream            // by fragment; nil until they are needed
 }
 
-// joinPlace is a join in all fragments of a stage: by a fragment that sends rows
-// there and the join's place in the program.
-type joinPlace struct {
-	producer physical.FragmentID
-	at       int
+// keyPlace is a column of an exchange that the keys of a join reach, in all fragments of a stage.
+type keyPlace struct {
+	producer     physical.FragmentID // of the exchange's first source
+	join, column int                 // the join's place in its program
+}
+
+// soughtKeys is the build side of a join that keeps few of the rows that it looks up.
+type soughtKeys struct {
+	fragment     *physical.Fragment
+	join, stored *stream
 }
 
 // awaitKeys marks the exchanges of a plan that await keys.
@@ -50,7 +57,8 @@ func (p *distributor) awaitKeys(plan *physical.Plan) {
 	if p.options.AwaitingRows == 0 || !p.on(rules.AwaitJoinKeys) {
 		return
 	}
-	s := &keySearch{plan: plan, metadata: p.metadata, least: p.options.AwaitingRows, done: map[joinPlace]bool{}}
+	s := &keySearch{plan: plan, metadata: p.metadata, least: p.options.AwaitingRows, deep: p.cluster != nil, done: map[keyPlace]bool{}}
+	s.streams = make([][]*stream, len(plan.Fragments))
 	s.outgoing = make([][]*physical.Exchange, len(plan.Fragments))
 	for _, x := range plan.Exchanges {
 		s.outgoing[x.Producer] = append(s.outgoing[x.Producer], x)
@@ -75,134 +83,41 @@ func joinsReceived(ops []physical.Operator) bool {
 	return receives && joins
 }
 
-// received is a stream of a fragment's program and, where its rows come from an
-// exchange, which columns they still have of it.
-type received struct {
-	first   int    // operator of the stream
-	rows    uint64 // expected
-	sources []*physical.ExchangeSource
-	columns []int // of the sources, by column of the stream; -1 for others
-}
-
-func newReceived(first int, op *physical.ExchangeSource) *received {
-	r := &received{first: first, sources: []*physical.ExchangeSource{op}}
-	for c := range op.Schema.NumFields() {
-		r.columns = append(r.columns, c)
+func (s *keySearch) streamsOf(id physical.FragmentID) []*stream {
+	if s.streams[id] == nil {
+		s.streams[id] = streamsOf(s.plan.Fragments[id])
 	}
-	return r
+	return s.streams[id]
 }
 
-// passes keeps the columns that an operator passes on: from[i] is the one that
-// becomes column i.
-func (r *received) passes(from []int) {
-	columns := make([]int, len(from))
-	for i, c := range from {
-		if columns[i] = -1; c >= 0 && c < len(r.columns) {
-			columns[i] = r.columns[c]
-		}
-	}
-	r.columns = columns
-}
-
-// fragment follows the streams of a program to its joins.
+// fragment follows the keys of each join in a fragment to the exchanges.
 func (s *keySearch) fragment(f *physical.Fragment) {
-	var stack []*received
-	for i, op := range f.Operators {
-		switch op := op.(type) {
-		case *physical.ExchangeSink:
-			return
-		case *physical.TabletScan, *physical.FileScan, *physical.ValuesSource:
-			stack = append(stack, &received{first: i})
-		case *physical.ExchangeSource:
-			if physical.ContinuesInput(f.Operators, i) {
-				top := stack[len(stack)-1]
-				top.sources, top.rows = append(top.sources, op), cost.SaturatingAdd(top.rows, f.OperatorRows[i])
+	for _, join := range s.streamsOf(f.ID) {
+		op, ok := join.op.(*physical.HashJoin)
+		if !ok || !op.Kind.DropsUnmatched(op.Build) {
+			continue
+		}
+		probe, stored := join.sides(op)
+		for _, key := range op.On {
+			if key.NullSafe {
 				continue
 			}
-			stack = append(stack, newReceived(i, op))
-		case *physical.UnionAll:
-			stack = stack[:len(stack)-op.Inputs+1]
-			stack[len(stack)-1].columns = nil
-		case *physical.RecursiveOp:
-			stack = stack[:len(stack)-op.Inputs]
-			stack[len(stack)-1].columns = nil
-		case *physical.HashJoin:
-			left, right := stack[len(stack)-2], stack[len(stack)-1]
-			stack = append(stack[:len(stack)-2], s.join(f, i, op, left, right))
-		default:
-			stack[len(stack)-1].unary(op)
+			column, _ := keyColumns(op, key)
+			probe.trace(column, false, func(received *stream, column int, built bool) {
+				by := threshold.AwaitedSelectivity
+				if f.Assignment.Node != 0 && len(received.sources) > 1 && onlyStreams(s.producerOf(received.sources[0])) {
+					by = threshold.Reduction // The wait costs nothing, and each dropped row would have crossed the network.
+				}
+				if selective(join.rows, stored.rows, probe.rows, by) {
+					s.mark(soughtKeys{f, join, stored}, received, column, built)
+				}
+			})
 		}
-		stack[len(stack)-1].rows = f.OperatorRows[i]
 	}
 }
 
-// unary follows the columns through an operator with one input.
-func (r *received) unary(op physical.Operator) {
-	switch op := op.(type) {
-	case *physical.FilterOp:
-	case *physical.ProjectOp:
-		from := make([]int, len(op.Exprs))
-		for i, e := range op.Exprs {
-			from[i] = -1
-			if c, ok := e.(*logical.Column); ok {
-				from[i] = c.Index
-			}
-		}
-		r.passes(from)
-	case *physical.PartialAggregate:
-		r.passes(op.GroupBy)
-	case *physical.FinalAggregate:
-		r.passes(op.GroupBy)
-	case *physical.CompleteAggregate:
-		r.passes(op.GroupBy)
-	default:
-		r.columns = nil // it may need the rows that are dropped
-	}
-}
-
-// join looks at one join, operator at of a fragment, and returns its output.
-func (s *keySearch) join(f *physical.Fragment, at int, op *physical.HashJoin, left, right *received) *received {
-	probe, stored, end := left, right, at
-	if op.Build == logical.BuildLeft {
-		probe, stored, end = right, left, right.first
-	}
-	by := threshold.AwaitedSelectivity
-	if f.Assignment.Node != 0 && len(probe.sources) > 1 && onlyStreams(s.plan.Fragments[s.plan.Exchanges[probe.sources[0].Exchange].Producer]) {
-		by = threshold.Reduction // The wait costs nothing, and each dropped row would have crossed the network.
-	}
-	if op.Kind.DropsUnmatched(op.Build) && selective(f.OperatorRows[at], stored.rows, probe.rows, by) && probe.hasKeySet(op) {
-		s.mark(f, at, probe.sources, stored.first, end)
-	}
-	return &received{first: left.first, sources: probe.sources, columns: passedColumns(op, probe.columns)}
-}
-
-// hasKeySet reports whether a runtime filter of a join that looks the rows up can be
-// followed to the exchange that they come from.
-func (r *received) hasKeySet(op *physical.HashJoin) bool {
-	return slices.ContainsFunc(op.On, func(key logical.JoinKey) bool {
-		column := key.Left
-		if op.Build == logical.BuildLeft {
-			column = key.Right
-		}
-		if key.NullSafe || column >= len(r.columns) || r.columns[column] < 0 {
-			return false
-		}
-		return HasKeySets(catalog.PhysicalType(r.sources[0].Schema.Field(r.columns[column]).Type))
-	})
-}
-
-// passedColumns are the columns of a join's output where those of the input that it looks up
-// are known, and -1 for the others.
-func passedColumns(op *physical.HashJoin, probe []int) []int {
-	others := slices.Repeat([]int{-1}, max(0, op.Schema.NumFields()-len(probe)))
-	if op.Build == logical.BuildRight {
-		return append(slices.Clip(probe), others...)
-	}
-	switch op.Kind {
-	case logical.SemiJoin, logical.AntiJoin, logical.MarkJoin: // the output has no columns of the right input
-		return nil
-	}
-	return append(others, probe...)
+func (s *keySearch) producerOf(source *physical.ExchangeSource) *physical.Fragment {
+	return s.plan.Fragments[s.plan.Exchanges[source.Exchange].Producer]
 }
 
 // selective reports whether a join keeps few of the rows that it looks up: one in by, or fewer.
@@ -210,40 +125,53 @@ func selective(kept, stored, probed uint64, by threshold.Size) bool {
 	return cost.SaturatingMul(max(kept, stored), by.Uint()) <= probed
 }
 
-// mark has the producers of a join's probe side wait for the keys of its stored side,
-// which operators from up to end of a fragment compute, where that is worth it.
-func (s *keySearch) mark(f *physical.Fragment, at int, probe []*physical.ExchangeSource, from, end int) {
-	first := s.plan.Exchanges[probe[0].Exchange]
-	place := joinPlace{producer: first.Producer, at: at}
-	if s.done[place] || first.AwaitsKeys {
+// mark has the producers of an input wait for keys, where that is worth it. It then follows the keys
+// to the inputs of those producers. An indirect input is not simply the join's probe side, so its size
+// is compared with the number of keys.
+func (s *keySearch) mark(keys soughtKeys, received *stream, column int, indirect bool) {
+	first := s.plan.Exchanges[received.sources[0].Exchange]
+	place := keyPlace{first.Producer, keys.join.at, column}
+	if s.done[place] || !HasKeySets(catalog.PhysicalType(received.sources[0].Schema.Field(column).Type)) ||
+		indirect && !(s.deep && selective(0, keys.stored.rows, received.rows, threshold.AwaitedSelectivity)) {
 		return
 	}
 	s.done[place] = true
-	sending, seen, streaming := uint64(0), map[physical.FragmentID]bool{}, true
-	for _, source := range probe {
-		x := s.plan.Exchanges[source.Exchange]
-		if x.Kind == physical.SharedExchange || s.plan.Fragments[x.Producer].Assignment == physical.Coordinator {
-			return
-		}
-		sending = cost.SaturatingAdd(sending, s.below(x.Producer, seen))
-		streaming = streaming && onlyStreams(s.plan.Fragments[x.Producer])
-	}
-	siblings := uint64(len(s.outgoing[first.Producer]))
-	storing := cost.SaturatingMul(s.work(f, from, end), siblings)
-	seen = map[physical.FragmentID]bool{}
-	for _, op := range f.Operators[from:end] {
-		if source, ok := op.(*physical.ExchangeSource); ok {
-			storing = cost.SaturatingAdd(storing, s.below(s.plan.Exchanges[source.Exchange].Producer, seen))
-		}
-	}
-	if sending < s.least || storing > sending && !streaming {
+	if !first.AwaitsKeys && !s.worthWaiting(keys, received.sources) {
 		return
 	}
-	for _, source := range probe {
-		for _, x := range s.outgoing[s.plan.Exchanges[source.Exchange].Producer] {
+	for _, source := range received.sources {
+		producer := s.producerOf(source).ID
+		for _, x := range s.outgoing[producer] {
 			x.AwaitsKeys = true
 		}
+		if s.deep {
+			streams := s.streamsOf(producer)
+			streams[len(streams)-1].trace(column, true, func(below *stream, column int, _ bool) { s.mark(keys, below, column, true) })
+		}
 	}
+}
+
+// worthWaiting reports whether the producers of some sources have much to send, and would not be
+// done before the keys are known.
+func (s *keySearch) worthWaiting(keys soughtKeys, sources []*physical.ExchangeSource) bool {
+	sending, seen, streaming := uint64(0), map[physical.FragmentID]bool{}, true
+	for _, source := range sources {
+		producer := s.producerOf(source)
+		if s.plan.Exchanges[source.Exchange].Kind == physical.SharedExchange || producer.Assignment == physical.Coordinator {
+			return false
+		}
+		sending = cost.SaturatingAdd(sending, s.below(producer.ID, seen))
+		streaming = streaming && onlyStreams(producer)
+	}
+	from, end := keys.stored.first, keys.stored.at+1
+	storing := cost.SaturatingMul(s.work(keys.fragment, from, end), uint64(len(s.outgoing[s.producerOf(sources[0]).ID])))
+	seen = map[physical.FragmentID]bool{}
+	for _, op := range keys.fragment.Operators[from:end] {
+		if source, ok := op.(*physical.ExchangeSource); ok {
+			storing = cost.SaturatingAdd(storing, s.below(s.producerOf(source).ID, seen))
+		}
+	}
+	return sending >= s.least && (storing <= sending || streaming)
 }
 
 // onlyStreams reports whether a fragment sends rows as it reads them. It can do nothing before

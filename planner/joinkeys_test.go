@@ -1,12 +1,14 @@
 package planner
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/rules"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/plantest"
 )
@@ -101,25 +103,58 @@ func TestDropsUnmatched(t *testing.T) {
 	}
 }
 
-// TestColumnsAreFollowedThroughJoins has known columns on the looked-up side.
+// TestColumnsAreFollowedThroughJoins joins two inputs of two columns on their first.
 func TestColumnsAreFollowedThroughJoins(t *testing.T) {
-	known := []int{4, -1, 5}
+	columns := func(n int) *arrow.Schema {
+		return arrow.NewSchema(slices.Repeat([]arrow.Field{{Type: catalog.BigInt}}, n), nil)
+	}
 	for _, c := range []struct {
-		join  HashJoin
-		width int
-		want  []int
+		join HashJoin
+		want []string // by output column: the inputs' columns that it reaches
 	}{
-		{HashJoin{Kind: InnerJoin, Build: BuildRight}, 5, []int{4, -1, 5, -1, -1}},
-		{HashJoin{Kind: InnerJoin, Build: BuildLeft}, 5, []int{-1, -1, 4, -1, 5}},
-		{HashJoin{Kind: MarkJoin, Build: BuildRight}, 4, []int{4, -1, 5, -1}},
-		{HashJoin{Kind: SemiJoin, Build: BuildLeft}, 2, nil},
+		{HashJoin{Kind: InnerJoin, Build: BuildRight}, []string{"left0 right0 built ", "left1 ", "right0 built ", "right1 built "}},
+		{HashJoin{Kind: InnerJoin, Build: BuildLeft}, []string{"left0 built ", "left1 built ", "right0 left0 built ", "right1 "}},
+		{HashJoin{Kind: LeftJoin, Build: BuildRight}, []string{"left0 ", "left1 ", "", ""}},
+		{HashJoin{Kind: MarkJoin, Build: BuildRight}, []string{"left0 ", "left1 ", ""}},
+		{HashJoin{Kind: SemiJoin, Build: BuildLeft}, []string{"left0 built ", "left1 built "}},
 	} {
-		c.join.Schema = arrow.NewSchema(slices.Repeat([]arrow.Field{{Type: catalog.BigInt}}, c.width), nil)
-		if got := passedColumns(&c.join, known); !slices.Equal(got, c.want) {
-			t.Errorf("%s join with the %s side stored: %v, want %v", c.join.Kind, c.join.Build, got, c.want)
+		c.join.On, c.join.Schema = []JoinKey{{}}, columns(len(c.want))
+		ops := []Operator{&ExchangeSource{Schema: columns(2)}, &ExchangeSource{Input: 1, Schema: columns(2)}, &c.join}
+		streams := streamsOf(&Fragment{Operators: ops, OperatorRows: make([]uint64, 3)})
+		for column, want := range c.want {
+			got := ""
+			streams[2].trace(column, false, func(s *stream, column int, built bool) {
+				got += fmt.Sprintf("%s%d %s", []string{"left", "right"}[s.at], column, map[bool]string{true: "built "}[built])
+			})
+			if got != want {
+				t.Errorf("%s join with the %s side stored: column %d reaches %q, want %q", c.join.Kind, c.join.Build, column, got, want)
+			}
 		}
 	}
-	if !slices.Equal(known, []int{4, -1, 5}) {
-		t.Error("the input's columns have changed")
+}
+
+// The keys of a few parts pass the build side of a join, and the exchanges below that.
+func TestKeysAreAwaitedBelowBuildSides(t *testing.T) {
+	w := plantest.TPCH(t, 3)
+	options := DefaultOptions()
+	options.BroadcastThreshold = 0
+	lines, groups := w.Scan("lineitem"), perPart(w)
+	inner := &Join{Kind: InnerJoin, Left: lines, Right: groups, On: plantest.Keys(lines, groups, "l_partkey", "l_partkey")}
+	parts := fewParts(w)
+	root := &Join{Kind: SemiJoin, Left: inner, Right: parts, On: []JoinKey{{Left: plantest.Ordinal(lines, "l_partkey")}}}
+	for _, known := range []bool{false, true} {
+		plan := planOn(t, w, evenCluster(w, 3), root, rules.BroadcastJoin)
+		if !known {
+			plan = mustDistributeWith(t, w, root, options)
+		}
+		awaits := slices.ContainsFunc(plan.Exchanges, func(x *Exchange) bool {
+			return x.AwaitsKeys && slices.ContainsFunc(plan.Fragments[x.Producer].Operators, func(op Operator) bool {
+				_, groups := op.(*PartialAggregate)
+				return groups
+			})
+		})
+		if awaits != known {
+			t.Errorf("with a known cluster %t: the groups await keys %t in\n%s", known, awaits, Explain(plan))
+		}
 	}
 }

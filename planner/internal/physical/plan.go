@@ -47,6 +47,10 @@ type Operator interface {
 	streams() (inputs int, output *arrow.Schema)
 }
 
+// Streams returns how many streams an operator pops, and the schema of the one that it pushes.
+// The schema is nil if it is that of the only input.
+func Streams(op Operator) (inputs int, output *arrow.Schema) { return op.streams() }
+
 type (
 	// TabletScan reads one tablet's slice of a table: the Projection columns
 	// (ordinals, RowIDColumn and TabletColumn among them),
