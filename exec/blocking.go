@@ -103,13 +103,26 @@ func (b *builder) canShard(keys []int) bool {
 	return len(keys) > 0 && len(b.top().parts) > 1 && b.parallelism > 1
 }
 
+// grain is that of the exchange right below the current operator, if it repartitions by the same key.
+func (b *builder) grain(keys []int) uint {
+	source, received := b.neighbour(-1).(*planner.ExchangeSource)
+	reader, described := b.env.Exchanges.(operator.ExchangeDescriber)
+	if !received || !described || len(keys) != 1 || !arrow.IsInteger(b.top().parts[0].Schema().Field(keys[0]).Type.ID()) {
+		return 0
+	}
+	if x := reader.DescribeExchange(source); x != nil && slices.Equal(x.Keys, keys) {
+		return x.Grain
+	}
+	return 0
+}
+
 // shard divides the rows of all parts by keys among copies of an operator.Sink.
 func (b *builder) shard(keys, outputs []int, env *operator.Env, wrap func(operator.Operator) (operator.Operator, error)) error {
 	s := b.top()
 	if err := execerr.CheckOrdinals("key", keys, s.parts[0].Schema()); err != nil {
 		return err
 	}
-	parts, err := operator.NewShards(s.parts, b.parallelism, operator.Sharding{Keys: keys, Outputs: outputs, New: func(in operator.Operator) (operator.Sink, error) {
+	parts, err := operator.NewShards(s.parts, b.parallelism, operator.Sharding{Keys: keys, Grain: b.grain(keys), Outputs: outputs, New: func(in operator.Operator) (operator.Sink, error) {
 		op, err := wrap(in)
 		if err != nil {
 			return nil, err

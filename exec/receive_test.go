@@ -136,3 +136,24 @@ func TestShuffleStopsAtAnError(t *testing.T) {
 		vectest.MustBeEmpty(t, env.Budget)
 	}
 }
+
+// The shards of an aggregate keep the runs of keys that a repartition has kept.
+func TestShardsKeepRunsOfKeys(t *testing.T) {
+	const groups, grain = 4096, 6
+	schema, batches := exectest.NumberedBy(512, 2*groups, func(i int) int64 { return int64(i % groups) })
+	d := &described{kind: planner.Exchange{Kind: planner.HashRepartitionExchange, Keys: []int{0}, Grain: grain}, sources: []Operator{&exectest.Source{Output: schema, Batches: batches}}}
+	count := &planner.CompleteAggregate{GroupBy: []int{0}, Calls: []planner.AggCall{{Func: planner.Count, Arg: -1, DataType: catalog.BigInt}}, Schema: vectest.Schema(catalog.BigInt, catalog.BigInt)}
+	op := vectest.Must(Build(t.Context(), []planner.Operator{&planner.ExchangeSource{Schema: schema}, count}, &Env{Exchanges: d, Parallelism: 4}))
+	rows, breaks := exectest.Drain(t, op), 0
+	for i, row := range rows {
+		if row[1] != int64(2) {
+			t.Fatalf("group %v has %v rows", row[0], row[1])
+		}
+		if i > 0 && row[0].(int64) != rows[i-1][0].(int64)+1 {
+			breaks++
+		}
+	}
+	if len(rows) != groups || breaks > groups>>grain {
+		t.Errorf("%d groups come in %d runs", len(rows), breaks+1)
+	}
+}

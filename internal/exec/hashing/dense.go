@@ -14,6 +14,9 @@ import (
 // every row, so that for many rows an array is worth more memory than its keys alone would justify.
 const denseRowFactor = 64
 
+// jumpFactor is the range for each key beyond which runs of neighbouring keys get pages instead of a larger array.
+const jumpFactor = 16
+
 // DenseTable is a Table for integer keys in a small range. It is an array indexed by
 // key.
 type DenseTable struct {
@@ -202,7 +205,9 @@ func (t *groupTable) Reserve(k *KeyEncoder) error {
 		return nil // nothing but nulls
 	}
 	span := uint64(high) - uint64(low) // one less than the keys in the range
-	if span >= limit {
+	// A scan that skips the segments of other workers would fill the array with gaps.
+	jumps := t.based && span >= uint64(len(t.ids)) && span/jumpFactor > uint64(t.count+k.n)
+	if span >= limit || jumps && k.neighbours() {
 		return t.toPages(k, limit)
 	}
 	if err := t.cover(uint64(low), int(span)+1); err != nil {
@@ -245,7 +250,8 @@ func (t *groupTable) cover(low uint64, span int) error {
 
 // toPages moves the keys from the array to pages if those suit the keys of k, and otherwise to a hash table.
 func (t *groupTable) toPages(k *KeyEncoder, limit uint64) error {
-	if t.count+k.n < threshold.PagedGroups.Int() { // A hash table of so few keys stays in the cache.
+	// A hash table of so few keys stays in the cache. Ascending keys may be the first of many.
+	if t.count+k.n < threshold.PagedGroups.Int() && !k.neighbours() {
 		return t.toHash(k, t.entries)
 	}
 	t.pages = &pagedIDs{starts: map[uint64]int{}}

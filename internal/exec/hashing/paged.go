@@ -20,6 +20,19 @@ type pagedIDs struct {
 	ids    []int32        // 1 + id; 0 is unknown
 }
 
+// neighbours reports whether the encoded keys are many, and nearly all ascend in small steps.
+func (k *KeyEncoder) neighbours() bool {
+	near, far := 0, 0
+	for i := 1; i < k.n; i++ {
+		if step := k.words[i] - k.words[i-1]; step >= pageKeys/leastRun {
+			far++
+		} else if step > 0 {
+			near++
+		}
+	}
+	return near >= leastRun*(far+1)
+}
+
 // cover adds the pages of a batch's keys. It reports false if the keys change pages too often, or if
 // the pages would have more than limit entries, and more than a few pages.
 func (p *pagedIDs) cover(k *KeyEncoder, limit uint64, acct *mem.Account) (bool, error) {

@@ -57,3 +57,22 @@ func TestGroupsKeepTheirIDsFromArrayToPagesToHash(t *testing.T) {
 		}
 	}
 }
+
+// A worker's scan skips the segments of the others, and a shard gets short runs from all workers.
+func TestDistantRunsGetPages(t *testing.T) {
+	for _, run := range []int{100, 2000} {
+		g := vectest.Must(NewGrouper(vectest.Schema(catalog.BigInt), []int{0}, &mem.Account{}))
+		for i, start := range []int64{0, 100_000, 0} {
+			keys := vectest.Ints(catalog.BigInt, run, func(row int) int64 { return start + int64(row/2) })
+			ids := vectest.Must(g.Assign(&columnar.Batch{Len: run, Cols: []*columnar.Vector{keys}}, func(int) error { return nil }))
+			for row, id := range ids {
+				if int(id) != i%2*run/2+row/2 {
+					t.Fatalf("row %d of batch %d is in group %d", row, i, id)
+				}
+			}
+		}
+		if g.table.(*groupTable).pages == nil {
+			t.Errorf("runs of %d rows have no pages", run)
+		}
+	}
+}

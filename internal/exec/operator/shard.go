@@ -27,6 +27,9 @@ type Sink interface {
 type Sharding struct {
 	// Keys are the input columns by whose hash the rows are divided.
 	Keys []int
+	// Grain is how many low bits of a single integer key the hash ignores, so that runs of
+	// neighbouring keys stay together.
+	Grain uint
 	// Outputs are the output columns that repeat Keys.
 	Outputs []int
 	// New returns the operator for one shard. Its input is empty.
@@ -180,7 +183,7 @@ func (s *shardSet) drive(ctx context.Context, input int) error {
 			continue
 		}
 		rows := vec.Rows(b.Sel, b.Len)
-		for i, hash := range hasher.Hash(b) {
+		for i, hash := range hasher.HashGrains(b, s.Grain) {
 			// An exchange may have routed the rows by this hash, so it is mixed again.
 			to, _ := bits.Mul64(hashing.Mix64(hash, hashing.PartitionSeed), uint64(len(sels)))
 			sels[to] = append(sels[to], rows[i])
