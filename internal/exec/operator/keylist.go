@@ -92,22 +92,53 @@ func sortOffsets(offsets, spare []uint64, greatest uint64) []uint64 {
 func measureList(low int64, list []byte) (keyPiece, error) {
 	p := keyPiece{list: list, low: low}
 	room := uint64(math.MaxInt64) - uint64(low)
-	for at := 0; at < len(list); p.count++ {
-		gap, size := uint64(list[at]), 1
-		if gap >= 0x80 {
-			gap, size = binary.Uvarint(list[at:])
+	for at := 0; at < len(list); {
+		gaps, count, size := sumShortGaps(list[at:])
+		if size == 0 {
+			gaps, size = binary.Uvarint(list[at:])
+			count = 1
 		}
-		if size <= 0 || gap > room {
+		if size <= 0 || gaps > room {
 			return keyPiece{}, execerr.Malformed("a list of keys is damaged at byte %d", at)
 		}
-		room, at = room-gap, at+size
+		room, at, p.count = room-gaps, at+size, p.count+count
 	}
 	p.high = int64(uint64(math.MaxInt64) - room)
 	return p, nil
 }
 
+// sumShortGaps adds up the gaps that end within the first eight bytes of a list, without a branch
+// for each. size is the bytes that they take. It is 0 if the list is shorter, or a gap has over two bytes.
+func sumShortGaps(list []byte) (gaps, count uint64, size int) {
+	const continued, even = 0x8080808080808080, 0x00ff00ff00ff00ff
+	if len(list) < 8 {
+		return 0, 0, 0
+	}
+	word := binary.LittleEndian.Uint64(list)
+	more := word & continued
+	if more&(more<<8) != 0 {
+		return 0, 0, 0
+	}
+	if size = 8; int64(word) < 0 { // The last gap goes on.
+		word, more, size = word<<8>>8, more<<8>>8, 7
+	}
+	sum := func(bytes uint64) uint64 { return (bytes&even + bytes>>8&even) * 0x0001000100010001 >> 48 }
+	digits, upper := word&^continued, (more<<1)*0x7f
+	return sum(digits&^upper) + sum(digits&upper)<<7, uint64(size - bits.OnesCount64(more)), size
+}
+
 // includeList adds the keys of a list that measureList has accepted.
 func (s *keySet) includeList(low int64, list []byte) {
+	if s.span > 0 { // The lengths of gaps are unpredictable, so this loop has no branch on them.
+		words, at, shift := s.words, uint64(low)-s.low, uint64(0)
+		for _, b := range list {
+			more := uint64(b >> 7)
+			at += uint64(b&0x7f) << (shift & 63)
+			words[at>>6] |= (more ^ 1) << (at & 63)
+			shift = (shift + 7) & -more
+		}
+		return
+	}
 	key := uint64(low)
 	for at := 0; at < len(list); {
 		gap, size := uint64(list[at]), 1

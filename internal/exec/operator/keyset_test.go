@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"encoding/binary"
 	"errors"
 	"math"
 	"reflect"
@@ -343,4 +344,26 @@ func TestKeySets(t *testing.T) {
 func chosen(s *keySet, keys []uint64) []int32 {
 	out := make([]int32, len(keys))
 	return out[:s.choose(out, &columnar.Vector{Type: catalog.BigInt, Len: len(keys), Data: columnar.Bytes(keys)}, nil, len(keys))]
+}
+
+// Lists are measured eight bytes at a time, and fill a bitmap byte by byte.
+func TestListsOfAnyGaps(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		low := rapid.Int64Range(-1000, 1000).Draw(r, "low")
+		keys, list := []uint64{uint64(low)}, []byte{0}
+		for _, gap := range rapid.SliceOfN(rapid.SampledFrom([]uint64{1, 127, 128, 300, 16383, 16384, 70_000}), 0, 40).Draw(r, "gaps") {
+			keys, list = append(keys, keys[len(keys)-1]+gap), binary.AppendUvarint(list, gap)
+		}
+		p, err := measureList(low, list)
+		if err != nil || p.count != uint64(len(keys)) || p.high != int64(keys[len(keys)-1]) {
+			r.Fatalf("%d keys up to %d, error %v", p.count, p.high, err)
+		}
+		set := newExactSet(low, p.high, &mem.Account{})
+		if set.includeList(low, list); set.members() != p.count || len(chosen(set, keys)) != len(keys) {
+			r.Fatalf("the bitmap has %d keys", set.members())
+		}
+		if _, err := measureList(math.MaxInt64-(p.high-low)+1, list); err == nil && len(keys) > 1 {
+			r.Fatal("a key beyond the greatest integer is accepted")
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -192,8 +193,10 @@ func roomFor(pieces []keyPiece, acct *mem.Account) *keySet {
 			widest = max(widest, p.set.span)
 		}
 	}
+	// Lists are sorted, so they fill even a sparse bitmap faster than a Bloom filter.
+	sparse := min(count*filterCachedFactor, uint64(threshold.LargestFilterSpan.Int()))
 	var s *keySet
-	if bloom == 0 && uint64(high)-uint64(low) < max(exactSpan(count), widest) {
+	if bloom == 0 && uint64(high)-uint64(low) < max(exactSpan(count), sparse, widest) {
 		s = newExactSet(low, high, acct)
 	} else {
 		s = newBloomSet(max(bloom, min(bloomWords(count), unionBloomWords)), acct)
