@@ -5,8 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"skein/exec"
 	"skein/flightproto/pb"
+	"skein/internal/base/threshold"
 )
 
 // EncodeKeys encodes what the consumer of an exchange looks for. The message shares
@@ -27,6 +30,14 @@ func DecodeKeys(list []*pb.KeySet) []exec.KeySet {
 		out[i] = exec.KeySet{Column: int(k.GetColumn()), Exact: k.GetExact(), Low: k.GetLow(), Words: k.GetWords(), List: k.GetList(), Digest: k.GetDigest()}
 	}
 	return out
+}
+
+// TicketKeys returns the sets for Ticket.keys, or nil if they are too large for a ticket.
+func TicketKeys(keys []exec.KeySet) *pb.KeysRequest {
+	if request := (&pb.KeysRequest{Sets: EncodeKeys(keys)}); proto.Size(request) <= threshold.TicketKeyBytes.Int() {
+		return request
+	}
+	return nil
 }
 
 // TellKeys tells the worker, which has not begun for it waits for that, which rows

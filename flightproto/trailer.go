@@ -14,9 +14,16 @@ import (
 
 // Trailers of a stream of rows.
 const (
-	clockTrailer = "skein-clock" // the clock of the worker
-	endTrailer   = "skein-end"   // proves that all rows came
+	clockTrailer   = "skein-clock"   // the clock of the worker
+	endTrailer     = "skein-end"     // proves that all rows came
+	claimedTrailer = "skein-claimed" // every exchange of the query on the worker has had its consumer
 )
+
+// ClaimedTrailer tells that the query needs no cancel on this worker: its fragments end with their consumers.
+func ClaimedTrailer() metadata.MD { return metadata.Pairs(claimedTrailer, "1") }
+
+// AllClaimed reports whether the stream has ended with ClaimedTrailer.
+func (s *Stream) AllClaimed() bool { return s.over && len(s.get.Trailer().Get(claimedTrailer)) > 0 }
 
 // ClockTrailer is the trailer that tells a worker's clock.
 func ClockTrailer(clock uint64) metadata.MD {

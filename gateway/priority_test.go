@@ -44,3 +44,27 @@ func TestMergeThatReadsAllRowsSendsNoCancel(t *testing.T) {
 		t.Errorf("the gateway has sent %d cancels", n)
 	}
 }
+
+// The root does not see the exchanges between workers, but a worker whose exchanges were all claimed ends by itself.
+func TestOnlyWorkersWithUnclaimedExchangesAreCancelled(t *testing.T) {
+	for _, claimed := range []bool{false, true} {
+		f := newFixture(t, 3, nil)
+		var cancels atomic.Int32 // of workers that the root has read from
+		for _, w := range f.Workers {
+			w.AllClaimed = claimed
+			w.OnCancel = func(string) error {
+				cancels.Add(int32(len(w.Pulled())))
+				return nil
+			}
+		}
+		if _, err := f.ids(t.Context(), "SELECT id FROM t WHERE id IN (SELECT id + 1 FROM t) ORDER BY id"); err != nil {
+			t.Fatal(err)
+		}
+		if err := f.gateway.Close(t.Context()); err != nil { // It waits for the cancels.
+			t.Fatal(err)
+		}
+		if n := cancels.Load(); (n == 0) != claimed {
+			t.Errorf("all claimed %t: the gateway has sent %d cancels", claimed, n)
+		}
+	}
+}

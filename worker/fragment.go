@@ -346,7 +346,8 @@ type exchangeReader struct {
 }
 
 // OpenExchange claims the exchange at once, rows flow as they are read: were it
-// claimed later, its producer could stall siblings that wait for the same rows.
+// claimed later, its producer could stall siblings that wait for the same rows. A producer that awaits
+// keys sends nothing before it has those of all consumers, so its stream can open with the keys.
 func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.ExchangeSource) (exec.Operator, error) {
 	end, ok := r.fragment.inputs[source.Exchange]
 	if !ok {
@@ -360,16 +361,19 @@ func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.Excha
 	if err != nil {
 		return nil, err
 	}
-	stream, err := conn.FetchExchange(ctx, &pb.Ticket{
-		QueryId:          r.fragment.query.id,
-		Fragment:         uint32(end.exchange.Producer),
-		Exchange:         uint32(end.exchange.ID),
-		MetadataVersion:  r.fragment.query.metadataVersion,
-		TabletGeneration: end.generation,
-		Authorization:    r.fragment.query.authorization,
-	}, end.exchange)
-	if err != nil || !end.exchange.AwaitsKeys {
-		return stream, err
+	q := r.fragment.query
+	fetch := func(ctx context.Context, keys *pb.KeysRequest) (*flightproto.Stream, error) {
+		return conn.FetchExchange(ctx, &pb.Ticket{
+			QueryId: q.id, Fragment: uint32(end.exchange.Producer), Exchange: uint32(end.exchange.ID),
+			MetadataVersion: q.metadataVersion, TabletGeneration: end.generation, Authorization: q.authorization, Keys: keys,
+		}, end.exchange)
 	}
-	return &awaitedStream{Stream: stream, service: r.service, query: r.fragment.query, exchange: end.exchange}, nil
+	if !end.exchange.AwaitsKeys {
+		return fetch(ctx, nil)
+	}
+	awaited := &awaitedStream{service: r.service, query: q, exchange: end.exchange, schema: end.stream.Schema(), life: ctx, fetch: fetch}
+	if !r.service.node.Metadata().Compatibility.Open(compat.LargeKeyFilters) {
+		awaited.stream, err = fetch(ctx, nil)
+	}
+	return awaited, err
 }

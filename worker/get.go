@@ -38,6 +38,11 @@ func (s *fragmentService) get(t *flight.Ticket, stream flight.FlightService_DoGe
 	if err != nil {
 		return err
 	}
+	if keys := ticket.GetKeys(); keys != nil {
+		if _, err := s.takeKeys(ticket.GetQueryId(), ticket.GetFragment(), ticket.GetExchange(), keys.GetSets()); err != nil {
+			return err
+		}
+	}
 	out, start, err := s.registry.claim(ticket.GetQueryId(),
 		planner.FragmentID(ticket.GetFragment()), planner.ExchangeID(ticket.GetExchange()), ticket.GetTabletGeneration())
 	if err != nil {
@@ -114,6 +119,9 @@ func (s *fragmentService) deliver(ctx context.Context, out *output, ticket *pb.T
 	}
 	if err == nil {
 		stream.SetTrailer(writer.Trailer())
+		if f.shared == nil && !ticket.GetClient() && s.registry.allClaimed(f.query) {
+			stream.SetTrailer(flightproto.ClaimedTrailer())
+		}
 	}
 	if ticket.GetClient() {
 		s.registry.delivered(f.query.id, writer.Rows(), err)

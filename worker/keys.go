@@ -6,6 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -142,13 +145,18 @@ func (s *fragmentService) keys(ctx context.Context, request *pb.KeysRequest) (*p
 	if err := s.auth.authorize(ctx, request.GetQueryId(), request.GetAuthorization()); err != nil {
 		return nil, err
 	}
-	out, err := s.registry.awaiting(request.GetQueryId(), planner.FragmentID(request.GetFragment()), planner.ExchangeID(request.GetExchange()))
+	return s.takeKeys(request.GetQueryId(), request.GetFragment(), request.GetExchange(), request.GetSets())
+}
+
+// takeKeys gives a producer what the consumer of one exchange looks for.
+func (s *fragmentService) takeKeys(query string, fragment, exchange uint32, sets []*pb.KeySet) (*pb.KeysResponse, error) {
+	out, err := s.registry.awaiting(query, planner.FragmentID(fragment), planner.ExchangeID(exchange))
 	if err != nil {
 		return nil, err
 	}
-	wanted, err := out.fragment.keys.announce(out.index, flightproto.DecodeKeys(request.GetSets()))
+	wanted, err := out.fragment.keys.announce(out.index, flightproto.DecodeKeys(sets))
 	if err != nil {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "keys for exchange %d of query %s: %w", out.exchange.ID, request.GetQueryId(), err)
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "keys for exchange %d of query %s: %w", exchange, query, err)
 	}
 	response := &pb.KeysResponse{}
 	for _, column := range wanted {
@@ -183,29 +191,70 @@ func (e awaitedLocal) Announce(_ context.Context, keys []exec.KeySet) {
 	e.service.announced(f.query, e.out.exchange, err)
 }
 
-// awaitedStream is an exchange from elsewhere whose producer waits for keys.
+// awaitedStream is an exchange from elsewhere whose producer waits for keys. The stream opens
+// when the keys are known, so that the ticket can carry them.
 type awaitedStream struct {
-	*flightproto.Stream
 	service  *fragmentService
 	query    *query
 	exchange *planner.Exchange
-	told     bool
+	schema   *arrow.Schema
+	life     context.Context
+	fetch    func(context.Context, *pb.KeysRequest) (*flightproto.Stream, error)
+
+	told   bool
+	stream *flightproto.Stream // nil before it is open, and after err
+	err    error
 }
 
-// Close tells the producer that nothing is looked for, if it has not been told what is:
-// as by a join with no row to find a match for. The producer may not have heard of this
-// consumer yet, and others wait until it has.
-func (e *awaitedStream) Close() error {
-	if ctx := e.query.ctx; !e.told && ctx.Err() == nil {
-		e.Announce(ctx, exec.NoKeys(e.exchange.Schema))
-	}
-	return e.Stream.Close()
-}
+func (e *awaitedStream) Schema() *arrow.Schema { return e.schema }
 
 // Announce implements exec.KeyAwaiter.
 func (e *awaitedStream) Announce(ctx context.Context, keys []exec.KeySet) {
 	e.told = true
-	e.service.announced(e.query, e.exchange, e.TellKeysWithin(ctx, keys, sendKeysFactor*e.service.cfg.joinKeyWait))
+	var small *pb.KeysRequest
+	if e.stream == nil {
+		small = flightproto.TicketKeys(keys)
+		e.stream, e.err = e.fetch(e.life, small)
+	}
+	if small == nil && e.err == nil {
+		e.service.announced(e.query, e.exchange, e.stream.TellKeysWithin(ctx, keys, sendKeysFactor*e.service.cfg.joinKeyWait))
+	}
+}
+
+func (e *awaitedStream) Next(ctx context.Context) (*columnar.Batch, error) {
+	if e.err != nil {
+		return nil, e.err
+	}
+	return e.stream.Next(ctx)
+}
+
+// Buffered implements operator.Buffered.
+func (e *awaitedStream) Buffered() bool { return e.stream != nil && e.stream.Buffered() }
+
+// ReceivedBytes is what came over the network.
+func (e *awaitedStream) ReceivedBytes() int64 {
+	if e.stream == nil {
+		return 0
+	}
+	return e.stream.ReceivedBytes()
+}
+
+// Close tells the producer that nothing is looked for, if it has not been told what is, as by a join
+// with an empty build side. Other consumers wait until it has been told. That takes a call of its own,
+// because a stream that closes at once may never deliver its ticket.
+func (e *awaitedStream) Close() error {
+	if ctx := e.query.ctx; !e.told && ctx.Err() == nil {
+		if e.stream == nil {
+			e.stream, e.err = e.fetch(ctx, nil)
+		}
+		if e.err == nil {
+			e.Announce(ctx, exec.NoKeys(e.exchange.Schema))
+		}
+	}
+	if e.stream == nil {
+		return nil
+	}
+	return e.stream.Close()
 }
 
 // announced notes keys that did not reach the producer, which then goes on without.

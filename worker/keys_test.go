@@ -13,6 +13,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/flightproto"
+	"skein/internal/testing/faultproxy"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/worker"
@@ -114,13 +115,22 @@ func (j *keyedJoin) sent(t *testing.T, c *cluster) (rows, dropped uint64) {
 	return rows, dropped
 }
 
+// onBothSidesOfTheGate runs a test on two workers that send keys in a call, and on two that put them into tickets.
+func onBothSidesOfTheGate(t *testing.T, test func(*testing.T, *cluster)) {
+	overNetworks(t, func(t *testing.T, over network) {
+		test(t, newClusterOn(t, over, false, 2, patient))
+		c := newClusterOn(t, over, false, 2, patient)
+		c.finalize()
+		test(t, c)
+	})
+}
+
 // Producers that await keys drop other rows where they read them, and the join is the
 // same. With one stored row a fragment has none: it says so, too.
 func TestProducersDropWhatNobodyLooksFor(t *testing.T) {
 	t.Parallel()
-	overNetworks(t, func(t *testing.T, over network) {
+	onBothSidesOfTheGate(t, func(t *testing.T, c *cluster) {
 		const each = 30_000
-		c := newClusterOn(t, over, false, 2, patient)
 		large := c.createTable("large", nil, 0, 1)
 		c.nodes[0].mustWrite(large, 0, "a", 0, each)
 		c.nodes[1].mustWrite(large, 1, "b", each, each)
@@ -149,8 +159,7 @@ func TestProducersDropWhatNobodyLooksFor(t *testing.T) {
 // may leave before the producers have heard of it.
 func TestProducersDoNotWaitForThoseWithNothingToFind(t *testing.T) {
 	t.Parallel()
-	overNetworks(t, func(t *testing.T, over network) {
-		c := newClusterOn(t, over, false, 2, patient)
+	onBothSidesOfTheGate(t, func(t *testing.T, c *cluster) {
 		large, small := c.createTable("large", nil, 0, 1), c.createTable("small", nil, 0, 1)
 		for i, n := range c.nodes {
 			n.mustWrite(large, i, "a", 1000*i, 1000)
@@ -319,4 +328,90 @@ func TestEqualKeysAreSentOnce(t *testing.T) {
 			t.Errorf("ids are %v", ids)
 		}
 	}
+}
+
+// Few keys need no call of their own. Those that exceed a ticket do.
+func TestSmallKeysGoWithTheTicket(t *testing.T) {
+	t.Parallel()
+	overNetworks(t, func(t *testing.T, over network) {
+		c := newClusterOn(t, over, true, 2, patient)
+		c.finalize()
+		large, few, many := c.createTable("large", nil, 0, 1), c.createTable("few", nil, 0), c.createTable("many", nil, 0)
+		c.nodes[0].mustWrite(large, 0, "a", 0, 1000)
+		c.nodes[1].mustWrite(large, 1, "b", 1000, 1000)
+		c.nodes[0].mustWrite(few, 0, "c", 950, 100)
+		c.nodes[0].mustWrite(many, 0, "d", 950, 100)
+		c.nodes[0].mustWrite(many, 0, "e", 1<<40, 80_000)
+		for calls, small := range []*catalog.Table{few, many} {
+			j := newKeyedJoin(c, &planner.TabletScan{Table: large}, &planner.TabletScan{Table: small}, true)
+			proxy := c.nodes[0].proxy
+			proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Delay, Place: faultproxy.Request, For: time.Millisecond, Match: tellsKeys(j.id)})
+			checkIDs(t, j.answer(t), 950, 100)
+			if rows, _ := j.sent(t, c); rows > 200 || int(proxy.Fired()) != calls {
+				t.Errorf("%s: %d rows were sent after %d calls with keys", small.Name, rows, proxy.Fired())
+			}
+		}
+		c.idle(t)
+	})
+}
+
+// A ticket with damaged keys claims nothing.
+func TestBadKeysInATicketAreRefused(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, patient)
+	p, ends := awaited(c, t)
+	first := func(x *planner.Exchange, keys []exec.KeySet) (*columnar.Batch, error) {
+		ticket := p.ticket(x)
+		ticket.Keys = flightproto.TicketKeys(keys)
+		s, err := c.nodes[0].conn.FetchExchange(soon(t), ticket, x)
+		if err != nil {
+			return nil, err
+		}
+		t.Cleanup(func() { _ = s.Close() })
+		return s.Next(soon(t))
+	}
+	if _, err := first(ends[0], []exec.KeySet{{Exact: true, List: []byte{0x80}}}); sqlstate.CodeOf(err) != sqlstate.ProtocolViolation {
+		t.Fatalf("error %v", err)
+	}
+	var group errgroup.Group
+	for i, x := range ends {
+		group.Go(func() error {
+			b, err := first(x, keysBelow64(2<<i))
+			if err == nil && (b == nil || !slices.Equal(columnar.Values[int64](b.Cols[0])[:b.Len], []int64{1, 2})) {
+				t.Errorf("rows are %v", b)
+			}
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Only the stream that leaves no exchange unclaimed spares the worker a cancel.
+func TestTrailerTellsThatAllIsClaimed(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, patient)
+	table, p := c.createTable("t", nil, 0), newPlan()
+	c.nodes[0].mustWrite(table, 0, "a", 0, 10)
+	var ends []*planner.Exchange
+	for range 2 {
+		ends = append(ends, p.exchange(p.scan(c.nodes[0], table, 0, nil), coordinator, merge(table)))
+	}
+	p.start(t)
+	for i, x := range ends {
+		s, err := p.fetch(soon(t), x)
+		for more := err == nil; more; {
+			var b *columnar.Batch
+			b, err = s.Next(soon(t))
+			more = b != nil
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.AllClaimed() != (i == 1) || s.Close() != nil {
+			t.Errorf("stream %d says that all is claimed: %t", i, s.AllClaimed())
+		}
+	}
+	c.idle(t)
 }

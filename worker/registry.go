@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -266,6 +267,18 @@ func (r *registry) unclaimed(f *fragment) []int {
 	return list
 }
 
+// allClaimed reports whether each output of a query's fragments has, or had, a consumer.
+func (r *registry) allClaimed(q *query) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, f := range q.fragments {
+		if slices.ContainsFunc(f.outputs, func(o *output) bool { return !o.claimed }) {
+			return false
+		}
+	}
+	return true
+}
+
 // end removes a fragment that has stopped running. The last one of a query
 // takes the query with it.
 func (r *registry) end(f *fragment) {
@@ -412,7 +425,7 @@ func (r *registry) bury(id string, cause error) {
 		delete(r.cancelled, r.order[drop])
 		drop++
 	}
-	r.order = append(r.order[:0], r.order[drop:]...)
+	r.order = r.order[drop:]
 }
 
 // sweep cancels the queries whose lease has run out and returns their ids. One

@@ -4458,7 +4458,9 @@ type Ticket struct {
 	// A client pulls: the authorization is for this exchange alone.
 	Client bool `protobuf:"varint,9,opt,name=client,proto3" json:"client,omitempty"`
 	// The consumer takes bodies whose integers are packed (packing.go), too.
-	Packed        bool `protobuf:"varint,10,opt,name=packed,proto3" json:"packed,omitempty"`
+	Packed bool `protobuf:"varint,10,opt,name=packed,proto3" json:"packed,omitempty"`
+	// What the consumer looks for, in place of a keys action. Only the sets count, and they are whole.
+	Keys          *KeysRequest `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4561,6 +4563,13 @@ func (x *Ticket) GetPacked() bool {
 		return x.Packed
 	}
 	return false
+}
+
+func (x *Ticket) GetKeys() *KeysRequest {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
 }
 
 // PullEnd is the app_metadata of the last message of the answer to one pull. A
@@ -7973,7 +7982,7 @@ const file_skein_proto_rawDesc = "" +
 	"\tfragments\x18\x01 \x03(\v2\x12.skein.v1.FragmentR\tfragments\x120\n" +
 	"\texchanges\x18\x02 \x03(\v2\x12.skein.v1.ExchangeR\texchanges\"%\n" +
 	"\rStartResponse\x12\x14\n" +
-	"\x05clock\x18\x01 \x01(\x04R\x05clock\"\xdb\x02\n" +
+	"\x05clock\x18\x01 \x01(\x04R\x05clock\"\x86\x03\n" +
 	"\x06Ticket\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x1a\n" +
 	"\bfragment\x18\x02 \x01(\rR\bfragment\x12\x1a\n" +
@@ -7985,7 +7994,8 @@ const file_skein_proto_rawDesc = "" +
 	"\fdictionaries\x18\b \x01(\bR\fdictionaries\x12\x16\n" +
 	"\x06client\x18\t \x01(\bR\x06client\x12\x16\n" +
 	"\x06packed\x18\n" +
-	" \x01(\bR\x06packed\"\xb8\x01\n" +
+	" \x01(\bR\x06packed\x12)\n" +
+	"\x04keys\x18\v \x01(\v2\x15.skein.v1.KeysRequestR\x04keys\"\xb8\x01\n" +
 	"\aPullEnd\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\x04R\bmessages\x12\x14\n" +
@@ -8503,33 +8513,34 @@ var file_skein_proto_depIdxs = []int32{
 	50,  // 90: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
 	49,  // 91: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
 	53,  // 92: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	65,  // 93: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	34,  // 94: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
-	76,  // 95: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	74,  // 96: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	75,  // 97: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
-	77,  // 98: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	78,  // 99: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,   // 100: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	96,  // 101: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
-	83,  // 102: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	82,  // 103: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
-	1,   // 104: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	90,  // 105: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
-	2,   // 106: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	83,  // 107: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	90,  // 108: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	91,  // 109: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	3,   // 110: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 111: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	5,   // 112: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	97,  // 113: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	97,  // 114: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	115, // [115:115] is the sub-list for method output_type
-	115, // [115:115] is the sub-list for method input_type
-	115, // [115:115] is the sub-list for extension type_name
-	115, // [115:115] is the sub-list for extension extendee
-	0,   // [0:115] is the sub-list for field type_name
+	63,  // 93: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
+	65,  // 94: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	34,  // 95: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
+	76,  // 96: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	74,  // 97: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	75,  // 98: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
+	77,  // 99: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	78,  // 100: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,   // 101: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	96,  // 102: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
+	83,  // 103: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	82,  // 104: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
+	1,   // 105: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	90,  // 106: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	2,   // 107: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	83,  // 108: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	90,  // 109: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	91,  // 110: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 111: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 112: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	5,   // 113: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	97,  // 114: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	97,  // 115: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	116, // [116:116] is the sub-list for method output_type
+	116, // [116:116] is the sub-list for method input_type
+	116, // [116:116] is the sub-list for extension type_name
+	116, // [116:116] is the sub-list for extension extendee
+	0,   // [0:116] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }

@@ -134,6 +134,9 @@ func (w *watchedStream) Next(ctx context.Context) (*columnar.Batch, error) {
 		if err == nil && b == nil && !w.drained {
 			w.drained = true
 			w.run.drained.Add(1)
+			if w.AllClaimed() {
+				w.run.claimed.Store(w.from.addr, true)
+			}
 			w.run.ended(w.from.addr, w.Clock())
 		}
 		if err == nil {

@@ -46,6 +46,7 @@ type run struct {
 	spools        map[planner.FragmentID]*exec.Spool // of coordinator fragments with several consumers
 	complete      atomic.Bool                        // every row was read: nothing is left to cancel
 	drained       atomic.Int32                       // exchanges that the root has read to their end
+	claimed       sync.Map                           // addresses of the workers that have no unclaimed exchange left
 	reported      atomic.Bool                        // reports have ended the query on the workers
 	finishing     sync.Once
 	analysis      *Analysis
@@ -326,6 +327,9 @@ func (r *run) finish() {
 	}
 	r.finishing.Do(func() {
 		for _, addr := range r.placed.workers {
+			if _, claimed := r.claimed.Load(addr); claimed && r.complete.Load() && !r.restarts.any() {
+				continue // Its fragments end with their consumers.
+			}
 			r.owner.cfg.Background.Go(func() { r.owner.cancelAt(startedQuery{addr, r.id, r.authorization}) })
 		}
 		for _, q := range r.restarts.disown() {

@@ -51,6 +51,8 @@ type Worker struct {
 	Column string
 	// OnReport may edit the status that the worker reports. Set it before a client connects.
 	OnReport func(*flightproto.WorkerStatus)
+	// AllClaimed ends each stream with flightproto.ClaimedTrailer.
+	AllClaimed bool
 	// OnCancel may fail a cancel request.
 	OnCancel func(query string) error
 
@@ -280,6 +282,9 @@ func (w *Worker) deliver(ticket *pb.Ticket, stream flight.FlightService_DoGetSer
 		return ErrWorkerLost
 	}
 	stream.SetTrailer(out.Trailer())
+	if w.AllClaimed {
+		stream.SetTrailer(flightproto.ClaimedTrailer())
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.delivered[ticket.GetQueryId()]++

@@ -32,7 +32,8 @@ const TableWriters Gate = 4
 // tablets, scans that replicas share, and exchanges to several ranges of buckets or keys.
 const WorkerFragments Gate = 4
 
-// LargeKeyFilters gates the lists, digests and large sets of keys that a join sends to its probe side.
+// LargeKeyFilters gates the lists, digests and large sets of keys that a join sends to its probe side,
+// and the keys in a ticket.
 const LargeKeyFilters Gate = 4
 
 // StatusChanges gates the worker status that has only what changed, and the sketches in it.

@@ -106,6 +106,8 @@ var (
 	SentKeyWords = Size{1 << 20, 8}
 	// OfferedKeyBytes is the size from which a set of keys is offered by its digest before it is sent.
 	OfferedKeyBytes = Size{32 << 10, 0}
+	// TicketKeyBytes is the size up to which a consumer's keys go with its ticket, and need no call of their own.
+	TicketKeyBytes = Size{32 << 10, 32}
 	// FilterTrialRows is after how many rows filters are reordered, and dropped if they remove few.
 	FilterTrialRows = Size{1 << 15, 4}
 )
