@@ -109,8 +109,11 @@ func (c *Coordinator) Run(ctx context.Context, id string, j *Job, to Sink) error
 
 // lacksHistory reports whether a plan may have failed because a replica has no history of the time that it reads.
 func lacksHistory(root planner.Node, err error) bool {
-	return sqlstate.CodeOf(err) == sqlstate.ObjectNotInState &&
-		slices.ContainsFunc(ScannedTables(root, nil), func(t *catalog.Table) bool { return t.AsOf != 0 })
+	return sqlstate.CodeOf(err) == sqlstate.ObjectNotInState && readsPast(root)
+}
+
+func readsPast(root planner.Node) bool {
+	return slices.ContainsFunc(ScannedTables(root, nil), func(t *catalog.Table) bool { return t.AsOf != 0 })
 }
 
 // altered reports whether a table of a plan is known to have changed since the
@@ -159,7 +162,9 @@ func (c *Coordinator) attempt(ctx context.Context, id string, j *Job, to Sink) e
 	}
 	snap := c.cluster.Current()
 	// A follower may lack a transaction's own rows, and may be why the last attempt has failed.
-	t, err := c.template(ctx, j, snap, to.Schema, len(view.Uncommitted) > 0 || to.Retried)
+	// It may also lack history, and a write has no second attempt.
+	writesPast := (j.target != nil || j.files != nil) && readsPast(j.Root)
+	t, err := c.template(ctx, j, snap, to.Schema, len(view.Uncommitted) > 0 || to.Retried || writesPast)
 	if err != nil {
 		return err
 	}
