@@ -32,9 +32,10 @@ func DecodeKeys(list []*pb.KeySet) []exec.KeySet {
 	return out
 }
 
-// TicketKeys returns the sets for Ticket.keys, or nil if they are too large for a ticket.
-func TicketKeys(keys []exec.KeySet) *pb.KeysRequest {
-	if request := (&pb.KeysRequest{Sets: EncodeKeys(keys)}); proto.Size(request) <= threshold.TicketKeyBytes.Int() {
+// TicketKeys returns the sets for Ticket.keys, or nil if they are too large for a ticket with that authorization.
+func TicketKeys(keys []exec.KeySet, authorization []byte) *pb.KeysRequest {
+	request := &pb.KeysRequest{Sets: EncodeKeys(keys)}
+	if proto.Size(request) <= threshold.TicketKeyBytes.Int() && len(authorization) <= MaxTicketBytes/4 {
 		return request
 	}
 	return nil

@@ -373,7 +373,8 @@ func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.Excha
 	}
 	awaited := &awaitedStream{service: r.service, query: q, exchange: end.exchange, schema: end.stream.Schema(), life: ctx, fetch: fetch}
 	if !r.service.node.Metadata().Compatibility.Open(compat.LargeKeyFilters) {
-		awaited.stream, err = fetch(ctx, nil)
+		awaited.open(ctx, nil)
 	}
-	return awaited, err
+	awaited.timer = time.AfterFunc(r.service.cfg.joinKeyWait/ticketWaitShare, func() { awaited.open(ctx, nil) })
+	return awaited, nil
 }

@@ -82,6 +82,9 @@ func (g *keyGate) hear(output int) {
 	}
 }
 
+// A consumer holds back its ticket for the keys for one in ticketWaitShare of a producer's patience.
+const ticketWaitShare = 4
+
 // These multiply a producer's patience.
 const (
 	// firstKeysFactor bounds the wait for the first consumer. No consumer reads before it has sent
@@ -192,7 +195,8 @@ func (e awaitedLocal) Announce(_ context.Context, keys []exec.KeySet) {
 }
 
 // awaitedStream is an exchange from elsewhere whose producer waits for keys. The stream opens
-// when the keys are known, so that the ticket can carry them.
+// when the keys are known, so that the ticket can carry them. After a short wait it opens without
+// them, because only a claimed exchange keeps its producer's lease and starts its patience.
 type awaitedStream struct {
 	service  *fragmentService
 	query    *query
@@ -200,10 +204,21 @@ type awaitedStream struct {
 	schema   *arrow.Schema
 	life     context.Context
 	fetch    func(context.Context, *pb.KeysRequest) (*flightproto.Stream, error)
+	timer    *time.Timer
+	told     bool
 
-	told   bool
-	stream *flightproto.Stream // nil before it is open, and after err
-	err    error
+	opening sync.Once // Others read stream and err only after it.
+	stream  *flightproto.Stream
+	err     error
+}
+
+// open opens the stream, unless that was done. It reports whether the ticket has the keys.
+func (e *awaitedStream) open(ctx context.Context, keys *pb.KeysRequest) (sent bool) {
+	e.opening.Do(func() {
+		e.stream, e.err = e.fetch(ctx, keys)
+		sent = keys != nil
+	})
+	return sent
 }
 
 func (e *awaitedStream) Schema() *arrow.Schema { return e.schema }
@@ -211,12 +226,7 @@ func (e *awaitedStream) Schema() *arrow.Schema { return e.schema }
 // Announce implements exec.KeyAwaiter.
 func (e *awaitedStream) Announce(ctx context.Context, keys []exec.KeySet) {
 	e.told = true
-	var small *pb.KeysRequest
-	if e.stream == nil {
-		small = flightproto.TicketKeys(keys)
-		e.stream, e.err = e.fetch(e.life, small)
-	}
-	if small == nil && e.err == nil {
+	if !e.open(e.life, flightproto.TicketKeys(keys, e.query.authorization)) && e.err == nil {
 		e.service.announced(e.query, e.exchange, e.stream.TellKeysWithin(ctx, keys, sendKeysFactor*e.service.cfg.joinKeyWait))
 	}
 }
@@ -229,11 +239,11 @@ func (e *awaitedStream) Next(ctx context.Context) (*columnar.Batch, error) {
 }
 
 // Buffered implements operator.Buffered.
-func (e *awaitedStream) Buffered() bool { return e.stream != nil && e.stream.Buffered() }
+func (e *awaitedStream) Buffered() bool { return e.told && e.err == nil && e.stream.Buffered() }
 
 // ReceivedBytes is what came over the network.
 func (e *awaitedStream) ReceivedBytes() int64 {
-	if e.stream == nil {
+	if !e.told || e.err != nil {
 		return 0
 	}
 	return e.stream.ReceivedBytes()
@@ -243,14 +253,12 @@ func (e *awaitedStream) ReceivedBytes() int64 {
 // with an empty build side. Other consumers wait until it has been told. That takes a call of its own,
 // because a stream that closes at once may never deliver its ticket.
 func (e *awaitedStream) Close() error {
+	e.timer.Stop()
 	if ctx := e.query.ctx; !e.told && ctx.Err() == nil {
-		if e.stream == nil {
-			e.stream, e.err = e.fetch(ctx, nil)
-		}
-		if e.err == nil {
-			e.Announce(ctx, exec.NoKeys(e.exchange.Schema))
-		}
+		e.open(ctx, nil)
+		e.Announce(ctx, exec.NoKeys(e.exchange.Schema))
 	}
+	e.opening.Do(func() {}) // It waits for the timer's call, or prevents it.
 	if e.stream == nil {
 		return nil
 	}

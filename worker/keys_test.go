@@ -362,7 +362,7 @@ func TestBadKeysInATicketAreRefused(t *testing.T) {
 	p, ends := awaited(c, t)
 	first := func(x *planner.Exchange, keys []exec.KeySet) (*columnar.Batch, error) {
 		ticket := p.ticket(x)
-		ticket.Keys = flightproto.TicketKeys(keys)
+		ticket.Keys = flightproto.TicketKeys(keys, nil)
 		s, err := c.nodes[0].conn.FetchExchange(soon(t), ticket, x)
 		if err != nil {
 			return nil, err
@@ -414,4 +414,37 @@ func TestTrailerTellsThatAllIsClaimed(t *testing.T) {
 		}
 	}
 	c.idle(t)
+}
+
+// A build side that takes long must not leave the probe side unclaimed, whose lease would run out.
+func TestSlowConsumersClaimWithoutKeys(t *testing.T) {
+	t.Parallel()
+	overNetworks(t, func(t *testing.T, over network) {
+		c := newClusterOn(t, over, true, 3, func(cfg *worker.Config) { cfg.JoinKeyWait = 20 * time.Millisecond })
+		c.finalize()
+		table, p := c.createTable("t", nil, 0, 1), newPlan()
+		consumer, schema := p.fragment(c.nodes[2], 0), table.ArrowSchema()
+		var inputs []*planner.Exchange
+		for i := range 2 {
+			x := p.exchange(p.scan(c.nodes[i], table, i, nil), consumer.ID, planner.Exchange{Kind: planner.BroadcastExchange, AwaitsKeys: i == 0, Schema: schema})
+			inputs, consumer.Operators = append(inputs, x), append(consumer.Operators, &planner.ExchangeSource{Exchange: x.ID, Input: i, Schema: schema})
+		}
+		consumer.Operators = append(consumer.Operators, &planner.HashJoin{Kind: planner.SemiJoin, Build: planner.BuildRight, On: []planner.JoinKey{{}}, Schema: schema})
+		root := p.exchange(consumer, coordinator, merge(table))
+		c.nodes[0].proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Delay, Place: faultproxy.Request, Match: pullsOf(p.id, inputs[0])})
+		c.nodes[1].proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Drop, Place: faultproxy.Request, Match: pullsOf(p.id, inputs[1])})
+		p.start(t)
+		s, err := p.fetch(soon(t), root)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		eventually(t, "the probe side is claimed", func() bool { return c.nodes[0].proxy.Fired() == 1 })
+		for _, n := range c.nodes {
+			if _, err := n.conn.Cancel(t.Context(), p.id, "the test is over", nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.idle(t)
+	})
 }
