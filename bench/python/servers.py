@@ -1,22 +1,29 @@
 """Skein's processes, as one node or as a cluster on loopback."""
 
 import os
+import random
 import secrets
 import socket
 import subprocess
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import suppress
 from pathlib import Path
 
 
 def free_addresses(count: int) -> list[str]:
-    """Return distinct loopback addresses on which nothing listens."""
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for s in sockets:
-            s.bind(("127.0.0.1", 0))
-        return [f"127.0.0.1:{s.getsockname()[1]}" for s in sockets]
+    """Return distinct loopback addresses on which nothing listens.
+
+    They lie below the ports of outgoing connections, so they stay free across a restart.
+    """
+    found: list[str] = []
+    for port in random.sample(range(10_000, 32_768), 10 * count + 100):
+        with socket.socket() as s, suppress(OSError):
+            s.bind(("127.0.0.1", port))
+            found.append(f"127.0.0.1:{port}")
+        if len(found) == count:
+            return found
+    raise SystemExit(f"there are no {count} free ports")
 
 
 class Servers:
