@@ -48,7 +48,7 @@ func streamsOf(f *physical.Fragment) (all []*stream) {
 }
 
 // trace follows a column to the exchanges that a runtime filter on it reaches, as operator.PushFilter
-// does. It tells visit whether the way has led through the build side of a join.
+// does. visit learns whether the path includes the build side of a join.
 func (s *stream) trace(column int, built bool, visit func(received *stream, column int, built bool)) {
 	through := func(columns []int) {
 		if column < len(columns) {

@@ -82,7 +82,7 @@ func (g *keyGate) hear(output int) {
 	}
 }
 
-// A consumer holds back its ticket for the keys for one in ticketWaitShare of a producer's patience.
+// ticketWaitShare divides a producer's patience. The result is how long a consumer's ticket waits for the keys.
 const ticketWaitShare = 4
 
 // These multiply a producer's patience.
