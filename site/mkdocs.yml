@@ -37,6 +37,7 @@ nav:
           - clients/README.md
           - clients/embedded.md
           - clients/shell.md
+          - clients/postgresql.md
           - clients/loading.md
           - clients/formats.md
           - clients/mirror.md
