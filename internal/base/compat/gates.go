@@ -54,3 +54,9 @@ const ChangeQueries Gate = 4
 
 // FileFormats gates scans of workbooks, Avro files, members of ZIP archives, bzip2 and xz.
 const FileFormats Gate = 4
+
+// InfiniteIntervals gates the intervals infinity and -infinity, which an older release takes for long ones.
+const InfiniteIntervals Gate = 4
+
+// TableFunctions gates calls of SQL functions in the definition of a table, and the settings of a function.
+const TableFunctions Gate = 4
