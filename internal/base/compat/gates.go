@@ -60,3 +60,6 @@ const InfiniteIntervals Gate = 4
 
 // TableFunctions gates calls of SQL functions in the definition of a table, and the settings of a function.
 const TableFunctions Gate = 4
+
+// RoleDefaults gates a role's defaults of the settings that release 0.3 lacks or holds fixed. It would ignore them.
+const RoleDefaults Gate = 4
