@@ -63,3 +63,6 @@ const TableFunctions Gate = 4
 
 // RoleDefaults gates a role's defaults of the settings that release 0.3 lacks or holds fixed. It would ignore them.
 const RoleDefaults Gate = 4
+
+// ScramVerifiers gates the SCRAM verifier in a user's stored password, which an older gateway cannot read.
+const ScramVerifiers Gate = 4
