@@ -66,3 +66,7 @@ const RoleDefaults Gate = 4
 
 // ScramVerifiers gates the SCRAM verifier in a user's stored password, which an older gateway cannot read.
 const ScramVerifiers Gate = 4
+
+// DuckDBForms gates the aggregates that release 0.3 lacks, and the views, functions and table definitions
+// with forms of DuckDB that it cannot bind.
+const DuckDBForms Gate = 4
