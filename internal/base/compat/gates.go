@@ -70,3 +70,6 @@ const ScramVerifiers Gate = 4
 // DuckDBForms gates the aggregates that release 0.3 lacks, and the views, functions and table definitions
 // with forms of DuckDB that it cannot bind.
 const DuckDBForms Gate = 4
+
+// TransactionalDefinitions gates a transaction's changes of schemas, sequences and roles, and their previews.
+const TransactionalDefinitions Gate = 4
