@@ -81,6 +81,12 @@ func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_sessions", Help: "Sessions of clients.",
 		}, func() float64 { return float64(g.sessions.Count()) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "skein_gateway_postgres_connections", Help: "Connections of PostgreSQL clients that have logged in.",
+		}, func() float64 { clients, _ := g.postgres.Connections(); return float64(clients) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "skein_gateway_postgres_pending_connections", Help: "Connections of PostgreSQL clients that have not logged in yet.",
+		}, func() float64 { _, pending := g.postgres.Connections(); return float64(pending) }),
 		planRequests("hit", func() uint64 { return g.compiler.CacheStats().Hits }),
 		planRequests("miss", func() uint64 { return g.compiler.CacheStats().Misses }),
 		planRequests("custom", func() uint64 { return g.compiler.CacheStats().Custom }),

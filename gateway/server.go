@@ -28,6 +28,7 @@ import (
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/flightserver"
 	"skein/gateway/internal/ingest"
+	"skein/gateway/internal/pgserver"
 	"skein/gateway/internal/procedure"
 	"skein/gateway/internal/queryhistory"
 	"skein/gateway/internal/sessionctx"
@@ -61,6 +62,7 @@ type Server struct {
 	auth     *auth.Authenticator
 	engine   *engine.Engine
 	service  *flightserver.Service
+	postgres *pgserver.Server
 
 	// background holds the session sweeper and the tasks that outlive their
 	// statement, such as cancels and aborts on their way to workers.
@@ -173,6 +175,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("starting the SQL service: %w", err)
 	}
+	g.postgres = g.newPostgres()
 	if err := m.register(cfg.Registerer, g); err != nil {
 		return fmt.Errorf("registering the gateway's metrics: %w", err)
 	}

@@ -58,6 +58,9 @@ func announceDev(ctx context.Context, w io.Writer, c *config.Dev, e app.Endpoint
 		fmt.Sprintf("  Flight SQL  %s://%s\n", scheme, e.Flight) +
 		fmt.Sprintf("  JDBC        jdbc:arrow-flight-sql://%s?useEncryption=%t\n", e.Flight, c.TLS()) +
 		fmt.Sprintf("  shell       skein sql --addr %s\n", shell)
+	if e.Postgres != "" {
+		text += fmt.Sprintf("  PostgreSQL  psql postgresql://%s/skein\n", e.Postgres)
+	}
 	if e.HTTP != "" {
 		text += fmt.Sprintf("  health      %s://%s/readyz\n", web, e.HTTP) +
 			fmt.Sprintf("  metrics     %s://%s/metrics\n", web, e.HTTP)
@@ -111,7 +114,7 @@ func newGateway() *cobra.Command {
 			}
 			logger := newLogger(os.Stderr, &c.Process, unknown)
 			return app.RunGateway(cmd.Context(), c, version(), logger, func(e app.Endpoints) {
-				logger.Info("gateway started", "version", version(), "flight", e.Flight, "http", e.HTTP, "workers", c.Workers, "console", c.ConsoleOn)
+				logger.Info("gateway started", "version", version(), "flight", e.Flight, "postgres", e.Postgres, "http", e.HTTP, "workers", c.Workers, "console", c.ConsoleOn)
 			})
 		},
 	}

@@ -116,6 +116,7 @@ const (
 
 // Clients holds the settings of a process that clients connect to.
 type Clients struct {
+	Postgres  string        `koanf:"postgres"` // host:port of PostgreSQL's protocol, "" for none
 	Cert      string        `koanf:"tls_cert"` // PEM files
 	Key       string        `koanf:"tls_key"`
 	Auth      string        `koanf:"auth"`       // AuthNone or AuthUsers
@@ -128,7 +129,7 @@ type Clients struct {
 // TLS reports whether the traffic with clients is encrypted.
 func (c *Clients) TLS() bool { return c.Cert != "" }
 
-// validate checks the settings of a listener at an address.
+// validate checks the settings, given the address of the Flight service.
 func (c *Clients) validate(flight string) error {
 	if (c.Cert != "") != (c.Key != "") {
 		return errors.New("tls_cert and tls_key must be given together")
@@ -139,11 +140,22 @@ func (c *Clients) validate(flight string) error {
 	if c.TokenLife < 0 || (c.TokenLife > 0 && c.TokenLife < time.Minute) {
 		return errors.New("token_life is shorter than a minute; give a time such as 8h, or 0 for the default")
 	}
-	if c.Insecure || loopback(flight) || (c.TLS() && c.Auth == AuthUsers) {
+	if err := c.checkListener("flight", flight); err != nil || c.Postgres == "" {
+		return err
+	}
+	if err := checkAddress("postgres", c.Postgres); err != nil {
+		return err
+	}
+	return c.checkListener("postgres", c.Postgres)
+}
+
+// checkListener refuses to serve other machines without TLS and passwords, unless the settings say so.
+func (c *Clients) checkListener(setting, address string) error {
+	if c.Insecure || loopback(address) || (c.TLS() && c.Auth == AuthUsers) {
 		return nil
 	}
-	return fmt.Errorf("flight is %s, which is beyond this machine, and clients there need TLS and passwords; "+
-		"give tls_cert, tls_key and auth=%s, or insecure where the network is to be trusted", flight, AuthUsers)
+	return fmt.Errorf("%s is %s, which is beyond this machine, and clients there need TLS and passwords; "+
+		"give tls_cert, tls_key and auth=%s, or insecure where the network is to be trusted", setting, address, AuthUsers)
 }
 
 // loopback reports whether only this machine reaches what listens at an address.

@@ -58,6 +58,7 @@ func DevFlags(fs *pflag.FlagSet, data string) {
 }
 
 func clientFlags(fs *pflag.FlagSet) {
+	fs.String("postgres", "", "address for clients of PostgreSQL's protocol, such as 127.0.0.1:5433; empty for none")
 	fs.String("tls-cert", "", "PEM file with the certificate that clients see; turns on TLS")
 	fs.String("tls-key", "", "PEM file with its key")
 	fs.String("auth", AuthNone, "who is let in: "+AuthNone+" asks nobody, "+AuthUsers+" wants a user and password of the cluster")

@@ -15,6 +15,7 @@ import (
 type DevServer struct {
 	*Process
 	Flight, HTTP string
+	Postgres     string   // "" without --postgres
 	Output       []string // lines up to the last connection string
 }
 
@@ -36,6 +37,9 @@ func StartDev(t *testing.T, data string, args ...string) *DevServer {
 			}
 			if rest, ok := strings.CutPrefix(line, "  health      http://"); ok {
 				s.HTTP = strings.TrimSuffix(rest, "/readyz")
+			}
+			if _, rest, ok := strings.Cut(line, "postgresql://"); ok {
+				s.Postgres, _, _ = strings.Cut(rest, "/")
 			}
 			if strings.HasPrefix(line, "  data ") {
 				return s

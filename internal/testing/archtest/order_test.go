@@ -59,7 +59,8 @@ var order = strings.Fields(`
 	gateway/internal/cluster gateway/internal/twophase gateway/internal/constraint gateway/internal/tablewrite
 	gateway/internal/txn gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/fileset
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/expiry gateway/internal/queryhistory gateway/internal/ingest gateway/internal/sequence
-	gateway/internal/procedure gateway/internal/ipcstream gateway/internal/statement gateway/internal/engine gateway/internal/feed gateway/internal/flightserver gateway
+	gateway/internal/procedure gateway/internal/ipcstream gateway/internal/statement gateway/internal/engine gateway/internal/feed gateway/internal/flightserver
+	gateway/internal/pgserver gateway
 
 	internal/base/pacer internal/config internal/embedded internal/client internal/render
 

@@ -40,26 +40,26 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 	if err := p.openFiles(c.Files, data, c.Key, c.AuditLog); err != nil {
 		return err
 	}
-	// The gateway's port comes first: it is the one that is likely to be taken.
-	flight, err := listen("flight", c.Flight)
+	// The gateway's ports come first: they are the ones that are likely to be taken.
+	l, err := listenForClients(c.Flight, c.Postgres)
 	if err != nil {
 		return err
 	}
 	http, err := p.serveHTTP(p.consoleHandler(c.Console))
 	if err != nil {
-		return errors.Join(err, flight.Close())
+		return errors.Join(err, l.Close())
 	}
-	if err := p.startDev(ctx, flight, data, version, &c); err != nil {
+	if err := p.startDev(ctx, l, data, version, &c); err != nil {
 		return err
 	}
-	if err := ready(ctx, Endpoints{Flight: flight.Addr().String(), HTTP: http, Data: data}); err != nil {
+	if err := ready(ctx, l.endpoints(http, data)); err != nil {
 		return err
 	}
 	return p.wait(ctx)
 }
 
 // startDev starts the worker, then the gateway on l, and waits for both.
-func (p *process) startDev(ctx context.Context, l net.Listener, data, version string, c *config.Dev) error {
+func (p *process) startDev(ctx context.Context, l listeners, data, version string, c *config.Dev) error {
 	ctx, cancel := context.WithTimeout(ctx, devStart)
 	defer cancel()
 	secret := rand.Text() // of this process alone

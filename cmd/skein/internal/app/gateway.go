@@ -2,7 +2,9 @@ package app
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -21,10 +23,11 @@ import (
 
 // Endpoints are the addresses that a process serves.
 type Endpoints struct {
-	Flight string
-	HTTP   string // "" for none
-	Data   string // data directory, "" for none
-	Node   string // which worker it is, "" for none
+	Flight   string
+	Postgres string // "" for none
+	HTTP     string // "" for none
+	Data     string // data directory, "" for none
+	Node     string // which worker it is, "" for none
 }
 
 // RunGateway serves Flight SQL until ctx ends or it fails. started is called
@@ -43,7 +46,7 @@ func RunGateway(ctx context.Context, c config.Gateway, version string, logger *s
 	if err != nil {
 		return err
 	}
-	l, err := listen("flight", c.Flight)
+	l, err := listenForClients(c.Flight, c.Postgres)
 	if err != nil {
 		return err
 	}
@@ -60,25 +63,76 @@ func RunGateway(ctx context.Context, c config.Gateway, version string, logger *s
 		g.Drain(ctx)
 		return nil
 	}))
-	started(Endpoints{Flight: l.Addr().String(), HTTP: http})
+	started(l.endpoints(http, ""))
 	return p.wait(ctx)
 }
 
+// listeners are the ports that a gateway's clients connect to.
+type listeners struct {
+	flight   net.Listener
+	postgres net.Listener // nil for none
+}
+
+func listenForClients(flight, postgres string) (l listeners, err error) {
+	if l.flight, err = listen("flight", flight); err != nil || postgres == "" {
+		return l, err
+	}
+	if l.postgres, err = listen("postgres", postgres); err != nil {
+		return l, errors.Join(err, l.flight.Close())
+	}
+	return l, nil
+}
+
+func (l listeners) Close() error {
+	if l.postgres == nil {
+		return l.flight.Close()
+	}
+	return errors.Join(l.flight.Close(), l.postgres.Close())
+}
+
+func (l listeners) endpoints(http, data string) Endpoints {
+	e := Endpoints{Flight: l.flight.Addr().String(), HTTP: http, Data: data}
+	if l.postgres != nil {
+		e.Postgres = l.postgres.Addr().String()
+	}
+	return e
+}
+
 // startGateway starts a gateway over the workers and serves it on l.
-func (p *process) startGateway(l net.Listener, workers []string, statements config.Statements, clients config.Clients, secret string, certificates *nodeTLS, version string) (*gateway.Server, error) {
-	transport, err := p.clientTLS(clients)
+func (p *process) startGateway(l listeners, workers []string, statements config.Statements, clients config.Clients, secret string, certificates *nodeTLS, version string) (*gateway.Server, error) {
+	transport, secure, err := p.clientTLS(clients)
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	g, rpc, err := p.newGateway(gatewayAddress(l), workers, statements, clients, secret, certificates, version)
+	g, rpc, err := p.newGateway(gatewayAddress(l.flight), workers, statements, clients, secret, certificates, version)
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	if clients.Insecure && (!clients.TLS() || clients.Auth == config.AuthNone) {
-		p.logger.Warn("clients are let in without TLS or without asking who they are", "tls", clients.TLS(), "auth", clients.Auth, "address", l.Addr().String())
+		p.logger.Warn("clients are let in without TLS or without asking who they are", "tls", clients.TLS(), "auth", clients.Auth, "address", l.flight.Addr().String())
 	}
-	p.serveFlight(l, "gateway", rpc, g.Register, append(transport, g.AuthOptions()...)...)
+	p.serveFlight(l.flight, "gateway", rpc, g.Register, append(transport, g.AuthOptions()...)...)
+	if l.postgres != nil {
+		p.servePostgres(l.postgres, secure, g)
+	}
 	return g, nil
+}
+
+// servePostgres serves PostgreSQL's protocol on l.
+func (p *process) servePostgres(l net.Listener, secure *tls.Config, g *gateway.Server) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err := g.ServePostgres(l, secure); err != nil {
+			p.failed <- fmt.Errorf("serving PostgreSQL's protocol on %s: %w", l.Addr(), err)
+		}
+	}()
+	p.onStop("PostgreSQL's protocol", p.withinHalf(func(ctx context.Context) error {
+		g.StopPostgres(ctx)
+		<-done
+		return nil
+	}))
+	p.logger.Info("serving PostgreSQL's protocol", "address", l.Addr().String())
 }
 
 // newGateway starts a gateway over the workers. It also returns what is to measure its calls.
@@ -145,15 +199,14 @@ func gatewayAddress(l net.Listener) string {
 	return l.Addr().String()
 }
 
-// clientTLS are the options of a listener that clients connect to, none for
-// plaintext.
-func (p *process) clientTLS(c config.Clients) ([]grpc.ServerOption, error) {
+// clientTLS configures the listeners of Flight and of PostgreSQL's protocol. Both results are nil for plaintext.
+func (p *process) clientTLS(c config.Clients) ([]grpc.ServerOption, *tls.Config, error) {
 	if !c.TLS() {
-		return nil, nil
+		return nil, nil, nil
 	}
 	source, err := certfiles.Open(certfiles.Files{Cert: c.Cert, Key: c.Key}, p.logger)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return []grpc.ServerOption{grpc.Creds(credentials.NewTLS(source.Public("h2")))}, nil
+	return []grpc.ServerOption{grpc.Creds(credentials.NewTLS(source.Public("h2")))}, source.Public(gateway.PostgresALPN), nil
 }

@@ -76,7 +76,7 @@ func newProcess(settings config.Process, version string, logger *slog.Logger) *p
 		settings: settings,
 		logger:   logger,
 		registry: ops.NewRegistry(version),
-		failed:   make(chan error, 5), // one for each part that may fail
+		failed:   make(chan error, 6), // one for each part that may fail
 	}
 	p.setReady(func() error { return errStarting })
 	p.startScheduler()

@@ -1,0 +1,44 @@
+package pgserver
+
+import (
+	"crypto/rand"
+	"crypto/subtle"
+	"encoding/binary"
+	"math"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// register gives a client the process id and the secret key by which its statements are cancelled.
+// Ids are random, so that those of different gateways rarely collide.
+func (s *Server) register(c *client, version uint32) {
+	c.secret = make([]byte, 4)
+	if version >= pgproto3.ProtocolVersion32 {
+		c.secret = make([]byte, 32)
+	}
+	rand.Read(c.secret) // never fails: it aborts the process when the system has no randomness
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c.processID == 0 || s.clients[c.processID] != nil {
+		var id [4]byte
+		rand.Read(id[:])
+		c.processID = binary.BigEndian.Uint32(id[:]) & math.MaxInt32
+	}
+	s.clients[c.processID] = c
+}
+
+// cancel serves a CancelRequest. Its sender learns nothing of the outcome.
+func (s *Server) cancel(body []byte, host string) {
+	var request pgproto3.CancelRequest
+	if request.Decode(body) != nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.clients[request.ProcessID]
+	if c == nil || c.session == nil || subtle.ConstantTimeCompare(c.secret, request.SecretKey) != 1 {
+		s.cfg.Logger.Info("a cancel request matches no connection of this gateway", "host", host)
+		return
+	}
+	c.session.Cancel()
+}

@@ -1,0 +1,6 @@
+// Package pgserver serves PostgreSQL's protocol. It translates messages for package engine, and has
+// no SQL logic of its own.
+//
+// Each connection has one goroutine. It reads the startup message, logs the client in, opens a session,
+// and then answers the client's messages until either side ends the connection.
+package pgserver

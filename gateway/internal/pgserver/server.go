@@ -1,0 +1,240 @@
+package pgserver
+
+import (
+	"container/list"
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"skein/gateway/auth"
+	"skein/gateway/internal/engine"
+	"skein/gateway/internal/retry"
+	"skein/sqlstate"
+)
+
+// ALPN is the protocol's name in a TLS handshake.
+const ALPN = "postgresql"
+
+const (
+	// maxMessage bounds a message of a client that has logged in, as for Flight.
+	maxMessage = 256 << 20
+	// loginTimeout bounds the time from a connection's start to its session.
+	loginTimeout = 30 * time.Second
+	// maxPending bounds the connections that have not logged in. At the bound, a new connection waits
+	// until the oldest is pendingPatience old, and then takes its place.
+	maxPending      = 1024
+	pendingPatience = 2 * time.Second
+	// farewellTimeout bounds the write of the error that ends a connection.
+	farewellTimeout = 500 * time.Millisecond
+	// acceptPause is the wait after a failed accept, and between looks for a free place.
+	acceptPause = 20 * time.Millisecond
+)
+
+var errShutdown = sqlstate.New(sqlstate.AdminShutdown, "terminating connection because the gateway is stopping").WithHint("Connect again.")
+
+// Config holds the dependencies of a Server.
+type Config struct {
+	Engine *engine.Engine
+	// Auth checks logins. With nil, every client is the anonymous superuser.
+	Auth *auth.Authenticator
+	// Started fails while the gateway cannot open sessions yet.
+	Started func() error
+	Logger  *slog.Logger
+}
+
+// Server serves the clients of one listener. It is safe for concurrent use.
+type Server struct {
+	cfg Config
+	// The constants of the same names. Tests lower them.
+	loginTimeout, pendingPatience time.Duration
+	maxPending                    int
+
+	life    context.Context // ends when Stop is called
+	stop    context.CancelFunc
+	running sync.WaitGroup // counts the connections
+
+	mu      sync.Mutex
+	pending list.List          // of *arrival, the oldest first
+	clients map[uint32]*client // by process id
+}
+
+// arrival is a connection that has not logged in.
+type arrival struct {
+	socket net.Conn
+	since  time.Time
+}
+
+// client is a connection that has logged in.
+type client struct {
+	socket  net.Conn          // maybe TLS
+	backend *pgproto3.Backend // has the limit on message size
+	session *engine.Conn      // nil until the login has ended; set under the Server's mutex
+
+	processID uint32
+	secret    []byte
+	life      context.Context // the Server's
+	idle      atomic.Bool
+}
+
+// setIdle tells whether the connection waits for a request, after ReadyForQuery. Stop interrupts only
+// the read of an idle connection. setIdle fails once the Server stops, and the connection must then end.
+func (c *client) setIdle(idle bool) error {
+	c.idle.Store(idle)
+	if c.life.Err() != nil {
+		return errShutdown
+	}
+	return nil
+}
+
+// New returns a Server that does not listen yet.
+func New(cfg Config) *Server {
+	s := &Server{cfg: cfg, loginTimeout: loginTimeout, pendingPatience: pendingPatience, maxPending: maxPending, clients: map[uint32]*client{}}
+	s.life, s.stop = context.WithCancel(context.Background())
+	return s
+}
+
+// Serve accepts clients until Stop, which closes l. With a TLS configuration, a login requires TLS.
+func (s *Server) Serve(l net.Listener, secure *tls.Config) error {
+	defer context.AfterFunc(s.life, func() { _ = l.Close() })() // Accept reports the outcome.
+	for failing := false; ; {
+		socket, err := l.Accept()
+		switch {
+		case err == nil:
+			failing = false
+			s.admit(socket, secure)
+		case s.life.Err() != nil:
+			return nil
+		case errors.Is(err, net.ErrClosed):
+			return err
+		default: // such as a lack of file descriptors, which passes
+			if !failing {
+				s.cfg.Logger.Warn("PostgreSQL clients cannot be accepted", "err", err)
+			}
+			failing = true
+			retry.Sleep(s.life, acceptPause)
+		}
+	}
+}
+
+// admit starts the goroutine of a connection, as soon as there is a place for it.
+func (s *Server) admit(socket net.Conn, secure *tls.Config) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.life.Err() == nil && s.pending.Len() >= s.maxPending {
+		if oldest := s.pending.Front(); time.Since(oldest.Value.(*arrival).since) >= s.pendingPatience {
+			_ = s.pending.Remove(oldest).(*arrival).socket.Close() // Its goroutine then fails.
+			continue
+		}
+		s.mu.Unlock()
+		retry.Sleep(s.life, acceptPause)
+		s.mu.Lock()
+	}
+	if s.life.Err() != nil {
+		_ = socket.Close() // Nothing was written.
+		return
+	}
+	place := s.pending.PushBack(&arrival{socket, time.Now()})
+	s.running.Go(func() { s.handle(socket, secure, place) })
+}
+
+// handle serves a connection from its first byte to its end.
+func (s *Server) handle(socket net.Conn, secure *tls.Config, place *list.Element) {
+	c := &client{socket: socket, life: s.life}
+	err := s.recovering(func() error {
+		if err := s.open(c, secure); err != nil || c.session == nil {
+			return err
+		}
+		s.mu.Lock()
+		s.pending.Remove(place)
+		s.mu.Unlock()
+		return s.serve(c)
+	})
+	if err != nil && c.session != nil && s.life.Err() != nil {
+		err = errShutdown
+	}
+	if c.session != nil { // First, so that a client that connects again finds its place free.
+		if err := c.session.Close(); err != nil {
+			s.cfg.Logger.Warn("a session could not be closed", "err", err)
+		}
+	}
+	if err != nil {
+		s.cfg.Logger.Debug("a PostgreSQL connection has ended", "client", socket.RemoteAddr().String(), "err", err)
+		sendFatal(c.socket, err)
+	}
+	_ = c.socket.Close() // Nobody is left to tell.
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pending.Remove(place)
+	delete(s.clients, c.processID)
+}
+
+// recovering lets a panic end one connection, and not the process.
+func (s *Server) recovering(f func() error) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			s.cfg.Logger.Error("a PostgreSQL connection has panicked", "panic", p, "stack", string(debug.Stack()))
+			err = sqlstate.New(sqlstate.InternalError, "internal error; the gateway's log has the details")
+		}
+	}()
+	return f()
+}
+
+// sendFatal tells a client why its connection ends. Errors of the socket are not sent.
+func sendFatal(socket net.Conn, err error) {
+	var e *sqlstate.Error
+	var large *pgproto3.ExceededMaxBodyLenErr
+	switch {
+	case errors.As(err, &large):
+		e = sqlstate.New(sqlstate.ProgramLimitExceeded, "a message has %d bytes, at most %d are possible", large.ActualBodyLen, large.MaxExpectedBodyLen).
+			WithHint("Send the data in smaller parts.")
+	case !errors.As(err, &e):
+		return
+	}
+	_ = socket.SetDeadline(time.Now().Add(farewellTimeout))
+	_ = send(socket, &pgproto3.ErrorResponse{ // The client may be gone.
+		Severity: "FATAL", SeverityUnlocalized: "FATAL", Code: string(e.Code), Message: e.Message, Detail: e.Detail, Hint: e.Hint,
+	})
+}
+
+// Stop closes the listener and the idle connections, with SQLSTATE 57P01. The others close after their
+// request, which is cancelled when ctx ends. Stop returns when all have closed.
+func (s *Server) Stop(ctx context.Context) {
+	s.mu.Lock()
+	s.stop()
+	for e := s.pending.Front(); e != nil; e = e.Next() {
+		_ = e.Value.(*arrival).socket.Close() // Its goroutine then fails.
+	}
+	for _, c := range s.clients {
+		if c.idle.Load() {
+			_ = c.socket.SetReadDeadline(time.Now()) // It fails only for a closed socket.
+		}
+	}
+	s.mu.Unlock()
+	defer context.AfterFunc(ctx, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, c := range s.clients {
+			if c.session != nil {
+				c.session.Cancel()
+			}
+			// The socket stays open for the last error, unless its client does not read.
+			time.AfterFunc(farewellTimeout, func() { _ = c.socket.Close() })
+		}
+	})()
+	s.running.Wait()
+}
+
+// Connections returns the number of clients that have logged in, and of connections that have not.
+func (s *Server) Connections() (clients, pending int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.clients), s.pending.Len()
+}
