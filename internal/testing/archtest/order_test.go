@@ -6,7 +6,7 @@ import "strings"
 // import only the packages before it.
 var order = strings.Fields(`
 	sqlstate merge internal/base/abspath internal/base/wire internal/base/lru internal/base/parallel internal/base/notice internal/base/retention internal/base/batchsize internal/base/threshold internal/base/rules internal/base/raftapi internal/base/memdisk internal/base/reserve internal/base/compat internal/base/certfiles internal/base/sqllex internal/base/cmpop internal/base/fingerprint
-	internal/base/cpusched internal/base/growstack internal/base/alloc internal/base/bitmap internal/base/simd internal/base/floats internal/base/jsondoc internal/base/coltype columnar internal/datum internal/privilege catalog internal/staging internal/arrowtype
+	internal/base/cpusched internal/base/growstack internal/base/alloc internal/base/bitmap internal/base/simd internal/base/floats internal/base/jsondoc internal/base/coltype internal/base/pgtypes columnar internal/datum internal/privilege catalog internal/staging internal/arrowtype
 	internal/base/hll internal/base/hlc internal/base/strictjson internal/rowid
 
 	internal/metastore/colocation internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/pastsize internal/metastore/sequences
