@@ -25,9 +25,17 @@ type Argument struct {
 	// Widened says that the client's driver converted the values to Type, so their
 	// original type is unknown.
 	Widened bool
+	// Inexact, if not nil, says that the values are texts of numbers that no decimal holds. They may be
+	// stored in a column, which rounds them. Any other use fails with this error.
+	Inexact error
 
 	ordinal int
 	chunks  []*columnar.Vector
+}
+
+// NewArgument returns the argument of the parameter $ordinal. It keeps the values.
+func NewArgument(ordinal int, values *columnar.Vector) Argument {
+	return Argument{Type: catalog.PublicType(values.Type), ordinal: ordinal, chunks: []*columnar.Vector{values}}
 }
 
 // Arguments holds parameter sets in the types in which they were sent.

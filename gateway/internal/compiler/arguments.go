@@ -107,6 +107,11 @@ func (c *Compiler) Apply(ctx context.Context, tx *txn.Transaction, st *Statement
 	if len(args.Columns) != len(st.Params()) {
 		return nil, nil, sqlstate.New(sqlstate.ProtocolViolation, "the statement takes %d parameters, %d were bound", len(st.Params()), len(args.Columns))
 	}
+	for i, a := range args.Columns {
+		if a.Inexact != nil && st.Bound.ParamUse(i) != bind.ParamAssigned {
+			return nil, nil, a.Inexact
+		}
+	}
 	// A declared type can change what the text implies for other parameters.
 	for {
 		wanted := st.retypings(args, caster)

@@ -1,0 +1,194 @@
+package pgcodec
+
+import (
+	"bytes"
+	"strconv"
+
+	"skein/internal/exec/i128"
+	"skein/internal/exec/scalar/casts"
+	"skein/sqlstate"
+)
+
+// The binary format of a numeric has a count of digits, the weight of the first one, a sign, the
+// number of decimal places, and digits in base 10,000.
+const (
+	numericBase = 10000
+
+	numericPositive = 0x0000
+	numericNegative = 0x4000
+	numericNaN      = 0xC000
+	numericInfinity = 0xD000
+	numericMinusInf = 0xF000
+
+	maxNumericPlaces = 0x3FFF
+)
+
+// appendNumeric appends the binary format of an unscaled value. With trim, it has no trailing zeros.
+func appendNumeric(dst []byte, x i128.Int, scale int, trim bool) []byte {
+	sign := uint16(numericPositive)
+	if x.Hi < 0 {
+		x, sign = x.Neg(), numericNegative
+	}
+	var digits [12]uint16 // the least significant first
+	n := 0
+	if partial := scale % 4; partial > 0 {
+		var rest int64
+		x, rest = divide(x, uint64(i128.Pow10Int64[partial]))
+		digits[0], n = uint16(rest*i128.Pow10Int64[4-partial]), 1
+	}
+	for ; x.Hi != 0; n++ {
+		var rest int64
+		x, rest = x.DivMod64(numericBase)
+		digits[n] = uint16(rest)
+	}
+	for low := x.Lo; low != 0; n++ {
+		digits[n], low = uint16(low%numericBase), low/numericBase
+	}
+	last, fraction := 0, (scale+3)/4
+	for last < n && digits[last] == 0 {
+		last++
+	}
+	weight := n - 1 - fraction
+	if last == n {
+		weight = 0
+	}
+	if trim {
+		if scale = 0; last < min(n, fraction) {
+			scale = 4 * (fraction - last)
+			for d := digits[last]; d%10 == 0; d /= 10 {
+				scale--
+			}
+		}
+	}
+	dst = order.AppendUint64(dst, uint64(n-last)<<48|uint64(uint16(weight))<<32|uint64(sign)<<16|uint64(scale))
+	for n--; n >= last; n-- {
+		dst = order.AppendUint16(dst, digits[n])
+	}
+	return dst
+}
+
+func divide(x i128.Int, by uint64) (i128.Int, int64) {
+	if x.Hi == 0 {
+		return i128.Int{Lo: x.Lo / by}, int64(x.Lo % by)
+	}
+	return x.DivMod64(by)
+}
+
+// appendNumericText converts the binary format of a numeric to text. The text is not much longer than
+// the input, whatever its weight.
+func appendNumericText(dst, p []byte) ([]byte, error) {
+	if len(p) < 8 || len(p) != 8+2*int(order.Uint16(p)) || order.Uint16(p[6:]) > maxNumericPlaces {
+		return nil, invalidBinary("numeric")
+	}
+	weight, places, digits := int(int16(order.Uint16(p[2:]))), int(order.Uint16(p[6:])), p[8:]
+	switch order.Uint16(p[4:]) {
+	case numericPositive:
+	case numericNegative:
+		dst = append(dst, '-')
+	case numericNaN:
+		return append(dst, "NaN"...), nil
+	case numericInfinity:
+		return append(dst, "Infinity"...), nil
+	case numericMinusInf:
+		return append(dst, "-Infinity"...), nil
+	default:
+		return nil, invalidBinary("numeric")
+	}
+	start := len(dst)
+	for at := 0; at < len(digits); at += 2 {
+		d := order.Uint16(digits[at:])
+		if d >= numericBase {
+			return nil, invalidBinary("numeric")
+		}
+		dst = append(dst, '0'+byte(d/1000), '0'+byte(d/100%10), '0'+byte(d/10%10), '0'+byte(d%10))
+	}
+	// The value is the digits times 10^exponent. As in PostgreSQL, digits beyond the places do not count.
+	exponent := 4 * (weight + 1 - len(digits)/2)
+	if hidden := -places - exponent; hidden > 0 {
+		dst, exponent = dst[:max(start, len(dst)-hidden)], -places
+	}
+	if len(dst) == start {
+		dst, exponent = append(dst, '0'), -places
+	}
+	const padded = 80
+	for n := 0; exponent > -places && n < padded; n, exponent = n+1, exponent-1 {
+		dst = append(dst, '0')
+	}
+	switch point := len(dst) + exponent; {
+	case exponent == 0:
+		return dst, nil
+	case exponent < 0 && point > start:
+		dst = append(dst, 0)
+		copy(dst[point+1:], dst[point:])
+		dst[point] = '.'
+		return dst, nil
+	}
+	return strconv.AppendInt(append(dst, 'e'), int64(exponent), 10), nil
+}
+
+// digitCounts describes the decimals that some texts need.
+type digitCounts struct {
+	whole   int // before the point
+	places  int // after the point, without trailing zeros
+	written int // after the point
+	// special is a text that is NaN or infinite, or nil.
+	special []byte
+}
+
+// add counts the digits of a text. It leaves the check of the syntax to the cast.
+func (d *digitCounts) add(text []byte) {
+	text = bytes.TrimSpace(text)
+	unsigned := bytes.TrimLeft(text, "+-")
+	for _, word := range []string{"nan", "inf", "infinity"} {
+		if bytes.EqualFold(unsigned, []byte(word)) {
+			d.special = text
+			return
+		}
+	}
+	if len(unsigned) > 2 && unsigned[0] == '0' && bytes.ContainsAny(unsigned[1:2], "xXoObB") {
+		x, _ := casts.ParseDecimal(unsigned, 38, 0)
+		unsigned = x.Big().Append(nil, 10)
+	}
+	exponent := 0
+	if at := bytes.IndexAny(unsigned, "eE"); at >= 0 {
+		e, _ := strconv.ParseInt(string(bytes.ReplaceAll(unsigned[at+1:], []byte("_"), nil)), 10, 24)
+		unsigned, exponent = unsigned[:at], int(e)
+	}
+	count, point, first, last := 0, -1, -1, 0 // first and last enclose the digits that are not zero
+	for _, c := range unsigned {
+		switch {
+		case c == '.':
+			point = count
+		case c == '0':
+			count++
+		case casts.IsDigit(c):
+			if first < 0 {
+				first = count
+			}
+			count++
+			last = count
+		case c != '_':
+			return
+		}
+	}
+	if point < 0 {
+		point = count
+	}
+	point += exponent
+	if d.written = max(d.written, count-point); first >= 0 {
+		d.whole, d.places = max(d.whole, point-first), max(d.places, last-point)
+	}
+}
+
+// refusal says why no decimal holds the texts exactly, or is nil.
+func (d *digitCounts) refusal() error {
+	switch {
+	case d.special != nil:
+		return sqlstate.New(sqlstate.NumericOutOfRange, "%s is out of range for type numeric", d.special).
+			WithHint("Only real and double precision have NaN and Infinity.")
+	case d.whole+d.places > 38:
+		return sqlstate.New(sqlstate.NumericOutOfRange, "a numeric has at most 38 digits, but the value needs %d", d.whole+d.places).
+			WithHint("Round the value, or send it as double precision.")
+	}
+	return nil
+}

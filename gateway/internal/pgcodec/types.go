@@ -1,0 +1,227 @@
+package pgcodec
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
+	"skein/internal/exec/scalar"
+	"skein/planner"
+)
+
+// The format codes of the protocol.
+const (
+	textFormat   = 0
+	binaryFormat = 1
+)
+
+// modifierKey is the key of a field's metadata that has the type modifier, if the Arrow type lacks it.
+const modifierKey = "skein.postgresql_modifier"
+
+const (
+	charOID        = 18
+	nameOID        = 19
+	int2vectorOID  = 22
+	textOID        = 25
+	oidOID         = 26
+	oidvectorOID   = 30
+	nodeTreeOID    = 194
+	unknownOID     = 705
+	bpcharOID      = 1042
+	varcharOID     = 1043
+	timestampOID   = 1114
+	timestampTZOID = 1184
+	numericOID     = 1700
+	recordOID      = 2249
+	voidOID        = 2278
+)
+
+// ownTypes are the types of columns. The numeric is the one without a precision.
+var ownTypes = map[uint32]arrow.DataType{
+	16: catalog.Boolean, 17: catalog.Bytea, 20: catalog.BigInt, 21: catalog.SmallInt, 23: catalog.Integer, textOID: catalog.Text,
+	114: catalog.JSON, 700: catalog.Real, 701: catalog.Double, 1082: catalog.Date, 1083: catalog.Time,
+	timestampOID: catalog.Timestamp, timestampTZOID: catalog.TimestampTZ, 1186: catalog.Interval,
+	numericOID: catalog.Decimal(catalog.MaxDecimalPrecision, scalar.UnboundedScale), 2950: catalog.UUID, 3802: catalog.JSONB,
+}
+
+// plainOIDs reverses ownTypes for the types that their Arrow id determines.
+var plainOIDs = func() (oids [256]uint32) {
+	for oid, dt := range ownTypes {
+		if id := dt.ID(); id != arrow.TIMESTAMP && id != arrow.EXTENSION {
+			oids[id] = oid
+		}
+	}
+	oids[arrow.DECIMAL64], oids[arrow.STRUCT] = numericOID, recordOID
+	return oids
+}()
+
+// Type is a type as RowDescription gives it.
+type Type struct {
+	OID      uint32
+	Size     int16 // in bytes, or -1 if values differ in size
+	Modifier int32 // -1 for none
+}
+
+// TypeOf returns the type of a result column or a parameter.
+func TypeOf(f arrow.Field) Type {
+	t := Type{OID: oidOf(f.Type), Size: -1, Modifier: modifierOf(f.Type)}
+	if oid, ok := numberIn(f.Metadata, pgtypes.TypeKey); ok {
+		t.OID = oid
+	}
+	if modifier, ok := numberIn(f.Metadata, modifierKey); ok {
+		t.Modifier = int32(modifier)
+	}
+	if known, isArray, found := pgtypes.Find(t.OID); found && !isArray {
+		t.Size = known.Length
+	}
+	return t
+}
+
+func numberIn(metadata arrow.Metadata, key string) (uint32, bool) {
+	text, ok := metadata.GetValue(key)
+	if !ok {
+		return 0, false
+	}
+	n, err := strconv.ParseUint(text, 10, 32)
+	return uint32(n), err == nil
+}
+
+func oidOf(dt arrow.DataType) uint32 {
+	if oid := pgtypes.OIDOf(dt); oid != 0 {
+		return oid
+	}
+	switch t := dt.(type) {
+	case *arrow.ListType:
+		element, _, _ := pgtypes.Find(oidOf(t.Elem()))
+		return element.ArrayOID
+	case *arrow.TimestampType:
+		if t.TimeZone != "" {
+			return timestampTZOID
+		}
+		return timestampOID
+	case *coltype.JSONType:
+		named, _ := pgtypes.Named(t.String())
+		return named.OID
+	}
+	return cmp.Or(plainOIDs[dt.ID()], textOID)
+}
+
+// elementOID returns the type of the elements of an array that is held as dt.
+func elementOID(oid uint32, dt arrow.DataType) uint32 {
+	switch known, isArray, _ := pgtypes.Find(oid); {
+	case isArray:
+		return known.OID
+	case oid == oidvectorOID:
+		return oidOID
+	case oid >= pgtypes.Derived:
+		return oid - pgtypes.Derived
+	}
+	leaf, _ := coltype.Leaf(dt)
+	return oidOf(leaf)
+}
+
+func modifierOf(dt arrow.DataType) int32 {
+	leaf, _ := coltype.Leaf(dt)
+	switch t := catalog.PublicType(leaf).(type) {
+	case *arrow.Decimal128Type:
+		if !isPlainNumeric(t) {
+			return t.Precision<<16 | t.Scale + 4
+		}
+	case *arrow.TimestampType:
+		if t.Unit != arrow.Microsecond {
+			return 3 * int32(t.Unit)
+		}
+	}
+	return -1
+}
+
+// isPlainNumeric reports whether a type stands for NUMERIC without a precision. Its values are sent
+// without trailing zeros, as a cast to text prints them.
+func isPlainNumeric(t *arrow.Decimal128Type) bool {
+	return t.Precision == catalog.MaxDecimalPrecision && t.Scale >= scalar.UnboundedScale
+}
+
+// isCharacters reports whether both formats of a type are its text.
+func isCharacters(oid uint32) bool {
+	return oid == textOID || oid == varcharOID || oid == bpcharOID || oid == nameOID || oid == nodeTreeOID ||
+		oid == unknownOID || oid == voidOID || oid >= pgtypes.FirstObject && oid < pgtypes.Derived
+}
+
+// isUnsigned reports whether a BIGINT stands for one of the catalog's unsigned 32-bit types.
+func isUnsigned(oid uint32, dt arrow.DataType) bool {
+	known, _, _ := pgtypes.Find(oid)
+	return known.Length == 4 && dt.ID() == arrow.INT64
+}
+
+// WithOrigins returns a result schema that has what the table columns behind it add to their Arrow
+// types, such as the length of a VARCHAR. Origins may be nil.
+func WithOrigins(schema *arrow.Schema, origins []planner.Origin) *arrow.Schema {
+	var fields []arrow.Field
+	for i, from := range origins {
+		if from.Table == nil || from.Table.Columns[from.Column].MaxLength == 0 {
+			continue
+		}
+		if fields == nil {
+			fields = schema.Fields()
+		}
+		f, oid := &fields[i], varcharOID
+		if f.Type.ID() == arrow.LIST {
+			oid = 1015
+		}
+		f.Metadata = arrow.NewMetadata(
+			append(slices.Clone(f.Metadata.Keys()), pgtypes.TypeKey, modifierKey),
+			append(slices.Clone(f.Metadata.Values()), strconv.Itoa(oid), strconv.Itoa(from.Table.Columns[from.Column].MaxLength+4)))
+	}
+	if fields == nil {
+		return schema
+	}
+	return arrow.NewSchema(fields, nil)
+}
+
+// ArrowType returns the type of a parameter that Parse declares. It reports false if the OID does not
+// determine one. The digits of a numeric and the dimensions of an array follow from each value.
+func ArrowType(oid uint32) (arrow.DataType, bool) {
+	known, isArray, _ := pgtypes.Find(oid)
+	dt := cmp.Or(ownTypes[known.OID], pgtypes.Alias(known.Name))
+	if known.OID == varcharOID || known.OID == bpcharOID {
+		dt = catalog.Text
+	}
+	if dt != nil && isArray {
+		dt = arrow.ListOf(dt)
+	}
+	return dt, dt != nil
+}
+
+// Style holds the settings of a session that shape the text of values.
+type Style struct {
+	// Zone is the time zone. Nil is UTC.
+	Zone *time.Location
+	// FloatDigits is the number of significant digits of a double. With 0, floats have the fewest
+	// digits that read back exactly.
+	FloatDigits int
+	// ISOIntervals selects the IntervalStyle iso_8601, and EscapeBytea the bytea_output escape.
+	ISOIntervals, EscapeBytea bool
+	// Now is the time that input such as 'today' refers to. The zero value stands for the clock.
+	Now time.Time
+}
+
+// FloatDigitsOf returns the FloatDigits of a value of extra_float_digits.
+func FloatDigitsOf(extra int) int {
+	if extra > 0 {
+		return 0
+	}
+	return max(15+extra, 1)
+}
+
+func (s Style) zone() *time.Location {
+	if s.Zone == nil {
+		return time.UTC
+	}
+	return s.Zone
+}
