@@ -8,7 +8,6 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/system"
-	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -76,11 +75,11 @@ func (c bindCatalog) IndexDefinitions() []bind.ObjectText { return system.IndexD
 func (c bindCatalog) PartitionKeys() []bind.ObjectText { return system.PartitionKeys(c.state()) }
 
 func (c bindCatalog) VisibleRelations() []int64 {
-	state := c.state()
-	access := state.Meta.AccessOf(c.in.Role)
-	return system.VisibleRelations(state, slices.DeleteFunc(c.in.Schemas(""), func(schema string) bool {
-		return access.Schema(schema, privilege.Usage) != nil
-	}))
+	return system.VisibleRelations(c.state(), c.SearchPath(true))
+}
+
+func (c bindCatalog) SearchPath(implicit bool) []string {
+	return c.in.UsablePath(c.in.Catalog(c.snapshot()), implicit)
 }
 
 func (c bindCatalog) state() system.State {

@@ -196,6 +196,21 @@ func (c *Scope) Schemas(schema string) []string {
 	return []string{schema}
 }
 
+// UsablePath lists the schemas of the search path that the role may use, each once. With implicit, it
+// begins with the schemas of temporary and system tables.
+func (c *Scope) UsablePath(meta *metastore.MetaSnapshot, implicit bool) (usable []string) {
+	path, access := c.path, meta.AccessOf(c.Role)
+	if implicit {
+		path = c.Schemas("")
+	}
+	for _, schema := range path {
+		if access.Schema(schema, privilege.Usage) == nil && !slices.Contains(usable, schema) {
+			usable = append(usable, schema)
+		}
+	}
+	return usable
+}
+
 // TempSchema is the alias of a session's own temporary schema.
 const TempSchema = "pg_temp"
 

@@ -59,6 +59,9 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	if _, ok := sizeFuncs[name]; ok {
 		return b.sizeCall(name, f)
 	}
+	if fn, ok := formulaOf(name); ok {
+		return b.formulaCall(name, fn, f)
+	}
 	if classFoundBy(name) != "" {
 		return b.referenceCall(name, f)
 	}
@@ -70,7 +73,8 @@ func IsFunction(name string) bool {
 	_, server := infoFuncs(name)
 	_, asks := privilegeFuncs[name]
 	_, describes := objectFuncs[name]
-	return server || asks || describes || ReadsDirectory(name)
+	_, defined := formulaOf(name)
+	return server || asks || describes || defined || ReadsDirectory(name)
 }
 
 // ReadsDirectory reports whether a function looks an object up in each execution.

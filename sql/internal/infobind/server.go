@@ -48,6 +48,26 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{1, 1, (*Binder).typeIsVisible}, true
 	case "pg_function_is_visible":
 		return infoFunc{1, 1, constantly(true)}, true
+	case "pg_collation_is_visible", "pg_conversion_is_visible", "pg_opclass_is_visible", "pg_opfamily_is_visible", "pg_operator_is_visible",
+		"pg_statistics_obj_is_visible", "pg_ts_config_is_visible", "pg_ts_dict_is_visible", "pg_ts_parser_is_visible", "pg_ts_template_is_visible":
+		return infoFunc{1, 1, constantly(true)}, true // Only pg_catalog has such objects.
+	case "pg_is_in_recovery":
+		return infoFunc{0, 0, constantly(false)}, true
+	case "pg_relation_is_publishable", "pg_is_other_temp_schema", "row_security_active":
+		return infoFunc{1, 1, constantly(false)}, true
+	case "getdatabaseencoding":
+		return infoFunc{0, 0, constantly("UTF8")}, true
+	case "pg_tablespace_location":
+		return infoFunc{1, 1, constantly("")}, true
+	case "pg_get_triggerdef":
+		return infoFunc{1, 2, constantly(nil)}, true
+	case "pg_get_statisticsobjdef", "pg_get_statisticsobjdef_columns", "pg_get_partition_constraintdef", "pg_partition_root",
+		"pg_get_function_sqlbody", "pg_relation_filepath": // Nothing has these. A function's body is in prosrc.
+		return infoFunc{1, 1, constantly(nil)}, true
+	case "pg_stat_get_numscans": // Scans are not counted.
+		return infoFunc{1, 1, func(b *Binder, _ []planner.Expr, location int32) (planner.Expr, error) {
+			return b.At(&planner.Literal{DataType: catalog.BigInt}, location), nil
+		}}, true
 	case "format_type":
 		return infoFunc{2, 2, (*Binder).formatType}, true
 	}

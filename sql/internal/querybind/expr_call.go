@@ -87,7 +87,7 @@ func (b *ExprBinder) functionName(f *pgquery.FuncCall) (string, error) {
 		return "", b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "%s returns a table, and must be an entry of FROM", changesClause).
 			WithHint("Write SELECT * FROM changes('orders', '-10m').")
 	}
-	if len(parts) == 2 && parts[0] == "pg_catalog" {
+	if len(parts) == 2 && parts[0] == "pg_catalog" || slices.Equal(parts, []string{"information_schema", "_pg_expandarray"}) {
 		parts = parts[1:]
 	}
 	if len(parts) != 1 {

@@ -58,6 +58,19 @@ func Location(n *pgquery.Node) int32 {
 	return location
 }
 
+// Relocate gives all nodes of a tree one location.
+func Relocate(tree protoreflect.ProtoMessage, location int32) {
+	// Range fails only if the callback does.
+	_ = protorange.Range(tree.ProtoReflect(), func(path protopath.Values) error {
+		if m, ok := path.Index(-1).Value.Interface().(protoreflect.Message); ok {
+			if field := m.Descriptor().Fields().ByName("location"); field != nil {
+				m.Set(field, protoreflect.ValueOfInt32(location))
+			}
+		}
+		return nil
+	})
+}
+
 // messageLocation is the location of a node or of what it wraps.
 func messageLocation(m protoreflect.Message) int32 {
 	if f := m.Descriptor().Fields().ByName("location"); f != nil {
@@ -83,9 +96,12 @@ func fieldLocation(f protoreflect.FieldDescriptor, v protoreflect.Value) int32 {
 	return messageLocation(v.Message())
 }
 
-// IntOption reads an integer option that must be in [low, high].
+// IntOption reads an integer option that must be in [low, high]. It may stand in quotes, as pg_dump writes it.
 func (r *Reporter) IntOption(def *pgquery.DefElem, low, high int) (int, error) {
 	v := def.GetArg().GetInteger()
+	if n, err := strconv.ParseInt(def.GetArg().GetString_().GetSval(), 10, 32); err == nil {
+		v = &pgquery.Integer{Ival: int32(n)}
+	}
 	if v == nil || int(v.Ival) < low || int(v.Ival) > high {
 		return 0, r.ErrorAt(sqlstate.InvalidParameter, def.Location, "option %s must be an integer from %d to %d", def.Defname, low, high)
 	}
