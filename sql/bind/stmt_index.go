@@ -39,7 +39,10 @@ func (b *ddlBinder) createIndex(stmt *pgquery.IndexStmt) (*CreateIndex, error) {
 		return nil, b.Unsupported(location, "the index method %q", stmt.AccessMethod).
 			WithHint("An index serves = and IN. For JSON, index an expression such as ((doc ->> 'key')). Other conditions need no index.")
 	}
-	if err := b.OnlyFields(stmt, "idxname", "relation", "access_method", "index_params", "index_including_params", "unique", "concurrent", "if_not_exists", "where_clause"); err != nil {
+	if err := b.OnlyFields(stmt, "idxname", "relation", "access_method", "index_params", "index_including_params", "unique", "concurrent", "if_not_exists", "where_clause", "options"); err != nil {
+		return nil, err
+	}
+	if err := b.definitions().IndexOptions(stmt.Options); err != nil {
 		return nil, err
 	}
 	alter, err := b.alteration(stmt.Relation, false)

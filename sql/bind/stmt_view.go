@@ -86,12 +86,17 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	if stmt.Parameterized {
 		return nil, b.ErrorAt(sqlstate.UndefinedParameter, name.Location, "the query of a view cannot have parameters")
 	}
+	text, offset, recursive := queryText(stmt.Text[stmt.Start:stmt.End])
+	session, err := ddltext.SessionAt(stmt.Text, stmt.Start+offset, b.Session)
+	if err != nil {
+		return nil, b.WithLocation(err, name.Location)
+	}
+	b.Session.NumericRules, b.Types.Decimals.Rules = session.NumericRules, session.NumericRules
 	// The first pass reports errors at their place in the statement. The second records
 	// the sources at their offsets in the stored text.
 	if _, err := b.checker().SelectStmt(query.GetSelectStmt(), nil); err != nil {
 		return nil, err
 	}
-	text, recursive := queryText(stmt.Text[stmt.Start:stmt.End])
 	if recursive {
 		text = recursiveViewQuery(name.Relname, names, text)
 	}
@@ -166,8 +171,8 @@ func (b *ddlBinder) alterView(r *pgquery.RangeVar, object pgquery.ObjectType, if
 }
 
 // queryText returns what follows AS in a CREATE VIEW, without WITH [NO] DATA and
-// surrounding comments. It also reports whether the view is RECURSIVE.
-func queryText(statement string) (query string, recursive bool) {
+// surrounding comments. It also returns the offset of that, and whether the view is RECURSIVE.
+func queryText(statement string) (query string, offset int, recursive bool) {
 	var tokens []sqllex.Token
 	lexer := sqllex.New(statement)
 	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
@@ -184,5 +189,5 @@ func queryText(statement string) (query string, recursive bool) {
 	case is(end-1, "data") && is(end-2, "no") && is(end-3, "with"):
 		end -= 3
 	}
-	return statement[tokens[as+1].Start:tokens[end-1].End()], recursive
+	return statement[tokens[as+1].Start:tokens[end-1].End()], tokens[as+1].Start, recursive
 }

@@ -26,6 +26,10 @@ func FormatForeignKey(r catalog.Reference) string {
 	if r.Parent.Temporary == nil && r.Parent.Schema != "" {
 		parent = QuoteIdent(r.Parent.Schema) + "." + parent
 	}
+	return formatForeignKey(r, parent)
+}
+
+func formatForeignKey(r catalog.Reference, parent string) string {
 	out := "FOREIGN KEY (" + ColumnNames(r.Child, r.ChildOrdinals()) + ") REFERENCES " + parent + "(" + ColumnNames(r.Parent, r.ParentOrdinals()) + ")"
 	if r.Key.OnUpdate != catalog.NoAction {
 		out += " ON UPDATE " + string(r.Key.OnUpdate)

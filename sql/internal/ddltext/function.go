@@ -21,18 +21,42 @@ type FunctionText struct {
 }
 
 // FormatFunction spells a function. relation and object find what its body names.
-func FormatFunction(o *catalog.Object, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object) (text FunctionText) {
+func FormatFunction(o *catalog.Object, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object) FunctionText {
+	body := currentQuery(bodyOf(o, object, inDefaultSchema), relation, onDefaultPath)
+	return formatFunction(o, body, functionType, (*catalog.Column).DeclaredDefault)
+}
+
+func inDefaultSchema(o *catalog.Object) bool { return o.Schema == catalog.DefaultSchema }
+
+// bodyOf returns the body of a function with the current names of functions and types.
+func bodyOf(o *catalog.Object, object func(catalog.ObjectID) *catalog.Object, bare func(*catalog.Object) bool) *catalog.View {
 	f := o.Function
+	edits := objectEdits(&f.Body, object, bare)
+	for _, at := range f.Qualifiers {
+		lexer := sqllex.New(f.Body.Query[at:])
+		edits = append(edits, edit{at, lexer.Next().End(), sqllex.QuoteIfNeeded(o.Name)})
+	}
+	return edited(f.Body, edits)
+}
+
+func formatFunction(o *catalog.Object, body string, typeName func(arrow.DataType) string, defaultOf func(*catalog.Column) string) (text FunctionText) {
+	f := o.Function
+	parameter := func(p catalog.Column) string {
+		if p.Name == "" {
+			return typeName(p.Type)
+		}
+		return sqllex.QuoteIfNeeded(p.Name) + " " + typeName(p.Type)
+	}
 	var plain, full, results []string
 	for _, p := range f.Params {
-		plain, full = append(plain, parameter(p)), append(full, strings.TrimSuffix(parameter(p)+" DEFAULT "+p.Default, " DEFAULT "))
+		plain, full = append(plain, parameter(p)), append(full, strings.TrimSuffix(parameter(p)+" DEFAULT "+defaultOf(&p), " DEFAULT "))
 	}
 	for _, r := range f.Results {
 		if results = append(results, parameter(r)); r.Name != "" && !f.Set {
 			plain, full = append(plain, "OUT "+parameter(r)), append(full, "OUT "+parameter(r))
 		}
 	}
-	switch text.Result = functionType(f.Results[0].Type); {
+	switch text.Result = typeName(f.Results[0].Type); {
 	case f.Set && f.Results[0].Name != "":
 		text.Result = "TABLE(" + strings.Join(results, ", ") + ")"
 	case f.Set:
@@ -40,12 +64,7 @@ func FormatFunction(o *catalog.Object, relation func(catalog.TableID) *catalog.T
 	case len(results) > 1:
 		text.Result = "record"
 	}
-	edits := objectEdits(&f.Body, object)
-	for _, at := range f.Qualifiers {
-		lexer := sqllex.New(f.Body.Query[at:])
-		edits = append(edits, edit{at, lexer.Next().End(), sqllex.QuoteIfNeeded(o.Name)})
-	}
-	text.Body, text.Arguments, text.IdentityArguments = currentQuery(edited(f.Body, edits), relation), strings.Join(full, ", "), strings.Join(plain, ", ")
+	text.Body, text.Arguments, text.IdentityArguments = body, strings.Join(full, ", "), strings.Join(plain, ", ")
 	options, quote := "", "$function"
 	if f.Volatility != "volatile" {
 		options = " " + strings.ToUpper(f.Volatility)
@@ -75,13 +94,6 @@ func FormatSignature(o *catalog.Object) string {
 	return o.QualifiedName() + "(" + strings.Join(types, ", ") + ")"
 }
 
-func parameter(p catalog.Column) string {
-	if p.Name == "" {
-		return functionType(p.Type)
-	}
-	return sqllex.QuoteIfNeeded(p.Name) + " " + functionType(p.Type)
-}
-
 func functionType(dt arrow.DataType) string {
 	if leaf, _ := coltype.Leaf(dt); leaf.ID() == arrow.STRUCT {
 		return sqltype.FormatStruct(dt)
@@ -95,14 +107,14 @@ type edit struct {
 	text       string
 }
 
-// objectEdits qualifies the names of functions and types that the default search path would not find as written.
-func objectEdits(view *catalog.View, object func(catalog.ObjectID) *catalog.Object) (edits []edit) {
+// objectEdits qualifies the names of functions and types that would not be found as written. bare tells which need no schema.
+func objectEdits(view *catalog.View, object func(catalog.ObjectID) *catalog.Object, bare func(*catalog.Object) bool) (edits []edit) {
 	for _, use := range view.Objects {
 		if lexer := sqllex.New(view.Query[use.Offset:]); lexer.Next().Kind == sqllex.String { // a constant of an enum type
 			continue
 		}
 		o, length := object(use.ID), nameLength(view.Query[use.Offset:])
-		if o != nil && (o.Schema != catalog.DefaultSchema || !slices.Equal(sqllex.SplitName(view.Query[use.Offset:][:length]), []string{o.Name})) {
+		if o != nil && (!bare(o) || !slices.Equal(sqllex.SplitName(view.Query[use.Offset:][:length]), []string{o.Name})) {
 			edits = append(edits, edit{use.Offset, length, o.QualifiedName()})
 		}
 	}
@@ -126,7 +138,11 @@ func edited(view catalog.View, edits []edit) *catalog.View {
 
 // WithObjectNames returns a view whose query has the current names of its functions and types. It is for printing.
 func WithObjectNames(stored *catalog.Table, object func(catalog.ObjectID) *catalog.Object) *catalog.Table {
-	v, edits := *stored, objectEdits(stored.View, object)
+	return withObjectNames(stored, object, inDefaultSchema)
+}
+
+func withObjectNames(stored *catalog.Table, object func(catalog.ObjectID) *catalog.Object, bare func(*catalog.Object) bool) *catalog.Table {
+	v, edits := *stored, objectEdits(stored.View, object, bare)
 	v.View = edited(*stored.View, edits)
 	for _, e := range edits {
 		was := sqllex.SplitName(stored.View.Query[e.at:][:e.length])

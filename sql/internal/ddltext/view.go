@@ -12,7 +12,17 @@ import (
 // FormatViewQuery returns a query that has the result of a view, written with the
 // current names of its sources. relation finds a source by its id.
 func FormatViewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
-	query := currentQuery(v.View, relation)
+	return viewQuery(v, relation, onDefaultPath)
+}
+
+// onDefaultPath reports whether the default search path has the schema of a relation.
+func onDefaultPath(t *catalog.Table) bool {
+	return t.Schema == catalog.DefaultSchema || t.Temporary != nil
+}
+
+// viewQuery is FormatViewQuery. bare tells which relations need no schema.
+func viewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table, bare func(*catalog.Table) bool) string {
+	query := currentQuery(v.View, relation, bare)
 	if list := viewColumnList(v); list != "" {
 		return "SELECT * FROM (" + query + ") AS " + QuoteIdent(v.Name) + list
 	}
@@ -26,7 +36,7 @@ func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.
 		kind, name = "TEMPORARY VIEW", QuoteIdent(v.Name)
 	}
 	var out strings.Builder
-	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(lifetimeOptions(v)), currentQuery(v.View, relation))
+	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(lifetimeOptions(v)), currentQuery(v.View, relation, onDefaultPath))
 	formatCreateIndexes(&out, v, name)
 	return out.String()
 }
@@ -44,7 +54,7 @@ func viewColumnList(v *catalog.Table) string {
 }
 
 // currentQuery replaces each name of a table or view by an equivalent FROM entry.
-func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Table) string {
+func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Table, bare func(*catalog.Table) bool) string {
 	var out strings.Builder
 	last := 0
 	for i := range view.Sources {
@@ -57,7 +67,7 @@ func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Ta
 		if trimmed := strings.TrimRight(before, " \t\r\n"); strings.HasSuffix(strings.ToLower(trimmed), "table") && !strings.Contains(before, "--") {
 			before = trimmed[:len(trimmed)-len("table")] + "SELECT * FROM " // TABLE takes a bare name only
 		}
-		out.WriteString(before + fromEntry(source, t, view.Query))
+		out.WriteString(before + fromEntry(source, t, view.Query, bare(t)))
 		last = source.Offset + nameLength(view.Query[source.Offset:])
 	}
 	return out.String() + view.Query[last:]
@@ -75,9 +85,9 @@ func nameLength(text string) int {
 
 // fromEntry spells t as a view's query must see it. A subquery restores the columns if
 // they have changed in a way that the query could notice.
-func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string) string {
+func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string, bare bool) string {
 	entry := QuoteIdent(t.Name)
-	if t.Schema != catalog.DefaultSchema && t.Temporary == nil {
+	if !bare {
 		entry = QuoteIdent(t.Schema) + "." + entry
 	}
 	if t.System {

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
@@ -29,6 +30,12 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 	case as != nil:
 		written = trimmed(strs[0])
 		o.Function.Body.Query = written
+		lexer := sqllex.New(strs[0])
+		session, err := ddltext.SessionAt(strs[0], lexer.Next().Start, b.Session)
+		if err != nil {
+			return b.WithLocation(err, as.Location)
+		}
+		o.Function.Body.NumericRules = session.NumericRules
 	default:
 		written = trimmed(standardBody(s.Text[s.Start:s.End]))
 		o.Function.Body.Query = written
@@ -66,7 +73,9 @@ func (b Binder) checkQuery(o *catalog.Object) error {
 	if s.Tree.GetSelectStmt() == nil || s.Describes != parse.Nothing || s.Verb != "" {
 		return b.Unsupported(-1, "a function whose body is not a query").WithHint("A function cannot change rows or definitions.")
 	}
-	checker := querybind.New(b.Ctx, s, b.Session, b.Tables, nil)
+	session := b.Session
+	session.NumericRules = o.Function.Body.NumericRules
+	checker := querybind.New(b.Ctx, s, session, b.Tables, nil)
 	checker.ReadsNoRows = true
 	err = checker.DefineBody(o)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code == sqlstate.UndefinedFunction &&

@@ -81,8 +81,6 @@ func construct(message, field string) string {
 		return "CREATE TABLE OF"
 	case "CreateStmt.tablespacename", "IndexStmt.table_space":
 		return "TABLESPACE"
-	case "IndexStmt.options":
-		return "WITH on an index"
 	case "IndexElem.opclassopts":
 		return "an option of an operator class"
 	case "CreateStmt.access_method":

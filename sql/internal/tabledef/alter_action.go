@@ -33,8 +33,8 @@ const (
 	RenameConstraint AlterKind = "rename constraint"
 	AddIndex         AlterKind = "add index"
 
-	// setLogged is SET LOGGED or SET UNLOGGED. It changes nothing, because every table is durable.
-	setLogged AlterKind = "set logged"
+	// tuneHeap is an action that says how PostgreSQL stores rows, such as SET UNLOGGED. It changes nothing.
+	tuneHeap AlterKind = "tune heap"
 )
 
 // AlterAction is one step of an AlterTable.
@@ -87,8 +87,10 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 		case pgquery.AlterTableType_AT_DropColumn:
 			err = b.OnlyFields(cmd, "subtype", "name", "behavior", "missing_ok")
 			action = AlterAction{Kind: DropColumn, Name: cmd.Name, Quiet: cmd.MissingOk, Cascade: cmd.Behavior == pgquery.DropBehavior_DROP_CASCADE}
-		case pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged:
-			action = AlterAction{Kind: setLogged, cmd: cmd}
+		case pgquery.AlterTableType_AT_SetLogged, pgquery.AlterTableType_AT_SetUnLogged, pgquery.AlterTableType_AT_ClusterOn,
+			pgquery.AlterTableType_AT_DropCluster, pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_SetStatistics,
+			pgquery.AlterTableType_AT_SetStorage, pgquery.AlterTableType_AT_SetCompression:
+			action = AlterAction{Kind: tuneHeap, cmd: cmd}
 		case pgquery.AlterTableType_AT_ChangeOwner:
 			err = b.Unsupported(stmt.Relation.Location, "OWNER TO together with other actions").WithHint("Run it as a statement of its own.")
 		case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions:
@@ -127,6 +129,8 @@ func (b *Binder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterAction, 
 		var action AlterAction
 		def := item.GetDefElem()
 		switch {
+		case tunesHeap(def):
+			action = AlterAction{Kind: tuneHeap, cmd: cmd}
 		case given[def.Defname]:
 			err = b.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
 		case def.Defnamespace != "":

@@ -119,9 +119,8 @@ func (a *alterer) apply(action AlterAction) error {
 		return a.createIndex(action.index)
 	case RenameConstraint:
 		return a.renameConstraint(action.Name, action.NewName)
-	case setLogged:
-		a.needs(ByDefinition)
-		return nil
+	case tuneHeap:
+		return a.tuneHeap(action.cmd)
 	case SetTTL:
 		a.alterTTL(action.ttl)
 		return nil

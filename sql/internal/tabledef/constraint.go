@@ -115,7 +115,7 @@ func (c *creation) namedKey(k *pgquery.Constraint, columns []string) error {
 }
 
 func (c *creation) primaryKey(k *pgquery.Constraint, ordinals []int) error {
-	if err := c.OnlyFields(k, "contype", "conname", "keys"); err != nil {
+	if err := cmp.Or(c.OnlyFields(k, "contype", "conname", "keys", "options"), c.IndexOptions(k.Options)); err != nil {
 		return err
 	}
 	if len(c.table.PrimaryKey) > 0 {

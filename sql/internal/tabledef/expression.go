@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/planner"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
@@ -36,6 +37,18 @@ func (b *Binder) selfContained(n *pgquery.Node, what string) error {
 	return nil
 }
 
+// sessionOf returns the session whose zone and numeric rules a stored expression keeps.
+func (b *Binder) sessionOf(n *pgquery.Node) (querybind.Session, error) {
+	first := int32(-1)
+	for _, part := range parse.FindAll[*pgquery.Node](n) {
+		if at := syntax.Location(part); at >= 0 && (first < 0 || at < first) {
+			first = at
+		}
+	}
+	session, err := ddltext.SessionAt(b.Statement().Text, b.Statement().Offset(first), b.session)
+	return session, b.WithLocation(err, first)
+}
+
 // defaultSQL checks a DEFAULT expression and returns its stored form. A constant is
 // stored as its value. For an expression, the column records the numeric rules.
 func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text string, constant bool, err error) {
@@ -54,7 +67,11 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text strin
 		}
 		return sqltype.FormatLiteral(l), true, nil
 	}
-	n, column.NumericRules = proto.CloneOf(n), b.session.NumericRules
+	session, err := b.sessionOf(n)
+	if err != nil {
+		return "", false, err
+	}
+	n, column.NumericRules = proto.CloneOf(n), session.NumericRules
 	for call, name := range querybind.SequenceNames(n) {
 		q, err := b.sequence(sqllex.SplitName(name.Sval))
 		if err != nil {
@@ -134,8 +151,9 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 			return c.ErrorAt(sqlstate.InvalidObjectDefinition, syntax.Location(n), "generated column %q cannot read generated column %q", column.Name, read.Name)
 		}
 	}
-	column.Generated, column.Zone, column.NumericRules = text, c.session.Zone, c.session.NumericRules
-	return nil
+	session, err := c.sessionOf(n)
+	column.Generated, column.Zone, column.NumericRules = text, session.Zone, session.NumericRules
+	return err
 }
 
 // check adds a CHECK constraint and returns its name.
@@ -153,7 +171,11 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	if c.scalar.ReadsSession(k.RawExpr) || querybind.NeedsSession(e) {
 		return "", c.Unsupported(k.Location, "a CHECK constraint that reads the session or a sequence")
 	}
-	check := catalog.Check{Name: k.Conname, Zone: c.session.Zone, NumericRules: c.session.NumericRules}
+	session, err := c.sessionOf(k.RawExpr)
+	if err != nil {
+		return "", err
+	}
+	check := catalog.Check{Name: k.Conname, Zone: session.Zone, NumericRules: session.NumericRules}
 	if check.Expr, check.Columns, err = c.rowSQL(k.RawExpr); err != nil {
 		return "", err
 	}

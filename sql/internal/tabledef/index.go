@@ -1,6 +1,7 @@
 package tabledef
 
 import (
+	"cmp"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -29,7 +30,7 @@ func (c *creation) unique(k *pgquery.Constraint, columns []string) error {
 	if k.NullsNotDistinct {
 		return c.Unsupported(k.Location, "NULLS NOT DISTINCT")
 	}
-	if err := c.OnlyFields(k, "contype", "conname", "keys"); err != nil {
+	if err := cmp.Or(c.OnlyFields(k, "contype", "conname", "keys", "options"), c.IndexOptions(k.Options)); err != nil {
 		return err
 	}
 	return c.addIndex(catalog.Index{Name: k.Conname, Unique: true, Constraint: true}, columns, k.Location)

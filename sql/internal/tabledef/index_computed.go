@@ -93,6 +93,11 @@ func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (c
 		if err != nil {
 			return "", err
 		}
+		if session, err := c.sessionOf(n); err != nil {
+			return "", err
+		} else if session != c.session {
+			x.Zone, x.NumericRules = session.Zone, session.NumericRules
+		}
 		_, column := e.(*planner.Column)
 		plain = plain && column && n.GetColumnRef() != nil
 		text, ids, err := c.rowSQL(n)

@@ -1,6 +1,7 @@
 package tabledef
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -12,13 +13,14 @@ import (
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
 // tableOptions is the WITH clause of CREATE TABLE; 0 is not given.
 type tableOptions struct {
 	tablets, replicas, buckets int
-	splits                     *pgquery.DefElem
+	splits, partitionBy        *pgquery.DefElem
 	kind                       string
 	ttl                        ttlOptions
 	at                         map[string]int32
@@ -28,6 +30,9 @@ func (c *creation) readOptions() error {
 	c.options.at, c.options.ttl = make(map[string]int32), ttlOptions{}
 	for _, n := range c.stmt.Options {
 		def := n.GetDefElem()
+		if tunesHeap(def) {
+			continue
+		}
 		if _, twice := c.options.at[def.Defname]; twice {
 			return c.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
 		}
@@ -52,6 +57,8 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 		c.options.buckets, err = c.IntOption(def, 1, maxBuckets)
 	case "splits":
 		c.options.splits = def
+	case "partition_by":
+		c.options.partitionBy = def
 	case "auto_split":
 		var on bool
 		on, err = c.BoolOption(def)
@@ -64,7 +71,7 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 		c.options.ttl[def.Defname] = def
 	default:
 		e := c.Unsupported(def.Location, "table option %s", def.Defname)
-		known := append([]string{"tablets", "replicas", "buckets", "splits", "partition_kind", "auto_split"}, lifetimeOptions...)
+		known := append([]string{"tablets", "replicas", "buckets", "splits", "partition_by", "partition_kind", "auto_split"}, lifetimeOptions...)
 		if near := syntax.Suggest(def.Defname, known); near != "" {
 			return e.WithHint("Perhaps you meant %s.", near)
 		}
@@ -77,9 +84,9 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 // the first column of its primary key; without a key it starts as one tablet.
 func (c *creation) partition() error {
 	c.table.Replicas = c.options.replicas
-	spec := c.stmt.Partspec
-	var err error
+	spec, err := c.partitionSpec()
 	switch {
+	case err != nil:
 	case spec != nil:
 		err = c.declared(spec)
 	case len(c.table.PrimaryKey) > 0:
@@ -100,6 +107,26 @@ func (c *creation) partition() error {
 		return c.rangeLayout()
 	}
 	return c.wholeLayout()
+}
+
+// partitionSpec returns the clause PARTITION BY, or nil. The option partition_by may hold its text,
+// because pg_dump can write options, and writes the clause only for tables with partitions.
+func (c *creation) partitionSpec() (*pgquery.PartitionSpec, error) {
+	def := c.options.partitionBy
+	if def == nil {
+		return c.stmt.Partspec, nil
+	}
+	if c.stmt.Partspec != nil || c.stmt.Relation == nil {
+		return nil, c.optionUnused("partition_by", "it stands for PARTITION BY in a CREATE TABLE with column definitions")
+	}
+	text := def.GetArg().GetString_().GetSval()
+	statements, err := parse.Parse("CREATE TABLE t () PARTITION BY " + text + "\nTABLESPACE t")
+	if err != nil || len(statements) != 1 || len(statements[0].Tree.GetCreateStmt().GetOptions()) > 0 {
+		return nil, c.badOption(def, text, errors.New("it takes HASH (columns) or RANGE (columns)"))
+	}
+	spec := statements[0].Tree.GetCreateStmt().Partspec
+	syntax.Relocate(spec, def.Location)
+	return spec, nil
 }
 
 // declared binds PARTITION BY HASH or RANGE (columns).

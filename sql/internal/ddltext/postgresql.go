@@ -1,0 +1,241 @@
+package ddltext
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/sqllex"
+	"skein/planner"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
+	"skein/sql/parse"
+)
+
+// PostgreSQL writes definitions as PostgreSQL's catalog functions do. Its clients parse these texts,
+// and pg_dump copies them. A name has its schema unless the search path finds the object.
+type PostgreSQL struct {
+	Relation func(catalog.TableID) *catalog.Table
+	Object   func(catalog.ObjectID) *catalog.Object
+	// FindsRelation reports whether a name alone means the table, view or sequence of that schema.
+	FindsRelation func(schema, name string) bool
+	// FindsObject reports whether a name alone means a function or a type.
+	FindsObject func(*catalog.Object) bool
+}
+
+// RelationName is the shortest name of a table, view or sequence.
+func (p PostgreSQL) RelationName(schema, name string) string {
+	if p.FindsRelation(schema, name) {
+		return QuoteIdent(name)
+	}
+	return QuoteIdent(schema) + "." + QuoteIdent(name)
+}
+
+// TypeName spells a type without the parameters that a constant or an argument does not need.
+func (p PostgreSQL) TypeName(dt arrow.DataType) string {
+	leaf, dims := coltype.Leaf(dt)
+	name := catalog.TypeName(leaf)
+	switch t := leaf.(type) {
+	case *arrow.StructType:
+		return sqltype.FormatStruct(dt)
+	case *coltype.EnumType:
+		if o := p.Object(catalog.ObjectID(t.Object)); o == nil || !p.FindsObject(o) {
+			name = catalog.QualifiedTypeName(t)
+		} else {
+			name = QuoteIdent(o.Name)
+		}
+	case arrow.DecimalType:
+		name = "numeric"
+	case *arrow.Time64Type:
+		name = "time without time zone"
+	case *arrow.TimestampType:
+		if name = "timestamp"; t.Unit == arrow.Nanosecond {
+			name += "(9)"
+		}
+		if t.TimeZone == "" {
+			name += " without time zone"
+		} else {
+			name += " with time zone"
+		}
+	}
+	return name + strings.Repeat("[]", dims)
+}
+
+// ColumnType is the type of a column with all its parameters.
+func (p PostgreSQL) ColumnType(c *catalog.Column) string {
+	leaf, dims := coltype.Leaf(c.Type)
+	name := p.TypeName(c.Type)
+	switch t := leaf.(type) {
+	case arrow.DecimalType:
+		return fmt.Sprintf("numeric(%d,%d)", t.GetPrecision(), t.GetScale()) + strings.Repeat("[]", dims)
+	case *arrow.TimestampType:
+		if t.Unit < arrow.Microsecond {
+			return strings.Replace(name, " ", fmt.Sprintf("(%d) ", 3*int(t.Unit)), 1)
+		}
+	case *arrow.StringType:
+		if c.MaxLength > 0 {
+			return fmt.Sprintf("character varying(%d)", c.MaxLength) + strings.Repeat("[]", dims)
+		}
+	}
+	return name
+}
+
+// ViewQuery is the result of pg_get_viewdef.
+func (p PostgreSQL) ViewQuery(stored *catalog.Table) string {
+	v := withObjectNames(stored, p.Object, p.FindsObject)
+	return " " + withRules(querybind.Session{NumericRules: v.View.NumericRules}, viewQuery(v, p.Relation, p.bareIn(v.View))) + ";"
+}
+
+// bareIn tells which relations a query may name without their schemas. A WITH query could hide any.
+func (p PostgreSQL) bareIn(view *catalog.View) func(*catalog.Table) bool {
+	with := mentions(view.Query, "with")
+	return func(t *catalog.Table) bool { return t.Temporary != nil || !with && p.FindsRelation(t.Schema, t.Name) }
+}
+
+// Function spells a function.
+func (p PostgreSQL) Function(o *catalog.Object) FunctionText {
+	body := bodyOf(o, p.Object, p.FindsObject)
+	query := withRules(querybind.Session{NumericRules: body.NumericRules}, currentQuery(body, p.Relation, p.bareIn(body)))
+	return formatFunction(o, query, p.TypeName, p.Default)
+}
+
+// ForeignKey writes the clause that declares a foreign key.
+func (p PostgreSQL) ForeignKey(r catalog.Reference) string {
+	return formatForeignKey(r, p.RelationName(r.Parent.Schema, r.Parent.Name))
+}
+
+// Default writes the default of a column or a parameter, or "".
+func (p PostgreSQL) Default(c *catalog.Column) string {
+	text := c.DeclaredDefault()
+	if strings.Trim(text, "-.0123456789") == "" || text == "true" || text == "false" {
+		return text
+	}
+	_, n, err := querybind.ParseStored(text)
+	if err != nil {
+		return text
+	}
+	if value, ok := constantText(c, n); ok {
+		return sqllex.QuoteString(value) + "::" + p.constantType(c)
+	}
+	draws := false
+	for _, name := range querybind.SequenceNames(n) {
+		schema, sequence := storedSequence(name.Sval)
+		name.Sval, draws = p.RelationName(schema, sequence), true
+	}
+	if renamed, err := parse.FormatExpr(n); draws && err == nil {
+		text = renamed
+	}
+	if !isOperand(n) {
+		text = "(" + text + ")"
+	}
+	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, text, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		return b.DefaultValue(n, c)
+	})
+}
+
+// constantType is the type of the cast that follows a column's constant default.
+func (p PostgreSQL) constantType(c *catalog.Column) string {
+	leaf, dims := coltype.Leaf(c.Type)
+	switch {
+	case c.MaxLength > 0:
+		return "character varying" + strings.Repeat("[]", dims)
+	case arrow.IsDecimal(leaf.ID()): // Plain numeric may have too few digits.
+		return p.ColumnType(c)
+	}
+	return p.TypeName(c.Type)
+}
+
+// constantText returns the text of a default that PostgreSQL would write as a string with a cast.
+func constantText(c *catalog.Column, n *pgquery.Node) (string, bool) {
+	if constant := n.GetAConst(); constant != nil {
+		return constant.GetSval().GetSval(), constant.GetSval() != nil
+	}
+	if leaf, _ := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT || n.GetTypeCast() == nil ||
+		parse.FindAll[*pgquery.FuncCall](n) != nil || parse.FindAll[*pgquery.SQLValueFunction](n) != nil {
+		return "", false
+	}
+	e, err := querybind.StoredDefault(context.Background(), querybind.Session{}, &catalog.Column{Type: catalog.Text, Default: "(" + c.Default + ")::text"})
+	l, ok := e.(*planner.Literal)
+	if err != nil || !ok {
+		return "", false
+	}
+	text, ok := l.Value.(string)
+	return text, ok
+}
+
+// isOperand reports whether DEFAULT takes an expression without parentheses.
+func isOperand(n *pgquery.Node) bool {
+	return n.GetAConst() != nil || n.GetTypeCast() != nil || n.GetSqlvalueFunction() != nil || n.GetRowExpr() != nil ||
+		n.GetFuncCall().GetFuncformat() == pgquery.CoercionForm_COERCE_EXPLICIT_CALL
+}
+
+// storedSequence splits the name of a sequence in a stored default.
+func storedSequence(text string) (schema, name string) {
+	parts := append([]string{"", catalog.DefaultSchema}, sqllex.SplitName(text)...)
+	return parts[len(parts)-2], parts[len(parts)-1]
+}
+
+// DefaultSequences lists the schemas and names of the sequences that a column's default draws from.
+func DefaultSequences(c *catalog.Column) (names [][2]string) {
+	if !strings.Contains(c.Default, "val(") {
+		return nil
+	}
+	if _, n, err := querybind.ParseStored(c.Default); err == nil {
+		for _, text := range querybind.SequenceNames(n) {
+			schema, name := storedSequence(text.Sval)
+			names = append(names, [2]string{schema, name})
+		}
+	}
+	return names
+}
+
+// Generated writes the expression of a generated column.
+func (PostgreSQL) Generated(t *catalog.Table, c *catalog.Column) string {
+	return withNeededRules(querybind.Session{Zone: c.Zone, NumericRules: c.NumericRules}, c.Generated, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		return b.ColumnValue(n, c, querybind.RowContext(t, "a generated column"))
+	})
+}
+
+// Condition writes the expression of a CHECK constraint.
+func (PostgreSQL) Condition(t *catalog.Table, check catalog.Check) string {
+	return withNeededRules(querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		return b.CheckCondition(n, t)
+	})
+}
+
+// Index returns a copy of an index whose expressions are written for printing.
+func (PostgreSQL) Index(t *catalog.Table, x catalog.Index) catalog.Index {
+	out, _ := x.Rewritten(func(text string) (string, error) { // It fails only if this function does.
+		return withNeededRules(querybind.Session{Zone: x.Zone, NumericRules: x.NumericRules}, text, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+			return b.IndexExpr(n, t, false)
+		}), nil
+	})
+	return out
+}
+
+// Options lists the options of a table or materialized view that pg_dump's statements would not restore.
+// Those declare the columns first, and the primary key after the rows. A table with the defaults has none,
+// so PostgreSQL accepts its definition. Tablets that have split by themselves do so again.
+func (PostgreSQL) Options(t *catalog.Table, defaultReplicas, defaultBuckets int) []TableOption {
+	options := slices.DeleteFunc(append(TableOptions(t), impliedZone(t)...), func(o TableOption) bool {
+		switch o.Name {
+		case "tablets", "splits":
+			return o.Value == "1" && o.Name == "tablets" || t.Layout != 0 && !t.ManualSplit
+		case "buckets":
+			return o.Value == fmt.Sprint(defaultBuckets)
+		}
+		return o.Name == "replicas" && t.Replicas == defaultReplicas
+	})
+	usual := t.Partitioning.Kind == catalog.Hash && len(t.PrimaryKey) > 0 && slices.Equal(t.Partitioning.Columns, t.PrimaryKey[:1]) &&
+		!slices.ContainsFunc(options, func(o TableOption) bool { return o.Name == "tablets" || o.Name == "buckets" })
+	if key := FormatPartitionKey(t); key != "" && !usual {
+		options = slices.Insert(options, 0, TableOption{"partition_by", key, true})
+	}
+	return options
+}
