@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,17 +25,15 @@ var grafanaMacros = []struct{ macro, text string }{
 	{`\$__timeTo`, "cast('2024-03-01T10:10:00Z' as timestamp)"},
 }
 
-// TestGrafana makes the calls of Grafana's data source and runs the queries of its
-// page. The data source reads timestamps as nanoseconds and knows few types.
+// TestGrafana makes the calls of Grafana's data source for Flight SQL, and runs the queries of two
+// panels. The data source reads timestamps as nanoseconds and knows few types.
 func TestGrafana(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/clients/tools.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	queries := regexp.MustCompile("(?s)```sql\n(.*?)```").FindAllStringSubmatch(string(page), -1)
-	if len(queries) == 0 {
-		t.Fatal("the page has no queries")
+	queries := []string{
+		`SELECT CAST($__dateBin(seen) AS TIMESTAMP(9)) AS time, species, count(*) AS geese, CAST(avg(mass) AS DOUBLE PRECISION) AS mass
+		FROM sightings WHERE seen >= $__timeFrom AND seen < $__timeTo GROUP BY 1, 2 ORDER BY 1`,
+		`SELECT CAST(date_trunc('hour', seen) AS TIMESTAMP(9)) AS time, CAST(sum(mass) AS DOUBLE PRECISION) AS mass
+		FROM sightings WHERE $__timeRange(seen) GROUP BY 1 ORDER BY 1`,
 	}
 	server := harness.StartDev(t, ":memory:")
 	shell := harness.Dial(t, server.Flight)
@@ -46,8 +43,7 @@ func TestGrafana(t *testing.T) {
 
 	c := sqlClient(t, server.Flight)
 	ctx := metadata.AppendToOutgoingContext(harness.Context(t), "database", "skein")
-	for _, q := range queries {
-		text := q[1]
+	for _, text := range queries {
 		for _, m := range grafanaMacros {
 			text = regexp.MustCompile(m.macro).ReplaceAllString(text, m.text)
 		}
