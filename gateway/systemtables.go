@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/activity"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/txn"
+	"skein/gateway/session"
 	"skein/gateway/system"
 	"skein/planner"
 	"skein/sqlstate"
@@ -75,7 +76,11 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	state.Unconfirmed = s.gw.cluster.Lease.Unconfirmed()
 	state.Temporary = s.gw.sessions.TemporaryOwner(ctx)
 	if settings, err := s.gw.sessions.Settings(ctx, s.tx); err == nil { // The call has reported an ended session already.
-		state.Isolation = settings.DefaultIsolation
+		state.Isolation, state.PostgreSQL = settings.DefaultIsolation, settings.PostgreSQL
+		state.Settings = func() []session.Description {
+			in, _ := s.gw.sessions.Session(ctx)
+			return settings.Describe(s.gw.sessions.Shown(ctx, in, s.gw.sessions.Defaults(ctx, in)))
+		}
 	}
 	asking, _ := s.gw.sessions.Session(ctx)
 	for _, p := range asking.AllPrepared() {

@@ -33,3 +33,6 @@ func (p *distributor) planSessionScan(n *logical.Scan) (*stage, error) {
 	scan.Filter = nil
 	return p.planFilter(&logical.Filter{Input: &scan, Predicate: n.Filter})
 }
+
+// HasEffect reports whether an expression calls a function for its effect, such as set_config.
+func HasEffect(e Expr) bool { return logical.HasEffect(e) }

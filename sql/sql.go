@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/bind"
+	"skein/sql/internal/infobind"
 	"skein/sql/parse"
 )
 
@@ -133,3 +134,7 @@ const (
 
 // PostgresVersion is the version of PostgreSQL whose grammar is read.
 const PostgresVersion = "17.0"
+
+// PostgresVersionFor returns the version of PostgreSQL that a client is told. For a PostgreSQL client it is that of
+// the catalog, and otherwise PostgresVersion.
+func PostgresVersionFor(postgresClient bool) string { return infobind.PostgresVersion(postgresClient) }

@@ -56,3 +56,31 @@ var transactionIsolation = variable{
 }
 
 func (s *Settings) isolation() string { return cmp.Or(s.Isolation, s.DefaultIsolation, RepeatableRead) }
+
+// transactionReadOnly belongs to the open transaction too.
+var transactionReadOnly = variable{
+	name: ReadOnlySetting, doc: "whether the open transaction is read-only", kind: "bool",
+	set: func(s *Settings, v []string) error {
+		readOnly, err := ParseReadOnly(v...)
+		if err == nil && readOnly != s.IsReadOnly() {
+			return sqlstate.New(sqlstate.NoActiveTransaction, "%s can only be changed inside a transaction", ReadOnlySetting).
+				WithHint("Run BEGIN first, or set default_transaction_read_only.")
+		}
+		return err
+	},
+	copy: func(_, _ *Settings) {},
+	show: func(s *Settings) string { return onOff(s.IsReadOnly()) },
+}
+
+// ParseReadOnly reads a value of transaction_read_only.
+func ParseReadOnly(values ...string) (bool, error) {
+	return boolean(ReadOnlySetting, strings.Join(values, ", "))
+}
+
+// IsReadOnly reports whether a statement with these settings may not write.
+func (s *Settings) IsReadOnly() bool {
+	if s.ReadOnly != nil {
+		return *s.ReadOnly
+	}
+	return s.DefaultReadOnly
+}

@@ -35,6 +35,7 @@ func NewManager(cfg Config) *Manager {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
+	cfg.Defaults.maxSessions = cfg.Limit
 	return &Manager{cfg: cfg, sessions: make(map[string]*Session), lost: make(map[string]bool)}
 }
 
@@ -45,8 +46,10 @@ type Session struct {
 	User string // whose it is
 
 	settings    atomic.Pointer[Settings]
-	set         sync.Mutex // held while settings or prepared change; guards drawn
+	set         sync.Mutex // held while settings, prepared or declared change; guards drawn
 	prepared    atomic.Pointer[[]Prepared]
+	declared    atomic.Pointer[[]string]
+	startup     *startup // nil for a Flight client
 	drawn       *Drawn
 	transaction atomic.Pointer[Transaction]
 	// temporary says that the session may have temporary tables.

@@ -8,7 +8,15 @@ import (
 )
 
 // notForRoles are the settings that describe a client, a transaction or a plan, and so have no default per role.
-var notForRoles = []string{disabledRules.name, "skein.arrow_types", "skein.direct_endpoints", "skein.narrow_offsets", IsolationSetting}
+var notForRoles = []string{disabledRules.name, "skein.arrow_types", "skein.direct_endpoints", "skein.narrow_offsets", IsolationSetting,
+	ReadOnlySetting, AuthorizationSetting, transactionRules.name}
+
+// NeedsFinalizing reports whether release 0.3 would ignore a default that RoleSetting has returned.
+func NeedsFinalizing(d privilege.Setting) bool {
+	var s Settings
+	_ = s.Set(d.Name, d.Values...) // It fails for a limit, and then changes nothing.
+	return s.DefaultReadOnly || s.text(clientEncoding.name) == "SQL_ASCII" || !slices.ContainsFunc(variables, func(v variable) bool { return v.name == d.Name })
+}
 
 // RoleSetting checks a value of ALTER ROLE ... SET, and returns it as it is stored. With nil values it
 // checks only the name. The value must be within the ceilings of s.
@@ -61,7 +69,7 @@ func (s *Settings) ForUser(p *privilege.Policy, user string, superuser bool) *Se
 	if !changed {
 		return s
 	}
-	out.explicit, out.defaults = 0, &out
+	out.explicit, out.defaults = nil, &out
 	return &out
 }
 
@@ -89,15 +97,12 @@ func (s *Settings) Over(defaults *Settings) *Settings {
 	switch {
 	case s.defaults == defaults.defaults:
 		return s
-	case s.explicit == 0:
+	case len(s.explicit) == 0:
 		return defaults
 	}
 	out := *defaults
-	for i, v := range variables {
-		if s.explicit&(1<<i) != 0 {
-			v.copy(&out, s)
-		}
+	for _, name := range s.explicit {
+		_ = out.Reset(name, s) // Set has checked the name.
 	}
-	out.explicit = s.explicit
 	return &out
 }

@@ -1,6 +1,9 @@
 package session
 
 import (
+	"cmp"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -48,13 +51,32 @@ type Settings struct {
 	DefaultIsolation string
 	// Isolation is the level of the open transaction, or "" for DefaultIsolation.
 	Isolation string
+	// DefaultReadOnly makes new transactions read-only, and the statements outside transactions.
+	DefaultReadOnly bool
+	// ReadOnly is the mode of the open transaction, or nil for DefaultReadOnly.
+	ReadOnly *bool
+	// PostgreSQL says that the client speaks PostgreSQL's protocol.
+	PostgreSQL bool
+	// PostgreSQLTransactions gives new transactions PostgreSQL's rules for errors, SET and now(), and
+	// makes one transaction of a request with several statements.
+	PostgreSQLTransactions bool
+	// NoCopyHeader turns the default of HEADER off, for COPY TO a CSV file.
+	NoCopyHeader bool
+	// User, Superuser and Declared complete what Show tells. They are the user who has logged in, whether
+	// the current role is a superuser, and Session.Declared.
+	User      string
+	Superuser bool
+	Declared  []string
 	// ServerVersion is what SHOW tells.
 	ServerVersion string
 	// Limits are those of the user, or nil for none. Set refuses a value above its ceiling.
 	Limits *Limits
 
-	// explicit has a bit for each of variables that Set has changed. The others follow the defaults.
-	explicit uint64
+	// texts are the values that have no field, by name.
+	texts       []namedText
+	maxSessions int // of the gateway
+	// explicit names the settings that Set has changed. The others follow the defaults.
+	explicit []string
 	// defaults are those of ForUser that the other values come from, or nil for the gateway's.
 	defaults *Settings
 }
@@ -96,7 +118,7 @@ func (s *Settings) Set(name string, values ...string) error {
 	if err := changed.checkCeiling(v); err != nil {
 		return err
 	}
-	changed.explicit |= v.bit()
+	changed.setExplicit(v.name, true)
 	*s = changed
 	return nil
 }
@@ -109,9 +131,21 @@ func (v *variable) unchangeable() error {
 	return sqlstate.New(sqlstate.CannotChangeSetting, "setting %q cannot be changed", v.name)
 }
 
-// bit is the variable's in Settings.explicit.
-func (v *variable) bit() uint64 {
-	return 1 << slices.IndexFunc(variables, func(other variable) bool { return other.name == v.name })
+// setExplicit replaces the list, which other Settings may share.
+func (s *Settings) setExplicit(name string, explicit bool) {
+	switch at := slices.Index(s.explicit, name); {
+	case at < 0 && explicit:
+		s.explicit = append(slices.Clip(s.explicit), name)
+	case at >= 0 && !explicit:
+		s.explicit = slices.Concat(s.explicit[:at], s.explicit[at+1:])
+	}
+}
+
+// Only returns settings from which Reset takes the value that one setting has in s. They hold no other.
+func (s *Settings) Only(name string) *Settings {
+	out := new(Settings)
+	_ = out.Reset(name, s) // The caller has changed that setting.
+	return out
 }
 
 // Reset gives a setting, or all of them with an empty name, its value among
@@ -128,7 +162,7 @@ func (s *Settings) Reset(name string, defaults *Settings) error {
 	}
 	if err == nil {
 		v.copy(s, defaults)
-		s.explicit = s.explicit&^v.bit() | defaults.explicit&v.bit()
+		s.setExplicit(v.name, slices.Contains(defaults.explicit, v.name))
 	}
 	return err
 }
@@ -139,29 +173,100 @@ func (s *Settings) Show(name string) (Setting, error) {
 	if err != nil {
 		return Setting{}, err
 	}
+	if v.custom && v.show(s) == "" && !slices.Contains(s.Declared, v.name) {
+		return Setting{}, unrecognized(name).WithHint("SET it first, or call current_setting(name, true) to get NULL.")
+	}
 	return Setting{v.name, v.show(s), v.doc}, nil
 }
 
-// All lists the settings by name.
-func (s *Settings) All() []Setting {
-	out := make([]Setting, len(variables))
-	for i, v := range variables {
-		out[i] = Setting{v.name, v.show(s), v.doc}
+// All lists the settings by name. As in PostgreSQL, it leaves out the custom ones.
+func (s *Settings) All() (list []Setting) {
+	for _, v := range s.listed() {
+		list = append(list, Setting{v.name, v.show(s), v.doc})
 	}
-	return out
+	return list
+}
+
+func (s *Settings) listed() (list []*variable) {
+	if s.PostgreSQL {
+		for _, name := range slices.Sorted(maps.Keys(byName)) {
+			list = append(list, byName[name])
+		}
+		return list
+	}
+	for i := range variables {
+		list = append(list, &variables[i])
+	}
+	return list
+}
+
+// Name returns the name of a setting as Show spells it. A custom setting need not exist yet.
+func Name(name string) (string, error) {
+	v, err := find(name)
+	if err != nil {
+		return "", err
+	}
+	return v.name, nil
+}
+
+// Values returns what Set takes for the text of a setting, as Show, set_config and startup parameters have it.
+func Values(name, text string) ([]string, error) {
+	if !strings.EqualFold(name, "search_path") {
+		return []string{text}, nil
+	}
+	names, ok := splitNames(text)
+	if !ok {
+		return nil, invalidValue("search_path", text).WithHint("it is a list of names with commas between them")
+	}
+	return names, nil
+}
+
+// splitNames reads a list of names. Those without double quotes are folded to lower case.
+func splitNames(text string) (names []string, ok bool) {
+	if strings.TrimSpace(text) == "" {
+		return []string{""}, true
+	}
+	for text += ","; text != ""; {
+		found := listedName.FindStringSubmatch(text)
+		if found == nil {
+			return nil, false
+		}
+		names, text = append(names, strings.ReplaceAll(found[1], `""`, `"`)+strings.ToLower(found[2])), text[len(found[0]):]
+	}
+	return names, true
+}
+
+var listedName = regexp.MustCompile(`^\s*(?:"((?:[^"]|"")*)"|([^\s,"][^\s,]*))\s*,`)
+
+// byName has the settings other than custom ones, by their names in lower case. It is never written to.
+var byName = func() map[string]*variable {
+	all := map[string]*variable{}
+	for _, list := range [][]variable{variables, unlisted} {
+		for i := range list {
+			all[strings.ToLower(list[i].name)] = &list[i]
+		}
+	}
+	return all
+}()
+
+func unrecognized(name string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.UndefinedObject, "unrecognized configuration parameter %.300q", name)
 }
 
 func find(name string) (*variable, error) {
-	if other, ok := aliases[strings.ToLower(name)]; ok {
-		name = other
+	lower := strings.ToLower(name)
+	if v := byName[cmp.Or(aliases[lower], lower)]; v != nil {
+		return v, nil
 	}
-	at := slices.IndexFunc(variables, func(v variable) bool { return strings.EqualFold(v.name, name) })
-	if at >= 0 {
-		return &variables[at], nil
+	if IsCustom(lower) {
+		return customVariable(lower), nil
 	}
-	err := sqlstate.New(sqlstate.UndefinedObject, "unrecognized configuration parameter %q", name)
+	err := unrecognized(name)
+	if len(name) > maxCustomName {
+		return nil, err
+	}
 	best, distance := "", len(name)/2+1
-	for _, v := range variables {
+	for _, v := range slices.Concat(variables, unlisted) {
 		if d := levenshtein.ComputeDistance(strings.ToLower(name), strings.ToLower(v.name)); d < distance {
 			best, distance = v.name, d
 		}

@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/sql"
 	"skein/sqlstate"
 )
 
@@ -31,12 +33,16 @@ type variable struct {
 	show func(*Settings) string
 	// limit is set for what only ALTER ROLE changes.
 	limit *limitKind
+	// kind is the type in pg_settings, which counts a value that has units in unit.
+	kind, unit string
+	units      []unit
+	custom     bool // an application has chosen the name
 }
 
 // aliases are other names of settings, in lower case. The map is never written to.
 var aliases = map[string]string{"time zone": "timezone", "work_mem": "skein.query_memory"}
 
-// variables are all settings by name, at most 64. The list is never written to.
+// variables are the settings that every client's SHOW ALL lists, by name. The list is never written to.
 var variables = []variable{
 	{
 		name: "application_name", doc: "name of the client's program",
@@ -50,10 +56,10 @@ var variables = []variable{
 		copy: func(to, from *Settings) { to.Application = from.Application },
 		show: func(s *Settings) string { return s.Application },
 	},
-	fixed("client_encoding", "encoding of texts", "UTF8", "utf-8", "unicode"),
+	clientEncoding,
 	cpuWeight,
 	defaultIsolation,
-	fixed("default_transaction_read_only", "whether new transactions are read-only", "off", "false", "no", "0"),
+	flag("default_transaction_read_only", "whether new transactions are read-only", func(s *Settings) *bool { return &s.DefaultReadOnly }),
 	disabledRules,
 	duration("idle_in_transaction_session_timeout", "transactions that are idle for longer are aborted, 0 for never",
 		func(s *Settings) *time.Duration { return &s.IdleInTransaction }),
@@ -92,18 +98,24 @@ var variables = []variable{
 		},
 	},
 	readOnly("server_encoding", "encoding of texts in the store", func(*Settings) string { return "UTF8" }),
-	readOnly("server_version", "version of the gateway", func(s *Settings) string { return s.ServerVersion }),
+	readOnly("server_version", "version of the gateway", func(s *Settings) string {
+		if s.PostgreSQL {
+			return sql.PostgresVersionFor(true)
+		}
+		return s.ServerVersion
+	}),
 	flag("skein.arrow_types", "whether columns are returned in the Arrow types that they were ingested as", func(s *Settings) *bool { return &s.ArrowTypes }),
 	flag("skein.direct_endpoints", "whether results may come from the workers themselves", func(s *Settings) *bool { return &s.Direct }),
 	flag("skein.division_notice", "whether an integer division that PostgreSQL computes with a fraction gives a notice", func(s *Settings) *bool { return &s.DivisionNotice }),
 	flag("skein.narrow_offsets", "whether columns that were ingested as large strings or binaries are returned as plain ones", func(s *Settings) *bool { return &s.NarrowOffsets }),
 	{
 		name: "skein.query_memory", doc: "memory that the operators of one query may hold on each node, 0 for what the nodes allow",
+		kind: "integer", unit: "kB", units: memoryUnits,
 		set:  setQueryMemory,
 		copy: func(to, from *Settings) { to.QueryMemory = from.QueryMemory },
 		show: func(s *Settings) string { return spellUnits(s.QueryMemory, memoryUnits) },
 	},
-	fixed("standard_conforming_strings", "whether backslashes in '...' are literal", "on", "true", "yes", "1"),
+	fixed("standard_conforming_strings", "whether backslashes in '...' are literal", "on"),
 	duration("statement_timeout", "statements that run longer are ended, 0 for never", func(s *Settings) *time.Duration { return &s.Timeout }),
 	{
 		name: "TimeZone", doc: "time zone of timestamps with time zone as text and of their fields",
@@ -121,7 +133,7 @@ func readOnly(name, doc string, show func(*Settings) string) variable {
 // flag is a setting that is on or off.
 func flag(name, doc string, field func(*Settings) *bool) variable {
 	return variable{
-		name: name, doc: doc,
+		name: name, doc: doc, kind: "bool",
 		set: func(s *Settings, v []string) (err error) {
 			*field(s), err = boolean(name, v[0])
 			return err
@@ -131,16 +143,18 @@ func flag(name, doc string, field func(*Settings) *bool) variable {
 	}
 }
 
-// fixed is a setting that clients of other servers make, with the one value that
-// is true here and its other spellings.
-func fixed(name, doc, value string, spellings ...string) variable {
+// fixed is a setting that clients of other servers make, with the one value that is true here: on, off or 0.
+func fixed(name, doc, value string) variable {
+	kind := "bool"
+	if value == "0" {
+		kind = "integer"
+	}
 	return variable{
-		name: name, doc: doc,
+		name: name, doc: doc, kind: kind,
 		set: func(_ *Settings, v []string) error {
-			for _, s := range append(spellings, value) {
-				if strings.EqualFold(v[0], s) {
-					return nil
-				}
+			on, err := boolean(name, v[0])
+			if n, ok := readUnits(v[0], int64(time.Millisecond), timeUnits); err == nil && onOff(on) == value || ok && n == 0 && value == "0" {
+				return nil
 			}
 			return invalidValue(name, v[0]).WithHint("it is always %s", value)
 		},
@@ -217,7 +231,7 @@ func setZone(s *Settings, values []string) error {
 // duration is a setting in milliseconds or with a unit.
 func duration(name, doc string, field func(*Settings) *time.Duration) variable {
 	return variable{
-		name: name, doc: doc,
+		name: name, doc: doc, kind: "integer", unit: "ms", units: timeUnits,
 		set: func(s *Settings, values []string) error {
 			n, ok := readUnits(values[0], int64(time.Millisecond), timeUnits)
 			if !ok || n > math.MaxInt32*int64(time.Millisecond) {
@@ -255,18 +269,21 @@ var (
 	memoryUnits = []unit{{"TB", 1 << 40}, {"GB", 1 << 30}, {"MB", 1 << 20}, {"kB", 1 << 10}, {"B", 1}}
 )
 
+// unitSize returns the size of a unit, or 0.
+func unitSize(name string, units []unit) int64 {
+	if at := slices.IndexFunc(units, func(u unit) bool { return u.name == name }); at >= 0 {
+		return units[at].size
+	}
+	return 0
+}
+
 // readUnits reads a number that is not negative, with a unit or in the bare one.
 func readUnits(text string, bare int64, units []unit) (int64, bool) {
 	text = strings.TrimSpace(text)
 	digits := strings.TrimRight(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ ")
 	size := bare
 	if name := strings.TrimSpace(text[len(digits):]); name != "" {
-		size = 0
-		for _, u := range units {
-			if u.name == name {
-				size = u.size
-			}
-		}
+		size = unitSize(name, units)
 	}
 	x, err := strconv.ParseFloat(digits, 64)
 	if err != nil || size == 0 || x < 0 || x*float64(size) >= math.MaxInt64 || math.IsNaN(x) {

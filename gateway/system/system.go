@@ -24,6 +24,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/gateway/internal/activity"
+	"skein/gateway/session"
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sqlstate"
@@ -56,6 +57,10 @@ type State struct {
 	Role string
 	// Isolation is the default_transaction_isolation of the session that asks. "" is repeatable read.
 	Isolation string
+	// PostgreSQL says that the session that asks is a PostgreSQL client's.
+	PostgreSQL bool
+	// Settings lists the settings of that session. It may be nil.
+	Settings func() []session.Description
 	// Temporary marks the tables of the session that asks; nil if it has none.
 	Temporary *catalog.Temporary
 	// Prepared are the statements of the session that asks.

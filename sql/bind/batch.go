@@ -50,7 +50,7 @@ func (s *Bound) Batcher() *Batcher {
 		}
 	}
 	project, _ := source.(*planner.Project)
-	if project == nil {
+	if project == nil || readsStatementClock(project) {
 		return nil
 	}
 	filter, _ := project.Input.(*planner.Filter)
@@ -124,7 +124,7 @@ func (b *Batcher) row(set []*planner.Literal) (row []planner.Expr, key []byte, e
 	if err != nil {
 		return nil, nil, err
 	}
-	sub := &substitution{values: arguments[1:], zone: b.bound.zone, now: arguments[querybind.ClockParam]}
+	sub := &substitution{values: arguments[1:], zone: b.bound.zone, now: querybind.Clock{Now: arguments[querybind.ClockParam]}}
 	for _, e := range b.values {
 		if e, err = sub.expr(e); err != nil {
 			return nil, nil, err

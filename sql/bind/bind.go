@@ -1,7 +1,10 @@
 package bind
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -69,13 +72,23 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement declares %d parameters, the limit is %d", len(params), parse.MaxParams)
 	}
 	b := newBinder(ctx, stmt, session, tables, params)
+	var ignored error
+	if session.Styled != (Styled{}) {
+		b.Inspect = func(e planner.Expr, location int32) {
+			if setting := session.Styled.Conflict(e); setting != "" && ignored == nil {
+				ignored = b.Unsupported(location, "a conversion to text under this value of %s", setting).
+					WithHint("Only results follow the setting. Select the value itself, or RESET %s.", setting)
+			}
+		}
+	}
 	bound, err := b.statement(stmt.Tree)
-	if err != nil {
+	if err = cmp.Or(err, ignored); err != nil {
 		return nil, err
 	}
 	returnLabels(bound)
 	b.noteTruncation(stmt, params)
-	return &Bound{Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: session.Zone, clock: b.Scalar.Clock, present: b.History.Present}, nil
+	query, _ := bound.(*Query)
+	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: session.Zone, clock: b.Scalar.Clock, present: b.History.Present}, nil
 }
 
 // Bound is a statement ready for planning once its parameters have values.
@@ -89,16 +102,40 @@ type Bound struct {
 	zone   string // of the session
 	clock  bool   // the statement asks for the time of its execution
 
-	openFrames bool             // a parameter decides a window frame
-	present    *planner.Literal // the time of its execution, if the binding has used that
+	openFrames     bool             // a parameter decides a window frame
+	present        *planner.Literal // the time of its execution, if the binding has used that
+	transaction    time.Time        // the value of now(), or zero for the time of its execution
+	statementClock bool             // it is a query that calls statement_timestamp
 }
 
-// now returns the time of an execution.
-func (b *Bound) now() *planner.Literal {
-	if b.present != nil {
-		return b.present
+// Styled names the types whose text form a session has changed.
+type Styled = querybind.Styled
+
+// WithTransactionTime returns a context in which now() is a given time. That holds for Bind, Bound.In, defaults and checks.
+func WithTransactionTime(ctx context.Context, t time.Time) context.Context {
+	return querybind.WithTransactionTime(ctx, t)
+}
+
+// In returns the statement with the time of WithTransactionTime, if ctx has one.
+func (b *Bound) In(ctx context.Context) *Bound {
+	if !b.clock {
+		return b
 	}
-	return querybind.ClockValue()
+	out := *b
+	out.transaction = querybind.TransactionTime(ctx)
+	return &out
+}
+
+// now returns the times of an execution.
+func (b *Bound) now() querybind.Clock { return querybind.NewClock(b.transaction, b.present) }
+
+func readsStatementClock(n planner.Node) bool {
+	is := func(e planner.Expr) bool {
+		p, ok := e.(*planner.Param)
+		return ok && p.Ordinal == querybind.StatementClockParam
+	}
+	return slices.ContainsFunc(planner.NodeExprs(n), func(e planner.Expr) bool { return planner.ContainsExpr(e, is) }) ||
+		slices.ContainsFunc(n.Inputs(), readsStatementClock)
 }
 
 // Timeless reports whether the statement may be executed as it is: it has no

@@ -76,6 +76,9 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	case format.Format == "":
 		format.Format = writer.Parquet
 	}
+	if b.Session.NoCopyHeader && (format.Format == writer.CSV || format.Format == writer.TSV) {
+		format.NoHeader = format.NoHeader || !slices.ContainsFunc(options, func(o copyOption) bool { return o.name == "header" })
+	}
 	c.Target.Format = planner.FileFormat{
 		Name: string(format.Format), Compression: string(format.Compression),
 		Delimiter: format.Delimiter, Null: format.Null, NoHeader: format.NoHeader,

@@ -58,7 +58,7 @@ func (b *sessionBinder) setForRole(role, database string, stmt *pgquery.Variable
 		return nil, err
 	}
 	set, ok := bound.(*Set)
-	if !ok {
+	if !ok || set.Next != nil {
 		return nil, b.Unsupported(-1, "SET TRANSACTION for a role").WithHint("Set default_transaction_isolation.")
 	}
 	return &SetForRole{Role: role, Set: *set}, nil

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -23,6 +24,8 @@ type Set struct {
 	Reset bool
 	// Local changes last until the transaction ends.
 	Local bool
+	// Next is another change that the statement makes, or nil.
+	Next *Set
 }
 
 func (s *Set) substitute(*substitution) (Statement, error) { return s, nil }
@@ -60,18 +63,17 @@ func (b *sessionBinder) set(stmt *pgquery.VariableSetStmt) (Statement, error) {
 	return out, nil
 }
 
-// sessionCharacteristics binds SET SESSION CHARACTERISTICS as a change of default_transaction_isolation.
-func (b *sessionBinder) sessionCharacteristics(stmt *pgquery.VariableSetStmt) (*Set, error) {
-	modes, err := b.transactionModes(&Transaction{}, stmt.Args)
-	switch {
-	case err != nil:
+// sessionCharacteristics binds SET SESSION CHARACTERISTICS as changes of the defaults of transactions.
+func (b *sessionBinder) sessionCharacteristics(stmt *pgquery.VariableSetStmt) (first *Set, _ error) {
+	if _, err := b.transactionModes(&Transaction{}, stmt.Args); err != nil {
 		return nil, err
-	case modes.ReadOnly != nil && *modes.ReadOnly:
-		return nil, b.Unsupported(-1, "READ ONLY as a characteristic of the session").WithHint("Use BEGIN READ ONLY.")
-	case modes.Isolation == "":
-		return &Set{Name: "default_transaction_read_only", Values: []string{"off"}, Local: stmt.IsLocal}, nil
 	}
-	return &Set{Name: "default_transaction_isolation", Values: []string{modes.Isolation}, Local: stmt.IsLocal}, nil
+	for _, n := range slices.Backward(stmt.Args) {
+		mode := n.GetDefElem()
+		value, _ := settingText(mode.Arg.GetAConst())
+		first = &Set{Name: "default_" + mode.Defname, Values: []string{value}, Local: stmt.IsLocal, Next: first}
+	}
+	return first, nil
 }
 
 // settingText is a constant of SET as text.

@@ -28,6 +28,7 @@ type Transaction struct {
 	Savepoint string
 	ReadOnly  *bool  // nil if the statement does not say
 	Isolation string // the level in lower case; "" if the statement does not say
+	Chain     bool   // COMMIT or ROLLBACK begins a transaction with the same modes
 }
 
 func (t *Transaction) substitute(*substitution) (Statement, error) { return t, nil }
@@ -44,13 +45,10 @@ var transactionActions = map[pgquery.TransactionStmtKind]TransactionAction{
 
 func (b *sessionBinder) transaction(stmt *pgquery.TransactionStmt) (*Transaction, error) {
 	action, ok := transactionActions[stmt.Kind]
-	switch {
-	case !ok:
+	if !ok {
 		return nil, b.Unsupported(-1, "a prepared transaction")
-	case stmt.Chain:
-		return nil, b.Unsupported(-1, "AND CHAIN").WithHint("Run BEGIN afterwards.")
 	}
-	return b.transactionModes(&Transaction{Action: action, Savepoint: stmt.SavepointName}, stmt.Options)
+	return b.transactionModes(&Transaction{Action: action, Savepoint: stmt.SavepointName, Chain: stmt.Chain}, stmt.Options)
 }
 
 // transactionModes binds READ ONLY and ISOLATION LEVEL. DEFERRABLE only affects SERIALIZABLE.

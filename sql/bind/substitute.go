@@ -47,7 +47,7 @@ func (s *Bound) Substitute(values []*planner.Literal) (*Bound, error) {
 // At returns a copy whose executions take place at one time, unless the binding has chosen theirs.
 func (s *Bound) At(t time.Time) *Bound {
 	out := *s
-	out.present = cmp.Or(s.present, &planner.Literal{Value: t.UnixMicro(), DataType: catalog.TimestampTZ})
+	out.present = cmp.Or(s.present, querybind.TimeValue(t))
 	return &out
 }
 
@@ -71,7 +71,7 @@ type substitution struct {
 	values []*planner.Literal
 	limits map[*planner.Limit]querybind.LimitExprs
 	zone   string
-	now    *planner.Literal
+	now    querybind.Clock
 }
 
 // node rebuilds a plan with the parameters replaced.
@@ -141,8 +141,8 @@ func (s *substitution) exprs(exprs []planner.Expr) ([]planner.Expr, error) {
 func (s *substitution) expr(e planner.Expr) (planner.Expr, error) { return ir.Substitute(e, s.value) }
 
 func (s *substitution) value(p *planner.Param) (planner.Expr, error) {
-	if p.Ordinal == querybind.ClockParam {
-		return s.now, nil
+	if querybind.IsClock(p) {
+		return s.now.Value(p), nil
 	}
 	if p.Ordinal > len(s.values) {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.Ordinal)
@@ -164,7 +164,7 @@ func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error)
 			"the statement has %d parameters, but %d values are given", len(s.Params), len(values))
 	}
 	out := make([]*planner.Literal, len(values)+1)
-	out[querybind.ClockParam] = s.now()
+	out[querybind.ClockParam] = s.now().Now
 	for i, v := range values {
 		var err error
 		if out[i+1], err = parameterValue(v, s.Params[i], s.zone); err != nil {
@@ -177,7 +177,7 @@ func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error)
 // Templatable reports whether a plan of the statement can be made once for all
 // values of its parameters. How many rows LIMIT and OFFSET let through is part
 // of a plan, and so are window frames.
-func (s *Bound) Templatable() bool { return len(s.limits) == 0 && !s.openFrames }
+func (s *Bound) Templatable() bool { return len(s.limits) == 0 && !s.openFrames && !s.statementClock }
 
 // window gives the frames of a window their offsets.
 func (s *substitution) window(n *planner.Window, input planner.Node) (planner.Node, error) {

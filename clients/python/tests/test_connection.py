@@ -94,7 +94,7 @@ def test_definitions_outside_transactions(address, schema, connection, other):
         ("INSERT INTO t VALUES (1)", skein.IntegrityError, "23505"),
         ("INSERT INTO t VALUES (NULL)", skein.IntegrityError, "23502"),
         ("CREATE TABLE t (a int)", skein.ProgrammingError, "42P07"),
-        ("LOCK TABLE t", skein.NotSupportedError, "0A000"),
+        ("LISTEN t", skein.NotSupportedError, "0A000"),
         (
             "SELECT 1 / (900000 - i) FROM generate_series(1, 900000) i",
             skein.DataError,

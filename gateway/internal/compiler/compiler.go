@@ -110,7 +110,11 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 	var bound *sql.BoundStatement
 	reads := sources{needs: slices.Clone(in.Needs), tx: tx}
 	bind := func(ctx context.Context) (err error) {
-		bound, err = sql.BindIn(fileset.ForStatement(ctx), statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
+		ctx = fileset.ForStatement(c.sessions.WithClock(ctx, tx))
+		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
+		if reads.setConfig && reads.settings { // A setting may have become a constant before set_config was met.
+			bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
+		}
 		if err != nil {
 			return c.bindFailure(ctx, tx, in, statements[0], declared, err)
 		}
@@ -128,6 +132,13 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 	d, err := c.describe(bound.Statement)
 	if err != nil {
 		return nil, err
+	}
+	if reads.custom && d.Result != nil { // A prepared statement must keep its schema when the setting gets or loses its value.
+		fields := d.Result.Fields()
+		for i := range fields {
+			fields[i].Nullable = true
+		}
+		d.Result = arrow.NewSchema(fields, new(d.Result.Metadata()))
 	}
 	if statements[0].Tree.GetVariableSetStmt() != nil { // MySQL has SET PASSWORD.
 		text = listed(statements[0], text)

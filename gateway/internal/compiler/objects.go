@@ -7,7 +7,9 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/session"
 	"skein/gateway/system"
+	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -52,14 +54,28 @@ func (c bindCatalog) SchemaOID(name string) (int64, error) {
 	return system.SchemaOID(name), nil
 }
 
-func (c bindCatalog) Setting(ctx context.Context, name string) (string, error) {
-	c.saw.settings = true
+func (c bindCatalog) NoteSetConfig() { c.saw.setConfig = true }
+
+func (c bindCatalog) Setting(ctx context.Context, name string, missingOK bool) (_ *planner.Literal, err error) {
+	if c.saw.setConfig {
+		return nil, nil
+	}
+	custom := session.IsCustom(name)
+	c.saw.settings, c.saw.custom = true, c.saw.custom || custom
 	settings, err := c.compiler.sessions.Settings(ctx, c.saw.tx)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	one, err := settings.Show(name)
-	return one.Value, err
+	switch one, err := settings.Show(name); {
+	case err == nil:
+		return &planner.Literal{Value: one.Value, DataType: catalog.Text}, nil
+	case missingOK:
+		return &planner.Literal{DataType: catalog.Text}, nil
+	case custom: // A view or a prepared statement may precede the SET.
+		return nil, nil
+	default:
+		return nil, err
+	}
 }
 
 func (c bindCatalog) Comments() []bind.ObjectText { return system.Comments(c.state()) }

@@ -147,7 +147,7 @@ func (c *Compiler) Plan(ctx context.Context, st *Statement, q *sql.Query, set []
 		return c.customJob(ctx, st, set)
 	}
 	j := &coordinator.Job{Root: open.root, Args: set}
-	if j.Values, err = st.Bound.Arguments(set); err != nil {
+	if j.Values, err = st.Bound.In(ctx).Arguments(set); err != nil {
 		return nil, err
 	}
 	j.Template, err = c.template(ctx, open, j, snap, st)
@@ -157,7 +157,7 @@ func (c *Compiler) Plan(ctx context.Context, st *Statement, q *sql.Query, set []
 // customJob plans a query for these values only.
 func (c *Compiler) customJob(ctx context.Context, st *Statement, set []*planner.Literal) (*coordinator.Job, error) {
 	c.plans.custom.Add(1)
-	bound, err := st.Substitute(set)
+	bound, err := st.Substitute(ctx, set)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package compiler
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 
@@ -69,6 +70,8 @@ type sources struct {
 	files     bool
 	notices   []string // of the inspection of the files
 	settings  bool
+	custom    bool                        // it reads a custom setting
+	setConfig bool                        // it calls set_config
 	prepared  string                      // the text of the PREPARE that an EXECUTE names
 	directory bool                        // of objects, which must be current in each execution
 	status    []*flightproto.WorkerStatus // that sizes were taken from
@@ -150,14 +153,14 @@ func (st *Statement) ParameterSchema() *arrow.Schema {
 }
 
 // Substitute returns the bound statement with values in place of its parameters.
-func (st *Statement) Substitute(args []*planner.Literal) (sql.Bound, error) {
+func (st *Statement) Substitute(ctx context.Context, args []*planner.Literal) (sql.Bound, error) {
 	if len(args) != len(st.Bound.Params) {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "the statement takes %d parameters, %d are bound", len(st.Bound.Params), len(args))
 	}
 	if st.Bound.Timeless() {
 		return st.Bound.Statement, nil
 	}
-	bound, err := st.Bound.Substitute(args)
+	bound, err := st.Bound.In(ctx).Substitute(args)
 	if err != nil {
 		return nil, err
 	}

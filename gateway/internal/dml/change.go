@@ -92,7 +92,7 @@ func (c *change) together(ctx context.Context, table *catalog.Table, sets [][]*p
 func (c *change) eachSet(f func(context.Context, sql.Bound) error) func(context.Context, [][]*planner.Literal) error {
 	return func(ctx context.Context, sets [][]*planner.Literal) error {
 		for _, set := range sets {
-			bound, err := c.st.Substitute(set)
+			bound, err := c.st.Substitute(ctx, set)
 			if err != nil {
 				return err
 			}

@@ -24,7 +24,7 @@ func (e *Executor) Insert(ctx context.Context, tx *txn.Transaction, r Request) (
 func attemptInsert(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	b := c.st.Bound.Statement.(*sql.Insert)
 	if len(sets) == 1 && (producesRows(b.Source) || c.analysis != nil) {
-		bound, err := c.st.Substitute(sets[0])
+		bound, err := c.st.Substitute(ctx, sets[0])
 		if err != nil {
 			return Result{}, err
 		}
@@ -48,7 +48,7 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 	var bound []*sql.Insert
 	var roots []planner.Node
 	for _, set := range sets {
-		b, err := c.st.Substitute(set)
+		b, err := c.st.Substitute(ctx, set)
 		if err != nil {
 			return err
 		}

@@ -20,7 +20,7 @@ func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result,
 	if c.tx == nil {
 		return Result{}, errNeedsTransaction
 	}
-	all, batcher := Result{}, c.st.Bound.Batcher()
+	all, batcher := Result{}, c.st.Bound.In(ctx).Batcher()
 	for i := 0; i < len(sets); {
 		n, done := 1, false
 		if batcher != nil {

@@ -27,7 +27,7 @@ func attemptWith(ctx context.Context, c *change, sets [][]*planner.Literal) (Res
 	if len(sets) > 1 {
 		return c.inTurn(ctx, sets)
 	}
-	bound, err := c.st.Substitute(sets[0])
+	bound, err := c.st.Substitute(ctx, sets[0])
 	if err != nil {
 		return Result{}, err
 	}

@@ -39,6 +39,10 @@ type Result struct {
 	Changed int64
 	// Returning are the rows of a RETURNING clause. They belong to Query.
 	Returning []*columnar.Batch
+	// Warning, unless nil, is what PostgreSQL warns of, such as a redundant BEGIN.
+	Warning *sqlstate.Error
+	// RolledBack says that a COMMIT has ended a failed transaction.
+	RolledBack bool
 }
 
 // Notices returns the notices of the statement, and those of a script's earlier statements.
@@ -79,11 +83,15 @@ func (e *Engine) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.
 			return err
 		}
 	}
+	warning, rollsBack := e.foresee(ctx, tx, st)
 	done, err := e.executor.Update(ctx, tx, st, args)
 	if err != nil {
 		return err
 	}
-	return reply(ctx, Result{Statement: st, Query: statement.ResultOf(ctx, st, done), Changed: done.Rows, Returning: done.Returning.Batches()})
+	return reply(ctx, Result{
+		Statement: st, Query: statement.ResultOf(ctx, st, done), Changed: done.Rows, Returning: done.Returning.Batches(),
+		Warning: warning, RolledBack: rollsBack,
+	})
 }
 
 func (e *Engine) executeScript(ctx context.Context, tx *txn.Transaction, script *compiler.Script,

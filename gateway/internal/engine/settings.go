@@ -17,12 +17,11 @@ func (e *Engine) Session(ctx context.Context) (*session.Session, error) { return
 
 // Set is SET without a statement. Nil values reset the setting.
 func (e *Engine) Set(ctx context.Context, in *session.Session, name string, values []string) error {
-	return e.sessions.Change(ctx, nil, in, name, func(to *session.Settings) error {
-		if values == nil {
-			return to.Reset(name, e.sessions.Defaults(ctx))
-		}
-		return to.Set(name, values...)
-	})
+	if name == "" && values == nil {
+		return e.sessions.ResetAll(ctx, nil, in)
+	}
+	_, err := e.sessions.Change(ctx, nil, in, sessionctx.Change{Name: name, Values: values})
+	return err
 }
 
 // SetSchema makes a schema the whole search path. Unlike Set, it refuses one that does not exist.

@@ -137,6 +137,10 @@ func (s *source) with(ctx context.Context, text string, f func(*use) error) erro
 	if s.uses[q.ID] == nil {
 		s.uses[q.ID] = newUse(q, in.Catalog(s.cluster.Current()), in.Role)
 		s.byName[text] = s.uses[q.ID]
+		// A Flight client's BEGIN READ ONLY lets it draw values.
+		if s.settings.IsReadOnly() && (s.settings.PostgreSQL || s.settings.DefaultReadOnly) {
+			s.uses[q.ID].denied.next, s.uses[q.ID].denied.set = txn.ReadOnlyError(), txn.ReadOnlyError()
+		}
 	}
 	return f(s.uses[q.ID])
 }

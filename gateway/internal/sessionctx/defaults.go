@@ -17,14 +17,36 @@ type userDefaults struct {
 type userKey struct {
 	name      string
 	superuser bool
+	postgres  bool
 }
 
-// Defaults returns the settings of the caller's new sessions, with the caller's limits. They are those
-// of the user who has logged in, whatever role the session has set.
-func (m *Manager) Defaults(ctx context.Context) *session.Settings {
+// Defaults returns the settings that RESET restores in a session, which may be nil, with the caller's limits.
+// They are those of the user who has logged in, whatever role the session has set.
+func (m *Manager) Defaults(ctx context.Context, s *session.Session) *session.Settings {
+	return s.Defaults(m.userDefaults(ctx, s.PostgreSQL()))
+}
+
+// StartPostgreSQL makes the caller's new session that of a PostgreSQL client with startup parameters.
+func (m *Manager) StartPostgreSQL(ctx context.Context, s *session.Session, parameters [][2]string) error {
+	user := m.userDefaults(ctx, true)
+	if err := s.StartPostgreSQL(user, parameters); err != nil {
+		return err
+	}
+	if role := s.Settings().Role; role != user.Role && role != "" {
+		return m.CheckRole(ctx, role)
+	}
+	return nil
+}
+
+// userDefaults lays the defaults of the caller's role over those of a protocol.
+func (m *Manager) userDefaults(ctx context.Context, postgres bool) *session.Settings {
+	base := m.store.Defaults()
+	if postgres {
+		base = m.postgresDefaults
+	}
 	policy := m.cluster.Current().Meta.Policy
 	if policy == nil || len(policy.Settings) == 0 {
-		return m.store.Defaults()
+		return base
 	}
 	cache := m.defaults.Load()
 	if cache == nil || cache.policy != policy {
@@ -32,10 +54,10 @@ func (m *Manager) Defaults(ctx context.Context) *session.Settings {
 		m.defaults.Store(cache)
 	}
 	who := m.cluster.Signer.Caller(ctx)
-	key := userKey{who.User, who.Superuser}
+	key := userKey{who.User, who.Superuser, postgres}
 	found, ok := cache.byUser.Load(key)
 	if !ok {
-		found, _ = cache.byUser.LoadOrStore(key, m.store.Defaults().ForUser(policy, who.User, who.Superuser))
+		found, _ = cache.byUser.LoadOrStore(key, base.ForUser(policy, who.User, who.Superuser))
 	}
 	return found.(*session.Settings)
 }
@@ -44,7 +66,7 @@ func (m *Manager) Defaults(ctx context.Context) *session.Settings {
 // The result lacks the changes of SET LOCAL, and may exceed the user's ceilings.
 func (m *Manager) OwnSettings(ctx context.Context, s *session.Session) *session.Settings {
 	if s == nil {
-		return m.Defaults(ctx)
+		return m.Defaults(ctx, nil)
 	}
-	return s.Settings().Over(m.Defaults(ctx))
+	return s.Settings().Over(m.Defaults(ctx, s))
 }

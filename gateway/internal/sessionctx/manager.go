@@ -35,8 +35,9 @@ type Manager struct {
 	idle    time.Duration // after which an unused session ends
 	keeper  *keeper
 	// plainScope is the scope of calls without a session.
-	plainScope *Scope
-	defaults   atomic.Pointer[userDefaults]
+	plainScope       *Scope
+	postgresDefaults *session.Settings
+	defaults         atomic.Pointer[userDefaults]
 }
 
 // New returns a Manager. The caller runs Run in the background.
@@ -51,6 +52,7 @@ func New(cfg Config) *Manager {
 		m.keeper.ended(s)
 	}
 	m.store = session.NewManager(cfg.Store)
+	m.postgresDefaults = m.store.Defaults().ForPostgreSQL()
 	return m
 }
 
@@ -147,9 +149,19 @@ func (m *Manager) Settings(ctx context.Context, tx *txn.Transaction) (*session.S
 	if err != nil {
 		return nil, err
 	}
-	settings := *m.SettingsOf(ctx, tx, found)
-	settings.NumericRules = m.numericRules(&settings).String()
-	return &settings, nil
+	return m.Shown(ctx, found, m.SettingsOf(ctx, tx, found)), nil
+}
+
+// Shown returns a copy of a session's settings with the values that the cluster and the login decide.
+func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Settings) *session.Settings {
+	settings := *of
+	settings.NumericRules, settings.Declared = m.numericRules(of).String(), s.Declared()
+	who := m.cluster.Signer.Caller(ctx)
+	if settings.User, settings.Superuser = cmp.Or(who.User, AnonymousUser), who.Superuser; of.Role != "" {
+		role, _ := m.cluster.Current().Meta.User(of.Role)
+		settings.Superuser = role.Superuser
+	}
+	return &settings
 }
 
 // numericRules returns the rules of a session, or else those of the cluster.

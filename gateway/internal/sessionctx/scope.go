@@ -3,6 +3,7 @@ package sessionctx
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql"
+	"skein/sql/bind"
 )
 
 // AnonymousUser is the user of unauthenticated calls.
@@ -125,6 +127,8 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	}
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules}
 	out.NumericRules, out.NoDivisionNotice = numerics, !settings.DivisionNotice
+	out.PostgreSQL, out.NoCopyHeader = settings.PostgreSQL, settings.NoCopyHeader
+	out.Styled = bind.Styled{Intervals: settings.ISOIntervals(), Bytea: settings.EscapeBytea(), Floats: settings.FloatDigits() < 1}
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
 	}
@@ -169,6 +173,15 @@ func (c *Scope) cacheKey() string {
 	}
 	if c.NoDivisionNotice {
 		parts = append(parts, "\x0e")
+	}
+	if c.PostgreSQL {
+		parts = append(parts, "\x11")
+	}
+	if c.NoCopyHeader {
+		parts = append(parts, "\x12")
+	}
+	if c.Styled != (bind.Styled{}) {
+		parts = append(parts, "\x13"+fmt.Sprint(c.Styled))
 	}
 	key := strings.Join(parts, "\x00")
 	if key == "\x00"+catalog.DefaultSchema+"\x00"+catalog.DefaultSchema {

@@ -68,19 +68,8 @@ func (m *Manager) replaceLostTransaction(ctx context.Context, token session.Toke
 	return lost
 }
 
-// Change changes one of a session's settings with f, or all of them if name is "". The new value
-// replaces one of SET LOCAL.
-func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Session, name string, f func(*session.Settings) error) error {
-	err := s.Change(func(to *session.Settings) error {
-		*to = *to.Over(m.Defaults(ctx))
-		return f(to)
-	})
-	if err != nil {
-		return err
-	}
-	if t := TransactionOf(tx, s); t != nil {
-		changed, _ := s.Settings().Show(name) // An unknown name matches none.
-		t.DropLocal(func(local string) bool { return local == changed.Name || name == "" && local != "role" })
-	}
-	return nil
+// WithClock returns a context in which now() is the start of the call's transaction, if that follows PostgreSQL's rules.
+func (m *Manager) WithClock(ctx context.Context, tx *txn.Transaction) context.Context {
+	t, _ := m.Transaction(ctx, tx) // The call has reported an ended session already.
+	return t.WithClock(ctx)
 }

@@ -18,7 +18,7 @@ func init() {
 func callProcedure(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	var done dml.Result
 	for _, set := range r.Sets {
-		bound, err := r.Statement.Substitute(set)
+		bound, err := r.Statement.Substitute(ctx, set)
 		if err != nil {
 			return done, err
 		}

@@ -48,7 +48,7 @@ func copyTo(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request
 }
 
 func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request, attempt int) (int64, error) {
-	bound, err := r.Statement.Substitute(r.Sets[0])
+	bound, err := r.Statement.Substitute(ctx, r.Sets[0])
 	if err != nil {
 		return 0, err
 	}

@@ -51,7 +51,7 @@ func createTableAs(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 }
 
 func createFromQuery(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (rows int64, err error) {
-	bound, err := r.Statement.Substitute(r.Sets[0])
+	bound, err := r.Statement.Substitute(ctx, r.Sets[0])
 	if err != nil {
 		return 0, err
 	}

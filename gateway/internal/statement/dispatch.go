@@ -133,6 +133,11 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 		return h.run(ctx, tx, e, r)
 	case tx != nil && h.kind == "ddl" && !h.transactional:
 		return dml.Result{}, ddl.NotInTransaction()
+	case tx == nil:
+		in, _ := e.sessions.Session(ctx) // The call has reported an ended session already.
+		if e.sessions.OwnSettings(ctx, in).DefaultReadOnly {
+			return dml.Result{}, readOnlySession()
+		}
 	}
 	ctx = cluster.ForWrite(ctx)
 	if err := e.confirmBinding(ctx, tx, &r); err != nil {
@@ -147,6 +152,10 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 		return err
 	})
 	return done, err
+}
+
+func readOnlySession() error {
+	return txn.ReadOnlyError().WithHint("The setting default_transaction_read_only is on.")
 }
 
 // confirmBinding waits for the meta group's quorum, which even a write that changes no row needs.

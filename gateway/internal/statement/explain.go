@@ -31,7 +31,7 @@ func describeExplain(b *bind.Explain) (compiler.Description, error) {
 
 // planExplain draws a plan at once. EXPLAIN ANALYZE waits until its result is fetched.
 func planExplain(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, _ *bind.Explain, set []*planner.Literal) error {
-	bound, err := q.stmt.Substitute(set)
+	bound, err := q.stmt.Substitute(ctx, set)
 	if err != nil {
 		return err
 	}

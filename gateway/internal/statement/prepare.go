@@ -3,9 +3,13 @@ package statement
 import (
 	"cmp"
 	"context"
+	"slices"
 
+	"skein/catalog"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
+	"skein/internal/metastore"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -34,8 +38,8 @@ func deallocate(ctx context.Context, _ *txn.Transaction, e *Executor, b *bind.De
 }
 
 func discardState(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Discard) error {
-	if b.Temporary && tx != nil {
-		return sqlstate.New(sqlstate.ActiveTransaction, "DISCARD ALL and DISCARD TEMP cannot run inside a transaction").
+	if b.All && tx != nil {
+		return sqlstate.New(sqlstate.ActiveTransaction, "DISCARD ALL cannot run inside a transaction").
 			WithHint("Commit or roll back first, or turn autocommit on.")
 	}
 	s, err := e.sessions.Session(ctx)
@@ -43,7 +47,7 @@ func discardState(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 		return err
 	}
 	if b.Temporary {
-		if err := e.sessions.DropTemporary(ctx, s); err != nil {
+		if err := discardTemporary(ctx, tx, e, s); err != nil {
 			return err
 		}
 	}
@@ -53,8 +57,31 @@ func discardState(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if !b.All {
 		return nil
 	}
-	defaults := e.sessions.Defaults(ctx)
-	return cmp.Or(s.Deallocate(""), e.sessions.Change(ctx, tx, s, "", func(to *session.Settings) error {
-		return cmp.Or(to.Reset("", defaults), to.Reset("role", defaults))
-	}))
+	_, err = e.sessions.Change(ctx, tx, s, sessionctx.Change{Name: "role"})
+	return cmp.Or(err, s.Deallocate(""), e.sessions.ResetAll(ctx, tx, s))
+}
+
+// discardTemporary drops the temporary objects of a session. In a transaction, which pools have when they send
+// several statements at once, it drops the tables and views as DROP does.
+func discardTemporary(ctx context.Context, tx *txn.Transaction, e *Executor, s *session.Session) error {
+	owner := e.sessions.TemporaryOwner(ctx)
+	if tx == nil || owner == nil {
+		return e.sessions.DropTemporary(ctx, s)
+	}
+	meta, request := e.txns.Catalog(tx), metastore.DropRelations{Cascade: true}
+	own := func(mark *catalog.Temporary) bool { return mark != nil && *mark == *owner }
+	for _, t := range slices.Concat(meta.Tables, meta.Views) {
+		if own(t.Temporary) {
+			request.IDs = append(request.IDs, t.ID)
+		}
+	}
+	if slices.ContainsFunc(meta.Sequences, func(q *metastore.SequenceState) bool { return own(q.Temporary) && q.OwnerTable == 0 }) {
+		return sqlstate.New(sqlstate.ActiveTransaction, "DISCARD TEMP cannot drop a temporary sequence inside a transaction").WithHint("Drop the sequence first.")
+	}
+	if request.IDs == nil {
+		return nil
+	}
+	return tx.Write(ctx, func(ctx context.Context) error {
+		return tx.Catalog.Define(ctx, metastore.CatalogChange{Drop: &request})
+	})
 }

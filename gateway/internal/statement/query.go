@@ -98,7 +98,7 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 		return nil, err
 	}
 	began := time.Now()
-	err = e.compiler.Planning(ctx, tx, q.ID, q.Text, func(ctx context.Context) error {
+	err = e.compiler.Planning(q.in.WithClock(ctx), tx, q.ID, q.Text, func(ctx context.Context) error {
 		for _, set := range st.ParameterSets(args) {
 			if err := h.planQuery(ctx, tx, e, q, set); err != nil {
 				return err

@@ -30,7 +30,7 @@ func init() {
 // restoreTables runs RESTORE TABLE as a transaction that rewrites each table from its past. A rewrite
 // deletes no rows, so it starts no referential action, and the former copy stays as history.
 func restoreTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-	bound, err := r.Statement.Substitute(r.Sets[0])
+	bound, err := r.Statement.Substitute(ctx, r.Sets[0])
 	if err != nil {
 		return dml.Result{}, err
 	}

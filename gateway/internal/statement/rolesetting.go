@@ -8,6 +8,7 @@ import (
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
+	"skein/gateway/session"
 	"skein/internal/base/compat"
 	"skein/internal/base/notice"
 	"skein/internal/privilege"
@@ -48,7 +49,8 @@ func setForRole(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.S
 			return err
 		}
 	}
-	if setting.Name == "skein.division_notice" && !b.Reset && !e.cluster.Current().Meta.Compatibility.Open(compat.DivisionNotice) {
+	if gates := e.cluster.Current().Meta.Compatibility; !b.Reset &&
+		(setting.Name == "skein.division_notice" && !gates.Open(compat.DivisionNotice) || session.NeedsFinalizing(setting) && !gates.Open(compat.RoleDefaults)) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "a role can have no default of %s while the cluster's upgrade is not finalized", setting.Name).
 			WithHint("Use SET in each session, or run skein admin upgrade finalize.")
 	}

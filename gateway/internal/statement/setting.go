@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/planner"
@@ -19,13 +20,14 @@ const setKind = "set"
 
 func init() {
 	register(handler[*bind.Set]{kind: setKind, describe: describeSet, exec: setSetting})
+	register(handler[*bind.NoEffect]{kind: setKind, exec: func(context.Context, *txn.Transaction, *Executor, *bind.NoEffect) error { return nil }})
 	register(handler[*bind.Show]{kind: "query", describe: describeShow, plan: planShow})
 }
 
 // describeSet refuses an unknown setting, so that preparing the statement fails.
 func describeSet(b *bind.Set) (d compiler.Description, err error) {
 	if b.Name != "" {
-		_, err = new(session.Settings).Show(b.Name)
+		_, err = session.Name(b.Name)
 	}
 	return d, err
 }
@@ -34,11 +36,11 @@ func describeSet(b *bind.Set) (d compiler.Description, err error) {
 func describeShow(b *bind.Show) (compiler.Description, error) {
 	names := []string{"name", "setting", "description"}
 	if b.Name != "" {
-		known, err := new(session.Settings).Show(b.Name)
+		known, err := session.Name(b.Name)
 		if err != nil {
 			return compiler.Description{}, err
 		}
-		names = []string{known.Name}
+		names = []string{known}
 	}
 	fields := make([]arrow.Field, len(names))
 	for i, name := range names {
@@ -52,44 +54,26 @@ func planShow(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, b
 	return err
 }
 
-// setSetting runs SET and RESET. Outside a transaction, SET LOCAL only checks its value.
+// setSetting runs SET and RESET.
 func setSetting(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Set) error {
-	if tx != nil && b.Name == session.IsolationSetting && !b.Reset {
-		level, err := session.ParseIsolation(b.Name, b.Values...)
-		if err != nil {
-			return err
-		}
-		return tx.SetIsolation(ctx, level)
-	}
-	change := func(to *session.Settings) error {
-		if b.Reset {
-			return to.Reset(b.Name, e.sessions.Defaults(ctx))
-		}
-		if err := to.Set(b.Name, b.Values...); err != nil || b.Name != "role" || to.Role == "" {
-			return err
-		}
-		return e.sessions.CheckRole(ctx, to.Role)
-	}
 	what := "SET"
 	if b.Reset {
 		what = "RESET"
 	}
-	opened, err := e.sessions.Require(ctx, what)
+	opened, err := e.sessions.Session(ctx)
+	if err == nil && (tx == nil || b.Reset || b.Name != session.IsolationSetting) { // A transaction without a session has a level too.
+		opened, err = e.sessions.Require(ctx, what)
+	}
 	if err != nil {
 		return err
 	}
-	if !b.Local {
-		return e.sessions.Change(ctx, tx, opened, b.Name, change)
+	if b.Name == "" {
+		return e.sessions.ResetAll(ctx, tx, opened)
 	}
-	changed := *e.sessions.OwnSettings(ctx, opened)
-	if err := change(&changed); err != nil || tx == nil {
-		return err
+	for ; b != nil && err == nil; b = b.Next {
+		_, err = e.sessions.Change(ctx, tx, opened, sessionctx.Change{Name: b.Name, Values: b.Values, Local: b.Local})
 	}
-	setting, err := changed.Show(b.Name)
-	if err != nil {
-		return err
-	}
-	return tx.SetLocal(ctx, setting.Name, &changed)
+	return err
 }
 
 // showSettings makes the rows of a SHOW.

@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
+	"skein/internal/exec/scalar/sessionfn"
 	"skein/sqlstate"
 )
 
@@ -95,6 +96,7 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	if in != nil {
 		defer e.sessions.Begin(in)()
 	}
+	call := ctx
 	ctx, end, err := e.queries.Start(ctx, id, e.cluster.Signer.Caller(ctx), text, settings)
 	if err != nil {
 		return err
@@ -106,6 +108,10 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	t := sessionctx.TransactionOf(tx, in)
 	ctx, release := e.sequences.Begin(ctx, t, settings)
 	defer release()
+	config := &statementSettings{sessions: e.sessions, settings: settings}
+	if ctx = sessionfn.WithSource(ctx, config); !how.autocommit {
+		ctx = t.WithClock(ctx)
+	}
 	if weight := settings.UserLimits().Weight.Value; weight > 0 {
 		ctx = coordinator.WithCPUWeight(ctx, int(weight))
 	}
@@ -127,12 +133,17 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 		}
 	}
 	switch {
+	case t == nil && kind == "ingest" && settings.DefaultReadOnly:
+		err = readOnlySession()
 	case t == nil || how.autocommit:
 		err = f(ctx, nil)
 	case kind == transactionKind: // It also runs in an aborted one.
 		err = f(ctx, t)
 	default:
 		err = t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return f(ctx, t) })
+	}
+	if err != nil && call.Err() == nil { // A client that stops reading keeps the changes of the rows that it has.
+		config.undo(ctx, t)
 	}
 	return coordinator.NameLimit(settings.UserLimits(), retry.Cause(ctx, err))
 }

@@ -1,11 +1,13 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 
 	"skein/gateway/internal/caller"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/sql/bind"
@@ -38,9 +40,13 @@ func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transac
 	}
 	// A refused transaction exists, and is aborted. Without one, the client's next statements would commit one by one.
 	defer e.txns.RefuseIfStopping(ctx, t)
-	if err := t.SetIsolation(ctx, e.sessions.OwnSettings(ctx, in).DefaultIsolation); err != nil {
+	settings := e.sessions.OwnSettings(ctx, in)
+	if err := cmp.Or(t.SetIsolation(ctx, settings.DefaultIsolation), t.SetReadOnly(settings.DefaultReadOnly)); err != nil {
 		t.Rollback()
 		return nil, err
+	}
+	if settings.PostgreSQLTransactions {
+		t.FollowPostgreSQL()
 	}
 	if in != nil {
 		e.sessions.Join(ctx, in, t)
@@ -50,11 +56,35 @@ func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transac
 	return t, nil
 }
 
+// EndImplicit ends an implicit block. Its commit is subject to the statement timeout, but is no statement of the history.
+func (e *Executor) EndImplicit(ctx context.Context, t *txn.Transaction) error {
+	defer t.Rollback() // The commit may be refused before it begins.
+	if told, cause := t.Failure(); told && cause != nil {
+		return nil
+	}
+	in, err := e.sessions.Session(ctx)
+	if err != nil {
+		return err
+	}
+	version := e.cluster.Current().Version()
+	err = e.inSession(ctx, t, in, tracking{}, cluster.NewID(), transactionKind, string(bind.Commit), func(ctx context.Context, t *txn.Transaction) error {
+		return endTransaction(ctx, e, t, bind.Commit)
+	})
+	if e.cluster.Current().Version() != version {
+		e.cluster.Lease.AwaitLeases(ctx)
+	}
+	return err
+}
+
 // controlTransaction accepts what PostgreSQL only warns of: BEGIN inside a transaction, and
 // COMMIT or ROLLBACK outside one.
-func controlTransaction(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Transaction) (err error) {
-	t := tx
-	switch {
+func controlTransaction(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Transaction) error {
+	settings, err := e.sessions.Settings(ctx, tx)
+	if err != nil {
+		return err
+	}
+	t, ends := tx, b.Action == bind.Commit || b.Action == bind.Rollback
+	switch outside := t == nil || t.IsImplicit(); {
 	case t == nil && b.Action == bind.Begin:
 		in, err := e.sessions.Require(ctx, "BEGIN")
 		if err == nil {
@@ -63,25 +93,29 @@ func controlTransaction(ctx context.Context, tx *txn.Transaction, e *Executor, b
 		if err != nil {
 			return err
 		}
-	case t == nil && (b.Action == bind.Commit || b.Action == bind.Rollback):
+	case outside && b.Chain:
+		return outsideTransaction(string(b.Action) + " AND CHAIN")
+	case t == nil && (ends || b.Action == bind.SetTransaction && settings.PostgreSQLTransactions):
 		return nil
-	case t == nil:
-		return sqlstate.New(sqlstate.NoActiveTransaction, "%s can only be used inside a transaction", b.Action).WithHint("Run BEGIN first.")
-	case b.Action == bind.Commit || b.Action == bind.Rollback:
+	case t == nil || outside && b.Savepoint != "":
+		return outsideTransaction(string(b.Action))
+	case b.Chain:
+		return chainTransaction(ctx, e, t, b.Action, settings)
+	case ends:
 		return endTransaction(ctx, e, t, b.Action)
-	}
-	settings, err := e.sessions.Settings(ctx, tx)
-	if err != nil {
-		return err
+	case b.Action == bind.RollbackTo:
+		return t.Recover(func() error {
+			return t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return t.RollbackTo(ctx, b.Savepoint) })
+		})
 	}
 	return t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error {
-		switch {
-		case b.Action == bind.Savepoint:
+		switch b.Action {
+		case bind.Savepoint:
 			return t.Savepoint(ctx, b.Savepoint)
-		case b.Action == bind.Release:
+		case bind.Release:
 			return t.Release(ctx, b.Savepoint)
-		case b.Action == bind.RollbackTo:
-			return t.RollbackTo(ctx, b.Savepoint)
+		case bind.Begin:
+			t.SetImplicit(false)
 		}
 		if b.Isolation != "" {
 			if err := t.SetIsolation(ctx, b.Isolation); err != nil {
@@ -95,8 +129,32 @@ func controlTransaction(ctx context.Context, tx *txn.Transaction, e *Executor, b
 	})
 }
 
+func outsideTransaction(what string) error {
+	return sqlstate.New(sqlstate.NoActiveTransaction, "%s can only be used inside a transaction", what).WithHint("Run BEGIN first.")
+}
+
+// chainTransaction ends a transaction that has these settings, and begins one with the same modes.
+func chainTransaction(ctx context.Context, e *Executor, t *txn.Transaction, action bind.TransactionAction, settings *session.Settings) error {
+	in, err := e.sessions.Require(ctx, "AND CHAIN")
+	if err != nil {
+		return err
+	}
+	if in.Transaction() != t {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "AND CHAIN is not supported in a transaction of another session")
+	}
+	if err := endTransaction(ctx, e, t, action); err != nil {
+		return err
+	}
+	// A transaction with a handle has a successor already.
+	return controlTransaction(ctx, sessionctx.TransactionOf(nil, in), e, &bind.Transaction{
+		Action: bind.Begin, Isolation: cmp.Or(settings.Isolation, settings.DefaultIsolation), ReadOnly: new(settings.IsReadOnly()),
+	})
+}
+
 // endTransaction runs COMMIT or ROLLBACK. A driver that has a handle believes that it is still
 // in a transaction, so the handle passes to a new one.
+//
+// Under PostgreSQL's rules, COMMIT rolls a failed transaction back. It fails only if the client has yet to learn the cause.
 func endTransaction(ctx context.Context, e *Executor, t *txn.Transaction, action bind.TransactionAction) (err error) {
 	in, _ := e.sessions.Session(ctx) // The call has reported an ended session already.
 	if in != nil && in.Transaction() != t {
@@ -110,10 +168,18 @@ func endTransaction(ctx context.Context, e *Executor, t *txn.Transaction, action
 		}
 		next.SetHandle(handle)
 	}
-	if action == bind.Commit {
-		err = t.Commit(ctx)
-	} else {
+	switch told, cause := t.Failure(); {
+	case action == bind.Rollback:
 		t.Rollback()
+	case cause != nil && t.FollowsPostgreSQL():
+		if t.Rollback(); !told {
+			err = cause
+		}
+	default:
+		lasting := t.LastingSettings()
+		if err = t.Commit(ctx); err == nil && in != nil {
+			err = e.sessions.Apply(ctx, in, lasting...)
+		}
 	}
 	if in != nil {
 		e.sessions.SendState(ctx, in)

@@ -12,13 +12,18 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/sql/bind"
+	"skein/sqlstate"
 )
 
 func init() {
-	register(handler[*bind.Vacuum]{kind: "ddl", exec: vacuum})
+	register(handler[*bind.Vacuum]{kind: "ddl", transactional: true, exec: vacuum})
 }
 
+// vacuum runs VACUUM and ANALYZE. In a transaction, ANALYZE measures the committed rows, and a rollback keeps its statistics.
 func vacuum(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Vacuum) error {
+	if tx != nil && b.Compact {
+		return sqlstate.New(sqlstate.ActiveTransaction, "VACUUM cannot run inside a transaction").WithHint("Commit or roll back first, or turn autocommit on.")
+	}
 	snap, err := e.cluster.Fresh(ctx)
 	if err != nil {
 		return err

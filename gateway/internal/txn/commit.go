@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 
 	"skein/catalog"
@@ -16,7 +17,7 @@ func (t *Transaction) Commit(ctx context.Context) error {
 	var cause error
 	t.mu.do(func() {
 		t.abortIfDoomed()
-		t.running, cause = t.running+1, t.failure
+		t.running, cause = t.running+1, cmp.Or(t.failure, t.postgres.failed)
 	})
 	if cause != nil {
 		t.Rollback()

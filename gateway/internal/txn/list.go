@@ -24,7 +24,7 @@ func (m *Manager) List() (list []Status) {
 		t.mu.do(func() {
 			s := Status{ID: t.id, User: t.user.User, State: "idle", Started: t.started, ReadOnly: t.readOnly, Written: t.collector.written}
 			switch {
-			case t.failure != nil:
+			case t.failure != nil || t.postgres.failed != nil:
 				s.State = "aborted"
 			case t.Locks.blocked || t.Locks.queued:
 				s.State = "waiting"

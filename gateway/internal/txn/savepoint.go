@@ -48,6 +48,7 @@ func (t *Transaction) atSavepoint(ctx context.Context, name string, f func(at in
 
 // beginLevel adds a level: the part of a transaction since a savepoint or the start of a statement.
 func (t *Transaction) beginLevel(name string) {
+	t.mu.do(func() { t.local.level = len(t.levels) })
 	t.Catalog.level, t.levels = len(t.levels), append(t.levels, name)
 	t.Writes.beginLevel()
 }

@@ -1,36 +1,61 @@
 package txn
 
 import (
-	"context"
 	"slices"
 
 	"skein/gateway/session"
+	"skein/sqlstate"
 )
 
-// localSettings are the changes of SET LOCAL.
+// maxSettingBytes bounds the custom settings that a transaction keeps for all its savepoints.
+const maxSettingBytes = 16 << 20
+
+// Setting is a change of a setting.
+type Setting struct {
+	Name string            // as SHOW spells it, or "" for RESET ALL
+	From *session.Settings // has the value
+	// Local ends the change with the transaction. Another passes to the session at the commit.
+	Local bool
+
+	level int // index in Transaction.levels
+}
+
+// coveredBy reports whether a change of the named setting, or of all, overrides c.
+func (c Setting) coveredBy(name string) bool { return c.Name == name || name == "" && c.Name != "role" }
+
+// localSettings are the changes that a rollback undoes.
 type localSettings struct {
-	changes      []localSetting    // the oldest first; one per name and level
+	level        int               // the transaction's last one
+	changes      []Setting         // the oldest first; per name and level, at most a lasting one and then a local one
 	base, result *session.Settings // of the last call of Settings; result is nil after a change
 }
 
-type localSetting struct {
-	name  string
-	from  *session.Settings // has the value
-	level int               // index in Transaction.levels
+// Set changes a setting until the transaction ends or rolls back to an earlier savepoint. It needs no turn.
+func (t *Transaction) Set(c Setting) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	bytes := 0
+	for _, old := range t.local.changes {
+		bytes += old.From.Bytes()
+	}
+	if bytes > maxSettingBytes {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the savepoints of the transaction keep more than %d MiB of settings", maxSettingBytes>>20).
+			WithHint("Release those that are not needed.")
+	}
+	t.local.add(c)
+	return nil
 }
 
-// SetLocal gives a setting the value that it has in from, until the transaction ends or rolls back
-// to an earlier savepoint. Name is spelled as SHOW does.
-func (t *Transaction) SetLocal(ctx context.Context, name string, from *session.Settings) error {
-	return t.inTurn(ctx, func(context.Context) error {
-		t.mu.do(func() { t.local.add(localSetting{name, from, len(t.levels) - 1}) })
-		return nil
-	})
+// DropLocal lets the session's value of a setting apply again, or those of RESET ALL if name is "".
+func (t *Transaction) DropLocal(name string) {
+	t.mu.do(func() { t.local.drop(func(c Setting) bool { return c.coveredBy(name) }) })
 }
 
-// DropLocal lets the session's value of the chosen settings apply again.
-func (t *Transaction) DropLocal(chosen func(name string) bool) {
-	t.mu.do(func() { t.local.drop(func(c localSetting) bool { return chosen(c.name) }) })
+// LastingSettings returns the changes that the session is to get if the transaction commits, in order.
+func (t *Transaction) LastingSettings() []Setting {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(t.local.changes), func(c Setting) bool { return c.Local })
 }
 
 // Settings returns a session's settings with the transaction's own laid over them. It returns base
@@ -42,36 +67,40 @@ func (t *Transaction) Settings(base *session.Settings) *session.Settings {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l := &t.local
-	if t.ended || len(l.changes) == 0 && t.Snapshot.isolation == base.DefaultIsolation {
+	if t.ended || len(l.changes) == 0 && t.Snapshot.isolation == base.DefaultIsolation && t.readOnly == base.DefaultReadOnly {
 		return base
 	}
 	if l.result == nil || l.base != base {
 		l.base, l.result = base, new(*base)
 		for _, c := range l.changes {
-			_ = l.result.Reset(c.name, c.from) // SET LOCAL has checked the name.
+			_ = l.result.Reset(c.Name, c.From) // SET has checked the name.
 		}
-		l.result.Isolation = t.Snapshot.isolation
+		l.result.Limits = base.Limits // Those of a RESET ALL may be out of date.
+		l.result.Isolation, l.result.ReadOnly = t.Snapshot.isolation, new(t.readOnly)
 	}
 	return l.result
 }
 
-func (l *localSettings) add(c localSetting) {
-	l.drop(func(old localSetting) bool { return old.level == c.level && old.name == c.name })
+func (l *localSettings) add(c Setting) {
+	c.level = l.level
+	l.drop(func(old Setting) bool {
+		return old.level == c.level && old.coveredBy(c.Name) && (old.Local || !c.Local)
+	})
 	l.changes = append(l.changes, c)
 }
 
-func (l *localSettings) drop(chosen func(localSetting) bool) {
+func (l *localSettings) drop(chosen func(Setting) bool) {
 	l.changes, l.result = slices.DeleteFunc(l.changes, chosen), nil
 }
 
-// cut removes and returns the changes of the levels from at on.
-func (l *localSettings) cut(at int) []localSetting {
+// cut removes the levels from at on, and returns their changes.
+func (l *localSettings) cut(at int) []Setting {
 	n := len(l.changes)
 	for n > 0 && l.changes[n-1].level >= at {
 		n--
 	}
 	later := slices.Clone(l.changes[n:])
-	if len(later) > 0 {
+	if l.level = at - 1; len(later) > 0 {
 		l.changes, l.result = l.changes[:n], nil
 	}
 	return later
@@ -80,7 +109,6 @@ func (l *localSettings) cut(at int) []localSetting {
 // merge moves the changes of the levels from at on into the level before.
 func (l *localSettings) merge(at int) {
 	for _, c := range l.cut(at) {
-		c.level = at - 1
 		l.add(c)
 	}
 }

@@ -48,6 +48,7 @@ type Transaction struct {
 
 	mu        mutex
 	local     localSettings
+	postgres  postgresRules
 	stakes    stakes
 	readOnly  bool
 	attached  bool          // a session refers to the transaction, and ends it
@@ -115,8 +116,13 @@ func (t *Transaction) SetReadOnly(readOnly bool) error {
 	if t.readOnly && !readOnly && t.Snapshot.at != 0 {
 		return sqlstate.New(sqlstate.ActiveTransaction, "READ WRITE must be set before the transaction's first query")
 	}
-	t.readOnly = readOnly
+	t.readOnly, t.local.result = readOnly, nil
 	return nil
+}
+
+// ReadOnlyError is the error of a write in a read-only transaction.
+func ReadOnlyError() *sqlstate.Error {
+	return sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot write in a read-only transaction")
 }
 
 // SetIdleCeiling gives the user's limit of the idle time, so that the error can name it.
@@ -152,6 +158,9 @@ func (t *Transaction) usable() error {
 	case t.failure != nil:
 		return sqlstate.New(sqlstate.FailedTransaction, "the transaction is aborted, and statements are refused until it ends").
 			WithDetail("%s", describeCause(t.failure)).WithHint("Roll back, and run the transaction again.")
+	case t.postgres.failed != nil:
+		return sqlstate.New(sqlstate.FailedTransaction, "current transaction is aborted, commands ignored until end of transaction block").
+			WithDetail("%s", describeCause(t.postgres.failed)).WithHint("Run ROLLBACK, or ROLLBACK TO a savepoint.")
 	}
 	return nil
 }
@@ -199,7 +208,7 @@ func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) 
 	readOnly := t.readOnly
 	t.mu.Unlock()
 	if readOnly {
-		return sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot write in a read-only transaction")
+		return ReadOnlyError()
 	}
 	return t.inTurn(ctx, func(ctx context.Context) error {
 		at := len(t.levels)
@@ -245,7 +254,7 @@ func (t *Transaction) FailNext(cause error) { t.abort(cause, false) }
 func (t *Transaction) Aborted() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.failure != nil
+	return t.failure != nil || t.postgres.failed != nil
 }
 
 // Abandon is Rollback in the background.

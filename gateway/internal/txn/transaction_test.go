@@ -161,7 +161,7 @@ func TestSavepointsUndoLocalSettings(t *testing.T) {
 	set := func(limit time.Duration) {
 		changed := *base
 		changed.LockTimeout = limit
-		must(t, f.tx.SetLocal(ctx, "lock_timeout", &changed))
+		must(t, f.tx.Set(Setting{Name: "lock_timeout", From: &changed, Local: true}))
 	}
 	set(time.Second)
 	must(t, f.tx.Savepoint(ctx, "a"))

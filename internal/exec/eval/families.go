@@ -11,6 +11,7 @@ import (
 	_ "skein/internal/exec/scalar/operators"
 	_ "skein/internal/exec/scalar/regexfn"
 	_ "skein/internal/exec/scalar/seqfn"
+	_ "skein/internal/exec/scalar/sessionfn"
 	_ "skein/internal/exec/scalar/textfn"
 	_ "skein/internal/exec/scalar/timefn"
 )

@@ -11,10 +11,19 @@ func Volatile(function string) bool {
 // UsesSession reports whether a function needs the client's session.
 func UsesSession(function string) bool {
 	switch function {
-	case "nextval", "currval", "lastval", "setval", "pg_get_serial_sequence":
+	case "nextval", "currval", "lastval", "setval", "pg_get_serial_sequence", "current_setting":
 		return true
 	}
-	return false
+	return hasEffect(function)
+}
+
+func hasEffect(function string) bool {
+	return function == "set_config" || function == "pg_sleep" || function == "pg_sleep_until"
+}
+
+// HasEffect reports whether e calls a function that is called for its effect. Such a call runs even if nothing reads its result.
+func HasEffect(e Expr) bool {
+	return Contains(e, func(x Expr) bool { c, ok := x.(*Call); return ok && hasEffect(c.Func) })
 }
 
 // IsVolatile reports whether e calls a function that is Volatile.

@@ -142,8 +142,9 @@ func anyOf(set []bool) bool {
 
 func pruneProject(n *logical.Project, need []bool) (logical.Node, []int) {
 	below := make([]bool, logical.OutputWidth(n.Input))
+	need = append([]bool(nil), need...)
 	for i, e := range n.Exprs {
-		if need[i] {
+		if need[i] = need[i] || logical.HasEffect(e); need[i] {
 			logical.MarkColumns(e, below)
 		}
 	}

@@ -27,6 +27,8 @@ type Environment struct {
 	Login string
 	// Schema is the current schema.
 	Schema string
+	// PostgreSQL says that the client speaks PostgreSQL's protocol.
+	PostgreSQL bool
 	// InView says that the expression belongs to a view, and must not depend on the search path.
 	InView bool
 

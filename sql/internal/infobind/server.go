@@ -14,8 +14,6 @@ import (
 const (
 	// userName is who everybody is where nobody has to say who they are.
 	userName = "anonymous"
-	// versionText begins as PostgreSQL's does, whose clients read it.
-	versionText = "PostgreSQL 17.0 (Skein)"
 )
 
 // infoFunc is a function about the server and what is in it. Arguments are bound,
@@ -29,7 +27,7 @@ type infoFunc struct {
 func infoFuncs(name string) (infoFunc, bool) {
 	switch name {
 	case "version":
-		return infoFunc{0, 0, constantly(versionText)}, true
+		return infoFunc{0, 0, (*Binder).version}, true
 	case "current_database":
 		return infoFunc{0, 0, constantly(parse.Database)}, true
 	case "current_schema":
@@ -38,6 +36,12 @@ func infoFuncs(name string) (infoFunc, bool) {
 		}}, true
 	case "current_setting":
 		return infoFunc{1, 2, (*Binder).currentSetting}, true
+	case "set_config":
+		return infoFunc{3, 3, (*Binder).setConfig}, true
+	case "pg_sleep_for":
+		return infoFunc{1, 1, (*Binder).sleepFor}, true
+	case "pg_advisory_unlock_all": // No session has an advisory lock.
+		return infoFunc{0, 0, constantly("")}, true
 	case "pg_encoding_to_char":
 		return infoFunc{1, 1, constantly("UTF8")}, true
 	case "pg_get_expr":

@@ -5,45 +5,86 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
-	"skein/sqlstate"
 )
 
 // SettingCatalog is a Catalog that knows the session's settings.
 type SettingCatalog interface {
-	// Setting returns a value as SHOW does, or an error with code UndefinedObject. The
-	// value becomes a constant, so the bound statement is good for one execution.
-	Setting(ctx context.Context, name string) (string, error)
+	// Setting returns a value as SHOW does. An unknown name gives NULL with missingOK, and otherwise an error
+	// with code UndefinedObject. The value becomes a constant, so the bound statement is good for one execution.
+	// Setting returns nil if the statement must read the value while it runs.
+	Setting(ctx context.Context, name string, missingOK bool) (*planner.Literal, error)
+	// NoteSetConfig tells that the statement changes settings while it runs.
+	NoteSetConfig()
 }
 
-// currentSetting binds current_setting(name [, missing_ok]).
-func (b *Binder) currentSetting(args []planner.Expr, location int32) (planner.Expr, error) {
-	values := []any{"", false}
-	for i, arg := range args {
-		to := catalog.Text
-		if i == 1 {
-			to = catalog.Boolean
-		}
-		arg, err := b.types.Convert(arg, to)
-		if err != nil {
-			return nil, err
-		}
-		constant, ok := arg.(*planner.Literal)
-		if !ok {
-			return nil, b.Unsupported(location, "current_setting with an argument that is not constant")
-		}
-		values[i] = constant.Value
+// PostgresVersion returns the version of PostgreSQL that a client is told. A PostgreSQL client chooses its
+// catalog queries by that, and so gets the version of the catalog. Other clients get that of the grammar.
+func PostgresVersion(postgresClient bool) string {
+	if postgresClient {
+		return "15.0"
 	}
+	return "17.0"
+}
+
+// version begins as PostgreSQL's does, whose clients read it.
+func (b *Binder) version(args []planner.Expr, location int32) (planner.Expr, error) {
+	return constantly("PostgreSQL "+PostgresVersion(b.env.PostgreSQL)+" (Skein)")(b, args, location)
+}
+
+// currentSetting binds current_setting(name [, missing_ok]). With constant arguments it is a constant, so that scans can use it.
+func (b *Binder) currentSetting(args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	if b.env.Settings == nil {
 		return nil, b.Unsupported(location, "current_setting without a session's settings")
 	}
-	out := &planner.Literal{DataType: catalog.Text}
-	if name, ok := values[0].(string); ok && values[1] != nil {
-		value, err := b.env.Settings.Setting(b.ctx, name)
-		if err == nil {
-			out.Value = value
-		} else if values[1] == false || sqlstate.CodeOf(err) != sqlstate.UndefinedObject {
+	if len(args) == 1 {
+		args = append(args, &planner.Literal{Value: false, DataType: catalog.Boolean})
+	}
+	if args[0], err = b.types.Convert(args[0], catalog.Text); err != nil {
+		return nil, err
+	}
+	if args[1], err = b.types.Convert(args[1], catalog.Boolean); err != nil {
+		return nil, err
+	}
+	name, _ := args[0].(*planner.Literal)
+	missingOK, _ := args[1].(*planner.Literal)
+	switch {
+	case name == nil || missingOK == nil:
+	case name.Value == nil || missingOK.Value == nil:
+		return b.At(&planner.Literal{DataType: catalog.Text}, location), nil
+	default:
+		value, err := b.env.Settings.Setting(b.ctx, name.Value.(string), missingOK.Value.(bool))
+		if err != nil {
 			return nil, b.WithLocation(err, location)
 		}
+		if value != nil {
+			return b.At(value, location), nil
+		}
 	}
-	return b.At(out, location), nil
+	return b.types.Call("current_setting", args, location)
+}
+
+// setConfig binds set_config(name, value, is_local).
+func (b *Binder) setConfig(args []planner.Expr, location int32) (planner.Expr, error) {
+	if b.env.Settings == nil {
+		return nil, b.Unsupported(location, "set_config without a session's settings")
+	}
+	b.env.Settings.NoteSetConfig()
+	return b.types.Call("set_config", args, location)
+}
+
+// sleepFor binds pg_sleep_for(interval).
+func (b *Binder) sleepFor(args []planner.Expr, location int32) (planner.Expr, error) {
+	length, err := b.types.Convert(args[0], catalog.Interval)
+	if err != nil {
+		return nil, err
+	}
+	now, err := b.types.Call("clock_timestamp", nil, location)
+	if err != nil {
+		return nil, err
+	}
+	end, err := b.types.Call("+", []planner.Expr{now, length}, location)
+	if err != nil {
+		return nil, err
+	}
+	return b.types.Call("pg_sleep_until", []planner.Expr{end}, location)
 }

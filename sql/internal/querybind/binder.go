@@ -83,6 +83,12 @@ type Session struct {
 	NumericRules catalog.NumericRules
 	// NoDivisionNotice turns off the notice on integer divisions that PostgreSQL computes with a fraction.
 	NoDivisionNotice bool
+	// PostgreSQL says that the client speaks PostgreSQL's protocol.
+	PostgreSQL bool
+	// NoCopyHeader turns the default of HEADER off, for COPY TO a CSV file.
+	NoCopyHeader bool
+	// Styled are the types whose text form the session has changed.
+	Styled Styled
 	// User is who asks, "" where nobody has to say who they are.
 	User string
 	// Login is who has logged in, if SET ROLE has made User another role. Otherwise it is "".

@@ -18,7 +18,7 @@ import (
 var foreignFunctions = []string{
 	"setseed", "to_ascii", "hashtext",
 	"to_regprocedure", "to_regoper", "to_regoperator", "to_regcollation", "to_regtypemod", "pg_column_size", "pg_tablespace_size",
-	"pg_sleep", "pg_sleep_for", "pg_sleep_until", "xmlexists",
+	"xmlexists",
 }
 
 // funcCall binds a call of an aggregate or of a function of the registry.
@@ -48,8 +48,8 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if e, err := b.info(c).CatalogCall(name, f); e != nil || err != nil {
 		return e, err
 	}
-	if clockFuncs[name] && len(f.Args) == 0 {
-		return b.now(f.Location), nil
+	if ordinal, ok := clockFuncs[name]; ok && len(f.Args) == 0 {
+		return b.clock(ordinal, f.Location), nil
 	}
 	if fn, ok := aggregate.Resolve(name); ok {
 		return b.aggregates.aggregate(fn, f, c)

@@ -1,6 +1,7 @@
 package querybind
 
 import (
+	"context"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -9,22 +10,70 @@ import (
 	"skein/planner"
 )
 
-// ClockParam is the ordinal of the parameter that stands for the time at which
-// a statement is executed.
-const ClockParam = 0
+// The ordinals of the parameters that stand for times.
+const (
+	// ClockParam is now(): the time of the transaction, if WithTransactionTime gives one, or else that of the statement.
+	ClockParam = 0
+	// StatementClockParam is the time of the statement. A plan cannot keep it open.
+	StatementClockParam = -1
+)
 
-// clockFuncs are the functions that return it.
-var clockFuncs = map[string]bool{"now": true, "statement_timestamp": true, "transaction_timestamp": true}
+// clockFuncs are the functions that return them.
+var clockFuncs = map[string]int{"now": ClockParam, "transaction_timestamp": ClockParam, "statement_timestamp": StatementClockParam}
 
-// now is the time of the statement, the same wherever it is asked for.
-func (b *ExprBinder) now(location int32) planner.Expr {
+// IsClock reports whether a parameter stands for a time.
+func IsClock(p *planner.Param) bool { return p.Ordinal <= ClockParam }
+
+// now is the same time wherever a statement asks for it.
+func (b *ExprBinder) now(location int32) planner.Expr { return b.clock(ClockParam, location) }
+
+func (b *ExprBinder) clock(ordinal int, location int32) planner.Expr {
 	b.Clock = true
-	return b.At(&planner.Param{Ordinal: ClockParam, DataType: catalog.TimestampTZ}, location)
+	return b.At(&planner.Param{Ordinal: ordinal, DataType: catalog.TimestampTZ}, location)
 }
 
-// ClockValue is the current time as the value of the clock parameter.
-func ClockValue() *planner.Literal {
-	return &planner.Literal{Value: time.Now().UnixMicro(), DataType: catalog.TimestampTZ}
+// Clock has the times of one execution.
+type Clock struct{ Now, Statement *planner.Literal }
+
+// NewClock returns the times of an execution. The time of its transaction may be zero. That of the statement is the present if it is nil.
+func NewClock(transaction time.Time, statement *planner.Literal) Clock {
+	if statement == nil {
+		statement = TimeValue(time.Now())
+	}
+	if transaction.IsZero() {
+		return Clock{statement, statement}
+	}
+	now := TimeValue(transaction)
+	if now.Value.(int64) > statement.Value.(int64) { // The cluster's clock may be ahead of the gateway's.
+		statement = now
+	}
+	return Clock{now, statement}
+}
+
+// Value returns the value of a parameter for which IsClock holds.
+func (c Clock) Value(p *planner.Param) *planner.Literal {
+	if p.Ordinal == StatementClockParam {
+		return c.Statement
+	}
+	return c.Now
+}
+
+// TimeValue returns a time as a TIMESTAMPTZ.
+func TimeValue(t time.Time) *planner.Literal {
+	return &planner.Literal{Value: t.UnixMicro(), DataType: catalog.TimestampTZ}
+}
+
+type transactionTimeKey struct{}
+
+// WithTransactionTime returns a context in which now() is a given time.
+func WithTransactionTime(ctx context.Context, t time.Time) context.Context {
+	return context.WithValue(ctx, transactionTimeKey{}, t)
+}
+
+// TransactionTime returns the time of WithTransactionTime, or the zero time.
+func TransactionTime(ctx context.Context) time.Time {
+	t, _ := ctx.Value(transactionTimeKey{}).(time.Time)
+	return t
 }
 
 // sqlValue binds the functions that are written without parentheses.

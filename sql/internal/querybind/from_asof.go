@@ -95,6 +95,12 @@ func (b *HistoryBinder) PastTable(r *pgquery.RangeVar, at *pgquery.Node) (*catal
 	return t, b.WithLocation(err, r.Location)
 }
 
+// clock returns the times of the statement, and makes them those of its execution.
+func (b *HistoryBinder) clock(history HistoryCatalog) Clock {
+	b.Present = TimeValue(history.Now())
+	return NewClock(TransactionTime(b.names.Ctx), b.Present)
+}
+
 // systemTime evaluates a time. It returns the zero time if that depends on a parameter without a value.
 func (b *HistoryBinder) systemTime(history HistoryCatalog, n *pgquery.Node, clause string) (time.Time, error) {
 	e, err := b.scalar.Expr(n, &ExprContext{Scope: &Scope{}, Clause: clause, noColumns: clause})
@@ -112,12 +118,11 @@ func (b *HistoryBinder) systemTime(history HistoryCatalog, n *pgquery.Node, clau
 	if planner.IsVolatile(e) || NeedsSession(e) {
 		return time.Time{}, sqlstate.New(sqlstate.FeatureNotSupported, "the time of %s must be a constant", clause)
 	}
-	now, open := &planner.Literal{Value: history.Now().UnixMicro(), DataType: catalog.TimestampTZ}, false
-	b.Present = now
+	clock, open := b.clock(history), false
 	evaluate := func(e planner.Expr) (*planner.Literal, error) {
 		e, err := ir.Substitute(e, func(p *planner.Param) (planner.Expr, error) {
-			if p.Ordinal == ClockParam {
-				return now, nil
+			if IsClock(p) {
+				return clock.Value(p), nil
 			}
 			if value := history.Argument(p.Ordinal); value != nil {
 				return typecheck.CastIn(b.session.Zone, value, p.DataType), nil
@@ -137,14 +142,14 @@ func (b *HistoryBinder) systemTime(history HistoryCatalog, n *pgquery.Node, clau
 	if value.Value == nil {
 		return time.Time{}, sqlstate.New(sqlstate.NullValueNotAllowed, "the time of %s is NULL", clause)
 	}
-	if e, err = b.instant(value, now); err == nil {
+	if e, err = b.instant(value, clock.Now); err == nil {
 		value, err = evaluate(e)
 	}
 	if err != nil {
 		return time.Time{}, err
 	}
 	micros := value.Value.(int64)
-	if micros > now.Value.(int64) {
+	if micros > clock.Statement.Value.(int64) {
 		return time.Time{}, sqlstate.New(sqlstate.InvalidParameter, "the time of %s is in the future: it is %s now", clause, catalog.TimeText(history.Now())).
 			WithHint("Write a negative interval such as '-10m', or an earlier timestamp. One without an offset is in the session's time zone.")
 	}

@@ -64,7 +64,7 @@ func (b *HistoryBinder) changes(r *pgquery.RangeFunction, call *pgquery.FuncCall
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, call.Location, "%s takes a table's name as a string constant, and one or two times", changesClause).
 			WithHint("Write changes('orders', '-10m') or changes('sales.orders', $1, $2).")
 	}
-	times := [2]time.Time{1: history.Now()}
+	times := [2]time.Time{1: time.UnixMicro(b.clock(history).Now.Value.(int64))}
 	for i, arg := range call.Args[1:] {
 		var err error
 		if times[i], err = b.systemTime(history, arg, changesClause); err != nil {

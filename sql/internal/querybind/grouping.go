@@ -217,7 +217,7 @@ func (g *grouping) means(e planner.Expr, key int) bool {
 func isConstant(e planner.Expr) bool {
 	return inline.Constant(e) && !planner.ContainsExpr(e, func(x planner.Expr) bool {
 		p, ok := x.(*planner.Param)
-		return ok && p.Ordinal == ClockParam
+		return ok && IsClock(p)
 	})
 }
 

@@ -70,6 +70,6 @@ func (b *ExprBinder) json(c *ExprContext) *jsonbind.Binder {
 func (b *ExprBinder) info(c *ExprContext) *infobind.Binder {
 	return infobind.New(b.Ctx, b.Reporter, b.types, b.build, operands{b, c}, infobind.Environment{
 		User: b.session.User, Login: b.session.Login, Schema: CurrentSchema(b.session), InView: b.names.view != nil,
-		Objects: b.objects, Settings: b.settings, Privileges: b.access,
+		PostgreSQL: b.session.PostgreSQL, Objects: b.objects, Settings: b.settings, Privileges: b.access,
 	})
 }

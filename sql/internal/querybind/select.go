@@ -170,6 +170,7 @@ func (s *Selection) finish(visible int) (*Output, error) {
 	if s.Node, err = s.Limits.limit(s.Stmt, s.Node); err != nil {
 		return nil, err
 	}
+	s.Node = effectsAfterLimit(s.Node)
 	if err := s.Decorrelator.CheckSize(s.Node); err != nil {
 		return nil, err
 	}

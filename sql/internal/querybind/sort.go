@@ -103,3 +103,17 @@ func sortRows(input planner.Node, keys []planner.SortKey) planner.Node {
 	}
 	return after
 }
+
+// effectsAfterLimit moves a select list that calls set_config or pg_sleep above its LIMIT. It would otherwise run for a whole batch.
+func effectsAfterLimit(n planner.Node) planner.Node {
+	limit, ok := n.(*planner.Limit)
+	if !ok {
+		return n
+	}
+	list, ok := limit.Input.(*planner.Project)
+	if !ok || !slices.ContainsFunc(list.Exprs, planner.HasEffect) {
+		return n
+	}
+	limit.Input = list.Input // The Limit keeps its identity, by which its parameters are found.
+	return &planner.Project{Input: limit, Exprs: list.Exprs, Names: list.Names}
+}

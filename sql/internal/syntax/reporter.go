@@ -19,6 +19,8 @@ type Reporter struct {
 	// FindType returns the user-defined type that a name in the statement means, or nil.
 	// The function itself is nil where no such types are known.
 	FindType func(name []string, location int32) (arrow.DataType, error)
+	// Inspect, unless nil, gets each expression that is given a location.
+	Inspect func(e planner.Expr, location int32)
 
 	stmt *parse.Statement
 	loc  map[planner.Expr]int32
@@ -38,7 +40,7 @@ func (r *Reporter) Statement() *parse.Statement { return r.stmt }
 func (r *Reporter) Enter(stmt *parse.Statement) (leave func()) {
 	outer := *r
 	*r = *NewReporter(stmt)
-	r.FindType = outer.FindType
+	r.FindType, r.Inspect = outer.FindType, outer.Inspect
 	return func() { *r = outer }
 }
 
@@ -55,7 +57,9 @@ func (r *Reporter) Unsupported(location int32, format string, args ...any) *sqls
 // At records the location of e, unless it has one, and returns e.
 func (r *Reporter) At(e planner.Expr, location int32) planner.Expr {
 	if _, known := r.loc[e]; !known {
-		r.loc[e] = location
+		if r.loc[e] = location; r.Inspect != nil {
+			r.Inspect(e, location)
+		}
 	}
 	return e
 }

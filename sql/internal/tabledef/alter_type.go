@@ -81,7 +81,7 @@ func (a *alterer) converted(was, c *catalog.Column, using *pgquery.Node) (planne
 	if err != nil {
 		return nil, err
 	}
-	return atCurrentTime(value)
+	return atCurrentTime(a.scalar.Ctx, value)
 }
 
 // convertDefault casts a column's default to its new type, unless the statement has

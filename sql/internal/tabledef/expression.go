@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -30,7 +31,7 @@ func (b *Binder) selfContained(n *pgquery.Node, what string) error {
 		return b.Unsupported(found[0].Location, "a subquery in %s", what)
 	}
 	for _, f := range parse.FindAll[*pgquery.FuncCall](n) {
-		if name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval(); name == "current_setting" || infobind.ReadsDirectory(name) {
+		if name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval(); name == "current_setting" || name == "set_config" || strings.HasPrefix(name, "pg_sleep") || infobind.ReadsDirectory(name) {
 			return b.Unsupported(f.Location, "%s in %s", name, what)
 		}
 	}
@@ -217,7 +218,7 @@ func DefaultIn(ctx context.Context, session querybind.Session, c *catalog.Column
 	if err != nil {
 		return nil, err
 	}
-	return atCurrentTime(e)
+	return atCurrentTime(ctx, e)
 }
 
 // Generated is the value of a generated column, over the columns of its table.
@@ -235,17 +236,17 @@ func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (plann
 		if err != nil {
 			return nil, err
 		}
-		return atCurrentTime(&planner.Call{Func: "not", Args: []planner.Expr{e}, DataType: catalog.Boolean, Null: true})
+		return atCurrentTime(ctx, &planner.Call{Func: "not", Args: []planner.Expr{e}, DataType: catalog.Boolean, Null: true})
 	})
 }
 
 // atCurrentTime replaces the clock, which is the only parameter that a stored expression has.
-func atCurrentTime(e planner.Expr) (planner.Expr, error) {
-	now := querybind.ClockValue()
+func atCurrentTime(ctx context.Context, e planner.Expr) (planner.Expr, error) {
+	clock := querybind.NewClock(querybind.TransactionTime(ctx), nil)
 	return ir.Substitute(e, func(p *planner.Param) (planner.Expr, error) {
-		if p.Ordinal != querybind.ClockParam {
+		if !querybind.IsClock(p) {
 			return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.Ordinal)
 		}
-		return now, nil
+		return clock.Value(p), nil
 	})
 }

@@ -89,7 +89,7 @@ func (b *Binder) fillArguments(target *BoundIndex) (known bool, err error) {
 	}
 	known = true
 	value := func(p *planner.Param) (planner.Expr, error) {
-		if p.Ordinal == querybind.ClockParam {
+		if querybind.IsClock(p) {
 			return p, nil
 		}
 		if argument := source.Argument(p.Ordinal); argument != nil {

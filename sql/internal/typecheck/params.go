@@ -100,7 +100,7 @@ func (ps *Params) noteRef(ref paramRef, use ParamUse) {
 func (ps *Params) noteComparison(op string, left, right planner.Expr) {
 	typed := func(e planner.Expr) bool {
 		p, param := e.(*planner.Param)
-		return !IsUntyped(e) && (!param || p.Ordinal == 0)
+		return !IsUntyped(e) && (!param || p.Ordinal <= 0)
 	}
 	if typed(left) || typed(right) {
 		ps.noteUse(ParamMatched|operatorUses[op], left, right)

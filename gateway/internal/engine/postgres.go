@@ -1,0 +1,95 @@
+package engine
+
+import (
+	"context"
+	"errors"
+
+	"skein/gateway/auth"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// ConnectPostgres is Connect for a PostgreSQL client, whose session has PostgreSQL's defaults. The startup
+// parameters are names and values of settings. A later one overrides an earlier one, and RESET returns to them.
+func (e *Engine) ConnectPostgres(ctx context.Context, id auth.Identity, host string, parameters [][2]string) (*Conn, error) {
+	c, err := e.Connect(ctx, id, host)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := e.sessions.Session(c.ctx)
+	if err == nil {
+		err = e.sessions.StartPostgreSQL(c.ctx, opened, parameters)
+	}
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+// ReportedSettings returns the names and values that a PostgreSQL client is to be told, in a fixed order.
+func (e *Engine) ReportedSettings(ctx context.Context) ([][2]string, error) {
+	settings, err := e.sessions.Settings(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	return settings.Reported(), nil
+}
+
+// BeginImplicit begins an implicit transaction block, which EndImplicit ends unless a statement has. It does
+// nothing inside a transaction, or if the session does not follow PostgreSQL's rules for transactions.
+func (e *Engine) BeginImplicit(ctx context.Context) error {
+	in, err := e.sessions.Session(ctx)
+	if err != nil || sessionctx.TransactionOf(nil, in) != nil || !e.sessions.OwnSettings(ctx, in).PostgreSQLTransactions {
+		return err
+	}
+	t, err := e.executor.Begin(ctx, in)
+	if err == nil {
+		t.SetImplicit(true)
+	}
+	return err
+}
+
+// EndImplicit commits an implicit block, or rolls it back after Fail. It does nothing if BEGIN has made the
+// transaction explicit. The block has ended even if it returns an error.
+func (e *Engine) EndImplicit(ctx context.Context) error {
+	t, err := e.sessions.Transaction(ctx, nil)
+	if !t.IsImplicit() {
+		return err
+	}
+	return e.executor.EndImplicit(ctx, t)
+}
+
+// Fail tells the session's transaction of an error that its client gets. Under PostgreSQL's rules, the
+// transaction then refuses statements until a rollback.
+func (e *Engine) Fail(ctx context.Context, err error) {
+	t, _ := e.sessions.Transaction(ctx, nil) // A session that has ended has none.
+	t.StatementFailed(err)
+}
+
+// foresee returns what a statement that is about to run adds to its Result.
+func (e *Engine) foresee(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) (warning *sqlstate.Error, rollsBack bool) {
+	control, _ := st.Bound.Statement.(*bind.Transaction)
+	set, _ := st.Bound.Statement.(*bind.Set)
+	if control == nil && (set == nil || !set.Local) {
+		return nil, false
+	}
+	t, _ := e.sessions.Transaction(ctx, tx) // The statement reports an ended session.
+	explicit := t != nil && !t.IsImplicit()
+	switch {
+	case control == nil && t == nil:
+		return sqlstate.New(sqlstate.NoActiveTransaction, "SET LOCAL can only be used in transaction blocks"), false
+	case control == nil:
+	case control.Action == bind.SetTransaction && t == nil:
+		return sqlstate.New(sqlstate.NoActiveTransaction, "SET TRANSACTION can only be used in transaction blocks"), false
+	case control.Action == bind.Begin && explicit:
+		return sqlstate.New(sqlstate.ActiveTransaction, "there is already a transaction in progress"), false
+	case (control.Action == bind.Commit || control.Action == bind.Rollback) && !explicit:
+		return sqlstate.New(sqlstate.NoActiveTransaction, "there is no transaction in progress"), false
+	case control.Action == bind.Commit:
+		return nil, t.Aborted()
+	}
+	return nil, false
+}

@@ -1,0 +1,95 @@
+package sessionctx
+
+import (
+	"context"
+
+	"skein/gateway/internal/txn"
+	"skein/gateway/session"
+)
+
+// Change is SET or RESET of one setting.
+type Change struct {
+	Name   string
+	Values []string // nil for RESET
+	// Local lets the value last until the transaction ends. Outside one, the value is only checked.
+	Local bool
+}
+
+// Change changes a setting of a session, and returns settings that have the new value.
+func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Session, c Change) (*session.Settings, error) {
+	name, err := session.Name(c.Name)
+	if err != nil {
+		return nil, err
+	}
+	t := TransactionOf(tx, s)
+	if t != nil && c.Values != nil && (name == session.IsolationSetting || name == session.ReadOnlySetting) {
+		err := setMode(ctx, t, name, c.Values)
+		return m.SettingsOf(ctx, t, s), err
+	}
+	changed := m.Shown(ctx, s, t.Settings(m.OwnSettings(ctx, s)))
+	if c.Values == nil {
+		err = changed.Reset(name, m.Defaults(ctx, s))
+	} else if err = changed.Set(name, c.Values...); err == nil && name == "role" && changed.Role != "" {
+		err = m.CheckRole(ctx, changed.Role)
+	}
+	if err == nil && name == session.AuthorizationSetting { // It can only stay, and so just ends SET ROLE.
+		name, err = "role", changed.Set("role", "none")
+	}
+	if err == nil {
+		err = s.Declare(name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return changed, m.keep(ctx, t, s, txn.Setting{Name: name, From: changed.Only(name), Local: c.Local})
+}
+
+func setMode(ctx context.Context, t *txn.Transaction, name string, values []string) error {
+	if name == session.ReadOnlySetting {
+		readOnly, err := session.ParseReadOnly(values...)
+		if err != nil {
+			return err
+		}
+		return t.SetReadOnly(readOnly)
+	}
+	level, err := session.ParseIsolation(name, values...)
+	if err != nil {
+		return err
+	}
+	return t.SetIsolation(ctx, level)
+}
+
+// ResetAll resets the settings of a session, apart from its role.
+func (m *Manager) ResetAll(ctx context.Context, tx *txn.Transaction, s *session.Session) error {
+	return m.keep(ctx, TransactionOf(tx, s), s, txn.Setting{From: m.Defaults(ctx, s)})
+}
+
+// keep gives a change to the transaction if that can undo it, and otherwise to the session. T may be nil.
+func (m *Manager) keep(ctx context.Context, t *txn.Transaction, s *session.Session, c txn.Setting) error {
+	switch {
+	case t != nil && (c.Local || t.FollowsPostgreSQL()):
+		return t.Set(c)
+	case c.Local:
+		return nil
+	case t != nil:
+		t.DropLocal(c.Name)
+	}
+	return m.Apply(ctx, s, c)
+}
+
+// Apply makes changes last in a session.
+func (m *Manager) Apply(ctx context.Context, s *session.Session, changes ...txn.Setting) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	return s.Change(func(to *session.Settings) error {
+		defaults := m.Defaults(ctx, s)
+		for _, c := range changes {
+			if err := to.Reset(c.Name, c.From); err != nil {
+				return err
+			}
+		}
+		*to = *to.Over(defaults)
+		return nil
+	})
+}

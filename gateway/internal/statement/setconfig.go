@@ -1,0 +1,88 @@
+package statement
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
+	"skein/gateway/session"
+	"skein/sqlstate"
+)
+
+// statementSettings is the sessionfn.Source of one statement. It changes settings in the session's transaction.
+type statementSettings struct {
+	sessions *sessionctx.Manager
+
+	mu       sync.Mutex
+	settings *session.Settings // as the statement sees them
+	shown    bool              // settings is the statement's own result of Shown
+	before   *session.Settings // of the session, before the first lasting change; or nil
+}
+
+// own returns the settings that the statement may modify. The caller holds mu.
+func (s *statementSettings) own(ctx context.Context) (*session.Settings, error) {
+	if !s.shown {
+		in, err := s.sessions.Session(ctx)
+		if err != nil {
+			return nil, err
+		}
+		s.settings, s.shown = s.sessions.Shown(ctx, in, s.settings), true
+	}
+	return s.settings, nil
+}
+
+func (s *statementSettings) Setting(ctx context.Context, name string) (string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	settings, err := s.own(ctx)
+	if err != nil {
+		return "", err
+	}
+	one, err := settings.Show(name)
+	return one.Value, err
+}
+
+func (s *statementSettings) SetConfig(ctx context.Context, name string, text *string, local bool) (_ string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change := sessionctx.Change{Name: name, Local: local}
+	if text != nil {
+		if change.Values, err = session.Values(name, *text); err != nil {
+			return "", err
+		}
+	}
+	if known, _ := session.Name(name); slices.Contains([]string{session.IsolationSetting, session.ReadOnlySetting}, known) {
+		return "", sqlstate.New(sqlstate.ActiveTransaction, "%s cannot change while a statement runs", known).WithHint("Use SET TRANSACTION.")
+	}
+	in, err := s.sessions.Require(ctx, "set_config")
+	if err != nil {
+		return "", err
+	}
+	if s.before == nil && !local {
+		s.before = in.Settings()
+	}
+	changed, err := s.sessions.Change(ctx, nil, in, change)
+	if err == nil {
+		s.settings, s.shown = new(*s.settings), false
+		err = s.settings.Reset(name, changed)
+	}
+	if err != nil {
+		return "", err
+	}
+	one, err := s.sessions.Shown(ctx, in, changed).Show(name)
+	return one.Value, err
+}
+
+// undo takes back the changes of a statement that has failed. A transaction that follows PostgreSQL's rules does so itself.
+func (s *statementSettings) undo(ctx context.Context, t *txn.Transaction) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.before == nil || t.FollowsPostgreSQL() {
+		return
+	}
+	if in, _ := s.sessions.Session(ctx); in != nil { // One that has ended needs no settings.
+		_ = in.Change(func(to *session.Settings) error { *to = *s.before; return nil })
+	}
+}

@@ -1,0 +1,104 @@
+package txn
+
+import (
+	"context"
+	"time"
+
+	"skein/internal/base/hlc"
+	"skein/sql/bind"
+)
+
+// postgresRules is the state of a transaction that follows PostgreSQL's rules. The transaction's mutex guards it.
+type postgresRules struct {
+	now      time.Time // the value of now(); zero under Skein's rules
+	implicit bool      // the request ends the transaction, because no BEGIN has run
+	failed   error     // of a statement after the last savepoint, until ROLLBACK TO
+}
+
+// FollowPostgreSQL gives a new transaction PostgreSQL's rules: now() stands still, a rollback undoes SET, and
+// StatementFailed takes effect.
+func (t *Transaction) FollowPostgreSQL() {
+	now := hlc.TimeOf(t.manager.cluster.Clock.Now()) // AS OF SYSTEM TIME now() must have every earlier commit.
+	t.mu.do(func() { t.postgres.now = now })
+}
+
+// FollowsPostgreSQL reports whether FollowPostgreSQL was called. T may be nil.
+func (t *Transaction) FollowsPostgreSQL() bool { return !t.rules().now.IsZero() }
+
+func (t *Transaction) rules() (r postgresRules) {
+	if t != nil {
+		t.mu.do(func() { r = t.postgres })
+	}
+	return r
+}
+
+// WithClock returns a context in which statements take now() from the transaction, if it follows PostgreSQL's rules. T may be nil.
+func (t *Transaction) WithClock(ctx context.Context) context.Context {
+	if now := t.rules().now; !now.IsZero() {
+		return bind.WithTransactionTime(ctx, now)
+	}
+	return ctx
+}
+
+// SetImplicit says whether the transaction is an implicit block.
+func (t *Transaction) SetImplicit(implicit bool) { t.mu.do(func() { t.postgres.implicit = implicit }) }
+
+// IsImplicit reports whether the transaction is an implicit block. T may be nil.
+func (t *Transaction) IsImplicit() bool { return t.rules().implicit }
+
+// StatementFailed makes a transaction that follows PostgreSQL's rules refuse statements until it rolls back, maybe
+// to a savepoint. Without a savepoint it frees its locks at once. T may be nil.
+func (t *Transaction) StatementFailed(cause error) {
+	if !t.FollowsPostgreSQL() {
+		return
+	}
+	hopeless := false
+	t.mu.do(func() {
+		if t.failure == nil && t.postgres.failed == nil && !t.ended {
+			t.postgres.failed, hopeless = cause, t.local.level == 0
+		}
+	})
+	if hopeless {
+		t.turn <- struct{}{}
+		defer func() { <-t.turn }()
+		t.discard()
+	}
+}
+
+// Refusal returns the error that any statement would get, or nil. T may be nil.
+func (t *Transaction) Refusal() (err error) {
+	if t != nil {
+		t.mu.do(func() { err = t.usable() })
+	}
+	return err
+}
+
+// Failure returns why the transaction cannot commit, or nil, and whether its client has had that error.
+func (t *Transaction) Failure() (told bool, cause error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.postgres.failed != nil {
+		return true, t.postgres.failed
+	}
+	return t.told, t.failure
+}
+
+// Recover runs rollBack, a ROLLBACK TO, in a transaction whose statement may have failed. An error that has aborted
+// the whole transaction is returned again, so that a client which wraps statements in savepoints still sees its code.
+func (t *Transaction) Recover(rollBack func() error) (err error) {
+	var failed error
+	t.mu.do(func() {
+		if t.failure != nil && !t.postgres.now.IsZero() {
+			err, t.told = t.failure, true
+		} else {
+			failed, t.postgres.failed = t.postgres.failed, nil
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if err = rollBack(); err != nil {
+		t.mu.do(func() { t.postgres.failed = failed })
+	}
+	return err
+}

@@ -1,0 +1,51 @@
+package session
+
+import "sync/atomic"
+
+// startup has the startup parameters of a PostgreSQL client.
+type startup struct {
+	given *Settings
+	last  atomic.Pointer[[2]*Settings] // the argument and the result of the last call of Session.Defaults
+}
+
+// StartPostgreSQL makes a new session that of a PostgreSQL client. Its startup parameters are laid over
+// the user's defaults, and RESET returns to them. Nobody else may use the session yet.
+func (s *Session) StartPostgreSQL(user *Settings, parameters [][2]string) error {
+	given := *user
+	for _, p := range parameters {
+		name, err := Name(p[0])
+		if err != nil {
+			return err
+		}
+		values, err := Values(name, p[1])
+		if err == nil {
+			err = given.Set(name, values...)
+		}
+		if err == nil {
+			err = s.Declare(name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.startup = &startup{given: &given}
+	s.settings.Store(s.Defaults(user))
+	return nil
+}
+
+// PostgreSQL reports whether the session is that of a PostgreSQL client. The session may be nil.
+func (s *Session) PostgreSQL() bool { return s != nil && s.startup != nil }
+
+// Defaults returns the values that RESET restores, given the present defaults of the user. The session may be nil.
+func (s *Session) Defaults(user *Settings) *Settings {
+	if !s.PostgreSQL() {
+		return user
+	}
+	if last := s.startup.last.Load(); last != nil && last[0] == user {
+		return last[1]
+	}
+	out := *s.startup.given.Over(user)
+	out.explicit, out.defaults = nil, &out
+	s.startup.last.Store(&[2]*Settings{user, &out})
+	return &out
+}

@@ -1,0 +1,59 @@
+package bind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+)
+
+func init() {
+	register((*binder).lockTables)
+}
+
+// LockTables is LOCK TABLE.
+type LockTables struct {
+	// Tables are those whose write locks it takes. There are none for ACCESS SHARE: a query sees the
+	// definitions of its snapshot, or fails.
+	Tables []*catalog.Table
+}
+
+func (l *LockTables) substitute(*substitution) (Statement, error) { return l, nil }
+
+// PostgreSQL's numbers of lock modes. Those from shareMode on keep writers out.
+const (
+	accessShareMode = 1
+	shareMode       = 5
+)
+
+func (b *binder) lockTables(stmt *pgquery.LockStmt) (*LockTables, error) {
+	switch {
+	case stmt.Mode == accessShareMode:
+	case stmt.Mode < shareMode:
+		return nil, b.Unsupported(-1, "LOCK TABLE in this mode").
+			WithHint("The modes are ACCESS SHARE, SHARE, SHARE ROW EXCLUSIVE, EXCLUSIVE and ACCESS EXCLUSIVE. SELECT ... FOR UPDATE locks rows.")
+	case stmt.Nowait:
+		return nil, b.Unsupported(-1, "LOCK TABLE with NOWAIT").WithHint("Set lock_timeout.")
+	}
+	out := &LockTables{}
+	for _, n := range stmt.Relations {
+		r := n.GetRangeVar()
+		if err := b.CheckTableRef(r); err != nil {
+			return nil, err
+		}
+		find := b.TargetTable
+		if stmt.Mode == accessShareMode {
+			find = b.Table
+		}
+		t, err := find(r)
+		if err == nil && stmt.Mode == accessShareMode {
+			err = b.Require(t, privilege.Select, r.Location)
+		} else if err == nil {
+			out.Tables = append(out.Tables, t)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
