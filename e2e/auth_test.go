@@ -116,7 +116,7 @@ func TestUsers(t *testing.T) {
 	if !strings.Contains(log, "slow statement") || !strings.Contains(log, "PASSWORD ***") {
 		t.Errorf("the log does not have what is looked for in it: %.2000s", log)
 	}
-	for _, secret := range []string{"hidden", "ann's", "argon2id"} {
+	for _, secret := range []string{"hidden", "ann's", "argon2id", "SCRAM-SHA-256$"} {
 		if strings.Contains(log, secret) {
 			t.Errorf("the log has %q", secret)
 		}

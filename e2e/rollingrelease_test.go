@@ -19,6 +19,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	const releasedVersion = 3
+	const zeroKey = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 	old := harness.BuildRelease(t, release512b66b.commit)
 	u := &rollingUpgrade{Cluster: harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 2)}
 	root := t.TempDir()
@@ -58,6 +59,9 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	harness.Refused(t, u.client(), gated, "55000")
 	const gatedScan = "SELECT id FROM read_csv('sent.zip')"
 	fileQueries{t, u.client()}.fails(gatedScan, "55000", "upgrade finalize")
+	harness.MustExec(t, u.client(), "CREATE USER ann SUPERUSER PASSWORD 'early'") // The release must read her backup.
+	const gatedPassword = "ALTER USER ann PASSWORD 'SCRAM-SHA-256$4096:c2FsdHNhbHQ=$" + zeroKey + ":" + zeroKey + "'"
+	harness.Refused(t, u.client(), gatedPassword, "55000")
 	u.expectFragmentPerTablet("all_new", true)
 	backup := filepath.Join(t.TempDir(), "backup")
 	mustRun(t, harness.Binary, "backup", backup, "--addr", u.Flight)
@@ -66,6 +70,9 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	u.expectVersions(releasedVersion, "current,5")
 	u.work()
 	u.checkDefinitions("new_gateway", "mixed_workers", "all_new")
+	for _, target := range [][]string{{"--addr", u.Flight}, {"--worker", u.WorkerFlights[0]}} {
+		mustRun(t, harness.Binary, append([]string{"admin", "user", "password", "ann", "--new-password-file", harness.PasswordFile(t, "later")}, target...)...)
+	}
 	address := harness.FreePorts(t, 1)[0]
 	harness.StartProgram(t, old, "dev", "--data", ":memory:", "--flight", address, "--http", "", "--disk-reserve", "none")
 	harness.AwaitListener(t, address)
@@ -76,6 +83,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	u.expectVersions(compat.Version, "current,5")
 	step("finalized")
 	harness.MustExec(t, u.client(), gated)
+	harness.MustExec(t, u.client(), gatedPassword)
 	fileQueries{t, u.client()}.expect(gatedScan, "1")
 	u.expectFragmentPerTablet("all_new", false)
 	u.checkDefinitions("new_gateway", "mixed_workers", "all_new", "finalized")

@@ -1,8 +1,9 @@
 package main
 
 import (
-	"fmt"
+	"log/slog"
 	"os"
+	"strings"
 
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"skein/internal/client"
 	"skein/internal/config"
 	"skein/internal/metastore"
+	"skein/sqlstate"
 )
 
 func newUser() *cobra.Command {
@@ -46,21 +48,53 @@ func (u *userTarget) run(cmd *cobra.Command, statement, command string, request 
 			return err
 		})
 	}
-	tools, err := config.LoadNodeTools(cmd.Flags(), os.Environ())
+	tools, logger, err := nodeTools(cmd)
 	if err != nil {
 		return err
 	}
-	settings := config.Process{LogLevel: config.ToolLogLevel, LogFormat: config.DefaultLogFormat}
-	return app.ChangeUsers(cmd.Context(), tools, u.worker, command, request, settings.NewLogger(os.Stderr))
+	return app.ChangeUsers(cmd.Context(), tools, u.worker, command, request, logger)
 }
 
-// newHash is the hash of a new password of a user.
-func newHash(file, user string) (string, error) {
-	password, err := readNewPassword(file, user)
+func nodeTools(cmd *cobra.Command) (config.NodeTools, *slog.Logger, error) {
+	tools, err := config.LoadNodeTools(cmd.Flags(), os.Environ())
+	settings := config.Process{LogLevel: config.ToolLogLevel, LogFormat: config.DefaultLogFormat}
+	return tools, settings.NewLogger(os.Stderr), err
+}
+
+// put reads a new password, and runs the request with it. The statement does the same, and lacks
+// only its PASSWORD clause.
+func (u *userTarget) put(cmd *cobra.Command, file, statement string, request metastore.PutUser) error {
+	password, err := readNewPassword(file, request.Name)
 	if err != nil {
-		return "", err
+		return err
 	}
-	return auth.Hash(password)
+	secret, err := auth.NewSecret(password)
+	if err != nil {
+		return err
+	}
+	if u.worker == "" {
+		return withServer(cmd, u.addr, func(c *client.Client) error {
+			_, err := c.Exec(cmd.Context(), statement+" PASSWORD "+sqllex.QuoteString(string(secret)))
+			if err != nil && strings.Contains(err.Error(), "SQLSTATE "+string(sqlstate.InvalidParameter)) { // A gateway before 0.4 takes no verifier.
+				_, err = c.Exec(cmd.Context(), statement+" PASSWORD "+sqllex.QuoteString(secret.Hash()))
+			}
+			return err
+		})
+	}
+	tools, logger, err := nodeTools(cmd)
+	if err != nil {
+		return err
+	}
+	cluster, err := app.Compatibility(cmd.Context(), tools, u.worker, logger)
+	if err != nil {
+		return err
+	}
+	stored, err := secret.In(cluster)
+	if err != nil {
+		return err
+	}
+	request.RequestID, request.PasswordHash = uuid.NewString(), &stored
+	return app.ChangeUsers(cmd.Context(), tools, u.worker, metastore.CmdPutUser, request, logger)
 }
 
 func newUserAdd() *cobra.Command {
@@ -70,17 +104,11 @@ func newUserAdd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add NAME", Short: "Make a user", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			hash, err := newHash(file, args[0])
-			if err != nil {
-				return err
-			}
-			statement := fmt.Sprintf("CREATE USER %s PASSWORD %s", sqllex.QuoteName(args[0]), sqllex.QuoteString(hash))
+			statement := "CREATE USER " + sqllex.QuoteName(args[0])
 			if superuser {
 				statement += " SUPERUSER"
 			}
-			return target.run(cmd, statement, metastore.CmdPutUser, metastore.PutUser{
-				RequestID: uuid.NewString(), Name: args[0], Create: true, Superuser: &superuser, PasswordHash: &hash,
-			})
+			return target.put(cmd, file, statement, metastore.PutUser{Name: args[0], Create: true, Superuser: &superuser})
 		},
 	}
 	target.flags(cmd)
@@ -95,12 +123,7 @@ func newUserPassword() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "password NAME", Short: "Give a user another password", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			hash, err := newHash(file, args[0])
-			if err != nil {
-				return err
-			}
-			return target.run(cmd, fmt.Sprintf("ALTER USER %s PASSWORD %s", sqllex.QuoteName(args[0]), sqllex.QuoteString(hash)),
-				metastore.CmdPutUser, metastore.PutUser{RequestID: uuid.NewString(), Name: args[0], PasswordHash: &hash})
+			return target.put(cmd, file, "ALTER USER "+sqllex.QuoteName(args[0]), metastore.PutUser{Name: args[0]})
 		},
 	}
 	target.flags(cmd)

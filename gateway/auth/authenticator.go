@@ -196,18 +196,7 @@ func (a *Authenticator) Password(ctx context.Context, user, password, host strin
 		}
 	}
 	found, err := a.login(ctx, user, password, host)
-	if err == nil {
-		err = admit(a.cfg.Directory.Metadata(), found)
-	}
-	audit.Record(ctx, cmp.Or(a.cfg.AuditLogger, a.cfg.Logger), audit.Login, clip(user), err)
-	switch sqlstate.CodeOf(err) {
-	case sqlstate.TooManyRequests:
-		a.counted(LoginRefused)
-	case sqlstate.InvalidPassword, sqlstate.InvalidAuthorization:
-		a.counted(LoginFailed)
-		a.cfg.Logger.Info("a login failed", "user", clip(user), "host", host)
-	}
-	if err != nil {
+	if err := a.conclude(ctx, attempt{user, host}, found, err); err != nil {
 		return Identity{}, "", err
 	}
 	token, err := issue(a.cfg.Directory.Metadata(), found, a.cfg.Now(), a.cfg.TokenLife)
@@ -216,6 +205,23 @@ func (a *Authenticator) Password(ctx context.Context, user, password, host strin
 	}
 	a.counted(LoginOK)
 	return identityOf(found), token, nil
+}
+
+// conclude takes the outcome of a password's check, and returns that of the login. It audits the login,
+// and counts a failure.
+func (a *Authenticator) conclude(ctx context.Context, who attempt, found metastore.User, err error) error {
+	if err == nil {
+		err = admit(a.cfg.Directory.Metadata(), found)
+	}
+	audit.Record(ctx, cmp.Or(a.cfg.AuditLogger, a.cfg.Logger), audit.Login, clip(who.user), err)
+	switch sqlstate.CodeOf(err) {
+	case sqlstate.TooManyRequests:
+		a.counted(LoginRefused)
+	case sqlstate.InvalidPassword, sqlstate.InvalidAuthorization:
+		a.counted(LoginFailed)
+		a.cfg.Logger.Info("a login failed", "user", clip(who.user), "host", who.host)
+	}
+	return err
 }
 
 // admit refuses a user who has proven who it is, but may not connect.
@@ -314,20 +320,26 @@ func (a *Authenticator) try(ctx context.Context, who attempt, password string) (
 
 // matches takes as long for a user who does not exist, or has no password.
 func (a *Authenticator) matches(ctx context.Context, u metastore.User, exists bool, password string) (bool, error) {
-	h := a.decoy
-	real := exists && u.PasswordHash != ""
-	if real {
-		var err error
-		if h, err = parseHash(u.PasswordHash); err != nil {
-			a.cfg.Logger.Error("the hash of a user's password cannot be read", "user", u.Name, "err", err)
-			h, real = a.decoy, false
+	check := func() bool { a.decoy.matches(password); return false }
+	var unreadable error
+	switch hashed, scram := Secret(u.PasswordHash).parts(); {
+	case exists && hashed != "":
+		var h *hash
+		if h, unreadable = parseHash(hashed); unreadable == nil {
+			check = func() bool { return h.matches(password) }
+		}
+	case exists && scram != "": // The password was given as a verifier, whose check is quicker than the decoy's.
+		var v *verifier
+		if v, unreadable = parseVerifier(scram); unreadable == nil {
+			check = func() bool { a.decoy.matches(password); return v.matches(password) }
 		}
 	}
-	match := false
-	if err := a.gate.hashing(ctx, func() { match = h.matches(password) }); err != nil {
-		return false, err
+	if unreadable != nil {
+		a.cfg.Logger.Error("the hash of a user's password cannot be read", "user", u.Name, "err", unreadable)
 	}
-	return match && real, nil
+	match := false
+	err := a.gate.hashing(ctx, func() { match = check() })
+	return match, err
 }
 
 // renewMetadata asks for newer metadata, unless that was done a moment ago.

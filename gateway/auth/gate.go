@@ -90,6 +90,23 @@ func (g *gate) enter(ctx context.Context, a attempt) (leave func(outcome), err e
 	return func(o outcome) { g.leave(a, o) }, nil
 }
 
+// pass admits a login that is known to be right, unless it has to wait. Such a login is never under
+// way, so the many logins of a connection pool do not delay each other.
+func (g *gate) pass(a attempt) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if f, known := g.failures.Peek(a); known && f.until.After(g.now()) || g.full(a) {
+		return false
+	}
+	g.failures.Remove(a)
+	return true
+}
+
+// full reports whether too many logins are under way for another one.
+func (g *gate) full(a attempt) bool {
+	return g.total >= waitingLogins || g.waiting[a.host] >= waitingOfHost
+}
+
 // outcome is how a login ended.
 type outcome int
 
@@ -103,7 +120,7 @@ const (
 func (g *gate) reserve(a attempt) (time.Duration, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.total >= waitingLogins || g.waiting[a.host] >= waitingOfHost {
+	if g.full(a) {
 		return 0, sqlstate.New(sqlstate.TooManyRequests, "too many logins are under way").WithHint("Retry a little later.")
 	}
 	now := g.now()

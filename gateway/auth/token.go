@@ -34,6 +34,8 @@ type claims struct {
 // not yet.
 var errUnknownKey = errors.New("the token is signed with a key that is not known")
 
+var errNoKey = sqlstate.New(sqlstate.CannotConnectNow, "the cluster's signing key is not known yet").WithHint("Retry when the cluster has started.")
+
 // tokenKey derives from a cluster's signing key, which workers check envelopes
 // with, the one for tokens: neither can be taken for the other.
 func tokenKey(key catalog.SigningKey) ([]byte, error) {
@@ -43,8 +45,7 @@ func tokenKey(key catalog.SigningKey) ([]byte, error) {
 // issue makes a token for a user, signed with the newest key.
 func issue(meta *metastore.MetaSnapshot, user metastore.User, now time.Time, life time.Duration) (string, error) {
 	if len(meta.Keys) == 0 {
-		return "", sqlstate.New(sqlstate.CannotConnectNow, "the cluster's signing key is not known yet").
-			WithHint("Retry when the cluster has started.")
+		return "", errNoKey
 	}
 	key := meta.Keys[len(meta.Keys)-1]
 	secret, err := tokenKey(key)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"skein/catalog"
-	"skein/gateway/auth"
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
@@ -152,12 +151,12 @@ func dropUsers(ctx context.Context, _ *txn.Transaction, e *Executor, b *bind.Dro
 // passwordHash is what is kept of a password, which may be a hash already; "" is
 // none.
 func passwordHash(ctx context.Context, e *Executor, password bind.Password) (string, error) {
-	text := string(password)
-	switch {
-	case text == "":
+	if password == "" {
 		return "", nil
-	case strings.HasPrefix(text, auth.HashPrefix):
-		return text, auth.CheckHash(text)
 	}
-	return e.auth.HashPassword(ctx, text)
+	secret, err := e.auth.SecretOf(ctx, string(password))
+	if err != nil {
+		return "", err
+	}
+	return secret.In(e.cluster.Current().Meta.Compatibility)
 }

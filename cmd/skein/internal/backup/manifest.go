@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/gateway/auth"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 )
 
 // format is the version of the manifest and of the layout around it. It changes with the JSON of
 // the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention,
-// infinity, ttl, functions, types, computed indexes, indexes of materialized views and the role pg_backup.
+// infinity, ttl, functions, types, computed indexes, indexes of materialized views, SCRAM verifiers and the role pg_backup.
 // A backup that mentions none of them has format 1.
 const format = 2
 
@@ -91,6 +92,7 @@ func formatOf(m *manifest, body []byte) int {
 	})
 	objects := len(m.Catalog.Objects) > 0 || slices.ContainsFunc(policy.Defaults, func(d privilege.Default) bool { return d.Kind.Open() })
 	if retains || objects || newIndexes || len(policy.Settings) > 0 || slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.ConnectionLimit != nil }) ||
+		slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return auth.Secret(u.PasswordHash).HasVerifier() }) ||
 		slices.ContainsFunc(m.files(), func(f file) bool { return f.Infinite }) ||
 		bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) ||
 		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return t.TTL != nil || t.HistoryRetention != nil }) ||
