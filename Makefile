@@ -57,9 +57,11 @@ PYTHON := bench/python clients/python/wheels examples/defaults_adbc.py examples/
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
 
+POSTGRES ?= 127.0.0.1:5433
+
 .PHONY: run
-run: build ## Run Skein on this machine with sample tables, until Ctrl-C
-	./bin/skein dev --demo
+run: build ## Run Skein on this machine with sample tables, until Ctrl-C; POSTGRES=ADDR moves the listener for PostgreSQL clients
+	./bin/skein dev --demo --postgres "$(POSTGRES)"
 
 .PHONY: build
 build: ## Build bin/skein
@@ -204,6 +206,24 @@ FIND_PG_BIN = $(or $(PG_BIN),$$(dirname $$(ls /usr/lib/postgresql/*/bin/initdb |
 test-mirror: build postgresql ## Test skein mirror against a scratch PostgreSQL, under pgbench with kills; installs Debian's postgresql as root
 	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GO) test ./e2e/mirror -count=1 -timeout 20m $(TEST_FLAGS)
 
+.cache/node/postgres/installed: e2e/postgres/node/package.json
+	mkdir -p $(@D) && cp $< $(@D)
+	npm install --silent --no-fund --no-audit --prefix $(@D)
+	touch $@
+
+POSTGRES_CLIENTS := .cache/venv/e2e/postgres/installed $(if $(shell command -v npm),.cache/node/postgres/installed)
+POSTGRES_ENV      = E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) E2E_PYTHON=$(CURDIR)/.cache/venv/e2e/postgres/bin/python \
+	E2E_NODE=$(if $(shell command -v npm),$(CURDIR)/.cache/node/postgres)
+
+.PHONY: test-postgres
+test-postgres: build postgresql $(POSTGRES_CLIENTS) ## Test PostgreSQL's protocol with psql and drivers; also needs python3 with venv, and installs Debian's postgresql as root
+	$(POSTGRES_ENV) $(GO) test ./e2e/postgres -count=1 -short $(TEST_FLAGS)
+
+.PHONY: test-postgres-all
+test-postgres-all: build postgresql $(POSTGRES_CLIENTS) ## The same with the slow clients and all SQL suites; also needs a JDK, Maven and Node
+	$(POSTGRES_ENV) E2E_THOROUGH=1 $(GO) test ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
+	E2E_BINARY=$(CURDIR)/bin/skein $(GO) test ./e2e -run '^TestSLTOverPostgres' -count=1 -timeout 30m
+
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
 
 .PHONY: test-seaweedfs
@@ -253,8 +273,8 @@ ALL_EXTRAS  := sqlalchemy,dbt,ibis
 
 .PHONY: lint-python
 lint-python: .cache/venv/.ci/installed $(CLIENT_VENV)/installed ## Run ruff and mypy; also needs python3 with venv
-	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python e2e/lake e2e/workbooks
-	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python e2e/lake e2e/workbooks
+	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python e2e/lake e2e/postgres e2e/workbooks
+	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python e2e/lake e2e/postgres e2e/workbooks
 	$(<D)/bin/mypy --cache-dir .cache/mypy --strict --ignore-missing-imports $(PYTHON)
 	cd clients/python && $(CURDIR)/$(<D)/bin/mypy --cache-dir $(CURDIR)/.cache/mypy-client --python-executable $(CURDIR)/$(CLIENT_VENV)/bin/python src
 
@@ -325,9 +345,9 @@ test-install: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed dist/bin/$(PLATFO
 	cd clients/python && $(call with-server,$(PLATFORM),dist/bin/$(PLATFORM)/skein) $(HATCHLING) -d "$(CURDIR)/.cache/install" -t sdist -t wheel
 	cd clients/python/suites/install && $(PYTEST) -m 'not thorough' --wheels="$(CURDIR)/.cache/install"
 
-# What test-python, test-install, test-adbc, test-lake and test-workbooks install.
+# What test-python, test-install, test-adbc, test-lake, test-postgres and test-workbooks install.
 .PHONY: test-environments
-test-environments: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed .cache/venv/clients/python/suites/oldest/installed $(ADBC_LIBRARY) .cache/venv/e2e/lake/installed .cache/venv/e2e/workbooks/installed
+test-environments: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed .cache/venv/clients/python/suites/oldest/installed $(ADBC_LIBRARY) .cache/venv/e2e/lake/installed .cache/venv/e2e/workbooks/installed $(POSTGRES_CLIENTS)
 
 # One Python environment for each requirements.txt.
 .cache/venv/%/installed: %/requirements.txt
@@ -482,7 +502,7 @@ bench-clients: build $(ADBC_LIBRARY) ## Loading from Python against Go, 5 M rows
 	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein --library $(ADBC_LIBRARY) $(BENCH_FLAGS)
 
 .PHONY: test-clients
-test-clients: test-python test-adbc $(PYTHON_SUITES) ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy, dbt, Superset, Ibis, dlt and marimo against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
+test-clients: test-python test-adbc test-postgres-all $(PYTHON_SUITES) ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy, dbt, Superset, Ibis, dlt and marimo against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
 	./examples/run.sh
 	cd clients/python/suites/sqlalchemy && $(PYTEST)
 	cd clients/python/suites/dbt && $(PYTEST)

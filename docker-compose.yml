@@ -1,5 +1,6 @@
 # Three workers, two gateways and Prometheus. Clients connect to
 # grpc://127.0.0.1:8815 or, if that gateway is away, to grpc://127.0.0.1:8825.
+# PostgreSQL clients use the ports 5433 and 5434.
 x-skein: &skein
   image: skein:dev
   pull_policy: never # worker-1 builds it
@@ -24,6 +25,7 @@ x-gateway: &gateway
   command: [gateway]
   environment:
     SKEIN_FLIGHT: 0.0.0.0:8815
+    SKEIN_POSTGRES: 0.0.0.0:5433
     SKEIN_HTTP: 0.0.0.0:8816
     SKEIN_INSECURE: "true" # published on this machine's loopback interface only
     SKEIN_NODE_PLAINTEXT: "true"
@@ -55,10 +57,10 @@ services:
     volumes: ["worker-3:/var/lib/skein"]
   gateway-1:
     <<: *gateway
-    ports: ["127.0.0.1:8815:8815", "127.0.0.1:8816:8816"]
+    ports: ["127.0.0.1:8815:8815", "127.0.0.1:8816:8816", "127.0.0.1:5433:5433"]
   gateway-2:
     <<: *gateway
-    ports: ["127.0.0.1:8825:8815", "127.0.0.1:8826:8816"]
+    ports: ["127.0.0.1:8825:8815", "127.0.0.1:8826:8816", "127.0.0.1:5434:5433"]
   prometheus:
     image: prom/prometheus:v3.5.0
     restart: unless-stopped

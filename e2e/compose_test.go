@@ -97,6 +97,7 @@ func checkService(t *testing.T, compose composeFile, name string) string {
 	}
 	fs := pflag.NewFlagSet(name, pflag.ContinueOnError)
 	var process config.Process
+	var postgres string
 	var unknown []string
 	var err error
 	switch s.Command[0] {
@@ -113,6 +114,7 @@ func checkService(t *testing.T, compose composeFile, name string) string {
 		var g config.Gateway
 		g, unknown, err = config.LoadGateway(fs, environ)
 		process = g.Process
+		_, postgres, _ = net.SplitHostPort(g.Postgres)
 		for _, address := range g.Workers {
 			host, port, _ := net.SplitHostPort(address)
 			worker, ok := compose.Services[host]
@@ -129,8 +131,8 @@ func checkService(t *testing.T, compose composeFile, name string) string {
 	_, flight, _ := net.SplitHostPort(process.Flight)
 	_, http, _ := net.SplitHostPort(process.HTTP)
 	for _, p := range s.Ports {
-		if inner := p[strings.LastIndex(p, ":")+1:]; inner != flight && inner != http {
-			t.Errorf("%s publishes port %s, and listens on %s and %s", name, inner, flight, http)
+		if inner := p[strings.LastIndex(p, ":")+1:]; inner != flight && inner != http && inner != postgres {
+			t.Errorf("%s publishes port %s, and listens on %q", name, inner, []string{flight, http, postgres})
 		}
 	}
 	if check := []string{"CMD", "/skein", "health", "--http", "127.0.0.1:" + http}; !slices.Equal(s.Healthcheck.Test, check) {

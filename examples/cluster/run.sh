@@ -33,7 +33,7 @@ for n in 1 2 3; do
 done
 start gateway "$skein" gateway --config examples/cluster/gateway.yaml
 
-echo "Flight SQL at grpc://127.0.0.1:8815, health at http://127.0.0.1:8816/readyz; Ctrl-C stops all"
+echo "Flight SQL at grpc://127.0.0.1:8815, PostgreSQL's protocol at 127.0.0.1:5433, health at http://127.0.0.1:8816/readyz; Ctrl-C stops all"
 # The first process to end ends the cluster; a healthy one runs until Ctrl-C.
 wait -n "${pids[@]}"
 echo "a process has ended, stopping the others" >&2
