@@ -84,7 +84,15 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	}
 	asking, _ := s.gw.sessions.Session(ctx)
 	for _, p := range asking.AllPrepared() {
-		state.Prepared = append(state.Prepared, system.PreparedStatement{Name: p.Name, Text: p.Text, At: p.At, ParamTypes: p.ParamTypes, ResultTypes: p.ResultTypes})
+		listed := system.PreparedStatement{Name: p.Name, Text: p.Text, At: p.At, ParamTypes: p.ParamTypes, ResultTypes: p.ResultTypes}
+		if listed.Parsed = p.Parsed != nil; listed.Parsed {
+			listed.Text = p.Parsed.Source()
+		}
+		state.Prepared = append(state.Prepared, listed)
+	}
+	for _, cursor := range asking.Cursors() {
+		c := cursor.Info()
+		state.Cursors = append(state.Cursors, system.Cursor{Name: c.Name, Text: c.Text, Hold: c.Hold, Binary: c.Binary, At: c.At})
 	}
 	for _, q := range s.gw.queries.List() {
 		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started})

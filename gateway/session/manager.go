@@ -46,8 +46,9 @@ type Session struct {
 	User string // whose it is
 
 	settings    atomic.Pointer[Settings]
-	set         sync.Mutex // held while settings, prepared or declared change; guards drawn
-	prepared    atomic.Pointer[[]Prepared]
+	set         sync.Mutex // held while settings or declared change; guards prepared, cursors and drawn
+	prepared    preparedSet
+	cursors     map[string]Cursor
 	declared    atomic.Pointer[[]string]
 	startup     *startup // nil for a Flight client
 	drawn       *Drawn
@@ -158,6 +159,7 @@ func (m *Manager) Close(s *Session) bool {
 		s.closed.Store(true)
 	}
 	m.mu.Unlock()
+	s.CloseCursors()
 	if t := s.Transaction(); found && t != nil {
 		t.Abandon()
 	}

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -8,10 +10,13 @@ import (
 	"skein/sqlstate"
 )
 
-// The bounds of a session's prepared statements.
+// The bounds of a session's prepared statements. Those of a protocol are higher, because drivers prepare
+// statements by themselves.
 const (
 	maxPrepared      = 1000
 	maxPreparedBytes = 4 << 20
+	maxParsed        = 10_000
+	maxParsedBytes   = 16 << 20
 )
 
 const (
@@ -19,56 +24,90 @@ const (
 	duplicatePrepared sqlstate.Code = "42P05"
 )
 
-// Prepared is a statement of SQL's PREPARE. It is immutable.
+// Prepared is a statement of SQL's PREPARE, or of a protocol. It is immutable.
 type Prepared struct {
 	*bind.Prepare
-	At    time.Time
-	bytes int
+	At time.Time
+	// Parsed is what the protocol knows of the statement. It is nil for one of PREPARE.
+	Parsed  Parsed
+	bytes   int
+	ordinal uint64
+}
+
+// Parsed is a protocol's form of a prepared statement.
+type Parsed interface {
+	// Source returns the text that the client has sent.
+	Source() string
+}
+
+// preparedSet holds the prepared statements of a session.
+type preparedSet struct {
+	byName map[string]Prepared
+	bytes  int
+	added  uint64
 }
 
 // Prepare keeps a statement until it is deallocated or the session ends.
 func (s *Session) Prepare(p *bind.Prepare) error {
+	return s.keep(Prepared{Prepare: p}, maxPrepared, maxPreparedBytes)
+}
+
+// PrepareParsed is Prepare for a statement of a protocol, which FindPrepared gives parsed back.
+func (s *Session) PrepareParsed(p *bind.Prepare, parsed Parsed) error {
+	return s.keep(Prepared{Prepare: p, Parsed: parsed}, maxParsed, maxParsedBytes)
+}
+
+func (s *Session) keep(p Prepared, most, mostBytes int) error {
 	const stringHeader = 16
-	added := Prepared{Prepare: p, At: time.Now(), bytes: len(p.Text)}
+	p.At, p.bytes = time.Now(), len(p.Text)
 	for _, name := range slices.Concat(p.ParamTypes, p.ResultTypes, p.ResultNames) {
-		added.bytes += stringHeader + len(name)
+		p.bytes += stringHeader + len(name)
 	}
 	s.set.Lock()
 	defer s.set.Unlock()
-	all, bytes := s.AllPrepared(), added.bytes
-	for _, kept := range all {
-		if bytes += kept.bytes; kept.Name == p.Name {
-			return sqlstate.New(duplicatePrepared, "prepared statement %q already exists", p.Name).WithHint("DEALLOCATE it first.")
-		}
-	}
-	if len(all) >= maxPrepared || bytes > maxPreparedBytes {
-		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a session can have %d prepared statements of %d MiB in all", maxPrepared, maxPreparedBytes>>20).
+	all := &s.prepared
+	switch _, taken := all.byName[p.Name]; {
+	case taken:
+		return sqlstate.New(duplicatePrepared, "prepared statement %q already exists", p.Name).WithHint("DEALLOCATE it first.")
+	case len(all.byName) >= most || all.bytes+p.bytes > mostBytes:
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a session can have %d prepared statements of %d MiB in all", most, mostBytes>>20).
 			WithHint("DEALLOCATE those that are not needed.")
+	case all.byName == nil:
+		all.byName = map[string]Prepared{}
 	}
-	s.prepared.Store(new(append(all, added)))
+	all.added++
+	p.ordinal = all.added
+	all.byName[p.Name], all.bytes = p, all.bytes+p.bytes
 	return nil
 }
 
-// AllPrepared lists the prepared statements, oldest first. The session may be nil. Do not modify the list.
+// AllPrepared lists the prepared statements, oldest first. The session may be nil.
 func (s *Session) AllPrepared() []Prepared {
 	if s == nil {
 		return nil
 	}
-	if all := s.prepared.Load(); all != nil {
-		return *all
-	}
-	return nil
+	s.set.Lock()
+	defer s.set.Unlock()
+	return slices.SortedFunc(maps.Values(s.prepared.byName), func(a, b Prepared) int { return cmp.Compare(a.ordinal, b.ordinal) })
 }
 
-// Prepared finds a prepared statement. The session may be nil.
-func (s *Session) Prepared(name string) (*bind.Prepare, error) {
-	for _, kept := range s.AllPrepared() {
-		if kept.Name == name {
-			return kept.Prepare, nil
+// FindPrepared finds a prepared statement. The session may be nil.
+func (s *Session) FindPrepared(name string) (Prepared, error) {
+	if s != nil {
+		s.set.Lock()
+		defer s.set.Unlock()
+		if p, ok := s.prepared.byName[name]; ok {
+			return p, nil
 		}
 	}
-	return nil, sqlstate.New(undefinedPrepared, "prepared statement %q does not exist", name).
+	return Prepared{}, sqlstate.New(undefinedPrepared, "prepared statement %q does not exist", name).
 		WithHint("A prepared statement belongs to one session. pg_prepared_statements lists those of this one.")
+}
+
+// Prepared is FindPrepared for what EXECUTE needs.
+func (s *Session) Prepared(name string) (*bind.Prepare, error) {
+	p, err := s.FindPrepared(name)
+	return p.Prepare, err
 }
 
 // Deallocate removes a prepared statement, or all if the name is empty. The session may be nil.
@@ -76,10 +115,15 @@ func (s *Session) Deallocate(name string) error {
 	if _, err := s.Prepared(name); err != nil && name != "" {
 		return err
 	}
-	if s != nil {
-		s.set.Lock()
-		defer s.set.Unlock()
-		s.prepared.Store(new(slices.DeleteFunc(slices.Clone(s.AllPrepared()), func(p Prepared) bool { return name == "" || p.Name == name })))
+	if s == nil {
+		return nil
 	}
+	s.set.Lock()
+	defer s.set.Unlock()
+	if name == "" {
+		s.prepared = preparedSet{}
+	}
+	s.prepared.bytes -= s.prepared.byName[name].bytes
+	delete(s.prepared.byName, name)
 	return nil
 }

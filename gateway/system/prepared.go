@@ -8,11 +8,12 @@ import (
 	"skein/catalog"
 )
 
-// PreparedStatement is a statement of SQL's PREPARE.
+// PreparedStatement is a statement of SQL's PREPARE, or of a protocol.
 type PreparedStatement struct {
 	Name, Text              string
 	At                      time.Time
 	ParamTypes, ResultTypes []string // ResultTypes is nil without a result set
+	Parsed                  bool     // It is a protocol's.
 }
 
 var pgPreparedStatements = defineIn(ImplicitSchema, "pg_prepared_statements", fillPrepared,
@@ -27,6 +28,6 @@ func fillPrepared(s *State, r *rows) {
 		if p.ResultTypes != nil {
 			results = p.ResultTypes
 		}
-		r.add(p.Name, p.Text, p.At, p.ParamTypes, results, true, 0)
+		r.add(p.Name, p.Text, p.At, p.ParamTypes, results, !p.Parsed, 0)
 	}
 }

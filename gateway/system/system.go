@@ -65,6 +65,8 @@ type State struct {
 	Temporary *catalog.Temporary
 	// Prepared are the statements of the session that asks.
 	Prepared []PreparedStatement
+	// Cursors are its cursors.
+	Cursors []Cursor
 	// Recent lists the ended statements that the user may see. It may be nil.
 	Recent func() []RecentQuery
 	// Stats has the size of a table as workers last told it.
@@ -99,7 +101,7 @@ type tableName struct{ schema, name string }
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
 	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, functionsTable},
-	informationTables, storedTables, viewTables, routineTables, accessTables, roleSettingTables, pgTables, statisticsTables, []table{pgPreparedStatements, pgSequences},
+	informationTables, storedTables, viewTables, routineTables, accessTables, roleSettingTables, pgTables, statisticsTables, []table{pgPreparedStatements, pgSequences, pgCursors},
 ))
 
 func byName(all []table) map[tableName]table {

@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/internal/jsonbind"
 	"skein/sql/internal/querybind"
@@ -81,12 +82,29 @@ func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, params []sqltype.
 	for _, dt := range bound.Params {
 		// As in PostgreSQL, a parameter has no length, precision or scale.
 		params = append(params, sqltype.Type{DataType: dt, Unbounded: sqltype.IsDecimal(dt)})
+	}
+	p.describe(bound)
+	return p, params, nil
+}
+
+// PrepareOf returns the PREPARE that corresponds to a statement that a protocol has prepared.
+func PrepareOf(name, text string, bound *Bound) *Prepare {
+	p := &Prepare{Name: name, Text: "PREPARE " + sqllex.QuoteName(name)}
+	if p.describe(bound); len(p.ParamTypes) > 0 {
+		p.Text += "(" + strings.Join(p.ParamTypes, ", ") + ")"
+	}
+	p.Text += " AS " + text
+	return p
+}
+
+// describe records the types of the parameters and of the result.
+func (p *Prepare) describe(bound *Bound) {
+	for _, dt := range bound.Params {
 		p.ParamTypes = append(p.ParamTypes, plainTypeName(dt))
 	}
 	for _, f := range resultFields(bound.Statement) {
 		p.ResultTypes, p.ResultNames = append(p.ResultTypes, plainTypeName(f.Type)), append(p.ResultNames, f.Name)
 	}
-	return p, params, nil
 }
 
 func plainTypeName(dt arrow.DataType) string {

@@ -58,7 +58,7 @@ func FuzzAsOfJoin(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		statements, err := Parse(text)
 		// Other rewrites, of placeholders for example, apply to the text without the word too.
-		s, scanErr := scan(text)
+		s, scanErr := scan(text, true)
 		if scanErr != nil || !s.asOf || s.longNames || s.database || strings.ContainsAny(text, "?;") || !strings.HasPrefix(text, "SELECT ") {
 			return
 		}

@@ -66,8 +66,13 @@ func (s *Statement) Source(from, to int32) string {
 // none. Errors are *sqlstate.Error: SyntaxError with the position and the token
 // that the grammar did not expect, ProgramLimitExceeded for texts too large or
 // too deeply nested, InvalidByteSequence for what is not UTF-8 text.
-func Parse(text string) ([]*Statement, error) {
-	s, err := scan(text)
+func Parse(text string) ([]*Statement, error) { return parseText(text, true) }
+
+// WithoutPlaceholders is Parse for a text in which `?` is always an operator, as in PostgreSQL.
+func WithoutPlaceholders(text string) ([]*Statement, error) { return parseText(text, false) }
+
+func parseText(text string, placeholders bool) ([]*Statement, error) {
+	s, err := scan(text, placeholders)
 	if err != nil {
 		return nil, err
 	}

@@ -136,7 +136,7 @@ func TestPlaceholders(t *testing.T) {
 		{"SELECT ?/* ? */", "SELECT $1/* ? */"},
 	}
 	for _, tt := range tests {
-		s, err := scan(tt.text)
+		s, err := scan(tt.text, true)
 		if err != nil {
 			t.Errorf("scan(%q): %v", tt.text, err)
 			continue
@@ -218,7 +218,7 @@ func TestPlaceholderProperty(t *testing.T) {
 	pieces := []string{"?", "a", " ", "= ", "'?'", "\"?\"", "(?)", "-- ?\n", "/*?*/", "$$?$$", ",", "1", "é", "||"}
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, 20).Draw(t, "pieces"), "")
-		s, err := scan(text)
+		s, err := scan(text, true)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -300,7 +300,7 @@ func TestLongerNamesAreRefused(t *testing.T) {
 		"SELECT 1 -- " + name + name + "\n":                                     false,
 		"SELECT $$" + name + name + "$$, $" + name[1:] + "$ $" + name[1:] + "$": false,
 	} {
-		_, err := scan(text)
+		_, err := scan(text, true)
 		if got := sqlstate.CodeOf(err) == sqlstate.NameTooLong; got != long {
 			t.Errorf("%s: %v", text, err)
 		}

@@ -36,6 +36,7 @@ type scanner struct {
 	database     bool  // the text may name the database
 	longNames    bool  // the text has a name of more than MaxNameBytes
 	asOf         bool  // the text has the word ASOF
+	literal      bool  // no `?` is a placeholder
 	operands     operands
 	frames       []frame
 	depth        int
@@ -53,7 +54,7 @@ type frame struct {
 const caseFrame = 'C'
 
 // scan checks the limits on text and finds its statements and placeholders.
-func scan(text string) (*scanner, error) {
+func scan(text string, placeholders bool) (*scanner, error) {
 	if len(text) > MaxTextBytes {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded,
 			"the statement has %d bytes, the limit is %d", len(text), MaxTextBytes).
@@ -66,7 +67,7 @@ func scan(text string) (*scanner, error) {
 		return nil, sqlstate.New(sqlstate.InvalidByteSequence, "the statement contains a NUL character").
 			At(characters(text, i))
 	}
-	s := &scanner{text: text, lexer: sqllex.New(text), frames: []frame{{}}}
+	s := &scanner{text: text, lexer: sqllex.New(text), frames: []frame{{}}, literal: !placeholders}
 	s.begin(0)
 	for t := s.lexer.Next(); t.Kind != sqllex.EOF; t = s.lexer.Next() {
 		s.splitter.Ends(t)
@@ -169,7 +170,7 @@ func (s *scanner) keyword(word string, t sqllex.Token) {
 // and "@?" do not.
 func (s *scanner) operator(run string, start int) {
 	s.link()
-	if !strings.Contains(run, "?") || run == "?" && s.isExistsOperator() {
+	if s.literal || !strings.Contains(run, "?") || run == "?" && s.isExistsOperator() {
 		return
 	}
 	parts := strings.Split(run, "?")

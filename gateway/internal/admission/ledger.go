@@ -102,6 +102,7 @@ func NewLedger(limits Limits) *Ledger {
 type Permit struct {
 	ledger *Ledger
 	cost   Cost
+	paused bool
 	// Waited is the time that the plan spent in the queue.
 	Waited time.Duration
 }
@@ -207,8 +208,31 @@ func (l *Ledger) admit() {
 	}
 }
 
+// Pause returns the reservation until Resume. P may be nil. One goroutine calls the methods of a Permit.
+func (p *Permit) Pause() {
+	if p != nil {
+		p.Release()
+		p.paused = true
+	}
+}
+
+// Resume takes back the reservation that Pause has returned. It waits and fails as Reserve does. P may be nil.
+func (p *Permit) Resume(ctx context.Context) error {
+	if p == nil || !p.paused {
+		return nil
+	}
+	again, err := p.ledger.Reserve(ctx, p.cost, false)
+	if err == nil {
+		*p = *again
+	}
+	return err
+}
+
 // Release returns the reservation. Call it exactly once.
 func (p *Permit) Release() {
+	if p.paused {
+		return
+	}
 	l := p.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()

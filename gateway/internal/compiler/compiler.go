@@ -18,6 +18,7 @@ import (
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -96,9 +97,16 @@ func (c *Compiler) CompileIn(ctx context.Context, tx *txn.Transaction, in *sessi
 
 // bind parses and binds a request.
 func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx.Scope, text string, version uint64, declared []arrow.DataType) (*Statement, error) {
-	statements, err := sql.Parse(text)
+	parser := parse.Parse
+	if in.PostgreSQL {
+		parser = parse.WithoutPlaceholders
+	}
+	statements, err := parser(text)
 	if err != nil {
 		return nil, withoutPassword(text, err)
+	}
+	if in.PostgreSQL && len(statements) != 1 { // The protocol runs them one by one.
+		return &Statement{Script: split(text, statements), Bound: &sql.BoundStatement{}, Scope: in}, nil
 	}
 	switch len(statements) {
 	case 1:
@@ -143,7 +151,9 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 	if statements[0].Tree.GetVariableSetStmt() != nil { // MySQL has SET PASSWORD.
 		text = listed(statements[0], text)
 	}
-	return &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}, nil
+	st := &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}
+	st.Command, st.Counted = commandOf(statements[0], bound.Statement)
+	return st, nil
 }
 
 // Rebind backs off after cause and calls BindAgain.

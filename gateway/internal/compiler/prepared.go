@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/sql"
 	"skein/sql/bind"
 )
@@ -29,6 +31,18 @@ func (c *Compiler) prepared(ctx context.Context, name string) (*bind.Prepare, er
 		return nil, err
 	}
 	return s.Prepared(name)
+}
+
+var _ bind.CursorCatalog = bindCatalog{}
+
+// CursorSchema keeps the statement that is being bound out of the plan cache, as a setting does.
+func (c bindCatalog) CursorSchema(ctx context.Context, name string) (*arrow.Schema, error) {
+	c.saw.settings = true
+	s, err := c.compiler.sessions.Session(ctx)
+	if cursor := s.Cursor(name); cursor != nil {
+		return cursor.Info().Schema, nil
+	}
+	return nil, err
 }
 
 // endsWithRows reports whether the last statement of a script returns rows.

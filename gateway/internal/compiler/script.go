@@ -44,9 +44,8 @@ func (c *Compiler) script(ctx context.Context, tx *txn.Transaction, in *sessionc
 		return nil, sqlstate.New(sqlstate.SyntaxError, "a request with several statements cannot have parameters").
 			WithHint("Send the statements one by one.")
 	}
-	s, defines := &Script{text: statements[last].Text, firstCommit: firstCommit(statements)}, false
+	s, defines := split(statements[last].Text, statements), false
 	for i, one := range statements {
-		s.spans = append(s.spans, [2]int{one.Start, one.End})
 		s.controls = s.controls || one.Tree.GetTransactionStmt() != nil
 		defines = defines || i < last && mayDefine(one)
 	}
@@ -63,6 +62,15 @@ func (c *Compiler) script(ctx context.Context, tx *txn.Transaction, in *sessionc
 		st.Result, st.Origins = final.Result, final.Origins
 	}
 	return st, nil
+}
+
+// split returns the Script of a text's statements, of which there may be none.
+func split(text string, statements []*sql.Statement) *Script {
+	s := &Script{text: text, firstCommit: firstCommit(statements)}
+	for _, one := range statements {
+		s.spans = append(s.spans, [2]int{one.Start, one.End})
+	}
+	return s
 }
 
 // firstCommit returns the index of the first statement that may commit a change.
@@ -103,7 +111,8 @@ func returnsRows(s *sql.Statement) bool {
 	}
 	returning := len(t.GetInsertStmt().GetReturningList()) + len(t.GetUpdateStmt().GetReturningList()) +
 		len(t.GetDeleteStmt().GetReturningList()) + len(t.GetMergeStmt().GetReturningList())
-	return returning > 0 || s.Describes != parse.Nothing || t.GetExplainStmt() != nil || t.GetVariableShowStmt() != nil
+	return returning > 0 || s.Describes != parse.Nothing || t.GetExplainStmt() != nil || t.GetVariableShowStmt() != nil ||
+		t.GetFetchStmt() != nil && !t.GetFetchStmt().Ismove
 }
 
 // Len returns the number of statements.
@@ -143,11 +152,23 @@ func (s *Script) Failed(ctx context.Context, tx *txn.Transaction, i int, err err
 }
 
 func (s *Script) locate(i int, err error, outcome string) error {
+	return s.amend(i, err, fmt.Sprintf(" (statement %d of %d; %s)", i+1, s.Len(), outcome))
+}
+
+// Position returns the error of statement i with a position in the whole request.
+func (s *Script) Position(i int, err error) error {
+	if cause, ok := errors.AsType[*sqlstate.Error](err); !ok || cause.Position == 0 {
+		return err
+	}
+	return s.amend(i, err, "")
+}
+
+func (s *Script) amend(i int, err error, suffix string) error {
 	told := sqlstate.New(sqlstate.CodeOf(err), "%w", err)
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
 		*told = *cause
 	}
-	told.Message += fmt.Sprintf(" (statement %d of %d; %s)", i+1, s.Len(), outcome)
+	told.Message += suffix
 	if told.Position > 0 {
 		told.Position += utf8.RuneCountInString(s.text[:s.spans[i][0]])
 	}

@@ -49,6 +49,9 @@ type Statement struct {
 
 	// Text is the SQL text without passwords.
 	Text string
+	// Command is the statement's name in PostgreSQL's command tag. Counted says that a row count follows it there.
+	Command string
+	Counted bool
 	// Bound is the binder's output.
 	Bound   *sql.BoundStatement
 	version uint64 // metadata it was bound against
@@ -63,6 +66,7 @@ type Statement struct {
 
 	opened atomic.Pointer[openPlan]                 // of a query
 	result atomic.Pointer[coordinator.ResultSchema] // encoded when first asked for
+	memo   atomic.Value                             // see Memo
 }
 
 // sources records what the binder has resolved.

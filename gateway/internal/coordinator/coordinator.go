@@ -225,10 +225,12 @@ func (c *Coordinator) admit(ctx context.Context, n admission.Cost, validates boo
 	}
 	if statement != nil {
 		statement.admitted.Add(1)
+		statement.permit.CompareAndSwap(nil, p)
 	}
 	return func() {
 		if statement != nil {
 			statement.admitted.Add(-1)
+			statement.permit.CompareAndSwap(p, nil)
 		}
 		p.Release()
 	}, nil

@@ -250,7 +250,7 @@ func (c *Coordinator) attend(q *directRun) (cause error) {
 			return cause
 		}
 		if timeout := q.settings.Timeout; !ended && timeout > 0 && time.Since(q.began) > timeout {
-			cause, ended = timedOut(q.settings), c.endDirect(q, timedOut(q.settings).Message)
+			cause, ended = TimedOut(q.settings), c.endDirect(q, TimedOut(q.settings).Message)
 		}
 	}
 	return cause

@@ -31,8 +31,8 @@ func (c *Coordinator) InSlot(ctx context.Context, f func(context.Context) error)
 	return f(ctx)
 }
 
-// timedOut is the error of a statement that has run for longer than its settings allow.
-func timedOut(settings *session.Settings) *sqlstate.Error {
+// TimedOut is the error of a statement that has run for longer than its settings allow.
+func TimedOut(settings *session.Settings) *sqlstate.Error {
 	if limit := settings.UserLimits().Timeout; time.Duration(limit.Value) == settings.Timeout {
 		return sqlstate.New(sqlstate.QueryCanceled, "the statement ran longer than the limit %s", limit).WithHint(raiseLimit)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/gateway/auth"
+	"skein/gateway/internal/admission"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
 	"skein/internal/base/rules"
@@ -22,6 +23,7 @@ type Registry struct {
 
 	mu      sync.Mutex
 	running map[string]*RunningStatement
+	parked  map[string]bool // those of running that wait for their clients, and do not count
 }
 
 // RunningStatement is an entry of the Registry.
@@ -39,6 +41,8 @@ type RunningStatement struct {
 	cancel   context.CancelCauseFunc
 	// admitted counts its plans that have a permit now.
 	admitted *atomic.Int32
+	// permit is that of its outermost plan, or nil.
+	permit *atomic.Pointer[admission.Permit]
 	// runs is its last attempt that was started, nil before.
 	runs *atomic.Pointer[run]
 }
@@ -65,7 +69,7 @@ var errCancelledByUser = sqlstate.New(sqlstate.QueryCanceled, "the query was can
 
 // NewRegistry returns a Registry that allows limit statements at a time.
 func NewRegistry(limit int) *Registry {
-	return &Registry{limit: limit, running: make(map[string]*RunningStatement)}
+	return &Registry{limit: limit, running: make(map[string]*RunningStatement), parked: make(map[string]bool)}
 }
 
 // Start registers a statement and returns its context. The caller calls the
@@ -74,7 +78,7 @@ func NewRegistry(limit int) *Registry {
 func (q *Registry) Start(ctx context.Context, id string, who auth.Identity, text string, settings *session.Settings) (context.Context, func(), error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.running) >= q.limit {
+	if len(q.running)-len(q.parked) >= q.limit {
 		return nil, nil, sqlstate.New(sqlstate.TooManyRequests, "%d statements are already running on this gateway", q.limit).
 			WithHint("retry when some have ended")
 	}
@@ -83,7 +87,7 @@ func (q *Registry) Start(ctx context.Context, id string, who auth.Identity, text
 	}
 	ctx, cancel, release := statementContext(ctx, settings)
 	r := &RunningStatement{ID: id, User: who.User, account: who.Account(), text: text, settings: settings, Started: time.Now(), cancel: cancel, admitted: new(atomic.Int32), runs: new(atomic.Pointer[run])}
-	q.running[id] = r
+	r.permit, q.running[id] = new(atomic.Pointer[admission.Permit]), r
 	return context.WithValue(ctx, runningKey{}, r), func() {
 		release()
 		q.remove(id)
@@ -94,6 +98,7 @@ func (q *Registry) remove(id string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	delete(q.running, id)
+	delete(q.parked, id)
 }
 
 // statementContext derives a context that ends on cancel or after the statement
@@ -102,7 +107,7 @@ func statementContext(parent context.Context, settings *session.Settings) (ctx c
 	ctx, cancel = context.WithCancelCause(rules.With(parent, settings.Rules))
 	stop := func() {}
 	if settings.Timeout > 0 {
-		ctx, stop = context.WithTimeoutCause(ctx, settings.Timeout, timedOut(settings))
+		ctx, stop = context.WithTimeoutCause(ctx, settings.Timeout, TimedOut(settings))
 	}
 	return ctx, cancel, func() {
 		stop()

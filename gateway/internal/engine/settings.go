@@ -45,6 +45,12 @@ func (e *Engine) SetIsolation(ctx context.Context, in *session.Session, level st
 	return true, t.SetIsolation(ctx, parsed)
 }
 
+// CurrentSettings returns the caller's settings without a copy. Do not modify them.
+func (e *Engine) CurrentSettings(ctx context.Context) (*session.Settings, error) {
+	s, err := e.sessions.Session(ctx)
+	return e.sessions.SettingsOf(ctx, nil, s), err
+}
+
 // Settings returns the caller's settings, and the schema of its new tables. The caller needs no session.
 func (e *Engine) Settings(ctx context.Context) (_ *session.Settings, schema string, err error) {
 	scope, err := e.sessions.Scope(ctx, nil)

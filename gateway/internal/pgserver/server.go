@@ -74,9 +74,8 @@ type arrival struct {
 
 // client is a connection that has logged in.
 type client struct {
-	socket  net.Conn          // maybe TLS
-	backend *pgproto3.Backend // has the limit on message size
-	session *engine.Conn      // nil until the login has ended; set under the Server's mutex
+	socket  net.Conn     // maybe TLS
+	session *engine.Conn // nil until the login has ended; set under the Server's mutex
 
 	processID uint32
 	secret    []byte

@@ -99,8 +99,6 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 	s.mu.Lock()
 	c.session = session
 	s.mu.Unlock()
-	c.backend = pgproto3.NewBackend(c.socket, c.socket)
-	c.backend.SetMaxBodyLen(maxMessage)
 	if err := send(c.socket, &pgproto3.AuthenticationOk{}, &pgproto3.BackendKeyData{ProcessID: c.processID, SecretKey: c.secret}); err != nil {
 		return err
 	}

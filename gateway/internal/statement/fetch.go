@@ -2,6 +2,7 @@ package statement
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"skein/columnar"
@@ -9,6 +10,7 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/retry"
 )
 
 // ResultWriter takes the result of a query. A query that fails calls no further method.
@@ -34,7 +36,12 @@ func (e *Executor) Fetch(ctx context.Context, id string, q *Query, to ResultWrit
 		// The statement has committed. No limit on running statements may refuse its result.
 		return e.stream(ctx, out)
 	}
-	err := e.trackQuery(ctx, id, q, &out.rows, func(ctx context.Context) error { return e.stream(ctx, out) })
+	err := e.trackQuery(ctx, id, q, &out.rows, func(ctx context.Context) error {
+		if err := e.stream(ctx, out); !errors.Is(retry.Cause(ctx, err), errEnough) {
+			return err
+		}
+		return nil
+	})
 	if err != nil && q.in != nil && !q.in.Ended() {
 		return e.QueryFailed(ctx, q.in, q, err)
 	}
@@ -50,7 +57,9 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 	}
 	send := func(b *columnar.Batch) error {
 		out.rows += int64(b.Rows())
-		e.metrics.RowsSent.Add(float64(b.Rows()))
+		if !out.query.ahead {
+			e.metrics.RowsSent.Add(float64(b.Rows()))
+		}
 		if err := out.begin(ctx); err != nil {
 			return err
 		}
@@ -61,7 +70,9 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 	if to, ok := out.to.(Forwarder); ok && q.Schema.Ingested == nil {
 		sink.Schema, sink.Message = q.Schema.Forwarded(), func(m *flightproto.Message) error {
 			out.rows += m.Rows
-			e.metrics.RowsSent.Add(float64(m.Rows))
+			if !out.query.ahead {
+				e.metrics.RowsSent.Add(float64(m.Rows))
+			}
 			if err := out.begin(ctx); err != nil {
 				return err
 			}
@@ -87,6 +98,11 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 	}
 	if q.ready != nil {
 		if err := send(q.ready); err != nil {
+			return err
+		}
+	}
+	if q.fetch != nil {
+		if err := e.advance(ctx, q.fetch, send); err != nil {
 			return err
 		}
 	}

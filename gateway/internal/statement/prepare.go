@@ -57,6 +57,7 @@ func discardState(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if !b.All {
 		return nil
 	}
+	s.CloseCursors()
 	_, err = e.sessions.Change(ctx, tx, s, sessionctx.Change{Name: "role"})
 	return cmp.Or(err, s.Deallocate(""), e.sessions.ResetAll(ctx, tx, s))
 }

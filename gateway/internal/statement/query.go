@@ -43,6 +43,11 @@ type Query struct {
 	held *dml.RowBuffer
 	// ready, instead of jobs, are rows that are there already.
 	ready *columnar.Batch
+	// fetch, instead of jobs, takes the rows from a cursor.
+	fetch *cursorFetch
+	// ahead says that the query fills a cursor. CursorIn is that cursor in its transaction, or nil.
+	ahead    bool
+	cursorIn *txn.Cursor
 	// stmt and args are what jobs were planned from, for planning again.
 	stmt *compiler.Statement
 	args [][]*planner.Literal
@@ -121,7 +126,7 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 // stillPermitted checks the privileges of a query again, because its ticket may be older than a
 // REVOKE. If a relation has been replaced since, it returns the query planned anew.
 func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Query) (*Query, error) {
-	if q.stmt == nil {
+	if q.stmt == nil || q.fetch != nil {
 		return q, nil
 	}
 	err := e.compiler.Recheck(ctx, q.stmt)

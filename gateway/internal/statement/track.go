@@ -70,11 +70,15 @@ type tracking struct {
 	prepared string
 	// direct, unless nil, goes on at the workers after the call has returned.
 	direct *coordinator.Direct
+	// ahead says that it fills a cursor, which has its own timeouts. Cursor is that cursor in its transaction, or nil.
+	ahead  bool
+	cursor *txn.Cursor
 }
 
 // trackQuery is Track for a query. It runs in the transaction that it was planned in, or in none.
 func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *int64, f func(ctx context.Context) error) error {
 	how := tracking{autocommit: q.in == nil, planned: len(q.jobs)+len(q.analyze) == 0, registered: q.Registered, direct: q.direct}
+	how.ahead, how.cursor, how.monitoring = q.ahead, q.cursorIn, q.Repeated && q.fetch != nil
 	if q.stmt != nil {
 		how.prepared = q.stmt.Prepared()
 	}
@@ -89,11 +93,11 @@ func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *in
 // or else the session's transaction.
 func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *session.Session, how tracking, id, kind, text string, f Body) error {
 	settings := e.sessions.SettingsOf(ctx, tx, in)
-	if kind == setKind && settings.Timeout > 0 { // SET must be able to lift any timeout.
+	if (kind == setKind || how.ahead) && settings.Timeout > 0 { // SET must be able to lift any timeout.
 		settings = new(*settings)
 		settings.Timeout = 0
 	}
-	if in != nil {
+	if in != nil && !how.ahead {
 		defer e.sessions.Begin(in)()
 	}
 	call := ctx
@@ -137,6 +141,8 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 		err = readOnlySession()
 	case t == nil || how.autocommit:
 		err = f(ctx, nil)
+	case how.cursor != nil:
+		err = how.cursor.Run(func() error { return f(ctx, t) })
 	case kind == transactionKind: // It also runs in an aborted one.
 		err = f(ctx, t)
 	default:
@@ -149,4 +155,4 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 }
 
 // uncountedKinds are exempt from max_concurrent_queries. A user at that limit must be able to commit and to cancel.
-var uncountedKinds = []string{setKind, transactionKind, "call"}
+var uncountedKinds = []string{setKind, transactionKind, cursorKind, "call"}

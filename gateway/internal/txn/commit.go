@@ -32,6 +32,9 @@ func (t *Transaction) Commit(ctx context.Context) error {
 			t.Writes.handOver()
 			t.Catalog.handOver(err == nil)
 		}
+		if err == nil {
+			t.mu.do(t.cursors.committed)
+		}
 		t.discard()
 		t.end()
 		return err

@@ -50,6 +50,7 @@ type Transaction struct {
 	local     localSettings
 	postgres  postgresRules
 	stakes    stakes
+	cursors   cursors
 	readOnly  bool
 	attached  bool          // a session refers to the transaction, and ends it
 	lease     *caller.Lease // ends it instead of a session, or nil
@@ -227,11 +228,11 @@ func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) 
 	})
 }
 
-// alone reports whether at most one statement runs.
+// alone reports whether at most one statement runs, and no query of a cursor.
 func (t *Transaction) alone() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.running <= 1
+	return t.running <= 1 && t.cursors.oldest(0) == 0
 }
 
 // queries returns what runs a query in the transaction.

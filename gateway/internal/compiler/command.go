@@ -1,0 +1,89 @@
+package compiler
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"skein/internal/base/sqllex"
+	"skein/sql"
+	"skein/sql/bind"
+)
+
+// commandOf returns the name that PostgreSQL gives a statement in its command tag. It also reports whether
+// a row count follows the name.
+func commandOf(s *sql.Statement, bound bind.Statement) (name string, counted bool) {
+	lexer := sqllex.New(s.Text[s.Start:s.End])
+	next := func() string { return strings.ToUpper(lexer.Next().Text) }
+	verb := next()
+	if name := countedCommand(bound); name != "" && verb != "REFRESH" && verb != "SHOW" {
+		return name, true
+	}
+	switch verb {
+	case "COPY":
+		return verb, true
+	case "CREATE", "ALTER", "DROP", "REFRESH", "UNDROP", "RESTORE":
+		object := next()
+		for slices.Contains(objectModifiers, object) {
+			object = next()
+		}
+		if object == "MATERIALIZED" || object == "DEFAULT" {
+			object += " " + next()
+		}
+		if _, ok := bound.(*bind.CreateTableAs); ok && object == "TABLE" {
+			object = "TABLE AS"
+		}
+		return verb + " " + cmp.Or(commandNames[object], object), false
+	case "DISCARD":
+		what := next()
+		return verb + " " + cmp.Or(commandNames[what], what), false
+	}
+	switch tree := s.Tree; {
+	case tree.GetGrantRoleStmt() != nil:
+		return verb + " ROLE", false
+	case tree.GetConstraintsSetStmt() != nil:
+		return "SET CONSTRAINTS", false
+	case tree.GetDeallocateStmt().GetIsall():
+		return "DEALLOCATE ALL", false
+	case tree.GetClosePortalStmt() != nil && tree.GetClosePortalStmt().Portalname == "":
+		return "CLOSE CURSOR ALL", false
+	}
+	return cmp.Or(commandNames[verb], verb), false
+}
+
+// objectModifiers are the words between CREATE and the kind of object.
+var objectModifiers = strings.Fields("OR REPLACE GLOBAL LOCAL TEMP TEMPORARY UNLOGGED UNIQUE RECURSIVE")
+
+// commandNames has the words that a command tag spells in another way.
+var commandNames = map[string]string{
+	"USER": "ROLE", "GROUP": "ROLE", "TEMPORARY": "TEMP", "ANALYSE": "ANALYZE", "END": "COMMIT", "ABORT": "ROLLBACK",
+	"START": "START TRANSACTION", "TRUNCATE": "TRUNCATE TABLE", "LOCK": "LOCK TABLE", "REASSIGN": "REASSIGN OWNED",
+	"DECLARE": "DECLARE CURSOR", "CLOSE": "CLOSE CURSOR",
+}
+
+// countedCommand returns the name of a statement whose tag has a row count, or "".
+func countedCommand(bound bind.Statement) string {
+	switch b := bound.(type) {
+	case *bind.Query, *bind.LockRows:
+		return "SELECT"
+	case *bind.CreateTableAs:
+		if !b.NoData {
+			return "SELECT"
+		}
+	case *bind.Insert:
+		return "INSERT 0"
+	case *bind.Update:
+		return "UPDATE"
+	case *bind.Delete:
+		return "DELETE"
+	case *bind.Merge:
+		return "MERGE"
+	case *bind.ModifyingWith:
+		return countedCommand(b.Steps[b.Main].Statement)
+	case *bind.Fetch:
+		return "FETCH"
+	case *bind.Move:
+		return "MOVE"
+	}
+	return ""
+}

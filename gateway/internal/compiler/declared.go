@@ -1,0 +1,67 @@
+package compiler
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/txn"
+	"skein/internal/base/pgtypes"
+)
+
+// CompileDeclared is Compile with the parameter types that a client has declared. Nil entries are inferred.
+// It returns known, which may be nil, if that earlier result is still current.
+func (c *Compiler) CompileDeclared(ctx context.Context, known *Statement, text string, declared []arrow.DataType) (*Statement, error) {
+	if isCancel(text) {
+		ctx = cluster.WithoutConfirm(ctx)
+	}
+	began := time.Now()
+	in, err := c.sessions.Scope(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	if known != nil && c.IsCurrent(known, in) {
+		return known, nil
+	}
+	st, err := c.variant(in, text, declaredKey(declared), func(version uint64) (*Statement, error) {
+		return c.bind(ctx, nil, in, text, version, declared)
+	})
+	if err != nil {
+		return nil, refused(text, began, err)
+	}
+	return st, nil
+}
+
+func declaredKey(declared []arrow.DataType) string {
+	var key strings.Builder
+	for _, dt := range declared {
+		if key.WriteByte(','); dt != nil {
+			oid := pgtypes.OIDOf(dt)
+			key.WriteString(catalog.TypeName(dt) + " " + strconv.FormatUint(uint64(oid), 10))
+		}
+	}
+	return key.String()
+}
+
+// CompilePart compiles a part of a statement that has all of its parameters.
+func (c *Compiler) CompilePart(ctx context.Context, tx *txn.Transaction, of *Statement, text string) (*Statement, error) {
+	return c.variant(of.Scope, text, of.variant, func(version uint64) (*Statement, error) {
+		return c.bind(ctx, tx, of.Scope, text, version, of.declared)
+	})
+}
+
+// Memo returns what build makes of a statement, and keeps that with the statement. All callers must ask
+// for one type.
+func Memo[T any](st *Statement, build func(*Statement) *T) *T {
+	kept, ok := st.memo.Load().(*T)
+	if !ok {
+		kept = build(st)
+		st.memo.Store(kept)
+	}
+	return kept
+}

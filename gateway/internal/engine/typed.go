@@ -1,0 +1,93 @@
+package engine
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/gateway/internal/arrowconv"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/sessionctx"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// Typed is a statement of a Conn whose client may have declared the types of parameters. Its text is compiled
+// again when the metadata changes. It is for one goroutine at a time.
+type Typed struct {
+	Text string
+	// Declared has nil for a type that is to be inferred.
+	Declared []arrow.DataType
+
+	stmt   *compiler.Statement
+	caster arrowconv.Caster
+}
+
+// Forget drops the compiled statement, to save memory.
+func (t *Typed) Forget() { t.stmt = nil }
+
+// CompileTyped returns the statement for the current metadata. In an aborted transaction, it refuses all
+// statements but those that end the transaction or return to a savepoint.
+func (e *Engine) CompileTyped(ctx context.Context, t *Typed) (*compiler.Statement, error) {
+	st, err := e.compiler.CompileDeclared(ctx, t.stmt, t.Text, t.Declared)
+	t.stmt = st
+	if sqlstate.CodeOf(err) == sqlstate.SyntaxError || err == nil && (st.Script != nil || endsFailure(st)) {
+		return st, err
+	}
+	if refusal := e.CheckTransaction(ctx); refusal != nil {
+		return nil, refusal
+	}
+	return st, err
+}
+
+func endsFailure(st *compiler.Statement) bool {
+	b, ok := st.Bound.Statement.(*bind.Transaction)
+	return ok && (b.Action == bind.Commit || b.Action == bind.Rollback || b.Action == bind.RollbackTo)
+}
+
+// CheckTransaction fails if the caller's transaction is aborted.
+func (e *Engine) CheckTransaction(ctx context.Context) error {
+	s, err := e.sessions.Session(ctx)
+	t := sessionctx.TransactionOf(nil, s)
+	if t == nil || !t.Aborted() {
+		return err
+	}
+	return t.Run(ctx, e.sessions.SettingsOf(ctx, t, s).IdleInTransaction, func(context.Context) error { return nil })
+}
+
+// BindTyped returns the variant of a statement of CompileTyped that suits the values, and its parameter sets.
+func (e *Engine) BindTyped(ctx context.Context, t *Typed, st *compiler.Statement, values Values) (*compiler.Statement, [][]*planner.Literal, error) {
+	if len(st.Params()) == 0 {
+		return st, nil, nil
+	}
+	if !slices.ContainsFunc(t.Declared, shapedByValue) && !st.ReadsPast() {
+		if literals, err := values.Literals(st.Params()); err != nil || !slices.Contains(literals, nil) {
+			return st, [][]*planner.Literal{literals}, err
+		}
+	}
+	args, err := values.Arguments(st.Params())
+	if err != nil {
+		return nil, nil, err
+	}
+	if slices.ContainsFunc(t.Declared, shapedByValue) {
+		declared := slices.Clone(t.Declared)
+		for i, dt := range declared {
+			if own := args.Columns[i].Type; shapedByValue(dt) && own.ID() == dt.ID() {
+				declared[i] = own
+			} else if shapedByValue(dt) && own.ID() != arrow.NULL { // The value decides what it is cast to.
+				declared[i] = nil
+			}
+		}
+		if st, err = e.compiler.CompileDeclared(ctx, nil, t.Text, declared); err != nil {
+			return nil, nil, err
+		}
+	}
+	return e.compiler.Apply(ctx, nil, st, args, &t.caster)
+}
+
+// shapedByValue reports whether a declared type leaves the digits or the dimensions to each value.
+func shapedByValue(dt arrow.DataType) bool {
+	return dt != nil && (arrow.IsDecimal(dt.ID()) || dt.ID() == arrow.LIST)
+}

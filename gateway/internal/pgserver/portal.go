@@ -1,0 +1,143 @@
+package pgserver
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/pgcodec"
+	"skein/gateway/internal/statement"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// portal is a statement with the values of its parameters.
+type portal struct {
+	from      *prepared // nil for a simple query and for a cursor of DECLARE
+	values    pgcodec.Parameters
+	formats   []int16 // of the result
+	describes bool    // RowDescription precedes the rows
+
+	stmt  *compiler.Statement // suits the values, as of epoch
+	args  [][]*planner.Literal
+	epoch uint64
+
+	// cursor lists a named portal, and has the rows of one that is fetched in parts. It is nil otherwise.
+	cursor *statement.Cursor
+	state  portalState
+}
+
+type portalState int
+
+const (
+	bound     portalState = iota // The statement has not run.
+	fetching                     // The cursor has the rows.
+	exhausted                    // All rows were sent.
+	finished                     // The statement has failed, or has no result set.
+)
+
+func (c *conn) bind(ctx context.Context, m *pgproto3.Bind) error {
+	from, err := c.prepared(ctx, m.PreparedStatement)
+	if err != nil {
+		return err
+	}
+	if len(m.Parameters) != len(from.parameters) {
+		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement %q requires %d",
+			len(m.Parameters), m.PreparedStatement, len(from.parameters))
+	}
+	if m.DestinationPortal == "" {
+		c.closePortal()
+	}
+	p := &portal{from: from, formats: m.ResultFormatCodes}
+	p.values = pgcodec.Parameters{OIDs: from.parameters, Formats: m.ParameterFormatCodes, Values: m.Parameters}
+	for i, v := range m.Parameters { // The backend reuses their bytes, but not the slices.
+		m.Parameters[i] = bytes.Clone(v)
+	}
+	if p.values.Style, err = c.style(ctx); err != nil {
+		return err
+	}
+	if err := c.rebind(ctx, p); err != nil {
+		return err
+	}
+	if err := c.resultOf(ctx, p.stmt).checkFormats(p.formats); err != nil {
+		return err
+	}
+	if m.DestinationPortal == "" {
+		c.portal = p
+	} else if p.cursor, err = c.engine.NewPortal(ctx, m.DestinationPortal, p.stmt, p); err != nil {
+		return err
+	} else if c.hasNamed = true; p.stmt.IsQuery {
+		c.unstarted = append(slices.DeleteFunc(c.unstarted, (*portal).started), p)
+	}
+	c.out.send(&pgproto3.BindComplete{})
+	return nil
+}
+
+// started reports whether a named portal has run or was closed.
+func (p *portal) started() bool { return p.state != bound || p.cursor.Closed() }
+
+// rebind gives a portal the statement for the current metadata and privileges.
+func (c *conn) rebind(ctx context.Context, p *portal) error {
+	if p.stmt != nil && p.epoch == c.epoch {
+		return nil
+	}
+	st, err := c.compiled(ctx, p.from)
+	if err != nil {
+		return err
+	}
+	if st != p.stmt {
+		var args [][]*planner.Literal
+		if st, args, err = c.engine.BindTyped(ctx, &p.from.Typed, st, &p.values); err == nil {
+			err = p.from.check(st)
+		}
+		if err != nil {
+			return err
+		}
+		p.stmt, p.args = st, args
+	}
+	p.epoch = c.epoch
+	return nil
+}
+
+// portalNamed finds a portal, or a cursor of DECLARE.
+func (c *conn) portalNamed(ctx context.Context, name string) (*portal, error) {
+	if p := c.portal; name == "" && p != nil && (p.cursor == nil || !p.cursor.Closed()) {
+		return p, nil
+	}
+	cursor, err := c.engine.Cursor(ctx, name)
+	if err != nil {
+		return nil, cmp.Or[error](c.engine.CheckTransaction(ctx),
+			sqlstate.New(sqlstate.InvalidCursorName, "portal %q does not exist", name).WithHint("A portal ends with its transaction."))
+	}
+	if p, ok := cursor.Portal.(*portal); ok {
+		return p, nil
+	}
+	return &portal{stmt: cursor.Statement(), cursor: cursor, state: fetching}, nil
+}
+
+// closePortal closes the unnamed portal.
+func (c *conn) closePortal() {
+	if c.portal != nil {
+		c.portal.cursor.Close()
+		c.portal = nil
+	}
+}
+
+// closePortals closes the portals when no transaction is open. Cursors WITH HOLD stay.
+func (c *conn) closePortals(ctx context.Context) error {
+	if c.closePortal(); !c.hasNamed {
+		return nil
+	}
+	s, err := c.engine.Session(ctx)
+	for _, cursor := range s.Cursors() {
+		if !cursor.Info().Hold {
+			cursor.Close()
+		}
+	}
+	c.unstarted, c.hasNamed = nil, false
+	return err
+}

@@ -1,0 +1,182 @@
+package pgserver
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/engine"
+	"skein/gateway/internal/pgcodec"
+	"skein/internal/base/sqllex"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// maxKeptText bounds the text of an unnamed statement that stays compiled while its connection is idle.
+const maxKeptText = 1 << 10
+
+// prepared is a statement of a Parse message.
+type prepared struct {
+	engine.Typed
+	parameters []uint32
+	result     *description // that the client relies on; nil for a FETCH, which follows its cursor
+
+	stmt  *compiler.Statement // as of epoch
+	epoch uint64
+}
+
+// Source implements session.Parsed.
+func (p *prepared) Source() string { return p.Text }
+
+func (c *conn) parse(ctx context.Context, m *pgproto3.Parse) error {
+	if m.Name == "" {
+		c.statement = nil
+	}
+	p, err := c.prepare(ctx, m.Query, m.ParameterOIDs)
+	if err != nil {
+		return err
+	}
+	if m.Name == "" {
+		c.statement = p
+	} else if s, err := c.engine.Session(ctx); err != nil {
+		return err
+	} else if err := s.PrepareParsed(bind.PrepareOf(m.Name, p.Text, p.stmt.Bound), p); err != nil {
+		return err
+	}
+	c.out.send(&pgproto3.ParseComplete{})
+	return nil
+}
+
+// prepare compiles a text. A parameter type that is missing, or that does not determine one of Skein's, is inferred.
+func (c *conn) prepare(ctx context.Context, text string, oids []uint32) (*prepared, error) {
+	p := &prepared{Typed: engine.Typed{Text: text, Declared: make([]arrow.DataType, len(oids))}}
+	for i, oid := range oids {
+		p.Declared[i], _ = pgcodec.ArrowType(oid)
+	}
+	st, err := c.compiled(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	if st.Script != nil && st.Script.Len() > 0 {
+		return nil, sqlstate.New(sqlstate.SyntaxError, "cannot insert multiple commands into a prepared statement").
+			WithHint("Send the statements one by one, or as a simple query without parameters.")
+	}
+	p.parameters = slices.Clone(oids)
+	for i, f := range st.ParameterSchema().Fields() {
+		if i == len(p.parameters) {
+			p.parameters = append(p.parameters, 0)
+		}
+		if oid := p.parameters[i]; oid == 0 || oid == unknownOID {
+			p.parameters[i] = pgcodec.TypeOf(f).OID
+		}
+	}
+	if _, fetch := st.Bound.Statement.(*bind.Fetch); !fetch {
+		p.result = descriptionOf(st)
+	}
+	return p, nil
+}
+
+// unknownOID is the type of a literal without a context.
+const unknownOID = 705
+
+// compiled returns a statement for the current metadata and privileges.
+func (c *conn) compiled(ctx context.Context, p *prepared) (_ *compiler.Statement, err error) {
+	if p.stmt == nil || p.epoch != c.epoch {
+		p.stmt, err = c.engine.CompileTyped(ctx, &p.Typed)
+		p.epoch = c.epoch
+	}
+	return p.stmt, err
+}
+
+// check fails unless a statement has the columns that the client was told.
+func (p *prepared) check(st *compiler.Statement) error {
+	if p.result == nil || p.result.sameTypes(descriptionOf(st)) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.FeatureNotSupported, resultChanged).WithHint("The result columns have changed. Prepare the statement again.")
+}
+
+// prepared finds a statement of Parse or of SQL's PREPARE.
+func (c *conn) prepared(ctx context.Context, name string) (*prepared, error) {
+	if name == "" && c.statement != nil {
+		return c.statement, nil
+	}
+	s, err := c.engine.Session(ctx)
+	if err != nil {
+		return nil, err
+	}
+	kept, err := s.FindPrepared(name)
+	if p, ok := kept.Parsed.(*prepared); ok || err != nil {
+		return p, err
+	}
+	text, arguments := "EXECUTE "+sqllex.QuoteName(name), make([]string, len(kept.ParamTypes))
+	for i := range arguments {
+		arguments[i] = "$" + strconv.Itoa(i+1)
+	}
+	if len(arguments) > 0 {
+		text += "(" + strings.Join(arguments, ", ") + ")"
+	}
+	return c.prepare(ctx, text, nil)
+}
+
+// shrink frees what an idle connection need not hold.
+func (c *conn) shrink() {
+	if p := c.statement; p != nil && len(p.Text) > maxKeptText {
+		p.stmt = nil
+		p.Forget()
+	}
+}
+
+func (c *conn) describe(ctx context.Context, m *pgproto3.Describe) error {
+	switch m.ObjectType {
+	case 'S':
+		p, err := c.prepared(ctx, m.Name)
+		if err != nil {
+			return err
+		}
+		st, err := c.compiled(ctx, p)
+		if err == nil {
+			err = p.check(st)
+		}
+		if err != nil {
+			return err
+		}
+		c.out.send(&pgproto3.ParameterDescription{ParameterOIDs: p.parameters})
+		return c.sendDescription(c.resultOf(ctx, st), nil)
+	case 'P':
+		p, err := c.portalNamed(ctx, m.Name)
+		if err != nil {
+			return err
+		}
+		return c.sendDescription(c.resultOf(ctx, p.stmt), p.formats)
+	}
+	return sqlstate.New(sqlstate.ProtocolViolation, "invalid DESCRIBE message subtype %d", m.ObjectType)
+}
+
+// close closes a statement or a portal. It is no error if there is none.
+func (c *conn) close(ctx context.Context, m *pgproto3.Close) error {
+	s, err := c.engine.Session(ctx)
+	switch {
+	case err != nil:
+		return err
+	case m.ObjectType == 'S' && m.Name == "":
+		c.statement = nil
+	case m.ObjectType == 'S':
+		_ = s.Deallocate(m.Name) // It fails only if there is none.
+	case m.ObjectType != 'P':
+		return sqlstate.New(sqlstate.ProtocolViolation, "invalid CLOSE message subtype %d", m.ObjectType)
+	case m.Name == "":
+		c.closePortal()
+	default:
+		if cursor := s.Cursor(m.Name); cursor != nil {
+			cursor.Close()
+		}
+	}
+	c.out.send(&pgproto3.CloseComplete{})
+	return nil
+}

@@ -1,0 +1,307 @@
+package statement
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/txn"
+	"skein/gateway/session"
+	"skein/internal/base/notice"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// Cursor is a cursor of DECLARE, or a portal of a protocol. Its query runs in the background, ahead of the
+// fetches. It ends with Close, and with its transaction or savepoint. It is safe for concurrent use.
+type Cursor struct {
+	// Portal is the protocol's state, or nil for a cursor of DECLARE.
+	Portal any
+
+	info    session.CursorInfo
+	session *session.Session
+	notices notice.List // of the query
+
+	mu     sync.Mutex
+	stmt   *compiler.Statement
+	in     *txn.Cursor        // nil outside a transaction
+	spool  *coordinator.Spool // nil until it is started
+	cancel context.CancelCauseFunc
+	closed bool
+	failed bool // a fetch has failed, so the position is unknown
+
+	// reading guards the fields below.
+	reading  sync.Mutex
+	rest     *columnar.Batch // the unread rows of a batch, or nil
+	position int64           // counts the rows that were passed
+	atEnd    bool
+	told     int // counts the notices that were passed on
+}
+
+// NewCursor gives the caller's session a cursor that has yet to be started. One without a name is not listed.
+func (e *Executor) NewCursor(ctx context.Context, tx *txn.Transaction, info session.CursorInfo, st *compiler.Statement, portal any) (*Cursor, error) {
+	s, err := e.sessions.Require(ctx, "DECLARE")
+	if err != nil {
+		return nil, err
+	}
+	info.At, info.Schema = time.Now(), st.Result
+	c := &Cursor{Portal: portal, info: info, session: s, stmt: st}
+	if info.Name != "" {
+		if err := s.AddCursor(c); err != nil {
+			return nil, err
+		}
+	}
+	if err := e.join(ctx, tx, c); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// join makes a cursor end with the caller's transaction, unless it has one already.
+func (e *Executor) join(ctx context.Context, tx *txn.Transaction, c *Cursor) error {
+	t, err := e.sessions.Transaction(ctx, tx)
+	if t == nil || t.Aborted() || c.joined() != nil { // A portal of ROLLBACK is bound in an aborted one.
+		return err
+	}
+	in, err := t.AddCursor(ctx, c.info.Hold, c.Close)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.in = in
+	return err
+}
+
+func (c *Cursor) joined() *txn.Cursor {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.in
+}
+
+// Info implements session.Cursor.
+func (c *Cursor) Info() session.CursorInfo { return c.info }
+
+// Statement returns the statement whose rows the cursor has.
+func (c *Cursor) Statement() *compiler.Statement {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stmt
+}
+
+// Closed reports whether the cursor has ended.
+func (c *Cursor) Closed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.closed
+}
+
+// Close implements session.Cursor. C may be nil.
+func (c *Cursor) Close() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	in, spool, cancel := c.in, c.spool, c.cancel
+	c.closed = true
+	c.mu.Unlock()
+	if spool != nil {
+		cancel(errEnough)
+		spool.Close()
+	}
+	in.Remove()
+	c.session.RemoveCursor(c)
+}
+
+// fail stops the query, and makes further fetches fail.
+func (c *Cursor) fail() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failed = true; c.spool != nil {
+		c.cancel(errEnough)
+		c.spool.Close()
+	}
+}
+
+// StartCursor runs q, which is the result of st, for a cursor. It takes ownership of q. It returns when the query has
+// its first rows, because until then a retry may give it another snapshot. A cursor WITH HOLD waits for all rows.
+// Other cursors leave a data exception to the fetch that reaches it.
+func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Cursor, st *compiler.Statement, q *Query) error {
+	settings, err := e.sessions.Settings(ctx, tx)
+	if err == nil {
+		err = e.join(ctx, tx, c)
+	}
+	if err != nil {
+		q.Close()
+		return err
+	}
+	w := &cursorWriter{spool: e.coordinator.NewSpool(st.Schema(), c.info.Hold), hold: c.info.Hold, timeout: settings.Timeout, ready: make(chan error, 1)}
+	q.ahead, q.cursorIn = true, c.joined()
+	cancel := e.coordinator.Go(notice.With(ctx, &c.notices), func(ctx context.Context, cancel context.CancelCauseFunc) {
+		defer q.Close()
+		if w.timeout > 0 {
+			w.watch = time.AfterFunc(w.timeout, func() { cancel(coordinator.TimedOut(settings)) })
+			defer w.watch.Stop()
+		}
+		err := guarded(func() error { return e.Fetch(ctx, q.ID, q, &batchWriter{to: w}) })
+		w.spool.End(err)
+		w.announce(err)
+	})
+	c.mu.Lock()
+	c.stmt, c.spool, c.cancel = st, w.spool, cancel
+	closed := c.closed
+	c.mu.Unlock()
+	if closed {
+		c.Close()
+	}
+	if q.in == nil {
+		err = w.wait(ctx)
+	} else { // The transaction is not idle meanwhile.
+		err = q.in.Run(ctx, settings.IdleInTransaction, w.wait)
+	}
+	if err != nil && (c.info.Hold || sqlstate.CodeOf(err)[:2] != "22") {
+		c.fail()
+		return err
+	}
+	return nil
+}
+
+// cursorWriter is the keeper of a cursor's query.
+type cursorWriter struct {
+	spool     *coordinator.Spool
+	hold      bool
+	statement context.Context
+	ready     chan error
+	// watch cancels the query if one batch takes longer than the statement timeout. It is nil without one.
+	watch   *time.Timer
+	timeout time.Duration
+}
+
+func (w *cursorWriter) announce(err error) {
+	select {
+	case w.ready <- err:
+	default:
+	}
+}
+
+func (w *cursorWriter) wait(ctx context.Context) error {
+	select {
+	case err := <-w.ready:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (w *cursorWriter) begin(ctx context.Context, _ *arrow.Schema) {
+	if w.statement = ctx; !w.hold {
+		w.announce(nil)
+	}
+}
+
+func (w *cursorWriter) keep(b *columnar.Batch) error {
+	if w.watch != nil && w.watch.Stop() {
+		defer w.watch.Reset(w.timeout)
+	}
+	return w.spool.Put(w.statement, b)
+}
+
+// cursorFetch is the work of a FETCH.
+type cursorFetch struct {
+	cursor *Cursor
+	*bind.Fetch
+}
+
+// Resume returns the query that fetches so many rows from a started cursor.
+func (e *Executor) Resume(ctx context.Context, c *Cursor, count int64) (*Query, error) {
+	st := c.Statement()
+	in, err := e.sessions.Transaction(ctx, nil)
+	return &Query{
+		ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchema(), Repeated: true, stmt: st, in: in,
+		fetch: &cursorFetch{c, &bind.Fetch{Count: count}},
+	}, err
+}
+
+// advance moves a cursor, and passes the rows that count to emit.
+func (e *Executor) advance(ctx context.Context, f *cursorFetch, emit coordinator.BatchFunc) error {
+	c := f.cursor
+	c.reading.Lock()
+	defer c.reading.Unlock()
+	c.mu.Lock()
+	st, spool, usable := c.stmt, c.spool, c.spool != nil && !c.failed && !c.closed
+	c.mu.Unlock()
+	if !usable {
+		return sqlstate.New(sqlstate.ObjectNotInState, "portal %q cannot be run", c.info.Name).WithHint("It has failed, was closed, or has no rows.")
+	}
+	if !c.info.Hold { // That one has read its tables to the end.
+		if err := e.compiler.Recheck(ctx, st); err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
+			return err
+		}
+	}
+	skip, take, err := c.distance(f.Fetch)
+	if err != nil {
+		return err
+	}
+	if err = c.pass(ctx, spool, skip, func(*columnar.Batch) error { return nil }); err == nil {
+		err = c.pass(ctx, spool, take, emit)
+	}
+	if err != nil {
+		c.fail()
+	}
+	all := c.notices.All()
+	notice.From(ctx).Add(all[c.told:]...)
+	c.told = len(all)
+	return err
+}
+
+// distance returns how many rows a FETCH skips, and how many it then takes.
+func (c *Cursor) distance(f *bind.Fetch) (skip, take int64, err error) {
+	ahead, onRow := f.Count, c.position > 0 && !c.atEnd
+	if f.Absolute && f.Count >= 0 {
+		ahead -= c.position
+	}
+	switch {
+	case ahead > 0 && f.One:
+		return ahead - 1, 1, nil
+	case ahead > 0:
+		return 0, ahead, nil
+	case f.Count == 0 && !f.Absolute && !onRow, c.position == 0 && (f.Count == 0 || !f.Absolute):
+		return 0, 0, nil
+	}
+	return 0, 0, sqlstate.New(sqlstate.ObjectNotInState, "cursor can only scan forward").WithHint("Declare the cursor again to start over.")
+}
+
+// onRow reports whether the last fetch has ended on a row.
+func (c *Cursor) onRow() bool {
+	c.reading.Lock()
+	defer c.reading.Unlock()
+	return c.position > 0 && !c.atEnd
+}
+
+// pass passes on up to n rows.
+func (c *Cursor) pass(ctx context.Context, spool *coordinator.Spool, n int64, emit coordinator.BatchFunc) (err error) {
+	for n > 0 && !c.atEnd {
+		b := c.rest
+		if b == nil {
+			if b, err = spool.Next(ctx); err != nil {
+				return err
+			}
+		}
+		if c.rest, c.atEnd = nil, b == nil; c.atEnd {
+			break
+		}
+		if int64(b.Rows()) > n {
+			b, c.rest = batchutil.SliceRows(b, 0, int(n)), batchutil.SliceRows(b, int(n), b.Rows())
+		}
+		n, c.position = n-int64(b.Rows()), c.position+int64(b.Rows())
+		if err := emit(b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
