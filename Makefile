@@ -470,6 +470,10 @@ bench-failover: build ## The worker that leads all tablets is killed 20 times wh
 bench-idle: build ## Processor time, memory and status traffic of 2,000 tablets that nobody uses
 	cd bench && $(GO) build -o bin/idle ./cmd/idle && ./bin/idle --skein ../bin/skein $(BENCH_FLAGS)
 
+.PHONY: bench-postgres
+bench-postgres: build ## PostgreSQL's protocol: a prepared point read against Flight, and the memory of 1,000 idle connections
+	cd bench && $(GO) build -o bin/postgres ./cmd/postgres && ./bin/postgres --skein ../bin/skein $(BENCH_FLAGS)
+
 .PHONY: bench-history
 bench-history: build ## What the query history costs point reads
 	cd bench && $(GO) build -o bin/history ./cmd/history && ./bin/history --skein ../bin/skein $(BENCH_FLAGS)
