@@ -56,7 +56,7 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		return nil, err
 	}
 	state := s.state(ctx)
-	state.Role = in.Role
+	state.Role, state.Path = in.Role, in.UsablePath(state.Meta, true)
 	rows, err := system.Read(scan.Table, state)
 	if err != nil {
 		return nil, err

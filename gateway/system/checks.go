@@ -1,12 +1,6 @@
 package system
 
-import (
-	"skein/catalog"
-	"skein/sql/bind"
-)
-
-// checkOID identifies the CHECK constraint at a place in a table.
-func checkOID(t *catalog.Table, at int) int64 { return checkOIDs + tableOID(t)<<12 + int64(at) }
+import "skein/sql/bind"
 
 func fillCheckConstraints(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
@@ -20,7 +14,7 @@ func fillCheckConstraints(s *State, r *rows) {
 func ConstraintClauses(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
 	for _, t := range s.Meta.Tables {
-		for _, x := range keyConstraints(t) {
+		for _, x := range s.keyConstraints(t) {
 			text := bind.FormatUnique(t, x.Index)
 			if x.primary {
 				text = bind.FormatPrimaryKey(t)
@@ -29,7 +23,7 @@ func ConstraintClauses(s State) (list []bind.ObjectText) {
 		}
 		for i, check := range t.Checks {
 			check.Expr = "(" + check.Expr + ")" // as PostgreSQL prints an operation
-			list = append(list, bind.ObjectText{OID: checkOID(t, i), Text: bind.FormatCheck(check)})
+			list = append(list, bind.ObjectText{OID: s.checkOID(t, i), Text: bind.FormatCheck(check)})
 		}
 		for _, k := range s.foreignKeysOf(t) {
 			list = append(list, bind.ObjectText{OID: k.oid, Text: bind.FormatForeignKey(k.Reference)})

@@ -1,15 +1,6 @@
 package system
 
-import (
-	"skein/catalog"
-	"skein/sql/bind"
-)
-
-// RelationOID returns the identifier of a table or view in pg_class.
-func RelationOID(t *catalog.Table) int64 { return tableOID(t) }
-
-// SchemaOID returns the identifier of a schema in pg_namespace.
-func SchemaOID(name string) int64 { return schemaOID(name) }
+import "skein/sql/bind"
 
 // Comments lists the comments on the objects that the state's session sees.
 func Comments(s State) (list []bind.ObjectText) {
@@ -21,11 +12,11 @@ func Comments(s State) (list []bind.ObjectText) {
 	}
 	add("pg_database", databaseOID, 0, s.Meta.Comments[""])
 	for _, name := range s.schemas() {
-		add("pg_namespace", schemaOID(name), 0, s.Meta.Comments[name])
+		add("pg_namespace", s.SchemaOID(name), 0, s.Meta.Comments[name])
 	}
 	for _, t := range s.relations() {
-		add("pg_class", tableOID(t), 0, t.Comment)
-		for _, x := range indexesOf(t) {
+		add("pg_class", s.RelationOID(t), 0, t.Comment)
+		for _, x := range s.indexesOf(t) {
 			if x.Constraint {
 				add("pg_constraint", x.oid, 0, x.Comment)
 			} else {
@@ -33,41 +24,37 @@ func Comments(s State) (list []bind.ObjectText) {
 			}
 		}
 		for i, check := range t.Checks {
-			add("pg_constraint", checkOID(t, i), 0, check.Comment)
+			add("pg_constraint", s.checkOID(t, i), 0, check.Comment)
 		}
 		for _, k := range s.foreignKeysOf(t) {
 			add("pg_constraint", k.oid, 0, k.Key.Comment)
 		}
 		for i := range t.Columns {
-			add("pg_class", tableOID(t), i+1, t.Columns[i].Comment)
+			add("pg_class", s.RelationOID(t), i+1, t.Columns[i].Comment)
 		}
 	}
 	for _, o := range s.enums() {
-		add("pg_type", enumOIDs+int64(o.ID), 0, o.Comment)
+		add("pg_type", s.objectOID(o.ID), 0, o.Comment)
 	}
 	for _, o := range s.functions() {
-		add("pg_proc", FunctionOID(o), 0, o.Comment)
+		add("pg_proc", s.FunctionOID(o), 0, o.Comment)
 	}
 	for _, q := range s.Meta.Sequences {
-		add("pg_class", sequenceOID(q), 0, q.Comment)
+		add("pg_class", s.sequenceOID(q), 0, q.Comment)
 	}
 	return list
-}
-
-func classOID(name string) int64 {
-	return tableOID(&catalog.Table{Schema: ImplicitSchema, Name: name, System: true})
 }
 
 func fillDescription(s *State, r *rows) {
 	for _, c := range Comments(*s) {
 		if c.Class != "pg_database" {
-			r.add(c.OID, classOID(c.Class), c.Column, c.Text)
+			r.add(c.OID, s.classOID(c.Class), c.Column, c.Text)
 		}
 	}
 }
 
 func fillSharedDescription(s *State, r *rows) {
 	if text := s.Meta.Comments[""]; text != "" {
-		r.add(databaseOID, classOID("pg_database"), text)
+		r.add(databaseOID, s.classOID("pg_database"), text)
 	}
 }

@@ -9,9 +9,6 @@ type Cursor struct {
 	At           time.Time
 }
 
-var pgCursors = defineIn(ImplicitSchema, "pg_cursors", fillCursors,
-	text("name"), text("statement"), flag("is_holdable"), flag("is_binary"), flag("is_scrollable"), moment("creation_time"))
-
 func fillCursors(s *State, r *rows) {
 	for _, c := range s.Cursors {
 		r.add(c.Name, c.Text, c.Hold, c.Binary, false, c.At)

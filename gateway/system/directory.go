@@ -7,20 +7,18 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/privilege"
 	"skein/planner"
 )
 
-// classTables has the table that lists each class. Its first columns are the oid, the name and, for
-// a class in schemas, the schema's oid.
-var classTables = map[objectfn.Class]struct {
-	name      string
-	inSchemas bool
-}{
-	objectfn.Relation: {"pg_class", true}, objectfn.Type: {"pg_type", true}, objectfn.Function: {"pg_proc", true},
-	objectfn.Schema: {"pg_namespace", false}, objectfn.Role: {"pg_roles", false}, objectfn.Database: {"pg_database", false},
+// classTables has the table that lists each class, and its columns for the name and the schema's oid.
+var classTables = map[objectfn.Class]struct{ table, name, schema string }{
+	objectfn.Relation: {"pg_class", "relname", "relnamespace"}, objectfn.Type: {"pg_type", "typname", "typnamespace"},
+	objectfn.Function: {"pg_proc", "proname", "pronamespace"}, objectfn.Schema: {"pg_namespace", "nspname", ""},
+	objectfn.Role: {"pg_roles", "rolname", ""}, objectfn.Database: {"pg_database", "datname", ""},
 }
 
 // listedObject is a row of one of classTables.
@@ -31,23 +29,25 @@ type listedObject struct {
 
 func (s State) listObjects(class objectfn.Class) ([]listedObject, error) {
 	s.Stats = func(*catalog.Table) planner.TableStats { return planner.TableStats{} }
-	t, _ := Lookup(ImplicitSchema, classTables[class].name)
+	from := classTables[class]
+	t, _ := LookupFor(s.PostgreSQL, ImplicitSchema, from.table)
 	rows, err := Read(t, &s)
 	if err != nil {
 		return nil, err
 	}
 	schemas := map[int64]string{}
 	for _, name := range s.schemas() {
-		schemas[schemaOID(name)] = name
+		schemas[s.SchemaOID(name)] = name
 	}
 	if s.Temporary != nil {
-		schemas[schemaOID(s.Temporary.TempSchema())] = s.Temporary.TempSchema()
+		schemas[s.SchemaOID(s.Temporary.TempSchema())] = s.Temporary.TempSchema()
 	}
 	list := make([]listedObject, rows.Len)
+	oids, names := columnar.Values[int64](rows.Cols[t.Column("oid")]), rows.Cols[t.Column(from.name)]
 	for i := range list {
-		list[i].oid, list[i].name = columnar.Values[int64](rows.Cols[0])[i], string(rows.Cols[1].BytesAt(i))
-		if classTables[class].inSchemas {
-			list[i].schema = schemas[columnar.Values[int64](rows.Cols[2])[i]]
+		list[i].oid, list[i].name = oids[i], string(names.BytesAt(i))
+		if from.schema != "" {
+			list[i].schema = schemas[columnar.Values[int64](rows.Cols[t.Column(from.schema)])[i]]
 		}
 	}
 	// A table goes before an index of the same name.
@@ -65,6 +65,10 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 	for _, o := range list {
 		count[o.tableName]++
 	}
+	enumArrays := map[int64]*catalog.Object{}
+	for _, o := range s.enums() {
+		enumArrays[s.arrayOID(s.enumType(o.EnumType()))] = o
+	}
 	for _, o := range list {
 		entry := objectfn.Object{OID: o.oid, Names: [][]string{{o.schema, o.name}}, Value: sqllex.QuoteIfNeeded(o.schema) + "." + sqllex.QuoteIfNeeded(o.name)}
 		if s.Temporary != nil && o.schema == s.Temporary.TempSchema() {
@@ -81,7 +85,7 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 				entry.Value = strings.TrimSuffix(entry.Value, sqllex.QuoteIfNeeded(o.name)) + sqllex.QuoteIfNeeded(item) + "[]"
 			}
 			entry.Value = cmp.Or(standardTypeName(o.oid), entry.Value)
-			if enum := s.Meta.Object(catalog.ObjectID(o.oid - enumArrayOIDs - enumOIDs)); enum != nil {
+			if enum := enumArrays[o.oid]; enum != nil {
 				entry.Value = catalog.EnumName{Type: enum, Array: true, Visible: len(entry.Names) > 1}.String()
 			}
 		}
@@ -92,13 +96,26 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 
 // standardTypeName returns the name of a built-in type, or "".
 func standardTypeName(oid int64) string {
-	for _, t := range catalog.PostgresTypes {
-		switch oid {
-		case t.OID:
-			return t.Name
-		case t.ArrayOID:
-			return t.Name + "[]"
-		}
+	t, array, _ := pgtypes.Find(uint32(min(oid, pgtypes.FirstObject)))
+	if array {
+		return t.SQLName + "[]"
 	}
-	return ""
+	return t.SQLName
+}
+
+// Signatures lists the functions as regprocedure prints them. path has the schemas in lookup order.
+func Signatures(s State, path []string) (objectfn.Directory, error) {
+	d, err := Directory(s, objectfn.Function, path)
+	for _, o := range s.functions() {
+		name, types := o.QualifiedName(), make([]string, len(o.Function.Params))
+		if slices.Contains(path, o.Schema) {
+			name = sqllex.QuoteIfNeeded(o.Name)
+		}
+		for i, p := range o.Function.Params {
+			types[i] = cmp.Or(standardTypeName(s.typeOf(&p).oid), catalog.TypeName(p.Type))
+		}
+		// The first entry of an identifier counts.
+		d.Objects = slices.Insert(d.Objects, 0, objectfn.Object{OID: s.FunctionOID(o), Value: name + "(" + strings.Join(types, ",") + ")"})
+	}
+	return d, err
 }

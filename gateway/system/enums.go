@@ -3,17 +3,11 @@ package system
 import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/privilege"
 )
 
-// The identifiers of enum types, of their arrays and of their values. The object's id comes on top.
-const (
-	enumOIDs      = firstOID // no relation has the same id
-	enumArrayOIDs = 1 << 39
-	enumValueOIDs = 1 << 58
-)
-
-func enumType(e *coltype.EnumType) sqlType {
-	return sqlType{name: "USER-DEFINED", udt: e.TypeName, schema: e.Schema, oid: enumOIDs + int64(e.Object), length: -1, category: "E"}
+func (s *State) enumType(e *coltype.EnumType) sqlType {
+	return sqlType{name: "USER-DEFINED", udt: e.TypeName, schema: e.Schema, oid: s.objectOID(catalog.ObjectID(e.Object)), length: -1, category: "E"}
 }
 
 func (s *State) enums() (list []*catalog.Object) {
@@ -29,19 +23,21 @@ func (s *State) enums() (list []*catalog.Object) {
 func fillEnumTypes(s *State, r *rows) {
 	for _, o := range s.enums() {
 		add := func(t sqlType, kind, io string, array int64) {
-			r.add(t.oid, t.udt, schemaOID(o.Schema), roleOID(o.ACL.OwnerName()), t.length, false, kind, t.category, false, true, ",",
+			r.add(t.oid, t.udt, s.SchemaOID(o.Schema), roleOID(o.ACL.OwnerName()), t.length, false, kind, t.category, false, true, ",",
 				0, t.item, array, io+"_in", io+"_out", false, 0, -1, 0, 0, nil)
+			setTypeRoutines(r, t, io+"_in")
 		}
-		t := enumType(o.EnumType())
-		add(t, "e", "enum", arrayOf(t).oid)
-		add(arrayOf(t), "b", "array", 0)
+		t := s.enumType(o.EnumType())
+		add(t, "e", "enum", s.arrayOf(t).oid)
+		r.set("typacl", aclOf(privilege.Type, o.ACL))
+		add(s.arrayOf(t), "b", "array", 0)
 	}
 }
 
 func fillEnum(s *State, r *rows) {
 	for _, o := range s.enums() {
 		for i, v := range o.Enum.Values {
-			r.add(enumValueOIDs+int64(o.ID)<<16+int64(i), enumOIDs+int64(o.ID), i+1, v.Label)
+			r.add(s.enumValueOID(o, i), s.objectOID(o.ID), i+1, v.Label)
 		}
 	}
 }
@@ -49,8 +45,8 @@ func fillEnum(s *State, r *rows) {
 // EnumNames lists the enum types and their arrays. visible tells which types the search path finds.
 func EnumNames(s State, visible func(*catalog.Object) bool) (names []catalog.EnumName) {
 	for _, o := range s.enums() {
-		t, found := enumType(o.EnumType()), visible(o)
-		names = append(names, catalog.EnumName{Type: o, OID: t.oid, Visible: found}, catalog.EnumName{Type: o, OID: arrayOf(t).oid, Array: true, Visible: found})
+		t, found := s.enumType(o.EnumType()), visible(o)
+		names = append(names, catalog.EnumName{Type: o, OID: t.oid, Visible: found}, catalog.EnumName{Type: o, OID: s.arrayOf(t).oid, Array: true, Visible: found})
 	}
 	return names
 }

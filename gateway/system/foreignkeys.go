@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 
 	"skein/catalog"
@@ -19,9 +20,9 @@ func (s *State) foreignKeysOf(t *catalog.Table) (list []foreignKey) {
 		return nil
 	}
 	for i, r := range s.Meta.ReferencesFrom(t.ID) {
-		keys := indexesOf(r.Parent)
+		keys := s.indexesOf(r.Parent)
 		at := slices.IndexFunc(keys, func(x index) bool { return x.Name == r.ParentKeyName() })
-		list = append(list, foreignKey{r, foreignKeyOIDs + tableOID(t)<<12 + int64(i), keys[at]})
+		list = append(list, foreignKey{r, s.partOID(ofForeignKey, foreignKeyOIDs, t, i, r.Key.Name), keys[at]})
 	}
 	return list
 }
@@ -37,4 +38,15 @@ func fillReferentialConstraints(s *State, r *rows) {
 			r.add(Catalog, t.Schema, k.Key.Name, Catalog, k.Parent.Schema, k.parentKey.Name, "NONE", string(k.Key.OnUpdate), string(k.Key.OnDelete))
 		}
 	}
+}
+
+// withForeignKeys marks the tables on either side of a foreign key.
+func (s *State) withForeignKeys() map[catalog.TableID]bool {
+	keyed := map[catalog.TableID]bool{}
+	for _, t := range s.Meta.Tables {
+		for _, k := range t.ForeignKeys {
+			keyed[t.ID], keyed[cmp.Or(k.Parent, t.ID)] = true, true
+		}
+	}
+	return keyed
 }

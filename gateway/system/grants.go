@@ -37,16 +37,16 @@ type secured struct {
 func (s *State) securedObjects() []secured {
 	list := []secured{{privilege.Database, "database", "", Catalog, databaseOID, s.Meta.Policy.OrInitial().Database}}
 	for _, schema := range append([]metastore.Schema{{Name: catalog.DefaultSchema}}, s.Meta.Schemas...) {
-		list = append(list, secured{privilege.Schema, "schema", "", schema.Name, schemaOID(schema.Name), s.Meta.SchemaACL(schema.Name)})
+		list = append(list, secured{privilege.Schema, "schema", "", schema.Name, s.SchemaOID(schema.Name), s.Meta.SchemaACL(schema.Name)})
 	}
 	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
-		list = append(list, secured{privilege.Table, string(t.Kind()), t.Schema, t.Name, tableOID(t), t.ACL})
+		list = append(list, secured{privilege.Table, string(t.Kind()), t.Schema, t.Name, s.RelationOID(t), t.ACL})
 	}
 	for _, q := range s.Meta.Sequences {
-		list = append(list, secured{privilege.Sequence, "sequence", q.Schema, q.Name, sequenceOID(q), q.ACL})
+		list = append(list, secured{privilege.Sequence, "sequence", q.Schema, q.Name, s.sequenceOID(q), q.ACL})
 	}
 	for _, o := range s.functions() {
-		list = append(list, secured{privilege.Function, "function", o.Schema, o.Name + strings.TrimPrefix(o.Signature(), o.QualifiedName()), FunctionOID(o), o.ACL})
+		list = append(list, secured{privilege.Function, "function", o.Schema, o.Name + strings.TrimPrefix(o.Signature(), o.QualifiedName()), s.FunctionOID(o), o.ACL})
 	}
 	return list
 }
@@ -56,14 +56,6 @@ func granteeName(role string) string {
 		return "PUBLIC"
 	}
 	return privilege.Shown(role)
-}
-
-// aclText is NULL until there is a grant to another role than the owner, as in PostgreSQL.
-func aclText(k privilege.Kind, acl *privilege.ACL) any {
-	if g := acl.Entries(k); len(g) == 1 && g[0].Grantee == acl.OwnerName() && g[0].Privileges == k.All() {
-		return nil
-	}
-	return acl.Text(k)
 }
 
 // fillGrants shows an owner as one row with the privilege OWNER, in place of its own grants.
@@ -91,13 +83,18 @@ func fillDefaults(s *State, r *rows) {
 	}
 }
 
+// concerns reports whether a role has given or received a grant. public counts the grants to PUBLIC as received.
+func concerns(access metastore.Access, g privilege.Grant, public bool) bool {
+	return access.Is(g.Grantor) || access.Is(g.Grantee) && (public || g.Grantee != privilege.Public)
+}
+
 // fillTablePrivileges lists the grants that the role has given or received, with or without those to PUBLIC.
 func fillTablePrivileges(public bool) func(*State, *rows) {
 	return func(s *State, r *rows) {
 		access := s.Meta.AccessOf(s.Role)
 		for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
 			for _, g := range t.ACL.Entries(privilege.Table) {
-				if !access.Is(g.Grantor) && (!access.Is(g.Grantee) || g.Grantee == privilege.Public && !public) {
+				if !concerns(access, g, public) {
 					continue
 				}
 				for one := range g.Privileges.Each() {

@@ -18,23 +18,23 @@ type index struct {
 }
 
 // indexesOf lists a table's primary key, and then its secondary indexes.
-func indexesOf(t *catalog.Table) (list []index) {
+func (s *State) indexesOf(t *catalog.Table) (list []index) {
 	if len(t.PrimaryKey) > 0 {
-		list = append(list, index{catalog.Index{Name: t.PrimaryKeyName(), Unique: true, Constraint: true, Comment: t.KeyComment}, keyOID(t), t.PrimaryKey, true})
+		list = append(list, index{catalog.Index{Name: t.PrimaryKeyName(), Unique: true, Constraint: true, Comment: t.KeyComment}, s.keyOID(t), t.PrimaryKey, true})
 	}
 	for i, x := range t.Indexes {
 		var key []int
 		for _, element := range bind.IndexElements(t, x) {
 			key = append(key, element.Ordinal)
 		}
-		list = append(list, index{x, indexOIDs + tableOID(t)<<12 + int64(i), key, false})
+		list = append(list, index{x, s.indexOID(t, i), key, false})
 	}
 	return list
 }
 
 // keyConstraints lists a table's primary key and UNIQUE constraints.
-func keyConstraints(t *catalog.Table) (list []index) {
-	for _, x := range indexesOf(t) {
+func (s *State) keyConstraints(t *catalog.Table) (list []index) {
+	for _, x := range s.indexesOf(t) {
 		if x.Constraint {
 			list = append(list, x)
 		}
@@ -52,7 +52,7 @@ func (x index) constraintType() (name, code string) {
 
 func fillIndex(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		for _, x := range indexesOf(t) {
+		for _, x := range s.indexesOf(t) {
 			n := len(x.ordinals)
 			var expressions []string
 			for i, element := range bind.IndexElements(t, x.Index) {
@@ -64,15 +64,30 @@ func fillIndex(s *State, r *rows) {
 			if x.Where != "" {
 				predicate = "(" + x.Where + ")"
 			}
-			r.add(x.oid, tableOID(t), n, n, x.Unique, false, x.primary, false, true, false, !x.NotValid, true, true, false,
+			r.add(x.oid, s.RelationOID(t), n, n, x.Unique, false, x.primary, false, true, false, !x.NotValid, true, true, false,
 				ordinals(x.ordinals, "", " ", ""), strings.TrimSuffix(strings.Repeat("0 ", n), " "), orNull(strings.Join(expressions, ", ")), predicate)
+			if s.PostgreSQL {
+				s.setIndexVectors(r, t, x)
+			}
 		}
 	}
 }
 
+func (s *State) setIndexVectors(r *rows, t *catalog.Table, x index) {
+	collations, classes := make([]int64, len(x.ordinals)), make([]int64, len(x.ordinals))
+	for part := range x.ordinals {
+		kind := s.typeOf(x.column(t, part))
+		collations[part], classes[part] = kind.collation(), operatorClassOf(kind)
+	}
+	r.set("indkey", columnNumbers(x.ordinals))
+	r.set("indcollation", collations)
+	r.set("indclass", classes)
+	r.set("indoption", make([]int64, len(x.ordinals)))
+}
+
 func fillIndexes(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		for _, x := range indexesOf(t) {
+		for _, x := range s.indexesOf(t) {
 			r.add(t.Schema, t.Name, x.Name, nil, x.definition(t))
 		}
 	}
@@ -120,7 +135,7 @@ func (x index) element(t *catalog.Table, part int) string {
 func IndexDefinitions(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
 	for _, t := range s.Meta.Tables {
-		for _, x := range indexesOf(t) {
+		for _, x := range s.indexesOf(t) {
 			list = append(list, bind.ObjectText{OID: x.oid, Text: x.definition(t)})
 			for i := range x.ordinals {
 				list = append(list, bind.ObjectText{OID: x.oid, Column: int64(i + 1), Text: x.element(t, i)})

@@ -50,12 +50,20 @@ func fillSchemata(s *State, r *rows) {
 	}
 }
 
+// standardRelations are those of information_schema. PostgreSQL omits materialized views there.
+func (s *State) standardRelations() []*catalog.Table {
+	return slices.DeleteFunc(s.relations(), func(t *catalog.Table) bool { return s.PostgreSQL && t.Kind() == catalog.KindMaterializedView })
+}
+
 func fillInformationTables(s *State, r *rows) {
-	for _, t := range s.relations() {
+	for _, t := range s.standardRelations() {
 		kind := "BASE TABLE"
-		if t.System {
+		switch {
+		case s.PostgreSQL && t.Temporary != nil:
+			kind = "LOCAL TEMPORARY"
+		case t.System && !isCatalogTable(t):
 			kind = "VIEW"
-		} else if t.View != nil {
+		case t.View != nil:
 			kind = strings.ToUpper(string(t.Kind()))
 		}
 		r.add(Catalog, t.Schema, t.Name, kind, nil, nil, nil, nil, nil, yesNo(!t.ReadOnly()), "NO")
@@ -79,12 +87,14 @@ func informationColumns() []catalog.Column {
 const octetsPerCharacter = 4
 
 func fillInformationColumns(s *State, r *rows) {
-	for _, t := range s.relations() {
-		for i := range t.Columns {
+	for _, t := range s.standardRelations() {
+		for i := range listedColumns(t) {
 			c := &t.Columns[i]
-			kind, g := typeOf(c), generationOf(c)
+			kind, g := s.typeOf(c), generationOf(c)
 			var length, octets, precision, radix, scale, digits any
 			switch d, decimal := c.Type.(*arrow.Decimal128Type); {
+			case decimal && s.typeModifier(c) == noLimitModes:
+				radix = int64(10)
 			case decimal:
 				precision, radix, scale = int64(d.Precision), int64(10), int64(d.Scale)
 			case kind.bits > 0:
@@ -110,9 +120,12 @@ func fillInformationColumns(s *State, r *rows) {
 
 func fillTableConstraints(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		for _, x := range keyConstraints(t) {
+		for _, x := range s.keyConstraints(t) {
 			kind, _ := x.constraintType()
 			r.add(Catalog, t.Schema, x.Name, Catalog, t.Schema, t.Name, kind, "NO", "NO", "YES")
+			if !x.primary {
+				r.set("nulls_distinct", "YES")
+			}
 		}
 		for _, check := range t.Checks {
 			r.add(Catalog, t.Schema, check.Name, Catalog, t.Schema, t.Name, "CHECK", "NO", "NO", "YES")
@@ -125,7 +138,7 @@ func fillTableConstraints(s *State, r *rows) {
 
 func fillKeyColumnUsage(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		for _, x := range keyConstraints(t) {
+		for _, x := range s.keyConstraints(t) {
 			for i, c := range x.ordinals {
 				r.add(Catalog, t.Schema, x.Name, Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, nil)
 			}
@@ -140,7 +153,7 @@ func fillKeyColumnUsage(s *State, r *rows) {
 
 func fillConstraintColumnUsage(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		for _, x := range keyConstraints(t) {
+		for _, x := range s.keyConstraints(t) {
 			for _, c := range x.ordinals {
 				r.add(Catalog, t.Schema, t.Name, t.Columns[c].Name, Catalog, t.Schema, x.Name)
 			}
@@ -160,4 +173,15 @@ func fillConstraintColumnUsage(s *State, r *rows) {
 
 func fillCharacterSets(_ *State, r *rows) {
 	r.add(nil, nil, "UTF8", "UCS", "UTF8", Catalog, ImplicitSchema, "C")
+}
+
+func fillConstraintTableUsage(s *State, r *rows) {
+	for _, t := range s.Meta.Tables {
+		for _, x := range s.keyConstraints(t) {
+			r.add(Catalog, t.Schema, t.Name, Catalog, t.Schema, x.Name)
+		}
+		for _, k := range s.foreignKeysOf(t) {
+			r.add(Catalog, k.Parent.Schema, k.Parent.Name, Catalog, t.Schema, k.Key.Name)
+		}
+	}
 }

@@ -2,7 +2,6 @@ package system
 
 import (
 	"cmp"
-	"hash/fnv"
 	"slices"
 	"strings"
 
@@ -10,6 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
+	"skein/internal/exec/scalar"
 )
 
 // schemas are all schemas, sorted.
@@ -29,51 +30,6 @@ func (s *State) schemas() []string {
 func (s *State) relations() []*catalog.Table {
 	return slices.Concat(s.Meta.Tables, s.Meta.Views, s.system)
 }
-
-// The object identifiers of PostgreSQL are numbers. Those that clients know by
-// heart are PostgreSQL's; others are made of what names the object for ever.
-const (
-	ownerOID       = 10
-	databaseOID    = 1
-	firstOID       = 1 << 14 // of tables: their ids come on top
-	hashedOID      = 1 << 30 // from here on, of names
-	keyOIDs        = 1 << 40 // of primary keys: their tables' on top
-	rowTypeOIDs    = 1 << 41 // of tables' row types
-	defaultOIDs    = 1 << 42 // of columns' defaults
-	checkOIDs      = 1 << 50 // of CHECK constraints
-	indexOIDs      = 1 << 53 // of secondary indexes
-	foreignKeyOIDs = 1 << 56 // of foreign keys
-	amHeap         = 2
-	amBtree        = 403
-	catalogOID     = 11
-	defaultOID     = 2200
-	noLimitModes   = -1 // of a type without parameters
-)
-
-func hashOID(name string) int64 {
-	h := fnv.New32a()
-	h.Write([]byte(name)) // never fails
-	return hashedOID | int64(h.Sum32()>>2)
-}
-
-func schemaOID(name string) int64 {
-	switch name {
-	case ImplicitSchema:
-		return catalogOID
-	case catalog.DefaultSchema:
-		return defaultOID
-	}
-	return hashOID(name)
-}
-
-func tableOID(t *catalog.Table) int64 {
-	if t.System {
-		return hashOID(t.Schema + "." + t.Name)
-	}
-	return firstOID + int64(t.ID)
-}
-
-func keyOID(t *catalog.Table) int64 { return keyOIDs + tableOID(t) }
 
 // sqlType is what the standard and PostgreSQL call a type.
 type sqlType struct {
@@ -117,7 +73,10 @@ var (
 
 // typeOf is the type of a column. A list or struct keeps our name, which says
 // more than PostgreSQL's array and record types do.
-func typeOf(c *catalog.Column) sqlType {
+func (s *State) typeOf(c *catalog.Column) sqlType {
+	if t, array, ok := pgtypes.Of(c.Type); ok && s.PostgreSQL && !array {
+		return builtInType(t)
+	}
 	switch t := c.Type.(type) {
 	case *arrow.TimestampType:
 		out := timestampType
@@ -127,7 +86,7 @@ func typeOf(c *catalog.Column) sqlType {
 		out.digits = 3 * int64(t.Unit)
 		return out
 	case *coltype.EnumType:
-		return enumType(t)
+		return s.enumType(t)
 	case *coltype.JSONType:
 		if c.Type == catalog.JSONB {
 			return jsonbType
@@ -143,7 +102,11 @@ func typeOf(c *catalog.Column) sqlType {
 	}
 	out := recordType
 	if item := itemOf(c); item != c {
-		out = arrayOf(typeOf(item))
+		out = s.arrayOf(s.typeOf(item))
+	}
+	if s.PostgreSQL && out.item != 0 {
+		out.name = "ARRAY"
+		return out
 	}
 	out.name = catalog.TypeName(c.Type)
 	out.udt = out.name
@@ -159,19 +122,18 @@ func itemOf(c *catalog.Column) *catalog.Column {
 }
 
 // arrayOf is the type of the arrays of a type, of any number of dimensions.
-func arrayOf(item sqlType) sqlType {
-	oid := cmp.Or(catalog.PostgresArrayOID(item.oid), enumArrayOIDs+item.oid)
-	return sqlType{udt: "_" + item.udt, schema: item.schema, oid: oid, item: item.oid, length: -1, category: "A"}
+func (s *State) arrayOf(item sqlType) sqlType {
+	return sqlType{udt: "_" + item.udt, schema: item.schema, oid: s.arrayOID(item), item: item.oid, length: -1, category: "A"}
 }
 
 // allTypes are the types of pg_type, by identifier.
-func allTypes() []sqlType {
+func (s *State) allTypes() []sqlType {
 	out := []sqlType{varcharType, jsonType, jsonbType, timestampType, timestampTZType, recordType}
 	for _, t := range typeNames {
 		out = append(out, t)
 	}
 	for _, t := range out {
-		out = append(out, arrayOf(t))
+		out = append(out, s.arrayOf(t))
 	}
 	slices.SortFunc(out, func(a, b sqlType) int { return int(a.oid - b.oid) })
 	return out
@@ -181,7 +143,7 @@ func allTypes() []sqlType {
 // the schemas in lookup order.
 func VisibleRelations(s State, path []string) (oids []int64) {
 	s.hideTemporary()
-	s.system = Tables()
+	s.system = TablesOf(s.PostgreSQL)
 	relations := s.relations()
 	for _, q := range s.Meta.Sequences {
 		relations = append(relations, SequenceTable(q))
@@ -197,8 +159,8 @@ func VisibleRelations(s State, path []string) (oids []int64) {
 			if t.Schema != schema {
 				continue
 			}
-			add(t.Name, tableOID(t))
-			for _, x := range indexesOf(t) {
+			add(t.Name, s.RelationOID(t))
+			for _, x := range s.indexesOf(t) {
 				add("\x00"+x.Name, x.oid) // indexes have a name space of their own
 			}
 		}
@@ -206,12 +168,21 @@ func VisibleRelations(s State, path []string) (oids []int64) {
 	return oids
 }
 
+// noLimitModes is the modifier of a type without parameters.
+const noLimitModes = -1
+
 // typeModifier is atttypmod: a type's parameters in PostgreSQL's encoding.
-func typeModifier(c *catalog.Column) int64 {
+func (s *State) typeModifier(c *catalog.Column) int64 {
 	switch t := itemOf(c).Type.(type) {
 	case *arrow.Decimal128Type:
+		if s.PostgreSQL && t.Precision == catalog.MaxDecimalPrecision && t.Scale == scalar.UnboundedScale {
+			return noLimitModes
+		}
 		return int64(t.Precision)<<16 | int64(t.Scale) + 4
 	case *arrow.TimestampType:
+		if s.PostgreSQL && t.Unit == arrow.Microsecond {
+			return noLimitModes
+		}
 		return 3 * int64(t.Unit)
 	}
 	if c.MaxLength > 0 {
@@ -234,6 +205,15 @@ func yesNo(b bool) string {
 		return "YES"
 	}
 	return "NO"
+}
+
+// columnNumbers are column ordinals from 1. An expression has 0.
+func columnNumbers(columns []int) []int64 {
+	out := make([]int64, len(columns))
+	for i, c := range columns {
+		out[i] = int64(c + 1)
+	}
+	return out
 }
 
 // ordinals are column numbers as PostgreSQL prints its vectors of them.

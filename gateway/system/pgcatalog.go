@@ -13,8 +13,8 @@ import (
 	"skein/sql/bind"
 )
 
-// pgTables are those of PostgreSQL's catalog that clients ask for. Vectors, which
-// there is no type for, are texts as PostgreSQL prints them.
+// pgTables are PostgreSQL's catalog as a Flight session sees it. Its vectors and most of its arrays
+// are texts as PostgreSQL prints them.
 var pgTables = []table{
 	defineIn(ImplicitSchema, "pg_namespace", fillNamespace, slices.Concat(numbers("oid"), texts("nspname"), numbers("nspowner"), texts("nspacl"))...),
 	defineIn(ImplicitSchema, "pg_class", fillClass, slices.Concat(numbers("oid"), texts("relname"),
@@ -60,7 +60,7 @@ var pgTables = []table{
 func fillNamespace(s *State, r *rows) {
 	for _, name := range s.schemas() {
 		acl := s.Meta.SchemaACL(name)
-		r.add(schemaOID(name), name, roleOID(acl.OwnerName()), aclText(privilege.Schema, acl))
+		r.add(s.SchemaOID(name), name, roleOID(acl.OwnerName()), aclOf(privilege.Schema, acl))
 	}
 }
 
@@ -68,9 +68,11 @@ func fillNamespace(s *State, r *rows) {
 const bytesPerPage = 8192
 
 func fillClass(s *State, r *rows) {
+	keyed := s.withForeignKeys()
 	for _, q := range s.Meta.Sequences {
-		r.add(sequenceOID(q), q.Name, schemaOID(q.Schema), 0, 0, roleOID(q.ACL.OwnerName()), 0, sequenceOID(q), 0, 1, 1, 0,
-			false, false, persistence(q.Temporary), "S", len(SequenceTable(q).Columns), 0, false, false, false, false, true, false, aclText(privilege.Sequence, q.ACL))
+		r.add(s.sequenceOID(q), q.Name, s.SchemaOID(q.Schema), 0, 0, roleOID(q.ACL.OwnerName()), 0, s.sequenceOID(q), 0, 1, 1, 0,
+			false, false, persistence(q.Temporary), "S", len(SequenceTable(q).Columns), 0, false, false, false, false, true, false, aclOf(privilege.Sequence, q.ACL))
+		r.set("relreplident", "n")
 	}
 	for _, t := range s.relations() {
 		kind, pages, tuples := "v", int64(0), int64(-1)
@@ -81,14 +83,37 @@ func fillClass(s *State, r *rows) {
 		if t.Kind() == catalog.KindMaterializedView {
 			kind = "m"
 		}
-		r.add(tableOID(t), t.Name, schemaOID(t.Schema), rowTypeOIDs+tableOID(t), 0, roleOID(t.ACL.OwnerName()), amHeap, tableOID(t), 0, pages, tuples, 0,
-			len(indexesOf(t)) > 0, false, persistence(t.Temporary), kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false,
-			aclText(privilege.Table, t.ACL), relationOptions(t))
-		for _, x := range indexesOf(t) {
-			r.add(x.oid, x.Name, schemaOID(t.Schema), 0, 0, roleOID(t.ACL.OwnerName()), amBtree, x.oid, 0, int64(1), tuples, 0,
+		r.add(s.RelationOID(t), t.Name, s.SchemaOID(t.Schema), s.rowTypeOID(t), 0, roleOID(t.ACL.OwnerName()), amHeap, s.RelationOID(t), 0, pages, tuples, 0,
+			len(s.indexesOf(t)) > 0, false, persistence(t.Temporary), kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false,
+			aclOf(privilege.Table, t.ACL), relationOptions(t))
+		if s.PostgreSQL {
+			s.setRelation(r, t, keyed[t.ID])
+		}
+		for _, x := range s.indexesOf(t) {
+			r.add(x.oid, x.Name, s.SchemaOID(t.Schema), 0, 0, roleOID(t.ACL.OwnerName()), amBtree, x.oid, 0, int64(1), tuples, 0,
 				false, false, persistence(t.Temporary), "i", len(x.ordinals), 0, false, false, false, false, true, false)
+			r.set("relreplident", "n")
 		}
 	}
+}
+
+// setRelation completes the row of a table or view in pg_class. keyed says that it is on one side
+// of a foreign key. Clients ask for those only if a table has triggers, which enforce them in PostgreSQL.
+func (s *State) setRelation(r *rows, t *catalog.Table, keyed bool) {
+	identity := "d"
+	if isCatalogTable(t) {
+		identity = "n"
+		r.set("relkind", "r")
+		r.set("relhasrules", false)
+	} else if t.System || t.Kind() == catalog.KindView {
+		identity = "n"
+		r.set("relam", 0)
+		r.set("relfilenode", 0)
+	}
+	r.set("relreplident", identity)
+	r.set("relhastriggers", keyed)
+	r.set("relnatts", len(listedColumns(t)))
+	r.set("reloptions", nil)
 }
 
 // persistence is relpersistence.
@@ -117,43 +142,40 @@ func relationOptions(t *catalog.Table) any {
 
 func fillAttribute(s *State, r *rows) {
 	for _, t := range s.relations() {
-		for i := range t.Columns {
+		for i := range listedColumns(t) {
 			c := &t.Columns[i]
-			kind, g := typeOf(c), generationOf(c)
+			kind, g := s.typeOf(c), generationOf(c)
 			_, dims := coltype.Leaf(c.Type)
-			r.add(tableOID(t), c.Name, kind.oid, kind.length, i+1, typeModifier(c), dims, kind.length > 0 && kind.length <= 8, !c.Nullable,
+			r.add(s.RelationOID(t), c.Name, kind.oid, kind.length, i+1, s.typeModifier(c), dims, kind.length > 0 && kind.length <= 8, !c.Nullable,
 				c.DeclaredDefault() != "" || c.Generated != "", false, g.identityCode, g.generatedCode, false, true, 0, 0, -1)
+			setAttribute(r, kind)
 		}
-		for _, x := range indexesOf(t) {
+		for _, x := range s.indexesOf(t) {
 			for i := range x.ordinals {
 				c := x.column(t, i)
-				kind := typeOf(c)
-				r.add(x.oid, c.Name, kind.oid, kind.length, i+1, typeModifier(c), 0, kind.length > 0 && kind.length <= 8, false,
+				kind := s.typeOf(c)
+				r.add(x.oid, c.Name, kind.oid, kind.length, i+1, s.typeModifier(c), 0, kind.length > 0 && kind.length <= 8, false,
 					false, false, "", "", false, true, 0, 0, -1)
+				setAttribute(r, kind)
 			}
 		}
 	}
+}
+
+func setAttribute(r *rows, kind sqlType) {
+	alignment, storage := kind.physical()
+	r.set("attalign", alignment)
+	r.set("attstorage", storage)
+	r.set("attcollation", kind.collation())
 }
 
 func fillAttrDef(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for i := range t.Columns {
 			if d := cmp.Or(t.Columns[i].DeclaredDefault(), t.Columns[i].Generated); d != "" {
-				r.add(defaultOIDs+tableOID(t)<<12+int64(i), tableOID(t), i+1, d)
+				r.add(s.defaultOID(t, i), s.RelationOID(t), i+1, d)
 			}
 		}
-	}
-}
-
-func fillType(s *State, r *rows) {
-	for _, t := range allTypes() {
-		r.add(t.oid, t.udt, catalogOID, ownerOID, t.length, t.length > 0 && t.length <= 8, "b", t.category, false, true, ",",
-			0, t.item, catalog.PostgresArrayOID(t.oid), t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
-	}
-	fillEnumTypes(s, r)
-	for _, t := range s.relations() {
-		r.add(rowTypeOIDs+tableOID(t), t.Name, schemaOID(t.Schema), roleOID(t.ACL.OwnerName()), -1, false, "c", "C", false, true, ",",
-			tableOID(t), 0, 0, "record_in", "record_out", false, 0, -1, 0, 0, nil)
 	}
 }
 
@@ -162,14 +184,16 @@ const utf8Encoding = 6
 
 func fillDatabase(s *State, r *rows) {
 	r.add(databaseOID, Catalog, roleOID(s.Meta.Policy.OrInitial().Database.OwnerName()), utf8Encoding, "C", "C", false, true, -1, 0, nil)
+	r.set("datacl", aclOf(privilege.Database, s.Meta.Policy.OrInitial().Database))
 }
 
 func fillPgTables(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
-		if t.View != nil {
-			continue
+	keyed := s.withForeignKeys()
+	for _, t := range s.relations() {
+		if t.View == nil && !t.System || isCatalogTable(t) {
+			r.add(t.Schema, t.Name, ownerName(t.ACL), nil, len(s.indexesOf(t)) > 0, false, false, false)
+			r.set("hastriggers", keyed[t.ID])
 		}
-		r.add(t.Schema, t.Name, ownerName(t.ACL), nil, len(indexesOf(t)) > 0, false, false, false)
 	}
 }
 
@@ -178,26 +202,40 @@ func fillPgViews(s *State, r *rows) {
 		r.add(v.Schema, v.Name, ownerName(v.ACL), s.viewQuery(v))
 	}
 	for _, t := range s.system {
-		r.add(t.Schema, t.Name, ownerName(t.ACL), nil)
+		if !isCatalogTable(t) {
+			r.add(t.Schema, t.Name, ownerName(t.ACL), nil)
+		}
 	}
 }
 
 func fillConstraint(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		for _, x := range keyConstraints(t) {
+		for _, x := range s.keyConstraints(t) {
 			_, code := x.constraintType()
-			r.add(x.oid, x.Name, schemaOID(t.Schema), code, false, false, !x.NotValid, tableOID(t), 0, x.oid, 0, 0,
-				" ", " ", " ", ordinals(x.ordinals, "{", ",", "}"), nil, nil)
+			r.add(x.oid, x.Name, s.SchemaOID(t.Schema), code, false, false, !x.NotValid, s.RelationOID(t), 0, x.oid, 0, 0,
+				" ", " ", " ", columnList(x.ordinals), nil, nil)
+			r.set("connoinherit", true)
 		}
 		for i, check := range t.Checks {
-			r.add(checkOID(t, i), check.Name, schemaOID(t.Schema), "c", false, false, !check.NotValid, tableOID(t), 0, 0, 0, 0,
-				" ", " ", " ", ordinals(t.Ordinals(check.Columns), "{", ",", "}"), nil, check.Expr)
+			r.add(s.checkOID(t, i), check.Name, s.SchemaOID(t.Schema), "c", false, false, !check.NotValid, s.RelationOID(t), 0, 0, 0, 0,
+				" ", " ", " ", columnList(t.Ordinals(check.Columns)), nil, check.Expr)
+			r.set("connoinherit", false)
 		}
 		for _, k := range s.foreignKeysOf(t) {
-			r.add(k.oid, k.Key.Name, schemaOID(t.Schema), "f", false, false, !k.Key.NotValid, tableOID(t), 0, k.parentKey.oid, 0, tableOID(k.Parent),
-				actionCodes[k.Key.OnUpdate], actionCodes[k.Key.OnDelete], "s", ordinals(k.ChildOrdinals(), "{", ",", "}"), ordinals(k.ParentOrdinals(), "{", ",", "}"), nil)
+			r.add(k.oid, k.Key.Name, s.SchemaOID(t.Schema), "f", false, false, !k.Key.NotValid, s.RelationOID(t), 0, k.parentKey.oid, 0, s.RelationOID(k.Parent),
+				actionCodes[k.Key.OnUpdate], actionCodes[k.Key.OnDelete], "s", columnList(k.ChildOrdinals()), columnList(k.ParentOrdinals()), nil)
+			r.set("connoinherit", true)
 		}
 	}
+}
+
+// columnList is an array of column numbers.
+func columnList(columns []int) either {
+	list := either{flight: ordinals(columns, "{", ",", "}")}
+	if len(columns) > 0 {
+		list.postgres = columnNumbers(columns)
+	}
+	return list
 }
 
 // numbersOf are column ordinals as texts, from 1.
@@ -229,6 +267,25 @@ func fillSettings(s *State, r *rows) {
 	}
 }
 
+// fillSessionSettings lists what SHOW ALL does.
+func fillSessionSettings(s *State, r *rows) {
+	if s.Settings == nil {
+		return
+	}
+	for _, d := range s.Settings() {
+		category, context, source := "Preset Options", "internal", "default"
+		if d.Changeable {
+			category, context = "Client Connection Defaults", "user"
+		}
+		if d.Changed {
+			source = "session"
+		}
+		r.add(d.Name, d.Value, orNull(d.Unit), category, d.Doc, nil, context, d.Type, source)
+		r.set("boot_val", d.Default)
+		r.set("reset_val", d.Default)
+	}
+}
+
 func fillAccessMethods(_ *State, r *rows) {
 	r.add(amHeap, "heap", "t")
 	r.add(amBtree, "btree", "i")
@@ -237,5 +294,11 @@ func fillAccessMethods(_ *State, r *rows) {
 func fillActivity(s *State, r *rows) {
 	for _, q := range slices.SortedFunc(slices.Values(s.Queries), func(a, b Query) int { return cmp.Compare(a.ID, b.ID) }) {
 		r.add(Catalog, nil, nil, "active", q.ID, q.Text, q.Started)
+		r.set("query_id", nil)
 	}
 }
+
+// defaultTablespace is pg_default, which has all relations.
+const defaultTablespace = 1663
+
+func fillTablespaces(_ *State, r *rows) { r.add(defaultTablespace, "pg_default", ownerOID) }

@@ -1,11 +1,14 @@
 package system
 
 import (
+	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
 )
 
 // PreparedStatement is a statement of SQL's PREPARE, or of a protocol.
@@ -29,5 +32,24 @@ func fillPrepared(s *State, r *rows) {
 			results = p.ResultTypes
 		}
 		r.add(p.Name, p.Text, p.At, p.ParamTypes, results, !p.Parsed, 0)
+		types := make([]int64, len(p.ParamTypes))
+		for i, name := range p.ParamTypes {
+			types[i] = s.typeSpelled(name)
+		}
+		r.set("parameter_types", types)
 	}
+}
+
+// typeSpelled returns the identifier of a parameter's type, or 0 if that has been dropped.
+func (s *State) typeSpelled(name string) int64 {
+	if dt, err := catalog.ParseType(name); err == nil {
+		return s.typeOf(&catalog.Column{Type: dt}).oid
+	}
+	for _, o := range s.enums() {
+		if t := o.EnumType(); catalog.TypeName(t) == strings.TrimRight(name, "[]") {
+			return s.typeOf(&catalog.Column{Type: coltype.ArrayOf(t, strings.Count(name, "[]"))}).oid
+		}
+	}
+	t, _ := pgtypes.Named(name)
+	return int64(t.OID)
 }

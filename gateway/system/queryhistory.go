@@ -27,9 +27,3 @@ func doubles(names string) []catalog.Column {
 		return catalog.Column{Name: name, Type: catalog.Double, Nullable: true}
 	})
 }
-
-// DatabaseOID identifies the one database in pg_catalog.
-const DatabaseOID = databaseOID
-
-// RoleOID identifies a role in pg_catalog.
-func RoleOID(role string) int64 { return roleOID(role) }

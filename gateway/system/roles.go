@@ -10,13 +10,6 @@ import (
 
 func ownerName(acl *privilege.ACL) string { return privilege.Shown(acl.OwnerName()) }
 
-func roleOID(role string) int64 {
-	if role == privilege.System || role == privilege.SystemName {
-		return ownerOID
-	}
-	return hashOID(role)
-}
-
 // users are those of the cluster, and the superuser who asks if the cluster does not know it.
 func (s *State) users() []metastore.User {
 	users := slices.DeleteFunc(slices.Clone(s.Meta.Users), func(u metastore.User) bool { return u.Name == privilege.SystemName })
@@ -74,5 +67,41 @@ func fillAuthMembers(s *State, r *rows) {
 			member = 0
 		}
 		r.add(roleOID(m.Role), member, ownerOID, m.Admin, true, true)
+	}
+}
+
+func fillGroups(s *State, r *rows) {
+	for _, u := range s.roles() {
+		if u.CanLogIn() {
+			continue
+		}
+		members := []int64{}
+		for _, m := range s.Meta.Policy.OrInitial().Members {
+			if m.Role == u.Name && m.Member != privilege.Public {
+				members = append(members, roleOID(m.Member))
+			}
+		}
+		r.add(u.Name, roleOID(u.Name), members)
+	}
+}
+
+// fillApplicableRoles lists the memberships that the role has, or only those with the admin option.
+func fillApplicableRoles(admin bool) func(*State, *rows) {
+	return func(s *State, r *rows) {
+		access := s.Meta.AccessOf(s.Role)
+		for _, m := range s.Meta.Policy.OrInitial().Members {
+			if access.Is(m.Member) && (m.Admin || !admin) {
+				r.add(granteeName(m.Member), m.Role, yesNo(m.Admin))
+			}
+		}
+	}
+}
+
+func fillEnabledRoles(s *State, r *rows) {
+	access := s.Meta.AccessOf(s.Role)
+	for _, u := range s.roles() {
+		if access.Is(u.Name) {
+			r.add(u.Name)
+		}
 	}
 }

@@ -26,10 +26,8 @@ func sequenceTable(q *metastore.SequenceState) table {
 // ShowsPositions reports whether a system table shows the positions of sequences. Those
 // change without a new metadata version, so the table needs fresh metadata.
 func ShowsPositions(t *catalog.Table) bool {
-	return t == pgSequences.descriptor || !slices.Contains(Schemas(), t.Schema)
+	return t.Name == pgSequences.descriptor.Name || !slices.Contains(Schemas(), t.Schema)
 }
-
-func sequenceOID(q *metastore.SequenceState) int64 { return tableOID(SequenceTable(q)) }
 
 func decimalText(n int64) string { return strconv.FormatInt(n, 10) }
 
@@ -41,26 +39,30 @@ func fillPgSequences(s *State, r *rows) {
 			last = q.Last
 		}
 		r.add(q.Schema, q.Name, ownerName(q.ACL), q.TypeName(), q.Start, q.Min, q.Max, q.Increment, q.Cycle, q.Cache, last)
+		r.set("data_type", sequenceType(q))
 	}
 }
 
+func sequenceType(q *metastore.SequenceState) int64 {
+	return typeNames[map[int]arrow.Type{16: arrow.INT16, 32: arrow.INT32, 64: arrow.INT64}[q.Bits]].oid
+}
+
 func fillPgSequence(s *State, r *rows) {
-	types := map[int]arrow.Type{16: arrow.INT16, 32: arrow.INT32, 64: arrow.INT64}
 	for _, q := range s.Meta.Sequences {
-		r.add(sequenceOID(q), typeNames[types[q.Bits]].oid, q.Start, q.Increment, q.Max, q.Min, q.Cache, q.Cycle)
+		r.add(s.sequenceOID(q), sequenceType(q), q.Start, q.Increment, q.Max, q.Min, q.Cache, q.Cycle)
 	}
 }
 
 // fillDepend lists the columns that own sequences.
 func fillDepend(s *State, r *rows) {
-	class := classOID("pg_class")
+	class := s.classOID("pg_class")
 	for _, q := range s.Meta.Sequences {
 		if t, ok := s.Meta.Table(q.OwnerTable); ok {
 			at, kind := t.ColumnByID(q.OwnerColumn), "a"
 			if t.Columns[at].Identity != "" {
 				kind = "i"
 			}
-			r.add(class, sequenceOID(q), 0, class, tableOID(t), at+1, kind)
+			r.add(class, s.sequenceOID(q), 0, class, s.RelationOID(t), at+1, kind)
 		}
 	}
 }

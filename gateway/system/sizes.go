@@ -27,10 +27,10 @@ func tableStatisticsColumns() []catalog.Column {
 func ShowsLiveRows(t *catalog.Table) bool { return t.Column("n_live_tup") >= 0 }
 
 func fillTableStatistics(s *State, r *rows) {
-	at := r.b.Schema().FieldIndices("n_live_tup")[0]
+	at := slices.IndexFunc(tableStatisticsColumns(), func(c catalog.Column) bool { return c.Name == "n_live_tup" })
 	for _, t := range s.Meta.Tables {
 		row := make([]any, at+1)
-		row[0], row[1], row[2] = tableOID(t), t.Schema, t.Name
+		row[0], row[1], row[2] = s.RelationOID(t), t.Schema, t.Name
 		if size, known := s.measure(t); known {
 			row[at] = size.rows
 		}
@@ -40,14 +40,14 @@ func fillTableStatistics(s *State, r *rows) {
 
 func fillTableIO(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		r.add(tableOID(t), t.Schema, t.Name)
+		r.add(s.RelationOID(t), t.Schema, t.Name)
 	}
 }
 
 func fillIndexStatistics(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		for _, x := range indexesOf(t) {
-			r.add(tableOID(t), x.oid, t.Schema, t.Name, x.Name)
+		for _, x := range s.indexesOf(t) {
+			r.add(s.RelationOID(t), x.oid, t.Schema, t.Name, x.Name)
 		}
 	}
 }
@@ -89,11 +89,11 @@ func Sizes(s State) (own, indexes map[int64]int64) {
 				}
 			}
 		}
-		add(own, size.bytes, tableOID(t), databaseOID)
-		add(indexes, 0, tableOID(t), databaseOID)
-		for _, x := range indexesOf(t) {
+		add(own, size.bytes, s.RelationOID(t), databaseOID)
+		add(indexes, 0, s.RelationOID(t), databaseOID)
+		for _, x := range s.indexesOf(t) {
 			add(own, size.indexes[x.Name], x.oid)
-			add(indexes, size.indexes[x.Name], tableOID(t), databaseOID)
+			add(indexes, size.indexes[x.Name], s.RelationOID(t), databaseOID)
 		}
 	}
 	return own, indexes

@@ -11,14 +11,11 @@ package system
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -61,6 +58,8 @@ type State struct {
 	PostgreSQL bool
 	// Settings lists the settings of that session. It may be nil.
 	Settings func() []session.Description
+	// Path has the schemas in which the session looks names up, in order.
+	Path []string
 	// Temporary marks the tables of the session that asks; nil if it has none.
 	Temporary *catalog.Temporary
 	// Prepared are the statements of the session that asks.
@@ -77,6 +76,8 @@ type State struct {
 	Unconfirmed bool
 
 	system []*catalog.Table // set by Read
+	// moved has the identifiers that another object has displaced. The method oid fills it.
+	moved map[oidKey]int64
 	// reported indexes the replicas in Status. The method replica fills it.
 	reported map[replicaKey]*flightproto.TabletStatus
 }
@@ -101,7 +102,7 @@ type tableName struct{ schema, name string }
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
 	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, functionsTable},
-	informationTables, storedTables, viewTables, routineTables, accessTables, roleSettingTables, pgTables, statisticsTables, []table{pgPreparedStatements, pgSequences, pgCursors},
+	informationTables, storedTables, viewTables, routineTables, accessTables, roleSettingTables, pgTables, statisticsTables, []table{pgPreparedStatements, pgSequences},
 ))
 
 func byName(all []table) map[tableName]table {
@@ -112,17 +113,37 @@ func byName(all []table) map[tableName]table {
 	return m
 }
 
-// Lookup returns the descriptor of a system table.
+// Lookup returns the descriptor of a system table, as a Flight session sees it.
 func Lookup(schema, name string) (*catalog.Table, bool) {
 	t, ok := tables[tableName{schema, name}]
 	return t.descriptor, ok
 }
 
-// Tables lists the system tables by schema and name.
-func Tables() []*catalog.Table {
-	out := make([]*catalog.Table, 0, len(tables))
-	for _, t := range tables {
-		out = append(out, t.descriptor)
+// LookupFor is Lookup for a PostgreSQL session, or for another.
+func LookupFor(postgreSQL bool, schema, name string) (*catalog.Table, bool) {
+	if postgreSQL {
+		if l := layouts()[tableName{schema, name}]; l != nil {
+			return l.descriptor, true
+		}
+	}
+	return Lookup(schema, name)
+}
+
+// Tables lists the system tables of a Flight session by schema and name.
+func Tables() []*catalog.Table { return TablesOf(false) }
+
+// TablesOf is Tables for a PostgreSQL session, or for another.
+func TablesOf(postgreSQL bool) []*catalog.Table {
+	var out []*catalog.Table
+	for name, t := range tables {
+		if !postgreSQL || layouts()[name] == nil {
+			out = append(out, t.descriptor)
+		}
+	}
+	if postgreSQL {
+		for _, l := range layouts() {
+			out = append(out, l.descriptor)
+		}
 	}
 	slices.SortFunc(out, func(a, b *catalog.Table) int {
 		return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Name, b.Name))
@@ -130,37 +151,32 @@ func Tables() []*catalog.Table {
 	return out
 }
 
-// Read makes the rows of a system table, in physical types.
+// Read makes the rows of a system table, in physical types. The descriptor decides whether they are
+// those of a PostgreSQL session.
 func Read(t *catalog.Table, state *State) (*columnar.Batch, error) {
-	found, ok := tables[tableName{t.Schema, t.Name}]
+	known, name := *state, tableName{t.Schema, t.Name}
+	found, ok := tables[name]
 	if q := state.Meta.SequenceNamed(t.Schema, t.Name); q != nil {
 		found, ok = sequenceTable(q), true
 	}
-	if !ok {
+	var filled *rows
+	switch known.PostgreSQL = hasLayout(t); {
+	case known.PostgreSQL:
+		found, filled = layouts()[name].source(found)
+	case ok:
+		filled = newRows(found.descriptor)
+	default:
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "there is no system table %s", t.QualifiedName())
 	}
-	b := array.NewRecordBuilder(memory.DefaultAllocator, found.descriptor.ArrowSchema())
-	defer b.Release()
-	known := *state
-	known.system = Tables()
+	known.system = TablesOf(known.PostgreSQL)
 	if t.Schema != Schema { // whose tables are for those who run the cluster
 		known.hideTemporary()
 	}
 	known.hideForbidden(t.Schema == informationSchema)
-	filled := &rows{b: b}
 	found.fill(&known, filled)
-	if filled.surplus > 0 {
-		return nil, sqlstate.New(sqlstate.InternalError, "the rows of %s have more values than columns", t.QualifiedName())
-	}
-	rec := b.NewRecordBatch()
-	defer rec.Release()
-	fields := slices.Clone(rec.Schema().Fields())
-	for i := range fields {
-		fields[i].Type = catalog.PhysicalType(fields[i].Type)
-	}
-	batch, err := columnar.FromRecord(rec, arrow.NewSchema(fields, nil))
+	batch, err := filled.batch()
 	if err != nil {
-		return nil, fmt.Errorf("reading %s: %w", t.QualifiedName(), err)
+		return nil, sqlstate.New(sqlstate.InternalError, "reading %s: %w", t.QualifiedName(), err)
 	}
 	return batch, nil
 }
@@ -168,6 +184,7 @@ func Read(t *catalog.Table, state *State) (*columnar.Batch, error) {
 // hideTemporary leaves out the temporary tables of other sessions, which the one
 // that asks cannot read.
 func (s *State) hideTemporary() {
+	s.assignOIDs()
 	seen := *s.Meta
 	hidden := func(t *catalog.Table) bool {
 		return t.Temporary != nil && (s.Temporary == nil || *t.Temporary != *s.Temporary)
@@ -218,72 +235,4 @@ func each(names string, column func(string) catalog.Column) []catalog.Column {
 
 func moment(name string) catalog.Column {
 	return catalog.Column{Name: name, Type: arrow.FixedWidthTypes.Timestamp_us, Nullable: true}
-}
-
-// rows gathers the rows of a table.
-type rows struct {
-	b       *array.RecordBuilder
-	surplus int // values that there was no column for
-}
-
-// add appends a row: a value per column, nil for NULL, which those are that are
-// left out at the end. Numbers and ids of any integer type go into number columns.
-func (r *rows) add(values ...any) {
-	fields := r.b.Fields()
-	r.surplus += max(0, len(values)-len(fields))
-	for i := range fields {
-		var v any
-		if i < len(values) {
-			v = values[i]
-		}
-		switch b := r.b.Field(i).(type) {
-		case *array.StringBuilder:
-			if s, ok := v.(string); ok {
-				b.Append(s)
-				continue
-			}
-		case *array.ListBuilder:
-			if list, ok := v.([]string); ok {
-				b.Append(true)
-				b.ValueBuilder().(*array.StringBuilder).AppendValues(list, nil)
-				continue
-			}
-		case *array.BooleanBuilder:
-			if x, ok := v.(bool); ok {
-				b.Append(x)
-				continue
-			}
-		case *array.TimestampBuilder:
-			if x, ok := v.(time.Time); ok {
-				b.Append(arrow.Timestamp(x.UnixMicro()))
-				continue
-			}
-		case *array.Int64Builder:
-			if x, ok := integer(v); ok {
-				b.Append(x)
-				continue
-			}
-		}
-		r.b.Field(i).AppendNull()
-	}
-}
-
-func integer(v any) (int64, bool) {
-	switch v := v.(type) {
-	case int:
-		return int64(v), true
-	case int64:
-		return v, true
-	case uint32:
-		return int64(v), true
-	case uint64:
-		return int64(v), true
-	case catalog.TableID:
-		return int64(v), true
-	case catalog.TabletID:
-		return int64(v), true
-	case catalog.NodeID:
-		return int64(v), true
-	}
-	return 0, false
 }

@@ -35,7 +35,7 @@ func PartitionKeys(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
 	for _, t := range s.Meta.Tables {
 		if key := bind.FormatPartitionKey(t); key != "" {
-			list = append(list, bind.ObjectText{OID: tableOID(t), Text: key})
+			list = append(list, bind.ObjectText{OID: s.RelationOID(t), Text: key})
 		}
 	}
 	return list

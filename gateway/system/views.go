@@ -32,7 +32,7 @@ func ViewQueries(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
 	for _, t := range s.relations() {
 		if t.View != nil {
-			list = append(list, bind.ObjectText{OID: tableOID(t), Text: s.viewQuery(t)})
+			list = append(list, bind.ObjectText{OID: s.RelationOID(t), Text: s.viewQuery(t)})
 		}
 	}
 	return list
@@ -88,4 +88,13 @@ func fillViewColumnUsage(s *State, r *rows) {
 			r.add(Catalog, v.Schema, v.Name, Catalog, t.Schema, t.Name, t.Columns[at].Name)
 		}
 	})
+}
+
+// fillRewrite has the rule of each view, through which pg_depend leads to its sources.
+func fillRewrite(s *State, r *rows) {
+	for _, v := range s.relations() {
+		if v.View != nil {
+			r.add(s.ruleOID(v), s.RelationOID(v), s.viewQuery(v))
+		}
+	}
 }

@@ -40,6 +40,9 @@ type SettingCatalog = infobind.SettingCatalog
 // ObjectText is a text that belongs to an object.
 type ObjectText = infobind.ObjectText
 
+// PostgresCatalog is a Catalog whose system tables depend on the session's protocol.
+type PostgresCatalog = querybind.PostgresCatalog
+
 // ViewCatalog is a Catalog that has views.
 type ViewCatalog = querybind.ViewCatalog
 

@@ -85,7 +85,9 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if err = cmp.Or(err, ignored); err != nil {
 		return nil, err
 	}
-	returnLabels(bound)
+	if err := b.returnText(bound); err != nil {
+		return nil, err
+	}
 	b.noteTruncation(stmt, params)
 	query, _ := bound.(*Query)
 	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: session.Zone, clock: b.Scalar.Clock, present: b.History.Present}, nil

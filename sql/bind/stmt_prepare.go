@@ -67,7 +67,7 @@ func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, params []sqltype.
 		if name := n.GetTypeName(); jsonbind.IsPathType(name) {
 			t.DataType = catalog.Text
 		} else if name.Names[0].GetString_().GetSval() != "unknown" {
-			if t, err = sqltype.Resolve(b.Reporter, name); err != nil {
+			if t, err = sqltype.ResolveValue(b.Reporter, name, b.Session.PostgreSQL); err != nil {
 				return nil, nil, err
 			}
 			t = b.Types.Decimals.Declared(t)
@@ -111,7 +111,7 @@ func plainTypeName(dt arrow.DataType) string {
 	if sqltype.IsDecimal(dt) {
 		return "numeric"
 	}
-	return catalog.TypeName(dt)
+	return sqltype.AliasName(dt)
 }
 
 func resultFields(s Statement) []arrow.Field {

@@ -17,6 +17,9 @@ func (c bindCatalog) Directory(ctx context.Context, class objectfn.Class) (objec
 			c.saw.directory = true
 		}
 	}
+	if class == objectfn.Signature {
+		return system.Signatures(c.state(), c.in.Schemas(""))
+	}
 	return system.Directory(c.state(), class, c.in.Schemas(""))
 }
 

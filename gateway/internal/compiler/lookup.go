@@ -45,6 +45,13 @@ func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.T
 	return t, err
 }
 
+// ForFlight implements bind.PostgresCatalog.
+func (c bindCatalog) ForFlight() bind.Catalog {
+	in := *c.in
+	in.PostgreSQL, c.in = false, &in
+	return c
+}
+
 // NoteBackup implements bind.BackupCatalog.
 func (c bindCatalog) NoteBackup() { c.saw.backup = true }
 
@@ -68,7 +75,7 @@ func (c bindCatalog) TableNames(_ context.Context, schema string) []string {
 	schemas := c.in.Schemas(schema)
 	var names []string
 	meta := c.in.Catalog(c.snapshot())
-	for _, t := range slices.Concat(system.Tables(), meta.Tables, meta.Views) {
+	for _, t := range slices.Concat(system.TablesOf(c.in.PostgreSQL), meta.Tables, meta.Views) {
 		if slices.Contains(schemas, t.Schema) && c.in.Visible(t) {
 			names = append(names, t.Name)
 		}

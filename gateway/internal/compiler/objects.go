@@ -21,6 +21,7 @@ var (
 	_ bind.IndexCatalog     = bindCatalog{}
 	_ bind.SettingCatalog   = bindCatalog{}
 	_ bind.FileCatalog      = bindCatalog{}
+	_ bind.PostgresCatalog  = bindCatalog{}
 )
 
 func (c bindCatalog) Relation(id catalog.TableID) *catalog.Table {
@@ -44,14 +45,16 @@ func (c bindCatalog) RelationOID(ctx context.Context, schema, name string) (int6
 	if err != nil {
 		return 0, err
 	}
-	return system.RelationOID(t), nil
+	state := c.state()
+	return state.RelationOID(t), nil
 }
 
 func (c bindCatalog) SchemaOID(name string) (int64, error) {
 	if !c.snapshot().Meta.HasSchema(name) && !slices.Contains(system.Schemas(), name) {
 		return 0, sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name)
 	}
-	return system.SchemaOID(name), nil
+	state := c.state()
+	return state.SchemaOID(name), nil
 }
 
 func (c bindCatalog) NoteSetConfig() { c.saw.setConfig = true }
@@ -99,5 +102,6 @@ func (c bindCatalog) SearchPath(implicit bool) []string {
 }
 
 func (c bindCatalog) state() system.State {
-	return system.State{Meta: c.in.Catalog(c.snapshot()), Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role}
+	return system.State{Meta: c.in.Catalog(c.snapshot()), Path: c.SearchPath(true),
+		Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role, PostgreSQL: c.in.PostgreSQL}
 }

@@ -46,7 +46,10 @@ func (c bindCatalog) RequireObject(o *catalog.Object, wanted privilege.Set, view
 	return c.need(need)
 }
 
-func (c bindCatalog) FunctionOID(o *catalog.Object) int64 { return system.FunctionOID(o) }
+func (c bindCatalog) FunctionOID(o *catalog.Object) int64 {
+	state := c.state()
+	return state.FunctionOID(o)
+}
 
 func (c bindCatalog) FunctionTexts(describer string) []bind.ObjectText {
 	return system.FunctionTexts(c.state(), describer)

@@ -3,6 +3,7 @@ package compiler
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -16,6 +17,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/coltype"
 	"skein/internal/base/notice"
+	"skein/internal/base/pgtypes"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql"
@@ -152,6 +154,9 @@ func (st *Statement) ParameterSchema() *arrow.Schema {
 	fields := make([]arrow.Field, len(st.Bound.Params))
 	for i, dt := range st.Bound.Params {
 		fields[i] = arrow.Field{Name: fmt.Sprintf("$%d", i+1), Type: dt, Nullable: true}
+		if oid := pgtypes.OIDOf(dt); oid != 0 && st.Scope != nil && st.Scope.PostgreSQL {
+			fields[i].Metadata = arrow.NewMetadata([]string{pgtypes.TypeKey}, []string{fmt.Sprint(oid)})
+		}
 	}
 	return arrow.NewSchema(fields, nil)
 }
@@ -202,12 +207,28 @@ func (st *Statement) clientSchema() (_ *arrow.Schema, ingested bool) {
 	fields := schema.Fields()
 	for i := range fields {
 		fields[i].Metadata = arrowconv.ColumnMetadata(fields[i].Type, from[i])
+		if st.Scope != nil && st.Scope.PostgreSQL {
+			fields[i].Metadata = withPostgresKeys(fields[i].Metadata, schema.Field(i), from[i])
+		}
 	}
 	told := coltype.StorageSchema(arrow.NewSchema(fields, nil))
 	if st.Scope != nil && st.Scope.ArrowTypes {
 		return arrowconv.IngestedSchema(told, from, st.Scope.NarrowOffsets)
 	}
 	return told, false
+}
+
+// withPostgresKeys adds the type that the binder has given a result column, and the table column behind it.
+func withPostgresKeys(md arrow.Metadata, bound arrow.Field, from planner.Origin) arrow.Metadata {
+	keys, values := slices.Clone(md.Keys()), slices.Clone(md.Values())
+	if oid, ok := bound.Metadata.GetValue(pgtypes.TypeKey); ok {
+		keys, values = append(keys, pgtypes.TypeKey), append(values, oid)
+	}
+	if t := from.Table; t != nil && !t.System && t.AsOf == 0 { // The columns of the past may have had other numbers.
+		keys = append(keys, pgtypes.TableKey, pgtypes.ColumnKey)
+		values = append(values, fmt.Sprint(pgtypes.ObjectOID(uint64(t.ID))), fmt.Sprint(from.Column+1))
+	}
+	return arrow.NewMetadata(keys, values)
 }
 
 // emptySchema is the result of statements that return no rows.

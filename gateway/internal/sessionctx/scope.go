@@ -244,7 +244,7 @@ func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Tabl
 		if access.Schema(schema, privilege.Usage) != nil {
 			continue
 		}
-		if t, ok := system.Lookup(schema, name); ok {
+		if t, ok := system.LookupFor(c.PostgreSQL, schema, name); ok {
 			return t, true
 		}
 		if q := meta.SequenceNamed(schema, name); q != nil && c.Visible(&catalog.Table{Temporary: q.Temporary}) {

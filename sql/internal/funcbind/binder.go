@@ -34,6 +34,9 @@ func New(report *syntax.Reporter, types *typecheck.Checker, build *ir.Builder, o
 
 // Call applies a scalar function to the result of Arguments.
 func (b *Binder) Call(name string, args []planner.Expr, location int32) (_ planner.Expr, err error) {
+	if e, err := b.types.Aliases.FromZero(name, args, location, b.Call); e != nil || err != nil {
+		return e, err
+	}
 	if e, err := b.loweredCall(name, args, location); e != nil || err != nil {
 		return e, err
 	}

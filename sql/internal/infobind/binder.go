@@ -31,6 +31,8 @@ type Environment struct {
 	PostgreSQL bool
 	// InView says that the expression belongs to a view, and must not depend on the search path.
 	InView bool
+	// PostgresCatalog says that the expression sees the catalog of a PostgreSQL session.
+	PostgresCatalog bool
 
 	Objects    ObjectCatalog    // may be nil
 	Settings   SettingCatalog   // may be nil

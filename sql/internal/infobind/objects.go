@@ -190,7 +190,7 @@ func (b *Binder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
 
 // ComparedOIDs replaces the references on both sides of =, <> or IN by identifiers.
 func (b *Binder) ComparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err error) {
-	if op := e.Name[0].GetString_().GetSval(); op != "=" && op != "<>" {
+	if op := e.Name[0].GetString_().GetSval(); op != "=" && op != "<>" || b.env.PostgresCatalog {
 		return e, nil
 	}
 	out := &pgquery.A_Expr{Kind: e.Kind, Name: e.Name, Location: e.Location}

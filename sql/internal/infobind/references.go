@@ -10,6 +10,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/planner"
@@ -18,8 +19,8 @@ import (
 	"skein/sqlstate"
 )
 
-// A reference is a cast to a type such as regclass, or a call such as to_regclass. These types do not
-// exist. A reference is the object's oid where the syntax around it asks for one, and otherwise its name.
+// A reference is a cast to a type such as regclass, or a call such as to_regclass. Flight's catalog lacks
+// these types. There, a reference is the object's oid where the syntax around it asks for one, and otherwise its name.
 
 // DirectoryCatalog is an ObjectCatalog that lists its objects. A statement that asks it is bound again
 // for each execution.
@@ -86,6 +87,9 @@ func asOID(n *pgquery.Node) *pgquery.Node {
 
 // ReferenceCast binds a cast that is a reference, or that makes a number of one. It returns nil for other casts.
 func (b *Binder) ReferenceCast(cast *pgquery.TypeCast) (planner.Expr, error) {
+	if b.env.PostgresCatalog {
+		return nil, nil
+	}
 	target := castTarget(cast)
 	if class := referenceTypes[target]; class != "" {
 		return b.find(reference{class, cast.Arg, true, cast.Location}, true, nil)
@@ -109,7 +113,15 @@ func (b *Binder) referenceCall(name string, f *pgquery.FuncCall) (planner.Expr, 
 	if err := b.plainCall(name, f, 1); err != nil {
 		return nil, err
 	}
-	return b.find(reference{classFoundBy(name), f.Args[0], false, f.Location}, false, nil)
+	r := reference{classFoundBy(name), f.Args[0], false, f.Location}
+	if !b.env.PostgresCatalog {
+		return b.find(r, false, nil)
+	}
+	key, err := b.keyOf(r)
+	if err != nil {
+		return nil, err
+	}
+	return b.identifier(key, pgtypes.Alias(strings.TrimPrefix(name, "to_")), false, f.Location)
 }
 
 // plainCall checks that a call has from one to most arguments, and no clause.
@@ -130,15 +142,11 @@ func (b *Binder) directories(location int32) (DirectoryCatalog, error) {
 // find returns the name of the referenced object. If number is set, it returns the digits of that number
 // instead, or NULL for a negative one.
 func (b *Binder) find(r reference, keepsOIDs bool, number func(oid int64) int64) (planner.Expr, error) {
-	objects, err := b.directories(r.location)
+	d, err := b.directory(r.class, r.location)
 	if err != nil {
 		return nil, err
 	}
 	key, err := b.keyOf(r)
-	if err != nil {
-		return nil, err
-	}
-	d, err := objects.Directory(b.ctx, r.class)
 	if err != nil {
 		return nil, err
 	}
@@ -149,16 +157,29 @@ func (b *Binder) find(r reference, keepsOIDs bool, number func(oid int64) int64)
 			o.Value = strconv.FormatInt(number(o.OID), 10)
 		}
 	}
+	return b.lookUp(key, d, r.location)
+}
+
+func (b *Binder) directory(class objectfn.Class, location int32) (objectfn.Directory, error) {
+	objects, err := b.directories(location)
+	if err != nil {
+		return objectfn.Directory{}, err
+	}
+	return objects.Directory(b.ctx, class)
+}
+
+// lookUp returns the value that a directory has for a name, or for the digits of an oid.
+func (b *Binder) lookUp(key planner.Expr, d objectfn.Directory, location int32) (planner.Expr, error) {
 	encoded, err := json.Marshal(d)
 	if err != nil {
 		return nil, err
 	}
 	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
-	found, err := b.types.CallInternal(objectfn.Find, []planner.Expr{key, text(string(encoded))}, r.location)
+	found, err := b.types.CallInternal(objectfn.Find, []planner.Expr{key, text(string(encoded))}, location)
 	if err != nil {
 		return nil, err
 	}
-	value := b.At(&planner.Call{Func: "nullif", Args: []planner.Expr{found, text("")}, DataType: catalog.Text, Null: true}, r.location)
+	value := b.At(&planner.Call{Func: "nullif", Args: []planner.Expr{found, text("")}, DataType: catalog.Text, Null: true}, location)
 	return value, b.operands.Step(len(d.Objects) / objectsPerStep)
 }
 

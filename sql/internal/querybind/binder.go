@@ -50,12 +50,13 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	report, names, types, build := scalar.Reporter, scalar.names, scalar.types, scalar.build
 	b.Scalar, b.Resolver, b.Types, b.Build = scalar, names, types, build
 
-	names.Tables, report.FindType = tables, names.findType
+	report.FindType = names.findType
 	names.schemaObjects, _ = tables.(SchemaObjectCatalog)
 	types.Now, types.Decimals.Rules = scalar.now, session.NumericRules
-	scalar.objects, _ = tables.(infobind.ObjectCatalog)
-	scalar.settings, _ = tables.(infobind.SettingCatalog)
-	scalar.access, _ = tables.(AccessCatalog)
+	b.useCatalog(tables)
+	if session.PostgreSQL {
+		types.Aliases.References = scalar.info(&ExprContext{})
+	}
 	scalar.inliner = &inliner{Binder: b}
 
 	b.Decorrelator = decorrelate.New(ctx, report, build, func(n *planner.Limit) bool {
@@ -69,6 +70,13 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b.History = HistoryBinder{Reporter: report, session: session, names: names, scalar: scalar, types: types}
 	b.setOps = setOpBinder{Reporter: report, types: types, with: &b.CTEs, budget: &b.budget, step: scalar.step, queries: b}
 	return b
+}
+
+func (b *Binder) useCatalog(tables Catalog) {
+	b.Tables = tables
+	b.Scalar.objects, _ = tables.(infobind.ObjectCatalog)
+	b.Scalar.settings, _ = tables.(infobind.SettingCatalog)
+	b.Scalar.access, _ = tables.(AccessCatalog)
 }
 
 // Session is what binding takes from the client's session. The zero value is

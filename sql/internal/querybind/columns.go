@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -22,6 +23,9 @@ type ColumnResolver struct {
 
 // Column returns the expression that reads a column.
 func (b *ColumnResolver) Column(c ScopeColumn, location int32) planner.Expr {
+	if c.hidden() {
+		c.Type = pgtypes.OID
+	}
 	return b.At(&planner.Column{Index: c.Index, Name: c.Name, DataType: c.Type, Null: c.Null}, location)
 }
 
@@ -137,14 +141,14 @@ func (b *ColumnResolver) star(ref *pgquery.ColumnRef, s *Scope) ([]ScopeColumn, 
 			return nil, b.ErrorAt(sqlstate.SyntaxError, ref.Location, "SELECT * without FROM has no columns")
 		}
 		b.names.dependOn(s, s.Columns...)
-		return s.Columns, nil
+		return shown(s.Columns), nil
 	}
 	r, err := b.relation(qualifier, s, ref.Location)
 	if err != nil {
 		return nil, err
 	}
 	b.names.dependOn(s, r.Columns...)
-	return r.Columns, nil
+	return shown(r.Columns), nil
 }
 
 // starTargets expands a star in a select list. alias.* may name a table of an outer query.

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
@@ -264,11 +265,11 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 	if e, err := b.info(c).ReferenceCast(t); e != nil || err != nil {
 		return e, err
 	}
-	target, err := sqltype.Resolve(b.Reporter, t.TypeName)
+	target, err := b.castTarget(t.TypeName, c)
 	if err != nil {
 		return nil, err
 	}
-	if array := t.Arg.GetAArrayExpr(); array != nil && target.ID() == arrow.LIST {
+	if array := t.Arg.GetAArrayExpr(); array != nil && target.ID() == arrow.LIST && !pgtypes.IsVector(target.DataType) {
 		return b.operators(c).Array(array, &target)
 	}
 	arg, err := b.Expr(t.Arg, c)
@@ -281,6 +282,18 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 	}
 	return b.types.ExplicitCast(arg, target, location)
 }
+
+// castTarget resolves the type of a cast. A table's definition cannot use the types of the catalog.
+func (b *ExprBinder) castTarget(name *pgquery.TypeName, c *ExprContext) (sqltype.Type, error) {
+	if c.stored || b.objects == nil {
+		return sqltype.Resolve(b.Reporter, name)
+	}
+	return sqltype.ResolveValue(b.Reporter, name, b.postgresCatalog())
+}
+
+// postgresCatalog reports whether expressions see the catalog of a PostgreSQL session. A view or
+// function sees Flight's, so that it means the same for each reader.
+func (b *ExprBinder) postgresCatalog() bool { return b.session.PostgreSQL && b.names.view == nil }
 
 func (b *ExprBinder) collate(e *pgquery.CollateClause, c *ExprContext) (planner.Expr, error) {
 	arg, err := b.Expr(e.Arg, c)

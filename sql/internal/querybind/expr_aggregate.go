@@ -3,6 +3,7 @@ package querybind
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -269,6 +270,12 @@ func (b *aggregateBinder) aggregateArgument(call *aggregateCall, e planner.Expr,
 	if p.LikeFirst {
 		p.Type = call.args[0].Type()
 		p.Accepts = func(dt arrow.DataType) bool { return arrow.TypeEqual(dt, p.Type) }
+	}
+	if strings.HasPrefix(name, "json") || name == "string_agg" {
+		var err error
+		if e, err = b.types.Aliases.Names(e); err != nil {
+			return nil, err
+		}
 	}
 	dt := e.Type()
 	switch to := cmp.Or(p.Type, p.Untyped); {

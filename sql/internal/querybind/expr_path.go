@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -71,14 +72,15 @@ func (b *ExprBinder) wholeRow(name []string, s *Scope, f *frame, location int32)
 		return nil, err
 	}
 	b.names.dependOn(s, r.Columns...)
-	values := make([]planner.Expr, len(r.Columns))
-	for i, column := range r.Columns {
+	columns := shown(r.Columns)
+	values := make([]planner.Expr, len(columns))
+	for i, column := range columns {
 		values[i] = b.Columns.Column(column, location)
 	}
 	if r.scalar {
 		return values[0], nil
 	}
-	row, err := b.types.Row(values, NamesOf(r.Columns), location)
+	row, err := b.types.Row(values, NamesOf(columns), location)
 	if err != nil || !r.nullExtended {
 		return row, err
 	}
@@ -160,6 +162,11 @@ func (b *ExprBinder) characters(text planner.Expr, index *pgquery.A_Indices, c *
 	args, err := b.exprs(bounds, c)
 	if err != nil {
 		return nil, err
+	}
+	if text.Type() == pgtypes.Name && !index.IsSlice { // A name is an array of "char" that begins at 0.
+		if args[0], err = b.types.Aliases.Shift(args[0], 1); err != nil {
+			return nil, err
+		}
 	}
 	return b.functions(c).Call(function, append([]planner.Expr{text}, args...), location)
 }

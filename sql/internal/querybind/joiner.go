@@ -39,7 +39,7 @@ func (b *Joiner) joinSources(kind planner.JoinKind, left, right *Source, j *pgqu
 	switch {
 	case j == nil:
 	case j.IsNatural:
-		for _, c := range left.Scope.Columns {
+		for _, c := range shown(left.Scope.Columns) {
 			if len(find(right.Scope.Columns, c.Name)) > 0 {
 				names = append(names, c.Name)
 			}

@@ -71,5 +71,6 @@ func (b *ExprBinder) info(c *ExprContext) *infobind.Binder {
 	return infobind.New(b.Ctx, b.Reporter, b.types, b.build, operands{b, c}, infobind.Environment{
 		User: b.session.User, Login: b.session.Login, Schema: CurrentSchema(b.session), InView: b.names.view != nil,
 		PostgreSQL: b.session.PostgreSQL, Objects: b.objects, Settings: b.settings, Privileges: b.access,
+		PostgresCatalog: b.postgresCatalog() && !c.stored,
 	})
 }

@@ -1,12 +1,14 @@
 package querybind
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/pgtypes"
 )
 
 // ScopeColumn is a column that expressions can name: ordinal index of the
@@ -16,6 +18,17 @@ type ScopeColumn struct {
 	Index int
 	Type  arrow.DataType
 	Null  bool
+}
+
+// hidden reports whether a star omits the column.
+func (c ScopeColumn) hidden() bool { return c.Type == pgtypes.TableOID }
+
+// shown returns the columns that are not hidden.
+func shown(columns []ScopeColumn) []ScopeColumn {
+	if !slices.ContainsFunc(columns, ScopeColumn.hidden) {
+		return columns
+	}
+	return slices.DeleteFunc(slices.Clone(columns), ScopeColumn.hidden)
 }
 
 // Relation is one named entry of FROM.

@@ -6,6 +6,7 @@ import (
 
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -39,6 +40,7 @@ type Selection struct {
 	visible int               // targets before the hidden ones
 	places  []int             // see Output
 	untyped []int             // see Output
+	types   []arrow.DataType  // of the visible targets as they were bound
 	on      []int             // targets of DISTINCT ON
 }
 
@@ -106,6 +108,7 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	s.visible = len(s.Targets)
 	for _, t := range s.Targets { // Later steps copy the expressions, and so lose their digits.
 		s.places = append(s.places, s.Types.Decimals.NeededPlaces(t.Expr))
+		s.types = append(s.types, t.Expr.Type())
 	}
 	if err := s.orderBy(); err != nil {
 		return nil, err
@@ -185,6 +188,11 @@ func (s *Selection) finish(visible int) (*Output, error) {
 		out.Node = p
 	}
 	out.Fields = append([]arrow.Field(nil), out.Fields...)
+	for i, dt := range s.types { // Folding and grouping do not tell alias types apart.
+		if i < visible && !sqltype.SameAlias(dt, out.Fields[i].Type) {
+			out.Fields[i].Type = dt
+		}
+	}
 	return out, nil
 }
 

@@ -17,6 +17,12 @@ type ViewCatalog interface {
 	Relation(catalog.TableID) *catalog.Table
 }
 
+// PostgresCatalog is a Catalog whose system tables depend on the session's protocol.
+type PostgresCatalog interface {
+	// ForFlight returns the catalog with the system tables of a Flight session.
+	ForFlight() Catalog
+}
+
 // ViewQuery binds the text of a view, which sees nothing of the statement around it.
 func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	stmt, err := parseQuery(text)
@@ -53,7 +59,12 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 	if scope.Defining {
 		b.TrackConstants()
 	}
+	tables := b.Tables
+	if c, ok := tables.(PostgresCatalog); ok && b.Session.PostgreSQL {
+		b.useCatalog(c.ForFlight())
+	}
 	return func() {
+		b.useCatalog(tables)
 		if scope.Defining {
 			b.useEnumConstants()
 		}

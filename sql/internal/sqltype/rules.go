@@ -65,7 +65,7 @@ func IntegerDecimal(dt arrow.DataType) *arrow.Decimal128Type {
 func Common(a, b arrow.DataType) (arrow.DataType, bool) {
 	switch {
 	case arrow.TypeEqual(a, b):
-		return a, true
+		return commonAlias(a, b), true
 	case IsNumeric(a) && IsNumeric(b):
 		return CommonNumeric(a, b), true
 	case coltype.IsNested(a):

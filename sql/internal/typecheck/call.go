@@ -33,6 +33,12 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	written := args
 	args = c.Constructors.retypeLists(args...)
 	signature, err := resolveFor(args)
+	if prefersNames(args, signature.Result, err) {
+		if args, err = c.Aliases.allNames(written); err != nil {
+			return nil, err
+		}
+		return c.call(resolve, args, location)
+	}
 	if err != nil && !slices.Equal(written, args) { // The lists of a function may differ in type.
 		if own, ownErr := resolveFor(written); ownErr == nil {
 			args, signature, err = written, own, nil
@@ -59,6 +65,7 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	if args, err = c.realSearch(signature.Name, args); err != nil {
 		return nil, err
 	}
+	signature.Result = resultType(signature.Name, signature.Result, args)
 	converted := make([]planner.Expr, len(args))
 	constant := true
 	for i, a := range args {

@@ -23,6 +23,7 @@ type Checker struct {
 	Constructors Constructors
 	Operators    Operators
 	Parts        Parts
+	Aliases      Aliases
 
 	report   *syntax.Reporter
 	build    *ir.Builder
@@ -37,7 +38,8 @@ func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow
 	c.Params = Params{report: report, types: slices.Clone(params)}
 	c.Decimals = Decimals{report: report, build: build}
 	c.Operators = Operators{report: report, types: c}
-	c.Parts = Parts{report: report, build: build, convert: c.Convert}
+	c.Parts = Parts{report: report, build: build, convert: c.Convert, aliases: &c.Aliases}
+	c.Aliases = Aliases{types: c}
 	c.Constructors = Constructors{report: report, cast: c.Cast, rows: map[planner.Expr][]planner.Expr{}, nested: map[planner.Expr]bool{}}
 	return c
 }

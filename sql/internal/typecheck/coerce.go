@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sqlstate"
@@ -45,6 +46,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 		common = joined
 	}
 	common = c.commonWithStrings(c.commonBeyondNanoseconds(adjust(common), exprs), exprs)
+	common = commonAlias(common, exprs)
 	widens := common.ID() == arrow.FLOAT64 && c.reals.commonIsReal(exprs)
 	if widens && c.Decimals.Rules == catalog.PostgreSQLNumerics {
 		common, widens = catalog.Real, false
@@ -55,6 +57,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 		if out[i], err = c.convertExactly(e, common); err != nil {
 			return nil, nil, err
 		}
+		out[i] = c.Aliases.Retype(out[i], common)
 	}
 	if widens {
 		c.reals.mark(out...)
@@ -79,6 +82,12 @@ func (c *Checker) Convert(e planner.Expr, dt arrow.DataType) (planner.Expr, erro
 			return nil, err
 		}
 		e = settled
+	}
+	if pgtypes.IsAlias(e.Type()) && dt.ID() != arrow.NULL {
+		var err error
+		if e, err = c.Aliases.leaving(e, dt); err != nil {
+			return nil, err
+		}
 	}
 	if arrow.TypeEqual(e.Type(), dt) || dt.ID() == arrow.NULL {
 		return e, nil
@@ -141,6 +150,9 @@ func (c *Checker) ToBoolean(e planner.Expr, what string) (planner.Expr, error) {
 // ExplicitCast checks and builds CAST(e AS t).
 func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
 	c.Params.noteUse(ParamMatched, e)
+	if pgtypes.IsAlias(e.Type()) || pgtypes.IsAlias(t.DataType) {
+		return c.Aliases.cast(e, t, location)
+	}
 	t = c.Decimals.castTarget(e, t)
 	if t.ID() == arrow.LIST {
 		return c.castToArray(c.Constructors.retypeRow(e, t.DataType), t, location)

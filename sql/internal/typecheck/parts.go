@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -20,6 +21,7 @@ type Parts struct {
 	report  *syntax.Reporter
 	build   *ir.Builder
 	convert func(e planner.Expr, dt arrow.DataType) (planner.Expr, error)
+	aliases *Aliases
 }
 
 // subscripts checks that array has enough dimensions, and returns it followed by the
@@ -37,6 +39,9 @@ func (p *Parts) subscripts(array planner.Expr, location int32, bounds ...planner
 			return nil, p.report.ErrorAt(sqlstate.DatatypeMismatch, p.report.LocationOf(bound), "an array subscript must be an integer, not %s", catalog.TypeName(bound.Type()))
 		}
 		converted, err := p.convert(bound, catalog.Integer)
+		if err == nil && bounds[i] != nil && pgtypes.FromZero(array.Type()) {
+			converted, err = p.aliases.Shift(converted, 1)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -60,7 +65,7 @@ func (p *Parts) Slice(array planner.Expr, bounds []planner.Expr, location int32)
 	if err != nil {
 		return nil, err
 	}
-	return p.build.Call("slice", array.Type(), true, location, args...)
+	return p.build.Call("slice", resultType("slice", array.Type(), args), true, location, args...)
 }
 
 // WithElements returns array with one element or one slice replaced by value, which has

@@ -21,6 +21,9 @@ func (c *Checker) Row(values []planner.Expr, names []string, location int32) (pl
 		if row.Args[i], err = c.DefaultToText(value); err != nil {
 			return nil, err
 		}
+		if row.Args[i], err = c.Aliases.Names(row.Args[i]); err != nil {
+			return nil, err
+		}
 		fields[i] = arrow.Field{Name: constructorField(i), Type: row.Args[i].Type(), Nullable: true}
 		if names != nil {
 			fields[i].Name = names[i]

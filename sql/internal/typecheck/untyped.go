@@ -2,10 +2,12 @@ package typecheck
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/internal/ir"
@@ -65,6 +67,10 @@ func IsUntypedParam(e planner.Expr) bool {
 func (c *Checker) settle(u *untyped, dt arrow.DataType) (planner.Expr, error) {
 	location := c.report.LocationOf(u)
 	switch {
+	case pgtypes.IsReference(dt) && !u.null:
+		return c.Aliases.named(u, dt, location)
+	case pgtypes.IsVector(dt) && !u.Nullable() && !strings.HasPrefix(u.text, "{"):
+		return c.Aliases.vectorOf(u, dt, location)
 	case u.param > 0:
 		return c.report.At(&planner.Param{Ordinal: u.param, DataType: c.Params.infer(u.param, dt)}, location), nil
 	case u.null:

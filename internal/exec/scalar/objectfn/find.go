@@ -38,6 +38,8 @@ const (
 	Schema   Class = "schema"
 	Role     Class = "role"
 	Database Class = "database"
+	// Signature has the functions with their parameter types. It is searched only by oid.
+	Signature Class = "signature"
 )
 
 var undefined = map[Class]sqlstate.Code{
@@ -154,5 +156,6 @@ func splitTypeName(text string) []string {
 var standardTypes = map[string]string{
 	"boolean": "bool", "smallint": "int2", "int": "int4", "integer": "int4", "bigint": "int8", "real": "float4", "float": "float8",
 	"double precision": "float8", "decimal": "numeric", "dec": "numeric", "character varying": "varchar", "char varying": "varchar",
+	"char": "bpchar", "character": "bpchar",
 	"time without time zone": "time", "timestamp without time zone": "timestamp", "timestamp with time zone": "timestamptz",
 }

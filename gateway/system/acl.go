@@ -1,0 +1,119 @@
+package system
+
+import (
+	"slices"
+	"strings"
+
+	"skein/internal/base/sqllex"
+	"skein/internal/privilege"
+)
+
+// aclOf is the value of a column such as relacl. It is NULL for the grants that PostgreSQL gives a new object.
+func aclOf(k privilege.Kind, acl *privilege.ACL) either {
+	var out either
+	grants, owner := acl.Entries(k), acl.OwnerName()
+	if len(grants) != 1 || grants[0].Grantee != owner || grants[0].Privileges != k.All() {
+		out.flight = acl.Text(k)
+	}
+	usual := initialGrants(k, owner)
+	if len(grants) != len(usual) || slices.ContainsFunc(grants, func(g privilege.Grant) bool { return !slices.Contains(usual, g) }) {
+		out.postgres = aclItems(k, grants)
+	}
+	return out
+}
+
+// initialGrants are those that a NULL stands for in PostgreSQL.
+func initialGrants(k privilege.Kind, owner string) []privilege.Grant {
+	own := privilege.Grant{Grantee: owner, Grantor: owner, Privileges: k.All()}
+	switch {
+	case k.Open():
+		return []privilege.Grant{{Grantee: privilege.Public, Grantor: owner, Privileges: k.All()}, own}
+	case k == privilege.Database:
+		return []privilege.Grant{{Grantee: privilege.Public, Grantor: owner, Privileges: privilege.Temporary | privilege.Connect}, own}
+	}
+	return []privilege.Grant{own}
+}
+
+// aclItems returns the text of each grant as an aclitem.
+func aclItems(k privilege.Kind, grants []privilege.Grant) []string {
+	items := make([]string, len(grants))
+	for i, g := range grants {
+		rights := privilege.ACL{Grants: []privilege.Grant{{Grantee: privilege.Public, Privileges: g.Privileges, Options: g.Options}}}
+		letters, _, _ := strings.Cut(strings.TrimPrefix(rights.Text(k), "{"), "/")
+		if items[i] = letters + "/" + aclName(g.Grantor); g.Grantee != privilege.Public {
+			items[i] = aclName(g.Grantee) + items[i]
+		}
+	}
+	return items
+}
+
+func aclName(role string) string {
+	name := privilege.Shown(role)
+	if strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
+		return sqllex.QuoteName(name)
+	}
+	return name
+}
+
+// fillDefaultACLs has a row for each role, schema and kind. A row for all schemas includes the initial grants.
+func fillDefaultACLs(s *State, r *rows) {
+	type key struct {
+		role, schema string
+		kind         privilege.Kind
+	}
+	var keys []key
+	grants := map[key][]privilege.Grant{}
+	for _, d := range s.Meta.Policy.OrInitial().Defaults {
+		k := key{d.Grantor, d.Schema, d.Kind}
+		if grants[k] == nil {
+			if keys = append(keys, k); d.Schema == "" {
+				grants[k] = initialGrants(d.Kind, d.Grantor)
+			}
+		}
+		grants[k] = append(grants[k], d.Grant)
+	}
+	codes := map[privilege.Kind]string{privilege.Table: "r", privilege.Sequence: "S", privilege.Function: "f", privilege.Type: "T", privilege.Schema: "n"}
+	for _, k := range keys {
+		var schema int64
+		if k.schema != "" {
+			schema = s.SchemaOID(k.schema)
+		}
+		r.add(hashOID(k.role+"\x00"+k.schema+"\x00"+string(k.kind)), roleOID(k.role), schema, codes[k.kind], aclItems(k.kind, grants[k]))
+	}
+}
+
+// fillColumnPrivileges repeats the grants on each table for its columns.
+func fillColumnPrivileges(public bool) func(*State, *rows) {
+	const onColumns = privilege.Select | privilege.Insert | privilege.Update | privilege.References
+	return func(s *State, r *rows) {
+		access := s.Meta.AccessOf(s.Role)
+		for _, t := range s.standardRelations() {
+			for _, g := range t.ACL.Entries(privilege.Table) {
+				if t.System || !concerns(access, g, public) {
+					continue
+				}
+				for one := range (g.Privileges & onColumns).Each() {
+					for i := range t.Columns {
+						r.add(privilege.Shown(g.Grantor), granteeName(g.Grantee), Catalog, t.Schema, t.Name, t.Columns[i].Name, one.String(),
+							yesNo(g.Options&one != 0 || g.Grantee == t.ACL.OwnerName()))
+					}
+				}
+			}
+		}
+	}
+}
+
+// fillUsagePrivileges lists USAGE on sequences.
+func fillUsagePrivileges(public bool) func(*State, *rows) {
+	return func(s *State, r *rows) {
+		access := s.Meta.AccessOf(s.Role)
+		for _, q := range s.Meta.Sequences {
+			for _, g := range q.ACL.Entries(privilege.Sequence) {
+				if g.Privileges&privilege.Usage != 0 && concerns(access, g, public) {
+					r.add(privilege.Shown(g.Grantor), granteeName(g.Grantee), Catalog, q.Schema, q.Name, "SEQUENCE", "USAGE",
+						yesNo(g.Options&privilege.Usage != 0 || g.Grantee == q.ACL.OwnerName()))
+				}
+			}
+		}
+	}
+}

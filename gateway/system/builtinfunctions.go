@@ -1,0 +1,96 @@
+package system
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"skein/internal/base/pgtypes"
+	"skein/internal/exec/scalar"
+)
+
+// firstBuiltInFunction begins the identifiers of builtInFunctions.
+const firstBuiltInFunction = 6000
+
+// builtInFunction is one signature of a scalar function.
+type builtInFunction struct {
+	*scalar.Function
+	params   []int64
+	defaults int
+	result   int64
+	variadic bool
+}
+
+// builtInFunctions lists the scalar functions under each of their names.
+var builtInFunctions = sync.OnceValue(func() (list []builtInFunction) {
+	for _, name := range scalar.Names() {
+		f := *scalar.Lookup(name)
+		if f.Name = name; f.Infix || f.Internal {
+			continue
+		}
+		for _, o := range f.Overloads {
+			one := builtInFunction{Function: &f, params: []int64{}, defaults: len(o.Defaults), result: signatureType(o.Result.Name), variadic: o.Variadic}
+			if f.SetReturning {
+				one.result = signatureType(strings.TrimSuffix(o.Result.Name, "[]"))
+			}
+			for _, p := range o.Params {
+				one.params = append(one.params, signatureType(p.String()))
+			}
+			list = append(list, one)
+		}
+	}
+	return list
+})
+
+// signatureType returns the identifier of a type in a signature. One that depends on the call is a pseudo-type.
+func signatureType(name string) int64 {
+	item, array := strings.CutSuffix(name, "[]")
+	item = cmp.Or(map[string]string{"decimal": "numeric", "number": "numeric", "array": "anyarray", "enum": "anyenum", "struct": "record", "any": "anyelement"}[item], item)
+	for _, t := range pgtypes.BuiltIn() {
+		switch {
+		case t.Name != item && t.SQLName != item:
+		case !array:
+			return int64(t.OID)
+		case t.ArrayOID != 0:
+			return int64(t.ArrayOID)
+		}
+	}
+	if array {
+		return signatureType("array")
+	}
+	return signatureType("any")
+}
+
+func fillBuiltInFunctions(r *rows) {
+	add := func(oid int64, f builtInFunction) {
+		volatility := "i"
+		if f.Volatility == scalar.Stable {
+			volatility = "s"
+		} else if f.Volatility != scalar.Immutable {
+			volatility = "v"
+		}
+		r.add(oid, f.Name, catalogOID, ownerOID, "f", nil, f.Name, internalLanguageOID, false, !f.NonStrict, f.SetReturning, volatility,
+			len(f.params), f.defaults, f.result, f.params)
+		if setCosts(r, 1, f.SetReturning); f.variadic && len(f.params) > 0 {
+			r.set("provariadic", f.params[len(f.params)-1])
+		}
+	}
+	routines, internal := typeRoutines(), signatureType("internal")
+	for _, name := range slices.Sorted(maps.Keys(routines)) {
+		add(routines[name], builtInFunction{Function: &scalar.Function{Name: name}, params: []int64{internal}, result: internal})
+	}
+	for i, f := range builtInFunctions() {
+		add(firstBuiltInFunction+int64(i), f)
+	}
+}
+
+// setCosts gives a row of pg_proc the defaults of CREATE FUNCTION.
+func setCosts(r *rows, cost int, set bool) {
+	r.set("procost", cost)
+	r.set("provariadic", 0)
+	if r.set("prorows", 0); set {
+		r.set("prorows", 1000)
+	}
+}

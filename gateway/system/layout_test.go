@@ -1,0 +1,102 @@
+package system
+
+import (
+	"fmt"
+	"testing"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/coltype"
+	"skein/internal/metastore"
+	"skein/planner"
+)
+
+// manyObjects has tables with every kind of part, whose ids begin at first.
+func manyObjects(first catalog.TableID, count int) *State {
+	meta := &metastore.MetaSnapshot{}
+	for id := first; id < first+catalog.TableID(count); id++ {
+		meta.Tables = append(meta.Tables, &catalog.Table{
+			ID: id, Schema: "public", Name: fmt.Sprint("t", id), PrimaryKey: []int{0},
+			Columns:     []catalog.Column{{Name: "id", Type: catalog.BigInt}, {Name: "n", Type: catalog.BigInt, Default: "1"}},
+			Indexes:     []catalog.Index{{Name: fmt.Sprint("x", id), Columns: []int{2}, Unique: true, Constraint: true}},
+			Checks:      []catalog.Check{{Name: "c", Expr: "n > 0", Columns: []int{2}}},
+			ForeignKeys: []catalog.ForeignKey{{Name: "f", Columns: []int{2}, ParentColumns: []int{1}}},
+		})
+	}
+	meta.Objects = []*catalog.Object{{ID: catalog.ObjectID(first) - 1, Schema: "public", Name: "mood", Enum: &catalog.Enum{Values: []coltype.EnumValue{{Key: "a x", Label: "x"}}}}}
+	return &State{Meta: meta, User: "ada", PostgreSQL: true, Stats: func(*catalog.Table) planner.TableStats { return planner.TableStats{} }}
+}
+
+func readPostgres(t *testing.T, state *State, name string) (*catalog.Table, *columnar.Batch) {
+	t.Helper()
+	descriptor, _ := LookupFor(true, ImplicitSchema, name)
+	batch, err := Read(descriptor, state)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return descriptor, batch
+}
+
+func TestEveryLayoutIsFilled(t *testing.T) {
+	for _, descriptor := range TablesOf(true) {
+		if _, err := Read(descriptor, manyObjects(7, 2)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestOIDsAreUniqueAndSmall(t *testing.T) {
+	for _, first := range []catalog.TableID{7, 1<<29 - 20000, 1 << 45} {
+		state := manyObjects(first, 200)
+		for _, table := range TablesOf(true) {
+			if !hasLayout(table) || table.Column("oid") < 0 {
+				continue
+			}
+			_, batch := readPostgres(t, state, table.Name)
+			seen := map[int64]bool{}
+			for _, oid := range columnar.Values[int64](batch.Cols[table.Column("oid")])[:batch.Len] {
+				if seen[oid] || oid <= 0 || oid >= 1<<31 {
+					t.Errorf("with ids from %d, %s has the identifier %d twice or out of range", first, table.Name, oid)
+				}
+				seen[oid] = true
+			}
+		}
+	}
+}
+
+func TestOIDsSurviveOtherChanges(t *testing.T) {
+	state := manyObjects(7, 3)
+	table := state.Meta.Tables[2]
+	table.Indexes = append(table.Indexes, catalog.Index{Name: "second", Columns: []int{1}})
+	before := state.indexOID(table, 1)
+	table.Indexes, state.Meta.Tables, state.moved = table.Indexes[1:], state.Meta.Tables[2:], nil
+	if after := state.indexOID(table, 0); after != before {
+		t.Errorf("the index's identifier changed from %d to %d", before, after)
+	}
+}
+
+func TestCollidingOIDsAreMoved(t *testing.T) {
+	state := manyObjects(7, 1)
+	table, names := state.Meta.Tables[0], map[int64]string{}
+	for i := 0; len(table.Indexes) == 1; i++ {
+		name := fmt.Sprint("index", i)
+		oid := oidKey{ofIndex, 7, name}.attempt(0)
+		if other, ok := names[oid]; ok {
+			table.Indexes = []catalog.Index{{Name: other}, {Name: name}}
+		}
+		names[oid] = name
+	}
+	if first, second := state.indexOID(table, 0), state.indexOID(table, 1); first == second || names[first] == "" {
+		t.Errorf("the indexes have the identifiers %d and %d", first, second)
+	}
+}
+
+// A table that only PostgreSQL sessions have must not hide a user's table from a Flight program.
+func TestFlightLacksTheNewTables(t *testing.T) {
+	if _, ok := Lookup(ImplicitSchema, "pg_range"); ok {
+		t.Error("a Flight session finds pg_range")
+	}
+	if _, ok := LookupFor(true, ImplicitSchema, "pg_range"); !ok {
+		t.Error("a PostgreSQL session does not find pg_range")
+	}
+}

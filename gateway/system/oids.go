@@ -1,0 +1,264 @@
+package system
+
+import (
+	"encoding/binary"
+	"hash/fnv"
+	"slices"
+	"strconv"
+
+	"skein/catalog"
+	"skein/internal/base/pgtypes"
+	"skein/internal/metastore"
+	"skein/internal/privilege"
+)
+
+// The object identifiers that clients know by heart are PostgreSQL's.
+const (
+	ownerOID             = 10
+	databaseOID          = 1
+	amHeap               = 2
+	amBtree              = 403
+	catalogOID           = 11
+	defaultOID           = 2200
+	informationSchemaOID = 13207
+	ownSchemaOID         = 14000 // The system tables without a layout follow.
+)
+
+// A Flight session's identifiers of other objects are sums of these numbers and of ids.
+const (
+	firstOID       = pgtypes.FirstObject // of relations, functions and enum types
+	hashedOID      = 1 << 30             // from here on, of names
+	enumArrayOIDs  = 1 << 39
+	keyOIDs        = 1 << 40 // of primary keys
+	rowTypeOIDs    = 1 << 41 // of tables' row types
+	defaultOIDs    = 1 << 42 // of columns' defaults
+	checkOIDs      = 1 << 50 // of CHECK constraints
+	indexOIDs      = 1 << 53 // of secondary indexes
+	foreignKeyOIDs = 1 << 56 // of foreign keys
+	enumValueOIDs  = 1 << 58
+)
+
+// oidKey names an object in a PostgreSQL session, whose identifiers have 31 bits. A relation, function
+// or enum type has pgtypes.ObjectOID. Any other object has a hash of its key.
+type oidKey struct {
+	kind oidKind
+	id   uint64 // of the object, or of the one that it belongs to
+	part string
+}
+
+type oidKind byte
+
+const (
+	ofObject oidKind = iota
+	ofSequence
+	ofIndex // The primary key has no part.
+	ofCheck
+	ofForeignKey
+	ofDefault
+	ofRule
+	ofEnumValue
+)
+
+// attempt returns the identifier that an object asks for after n others were taken.
+func (k oidKey) attempt(n uint64) int64 {
+	if k.kind == ofObject {
+		return int64(pgtypes.ObjectOID(k.id + n))
+	}
+	return hashOID(string(binary.AppendUvarint(binary.AppendUvarint([]byte{byte(k.kind)}, k.id), n)) + k.part)
+}
+
+// assignOIDs finds the objects whose first identifier an earlier one has. It must see all objects,
+// so that each session gets the same result.
+func (s *State) assignOIDs() {
+	if s.moved != nil || !s.PostgreSQL {
+		return
+	}
+	s.moved = map[oidKey]int64{}
+	taken := make(map[int64]bool, 4*len(s.Meta.Tables))
+	assign := func(kind oidKind, id uint64, part string) {
+		k := oidKey{kind, id, part}
+		oid := k.attempt(0)
+		for n := uint64(1); taken[oid]; n++ {
+			oid = k.attempt(n)
+			s.moved[k] = oid
+		}
+		taken[oid] = true
+	}
+	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+		id := uint64(t.ID)
+		assign(ofObject, id, "")
+		if t.View != nil {
+			assign(ofRule, id, "")
+		}
+		if len(t.PrimaryKey) > 0 {
+			assign(ofIndex, id, "")
+		}
+		for _, x := range t.Indexes {
+			assign(ofIndex, id, x.Name)
+		}
+		for _, check := range t.Checks {
+			assign(ofCheck, id, check.Name)
+		}
+		for _, k := range t.ForeignKeys {
+			assign(ofForeignKey, id, k.Name)
+		}
+		for i := range t.Columns {
+			if c := &t.Columns[i]; c.Default != "" || c.Generated != "" {
+				assign(ofDefault, id, strconv.Itoa(t.ColumnID(i)))
+			}
+		}
+	}
+	for _, q := range s.Meta.Sequences {
+		assign(ofSequence, uint64(q.ID), "")
+	}
+	for _, o := range s.Meta.Objects {
+		assign(ofObject, uint64(o.ID), "")
+		for i := 0; o.Enum != nil && i < len(o.Enum.Values); i++ {
+			assign(ofEnumValue, uint64(o.ID), o.Enum.Values[i].Key)
+		}
+	}
+}
+
+// oid returns the identifier of an object, which is flight in a Flight session.
+func (s *State) oid(k oidKey, flight int64) int64 {
+	if !s.PostgreSQL {
+		return flight
+	}
+	s.assignOIDs()
+	if oid, ok := s.moved[k]; ok {
+		return oid
+	}
+	return k.attempt(0)
+}
+
+func hashOID(name string) int64 {
+	h := fnv.New32a()
+	h.Write([]byte(name)) // never fails
+	return hashedOID | int64(h.Sum32()>>2)
+}
+
+// DatabaseOID identifies the one database in pg_catalog.
+const DatabaseOID = databaseOID
+
+// RoleOID identifies a role in pg_catalog.
+func RoleOID(role string) int64 { return roleOID(role) }
+
+func roleOID(role string) int64 {
+	if role == privilege.System || role == privilege.SystemName {
+		return ownerOID
+	}
+	return hashOID(role)
+}
+
+// SchemaOID returns the identifier of a schema in a Flight session's pg_namespace.
+func SchemaOID(name string) int64 {
+	switch name {
+	case ImplicitSchema:
+		return catalogOID
+	case catalog.DefaultSchema:
+		return defaultOID
+	}
+	return hashOID(name)
+}
+
+// RelationOID returns the identifier of a table or view in a Flight session's pg_class.
+func RelationOID(t *catalog.Table) int64 {
+	if t.System {
+		return hashOID(t.Schema + "." + t.Name)
+	}
+	return firstOID + int64(t.ID)
+}
+
+// FunctionOID returns the identifier of a user-defined function in a Flight session's pg_proc.
+func FunctionOID(o *catalog.Object) int64 { return firstOID + int64(o.ID) }
+
+// SchemaOID returns the identifier of a schema in pg_namespace.
+func (s *State) SchemaOID(name string) int64 {
+	switch {
+	case s.PostgreSQL && name == informationSchema:
+		return informationSchemaOID
+	case s.PostgreSQL && name == Schema:
+		return ownSchemaOID
+	}
+	return SchemaOID(name)
+}
+
+// RelationOID returns the identifier of a table, view or sequence in pg_class.
+func (s *State) RelationOID(t *catalog.Table) int64 {
+	if !t.System || !s.PostgreSQL {
+		return s.oid(oidKey{ofObject, uint64(t.ID), ""}, RelationOID(t))
+	}
+	name := tableName{t.Schema, t.Name}
+	if l := layouts()[name]; l != nil {
+		return l.oid
+	}
+	if q := s.Meta.SequenceNamed(t.Schema, t.Name); q != nil {
+		return s.sequenceOID(q)
+	}
+	return ownSchemaOID + 1 + RelationOID(t)%(firstOID-ownSchemaOID-1) // A test checks that these differ.
+}
+
+// FunctionOID returns the identifier of a user-defined function in pg_proc.
+func (s *State) FunctionOID(o *catalog.Object) int64 { return s.objectOID(o.ID) }
+
+func (s *State) objectOID(id catalog.ObjectID) int64 {
+	return s.oid(oidKey{ofObject, uint64(id), ""}, firstOID+int64(id))
+}
+
+// classOID identifies a table of pg_catalog.
+func (s *State) classOID(name string) int64 {
+	return s.RelationOID(&catalog.Table{Schema: ImplicitSchema, Name: name, System: true})
+}
+
+func (s *State) sequenceOID(q *metastore.SequenceState) int64 {
+	return s.oid(oidKey{ofSequence, uint64(q.ID), ""}, hashOID(q.Schema+"."+q.Name))
+}
+
+func (s *State) rowTypeOID(t *catalog.Table) int64 {
+	if s.PostgreSQL {
+		return pgtypes.Derived + s.RelationOID(t)
+	}
+	return rowTypeOIDs + RelationOID(t)
+}
+
+func (s *State) arrayOID(item sqlType) int64 {
+	switch {
+	case item.oid < firstOID:
+		t, _, _ := pgtypes.Find(uint32(item.oid))
+		return int64(t.ArrayOID)
+	case s.PostgreSQL:
+		return pgtypes.Derived + item.oid
+	}
+	return enumArrayOIDs + item.oid
+}
+
+// keyOID identifies a primary key, and its index.
+func (s *State) keyOID(t *catalog.Table) int64 {
+	return s.oid(oidKey{ofIndex, uint64(t.ID), ""}, keyOIDs+RelationOID(t))
+}
+
+// partOID identifies what is at a place in one of a table's lists. first begins Flight's range.
+func (s *State) partOID(kind oidKind, first int64, t *catalog.Table, at int, part string) int64 {
+	return s.oid(oidKey{kind, uint64(t.ID), part}, first+RelationOID(t)<<12+int64(at))
+}
+
+func (s *State) indexOID(t *catalog.Table, at int) int64 {
+	return s.partOID(ofIndex, indexOIDs, t, at, t.Indexes[at].Name)
+}
+
+func (s *State) checkOID(t *catalog.Table, at int) int64 {
+	return s.partOID(ofCheck, checkOIDs, t, at, t.Checks[at].Name)
+}
+
+func (s *State) defaultOID(t *catalog.Table, column int) int64 {
+	return s.partOID(ofDefault, defaultOIDs, t, column, strconv.Itoa(t.ColumnID(column)))
+}
+
+// ruleOID identifies the row of a view in pg_rewrite, which a Flight session lacks.
+func (s *State) ruleOID(view *catalog.Table) int64 {
+	return s.oid(oidKey{ofRule, uint64(view.ID), ""}, 0)
+}
+
+func (s *State) enumValueOID(o *catalog.Object, at int) int64 {
+	return s.oid(oidKey{ofEnumValue, uint64(o.ID), o.Enum.Values[at].Key}, enumValueOIDs+int64(o.ID)<<16+int64(at))
+}

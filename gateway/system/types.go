@@ -1,0 +1,200 @@
+package system
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+
+	"skein/catalog"
+	"skein/internal/base/pgtypes"
+)
+
+// cCollation identifies the collation "C", which all text has.
+const cCollation = 950
+
+func builtInType(t pgtypes.Type) sqlType {
+	out := sqlType{name: t.SQLName, udt: t.Name, oid: int64(t.OID), length: int64(t.Length), category: string(t.Category)}
+	if element, ok := map[string]string{"name": "char", "int2vector": "int2", "oidvector": "oid"}[t.Name]; ok {
+		item, _ := pgtypes.Named(element)
+		out.item = int64(item.OID)
+	}
+	return out
+}
+
+// collation is typcollation.
+func (t sqlType) collation() int64 {
+	if base, _, _ := pgtypes.Find(uint32(t.oid)); base.Category == 'S' {
+		return cCollation
+	}
+	return 0
+}
+
+// physical returns typalign and typstorage.
+func (t sqlType) physical() (alignment, storage string) {
+	switch base, array, ok := pgtypes.Find(uint32(t.oid)); {
+	case ok && !array:
+		return string(base.Alignment), string(base.Storage)
+	case base.Alignment == 'd' || t.category == "C":
+		return "d", "x"
+	case t.category == "E":
+		return "i", "p"
+	}
+	return "i", "x"
+}
+
+func fillType(s *State, r *rows) {
+	if s.PostgreSQL {
+		fillBuiltInTypes(s, r)
+	} else {
+		for _, t := range s.allTypes() {
+			r.add(t.oid, t.udt, catalogOID, ownerOID, t.length, t.length > 0 && t.length <= 8, "b", t.category, false, true, ",",
+				0, t.item, catalog.PostgresArrayOID(t.oid), t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
+		}
+	}
+	fillEnumTypes(s, r)
+	for _, t := range s.relations() {
+		r.add(s.rowTypeOID(t), t.Name, s.SchemaOID(t.Schema), roleOID(t.ACL.OwnerName()), -1, false, "c", "C", false, true, ",",
+			s.RelationOID(t), 0, 0, "record_in", "record_out", false, 0, -1, 0, 0, nil)
+		setTypeRoutines(r, sqlType{category: "C"}, "record_in")
+	}
+}
+
+func fillBuiltInTypes(s *State, r *rows) {
+	add := func(t sqlType, pseudo bool, array uint32, input string) {
+		kind, preferred := "b", slices.Contains([]string{"bool", "text", "oid", "float8", "timestamptz", "interval"}, t.udt)
+		if pseudo {
+			kind = "p"
+		}
+		r.add(t.oid, t.udt, catalogOID, ownerOID, t.length, t.length > 0 && t.length <= 8, kind, t.category, preferred, true, ",", 0, t.item, array)
+		setTypeRoutines(r, t, input)
+	}
+	for _, t := range pgtypes.BuiltIn() {
+		pseudo := t.Category == 'P' || t.Category == 'X'
+		if add(builtInType(t), pseudo, t.ArrayOID, t.Input); t.ArrayOID != 0 {
+			add(s.arrayOf(builtInType(t)), t.Name == "record", 0, "array_in")
+		}
+	}
+}
+
+// setTypeRoutines completes a row of pg_type. input names the type's input function.
+func setTypeRoutines(r *rows, t sqlType, input string) {
+	if r.layout == nil {
+		return
+	}
+	routines, stem := typeRoutines(), strings.TrimSuffix(input, "in")
+	r.set("typinput", routines[input])
+	r.set("typoutput", routines[stem+"out"])
+	r.set("typreceive", routines[stem+"recv"])
+	r.set("typsend", routines[stem+"send"])
+	r.set("typsubscript", 0)
+	if t.category == "A" {
+		r.set("typsubscript", routines["array_subscript_handler"])
+	}
+	alignment, storage := t.physical()
+	r.set("typalign", alignment)
+	r.set("typstorage", storage)
+	r.set("typcollation", t.collation())
+}
+
+// firstTypeRoutine begins the identifiers of typeRoutines.
+const firstTypeRoutine = 5000
+
+// typeRoutines has the identifiers of the functions that pg_type names. Clients choose their codecs by these
+// names. No statement can call the functions.
+var typeRoutines = sync.OnceValue(func() map[string]int64 {
+	oids := map[string]int64{"array_subscript_handler": firstTypeRoutine}
+	for _, t := range append([]pgtypes.Type{{Input: "array_in"}, {Input: "enum_in"}}, pgtypes.BuiltIn()...) {
+		suffixes := []string{"in", "out", "recv", "send"}
+		if slices.Contains([]string{"aclitem", "any", "anyelement", "anyenum", "internal"}, t.Name) { // no binary format
+			suffixes = suffixes[:2]
+		}
+		for _, suffix := range suffixes {
+			oids[strings.TrimSuffix(t.Input, "in")+suffix] = firstTypeRoutine + int64(len(oids))
+		}
+	}
+	return oids
+})
+
+var collations = []struct {
+	oid            int64
+	name, provider string
+}{{100, "default", "d"}, {cCollation, "C", "c"}, {951, "POSIX", "c"}, {962, "ucs_basic", "c"}}
+
+func fillCollations(_ *State, r *rows) {
+	for _, c := range collations {
+		if r.add(c.oid, c.name, c.provider, -1); c.provider == "c" {
+			r.set("collcollate", "C")
+			r.set("collctype", "C")
+		}
+	}
+}
+
+// fillStandardCollations lists the collations, each with the same further values.
+func fillStandardCollations(more ...any) func(*State, *rows) {
+	return func(_ *State, r *rows) {
+		for _, c := range collations {
+			r.add(append([]any{Catalog, ImplicitSchema, c.name}, more...)...)
+		}
+	}
+}
+
+// operatorClasses are the orders of index keys. Each is the one class of a family with the same identifier.
+var operatorClasses = []struct {
+	oid        int64
+	stem, over string
+}{
+	{10000, "array", "anyarray"}, {10003, "bool", ""}, {10006, "bytea", ""}, {3122, "date", ""}, {10069, "enum", "anyenum"},
+	{10012, "float4", ""}, {3123, "float8", ""}, {1979, "int2", ""}, {1978, "int4", ""}, {3124, "int8", ""}, {10022, "interval", ""},
+	{10088, "jsonb", ""}, {3125, "numeric", ""}, {10034, "record", ""}, {3126, "text", ""}, {10038, "time", ""},
+	{3128, "timestamp", ""}, {3127, "timestamptz", ""}, {10065, "uuid", ""},
+}
+
+func operatorClassOf(t sqlType) int64 {
+	stem := cmp.Or(map[string]string{"A": "array", "E": "enum", "S": "text", "P": "record"}[t.category], t.udt)
+	for _, class := range operatorClasses {
+		if class.stem == stem {
+			return class.oid
+		}
+	}
+	return 0
+}
+
+func fillOperatorClasses(_ *State, r *rows) {
+	for _, class := range operatorClasses {
+		over, _ := pgtypes.Named(cmp.Or(class.over, class.stem))
+		r.add(class.oid, class.stem+"_ops", class.oid, over.OID)
+	}
+}
+
+func fillOperatorFamilies(_ *State, r *rows) {
+	for _, class := range operatorClasses {
+		r.add(class.oid, class.stem+"_ops")
+	}
+}
+
+func fillColumnTypeUsage(s *State, r *rows) {
+	access := s.Meta.AccessOf(s.Role)
+	for _, t := range s.standardRelations() {
+		for i := 0; access.Owns(t.ACL) && i < len(listedColumns(t)); i++ {
+			kind := s.typeOf(&t.Columns[i])
+			r.add(Catalog, cmp.Or(kind.schema, ImplicitSchema), kind.udt, Catalog, t.Schema, t.Name, t.Columns[i].Name)
+		}
+	}
+}
+
+// fillElementTypes lists the elements of the array columns, which join with information_schema.columns by dtd_identifier.
+func fillElementTypes(s *State, r *rows) {
+	for _, t := range s.standardRelations() {
+		for i := range listedColumns(t) {
+			if item := itemOf(&t.Columns[i]); item != &t.Columns[i] {
+				kind, number := s.typeOf(item), decimalText(int64(i+1))
+				r.add(Catalog, t.Schema, t.Name, "TABLE", number, kind.name)
+				r.set("udt_catalog", Catalog)
+				r.set("udt_schema", cmp.Or(kind.schema, ImplicitSchema))
+				r.set("udt_name", kind.udt)
+				r.set("dtd_identifier", "a"+number)
+			}
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package bind
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
+	"skein/planner"
+	"skein/sql/internal/typecheck"
+)
+
+// returnText makes a statement whose rows leave the system return enum values and references as text.
+func (b *binder) returnText(statement Statement) (err error) {
+	switch s := statement.(type) {
+	case *Query:
+		s.Node, s.Schema, err = b.projectText(s.Node, s.Schema)
+	case *LockRows:
+		s.Source, s.Schema, err = b.projectText(s.Source, s.Schema)
+	case *CopyTo:
+		s.Source, s.Target.Schema, err = b.projectText(s.Source, s.Target.Schema)
+	case *ModifyingWith:
+		err = b.returnText(s.Steps[s.Main].Statement)
+	default:
+		if _, r := (Step{Statement: s}).Target(); r != nil {
+			r.Exprs, err = b.texts(r.Exprs)
+			r.Schema = b.resultSchema(r.Schema)
+		}
+	}
+	return err
+}
+
+// leavesAsText reports whether clients get the values of a field as text.
+func leavesAsText(f arrow.Field) bool { return coltype.HasEnum(f.Type) || pgtypes.IsReference(f.Type) }
+
+func (b *binder) texts(exprs []planner.Expr) (_ []planner.Expr, err error) {
+	exprs = typecheck.Labels(exprs)
+	for i := 0; i < len(exprs) && err == nil; i++ {
+		exprs[i], err = b.Types.Aliases.Names(exprs[i])
+	}
+	return exprs, err
+}
+
+// resultSchema has only the types that clients know. In a PostgreSQL session, a field's metadata
+// names the enum or alias type that it had.
+func (b *binder) resultSchema(s *arrow.Schema) *arrow.Schema {
+	if s == nil || !slices.ContainsFunc(s.Fields(), func(f arrow.Field) bool { return leavesAsText(f) || pgtypes.IsAlias(f.Type) }) {
+		return s
+	}
+	fields := s.Fields()
+	for i, f := range fields {
+		if oid := pgtypes.OIDOf(f.Type); oid != 0 && b.Session.PostgreSQL {
+			fields[i].Metadata = arrow.NewMetadata([]string{pgtypes.TypeKey}, []string{strconv.Itoa(int(oid))})
+		}
+		fields[i].Type = pgtypes.Plain(coltype.LabelType(f.Type))
+		if _, dims := coltype.Leaf(f.Type); pgtypes.IsReference(f.Type) {
+			fields[i].Type = coltype.ArrayOf(catalog.Text, dims)
+		}
+	}
+	return arrow.NewSchema(fields, nil)
+}
+
+// projectText converts the columns of a query, whose first ones are those of result.
+func (b *binder) projectText(n planner.Node, result *arrow.Schema) (_ planner.Node, _ *arrow.Schema, err error) {
+	if !slices.ContainsFunc(result.Fields(), leavesAsText) {
+		return n, b.resultSchema(result), nil
+	}
+	if with, ok := n.(*planner.With); ok {
+		n, result, err = b.projectText(with.Main, result)
+		return &planner.With{Commons: with.Commons, Main: n}, result, err
+	}
+	p := &planner.Project{Input: n}
+	for i, f := range n.Schema().Fields() {
+		if i < result.NumFields() && (pgtypes.IsAlias(f.Type) || pgtypes.IsAlias(result.Field(i).Type)) {
+			f.Type = result.Field(i).Type
+		}
+		p.Exprs, p.Names = append(p.Exprs, &planner.Column{Index: i, Name: f.Name, DataType: f.Type, Null: f.Nullable}), append(p.Names, f.Name)
+	}
+	p.Exprs, err = b.texts(p.Exprs)
+	return p, b.resultSchema(result), err
+}

@@ -1,0 +1,100 @@
+package infobind
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/base/pgtypes"
+	"skein/internal/exec/scalar/objectfn"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// In a PostgreSQL session the reference types exist, and their values are identifiers. The methods of
+// this file implement typecheck.References.
+
+// noObject is the text of the identifier 0.
+const noObject = "-"
+
+func classOf(dt arrow.DataType) objectfn.Class {
+	if dt == pgtypes.RegProcedure {
+		return objectfn.Signature
+	}
+	t, _, _ := pgtypes.Of(dt)
+	return referenceTypes[t.Name]
+}
+
+// NameOf returns the name of a referenced object, or the digits of an identifier that none has.
+func (b *Binder) NameOf(reference planner.Expr, location int32) (planner.Expr, error) {
+	d, err := b.directory(classOf(reference.Type()), location)
+	if err != nil {
+		return nil, err
+	}
+	if constant, ok := reference.(*planner.Literal); ok {
+		d.Objects = slices.DeleteFunc(d.Objects, func(o objectfn.Object) bool { return o.OID != constant.Value })
+	}
+	for i := range d.Objects {
+		d.Objects[i].Names = nil
+	}
+	d.KeepsOIDs, d.Objects = true, append(d.Objects, objectfn.Object{Value: noObject})
+	return b.lookUp(&planner.Cast{Arg: reference, DataType: catalog.Text}, d, location)
+}
+
+// Named returns the identifier of the object that a text names. An unknown name is an error.
+func (b *Binder) Named(text planner.Expr, dt arrow.DataType, location int32) (planner.Expr, error) {
+	constant, _ := text.(*planner.Literal)
+	if constant == nil {
+		return b.identifier(text, dt, true, location)
+	}
+	name, given := constant.Value.(string)
+	oid, notNumber := strconv.ParseUint(name, 10, 32)
+	var found *pgquery.Node
+	var err error
+	switch {
+	case !given:
+		return b.At(&planner.Literal{DataType: dt}, location), nil
+	case notNumber == nil || name == noObject:
+		found = oidConstant(int64(oid), location)
+	case dt == pgtypes.RegProcedure:
+		found, err = b.signatureOID(name, location)
+	case dt == pgtypes.RegClass: // The plan can be cached, unless the name is that of an index.
+		if found, err = b.namedOID("regclass", name, location); sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+			return b.identifier(text, dt, true, location)
+		}
+	default:
+		return b.identifier(text, dt, true, location)
+	}
+	if err != nil {
+		return nil, err
+	}
+	number, err := strconv.ParseInt(found.GetAConst().GetFval().GetFval(), 10, 64)
+	return b.At(&planner.Literal{Value: number, DataType: dt}, location), err
+}
+
+// identifier looks a name up. Unless it is required, an unknown one gives NULL.
+func (b *Binder) identifier(text planner.Expr, dt arrow.DataType, required bool, location int32) (planner.Expr, error) {
+	if dt == pgtypes.RegProcedure {
+		return nil, b.Unsupported(location, "a cast of a computed text to regprocedure").WithHint("Cast a constant or an oid.")
+	}
+	d, err := b.directory(classOf(dt), location)
+	if err != nil {
+		return nil, err
+	}
+	for i, o := range d.Objects {
+		d.Objects[i].Value = strconv.FormatInt(o.OID, 10)
+	}
+	d.Required, d.KeepsOIDs = required, required
+	digits, err := b.lookUp(text, d, location)
+	if err != nil {
+		return nil, err
+	}
+	e, err := b.build.FoldConstant(b.At(&planner.Cast{Arg: digits, DataType: dt}, location))
+	if err != nil {
+		return nil, err
+	}
+	return b.types.Aliases.Retype(e, dt), nil
+}

@@ -1,0 +1,60 @@
+package sqltype
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
+	"skein/sql/internal/syntax"
+)
+
+// ResolveValue is Resolve for a cast or a parameter, which may also have an alias type of package
+// pgtypes. references allows types such as regclass.
+func ResolveValue(r *syntax.Reporter, t *pgquery.TypeName, references bool) (Type, error) {
+	parts := syntax.Strings(t.Names)
+	dt := pgtypes.Alias(parts[len(parts)-1])
+	switch {
+	case dt == nil, dt == pgtypes.Varchar, len(t.Typmods) > 0, pgtypes.IsReference(dt) && !references,
+		len(parts) > 2, len(parts) == 2 && parts[0] != "pg_catalog", pgtypes.IsVector(dt) && len(t.ArrayBounds) > 0:
+		return Resolve(r, t)
+	case len(parts) == 1 && r.FindType != nil: // A user's type of that name keeps its meaning.
+		if own, err := r.FindType(parts, t.Location); own != nil || err != nil {
+			return Resolve(r, t)
+		}
+	}
+	return Type{DataType: coltype.ArrayOf(dt, len(t.ArrayBounds))}, nil
+}
+
+// SameAlias reports whether two types are the same alias type, or neither is one.
+func SameAlias(a, b arrow.DataType) bool {
+	if a == b {
+		return true
+	}
+	x, _, _ := pgtypes.Of(a)
+	y, _, _ := pgtypes.Of(b)
+	return x.OID == y.OID && pgtypes.FromZero(a) == pgtypes.FromZero(b)
+}
+
+// commonAlias is Common for two types of one representation.
+func commonAlias(a, b arrow.DataType) arrow.DataType {
+	switch {
+	case SameAlias(a, b):
+		return a
+	case a.ID() == arrow.INT64 && pgtypes.IsAlias(a) && pgtypes.IsAlias(b):
+		return pgtypes.OID
+	}
+	return pgtypes.Plain(a)
+}
+
+// AliasName is catalog.TypeName that also knows the alias types.
+func AliasName(dt arrow.DataType) string {
+	switch t, array, ok := pgtypes.Of(dt); {
+	case ok && array:
+		return t.SQLName + "[]"
+	case ok:
+		return t.SQLName
+	}
+	return catalog.TypeName(dt)
+}
