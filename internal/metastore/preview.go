@@ -1,37 +1,17 @@
 package metastore
 
 import (
-	"cmp"
 	"reflect"
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/metastore/sequences"
 )
 
 // CmdPreviewChanges takes a PreviewChanges and answers a TableReply with the Preview.
 const CmdPreviewChanges = "preview_changes"
 
-// objects returns the objects of a snapshot with the changes, and with their committed ACLs.
-func (p *Preview) objects(s *MetaSnapshot) []*catalog.Object {
-	if len(p.Objects)+len(p.DroppedObjects) == 0 {
-		return s.Objects
-	}
-	list := slices.DeleteFunc(slices.Clone(s.Objects), func(o *catalog.Object) bool {
-		return slices.Contains(p.DroppedObjects, o.ID) || slices.ContainsFunc(p.Objects, func(changed *catalog.Object) bool { return changed.ID == o.ID })
-	})
-	for _, changed := range p.Objects {
-		o := *changed
-		if stored := s.Object(o.ID); stored != nil {
-			o.ACL = stored.ACL
-		}
-		list = append(list, &o)
-	}
-	slices.SortFunc(list, func(a, b *catalog.Object) int { return cmp.Compare(a.ID, b.ID) })
-	return list
-}
-
-// PreviewChanges checks changes without making them. If the last one defines a view or an object, it
-// reserves an id for that.
+// PreviewChanges checks changes without making them. If the last one needs an id, it reserves one.
 type PreviewChanges struct {
 	RequestID string          `json:"request_id"`
 	Changes   []CatalogChange `json:"changes"`
@@ -39,7 +19,7 @@ type PreviewChanges struct {
 
 func (PreviewChanges) Command() string { return CmdPreviewChanges }
 
-// Preview is the effect of changes on the visible relations, functions and types.
+// Preview is the effect of changes on the catalog, apart from privileges.
 type Preview struct {
 	// Relations are new or changed. They have no tablets, and their stored versions.
 	Relations []*catalog.Table `json:"relations,omitempty"`
@@ -52,6 +32,16 @@ type Preview struct {
 	// Objects are new or changed.
 	Objects        []*catalog.Object  `json:"objects,omitempty"`
 	DroppedObjects []catalog.ObjectID `json:"dropped_objects,omitempty"`
+
+	// These need the gate compat.TransactionalDefinitions.
+	Schemas   Difference[Schema, string]                     `json:"schemas,omitzero"`
+	Sequences Difference[*SequenceState, catalog.SequenceID] `json:"sequences,omitzero"`
+	Users     Difference[User, string]                       `json:"users,omitzero"` // without passwords
+	// Comments are the changed ones of MetaSnapshot.Comments. An empty text removes one.
+	Comments map[string]string `json:"comments,omitempty"`
+
+	// Positions belong to the sequences that the transaction draws from by itself. The gateway sets them.
+	Positions map[catalog.SequenceID]*sequences.Position `json:"-"`
 }
 
 // Apply returns a copy of a snapshot in which the changes are made. Its tables keep their
@@ -63,6 +53,7 @@ func (p *Preview) Apply(s *MetaSnapshot) *MetaSnapshot {
 	}
 	out := *s
 	out.Tables, out.Views, out.Objects = nil, nil, p.objects(s)
+	out.Schemas, out.Sequences, out.Users, out.Comments = p.schemas(s), p.sequences(s), p.users(s), p.comments(s)
 	for _, r := range p.Relations {
 		if r.Kind() == catalog.KindView {
 			v := *r
@@ -80,6 +71,15 @@ func (p *Preview) Apply(s *MetaSnapshot) *MetaSnapshot {
 	// The tables that the transaction has created are no longer hidden from it.
 	out.Hidden = slices.DeleteFunc(slices.Clone(s.Hidden), func(h HiddenTable) bool { return p.Has(h.Table.ID) })
 	return &out
+}
+
+// Position returns the position of a sequence that the transaction draws from by itself, or nil.
+// A nil Preview has none.
+func (p *Preview) Position(id catalog.SequenceID) *sequences.Position {
+	if p == nil {
+		return nil
+	}
+	return p.Positions[id]
 }
 
 // Table returns a stored table with the changes. A nil Preview returns stored.

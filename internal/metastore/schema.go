@@ -38,6 +38,8 @@ type DropSchema struct {
 	RequestID string `json:"request_id"`
 	Name      string `json:"name"`
 	Cascade   bool   `json:"cascade,omitempty"`
+	// ID, unless 0, is that of the schema which a transaction means. Another one of that name is kept.
+	ID uint64 `json:"id,omitempty"`
 }
 
 func (DropSchema) Command() string { return CmdDropSchema }
@@ -46,6 +48,14 @@ func (DropSchema) Command() string { return CmdDropSchema }
 // tables and system tables left out.
 func (s *MetaSnapshot) HasSchema(name string) bool {
 	return name == catalog.DefaultSchema || slices.ContainsFunc(s.Schemas, func(c Schema) bool { return c.Name == name })
+}
+
+// SchemaID returns the id of a schema, or 0 if it has no record.
+func (s *MetaSnapshot) SchemaID(name string) uint64 {
+	if at := slices.IndexFunc(s.Schemas, func(c Schema) bool { return c.Name == name }); at >= 0 {
+		return s.Schemas[at].ID
+	}
+	return 0
 }
 
 // SchemaACL returns the ACL of a schema.

@@ -31,6 +31,9 @@ type CreateTable struct {
 	// published. Any number of hidden tables may have one name. A Table that has the
 	// ID and the Lock of a locked table becomes that lock's copy.
 	Hidden bool `json:"hidden,omitempty"`
+	// NewSchema says that the table is hidden, and that its transaction has created its schema.
+	// It needs the gate compat.TransactionalDefinitions.
+	NewSchema bool `json:"new_schema,omitempty"`
 	// CreatedUnixMS is the caller's clock in milliseconds since the Unix epoch.
 	// Hidden tables that are never published are swept by it.
 	CreatedUnixMS int64 `json:"created_unix_ms"`

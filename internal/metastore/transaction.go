@@ -1,6 +1,9 @@
 package metastore
 
-import "skein/catalog"
+import (
+	"skein/catalog"
+	"skein/internal/metastore/sequences"
+)
 
 // CmdCommitTransaction takes a CommitTransaction and answers a TableReply.
 const CmdCommitTransaction = "commit_transaction"
@@ -14,20 +17,31 @@ type CatalogChange struct {
 	Access  *ChangeAccess  `json:"access,omitempty"`
 	Comment *Comment       `json:"comment,omitempty"`
 	Object  *DefineObject  `json:"object,omitempty"`
+	// These need the gate compat.TransactionalDefinitions.
+	Schema        *CreateSchema   `json:"schema,omitempty"`
+	DropSchema    *DropSchema     `json:"drop_schema,omitempty"`
+	Sequence      *DefineSequence `json:"sequence,omitempty"`
+	DropSequences *DropSequences  `json:"drop_sequences,omitempty"`
+	Move          *sequences.Move `json:"move,omitempty"`
+	User          *PutUser        `json:"user,omitempty"`
+	DropUser      *DropUser       `json:"drop_user,omitempty"`
+	// FormerSequence is the definition that Sequence replaces. It stands in for the version, which
+	// an earlier change of the transaction may raise.
+	FormerSequence *catalog.Sequence `json:"former_sequence,omitempty"`
 	// Unlock releases a write lock that the transaction holds. All changes are refused if that is lost.
 	Unlock *HeldLock `json:"unlock,omitempty"`
 	// Alter needs an earlier Unlock or Publish of its table, and of the parents of its new foreign keys.
 	Alter *AlterTable `json:"alter,omitempty"`
 	// Copy is the hidden table that Alter has rewritten its table into, or 0.
 	Copy catalog.TableID `json:"copy,omitempty"`
-	// ViewID is the id that a Preview has reserved for View or Object.
+	// ViewID is the id that a Preview has reserved for View, Object or a new Sequence.
 	ViewID catalog.TableID `json:"view_id,omitempty"`
 	// Since is a metadata version from before the change was bound.
 	Since uint64 `json:"since,omitempty"`
 }
 
 // Request returns the command that makes the change outside a transaction. It returns nil for
-// Unlock, which has none.
+// Unlock and Move, which have none.
 func (c CatalogChange) Request() Request {
 	switch {
 	case c.Publish != nil:
@@ -46,8 +60,33 @@ func (c CatalogChange) Request() Request {
 		return c.Object
 	case c.Alter != nil:
 		return c.Alter
+	case c.Schema != nil:
+		return c.Schema
+	case c.DropSchema != nil:
+		return c.DropSchema
+	case c.Sequence != nil:
+		return c.Sequence
+	case c.DropSequences != nil:
+		return c.DropSequences
+	case c.User != nil:
+		return c.User
+	case c.DropUser != nil:
+		return c.DropUser
 	}
 	return nil
+}
+
+// NeedsID reports whether a Preview must reserve an id for the change.
+func (c CatalogChange) NeedsID() bool {
+	return c.View != nil || c.Object != nil || c.Sequence != nil && c.Sequence.Sequence.ID == 0
+}
+
+// Restarts reports whether the change gives a sequence that exists a new position.
+func (c CatalogChange) Restarts(id catalog.SequenceID) (restarts bool) {
+	if c.Alter != nil && c.Alter.Definition != nil {
+		_, restarts = c.Alter.Definition.Restarts[id]
+	}
+	return restarts || c.Sequence != nil && c.Sequence.Sequence.ID == id && c.Sequence.Restart != nil
 }
 
 // Creates returns the hidden table that the change makes visible, or 0.

@@ -50,7 +50,7 @@ func (c bindCatalog) RelationOID(ctx context.Context, schema, name string) (int6
 }
 
 func (c bindCatalog) SchemaOID(name string) (int64, error) {
-	if !c.snapshot().Meta.HasSchema(name) && !slices.Contains(system.Schemas(), name) {
+	if !c.in.Catalog(c.snapshot()).HasSchema(name) && !slices.Contains(system.Schemas(), name) {
 		return 0, sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name)
 	}
 	state := c.state()

@@ -27,7 +27,7 @@ func (c *Compiler) LookupSequence(ctx context.Context, in *sessionctx.Scope, sch
 	if err != nil {
 		return nil, err
 	}
-	q := c.cluster.Current().Meta.SequenceNamed(t.Schema, t.Name)
+	q := in.Catalog(c.cluster.Current()).SequenceNamed(t.Schema, t.Name)
 	if q == nil {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not a sequence", t.QualifiedName())
 	}

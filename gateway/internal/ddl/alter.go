@@ -64,10 +64,3 @@ func (e *Executor) votersPending(meta *metastore.MetaSnapshot) bool {
 	}
 	return voters < 3 && voters+eligible >= 3 && meta.SettingInt(metastore.SettingMetaVoters) >= 3
 }
-
-// NotInTransaction returns the error for a definition that a transaction could not undo.
-func NotInTransaction() error {
-	return sqlstate.New(sqlstate.ActiveTransaction, "this statement cannot run inside a transaction").
-		WithDetail("A transaction can change tables, indexes, views, their comments and privileges. It cannot undo changes of schemas, sequences, users and replicas.").
-		WithHint("Commit or roll back first, or turn autocommit on.")
-}

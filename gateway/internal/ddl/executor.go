@@ -49,6 +49,14 @@ func (e *Executor) CreateTable(ctx context.Context, tx *txn.Transaction, t *cata
 	if err := checkSchema(t); err != nil {
 		return nil, err
 	}
+	newSchema := false
+	if tx != nil && e.CheckAllKinds(tx) == nil {
+		newSchema = e.txns.Catalog(tx).HasSchema(t.Schema) && !e.cluster.Current().Meta.HasSchema(t.Schema)
+		var err error
+		if t, err = e.withSequences(ctx, tx, t); err != nil {
+			return nil, err
+		}
+	}
 	var reply metastore.TableReply
 	var parents []catalog.TableID
 	for _, key := range t.ForeignKeys {
@@ -61,7 +69,7 @@ func (e *Executor) CreateTable(ctx context.Context, tx *txn.Transaction, t *cata
 	defer reopen()
 	err = e.WithParentsLocked(ctx, tx, parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
 		return e.cluster.Meta(ctx, metastore.CreateTable{
-			Table: t, Hidden: hidden, CreatedUnixMS: time.Now().UnixMilli(), ParentLocks: locks,
+			Table: t, Hidden: hidden, NewSchema: newSchema, CreatedUnixMS: time.Now().UnixMilli(), ParentLocks: locks,
 		}, &reply)
 	})
 	if err != nil {

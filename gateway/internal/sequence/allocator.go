@@ -14,7 +14,10 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
+	"skein/internal/metastore/sequences"
+	"skein/sqlstate"
 )
 
 // Allocator serves the statements of one gateway. It is safe for concurrent use.
@@ -66,6 +69,23 @@ func (a *Allocator) allocate(ctx context.Context, id catalog.SequenceID, count i
 	return *reply.Values, nil
 }
 
+// drawOwn fills values from the position that a transaction has to itself.
+func drawOwn(own *sequences.Position, values []int64) error {
+	return own.Update(func(q *metastore.SequenceState) *sqlstate.Error {
+		for at := 0; at < len(values); {
+			run, err := sequences.Allocate(q, int64(len(values)-at))
+			if err != nil {
+				return err
+			}
+			for i := range run.Count {
+				values[at] = run.First + i*run.Increment
+				at++
+			}
+		}
+		return nil
+	})
+}
+
 // drawCached fills values from the gateway's cache of a sequence.
 func (a *Allocator) drawCached(ctx context.Context, q *catalog.Sequence, least int64, values []int64) error {
 	a.mu.Lock()
@@ -100,6 +120,18 @@ func (a *Allocator) find(id catalog.SequenceID) *catalog.Sequence {
 
 func (a *Allocator) set(ctx context.Context, id catalog.SequenceID, value int64, called bool) error {
 	return a.cluster.Apply(ctx, metastore.SetSequence{ID: id, Last: value, Called: called})
+}
+
+// Skip moves a sequence so that its next value lies beyond one. Tx may be nil.
+func (a *Allocator) Skip(ctx context.Context, tx *txn.Transaction, id catalog.SequenceID, value int64) error {
+	preview, _ := tx.Preview()
+	if own := preview.Position(id); own != nil {
+		return own.Update(func(q *metastore.SequenceState) *sqlstate.Error {
+			sequences.Skip(q, value)
+			return nil
+		})
+	}
+	return a.cluster.Apply(ctx, metastore.SetSequence{ID: id, Last: value, Called: true, OnlyAhead: true})
 }
 
 // RestartOwned restarts the sequences that the columns of a table own.

@@ -13,6 +13,7 @@ import (
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/seqfn"
 	"skein/internal/metastore"
+	"skein/internal/metastore/sequences"
 	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -104,7 +105,7 @@ func (s *source) end(ctx context.Context) {
 }
 
 func (s *source) remember(d *session.Drawn) {
-	maps.DeleteFunc(d.Values, func(id catalog.SequenceID, _ int64) bool { return s.find(id) == nil })
+	maps.DeleteFunc(d.Values, func(id catalog.SequenceID, _ int64) bool { return !s.exists(id) })
 	for id, u := range s.uses {
 		if n := len(u.recent); n > 0 {
 			d.Values[id] = u.recent[n-1]
@@ -113,6 +114,11 @@ func (s *source) remember(d *session.Drawn) {
 	if s.last != nil {
 		d.Last = s.last.sequence.ID
 	}
+}
+
+// exists reports whether a sequence is committed, or is the transaction's own.
+func (s *source) exists(id catalog.SequenceID) bool {
+	return s.find(id) != nil || s.preview.Position(id) != nil
 }
 
 // with calls f under the lock with the state of the named sequence.
@@ -150,9 +156,12 @@ func (s *source) Next(ctx context.Context, name string, values []int64) error {
 		if u.denied.next != nil {
 			return u.denied.next
 		}
-		if least := min(growth*u.drawn, maxAhead); u.sequence.Cache > 1 {
+		switch own, least := s.preview.Position(u.sequence.ID), min(growth*u.drawn, maxAhead); {
+		case own != nil:
+			err = drawOwn(own, values)
+		case u.sequence.Cache > 1:
 			err = s.drawCached(ctx, u.sequence, least, values)
-		} else {
+		default:
 			err = s.draw(ctx, u.sequence.ID, &u.ahead, least, values)
 		}
 		if err == nil {
@@ -206,7 +215,7 @@ func (s *source) fromSession(ctx context.Context, u *use) (value int64, err erro
 			value, known = d.Values[id]
 		})
 	}
-	if !known || s.find(id) == nil {
+	if !known || !s.exists(id) {
 		return 0, sqlstate.New(sqlstate.ObjectNotInState, "%s is not yet defined in this session", what).
 			WithHint("Call nextval first, from a client with a session, or use INSERT ... RETURNING.")
 	}
@@ -218,7 +227,13 @@ func (s *source) Set(ctx context.Context, name string, value int64, called bool)
 		if u.denied.set != nil {
 			return u.denied.set
 		}
-		if err := s.set(ctx, u.sequence.ID, value, called); err != nil {
+		var err error
+		if own := s.preview.Position(u.sequence.ID); own != nil {
+			err = own.Update(func(q *metastore.SequenceState) *sqlstate.Error { return sequences.Set(q, value, called) })
+		} else {
+			err = s.set(ctx, u.sequence.ID, value, called)
+		}
+		if err != nil {
 			return err
 		}
 		u.sequence, u.ahead = cmp.Or(s.find(u.sequence.ID), u.sequence), metastore.ValueRange{}
@@ -246,7 +261,7 @@ func (s *source) OwnedBy(ctx context.Context, table, column string) (string, err
 	if at < 0 {
 		return "", sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", column, t.Name)
 	}
-	for _, q := range s.cluster.Current().Meta.Sequences {
+	for _, q := range in.Catalog(s.cluster.Current()).Sequences {
 		if q.OwnerTable == t.ID && q.OwnerColumn == t.ColumnID(at) {
 			return q.QualifiedName(), nil
 		}

@@ -132,12 +132,12 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
 	}
-	snap := m.cluster.Current()
+	meta := preview.Apply(m.cluster.Current().Meta)
 	for _, name := range settings.SearchPath {
 		if name == session.UserSchema {
 			name = cmp.Or(settings.Role, m.cluster.Signer.Caller(ctx).User)
 		}
-		if snap.Meta.HasSchema(name) || slices.Contains(system.Schemas(), name) {
+		if meta.HasSchema(name) || slices.Contains(system.Schemas(), name) {
 			out.path = append(out.path, name)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/txn"
 	"skein/sql/bind"
 )
@@ -26,6 +27,9 @@ func prepareRows(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bi
 		target, err := e.ddl.CreateTable(ctx, tx, inheritLayout(plan.Copy(locked), plan.Table), true)
 		if err != nil {
 			return 0, err
+		}
+		if tx != nil {
+			sequence.ShowChanges(ctx, tx) // The copy may have brought a sequence.
 		}
 		if err = rewriteRows(ctx, tx, e, plan, locked, target); err != nil && locked.Lock == nil { // Otherwise it goes with the lock.
 			e.ddl.DiscardTable(target)

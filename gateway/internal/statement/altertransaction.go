@@ -15,13 +15,16 @@ import (
 
 // alterInTransaction applies a plan for table t inside a transaction.
 func alterInTransaction(ctx context.Context, e *Executor, tx *txn.Transaction, plan *bind.AlterPlan, t *catalog.Table) error {
+	if err := e.ddl.CheckAllKinds(tx); err != nil && len(plan.Restarts) > 0 {
+		return err
+	}
 	request := alterRequest(plan, t)
 	switch {
 	case request.OnlyRenames():
 		return tx.Catalog.Define(ctx, metastore.CatalogChange{Rename: &request})
 	case t.Kind() == catalog.KindView: // It has no rows, and so no lock.
 		return tx.Catalog.Define(ctx, metastore.CatalogChange{Alter: &request})
-	case len(plan.Restarts) > 0 || slices.ContainsFunc(plan.Actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetReplicas }):
+	case slices.ContainsFunc(plan.Actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetReplicas }):
 		return ddl.NotInTransaction()
 	case slices.ContainsFunc(plan.Table.Columns, func(c catalog.Column) bool { return c.Sequence != nil && c.Sequence.ID == 0 }):
 		plan.Method = bind.ByRewrite // The copy brings the new sequence, which later statements may draw from.

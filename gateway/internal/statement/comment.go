@@ -3,7 +3,6 @@ package statement
 import (
 	"context"
 
-	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/sql/bind"
@@ -33,8 +32,8 @@ func setComment(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.C
 		Schema: b.Schema, Relation: b.Relation, Column: b.Column,
 		Constraint: b.Constraint, Sequence: b.Sequence, Text: b.Text,
 	}
-	if tx != nil && (b.Relation == 0 || b.Sequence != 0) {
-		return ddl.NotInTransaction()
+	if err := e.ddl.CheckAllKinds(tx); err != nil && (b.Relation == 0 || b.Sequence != 0) {
+		return err
 	}
 	return e.ddl.Define(ctx, tx, metastore.CatalogChange{Comment: &request})
 }

@@ -30,6 +30,8 @@ type handler[S bind.Statement] struct {
 	// transactional says that a transaction can undo a statement of kind "ddl". Others of that
 	// kind are refused inside one.
 	transactional bool
+	// anyKind is transactional for a statement on schemas, sequences or roles, which not every transaction takes.
+	anyKind bool
 	// describe returns the result schema and other compile-time properties. Without
 	// it the statement has no result set and is not cached.
 	describe func(S) (compiler.Description, error)
@@ -131,6 +133,10 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 		return dml.Result{}, nil
 	case !slices.Contains(writingKinds, h.kind):
 		return h.run(ctx, tx, e, r)
+	case h.anyKind:
+		if err := e.ddl.CheckAllKinds(tx); err != nil {
+			return dml.Result{}, err
+		}
 	case tx != nil && h.kind == "ddl" && !h.transactional:
 		return dml.Result{}, ddl.NotInTransaction()
 	case tx == nil:

@@ -61,7 +61,7 @@ func (e *Executor) mayAlter(ctx context.Context, tx *txn.Transaction, t *catalog
 
 // mayDrop checks that the role owns an object or its schema.
 func (e *Executor) mayDrop(a metastore.Access, what, schema string, acl *privilege.ACL) error {
-	if a.Owns(e.cluster.Current().Meta.SchemaACL(schema)) {
+	if a.OwnSchema(schema) == nil {
 		return nil
 	}
 	return a.Own(what, acl)
@@ -91,9 +91,7 @@ func (e *Executor) withoutValues(ctx context.Context, tx *txn.Transaction, targe
 }
 
 func (e *Executor) ownSchema(ctx context.Context, tx *txn.Transaction, name string) error {
-	return e.check(ctx, tx, func(a metastore.Access) error {
-		return a.Own("schema "+catalog.QuoteIdent(name), e.cluster.Current().Meta.SchemaACL(name))
-	})
+	return e.check(ctx, tx, func(a metastore.Access) error { return a.OwnSchema(name) })
 }
 
 // requireBackup fails with SQLSTATE 42501 unless the caller's role may take a backup.

@@ -268,8 +268,7 @@ func (r *restoration) advanceSequences(ctx context.Context, t, past *catalog.Tab
 			}
 		}
 		for _, value := range used {
-			request := metastore.SetSequence{ID: c.Sequence.ID, Last: value, Called: true, OnlyAhead: true}
-			if err := r.cluster.Apply(ctx, request); err != nil {
+			if err := r.sequences.Skip(ctx, r.tx, c.Sequence.ID, value); err != nil {
 				return err
 			}
 		}

@@ -14,8 +14,8 @@ import (
 )
 
 func init() {
-	register(handler[*bind.CreateSchema]{kind: "ddl", exec: createSchema})
-	register(handler[*bind.DropSchema]{kind: "ddl", exec: dropSchemas})
+	register(handler[*bind.CreateSchema]{kind: "ddl", anyKind: true, exec: createSchema})
+	register(handler[*bind.DropSchema]{kind: "ddl", anyKind: true, exec: dropSchemas})
 }
 
 // createSchema runs CREATE SCHEMA.
@@ -24,7 +24,7 @@ func createSchema(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err != nil {
 		return err
 	}
-	meta, owner := e.cluster.Current().Meta, cmp.Or(b.Owner, access.Name)
+	meta, owner := e.txns.Catalog(tx), cmp.Or(b.Owner, access.Name)
 	if b.IfNotExists && meta.HasSchema(b.Name) { // Tools send this whether or not they may create.
 		return nil
 	}
@@ -34,7 +34,7 @@ func createSchema(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err := cmp.Or(access.Database(privilege.Create), access.Member(owner)); err != nil {
 		return err
 	}
-	err = e.cluster.Apply(ctx, metastore.CreateSchema{Name: b.Name, Owner: owner})
+	err = e.ddl.Define(ctx, tx, metastore.CatalogChange{Schema: &metastore.CreateSchema{Name: b.Name, Owner: owner}})
 	if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateSchema {
 		return nil
 	}
@@ -43,27 +43,29 @@ func createSchema(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 
 // dropSchemas runs DROP SCHEMA.
 func dropSchemas(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropSchema) error {
-	var names []string
+	var requests []metastore.DropSchema
 	for _, name := range b.Names {
-		snap := e.cluster.Current()
-		if !snap.Meta.HasSchema(name) { // it may be new
-			var err error
-			if snap, err = e.cluster.Fresh(ctx); err != nil {
+		if !e.txns.Catalog(tx).HasSchema(name) { // it may be new
+			if _, err := e.cluster.Fresh(ctx); err != nil {
 				return err
 			}
 		}
-		switch {
-		case snap.Meta.HasSchema(name) || slices.Contains(system.Schemas(), name):
+		switch meta := e.txns.Catalog(tx); {
+		case meta.HasSchema(name) || slices.Contains(system.Schemas(), name):
 			if err := e.ownSchema(ctx, tx, name); err != nil {
 				return err
 			}
-			names = append(names, name)
+			request := metastore.DropSchema{Name: name, Cascade: b.Cascade}
+			if id := meta.SchemaID(name); tx != nil && id == e.cluster.Current().Meta.SchemaID(name) { // The transaction's own has no lasting id.
+				request.ID = id
+			}
+			requests = append(requests, request)
 		case !b.IfExists:
 			return sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name)
 		}
 	}
-	for _, name := range names {
-		err := e.cluster.Apply(ctx, metastore.DropSchema{Name: name, Cascade: b.Cascade})
+	for _, request := range requests {
+		err := e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSchema: &request})
 		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName { // somebody was quicker
 			continue
 		}

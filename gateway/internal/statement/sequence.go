@@ -12,8 +12,8 @@ import (
 )
 
 func init() {
-	register(handler[*bind.DefineSequence]{kind: "ddl", exec: defineSequence})
-	register(handler[*bind.DropSequence]{kind: "ddl", exec: dropSequences})
+	register(handler[*bind.DefineSequence]{kind: "ddl", anyKind: true, exec: defineSequence})
+	register(handler[*bind.DropSequence]{kind: "ddl", anyKind: true, exec: dropSequences})
 }
 
 func defineSequence(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DefineSequence) error {
@@ -30,11 +30,11 @@ func defineSequence(ctx context.Context, tx *txn.Transaction, e *Executor, b *bi
 	request := metastore.DefineSequence{Sequence: q, Restart: b.Restart}
 	if err := e.check(ctx, tx, func(a metastore.Access) error {
 		request.Owner = a.Name
-		return mayDefineSequence(a, e.cluster.Current().Meta, &q)
+		return mayDefineSequence(a, e.txns.Catalog(tx), &q)
 	}); err != nil {
 		return err
 	}
-	err = e.cluster.Apply(ctx, request)
+	err = e.ddl.DefineSequence(ctx, tx, request)
 	if err != nil && (!b.IfNotExists || sqlstate.CodeOf(err) != sqlstate.DuplicateTable) {
 		return err
 	}
@@ -62,11 +62,11 @@ func mayDefineSequence(a metastore.Access, meta *metastore.MetaSnapshot, q *cata
 
 func dropSequences(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropSequence) error {
 	for _, id := range b.IDs {
-		if q := e.cluster.Current().Meta.SequenceByID(id); q != nil {
+		if q := e.txns.Catalog(tx).SequenceByID(id); q != nil {
 			if err := e.check(ctx, tx, func(a metastore.Access) error { return e.mayDrop(a, "sequence "+q.QualifiedName(), q.Schema, q.ACL) }); err != nil {
 				return err
 			}
 		}
 	}
-	return e.cluster.Apply(ctx, metastore.DropSequences{IDs: b.IDs, Cascade: b.Cascade})
+	return e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSequences: &metastore.DropSequences{IDs: b.IDs, Cascade: b.Cascade}})
 }

@@ -23,7 +23,15 @@ func init() {
 func createTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.CreateTable) error {
 	// createHidden checks the name first, so IF NOT EXISTS locks no parent in vain.
 	if b.Replace || b.DropOnCommit || tx != nil || len(b.Table.ForeignKeys) > 0 {
-		err := createHidden(ctx, tx, e, b, func(*catalog.Table) error { return nil })
+		create := func(ctx context.Context) error {
+			return createHidden(ctx, tx, e, b, func(*catalog.Table) error { return nil })
+		}
+		var err error
+		if tx != nil {
+			err = tx.Write(ctx, create) // A failed attempt leaves no sequence.
+		} else {
+			err = create(ctx)
+		}
 		if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
 			return nil
 		}

@@ -3,10 +3,13 @@ package statement
 import (
 	"context"
 
-	"skein/gateway/internal/ddl"
+	"slices"
+
+	"skein/catalog"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/internal/metastore"
 	"skein/sql/bind"
 )
 
@@ -30,8 +33,8 @@ func truncateTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml
 
 func truncateBound(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	b := r.Statement.Bound.Statement.(*bind.Truncate)
-	if b.RestartIdentity && tx != nil {
-		return dml.Result{}, ddl.NotInTransaction()
+	if err := e.ddl.CheckAllKinds(tx); err != nil && b.RestartIdentity {
+		return dml.Result{}, err
 	}
 	for _, t := range b.Tables {
 		if err := e.mayAlter(ctx, tx, t); err != nil && b.RestartIdentity {
@@ -41,10 +44,25 @@ func truncateBound(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	if err := e.dml.Truncate(ctx, tx, r); err != nil || !b.RestartIdentity {
 		return dml.Result{}, err
 	}
+	if tx != nil {
+		return dml.Result{}, restartInTransaction(ctx, tx, e, b.Tables)
+	}
 	for _, t := range b.Tables {
 		if err := e.sequences.RestartOwned(ctx, t); err != nil {
 			return dml.Result{}, retry.AfterCommit(err)
 		}
 	}
 	return dml.Result{}, nil
+}
+
+// restartInTransaction restarts the sequences that the columns of some tables own.
+func restartInTransaction(ctx context.Context, tx *txn.Transaction, e *Executor, tables []*catalog.Table) error {
+	for _, q := range e.txns.Catalog(tx).Sequences {
+		if slices.ContainsFunc(tables, func(t *catalog.Table) bool { return t.ID == q.OwnerTable }) {
+			if err := e.ddl.DefineSequence(ctx, tx, metastore.DefineSequence{Sequence: q.Sequence, Restart: &q.Start}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -17,9 +17,9 @@ import (
 )
 
 func init() {
-	register(handler[*bind.CreateUser]{kind: "ddl", event: audit.Grant, superuser: "create users", describe: describeCreateUser, exec: createUser})
-	register(handler[*bind.AlterUser]{kind: "ddl", event: audit.Grant, describe: describeAlterUser, exec: alterUser})
-	register(handler[*bind.DropUser]{kind: "ddl", event: audit.Grant, superuser: "drop users", exec: dropUsers})
+	register(handler[*bind.CreateUser]{kind: "ddl", event: audit.Grant, anyKind: true, superuser: "create users", describe: describeCreateUser, exec: createUser})
+	register(handler[*bind.AlterUser]{kind: "ddl", event: audit.Grant, anyKind: true, describe: describeAlterUser, exec: alterUser})
+	register(handler[*bind.DropUser]{kind: "ddl", event: audit.Grant, anyKind: true, superuser: "drop users", exec: dropUsers})
 }
 
 // describeCreateUser hides the password, which prints as stars.
@@ -74,7 +74,7 @@ func createUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.C
 	}
 	if b.InRoles != nil {
 		for _, role := range b.InRoles.Change.Roles {
-			if _, known := e.cluster.Current().Meta.User(role); !known && !privilege.IsPredefined(role) {
+			if _, known := e.txns.Catalog(tx).User(role); !known && !privilege.IsPredefined(role) {
 				return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", role)
 			}
 		}
@@ -86,7 +86,7 @@ func createUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.C
 		}
 		request.PasswordHash = &hash
 	}
-	if err := e.cluster.Apply(ctx, request); err != nil || b.InRoles == nil {
+	if err := e.ddl.Define(ctx, tx, metastore.CatalogChange{User: &request}); err != nil || b.InRoles == nil {
 		return err
 	}
 	return changeAccess(ctx, tx, e, b.InRoles)
@@ -115,18 +115,17 @@ func alterUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Al
 		}
 		request.PasswordHash = &hash
 	}
-	return e.cluster.Apply(ctx, request)
+	return e.ddl.Define(ctx, tx, metastore.CatalogChange{User: &request})
 }
 
 // dropUsers runs DROP USER.
-func dropUsers(ctx context.Context, _ *txn.Transaction, e *Executor, b *bind.DropUser) error {
-	snap, err := e.cluster.Fresh(ctx)
-	if err != nil {
+func dropUsers(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropUser) error {
+	if _, err := e.cluster.Fresh(ctx); err != nil {
 		return err
 	}
 	var names []string
 	for _, name := range b.Names {
-		_, exists := snap.Meta.User(name)
+		_, exists := e.txns.Catalog(tx).User(name)
 		switch {
 		case name == e.cluster.Signer.Caller(ctx).User:
 			return sqlstate.New(sqlstate.ObjectInUse, "the current user cannot be dropped")
@@ -137,7 +136,7 @@ func dropUsers(ctx context.Context, _ *txn.Transaction, e *Executor, b *bind.Dro
 		}
 	}
 	for _, name := range names {
-		err := e.cluster.Apply(ctx, metastore.DropUser{Name: name})
+		err := e.ddl.Define(ctx, tx, metastore.CatalogChange{DropUser: &metastore.DropUser{Name: name}})
 		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedObject { // somebody was quicker
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/metastore/sequences"
 )
 
 // CatalogChanges are a transaction's changes of the catalog, and the write locks of the tables that it alters.
@@ -33,6 +34,8 @@ type definition struct {
 	change  metastore.CatalogChange
 	preview *metastore.Preview // of all changes up to this one
 	level   int
+	// positions belong to the sequences that the change has created, restarted or given other options.
+	positions []*sequences.Position
 	// dropOnCommit says that the table which the change publishes ends with the transaction.
 	dropOnCommit bool
 }
@@ -53,14 +56,41 @@ func (c *CatalogChanges) Define(ctx context.Context, change metastore.CatalogCha
 	change.ViewID = reply.Preview.ViewID
 	// The copy of a rewritten table ends as that would have.
 	expires := change.Copy != 0 && slices.ContainsFunc(c.definitions, func(d definition) bool { return d.dropOnCommit && d.publishes(change.Alter.ID) })
-	c.definitions = append(c.definitions, definition{change: change, preview: reply.Preview, level: c.level, dropOnCommit: expires})
+	positions := c.takePositions(change, reply.Preview)
+	c.definitions = append(c.definitions, definition{change: change, preview: reply.Preview, level: c.level, positions: positions, dropOnCommit: expires})
 	c.publishPreview()
 	return nil
 }
 
+// takePositions gives the preview of a change its Positions, and returns those that begin with the change.
+// The meta group would allocate the values of those sequences by their committed definitions.
+func (c *CatalogChanges) takePositions(change metastore.CatalogChange, next *metastore.Preview) (begun []*sequences.Position) {
+	if len(next.Sequences.Changed) == 0 {
+		return nil
+	}
+	before := c.present()
+	next.Positions = map[catalog.SequenceID]*sequences.Position{}
+	for _, q := range next.Sequences.Changed {
+		created := change.Sequence != nil && change.ViewID == catalog.TableID(q.ID)
+		if was := before.SequenceByID(q.ID); created || change.Restarts(q.ID) || was != nil && was.SequenceOptions != q.SequenceOptions {
+			next.Positions[q.ID] = sequences.NewPosition(q)
+			begun = append(begun, next.Positions[q.ID])
+		} else if own := c.published().Position(q.ID); own != nil {
+			next.Positions[q.ID] = own
+		}
+	}
+	return begun
+}
+
+// list returns the changes in their order.
 func (c *CatalogChanges) list() (all []metastore.CatalogChange) {
 	for _, d := range c.definitions {
 		all = append(all, d.change)
+		for _, position := range d.positions {
+			if move := position.Move(); move != nil {
+				all = append(all, metastore.CatalogChange{Move: move})
+			}
+		}
 	}
 	return all
 }

@@ -47,6 +47,11 @@ func (a Access) require(k privilege.Kind, name string, acl *privilege.ACL, wante
 		WithHint("Its owner can run GRANT %s ON %s %s TO %s.", lacks, strings.ToUpper(string(k)), name, catalog.QuoteIdent(a.Name))
 }
 
+// OwnSchema checks that the role owns a schema.
+func (a Access) OwnSchema(name string) error {
+	return a.Own("schema "+catalog.QuoteIdent(name), a.meta.SchemaACL(name))
+}
+
 // outsideStaging keeps all but superusers out of the schemas of a restore. Their tables lack their
 // constraints, which the restore then attaches without reading the rows.
 func (a Access) outsideStaging(schema string) error {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tableset"
 )
@@ -15,7 +16,7 @@ func init() {
 
 func previewChanges(s *Set, r *metastore.PreviewChanges) metastore.Answer {
 	preview := &metastore.Preview{StoredKeys: map[catalog.TableID][]catalog.ForeignKey{}}
-	if n := len(r.Changes); n > 0 && (r.Changes[n-1].View != nil || r.Changes[n-1].Object != nil) {
+	if n := len(r.Changes); n > 0 && r.Changes[n-1].NeedsID() {
 		preview.ViewID, r.Changes[n-1].ViewID = s.Counters.NextTable, s.Counters.NextTable
 		s.Counters.NextTable++
 	}
@@ -23,7 +24,11 @@ func previewChanges(s *Set, r *metastore.PreviewChanges) metastore.Answer {
 	if answer := after.ApplyChanges(r.Changes); answer.Rejected != nil {
 		return answer
 	}
-	previewObjects(s, after, preview)
+	objects := metastore.Diff(s.objects.all(), after.objects.all(), func(o *catalog.Object) catalog.ObjectID { return o.ID })
+	preview.Objects, preview.DroppedObjects = objects.Changed, objects.Dropped
+	if s.host.Compatibility().Open(compat.TransactionalDefinitions) {
+		previewOthers(s, after, preview)
+	}
 	visible := func(r *tableset.Record) bool { return !r.Hidden }
 	for _, id := range after.tables.Relations(visible) {
 		if t := after.tables.Relation(id); t != s.tables.Relation(id) {
@@ -49,16 +54,20 @@ func previewChanges(s *Set, r *metastore.PreviewChanges) metastore.Answer {
 	return answer
 }
 
-// previewObjects records how the objects of after differ from those of s.
-func previewObjects(s *Set, after *Set, p *metastore.Preview) {
-	for _, o := range after.objects.all() {
-		if o != s.objects.get(o.ID) {
-			p.Objects = append(p.Objects, o)
-		}
+// previewOthers records how the schemas, sequences and roles of after differ from those of s.
+func previewOthers(s, after *Set, p *metastore.Preview) {
+	p.Schemas = metastore.Diff(s.schemas.all(), after.schemas.all(), func(c metastore.Schema) string { return c.Name })
+	p.Sequences = metastore.Diff(s.sequences.all(), after.sequences.all(), func(q *metastore.SequenceState) catalog.SequenceID { return q.ID })
+	p.Users = metastore.Diff(s.roles.list(), after.roles.list(), func(u metastore.User) string { return u.Name })
+	for i := range p.Users.Changed {
+		p.Users.Changed[i].PasswordHash = ""
 	}
-	for _, o := range s.objects.all() {
-		if after.objects.get(o.ID) == nil {
-			p.DroppedObjects = append(p.DroppedObjects, o.ID)
+	p.Comments = map[string]string{}
+	for _, comments := range []map[string]string{s.schemas.comments, after.schemas.comments} {
+		for name := range comments {
+			if text := after.schemas.comments[name]; text != s.schemas.comments[name] {
+				p.Comments[name] = text
+			}
 		}
 	}
 }

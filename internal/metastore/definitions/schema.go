@@ -172,6 +172,9 @@ func (s *schemaSet) remove(set *Set, r ref) {
 }
 
 func dropSchema(s *Set, r *metastore.DropSchema) metastore.Answer {
+	if schema, exists := s.schemas.byName[r.Name]; exists && r.ID != 0 && schema.ID != r.ID {
+		return metastore.Reject(sqlstate.New(sqlstate.SerializationFailure, "another statement has replaced schema %q", r.Name).WithHint("Run the transaction again."))
+	}
 	return outcome(s, s.drop([]ref{schemaRef(r.Name)}, r.Cascade))
 }
 

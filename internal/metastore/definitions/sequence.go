@@ -34,16 +34,19 @@ var recordSequence = journal.Reserve('q')
 type sequenceSet struct {
 	standalone
 	*journal.Journal
+	host   Host
 	tables *tableset.Set
 	byID   map[catalog.SequenceID]*metastore.SequenceState // replaced, never modified
+	// unpublished are the tables of the transaction whose changes are being made.
+	unpublished []catalog.TableID
 }
 
 func newSequenceSet(s *Set) kind {
-	return &sequenceSet{Journal: s.Journal, tables: s.tables, byID: map[catalog.SequenceID]*metastore.SequenceState{}}
+	return &sequenceSet{Journal: s.Journal, host: s.host, tables: s.tables, byID: map[catalog.SequenceID]*metastore.SequenceState{}}
 }
 
 func (s *sequenceSet) clone(into *Set) kind {
-	return &sequenceSet{Journal: into.Journal, tables: into.tables, byID: maps.Clone(s.byID)}
+	return &sequenceSet{Journal: into.Journal, host: into.host, tables: into.tables, byID: maps.Clone(s.byID)}
 }
 
 func (s *sequenceSet) load(record byte, _ uint64, value []byte) (bool, error) {

@@ -29,7 +29,7 @@ func (s *sequenceSet) restrictUsers(doomed []*metastore.SequenceState, except ..
 	}
 	for _, q := range doomed {
 		for _, t := range s.tables.ActiveList() {
-			if err := restrictDefaults(t, q); err != nil && !slices.Contains(except, t.ID) {
+			if err := restrictDefaults(t, q); err != nil && !slices.Contains(except, t.ID) && slices.ContainsFunc(t.Columns, s.uses(s.tables.Stored(t.ID), q)) {
 				return err
 			}
 		}
@@ -49,12 +49,18 @@ func restrictDefaults(t *catalog.Table, q *metastore.SequenceState) *sqlstate.Er
 	return nil
 }
 
+// uses returns whether the default of a table's column uses a sequence.
+func (s *sequenceSet) uses(r *tableset.Record, q *metastore.SequenceState) func(catalog.Column) bool {
+	reference := q.Reference()
+	return func(c catalog.Column) bool { return strings.Contains(c.Default, reference) && !s.meansAnother(r, c, q) }
+}
+
 // updateUsers applies change to the columns whose default uses a sequence.
 func (s *sequenceSet) updateUsers(q *metastore.SequenceState, change func(*catalog.Table, *catalog.Column)) {
 	reference := q.Reference()
-	uses := func(c catalog.Column) bool { return strings.Contains(c.Default, reference) }
-	for _, id := range s.tables.Matching(func(r *tableset.Record) bool { return r.Retired == nil && slices.ContainsFunc(r.Table.Columns, uses) }) {
-		record := *s.tables.Stored(id)
+	names := func(c catalog.Column) bool { return strings.Contains(c.Default, reference) }
+	for _, id := range s.tables.Matching(func(r *tableset.Record) bool { return r.Retired == nil && slices.ContainsFunc(r.Table.Columns, names) }) {
+		record, uses := *s.tables.Stored(id), s.uses(s.tables.Stored(id), q)
 		t := *record.Table
 		t.Columns, t.Version = slices.Clone(t.Columns), s.Counters.Version
 		changed := false

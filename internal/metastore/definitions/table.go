@@ -35,7 +35,7 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 	if t.Keyless() && len(t.Tablets) > 1 {
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidTableDefinition, "keyless table %s must be created with one tablet", t.QualifiedName()))
 	}
-	if err := s.checkSchema(&t); err != nil {
+	if err := s.checkSchema(&t); err != nil && !(r.Hidden && r.NewSchema) {
 		return metastore.Reject(err)
 	}
 	name := tableset.Name{Schema: t.Schema, Name: t.Name}

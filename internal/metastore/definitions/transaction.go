@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tableset"
 	"skein/sqlstate"
@@ -26,49 +27,74 @@ func (s *Set) ApplyChanges(changes []metastore.CatalogChange) metastore.Answer {
 			return metastore.Reject(err)
 		}
 	}
+	defer s.sequences.ignoreUnpublished(changes)()
 	relabeled := s.objects.relabeled() // without the renames among the changes
 	for _, c := range changes {
 		if err := checkRelabeled(s, c, relabeled); err != nil {
 			return metastore.Reject(err)
 		}
-		answer := metastore.Reject(sqlstate.New(sqlstate.InvalidParameter, "a transaction cannot make this change"))
-		switch {
-		case c.Unlock != nil:
-			answer = s.Accepted(nil)
-			if t := s.tables.Relation(c.Unlock.ID); t != nil && t.Lock != nil {
-				answer = unlockTable(s, &metastore.UnlockTable{ID: t.ID, Epoch: t.Lock.Epoch})
-			}
-		case c.Alter != nil:
-			answer = alterHeld(s, *c.Alter, c.Copy, changes)
-		case c.Comment != nil && c.Comment.Relation != 0:
-			answer = comment(s, c.Comment)
-		case c.Publish != nil:
-			answer = publishTable(s, c.Publish)
-		case c.Access != nil:
-			answer = changeAccess(s, c.Access)
-		case c.Drop != nil:
-			answer = dropRelations(s, c.Drop)
-		case c.Rename != nil && c.Rename.OnlyRenames():
-			answer = alterAlone(s, c.Rename)
-		case (c.View != nil || c.Object != nil) && isReserved(s, c.ViewID):
-			next := s.Counters.NextTable
-			if s.Counters.NextTable = c.ViewID; c.View != nil {
-				answer = createView(s, c.View)
-			} else {
-				answer = defineObject(s, c.Object)
-			}
-			s.Counters.NextTable = next
-		}
-		if answer.Rejected != nil {
+		if answer := applyChange(s, c, changes); answer.Rejected != nil {
 			return answer
 		}
+		adoptSequences(s, c.Creates(), changes)
 	}
 	return s.Accepted(nil)
 }
 
+// applyChange makes one of all changes of a transaction.
+func applyChange(s *Set, c metastore.CatalogChange, all []metastore.CatalogChange) metastore.Answer {
+	impossible := metastore.Reject(sqlstate.New(sqlstate.InvalidParameter, "a transaction cannot make this change"))
+	if c.NeedsID() {
+		if !isReserved(s, c.ViewID) {
+			return impossible
+		}
+		defer func(next catalog.TableID) { s.Counters.NextTable = next }(s.Counters.NextTable)
+		s.Counters.NextTable = c.ViewID
+	}
+	switch {
+	case c.Unlock != nil:
+		if t := s.tables.Relation(c.Unlock.ID); t != nil && t.Lock != nil {
+			return unlockTable(s, &metastore.UnlockTable{ID: t.ID, Epoch: t.Lock.Epoch})
+		}
+		return s.Accepted(nil)
+	case c.Alter != nil:
+		return alterHeld(s, *c.Alter, c.Copy, all)
+	case c.Comment != nil && (c.Comment.Relation != 0 || s.host.Compatibility().Open(compat.TransactionalDefinitions)):
+		return comment(s, c.Comment)
+	case c.Publish != nil:
+		return publishTable(s, c.Publish)
+	case c.Access != nil:
+		return changeAccess(s, c.Access)
+	case c.Drop != nil:
+		return dropRelations(s, c.Drop)
+	case c.Rename != nil && c.Rename.OnlyRenames():
+		return alterAlone(s, c.Rename)
+	case c.View != nil:
+		return createView(s, c.View)
+	case c.Object != nil:
+		return defineObject(s, c.Object)
+	case c.Schema != nil:
+		return createSchema(s, c.Schema)
+	case c.DropSchema != nil:
+		return dropSchema(s, c.DropSchema)
+	case c.Sequence != nil:
+		return redefineSequence(s, *c.Sequence, c.FormerSequence)
+	case c.DropSequences != nil:
+		return dropSequences(s, c.DropSequences)
+	case c.Move != nil:
+		return moveSequence(s, c.Move)
+	case c.User != nil:
+		return s.roles.put(c.User)
+	case c.DropUser != nil:
+		return dropUser(s, c.DropUser)
+	}
+	return impossible
+}
+
 // isReserved reports whether an id was handed out and is not in use.
 func isReserved(s *Set, id catalog.TableID) bool {
-	return id != 0 && id < s.Counters.NextTable && s.tables.Stored(id) == nil && s.tables.View(id) == nil && s.objects.get(catalog.ObjectID(id)) == nil
+	return id != 0 && id < s.Counters.NextTable && s.tables.Stored(id) == nil && s.tables.View(id) == nil &&
+		s.objects.get(catalog.ObjectID(id)) == nil && s.sequences.byID[catalog.SequenceID(id)] == nil
 }
 
 // checkHeld refuses a lock that has expired. Lock may be nil.

@@ -11,6 +11,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/metastoretest"
+	"skein/internal/metastore/sequences"
 	"skein/internal/privilege"
 )
 
@@ -137,6 +138,24 @@ func (r randomCatalog) change(id string) metastore.CatalogChange {
 	return metastore.CatalogChange{Alter: r.alter(id), Copy: oneOf(r, 0, r.relation(true).ID)}
 }
 
+// otherChange returns a transaction's change of a schema or a sequence.
+func (r randomCatalog) otherChange() metastore.CatalogChange {
+	t := r.relation(false)
+	q := oneOf(r, append(r.s.Snapshot().Sequences, &metastore.SequenceState{})...)
+	switch r.IntN(5) {
+	case 0:
+		return metastore.CatalogChange{Schema: &metastore.CreateSchema{Name: r.name()}}
+	case 1:
+		return metastore.CatalogChange{DropSchema: &metastore.DropSchema{Name: oneOf(r, t.Schema, r.name()), Cascade: r.sometimes()}}
+	case 2:
+		return metastore.CatalogChange{DropSequences: &metastore.DropSequences{IDs: []catalog.SequenceID{q.ID}, Cascade: r.sometimes()}}
+	case 3:
+		return metastore.CatalogChange{Move: &sequences.Move{ID: q.ID, FromLast: q.Last, Last: 2}}
+	}
+	next := catalog.Sequence{ID: q.ID, Schema: t.Schema, Name: r.name(), SequenceOptions: catalog.SequenceOptions{Bits: 64, Start: 1, Increment: 1, Min: 1, Max: 9, Cache: 1}}
+	return metastore.CatalogChange{Sequence: &metastore.DefineSequence{Sequence: next}, FormerSequence: &q.Sequence, ViewID: catalog.TableID(r.IntN(30))}
+}
+
 func (r randomCatalog) request(id string) metastore.Request {
 	switch t := r.relation(false); r.IntN(20) {
 	case 0, 1, 2, 3, 4:
@@ -154,6 +173,9 @@ func (r randomCatalog) request(id string) metastore.Request {
 		}
 		for range 1 + r.IntN(3) {
 			commit.Changes = append(commit.Changes, r.change(""))
+			if r.sometimes() {
+				commit.Changes = append(commit.Changes, r.otherChange())
+			}
 		}
 		return commit
 	}
