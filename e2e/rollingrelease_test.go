@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"skein/e2e/internal/harness"
 	"skein/internal/base/compat"
@@ -52,6 +55,9 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	u.replace(harness.Binary, 0, 1)
 	u.lead(1)
 	step("mixed_workers")
+	postgres, releasedFlags := harness.FreePorts(t, 1)[0], u.GatewayArgs[1]
+	postgresFlags := append(slices.Clone(releasedFlags), "--postgres", postgres)
+	u.GatewayArgs[1] = postgresFlags
 	u.replace(harness.Binary, 2, 4)
 	u.expectVersions(releasedVersion, "upgraded,5")
 	step("all_new")
@@ -59,6 +65,11 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	harness.Refused(t, u.client(), gated, "55000")
 	const gatedScan = "SELECT id FROM read_csv('sent.zip')"
 	fileQueries{t, u.client()}.fails(gatedScan, "55000", "upgrade finalize")
+	const gatedBlock = "CREATE SCHEMA block; CREATE TABLE block.t (id serial); INSERT INTO block.t DEFAULT VALUES"
+	if err := execPostgres(t, postgres, gatedBlock); err == nil || !strings.Contains(err.Error(), "55000") {
+		t.Errorf("%s: %v, want 55000", gatedBlock, err)
+	}
+	harness.NoError(t, execPostgres(t, postgres, "CREATE TABLE early (id serial); INSERT INTO early DEFAULT VALUES"))
 	harness.MustExec(t, u.client(), "CREATE USER ann SUPERUSER PASSWORD 'early'") // The release must read her backup.
 	const gatedPassword = "ALTER USER ann PASSWORD 'SCRAM-SHA-256$4096:c2FsdHNhbHQ=$" + zeroKey + ":" + zeroKey + "'"
 	harness.Refused(t, u.client(), gatedPassword, "55000")
@@ -66,6 +77,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	mustRun(t, harness.Binary, "backup", backup, "--addr", u.Flight)
 
+	u.GatewayArgs[1] = releasedFlags
 	u.replace(old, 0, 1, 2, 3, 4)
 	u.expectVersions(releasedVersion, "current,5")
 	u.work()
@@ -78,11 +90,13 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	harness.AwaitListener(t, address)
 	mustRun(t, old, "restore", backup, "--addr", address)
 
+	u.GatewayArgs[1] = postgresFlags
 	u.replace(harness.Binary, 0, 1, 2, 3, 4)
 	succeeds(t, "the upgrade is finalized", "admin", "upgrade", "finalize", "--addr", u.Flight)
 	u.expectVersions(compat.Version, "current,5")
 	step("finalized")
 	harness.MustExec(t, u.client(), gated)
+	harness.Eventually(t, "the other gateway to hear of the finalization", func(context.Context) error { return execPostgres(t, postgres, gatedBlock) })
 	harness.MustExec(t, u.client(), gatedPassword)
 	fileQueries{t, u.client()}.expect(gatedScan, "1")
 	u.expectFragmentPerTablet("all_new", false)
@@ -92,6 +106,17 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	}
 	u.StopAll()
 	refusesDirectory(t, old, u.Data[0], "was finalized", u.WorkerArgs[0]...)
+}
+
+// execPostgres sends a request through PostgreSQL's protocol.
+func execPostgres(t *testing.T, address, text string) error {
+	ctx := harness.Context(t)
+	conn, err := pgconn.Connect(ctx, "postgresql://skein@"+address+"/skein?sslmode=disable")
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	return conn.Exec(ctx, text).Close()
 }
 
 // upload fills a table through every gateway. Each worker leads several of its tablets.
