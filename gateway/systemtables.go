@@ -95,8 +95,9 @@ func (s systemTables) state(ctx context.Context) *system.State {
 		state.Cursors = append(state.Cursors, system.Cursor{Name: c.Name, Text: c.Text, Hold: c.Hold, Binary: c.Binary, At: c.At})
 	}
 	for _, q := range s.gw.queries.List() {
-		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started})
+		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started, PostgreSQL: q.OfPostgreSQL()})
 	}
+	state.Connections = func() []system.Connection { return s.gw.postgres.Activity(who) }
 	state.Recent = func() (list []system.RecentQuery) {
 		for _, q := range s.gw.queries.History.List(who) {
 			list = append(list, system.RecentQuery{

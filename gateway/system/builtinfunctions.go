@@ -9,6 +9,7 @@ import (
 
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
+	"skein/sql/bind"
 )
 
 // firstBuiltInFunction begins the identifiers of builtInFunctions.
@@ -84,6 +85,27 @@ func fillBuiltInFunctions(r *rows) {
 	for i, f := range builtInFunctions() {
 		add(firstBuiltInFunction+int64(i), f)
 	}
+}
+
+// builtInFunctionTexts lists the results of pg_get_function_result, or of a function like it.
+func builtInFunctionTexts(describer string) (list []bind.ObjectText) {
+	if describer == "pg_get_functiondef" {
+		return nil
+	}
+	for i, f := range builtInFunctions() {
+		var names []string
+		for _, oid := range f.params {
+			names = append(names, standardTypeName(oid))
+		}
+		text := strings.Join(names, ", ")
+		if describer == "pg_get_function_result" {
+			if text = standardTypeName(f.result); f.SetReturning {
+				text = "SETOF " + text
+			}
+		}
+		list = append(list, bind.ObjectText{OID: firstBuiltInFunction + int64(i), Text: text})
+	}
+	return list
 }
 
 // setCosts gives a row of pg_proc the defaults of CREATE FUNCTION.

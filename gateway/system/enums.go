@@ -7,7 +7,11 @@ import (
 )
 
 func (s *State) enumType(e *coltype.EnumType) sqlType {
-	return sqlType{name: "USER-DEFINED", udt: e.TypeName, schema: e.Schema, oid: s.objectOID(catalog.ObjectID(e.Object)), length: -1, category: "E"}
+	t := sqlType{name: "USER-DEFINED", udt: e.TypeName, schema: e.Schema, oid: s.objectOID(catalog.ObjectID(e.Object)), length: -1, category: "E"}
+	if s.PostgreSQL { // whose clients know enums by this length
+		t.length = 4
+	}
+	return t
 }
 
 func (s *State) enums() (list []*catalog.Object) {
@@ -23,7 +27,7 @@ func (s *State) enums() (list []*catalog.Object) {
 func fillEnumTypes(s *State, r *rows) {
 	for _, o := range s.enums() {
 		add := func(t sqlType, kind, io string, array int64) {
-			r.add(t.oid, t.udt, s.SchemaOID(o.Schema), roleOID(o.ACL.OwnerName()), t.length, false, kind, t.category, false, true, ",",
+			r.add(t.oid, t.udt, s.SchemaOID(o.Schema), roleOID(o.ACL.OwnerName()), t.length, t.length > 0, kind, t.category, false, true, ",",
 				0, t.item, array, io+"_in", io+"_out", false, 0, -1, 0, 0, nil)
 			setTypeRoutines(r, t, io+"_in")
 		}

@@ -294,7 +294,6 @@ func fillAccessMethods(_ *State, r *rows) {
 func fillActivity(s *State, r *rows) {
 	for _, q := range slices.SortedFunc(slices.Values(s.Queries), func(a, b Query) int { return cmp.Compare(a.ID, b.ID) }) {
 		r.add(Catalog, nil, nil, "active", q.ID, q.Text, q.Started)
-		r.set("query_id", nil)
 	}
 }
 

@@ -41,6 +41,9 @@ func FunctionTexts(s State, describer string) (list []bind.ObjectText) {
 			"pg_get_function_arguments": text.Arguments, "pg_get_function_identity_arguments": text.IdentityArguments,
 		}[describer]})
 	}
+	if s.PostgreSQL {
+		list = append(list, builtInFunctionTexts(describer)...)
+	}
 	return list
 }
 

@@ -66,6 +66,8 @@ type State struct {
 	Prepared []PreparedStatement
 	// Cursors are its cursors.
 	Cursors []Cursor
+	// Connections lists the gateway's PostgreSQL clients. It may be nil.
+	Connections func() []Connection
 	// Recent lists the ended statements that the user may see. It may be nil.
 	Recent func() []RecentQuery
 	// Stats has the size of a table as workers last told it.
@@ -88,6 +90,8 @@ type Query struct {
 	User    string
 	Text    string // as the reader may see it
 	Started time.Time
+	// PostgreSQL says that one of the State's Connections runs it.
+	PostgreSQL bool
 }
 
 // table is one system table: its descriptor, and what fills it.

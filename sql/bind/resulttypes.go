@@ -36,12 +36,8 @@ func (b *binder) returnText(statement Statement) (err error) {
 // leavesAsText reports whether clients get the values of a field as text.
 func leavesAsText(f arrow.Field) bool { return coltype.HasEnum(f.Type) || pgtypes.IsReference(f.Type) }
 
-func (b *binder) texts(exprs []planner.Expr) (_ []planner.Expr, err error) {
-	exprs = typecheck.Labels(exprs)
-	for i := 0; i < len(exprs) && err == nil; i++ {
-		exprs[i], err = b.Types.Aliases.Names(exprs[i])
-	}
-	return exprs, err
+func (b *binder) texts(exprs []planner.Expr) ([]planner.Expr, error) {
+	return b.Types.Aliases.AllNames(typecheck.Labels(exprs))
 }
 
 // resultSchema has only the types that clients know. In a PostgreSQL session, a field's metadata
@@ -65,12 +61,27 @@ func (b *binder) resultSchema(s *arrow.Schema) *arrow.Schema {
 
 // projectText converts the columns of a query, whose first ones are those of result.
 func (b *binder) projectText(n planner.Node, result *arrow.Schema) (_ planner.Node, _ *arrow.Schema, err error) {
-	if !slices.ContainsFunc(result.Fields(), leavesAsText) {
-		return n, b.resultSchema(result), nil
+	if slices.ContainsFunc(result.Fields(), leavesAsText) {
+		n, err = projectColumns(n, result, b.texts)
 	}
+	return n, b.resultSchema(result), err
+}
+
+// storeNames makes the query of a new table return its references as text, because no column has such a type.
+func (b *binder) storeNames(q *Query) (err error) {
+	if !slices.ContainsFunc(q.Schema.Fields(), func(f arrow.Field) bool { return pgtypes.IsReference(f.Type) }) {
+		return nil
+	}
+	if q.Node, err = projectColumns(q.Node, q.Schema, b.Types.Aliases.AllNames); err == nil {
+		q.Schema = q.Node.Schema()
+	}
+	return err
+}
+
+func projectColumns(n planner.Node, result *arrow.Schema, convert func([]planner.Expr) ([]planner.Expr, error)) (_ planner.Node, err error) {
 	if with, ok := n.(*planner.With); ok {
-		n, result, err = b.projectText(with.Main, result)
-		return &planner.With{Commons: with.Commons, Main: n}, result, err
+		n, err = projectColumns(with.Main, result, convert)
+		return &planner.With{Commons: with.Commons, Main: n}, err
 	}
 	p := &planner.Project{Input: n}
 	for i, f := range n.Schema().Fields() {
@@ -79,6 +90,6 @@ func (b *binder) projectText(n planner.Node, result *arrow.Schema) (_ planner.No
 		}
 		p.Exprs, p.Names = append(p.Exprs, &planner.Column{Index: i, Name: f.Name, DataType: f.Type, Null: f.Nullable}), append(p.Names, f.Name)
 	}
-	p.Exprs, err = b.texts(p.Exprs)
-	return p, b.resultSchema(result), err
+	p.Exprs, err = convert(p.Exprs)
+	return p, err
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
@@ -92,6 +93,9 @@ func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectS
 	if err != nil {
 		return nil, err
 	}
+	if err := b.storeNames(rows); err != nil {
+		return nil, err
+	}
 	if err := b.widenDecimals(rows, query); err != nil {
 		return nil, err
 	}
@@ -116,7 +120,7 @@ func queryColumns(report *syntax.Reporter, t *catalog.Table, rows *Query, names 
 		return report.ErrorAt(sqlstate.ProgramLimitExceeded, location, "table %q has %d columns, the limit is %d", t.Name, n, MaxColumns)
 	}
 	for i, f := range rows.Schema.Fields() {
-		column := catalog.Column{Name: f.Name, Type: f.Type, Nullable: true}
+		column := catalog.Column{Name: f.Name, Type: pgtypes.Plain(f.Type), Nullable: true}
 		if i < len(names) {
 			column.Name = names[i]
 		}

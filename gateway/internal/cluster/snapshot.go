@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/gateway/system"
 	"skein/internal/metastore"
 	"skein/planner"
 )
@@ -174,13 +175,10 @@ func (s *Snapshot) TableByID(id catalog.TableID) (*catalog.Table, bool) {
 // Version is the metadata version.
 func (s *Snapshot) Version() uint64 { return s.Meta.Version }
 
-// systemTableRows is the guess for a table that is only made when it is read.
-const systemTableRows = 100
-
 // TableStats returns the last reported statistics of a table.
 func (s *Snapshot) TableStats(t *catalog.Table) (planner.TableStats, error) {
 	if t.System {
-		return planner.TableStats{Rows: systemTableRows}, nil
+		return planner.TableStats{Rows: system.EstimatedRows(t, s.Meta)}, nil
 	}
 	if t.AsOf != 0 {
 		return s.pastStats(t)

@@ -124,6 +124,9 @@ func (r *RunningStatement) TextFor(who auth.Identity) string {
 	return "<insufficient privilege>"
 }
 
+// OfPostgreSQL reports whether a PostgreSQL client runs the statement.
+func (r *RunningStatement) OfPostgreSQL() bool { return r.settings.PostgreSQL }
+
 // Cancel cancels a statement and reports whether it was running.
 func (q *Registry) Cancel(id string) bool {
 	q.mu.Lock()

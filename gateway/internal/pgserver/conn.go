@@ -251,6 +251,7 @@ func (c *conn) sendStatus(ctx context.Context) error {
 		}
 	}
 	c.reported = settings
+	c.activity.rest(status, settings)
 	c.shrink()
 	c.out.send(&pgproto3.ReadyForQuery{TxStatus: statusBytes[status]})
 	return nil

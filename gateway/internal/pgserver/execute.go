@@ -42,6 +42,7 @@ func (c *conn) execute(ctx context.Context, name string, limit int64, last bool)
 			end, err = c.run(ctx, p, limit, alone)
 		}
 	case fetching:
+		c.activity.run(p.stmt)
 		err = c.withNotices(ctx, func(ctx context.Context) (err error) {
 			end, err = c.resume(ctx, p, limit)
 			return err
@@ -61,6 +62,7 @@ func (c *conn) execute(ctx context.Context, name string, limit int64, last bool)
 // that the portal is not executed again.
 func (c *conn) run(ctx context.Context, p *portal, limit int64, once bool) (end pgproto3.BackendMessage, err error) {
 	p.state = finished
+	c.activity.run(p.stmt)
 	if err := c.startPortals(ctx, p.stmt); err != nil {
 		return nil, err
 	}

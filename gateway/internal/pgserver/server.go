@@ -81,6 +81,7 @@ type client struct {
 	secret    []byte
 	life      context.Context // the Server's
 	idle      atomic.Bool
+	activity  activity
 }
 
 // setIdle tells whether the connection waits for a request, after ReadyForQuery. Stop interrupts only

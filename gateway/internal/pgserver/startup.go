@@ -96,6 +96,7 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 	if err != nil {
 		return err
 	}
+	c.activity.open(id, c.processID, c.socket.RemoteAddr())
 	s.mu.Lock()
 	c.session = session
 	s.mu.Unlock()

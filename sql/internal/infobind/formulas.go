@@ -39,6 +39,8 @@ func formulaOf(name string) (formula, bool) {
 	switch name {
 	case "acldefault":
 		return formula{2, defaultACL}, true
+	case "aclexplode":
+		return formula{1, explodedACL}, true
 	case "current_schemas":
 		return formula{1, func(b *Binder) string {
 			return fmt.Sprintf("CASE $1::boolean WHEN true THEN %s WHEN false THEN %s END", textArray(b.searchPath(true)), textArray(b.searchPath(false)))
@@ -56,6 +58,11 @@ func formulaOf(name string) (formula, bool) {
 		return formula{0, func(*Binder) string { return keywords() }}, true
 	case "pg_options_to_table":
 		return formula{1, always(`struct_pack(option_name := split_part(unnest($1::text[]), '=', 1), option_value := substring(unnest($1::text[]), '=(.*)'))`)}, true
+	case "oidvectortypes":
+		return formula{1, always(`array_to_string($1::oid[]::regtype[], ', ')`)}, true
+	case "pg_partition_tree":
+		const none = `generate_series(1, 0 * length($1::text))`
+		return formula{1, always(`struct_pack(relid := ` + none + `::regclass, parentrelid := ` + none + `::regclass, isleaf := ` + none + ` > 0, level := ` + none + `)`)}, true
 	case "_pg_expandarray":
 		return formula{1, always(`struct_pack(x := unnest($1), n := generate_series(1, cardinality($1)::integer))`)}, true
 	case "pg_partition_ancestors": // No relation is a partition of another.
@@ -124,6 +131,22 @@ func defaultACL(*Binder) string {
 	}
 	const owner = `regexp_replace(replace(pg_get_userbyid($2), '"', '""'), '^(.*[^A-Za-z0-9_].*)$', '"\1"')`
 	return "string_to_array(replace(CASE $1::text" + kinds.String() + " END, '@', " + owner + "), chr(1))"
+}
+
+// explodedACL is aclexplode(acl), with a row for each letter of each item.
+func explodedACL(*Binder) string {
+	var names strings.Builder
+	for one := range (^privilege.Set(0)).Each() {
+		only := privilege.ACL{Grants: []privilege.Grant{{Grantee: privilege.Public, Privileges: one}}}
+		fmt.Fprintf(&names, " WHEN '%c' THEN '%s'", only.Text("")[len("{=")], one)
+	}
+	role := func(part string) string {
+		return `coalesce(to_regrole(regexp_replace(nullif(` + part + `, ''), '^([^"].*)', '"\1"'))::oid, 0)`
+	}
+	return `unnest(ARRAY(SELECT struct_pack(grantor := ` + role("_acl_item[3]") + `, grantee := ` + role("_acl_item[1]") + `,
+		privilege_type := CASE _acl_right[1]` + names.String() + ` END, is_grantable := _acl_right[2] = '*')
+		FROM unnest($1::text[]) _acl_text, regexp_match(_acl_text, '^("(?:[^"]|"")*"|[^=]*)=([^/]*)/(.*)$') _acl_item,
+			regexp_matches(_acl_item[2], '(\w)(\*?)', 'g') _acl_right))`
 }
 
 // keywords is pg_get_keywords(). The grammar's scanner knows the words and their categories.

@@ -2,6 +2,7 @@ package infobind
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/exec/scalar/objectfn"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -44,6 +46,14 @@ type ObjectText struct {
 	Class  string // the system table that lists the object
 	Column int64  // from 1, or 0 for the object itself
 	Text   string
+}
+
+// key returns the arguments that choose the text.
+func (t ObjectText) key() [2]any {
+	if t.Column > 0 || t.Class == "" {
+		return [2]any{t.OID, t.Column}
+	}
+	return [2]any{t.OID, t.Class}
 }
 
 // objectFuncs are the functions that describe an object, with the number of their arguments.
@@ -144,16 +154,16 @@ func (b *Binder) chooseText(texts []ObjectText, args []planner.Expr, location in
 	if len(texts) == 0 {
 		return b.At(null, location), nil
 	}
+	if b.env.PostgresCatalog {
+		return b.lookUpText(texts, args, location)
+	}
 	shared := b.types.Let()
 	for i := range args {
 		args[i] = shared.Share(args[i], len(texts))
 	}
 	out := &planner.Case{DataType: catalog.Text, Else: null}
 	for _, t := range texts {
-		key := []any{t.OID, t.Class}
-		if t.Column > 0 || t.Class == "" {
-			key[1] = t.Column
-		}
+		key := t.key()
 		conds := make([]planner.Expr, len(args))
 		for i, arg := range args {
 			var err error
@@ -164,6 +174,37 @@ func (b *Binder) chooseText(texts []ObjectText, args []planner.Expr, location in
 		out.Whens = append(out.Whens, planner.When{Cond: b.build.Combine("and", conds, location), Then: &planner.Literal{Value: t.Text, DataType: catalog.Text}})
 	}
 	return shared.Around(b.At(out, location)), b.operands.Step(len(texts))
+}
+
+// lookUpText is chooseText by a hash table, whose time does not grow with the number of texts. Workers
+// of earlier releases may lack its kernel, so Flight sessions do not use it.
+func (b *Binder) lookUpText(texts []ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
+	var d objectfn.Directory
+	for _, t := range texts { // The prefix keeps an empty text from being NULL.
+		d.Objects = append(d.Objects, objectfn.Object{OID: t.OID, Value: "." + t.Text})
+		if key := t.key(); len(args) > 1 {
+			d.Objects[len(d.Objects)-1].Names = [][]string{{fmt.Sprint(key[0], " ", key[1])}}
+		}
+	}
+	key, err := b.types.Convert(args[0], catalog.Text)
+	if len(args) > 1 {
+		for _, part := range []planner.Expr{typecheck.UntypedString(" "), args[1]} {
+			if err == nil {
+				key, err = b.types.Operators.Concatenate(key, part, location)
+			}
+		}
+		if err == nil {
+			key, err = b.types.Call("quote_ident", []planner.Expr{key}, location)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	found, err := b.lookUp(key, d, location)
+	if err != nil {
+		return nil, err
+	}
+	return b.types.Call("substr", []planner.Expr{found, typecheck.IntegerLiteral(2)}, location)
 }
 
 // withOID replaces a reference by the object's identifier, also under a cast to oid. That of a

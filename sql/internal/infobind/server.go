@@ -7,7 +7,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/pgtypes"
 	"skein/planner"
+	"skein/sql/internal/sqltype"
 	"skein/sql/parse"
 )
 
@@ -94,6 +96,9 @@ func constantly(value any) func(*Binder, []planner.Expr, int32) (planner.Expr, e
 // returns nil for other functions.
 func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
 	if name == "pg_typeof" && len(args) == 1 {
+		if dt := args[0].Type(); pgtypes.IsAlias(dt) {
+			return b.At(&planner.Literal{Value: sqltype.AliasName(dt), DataType: catalog.Text}, location), nil
+		}
 		return b.enumTypeOf(args[0], location), nil
 	}
 	fn, ok := infoFuncs(name)

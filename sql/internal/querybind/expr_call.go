@@ -23,7 +23,9 @@ var foreignFunctions = []string{
 
 // funcCall binds a call of an aggregate or of a function of the registry.
 func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
-	f = withoutRegclass(f)
+	if !b.postgresCatalog() || sequenceArgument(f).GetColumnRef() == nil { // A column may hold an oid.
+		f = withoutRegclass(f)
+	}
 	name, err := b.functionName(f)
 	if err != nil {
 		return nil, err

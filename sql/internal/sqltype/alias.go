@@ -14,6 +14,9 @@ import (
 // pgtypes. references allows types such as regclass.
 func ResolveValue(r *syntax.Reporter, t *pgquery.TypeName, references bool) (Type, error) {
 	parts := syntax.Strings(t.Names)
+	if len(parts) == 2 && parts[0] == "information_schema" && standardDomain(parts[1]) != nil {
+		return Type{DataType: coltype.ArrayOf(standardDomain(parts[1]), len(t.ArrayBounds))}, nil
+	}
 	dt := pgtypes.Alias(parts[len(parts)-1])
 	switch {
 	case dt == nil, dt == pgtypes.Varchar, len(t.Typmods) > 0, pgtypes.IsReference(dt) && !references,
@@ -25,6 +28,19 @@ func ResolveValue(r *syntax.Reporter, t *pgquery.TypeName, references bool) (Typ
 		}
 	}
 	return Type{DataType: coltype.ArrayOf(dt, len(t.ArrayBounds))}, nil
+}
+
+// standardDomain returns the base type of a domain of information_schema, or nil.
+func standardDomain(name string) arrow.DataType {
+	switch name {
+	case "sql_identifier":
+		return pgtypes.Name
+	case "character_data", "yes_or_no":
+		return pgtypes.Varchar
+	case "cardinal_number":
+		return catalog.Integer
+	}
+	return nil
 }
 
 // SameAlias reports whether two types are the same alias type, or neither is one.

@@ -1,6 +1,7 @@
 package typecheck
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -54,7 +55,8 @@ func (a *Aliases) Names(e planner.Expr) (planner.Expr, error) {
 	return a.eachElement(e, location, func(e planner.Expr) (planner.Expr, error) { return a.References.NameOf(e, location) })
 }
 
-func (a *Aliases) allNames(exprs []planner.Expr) (_ []planner.Expr, err error) {
+// AllNames applies Names to a copy of exprs.
+func (a *Aliases) AllNames(exprs []planner.Expr) (_ []planner.Expr, err error) {
 	exprs = slices.Clone(exprs)
 	for i := 0; i < len(exprs) && err == nil; i++ {
 		exprs[i], err = a.Names(exprs[i])
@@ -176,12 +178,28 @@ func resultType(function string, dt arrow.DataType, args []planner.Expr) arrow.D
 	}
 	switch {
 	case !pgtypes.IsAlias(dt):
+		return cmp.Or(listOfSameAlias(dt, args), dt)
 	case pgtypes.FromZero(dt):
 		return arrow.ListOf(coltype.Parts(dt)[0])
 	case function != "nullif" && !slices.ContainsFunc(args, func(e planner.Expr) bool { return e.Type().ID() == arrow.LIST }):
 		return pgtypes.Plain(dt)
 	}
 	return dt
+}
+
+// listOfSameAlias returns the type of an array that is made of an array of identifiers and of more
+// such values. It returns nil for other results.
+func listOfSameAlias(dt arrow.DataType, args []planner.Expr) arrow.DataType {
+	leaf, dims := coltype.Leaf(dt)
+	at := slices.IndexFunc(args, func(e planner.Expr) bool { return e.Type().ID() == arrow.LIST })
+	if dims == 0 || leaf.ID() != arrow.INT64 || at < 0 {
+		return nil
+	}
+	alias, _ := coltype.Leaf(args[at].Type())
+	if alias.ID() != arrow.INT64 || !pgtypes.IsAlias(alias) {
+		return nil
+	}
+	return coltype.ArrayOf(alias, dims)
 }
 
 // commonAlias turns "char" into text if a constant among exprs is longer.

@@ -34,7 +34,7 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	args = c.Constructors.retypeLists(args...)
 	signature, err := resolveFor(args)
 	if prefersNames(args, signature.Result, err) {
-		if args, err = c.Aliases.allNames(written); err != nil {
+		if args, err = c.Aliases.AllNames(written); err != nil {
 			return nil, err
 		}
 		return c.call(resolve, args, location)
