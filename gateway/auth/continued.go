@@ -1,6 +1,9 @@
 package auth
 
 import (
+	"context"
+	"sync"
+
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -14,4 +17,43 @@ func CheckLogin(meta *metastore.MetaSnapshot, was metastore.User) error {
 			WithHint("Log in again.")
 	}
 	return admit(meta, u)
+}
+
+// Login is the login of a network connection. It is safe for concurrent use.
+type Login struct {
+	mu     sync.Mutex
+	user   metastore.User
+	chosen string // the stored form of the password that the connection has set last, or ""
+}
+
+type loginKey struct{}
+
+// WithLogin returns the Login of a user who has just logged in, and the context of the connection's calls.
+func WithLogin(ctx context.Context, meta *metastore.MetaSnapshot, id Identity) (context.Context, *Login) {
+	l := &Login{}
+	l.user, _ = meta.User(id.User)
+	l.user.Name, l.user.ID, l.user.Superuser = id.User, id.UserID, id.Superuser
+	return context.WithValue(ctx, loginKey{}, l), l
+}
+
+// Check is CheckLogin, but it accepts a password that the connection itself has set.
+func (l *Login) Check(meta *metastore.MetaSnapshot) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if u, _ := meta.User(l.user.Name); l.chosen != "" && u.PasswordHash == l.chosen {
+		l.user.Credential = u.Credential
+	}
+	return CheckLogin(meta, l.user)
+}
+
+// KeepLogin precedes a change of a user's password to a stored form. If the call comes over a connection of
+// that user, the connection outlasts the change.
+func KeepLogin(ctx context.Context, user, stored string) {
+	if l, ok := ctx.Value(loginKey{}).(*Login); ok {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.user.Name == user {
+			l.chosen = stored
+		}
+	}
 }

@@ -37,7 +37,7 @@ type Conn struct {
 // It fails at the user's CONNECTION LIMIT, and at the gateway's limit of sessions. The caller must
 // Close the Conn.
 func (e *Engine) Connect(ctx context.Context, id auth.Identity, host string) (_ *Conn, err error) {
-	check := e.loginCheck(id)
+	ctx, check := e.loginCheck(ctx, id)
 	if err := check(); err != nil {
 		return nil, err
 	}
@@ -65,23 +65,23 @@ func (e *Engine) Connect(ctx context.Context, id auth.Identity, host string) (_ 
 
 // loginCheck returns the check that each call of a connection must pass. The identity of a connection
 // never changes, so without it a superuser who is demoted or dropped would stay one.
-func (e *Engine) loginCheck(id auth.Identity) func() error {
+func (e *Engine) loginCheck(ctx context.Context, id auth.Identity) (context.Context, func() error) {
 	if !e.authenticate {
-		return func() error { return nil }
+		return ctx, func() error { return nil }
 	}
 	if id.User == "" {
-		return func() error { return sqlstate.New(sqlstate.InvalidAuthorization, "the connection has no user") }
+		return ctx, func() error { return sqlstate.New(sqlstate.InvalidAuthorization, "the connection has no user") }
 	}
-	was, _ := e.cluster.Current().Meta.User(id.User)
-	was.Name, was.ID, was.Superuser = id.User, id.UserID, id.Superuser
-	return func() error { return auth.CheckLogin(e.cluster.Current().Meta, was) }
+	ctx, login := auth.WithLogin(ctx, e.cluster.Current().Meta, id)
+	return ctx, func() error { return login.Check(e.cluster.Current().Meta) }
 }
 
 // Call returns the context for the Engine's methods during one request of the client. The caller
 // calls done when the request ends.
 //
 // Call fails after Close. It fails with SQLSTATE 28000 if the user may no longer log in, or if the user's
-// password or SUPERUSER attribute has changed. The protocol should then close the connection.
+// password or SUPERUSER attribute has changed. The protocol should then close the connection. A password
+// that the connection itself has set is no such change.
 func (c *Conn) Call() (_ context.Context, done func(), err error) {
 	if err := c.check(); err != nil {
 		return nil, nil, err

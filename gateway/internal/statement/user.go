@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/gateway/auth"
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
@@ -113,6 +114,7 @@ func alterUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Al
 		if err != nil {
 			return err
 		}
+		auth.KeepLogin(ctx, request.Name, hash)
 		request.PasswordHash = &hash
 	}
 	return e.ddl.Define(ctx, tx, metastore.CatalogChange{User: &request})
