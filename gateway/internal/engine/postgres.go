@@ -52,6 +52,12 @@ func (e *Engine) BeginImplicit(ctx context.Context) error {
 	return err
 }
 
+// CheckLeading checks a statement that others follow in one request. It refuses a SET LOCAL that would
+// not reach them, in a session that has no implicit blocks.
+func (e *Engine) CheckLeading(ctx context.Context, st *compiler.Statement) error {
+	return e.executor.CheckLeading(ctx, nil, st)
+}
+
 // EndImplicit commits an implicit block, or rolls it back after Fail. It does nothing if BEGIN has made the
 // transaction explicit. The block has ended even if it returns an error.
 func (e *Engine) EndImplicit(ctx context.Context) error {

@@ -28,6 +28,9 @@ func (c *conn) query(ctx context.Context, text string) error {
 		if err = c.engine.BeginImplicit(ctx); err == nil {
 			st, err = c.engine.CompileTyped(ctx, &engine.Typed{Text: script.Statement(i)})
 		}
+		if err == nil && i < script.Len()-1 {
+			err = c.engine.CheckLeading(ctx, st)
+		}
 		if err == nil {
 			err = c.simple(ctx, st, i == script.Len()-1)
 		}

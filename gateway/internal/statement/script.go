@@ -37,7 +37,7 @@ func (e *Executor) RunLeading(ctx context.Context, tx *txn.Transaction, s *compi
 		if err != nil || i == s.Len()-1 {
 			return st, s.Failed(ctx, before, i, err)
 		}
-		if err = e.checkLeading(ctx, tx, st); err == nil {
+		if err = e.CheckLeading(ctx, tx, st); err == nil {
 			_, err = e.runUnread(ctx, tx, st)
 		}
 		if err != nil {
@@ -104,9 +104,9 @@ func (e *Executor) QueryFailed(ctx context.Context, tx *txn.Transaction, q *Quer
 	return e.LastFailed(ctx, tx, q.script, err)
 }
 
-// checkLeading refuses a SET LOCAL that the later statements of its script would not see, because
+// CheckLeading refuses a SET LOCAL that the later statements of its script would not see, because
 // each of them commits by itself.
-func (e *Executor) checkLeading(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) error {
+func (e *Executor) CheckLeading(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) error {
 	if set, ok := st.Bound.Statement.(*bind.Set); !ok || !set.Local {
 		return nil
 	}
