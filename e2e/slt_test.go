@@ -140,18 +140,22 @@ func checkOnce(ctx context.Context, c *client.Client, r slt.Record) error {
 }
 
 func checkRecords(t *testing.T, c *client.Client, records []slt.Record, check recordCheck) {
+	checkRecordsIn(t, flightDatabase{c}, records, func(ctx context.Context, r slt.Record) error { return check(ctx, c, r) })
+}
+
+func checkRecordsIn(t *testing.T, db slt.Database, records []slt.Record, check func(context.Context, slt.Record) error) {
 	var values []string
 	for _, r := range records {
 		if values != nil {
 			r.SQL = strings.NewReplacer(values...).Replace(r.SQL)
 		}
 		if query, name, ok := strings.Cut(r.SQL, remember); ok {
-			rows, err := harness.Query(harness.Context(t), c, query)
+			found, err := db.Run(harness.Context(t), query)
 			harness.NoError(t, err)
-			values = append(values, "'@"+name+"'", "'"+rows[0]+"'")
+			values = append(values, "'@"+name+"'", "'"+found.Rows[0][0]+"'")
 			continue
 		}
-		if err := check(harness.Context(t), c, r); err != nil {
+		if err := check(harness.Context(t), r); err != nil {
 			t.Errorf("line %d: %s\n%v", r.Line, r.SQL, err)
 		}
 	}
