@@ -49,12 +49,8 @@ func endsFailure(st *compiler.Statement) bool {
 
 // CheckTransaction fails if the caller's transaction is aborted.
 func (e *Engine) CheckTransaction(ctx context.Context) error {
-	s, err := e.sessions.Session(ctx)
-	t := sessionctx.TransactionOf(nil, s)
-	if t == nil || !t.Aborted() {
-		return err
-	}
-	return t.Run(ctx, e.sessions.SettingsOf(ctx, t, s).IdleInTransaction, func(context.Context) error { return nil })
+	t, err := e.sessions.Transaction(ctx, nil)
+	return cmp.Or(err, t.Refusal())
 }
 
 // BindTyped returns the variant of a statement of CompileTyped that suits the values, and its parameter sets.

@@ -69,6 +69,9 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b.Files = FileBinder{Reporter: report, session: session, names: names, scalar: scalar, types: types}
 	b.History = HistoryBinder{Reporter: report, session: session, names: names, scalar: scalar, types: types}
 	b.setOps = setOpBinder{Reporter: report, types: types, with: &b.CTEs, budget: &b.budget, step: scalar.step, queries: b}
+	b.setOps.inferred = func(n int) bool { // Flight types such a parameter by its argument.
+		return session.PostgreSQL && n > len(types.Params.Arguments) && (n > len(params) || params[n-1] == nil)
+	}
 	return b
 }
 

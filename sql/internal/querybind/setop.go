@@ -26,6 +26,9 @@ type setOpBinder struct {
 		orderedRows(*pgquery.SelectStmt, planner.Node) (*Output, error)
 	}
 
+	// inferred reports whether a parameter takes its type from the other operand, as a constant does.
+	inferred func(ordinal int) bool
+
 	// untyped has the results of untypedColumns for set operations.
 	untyped map[*pgquery.SelectStmt][]bool
 	// operandTypes are the types that retyped found for an operand.
@@ -202,7 +205,7 @@ func (b *setOpBinder) untypedColumns(stmt *pgquery.SelectStmt) []bool {
 	}
 	untyped := func(n *pgquery.Node) bool {
 		c := n.GetAConst()
-		return c != nil && (c.Isnull || c.GetSval() != nil)
+		return c != nil && (c.Isnull || c.GetSval() != nil) || n.GetParamRef() != nil && b.inferred(int(n.GetParamRef().Number))
 	}
 	var out []bool
 	for _, n := range stmt.TargetList {
