@@ -28,6 +28,8 @@ const (
 	// treeFactor estimates the memory of a bound statement from its text.
 	treeFactor    = 32
 	statementBase = 4 << 10
+	// constantFactor estimates the memory of a plan's constants from the text.
+	constantFactor = 4
 	// growth is by what factor the rows of a table, or the workers, may change before
 	// plans are made anew.
 	growth = 2
@@ -182,7 +184,11 @@ func (c *Compiler) template(ctx context.Context, open *openPlan, j *coordinator.
 	if err != nil {
 		return nil, err
 	}
-	c.plans.templates.Put(key, t, t.Bytes())
+	bytes := t.Bytes()
+	if len(st.Text) > maxCachedText { // The template holds its constants, which no cached statement accounts for.
+		bytes += constantFactor * int64(len(st.Text))
+	}
+	c.plans.templates.Put(key, t, bytes)
 	return t, nil
 }
 
