@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -8,7 +9,6 @@ import (
 
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
-	"skein/gateway/internal/sessionctx"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"

@@ -125,6 +125,7 @@ func (c *conn) answer(m pgproto3.FrontendMessage) error {
 	case *pgproto3.Close:
 		return c.call(func(ctx context.Context) error { return c.close(ctx, m) })
 	case *pgproto3.Flush:
+		c.epoch++
 		return c.out.flush()
 	case *pgproto3.Sync:
 		return c.ready()

@@ -2,5 +2,6 @@
 // no SQL logic of its own.
 //
 // Each connection has one goroutine. It reads the startup message, logs the client in, opens a session,
-// and then answers the client's messages until either side ends the connection.
+// and then answers the client's messages until either side ends the connection. A connection that is busy for
+// long has a second one that reads ahead. A large result is written by a third, while its query runs.
 package pgserver

@@ -2,11 +2,14 @@ package pgserver
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"skein/sqlstate"
 )
 
 const (
@@ -68,7 +71,13 @@ func (o *output) write() error {
 		if o.life.Err() != nil {
 			o.hurry()
 		}
-		_, o.err = o.socket.Write(o.buf)
+		if _, err := o.socket.Write(o.buf); err != nil {
+			o.err = sqlstate.New(sqlstate.QueryCanceled, "the client went away: %w", err)
+			// A message may be cut, so nothing may follow. TLS refuses further writes by itself.
+			if _, secure := o.socket.(*tls.Conn); !secure {
+				_ = o.socket.Close() // The write has given the error.
+			}
+		}
 	}
 	o.buf = o.buf[:0]
 	return o.err

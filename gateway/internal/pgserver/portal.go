@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/pgcodec"
 	"skein/gateway/internal/statement"
 	"skein/planner"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -70,8 +71,11 @@ func (c *conn) bind(ctx context.Context, m *pgproto3.Bind) error {
 		c.portal = p
 	} else if p.cursor, err = c.engine.NewPortal(ctx, m.DestinationPortal, p.stmt, p); err != nil {
 		return err
-	} else if c.hasNamed = true; p.stmt.IsQuery {
-		c.unstarted = append(slices.DeleteFunc(c.unstarted, (*portal).started), p)
+	} else {
+		c.hasNamed = true
+		if _, query := p.stmt.Bound.Statement.(*bind.Query); query {
+			c.unstarted = append(slices.DeleteFunc(c.unstarted, (*portal).started), p)
+		}
 	}
 	c.out.send(&pgproto3.BindComplete{})
 	return nil

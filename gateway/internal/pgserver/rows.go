@@ -141,28 +141,43 @@ func (c *conn) sendRows(ctx context.Context, p *portal, q *statement.Query, limi
 		return nil, err
 	}
 	encoder, err := pgcodec.NewRowEncoder(d.schema, p.formats, style)
-	if err == nil && p.describes {
-		err = c.sendDescription(d, p.formats)
-	}
 	if err != nil {
 		return nil, err
 	}
 	w := rowWriter{out: &c.out, encoder: encoder, step: 1}
-	rows, err := c.engine.Stream(ctx, q, limit, w.write)
-	if limit > 0 && rows == limit {
-		return &pgproto3.PortalSuspended{}, err
+	if p.describes {
+		w.header = func() error { return c.sendDescription(d, p.formats) }
 	}
-	return complete(p.stmt, rows), err
+	rows, err := c.engine.Stream(ctx, q, limit, w.write)
+	switch {
+	case err != nil:
+		return nil, err
+	case limit > 0 && rows == limit:
+		return &pgproto3.PortalSuspended{}, nil
+	}
+	return complete(p.stmt, rows), w.begin()
 }
 
 // rowWriter encodes batches in steps, so that the output stays small however wide the rows are.
 type rowWriter struct {
 	out     *output
 	encoder *pgcodec.RowEncoder
-	step    int // rows
+	step    int          // rows
+	header  func() error // sends what precedes the rows; nil afterwards
+}
+
+func (w *rowWriter) begin() error {
+	header := w.header
+	if w.header = nil; header == nil {
+		return nil
+	}
+	return header()
 }
 
 func (w *rowWriter) write(b *columnar.Batch) (err error) {
+	if err := w.begin(); err != nil {
+		return err
+	}
 	w.out.reserve()
 	for from := 0; from < b.Rows(); {
 		to, before := min(from+w.step, b.Rows()), len(w.out.buf)

@@ -2,6 +2,7 @@ package statement
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -71,7 +72,7 @@ func (e *Executor) join(ctx context.Context, tx *txn.Transaction, c *Cursor) err
 	if t == nil || t.Aborted() || c.joined() != nil { // A portal of ROLLBACK is bound in an aborted one.
 		return err
 	}
-	in, err := t.AddCursor(ctx, c.info.Hold, c.Close)
+	in, err := t.Cursors.Add(ctx, c.info.Hold, c.Close)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.in = in
@@ -148,7 +149,10 @@ func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Curs
 			w.watch = time.AfterFunc(w.timeout, func() { cancel(coordinator.TimedOut(settings)) })
 			defer w.watch.Stop()
 		}
-		err := guarded(func() error { return e.Fetch(ctx, q.ID, q, &batchWriter{to: w}) })
+		err := e.guarded(func() error { return e.Fetch(ctx, q.ID, q, &batchWriter{executor: e, to: w}) })
+		if errors.Is(context.Cause(ctx), errEnough) { // A fetch under way must not take the rows for complete.
+			err = sqlstate.New(sqlstate.InvalidCursorState, "cursor %q was closed", c.info.Name)
+		}
 		w.spool.End(err)
 		w.announce(err)
 	})

@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/ipcstream"
+	"skein/gateway/internal/txn"
 	"skein/sqlstate"
 )
 
@@ -26,9 +27,9 @@ var errEnough = sqlstate.New(sqlstate.QueryCanceled, "the cursor was closed")
 // statements. It may run on another goroutine, but not after Stream has returned. Stream returns the number of rows.
 // A limit other than 0 stops the query after so many.
 func (e *Executor) Stream(ctx context.Context, q *Query, limit int64, emit coordinator.BatchFunc) (int64, error) {
-	s := &streamer{executor: e, caller: ctx, emit: emit, limit: limit}
+	s := &streamer{executor: e, caller: ctx, in: q.in, emit: emit, limit: limit}
 	defer s.close()
-	err := e.Fetch(ctx, q.ID, q, &batchWriter{to: s})
+	err := e.Fetch(ctx, q.ID, q, &batchWriter{executor: e, to: s})
 	if q.Close(); errors.Is(err, errEnough) {
 		err = nil
 	}
@@ -46,9 +47,10 @@ type keeper interface {
 
 // batchWriter is the Forwarder for a keeper.
 type batchWriter struct {
-	to      keeper
-	schema  *flightproto.StreamSchema
-	decoder *ipcstream.Decoder // nil before the first message
+	executor *Executor
+	to       keeper
+	schema   *flightproto.StreamSchema
+	decoder  *ipcstream.Decoder // nil before the first message
 }
 
 func (w *batchWriter) Begin(ctx context.Context, schema *coordinator.ResultSchema) error {
@@ -63,11 +65,13 @@ func (w *batchWriter) Forward(m *flightproto.Message) error {
 	if w.decoder == nil {
 		w.decoder = ipcstream.NewDecoder(w.schema)
 	}
-	b, err := w.decoder.Decode(m)
-	if err != nil || b.Rows() == 0 {
-		return err
-	}
-	return w.to.keep(b)
+	return w.executor.guarded(func() error { // Each worker's stream has a goroutine.
+		b, err := w.decoder.Decode(m)
+		if err != nil || b.Rows() == 0 {
+			return err
+		}
+		return w.to.keep(b)
+	})
 }
 
 func (w *batchWriter) Close() error { return nil }
@@ -76,6 +80,7 @@ func (w *batchWriter) Close() error { return nil }
 type streamer struct {
 	executor *Executor
 	caller   context.Context
+	in       *txn.Transaction // of the query, or nil
 	emit     coordinator.BatchFunc
 	limit    int64
 
@@ -109,7 +114,7 @@ func (s *streamer) keep(b *columnar.Batch) error {
 		go func() {
 			defer close(s.sent)
 			defer s.spool.Close()
-			s.sent <- guarded(s.send)
+			s.sent <- s.executor.guarded(s.send)
 		}()
 	}
 	return s.spool.Put(s.statement, b)
@@ -124,10 +129,13 @@ func (s *streamer) send() error {
 	}
 	for s.spool != nil {
 		b, err := s.spool.Next(s.caller)
-		if err == nil && b != nil {
-			err = s.emit(b)
-		}
 		if err != nil || b == nil {
+			return err
+		}
+		if s.in != nil {
+			s.in.Cursors.Touch()
+		}
+		if err := s.emit(b); err != nil {
 			return err
 		}
 	}
@@ -155,10 +163,11 @@ func (s *streamer) close() {
 }
 
 // guarded turns a panic of f, which runs on a goroutine of its own, into an error.
-func guarded(f func() error) (err error) {
+func (e *Executor) guarded(f func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = sqlstate.New(sqlstate.InternalError, "internal error: %v", r).WithDetail("%s", debug.Stack())
+			e.log.Error("a result has panicked", "panic", r, "stack", string(debug.Stack()))
+			err = sqlstate.New(sqlstate.InternalError, "internal error; the gateway's log has the details")
 		}
 	}()
 	return f()

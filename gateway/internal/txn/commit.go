@@ -33,7 +33,7 @@ func (t *Transaction) Commit(ctx context.Context) error {
 			t.Catalog.handOver(err == nil)
 		}
 		if err == nil {
-			t.mu.do(t.cursors.committed)
+			t.Cursors.committed()
 		}
 		t.discard()
 		t.end()

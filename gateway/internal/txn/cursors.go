@@ -4,53 +4,66 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 )
 
-// Cursor is a cursor or a portal of a transaction. Its query runs beside the transaction's statements.
-type Cursor struct {
-	t     *Transaction
-	close func()
-	// The transaction's mutex guards these.
-	level    int
-	hold     bool
-	running  bool
-	snapshot uint64 // at most that of its query
+// CursorSet has the cursors and portals of a transaction, whose mutex guards it. Its exported methods need no turn.
+type CursorSet struct {
+	t    *Transaction
+	open []*Cursor // by level
 }
 
-// cursors are those of a transaction. Its mutex guards them.
-type cursors []*Cursor
+// Cursor is a member of a CursorSet. Its query runs beside the transaction's statements.
+type Cursor struct {
+	set      *CursorSet
+	close    func()
+	level    int
+	hold     bool
+	snapshot uint64 // at most that of its query; 0 unless that runs
+}
 
-// AddCursor has close called when the transaction ends, or is rolled back to a savepoint that exists now. With
+// Add has close called when the transaction ends, or is rolled back to a savepoint that exists now. With
 // hold set, a commit does not call it. Close must not block.
-func (t *Transaction) AddCursor(ctx context.Context, hold bool, close func()) (*Cursor, error) {
-	c := &Cursor{t: t, close: close, hold: hold}
-	return c, t.inTurn(ctx, func(context.Context) error {
-		t.mu.do(func() { c.level, t.cursors = len(t.levels)-1, append(t.cursors, c) })
+func (s *CursorSet) Add(ctx context.Context, hold bool, close func()) (*Cursor, error) {
+	c := &Cursor{set: s, close: close, hold: hold}
+	return c, s.t.inTurn(ctx, func(context.Context) error {
+		s.t.mu.do(func() { c.level, s.open = len(s.t.levels)-1, append(s.open, c) })
 		return nil
 	})
 }
 
+// Touch restarts the transaction's idle time, for a client that still reads the rows of a query that has ended.
+func (s *CursorSet) Touch() { s.t.mu.do(func() { s.t.idleSince = time.Now() }) }
+
 // Run runs the cursor's query. The transaction may be idle meanwhile, and keeps what the query has yet to read.
 func (c *Cursor) Run(query func() error) error {
-	now := c.t.manager.cluster.Clock.Now()
-	c.t.mu.do(func() { c.running, c.snapshot = true, now })
-	defer c.t.mu.do(func() { c.running = false })
+	t := c.set.t
+	now := t.manager.cluster.Clock.Now()
+	t.mu.do(func() { c.snapshot = now })
+	defer t.mu.do(func() { c.snapshot = 0 })
 	return query()
 }
 
 // Remove makes the transaction forget a cursor that was closed. C may be nil.
 func (c *Cursor) Remove() {
 	if c != nil {
-		c.t.mu.do(func() { c.t.cursors = slices.DeleteFunc(c.t.cursors, func(other *Cursor) bool { return other == c }) })
+		c.set.remove(func(other *Cursor) bool { return other == c })
 	}
 }
 
-// closeCursors closes the cursors of the levels from at on. The caller has the turn.
-func (t *Transaction) closeCursors(at int) {
-	var closing cursors
-	t.mu.do(func() {
-		for n := len(t.cursors); n > 0 && t.cursors[n-1].level >= at; n-- {
-			closing, t.cursors = append(closing, t.cursors[n-1]), t.cursors[:n-1]
+func (s *CursorSet) remove(which func(*Cursor) bool) {
+	s.t.mu.do(func() { s.open = slices.DeleteFunc(s.open, which) })
+}
+
+// committed forgets the cursors that outlive a commit.
+func (s *CursorSet) committed() { s.remove(func(c *Cursor) bool { return c.hold }) }
+
+// undo closes the cursors of the levels from at on.
+func (s *CursorSet) undo(at int) {
+	var closing []*Cursor
+	s.t.mu.do(func() {
+		for n := len(s.open); n > 0 && s.open[n-1].level >= at; n-- {
+			closing, s.open = append(closing, s.open[n-1]), s.open[:n-1]
 		}
 	})
 	for _, c := range closing {
@@ -59,23 +72,18 @@ func (t *Transaction) closeCursors(at int) {
 }
 
 // merge moves the cursors of the levels from at on into the one before.
-func (all cursors) merge(at int) {
-	for _, c := range all {
-		c.level = min(c.level, at-1)
-	}
-}
-
-// committed forgets the cursors that outlive a commit.
-func (all *cursors) committed() {
-	*all = slices.DeleteFunc(*all, func(c *Cursor) bool { return c.hold })
-}
-
-// oldest returns the oldest among a snapshot and those of the running queries. 0 stands for none.
-func (all cursors) oldest(snapshot uint64) uint64 {
-	for _, c := range all {
-		if c.running {
-			snapshot = min(cmp.Or(snapshot, c.snapshot), c.snapshot)
+func (s *CursorSet) merge(at int) {
+	s.t.mu.do(func() {
+		for _, c := range s.open {
+			c.level = min(c.level, at-1)
 		}
+	})
+}
+
+// oldest returns the oldest among a snapshot and those of the running queries. 0 stands for none. The caller holds the mutex.
+func (s *CursorSet) oldest(snapshot uint64) uint64 {
+	for _, c := range s.open {
+		snapshot = min(cmp.Or(snapshot, c.snapshot), cmp.Or(c.snapshot, snapshot))
 	}
 	return snapshot
 }

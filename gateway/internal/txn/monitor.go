@@ -118,9 +118,9 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 		t.Abandon()
 	}
 	if t.running == 0 && t.Snapshot.isolation != session.RepeatableRead { // Its next statement takes a new one.
-		return t.cursors.oldest(0), active
+		return t.Cursors.oldest(0), active
 	}
-	return t.cursors.oldest(t.Snapshot.at), active
+	return t.Cursors.oldest(t.Snapshot.at), active
 }
 
 // keep sends a request to workers, and returns who waits for whom on those that answer.

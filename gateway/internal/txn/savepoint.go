@@ -56,7 +56,7 @@ func (t *Transaction) beginLevel(name string) {
 // merge moves the levels from at on into the one before.
 func (t *Transaction) merge(at int) {
 	t.mu.do(func() { t.local.merge(at) })
-	t.mu.do(func() { t.cursors.merge(at) })
+	t.Cursors.merge(at)
 	t.levels = t.levels[:at]
 	t.Catalog.merge(at)
 	t.Writes.merge(at)
@@ -64,7 +64,7 @@ func (t *Transaction) merge(at int) {
 
 // undo removes the levels from at on, and drops what they have staged and created.
 func (t *Transaction) undo(at int) {
-	t.closeCursors(at)
+	t.Cursors.undo(at)
 	t.mu.do(func() {
 		t.local.cut(at)
 		t.stakes.list = t.stakes.list[:0] // They may name a draft that is about to go. The end of the turn notes them again.

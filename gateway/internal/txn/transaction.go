@@ -29,6 +29,7 @@ type Transaction struct {
 	Catalog  CatalogChanges
 	Writes   WriteSet
 	Locks    LockSet
+	Cursors  CursorSet
 
 	keys      keyChecker
 	collector collector
@@ -50,7 +51,6 @@ type Transaction struct {
 	local     localSettings
 	postgres  postgresRules
 	stakes    stakes
-	cursors   cursors
 	readOnly  bool
 	attached  bool          // a session refers to the transaction, and ends it
 	lease     *caller.Lease // ends it instead of a session, or nil
@@ -89,6 +89,7 @@ func newTransaction(m *Manager, user auth.Identity) *Transaction {
 	}
 	t.keys = keyChecker{cluster: m.cluster, reader: t, snapshot: &t.Snapshot, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks}
 	t.collector = collector{manager: m, id: t.id, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks, keys: &t.keys, mu: &t.mu}
+	t.Cursors = CursorSet{t: t}
 	t.beginLevel("")
 	return t
 }
@@ -232,7 +233,7 @@ func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) 
 func (t *Transaction) alone() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.running <= 1 && t.cursors.oldest(0) == 0
+	return t.running <= 1 && t.Cursors.oldest(0) == 0
 }
 
 // queries returns what runs a query in the transaction.
