@@ -45,6 +45,7 @@ func TestMessages(t *testing.T) {
 			}
 		})
 	}
+	t.Run("bounds", func(t *testing.T) { checkBounds(t, s) })
 }
 
 // expectAnswers sends messages, and checks the answers up to ReadyForQuery.
@@ -52,14 +53,14 @@ func expectAnswers(t *testing.T, conn *pgx.Conn, want string, lines ...string) {
 	t.Helper()
 	sendLines(t, conn, lines...)
 	var answers []string
-	for ready := false; !ready; {
-		m, err := conn.PgConn().ReceiveMessage(harness.Context(t))
+	for ctx, ready := harness.Context(t), false; !ready; {
+		m, err := conn.PgConn().ReceiveMessage(ctx)
 		harness.NoError(t, err)
 		_, ready = m.(*pgproto3.ReadyForQuery)
 		answers = append(answers, answerText(m))
 	}
 	if got := strings.Join(answers, ", "); got != want {
-		t.Errorf("%s\n got: %s\nwant: %s", strings.Join(lines, "\n"), got, want)
+		t.Errorf("%.2000s\n got: %.2000s\nwant: %.2000s", strings.Join(lines, "\n"), got, want)
 	}
 }
 
@@ -154,4 +155,15 @@ func answerText(m pgproto3.BackendMessage) string {
 		return "ready(" + string(m.TxStatus) + ")"
 	}
 	return strings.TrimPrefix(fmt.Sprintf("%T", m), "*pgproto3.")
+}
+
+func checkBounds(t *testing.T, s *server) {
+	conn := s.connect(t)
+	var parses, binds []string
+	for i := range 10_000 {
+		parses, binds = append(parses, fmt.Sprintf("Parse s%d | SELECT 1", i)), append(binds, fmt.Sprintf("Bind p%d s0", i))
+	}
+	expectAnswers(t, conn, strings.Repeat("ParseComplete, ", 10_000)+"ERROR 54000, ready(I)", append(parses, "Parse more | SELECT 1", "Sync")...)
+	expectAnswers(t, conn, strings.Repeat("BindComplete, ", 1000)+"ERROR 54000, ready(I)", append(binds, "Sync")...)
+	expectAnswers(t, conn, "CloseComplete, ParseComplete, BindComplete, ready(I)", "Close S s1", "Parse more | SELECT 1", "Bind p0 more", "Sync")
 }
