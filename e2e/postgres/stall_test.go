@@ -19,8 +19,8 @@ const (
 	// wide has more rows than the sockets and a spool's memory hold.
 	wideRows = 40_000
 	wide     = "SELECT id, repeat(s, 60) FROM wide ORDER BY s, id"
-	// endless has more than a spool's file holds.
-	endless = "SELECT id, repeat('x', 4000) FROM wide, generate_series(1, 1000000)"
+	// boundless has more than a spool's file holds.
+	boundless = "SELECT id, repeat('x', 4000) FROM wide, generate_series(1, 1000000)"
 )
 
 // TestStalledClients has a user who may run one statement at a time.
@@ -65,28 +65,28 @@ func TestStalledClients(t *testing.T) {
 		}
 	})
 	t.Run("others are admitted, and may change the table", func(t *testing.T) {
-		conn := stall(t, endless)
+		conn := stall(t, boundless)
 		expectRows(t, login(t, "ann"), "SELECT max(id) FROM wide WHERE s > '0'", strconv.Itoa(wideRows))
 		mustExec(t, root, "ALTER TABLE wide ADD c int", "ALTER TABLE wide DROP c")
-		running(t, endless, 1)
+		running(t, boundless, 1)
 		harness.NoError(t, conn.PgConn().Conn().Close())
-		running(t, endless, 0)
+		running(t, boundless, 0)
 	})
 	t.Run("a portal admits the next statement", func(t *testing.T) {
 		conn := login(t, "ann")
-		mustExec(t, conn, "BEGIN", "DECLARE c CURSOR FOR "+endless)
+		mustExec(t, conn, "BEGIN", "DECLARE c CURSOR FOR "+boundless)
 		expectAnswers(t, conn, "ParseComplete, BindComplete, row(1), PortalSuspended, ready(T)",
 			"Parse | SELECT id FROM wide ORDER BY id", "Bind p", "Execute p 1", "Sync")
 		expectRows(t, conn, "SELECT max(id) FROM wide WHERE s > '0'", strconv.Itoa(wideRows))
 		mustExec(t, conn, "MOVE 10000 c", "COMMIT")
-		running(t, endless, 0)
+		running(t, boundless, 0)
 	})
 	t.Run("the time between fetches does not count", func(t *testing.T) {
 		testtier.Long(t)
 		conn := login(t, "ann")
-		mustExec(t, conn, "BEGIN", "SET LOCAL statement_timeout = '3s'", "DECLARE c CURSOR FOR "+endless, "MOVE c")
+		mustExec(t, conn, "BEGIN", "SET LOCAL statement_timeout = '3s'", "DECLARE c CURSOR FOR "+boundless, "MOVE c")
 		mustExec(t, root, "SELECT pg_sleep(3.1)")
-		running(t, endless, 1)
+		running(t, boundless, 1)
 		expectAnswers(t, conn, "MOVE 1, ready(T)", "Query MOVE c")
 		expectAnswers(t, conn, "SAVEPOINT, SET, ERROR 57014, ready(E)", "Query SAVEPOINT s; SET LOCAL statement_timeout = 50; MOVE ALL c")
 		expectAnswers(t, conn, "ROLLBACK, ERROR 55000, ready(E)", "Query ROLLBACK TO s; FETCH c")
@@ -116,14 +116,13 @@ func TestStalledClients(t *testing.T) {
 		mustExec(t, cursor, "BEGIN; DECLARE c CURSOR FOR SELECT id FROM wide; FETCH c")
 		mustExec(t, root, "REVOKE ALL ON wide FROM ann")
 		expectAnswers(t, cursor, "ERROR 42501, ready(E)", "Query FETCH c")
-		for _, conn := range []*pgx.Conn{reader, writer} {
-			expectAnswers(t, conn, "ERROR 42501, ready(E)", "Execute", "Sync")
-		}
+		expectAnswers(t, reader, "ERROR 42501 at 16, ready(E)", "Execute", "Sync")
+		expectAnswers(t, writer, "ERROR 42501 at 13, ready(E)", "Execute", "Sync")
 		mustExec(t, root, "GRANT ALL ON wide TO ann")
 	})
 	t.Run("the server stops before its grace ends", func(t *testing.T) {
 		testtier.Long(t)
-		stall(t, endless)
+		stall(t, boundless)
 		s.Stop()
 	})
 }
