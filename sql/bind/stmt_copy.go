@@ -22,10 +22,11 @@ type copyOption struct {
 	// values has one entry, "true" for an option without a value. A list in parentheses
 	// has one entry per item.
 	values   []string
+	bare     bool // it has no value
 	location int32
 }
 
-// copy binds COPY between a table or a query and files on the server.
+// copy binds COPY between a table or a query and files on the server, or a PostgreSQL client.
 func (b *binder) copy(stmt *pgquery.CopyStmt) (Statement, error) {
 	hint := "Name a file on the server, or write a file on the client with `skein sql -o FILE`."
 	if stmt.IsFrom {
@@ -34,14 +35,19 @@ func (b *binder) copy(stmt *pgquery.CopyStmt) (Statement, error) {
 	switch {
 	case stmt.IsProgram:
 		return nil, b.Unsupported(-1, "COPY with PROGRAM").WithHint("%s", hint)
-	case stmt.Filename == "":
-		return nil, b.Unsupported(-1, "COPY with STDIN or STDOUT").WithHint("%s", hint)
+	case stmt.Filename == "" && !b.Session.PostgreSQL:
+		return nil, b.Unsupported(-1, "COPY with STDIN or STDOUT").WithHint("%s STDIN and STDOUT need a PostgreSQL client.", hint)
 	}
 	options, err := copyOptions(b.Reporter, stmt.Options)
 	if err != nil {
 		return nil, err
 	}
-	if stmt.IsFrom {
+	switch {
+	case stmt.Filename == "" && stmt.IsFrom:
+		return b.copyIn(stmt, options)
+	case stmt.Filename == "":
+		return b.copyOut(stmt, options)
+	case stmt.IsFrom:
 		return b.copyFrom(stmt, options)
 	}
 	return b.copyTo(stmt, options)
@@ -57,7 +63,7 @@ func copyOptions(report *syntax.Reporter, nodes []*pgquery.Node) ([]copyOption, 
 		}
 		switch v := def.Arg.GetNode().(type) {
 		case nil:
-			o.values = []string{"true"}
+			o.values, o.bare = []string{"true"}, true
 		case *pgquery.Node_Boolean:
 			o.values = []string{strconv.FormatBool(v.Boolean.Boolval)}
 		case *pgquery.Node_Integer:

@@ -3,6 +3,7 @@ package bind
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -20,9 +21,9 @@ type (
 	FileOption = querybind.FileOption
 )
 
-// copyFrom binds COPY FROM as an INSERT of the files' rows. As in PostgreSQL, the files
+// copyTarget resolves the table and the columns of COPY FROM. As in PostgreSQL, the data
 // may give values to identity columns.
-func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Statement, error) {
+func (b *binder) copyTarget(stmt *pgquery.CopyStmt) (*insertion, error) {
 	if err := b.CheckTableRef(stmt.Relation); err != nil {
 		return nil, err
 	}
@@ -44,6 +45,15 @@ func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Stateme
 	if !into.explicit {
 		into.columns = slices.DeleteFunc(into.columns, func(at int) bool { return t.Columns[at].Generated != "" })
 	}
+	return into, nil
+}
+
+// copyFrom binds COPY FROM as an INSERT of the files' rows.
+func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Statement, error) {
+	into, err := b.copyTarget(stmt)
+	if err != nil {
+		return nil, err
+	}
 	request := FileRequest{Function: "copy", Paths: []string{stmt.Filename}, Listed: into.explicit}
 	for _, o := range options {
 		request.Options = append(request.Options, FileOption{Name: o.name, Values: o.values})
@@ -52,7 +62,7 @@ func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Stateme
 	if err == nil && stmt.WhereClause != nil {
 		source, err = into.where(source, stmt.WhereClause)
 	}
-	return &Insert{Table: t, Columns: into.columns, Source: source}, err
+	return &Insert{Table: into.table, Columns: into.columns, Source: source}, err
 }
 
 // files plans the table's rows from files. A column that the files lack gets its default.
@@ -93,19 +103,25 @@ func (n *insertion) files(request FileRequest, filtered bool) (planner.Node, err
 
 // where keeps the rows of source, which has the table's columns, that satisfy a condition.
 func (n *insertion) where(source planner.Node, condition *pgquery.Node) (planner.Node, error) {
+	e, err := n.condition(condition, source.Schema())
+	if err != nil {
+		return nil, err
+	}
+	return n.Decorrelator.Filter(source, e)
+}
+
+// condition binds the WHERE of COPY. Without the schema of the rows, any column may be NULL.
+func (n *insertion) condition(condition *pgquery.Node, rows *arrow.Schema) (planner.Expr, error) {
 	rel, _ := querybind.TableRelation(n.table, n.location)
-	for i, f := range source.Schema().Fields() {
-		rel.Columns[i].Null = f.Nullable
+	for i := range n.table.Columns {
+		rel.Columns[i].Null = rows == nil || rows.Field(i).Nullable
 	}
 	// Generated columns are computed later, by the writer.
 	rel.Columns = slices.DeleteFunc(rel.Columns, func(c querybind.ScopeColumn) bool { return n.table.Columns[c.Index].Generated != "" })
 	scope := &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns}
 	e, err := n.Scalar.Expr(condition, &querybind.ExprContext{Scope: scope, Clause: "the WHERE of COPY"})
-	if err == nil {
-		e, err = n.Types.ToBoolean(e, "WHERE")
-	}
 	if err != nil {
 		return nil, err
 	}
-	return n.Decorrelator.Filter(source, e)
+	return n.Types.ToBoolean(e, "WHERE")
 }

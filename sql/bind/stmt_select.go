@@ -18,13 +18,15 @@ type Query struct {
 	// does not change when parameters get values, while Node's nullability may
 	// become stricter.
 	Schema *arrow.Schema
+	// Copy is the format of the rows of COPY TO STDOUT. It is nil for other statements.
+	Copy *CopyFormat
 }
 
 func (*Query) explainable() {}
 
 func (q *Query) substitute(s *substitution) (Statement, error) {
 	node, err := s.node(q.Node)
-	return &Query{Node: node, Schema: q.Schema}, err
+	return &Query{Node: node, Schema: q.Schema, Copy: q.Copy}, err
 }
 
 func (b *binder) query(s *pgquery.SelectStmt) (*Query, error) {

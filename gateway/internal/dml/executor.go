@@ -81,6 +81,7 @@ type Request struct {
 	Statement *compiler.Statement   // the compiled statement
 	Sets      [][]*planner.Literal  // the parameter sets; at least one
 	Analysis  *coordinator.Analysis // collects measurements for EXPLAIN ANALYZE; may be nil
+	Client    OpenRows              // starts the data of COPY FROM STDIN; nil for other statements
 
 	patchInterrupted bool // an earlier attempt has ended with errNeedsWholeRows
 }

@@ -4,9 +4,12 @@ import (
 	"context"
 
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/dml"
 	"skein/gateway/internal/ingest"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/sqllex"
+	"skein/planner"
 )
 
 // Ingest loads record batches into a table, as one statement, and returns the rows stored. A table that
@@ -28,6 +31,12 @@ func (e *Engine) Append(ctx context.Context, schema, table string, from ingest.R
 		return err
 	})
 	return rows, err
+}
+
+// CopyIn runs a COPY FROM STDIN in the caller's transaction, and returns the rows stored. It calls open at
+// most once, when the table is ready for them.
+func (e *Engine) CopyIn(ctx context.Context, st *compiler.Statement, args [][]*planner.Literal, open dml.OpenRows) (int64, error) {
+	return e.executor.CopyIn(ctx, st, args, open)
 }
 
 // QuotedName returns a table's name as SQL writes it. The schema may be empty.

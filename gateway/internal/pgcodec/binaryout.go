@@ -80,7 +80,7 @@ func binaryEncoder(dt arrow.DataType, oid uint32) encoder {
 // bytesBinary is binaryEncoder for text, bytea and JSON.
 func bytesBinary(dt arrow.DataType, oid uint32) encoder {
 	switch {
-	case dt == catalog.JSONB:
+	case oid == jsonbOID:
 		return func(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 			return append(append(dst, jsonbVersion), v.BytesAt(i)...), nil
 		}
@@ -91,7 +91,7 @@ func bytesBinary(dt arrow.DataType, oid uint32) encoder {
 			}
 			return append(dst, 0), nil
 		}
-	case dt.ID() == arrow.STRING && !isCharacters(oid):
+	case dt.ID() == arrow.STRING && oid != jsonOID && !isCharacters(oid):
 		return func([]byte, *columnar.Vector, int) ([]byte, error) {
 			return nil, sqlstate.New(sqlstate.UndefinedFunction, "no binary output function available for the type with OID %d", oid).
 				WithHint("Ask for the text format, or cast the value to text or to oid.")

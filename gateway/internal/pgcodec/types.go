@@ -31,6 +31,7 @@ const (
 	textOID        = 25
 	oidOID         = 26
 	oidvectorOID   = 30
+	jsonOID        = 114
 	nodeTreeOID    = 194
 	unknownOID     = 705
 	bpcharOID      = 1042
@@ -40,14 +41,15 @@ const (
 	numericOID     = 1700
 	recordOID      = 2249
 	voidOID        = 2278
+	jsonbOID       = 3802
 )
 
 // ownTypes are the types of columns. The numeric is the one without a precision.
 var ownTypes = map[uint32]arrow.DataType{
 	16: catalog.Boolean, 17: catalog.Bytea, 20: catalog.BigInt, 21: catalog.SmallInt, 23: catalog.Integer, textOID: catalog.Text,
-	114: catalog.JSON, 700: catalog.Real, 701: catalog.Double, 1082: catalog.Date, 1083: catalog.Time,
+	jsonOID: catalog.JSON, 700: catalog.Real, 701: catalog.Double, 1082: catalog.Date, 1083: catalog.Time,
 	timestampOID: catalog.Timestamp, timestampTZOID: catalog.TimestampTZ, 1186: catalog.Interval,
-	numericOID: catalog.Decimal(catalog.MaxDecimalPrecision, scalar.UnboundedScale), 2950: catalog.UUID, 3802: catalog.JSONB,
+	numericOID: catalog.Decimal(catalog.MaxDecimalPrecision, scalar.UnboundedScale), 2950: catalog.UUID, jsonbOID: catalog.JSONB,
 }
 
 // plainOIDs reverses ownTypes for the types that their Arrow id determines.
@@ -106,8 +108,10 @@ func oidOf(dt arrow.DataType) uint32 {
 		}
 		return timestampOID
 	case *coltype.JSONType:
-		named, _ := pgtypes.Named(t.String())
-		return named.OID
+		if t == catalog.JSONB {
+			return jsonbOID
+		}
+		return jsonOID
 	}
 	return cmp.Or(plainOIDs[dt.ID()], textOID)
 }

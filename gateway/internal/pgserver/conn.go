@@ -26,6 +26,7 @@ type conn struct {
 	peeked   pgproto3.FrontendMessage // was received ahead of its turn, or nil
 	broken   error                    // why no further message can be received
 	skipping bool                     // an error has occurred since the last Sync
+	where    string                   // the place in the data of COPY that the next error is about, or ""
 	reported [][2]string              // the settings that the client knows
 	zoneName string
 	zone     *time.Location // of zoneName, or nil
@@ -63,6 +64,11 @@ func (s *Server) serve(client *client) error {
 		if _, last := m.(*pgproto3.Terminate); last || err != nil {
 			_ = c.out.flush() // The connection ends in any case.
 			return err
+		}
+		switch m.(type) {
+		case *pgproto3.CopyData, *pgproto3.CopyDone, *pgproto3.CopyFail: // They may follow a COPY that has failed.
+			c.release(m)
+			continue
 		}
 		if c.idle.Load() {
 			err = c.setIdle(false)
@@ -136,8 +142,6 @@ func (c *conn) answer(m pgproto3.FrontendMessage) error {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "the FunctionCall message is not supported").
 				WithHint("Call the function in a SELECT. Use BYTEA instead of large objects.")
 		})
-	case *pgproto3.CopyData, *pgproto3.CopyDone, *pgproto3.CopyFail: // They may follow a COPY that has failed.
-		return nil
 	}
 	return sqlstate.New(sqlstate.ProtocolViolation, "unexpected authentication message after the login")
 }
@@ -187,7 +191,9 @@ func (c *conn) call(f func(context.Context) error) error {
 		return fatal
 	}
 	c.engine.Fail(context.WithoutCancel(ctx), err)
-	c.out.send(errorResponse("ERROR", err))
+	response := errorResponse("ERROR", err)
+	response.Where, c.where = sendable(c.where), ""
+	c.out.send(response)
 	c.skipping = true
 	c.epoch++
 	return c.out.flush()

@@ -67,6 +67,10 @@ func (c *conn) run(ctx context.Context, p *portal, limit int64, once bool) (end 
 		return nil, err
 	}
 	err = c.withNotices(ctx, func(ctx context.Context) error {
+		if _, in := p.stmt.Bound.Statement.(*bind.CopyIn); in {
+			end, err = c.copyIn(ctx, p)
+			return err
+		}
 		r, err := c.start(ctx, p)
 		if err != nil {
 			return err
@@ -97,6 +101,8 @@ func (c *conn) sendResult(ctx context.Context, p *portal, r engine.Result, limit
 	case p.stmt.Result == nil:
 		r.Query.Close()
 		return complete(p.stmt, r.Changed), nil
+	case copyFormatOf(p.stmt) != nil:
+		return c.copyOut(ctx, p.stmt, r.Query)
 	case once || limit == 0 && p.cursor == nil:
 		end, err := c.sendRows(ctx, p, r.Query, limit)
 		if err == nil {

@@ -2,7 +2,9 @@ package pgserver
 
 import (
 	"bytes"
+	"errors"
 	"io"
+	"os"
 	"sync"
 	"time"
 )
@@ -73,6 +75,10 @@ func (in *input) watch() {
 		n, err := in.socket.Read(chunk)
 		in.mu.Lock()
 		in.ahead.Write(chunk[:n])
+		if errors.Is(err, os.ErrDeadlineExceeded) { // Read meets the deadline itself, unless it is lifted by then.
+			in.changed.Signal()
+			break
+		}
 		if in.err = err; err != nil {
 			in.gone()
 		}

@@ -73,7 +73,7 @@ func (c *conn) bind(ctx context.Context, m *pgproto3.Bind) error {
 		return err
 	} else {
 		c.hasNamed = true
-		if _, query := p.stmt.Bound.Statement.(*bind.Query); query {
+		if q, query := p.stmt.Bound.Statement.(*bind.Query); query && q.Copy == nil {
 			c.unstarted = append(slices.DeleteFunc(c.unstarted, (*portal).started), p)
 		}
 	}

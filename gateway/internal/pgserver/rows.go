@@ -88,6 +88,9 @@ func (c *conn) resultOf(ctx context.Context, st *compiler.Statement) *descriptio
 	if cursor := c.cursorOf(ctx, st); cursor != nil {
 		st = cursor.Statement()
 	}
+	if copyFormatOf(st) != nil { // Its rows are CopyData.
+		return &description{}
+	}
 	return descriptionOf(st)
 }
 
@@ -144,7 +147,7 @@ func (c *conn) sendRows(ctx context.Context, p *portal, q *statement.Query, limi
 	if err != nil {
 		return nil, err
 	}
-	w := rowWriter{out: &c.out, encoder: encoder, step: 1}
+	w := rowWriter{out: &c.out, encode: encoder.AppendDataRows, step: 1}
 	if p.describes {
 		w.header = func() error { return c.sendDescription(d, p.formats) }
 	}
@@ -160,10 +163,10 @@ func (c *conn) sendRows(ctx context.Context, p *portal, q *statement.Query, limi
 
 // rowWriter encodes batches in steps, so that the output stays small however wide the rows are.
 type rowWriter struct {
-	out     *output
-	encoder *pgcodec.RowEncoder
-	step    int          // rows
-	header  func() error // sends what precedes the rows; nil afterwards
+	out    *output
+	encode func(dst []byte, b *columnar.Batch, from, to int) ([]byte, error)
+	step   int          // rows
+	header func() error // sends what precedes the rows; nil afterwards
 }
 
 func (w *rowWriter) begin() error {
@@ -181,7 +184,7 @@ func (w *rowWriter) write(b *columnar.Batch) (err error) {
 	w.out.reserve()
 	for from := 0; from < b.Rows(); {
 		to, before := min(from+w.step, b.Rows()), len(w.out.buf)
-		if w.out.buf, err = w.encoder.AppendDataRows(w.out.buf, b, from, to); err != nil {
+		if w.out.buf, err = w.encode(w.out.buf, b, from, to); err != nil {
 			return err
 		}
 		w.step = max(1, min(4*w.step, flushBytes*(to-from)/(len(w.out.buf)-before), columnar.BatchRows))

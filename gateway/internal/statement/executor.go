@@ -92,15 +92,21 @@ func (e *Executor) Update(ctx context.Context, tx *txn.Transaction, st *compiler
 	if st.Script != nil {
 		return e.updateScript(ctx, tx, st.Script)
 	}
+	return e.update(ctx, tx, dml.Request{Statement: st, Sets: st.ParameterSets(args)})
+}
+
+// update is Update for one statement. It gives the request its id.
+func (e *Executor) update(ctx context.Context, tx *txn.Transaction, r dml.Request) (dml.Result, error) {
+	st := r.Statement
 	h, err := handlerOf(st.Bound.Statement)
 	if err != nil {
 		return dml.Result{}, err
 	}
 	notice.From(ctx).Add(st.Notices()...)
 	var done dml.Result
-	id := cluster.NewID()
-	err = e.track(ctx, tx, tracking{prepared: st.Prepared()}, id, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context, tx *txn.Transaction) (err error) {
-		done, err = h.runUpdate(ctx, tx, e, dml.Request{ID: id, Statement: st, Sets: st.ParameterSets(args)})
+	r.ID = cluster.NewID()
+	err = e.track(ctx, tx, tracking{prepared: st.Prepared()}, r.ID, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context, tx *txn.Transaction) (err error) {
+		done, err = h.runUpdate(ctx, tx, e, r)
 		return err
 	})
 	return done, err

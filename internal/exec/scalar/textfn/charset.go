@@ -18,13 +18,13 @@ func init() {
 	unicode := []byte("utf8")
 	scalar.Register(
 		function("convert", "Converts bytes from one character encoding to another.", byteaForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
-			return convert(dst, a[0].BytesAt(i), a[1].BytesAt(i), a[2].BytesAt(i))
+			return Convert(dst, a[0].BytesAt(i), a[1].BytesAt(i), a[2].BytesAt(i))
 		}, scalar.Bytea, scalar.Text, scalar.Text)),
 		function("convert_from", "Reads text from bytes in a character encoding.", scalar.TextForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
-			return convert(dst, a[0].BytesAt(i), a[1].BytesAt(i), unicode)
+			return Convert(dst, a[0].BytesAt(i), a[1].BytesAt(i), unicode)
 		}, scalar.Bytea, scalar.Text)),
 		function("convert_to", "The bytes of a text in a character encoding.", byteaForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
-			return convert(dst, a[0].BytesAt(i), unicode, a[1].BytesAt(i))
+			return Convert(dst, a[0].BytesAt(i), unicode, a[1].BytesAt(i))
 		}, scalar.Text, scalar.Text)),
 	)
 	scalar.Extend(function("length", "With a character encoding, the number of characters in the bytes.",
@@ -60,8 +60,8 @@ var charsets = map[string]*charmap.Charmap{
 
 var multibyteCharsets = strings.Fields("big5 euccn eucjp eucjis2004 euckr euctw gb18030 gbk johab muleinternal shiftjis shiftjis2004 sjis uhc")
 
-// charsetNamed ignores case and punctuation in the name.
-func charsetNamed(name []byte) (*charmap.Charmap, error) {
+// Charset returns the encoding with one of PostgreSQL's names, or nil for UTF-8. It ignores case and punctuation.
+func Charset(name []byte) (*charmap.Charmap, error) {
 	key := make([]byte, 0, 32)
 	for _, c := range name {
 		if lower := c | 0x20; c >= '0' && c <= '9' || lower >= 'a' && lower <= 'z' {
@@ -79,15 +79,16 @@ func charsetNamed(name []byte) (*charmap.Charmap, error) {
 
 // sourceCharset returns the named encoding if p is valid in it.
 func sourceCharset(p, name []byte) (*charmap.Charmap, error) {
-	charset, err := charsetNamed(name)
+	charset, err := Charset(name)
 	if err == nil && (bytes.IndexByte(p, 0) >= 0 || charset == nil && !utf8.Valid(p)) {
 		err = sqlstate.New(sqlstate.InvalidByteSequence, "invalid byte sequence for encoding %s", name)
 	}
 	return charset, err
 }
 
-func convert(dst, p, fromName, toName []byte) ([]byte, error) {
-	to, err := charsetNamed(toName)
+// Convert appends p in another encoding. It refuses a NUL, and a character that the encoding lacks.
+func Convert(dst, p, fromName, toName []byte) ([]byte, error) {
+	to, err := Charset(toName)
 	if err != nil {
 		return dst, err
 	}

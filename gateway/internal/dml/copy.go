@@ -1,0 +1,142 @@
+package dml
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/txn"
+	"skein/internal/exec/eval"
+	"skein/internal/rowrules"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// ClientRows is the data of a COPY FROM STDIN.
+type ClientRows interface {
+	// Next returns rows of the statement's Input in physical types, or nil at the end. They are valid
+	// until the next call.
+	Next() (*columnar.Batch, error)
+	// Blame says which row of the last batch has made the statement fail.
+	Blame(row int)
+}
+
+// OpenRows asks the client for the data of a statement. Reading ends when ctx does.
+type OpenRows func(ctx context.Context, b *bind.CopyIn) (ClientRows, error)
+
+// CopyIn runs COPY FROM STDIN. The client sends its rows only once, so only an attempt that has not asked
+// for them is repeated.
+func (e *Executor) CopyIn(ctx context.Context, tx *txn.Transaction, r Request) (Result, error) {
+	if r.Client == nil {
+		return Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY FROM STDIN is not supported here").WithHint("Send it as a statement of its own.")
+	}
+	asked := false
+	body := func(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
+		bound, err := c.st.Substitute(ctx, sets[0])
+		if err != nil {
+			return Result{}, err
+		}
+		b := bound.(*bind.CopyIn)
+		if err := txn.Join(ctx, tx, b.Table); err != nil {
+			return Result{}, err
+		}
+		return c.together(ctx, b.Table, sets, func(ctx context.Context, _ [][]*planner.Literal) error {
+			asked = true
+			rows, err := r.Client(ctx, b)
+			if err != nil {
+				return err
+			}
+			return c.copyRows(ctx, b, rows)
+		})
+	}
+	for a := (attempts{in: tx}); ; {
+		done, err := e.attempt(ctx, tx, r, body)
+		switch {
+		case err == nil:
+			return done, nil
+		case asked || ctx.Err() != nil || a.after(err) != planAgain:
+			return Result{}, e.cluster.ReportDropped(ctx, err, r.Statement.Target)
+		}
+		a.replans++
+		if r.Statement, err = e.rebind(ctx, tx, r, a.replans, err); err != nil {
+			return Result{}, err
+		}
+	}
+}
+
+// copyRows writes all rows of the client.
+func (c *change) copyRows(ctx context.Context, b *bind.CopyIn, from ClientRows) error {
+	complete, err := c.completer(ctx, b)
+	if err != nil {
+		return err
+	}
+	for {
+		batch, err := from.Next()
+		if batch == nil || err != nil {
+			return err
+		}
+		err = complete(batch, func(rows *columnar.Batch) error { return c.w.Write(ctx, rows) })
+		if err == nil {
+			continue
+		}
+		if causedByValues(err) {
+			if row, cause := c.firstInvalid(ctx, b.Table, batch, complete); cause != nil {
+				from.Blame(row)
+				return cause
+			}
+		}
+		return err
+	}
+}
+
+// completeFunc passes the table's rows for some rows of the client to emit.
+type completeFunc func(b *columnar.Batch, emit func(*columnar.Batch) error) error
+
+// completer returns the function that adds the defaults and applies WHERE.
+func (c *change) completer(ctx context.Context, b *bind.CopyIn) (_ completeFunc, err error) {
+	columns := make([]*exec.Evaluator, len(b.Row))
+	for i, e := range b.Row {
+		if columns[i], err = exec.Compile(e, b.Input); err != nil {
+			return nil, err
+		}
+	}
+	var where *exec.Evaluator
+	if b.Where != nil {
+		if where, err = exec.Compile(b.Where, b.Table.ArrowSchema()); err != nil {
+			return nil, err
+		}
+		eval.SetContext(ctx, where)
+	}
+	return func(in *columnar.Batch, emit func(*columnar.Batch) error) error {
+		return exec.EvalInPieces(ctx, c.executor.budget, columns, in, func(rows *columnar.Batch) error {
+			if where == nil {
+				return emit(rows)
+			}
+			kept, err := where.Filter(rows, nil)
+			if err != nil || len(kept) == 0 {
+				return err
+			}
+			return emit(&columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: kept})
+		})
+	}, nil
+}
+
+// firstInvalid returns the first row of a batch that violates a rule of the table by itself, and its error.
+func (c *change) firstInvalid(ctx context.Context, t *catalog.Table, b *columnar.Batch, complete completeFunc) (row int, cause error) {
+	rules, err := rowrules.New(ctx, t, c.executor.budget)
+	if err != nil {
+		return 0, nil
+	}
+	check := func(rows *columnar.Batch) error {
+		return rules.Apply(ctx, rows, func(*columnar.Batch) error { return nil })
+	}
+	for row := 0; row < b.Len && ctx.Err() == nil; row++ {
+		if err := complete(batchutil.SliceRows(b, row, row+1), check); err != nil {
+			return row, err
+		}
+	}
+	return 0, nil
+}

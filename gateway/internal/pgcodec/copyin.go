@@ -1,0 +1,236 @@
+package pgcodec
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+const (
+	// maxCopyRow bounds the bytes of one row of COPY FROM.
+	maxCopyRow = 128 << 20
+	// copyBatchBytes is the size of the data from which a batch ends before it has all its rows.
+	copyBatchBytes = 4 << 20
+)
+
+// CopyReader turns the data of COPY FROM STDIN into batches. It holds one message and one batch. It is not
+// safe for concurrent use.
+type CopyReader struct {
+	table   string
+	format  bind.CopyFormat
+	columns []copyColumn
+	in      copyInput
+	readRow func() (size int, err error) // appends to the columns; io.EOF at the end
+
+	lines []int64 // of the rows of the batch
+	err   error   // that ends the data after the rows of the batch
+	errAt string  // the place of err, or ""
+	where string  // the place of the failure that was returned or blamed
+
+	line   int64
+	text   lineScanner
+	fields []field
+	decode []byte // the fields of a line that has escapes or quotes
+	recode []byte // a line in UTF-8
+}
+
+type copyColumn struct {
+	*catalog.Column
+	values   *columnar.Builder
+	defaults *columnar.Builder // with the option DEFAULT
+	binary   decoder
+	parser   *parser
+}
+
+// NewCopyReader returns the reader of a statement's data. Receive returns the next CopyData, which must stay
+// valid until its next call, and io.EOF after the last.
+func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) (_ *CopyReader, err error) {
+	r := &CopyReader{table: b.Table.Name, format: b.Format, in: copyInput{receive: receive, limit: maxCopyRow}}
+	if r.readRow = r.readLine; b.Format.Binary {
+		r.readRow = r.readTuple
+	}
+	for _, at := range b.Columns {
+		c := copyColumn{Column: &b.Table.Columns[at]}
+		built := catalog.Text
+		if c.parser = newParser(c.Type, style); b.Format.Binary {
+			built, c.binary = decodedType(c.Type), binaryDecoder(c.Type, oidOf(c.Type))
+		}
+		if c.values, err = columnar.NewBuilder(built); err == nil && b.Format.Default != nil {
+			c.defaults, err = columnar.NewBuilder(catalog.Boolean)
+		}
+		if err != nil {
+			return nil, err
+		}
+		r.columns = append(r.columns, c)
+	}
+	return r, nil
+}
+
+// Next returns rows of the statement's Input in physical types, or nil once the client has ended the
+// data. They are valid until the next call.
+func (r *CopyReader) Next() (*columnar.Batch, error) {
+	r.lines = r.lines[:0]
+	for _, c := range r.columns {
+		if c.values.Reset(); c.defaults != nil {
+			c.defaults.Reset()
+		}
+	}
+	for bytes := 0; r.err == nil && len(r.lines) < columnar.BatchRows && bytes < copyBatchBytes; {
+		var size int
+		if size, r.err = r.readRow(); r.err == nil {
+			r.lines, bytes = append(r.lines, r.line), bytes+size
+		}
+	}
+	// The lines before a malformed one come first, because they may have an error of their own.
+	switch {
+	case len(r.lines) > 0 && (r.err == nil || r.err == io.EOF || r.errAt != "" && !r.format.Binary):
+		return r.batch()
+	case r.err == io.EOF:
+		return nil, nil
+	}
+	r.where = r.errAt
+	return nil, r.err
+}
+
+// batch converts the values that were read.
+func (r *CopyReader) batch() (*columnar.Batch, error) {
+	b := &columnar.Batch{Len: len(r.lines)}
+	for _, c := range r.columns {
+		v, err := c.parser.parse(c.values.Vector())
+		if err != nil {
+			return nil, r.firstInvalid(err)
+		}
+		b.Cols = append(b.Cols, v)
+	}
+	for _, c := range r.columns {
+		if c.defaults != nil {
+			b.Cols = append(b.Cols, c.defaults.Vector())
+		}
+	}
+	return b, nil
+}
+
+// firstInvalid returns the error of the first value that cannot be converted by itself, or else that of the batch.
+func (r *CopyReader) firstInvalid(ofBatch error) error {
+	r.err = ofBatch
+	end := len(r.lines)
+	for _, c := range r.columns {
+		all := c.values.Vector()
+		if _, err := c.parser.parse(all); err == nil {
+			continue
+		}
+		for row := 0; row < end; row++ {
+			one := columnar.Gather(all, []int32{int32(row)}, nil)
+			if _, err := c.parser.parse(one); err != nil {
+				r.err, r.where, end = err, r.place(r.lines[row])+", column "+c.Name, row
+				if !r.format.Binary {
+					r.where += excerpt(one.BytesAt(0))
+				}
+			}
+		}
+	}
+	return r.err
+}
+
+// Blame sets Where to a row of the last batch.
+func (r *CopyReader) Blame(row int) { r.where = r.place(r.lines[row]) }
+
+// Where returns the place in the data that has made the statement fail, as the context of PostgreSQL's
+// errors gives it. It returns "" if no single row is to blame.
+func (r *CopyReader) Where() string { return r.where }
+
+// Ignored returns the number of bytes that the client has sent after the line that ends the data.
+func (r *CopyReader) Ignored() int64 { return r.in.ignored }
+
+func (r *CopyReader) place(line int64) string { return fmt.Sprintf("COPY %s, line %d", r.table, line) }
+
+// invalid returns an error in the current row. More is appended to its place.
+func (r *CopyReader) invalid(err error, more string) error {
+	if !errors.Is(err, r.in.failure) {
+		r.errAt = r.place(r.line) + more
+	}
+	return err
+}
+
+func badCopy(format string, args ...any) *sqlstate.Error {
+	return sqlstate.New(sqlstate.BadCopyFormat, format, args...)
+}
+
+// excerpt returns the start of some data for the place of an error.
+func excerpt(p []byte) string {
+	const shown = 100
+	text := strings.ToValidUTF8(string(p[:min(len(p), shown)]), "")
+	if len(p) > shown {
+		text += "..."
+	}
+	return `: "` + text + `"`
+}
+
+// fit cuts the spaces that exceed the length of a VARCHAR, as PostgreSQL does.
+func (c *copyColumn) fit(text []byte) []byte {
+	if c.MaxLength == 0 || len(text) <= c.MaxLength || text[len(text)-1] != ' ' || c.Type.ID() != arrow.STRING {
+		return text
+	}
+	surplus := utf8.RuneCount(text) - c.MaxLength
+	for ; surplus > 0 && text[len(text)-1] == ' '; surplus-- {
+		text = text[:len(text)-1]
+	}
+	return text
+}
+
+// copyInput is the stream of a client's CopyData messages.
+type copyInput struct {
+	receive func() ([]byte, error)
+	limit   int    // of a row
+	rest    []byte // of the current message
+	pending []byte // the start of a line or a value that spans messages
+	failure error  // of receive
+	ignored int64
+}
+
+// fill makes sure that rest is not empty. It returns io.EOF at the end.
+func (in *copyInput) fill() error {
+	for len(in.rest) == 0 {
+		if in.failure != nil {
+			return in.failure
+		}
+		in.rest, in.failure = in.receive()
+	}
+	return nil
+}
+
+// keep moves n bytes of rest to pending.
+func (in *copyInput) keep(n int) error {
+	if len(in.pending)+n > in.limit {
+		return in.tooLong()
+	}
+	if need := len(in.pending) + n; need > cap(in.pending) { // Doubling leaves less garbage than append does.
+		in.pending = append(make([]byte, 0, min(2*need, in.limit)), in.pending...)
+	}
+	in.pending, in.rest = append(in.pending, in.rest[:n]...), in.rest[n:]
+	return nil
+}
+
+func (in *copyInput) tooLong() error {
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "a row of COPY exceeds %d MiB", in.limit>>20).
+		WithHint("Check the format and the line ends of the data, and look for a quote that is not closed.")
+}
+
+// drain reads the data to its end, and returns io.EOF if the client completes it.
+func (in *copyInput) drain() error {
+	for {
+		if err := in.fill(); err != nil {
+			return err
+		}
+		in.ignored, in.rest = in.ignored+int64(len(in.rest)), nil
+	}
+}
