@@ -1,0 +1,42 @@
+package aggregate
+
+import "math"
+
+func init() {
+	register(ofFloats("product", (*factors).add, (*factors).merge, (*factors).product))
+	register(ofFloats("geomean", (*factors).add, (*factors).merge, (*factors).geometricMean, "geometric_mean"))
+}
+
+// factors holds a product as a fraction and a power of two, so no order of the rows makes it overflow early.
+type factors struct {
+	n, negatives, exponent int64
+	fraction               float64
+}
+
+func (f *factors) add(x float64) {
+	fraction, exponent := math.Frexp(x)
+	one := factors{n: 1, exponent: int64(exponent), fraction: fraction}
+	if x < 0 {
+		one.negatives = 1
+	}
+	f.merge(&one)
+}
+
+func (f *factors) merge(o *factors) {
+	if f.n == 0 {
+		*f = *o
+	} else if o.n > 0 {
+		fraction, exponent := math.Frexp(f.fraction * o.fraction)
+		*f = factors{f.n + o.n, f.negatives + o.negatives, f.exponent + o.exponent + int64(exponent), fraction}
+	}
+}
+
+func (f *factors) product() (float64, bool) { return math.Ldexp(f.fraction, int(f.exponent)), f.n > 0 }
+
+func (f *factors) geometricMean() (float64, bool) {
+	if f.n == 0 || f.negatives > 0 {
+		return math.NaN(), f.n > 0
+	}
+	root := math.Exp2((math.Log2(f.fraction) + float64(f.exponent%f.n)) / float64(f.n))
+	return math.Ldexp(root, int(f.exponent/f.n)), true
+}
