@@ -64,6 +64,7 @@ var agreeing = []string{
 	"SELECT extract(minute FROM at)::int / 60, extract(epoch FROM at) / 60, date_part('minute', at) / 60 FROM t",
 	"SELECT n / 2 FROM totals",
 	"SELECT total_b() / 2",
+	"SELECT sum(b) // count(*) FROM t",
 	"SELECT m / 2 FROM made",
 }
 

@@ -73,6 +73,14 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	harness.MustExec(t, u.client(), "CREATE USER ann SUPERUSER PASSWORD 'early'") // The release must read her backup.
 	const gatedPassword = "ALTER USER ann PASSWORD 'SCRAM-SHA-256$4096:c2FsdHNhbHQ=$" + zeroKey + ":" + zeroKey + "'"
 	harness.Refused(t, u.client(), gatedPassword, "55000")
+	gatedForms := []string{
+		"CREATE VIEW halves AS SELECT 7 // 2 AS n", "CREATE FUNCTION trues() RETURNS bigint RETURN (SELECT sum(true))", "CREATE TABLE odd (n int CHECK (n ** 2 > 0))",
+		"CREATE TABLE products AS SELECT product(2) AS n", "CREATE TABLE pivoted AS PIVOT (SELECT 'a' AS k) ON k",
+	}
+	for _, statement := range gatedForms {
+		harness.Refused(t, u.client(), statement, "55000")
+	}
+	fileQueries{t, u.client()}.expect("SELECT sum(n // 2 == 3) FROM VALUES (7) v(n)", "1")
 	u.expectFragmentPerTablet("all_new", true)
 	backup := filepath.Join(t.TempDir(), "backup")
 	mustRun(t, harness.Binary, "backup", backup, "--addr", u.Flight)
@@ -97,6 +105,9 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	step("finalized")
 	harness.MustExec(t, u.client(), gated)
 	harness.Eventually(t, "the other gateway to hear of the finalization", func(context.Context) error { return execPostgres(t, postgres, gatedBlock) })
+	for _, statement := range gatedForms {
+		harness.MustExec(t, u.client(), statement)
+	}
 	harness.MustExec(t, u.client(), gatedPassword)
 	fileQueries{t, u.client()}.expect(gatedScan, "1")
 	u.expectFragmentPerTablet("all_new", false)

@@ -20,8 +20,8 @@ func TestAsOfAsAnAliasGivesANotice(t *testing.T) {
 	}
 	q.notices("SELECT a.t FROM a ASOF JOIN b USING (t)")
 	q.notices("SELECT asof.t FROM a asof JOIN b USING (t)")
-	q.notices("SELECT t FROM a ANTI JOIN b USING (t)", "for DuckDB's ANTI JOIN write WHERE NOT EXISTS")
-	q.notices("SELECT t FROM a SEMI JOIN b USING (t)", "for DuckDB's SEMI JOIN write WHERE EXISTS")
+	q.notices("SELECT t FROM a ANTI JOIN b USING (t)", "for DuckDB's ANTI JOIN give that table an alias, or write WHERE NOT EXISTS")
+	q.notices("SELECT t FROM a SEMI JOIN b USING (t)", "for DuckDB's SEMI JOIN give that table an alias, or write WHERE EXISTS")
 }
 
 // The right input of the join and the one partition of the window have twice the memory of a query.
@@ -32,6 +32,7 @@ func TestTimeSeriesSpill(t *testing.T) {
 	const wide = "(SELECT i, i || repeat(' ', 1000) AS s FROM range(0, 96000, 3) r(i))"
 	for _, key := range []string{"true", "j / 30 = i / 30"} {
 		harness.ExpectRows(t, c, "SELECT count(*), sum(j - left(s, 5)::int) FROM range(96000) a(j) ASOF LEFT JOIN "+wide+" b ON j >= i AND "+key, "96000,96000")
+		harness.ExpectRows(t, c, "SELECT count(*), count(j), count(DISTINCT left(s, 5)) FROM range(-5, 48000) a(j) ASOF FULL JOIN "+wide+" b ON j >= i AND "+key, "64005,48005,32000")
 	}
 	harness.ExpectRows(t, c, `SELECT sum(i - left(filled, 5)::int), sum(left(next, 5)::int - i) FROM (
 		SELECT i, last_value(s) IGNORE NULLS OVER w AS filled, lead(s) IGNORE NULLS OVER w AS next

@@ -159,6 +159,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Metrics:   statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
 		SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
+	g.compiler.Searcher = executor.Search
 	g.engine = engine.New(engine.Config{
 		Auth: g.auth, Authenticate: cfg.Authenticate, Cluster: g.cluster, Sessions: g.sessions, Transactions: txns,
 		Compiler: g.compiler, Executor: executor, Loader: loader, Coordinator: coord,

@@ -46,6 +46,12 @@ type PostgresCatalog = querybind.PostgresCatalog
 // ViewCatalog is a Catalog that has views.
 type ViewCatalog = querybind.ViewCatalog
 
+// SearchCatalog is a Catalog that runs the queries whose rows decide the columns of a statement.
+type SearchCatalog = querybind.SearchCatalog
+
+// UpgradeCatalog is a Catalog whose cluster may still have nodes of release 0.3.
+type UpgradeCatalog = querybind.UpgradeCatalog
+
 // BackupCatalog is a Catalog that wants to know whether a statement reads skein.stored_rows.
 type BackupCatalog = querybind.BackupCatalog
 

@@ -26,7 +26,11 @@ type binder struct {
 }
 
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {
-	return &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
+	b := &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
+	b.Substitute = func(n planner.Node, now querybind.Clock, argument func(*planner.Param) (*planner.Literal, error)) (planner.Node, error) {
+		return (&substitution{argument: argument, limits: b.Limits.Deferred, zone: session.Zone, now: now}).node(n)
+	}
+	return b
 }
 
 // sessionBinder binds the statements on settings, transactions and other state of a session. It needs no catalog.

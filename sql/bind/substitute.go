@@ -72,6 +72,8 @@ type substitution struct {
 	limits map[*planner.Limit]querybind.LimitExprs
 	zone   string
 	now    querybind.Clock
+	// argument, unless nil, replaces values.
+	argument func(*planner.Param) (*planner.Literal, error)
 }
 
 // node rebuilds a plan with the parameters replaced.
@@ -143,6 +145,13 @@ func (s *substitution) expr(e planner.Expr) (planner.Expr, error) { return ir.Su
 func (s *substitution) value(p *planner.Param) (planner.Expr, error) {
 	if querybind.IsClock(p) {
 		return s.now.Value(p), nil
+	}
+	if s.argument != nil {
+		l, err := s.argument(p)
+		if err != nil {
+			return nil, err
+		}
+		return parameterValue(l, p.DataType, s.zone)
 	}
 	if p.Ordinal > len(s.values) {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.Ordinal)

@@ -52,7 +52,7 @@ func (s *Statement) resolveAsOfJoins() {
 		return
 	}
 	keyword = keyword || slices.ContainsFunc(FindAll[*pgquery.ResTarget](s.Tree), func(t *pgquery.ResTarget) bool {
-		return s.Added(t.Location) && slices.Contains([]string{"from", "pivot", "unpivot"}, s.WordAt(t.Location))
+		return s.Added(t.Location) && (s.WordAt(t.Location) == "from" || dialect.PivotVerbs[s.WordAt(t.Location)] != "")
 	})
 	used := false
 	eachQualifier(s.Tree.ProtoReflect(), nil, nil, func(name string, visible []string) {

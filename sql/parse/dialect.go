@@ -81,3 +81,55 @@ func (s *Statement) AsOf(entry *pgquery.RangeTableSample) (time *pgquery.Node, s
 	}
 	return entry.Args[0], sample
 }
+
+// HasNewSyntax reports whether the request has a form that release 0.3 does not parse as this one does.
+func (s *Statement) HasNewSyntax() bool { return s.rewritten.HasNew() }
+
+// restoreOperators gives // and ** their own names. The grammar has seen operators of the same precedence.
+func (s *Statement) restoreOperators() {
+	for _, e := range FindAll[*pgquery.A_Expr](s.Tree) {
+		name, written := e.Name[0].GetString_(), s.Text[s.Offset(e.Location):]
+		if s.Added(e.Location) && (name.Sval == "/" && strings.HasPrefix(written, "//") || name.Sval == "^" && strings.HasPrefix(written, "**")) {
+			name.Sval = written[:2]
+		}
+	}
+}
+
+// semiJoins has the kind of join that each marker of the dialect stands for.
+var semiJoins = map[string]pgquery.JoinType{"SEMI": pgquery.JoinType_JOIN_SEMI, "ANTI": pgquery.JoinType_JOIN_ANTI}
+
+// resolveSemiJoins replaces those markers by the kind of the join behind them.
+func (s *Statement) resolveSemiJoins() {
+	for _, j := range FindAll[*pgquery.JoinExpr](s.Tree) {
+		cross := j.Larg.GetJoinExpr()
+		marker := cross.GetRarg().GetRangeVar()
+		if kind, ok := semiJoins[marker.GetRelname()]; ok && s.Added(marker.Location) {
+			j.Larg, j.Jointype = cross.Larg, kind
+		}
+	}
+}
+
+// MayCallColumns reports false if the statement has no call of COLUMNS, which saves a search of its tree.
+func (s *Statement) MayCallColumns() bool { return s.columns }
+
+// Sample returns the size of the USING SAMPLE that an entry of FROM stands for, or nil.
+func (s *Statement) Sample(entry *pgquery.Node) (size *pgquery.Node, percent bool) {
+	alias, list := entry.GetRangeSubselect().GetAlias().GetAliasname(), entry.GetRangeSubselect().GetSubquery().GetSelectStmt().GetTargetList()
+	if alias != dialect.SampleRows && alias != dialect.SamplePercent || len(list) != 1 || !s.Added(list[0].GetResTarget().Location) {
+		return nil, false
+	}
+	return list[0].GetResTarget().Val, alias == dialect.SamplePercent
+}
+
+// WithoutSemiAlias reads the alias in t SEMI JOIN u or t ANTI JOIN u as that keyword. It returns the kind
+// of the join and the name of t, or "" if the left input does not end in a table with such an alias.
+func WithoutSemiAlias(j *pgquery.JoinExpr) (pgquery.JoinType, string) {
+	alias, name := lastEntry(j.Larg)
+	if alias == nil || len((*alias).GetColnames()) > 0 || j.Jointype != pgquery.JoinType_JOIN_INNER {
+		return 0, ""
+	}
+	if kind, ok := semiJoins[strings.ToUpper((*alias).GetAliasname())]; ok {
+		return kind, name
+	}
+	return 0, ""
+}

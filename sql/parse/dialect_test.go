@@ -38,6 +38,13 @@ func TestDialectKeepsErrorPositions(t *testing.T) {
 		"SELECT a,^, FROM t":                                                           `","`,
 		"SELECT INTERVAL (1 +^) DAYS":                                                  `")"`,
 		"INSERT OR IGNORE INTO t VALUES (1) ^ON CONFLICT DO NOTHING":                   `"ON"`,
+		"SELECT 'é' == 1 // 2 ** 3 ^== 4":                                              `"=="`,
+		"SELECT ?//?, 2**-1 + ^// 2":                                                   `"//"`,
+		"PIVOT t ON é USING sum(a) ^3":                                                 `"3"`,
+		"PIVOT t ON k ^WHERE a":                                                        `"WHERE"`,
+		"PIVOT t ON k ^USING":                                                          `"USING"`,
+		"SELECT x: 1 FROM VALUES (1), (2 +^)":                                          `")"`,
+		"SUMMARIZE SELECT 1 +^":                                                        "end of input",
 		"DROP TABLE a,^":                                                               "end of input",
 		"UNDROP TABLE t AS u^, DROP a":                                                 `","`,
 		"UNDROP TABLE t^, u":                                                           `","`,
@@ -85,6 +92,11 @@ var lookalikes = []string{
 	"SELECT a, values, set, insert OR replace FROM t ORDER BY a, values",
 	"SELECT position(a IN b), position(a IN f(b)), a NOT IN (b), t.in c, 1 AS in FROM f() filter (a), g() AS struct(a int)",
 	"SELECT 1, struct(a AND b), 1 + struct(a IS NULL), a::struct('b int')[], '{}'::int[] ORDER BY name",
+	"SELECT (pivot), (unpivot + 1), (summarize(a)), json_array(pivot ABSENT ON NULL), a IS DISTINCT FROM (describe(b)) FROM (pivot p JOIN u ON a JOIN v USING (b)), (summarize s JOIN w ON c)",
+	"INSERT INTO pivot (a) SELECT 1 FROM values v GROUP BY a ON CONFLICT DO NOTHING",
+	"CREATE TABLE t (pivot int REFERENCES u ON UPDATE SET NULL, a int NOT NULL); CREATE TABLE u (summarize int)",
+	"SELECT a[b:c], a::int, f(b := 1), (a).b, a IS NOT NULL, NOT NULL FROM t semi JOIN (u anti JOIN (SELECT) semi ON true) ON true, f() AS x(a int)",
+	"DELETE FROM t USING sample WHERE '//' <> '=='",
 	"GRANT SELECT ON ALL TABLES IN SCHEMA s TO u",
 	"WITH a AS (SELECT), values AS (SELECT) INSERT INTO t SELECT a GROUP BY name ORDER BY position",
 	"WITH a AS (SELECT) DELETE FROM t USING u, values",
@@ -104,7 +116,7 @@ func TestDialectLeavesLookalikes(t *testing.T) {
 }
 
 func TestDialectCountsTowardsNesting(t *testing.T) {
-	for _, level := range []string{"{a: 1, b: ", "[1, ", "PIVOT (f() FOR k IN (1)) JOIN u ON a AND b "} {
+	for _, level := range []string{"{a: 1, b: ", "(PIVOT ", "(SUMMARIZE ", "[1, ", "PIVOT (f() FOR k IN (1)) JOIN u ON a AND b "} {
 		if _, err := Parse("FROM t " + strings.Repeat(level, 400)); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
 			t.Errorf("%s: %v", level, err)
 		}
@@ -138,6 +150,10 @@ func FuzzDialect(f *testing.F) {
 	f.Add("FROM t PIVOT (sum(a) s FOR k IN (1 AS 'x') l IN (b) GROUP BY c) p UNPIVOT INCLUDE NULLS ((v, w) FOR n IN ((a, b)))")
 	f.Add("INSERT OR REPLACE INTO t VALUES ({'a': [1, []]}.a[1:], f(x) OVER w[-1], a IN [INTERVAL (?) DAYS]), RETURNING *")
 	f.Add("WITH a AS (FROM t), INSERT INTO t BY NAME SELECT count() FILTER (a NOT IN ?::int[]), 'ab'[1], b::STRUCT(c int, d STRUCT(e text)[])")
+	f.Add("WITH a AS (PIVOT_WIDER t JOIN u USING (b) ON k IN (1 AS 'x'), l IN (FROM u), m USING sum(a) s GROUP BY g,) PIVOT 'f' ON k ORDER BY ALL; DESCRIBE 'f'")
+	f.Add("UNPIVOT (SUMMARIZE t) ON COLUMNS(* EXCLUDE a), (b, c) AS 'd' INTO NAME 'n' VALUES v, w LIMIT 1; SUMMARIZE FROM (DESCRIBE t)")
+	f.Add("SELECT a==-?, ?//2**+3, a //* c */ b, x: f(a).g().h(1), min(COLUMNS(t.* REPLACE (1 AS t.a))) FROM s: t SEMI JOIN VALUES (1, 2), (3, 4) v(a) ON a NOT NULL")
+	f.Add("FROM VALUES (1), VALUES (2) WHERE true USING SAMPLE system(5%) UNION FROM t a ANTI JOIN u USING (k) USING SAMPLE ? ROWS")
 	f.Add("GRANT select, insert, select ON t TO u; SET a = b, on; COPY t (a) FROM 'f'")
 	for _, text := range lookalikes {
 		f.Add(text)

@@ -58,8 +58,8 @@ func (s *scanner) opening(at int) opening {
 // hint says what to write instead of a statement that other systems have.
 func (o opening) hint() string {
 	switch o.Word {
-	case "pivot", "unpivot":
-		return dialect.PivotHint
+	case "pivot", "unpivot", "pivot_wider", "pivot_longer":
+		return dialect.PivotStatementHint
 	case "pragma":
 		return "SHOW ALL lists the settings, SET changes one, DESCRIBE shows the columns of a table."
 	case "restore":
@@ -69,7 +69,7 @@ func (o opening) hint() string {
 	case "show":
 		return "SHOW takes TABLES, VIEWS, SCHEMAS, DATABASES, COLUMNS FROM t, CREATE TABLE t, ALL or a setting."
 	case "summarize":
-		return "skein.columns has statistics of each column."
+		return "SUMMARIZE takes a table, a path or a query."
 	case "use":
 		return "SET search_path = s makes s the schema where names are looked for."
 	}

@@ -31,6 +31,7 @@ type Statement struct {
 	Parameterized bool
 
 	rewritten dialect.Rewritten // what the grammar saw
+	columns   bool              // the request may call COLUMNS
 }
 
 // WithTree returns a copy for a statement that is part of this one.
@@ -99,7 +100,7 @@ func parseText(text string, placeholders bool) ([]*Statement, error) {
 		}
 		at, edit := rewritten.Trace(byteOffset(rewritten.SQL, position))
 		hint := ""
-		if extended || s.asOf || s.opening(at).Form == dialect.Undrop {
+		if extended || s.asOf || s.operators || s.opening(at).Form == dialect.Undrop {
 			message, hint = s.asWritten(message, at, edit)
 		}
 		return nil, refusal(message).At(characters(text, at)).WithHint("%s", cmp.Or(s.opening(at).hint(), hint))
@@ -120,11 +121,17 @@ func parseText(text string, placeholders bool) ([]*Statement, error) {
 		form := s.opening(rewritten.Original(int(raw.StmtLocation))).Form
 		statements = append(statements, &Statement{
 			Tree: raw.Stmt, Describes: descriptions[form], ReplacesTable: form == dialect.ReplaceTable, Verb: verbs[form],
-			Text: text, rewritten: rewritten,
+			Text: text, rewritten: rewritten, columns: s.columns,
 			Start: rewritten.Original(int(raw.StmtLocation)), End: end, Parameterized: s.numbered || len(s.placeholders) > 0,
 		})
 		if s.asOf {
 			statements[len(statements)-1].resolveAsOfJoins()
+		}
+		if s.operators {
+			statements[len(statements)-1].restoreOperators()
+		}
+		if extended && rewritten.HasNew() {
+			statements[len(statements)-1].resolveSemiJoins()
 		}
 		if reshaped {
 			statements[len(statements)-1].reshape()

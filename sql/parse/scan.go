@@ -37,6 +37,8 @@ type scanner struct {
 	longNames    bool  // the text has a name of more than MaxNameBytes
 	asOf         bool  // the text has the word ASOF
 	literal      bool  // no `?` is a placeholder
+	columns      bool  // the text may call COLUMNS
+	operators    bool  // the text has one of DuckDB's operators
 	operands     operands
 	frames       []frame
 	depth        int
@@ -153,6 +155,10 @@ func (s *scanner) keyword(word string, t sqllex.Token) {
 		if last := lower(s.operands.last); last == "union" || last == "all" || last == "distinct" {
 			top.unions.branches = 0 // BY NAME is not associative with a union by position.
 		}
+	case "columns":
+		ahead := s.lexer
+		s.columns = s.columns || ahead.Next().Text == "("
+		s.link()
 	case "asof":
 		s.asOf = true
 		s.link()
@@ -170,7 +176,11 @@ func (s *scanner) keyword(word string, t sqllex.Token) {
 // and "@?" do not.
 func (s *scanner) operator(run string, start int) {
 	s.link()
-	if s.literal || !strings.Contains(run, "?") || run == "?" && s.isExistsOperator() {
+	if !strings.Contains(run, "?") {
+		s.dialectOperator(run, start)
+		return
+	}
+	if s.literal || run == "?" && s.isExistsOperator() {
 		return
 	}
 	parts := strings.Split(run, "?")
@@ -180,11 +190,19 @@ func (s *scanner) operator(run string, start int) {
 			return
 		}
 	}
-	for i := range len(run) {
-		if run[i] == '?' {
-			s.placeholders = append(s.placeholders, start+i)
-			s.edits = append(s.edits, dialect.Edit{From: start + i, To: start + i + 1, Text: "$" + strconv.Itoa(len(s.placeholders))})
+	for i, part := range parts {
+		s.dialectOperator(part, start)
+		if start += len(part) + 1; i < len(parts)-1 {
+			s.placeholders = append(s.placeholders, start-1)
+			s.edits = append(s.edits, dialect.Edit{From: start - 1, To: start, Text: "$" + strconv.Itoa(len(s.placeholders))})
 		}
+	}
+}
+
+// dialectOperator rewrites operator characters if they are one of DuckDB's operators.
+func (s *scanner) dialectOperator(run string, start int) {
+	if e, ok := dialect.Operator(run, start); ok {
+		s.edits, s.operators = append(s.edits, e), true
 	}
 }
 
@@ -195,7 +213,8 @@ func plainOperator(op string) bool {
 		"=-", "<-", ">-", "<=-", ">=-", "+-", "*-", "/-", "%-", "->", "->>", "#>", "#>>", "#-", "@>", "<@":
 		return true
 	}
-	return false
+	_, ok := dialect.Operator(op, 0)
+	return ok
 }
 
 func (s *scanner) punctuation(t sqllex.Token) {

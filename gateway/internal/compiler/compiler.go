@@ -36,6 +36,9 @@ type Config struct {
 // Compiler parses, binds and optimizes statements, and caches the results.
 // It is safe for concurrent use. The tx of its methods is as for sessionctx.Manager.Transaction.
 type Compiler struct {
+	// Searcher must be set before the first statement is compiled.
+	Searcher Searcher
+
 	cluster     *cluster.Client
 	sessions    *sessionctx.Manager
 	coordinator *coordinator.Coordinator
@@ -116,7 +119,7 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 		return c.script(ctx, tx, in, statements)
 	}
 	var bound *sql.BoundStatement
-	reads := sources{needs: slices.Clone(in.Needs), tx: tx}
+	reads := sources{needs: slices.Clone(in.Needs), text: text, tx: tx}
 	bind := func(ctx context.Context) (err error) {
 		ctx = fileset.ForStatement(c.sessions.WithClock(ctx, tx))
 		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
@@ -126,7 +129,7 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 		if err != nil {
 			return c.bindFailure(ctx, tx, in, statements[0], declared, err)
 		}
-		return nil
+		return bindCatalog{c, in, &reads}.checkStoredForms(statements[0])
 	}
 	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetDiscardStmt() != nil { // They must be able to lift any timeout.
 		err = bind(ctx)

@@ -60,6 +60,9 @@ func (c *Compiler) script(ctx context.Context, tx *txn.Transaction, in *sessionc
 			return nil, s.Refused(last, err)
 		}
 		st.Result, st.Origins = final.Result, final.Origins
+		if final.Snapshot() != 0 { // The earlier statements may change the rows that decide its columns.
+			st.Result, st.Origins, s.SchemaUnknown = unknownResult, nil, true
+		}
 	}
 	return st, nil
 }

@@ -83,11 +83,15 @@ type sources struct {
 	status    []*flightproto.WorkerStatus // that sizes were taken from
 	backup    bool
 	past      pastReads
-	needs     []privilege.Need
-	relations []resolution
-	former    *cluster.Snapshot // replaces the present metadata, unless nil; it has only Meta
-	tx        *txn.Transaction  // of the call that binds; nil afterwards, because the statement outlives it
-	bound     bool              // The statement may be shared, so nothing is recorded any more.
+	// searchedAt is when the binder has first read rows, or 0. Outside a transaction, it is their snapshot.
+	searchedAt uint64
+	text       string // under which it reads them
+	newForm    bool   // see bind.UpgradeCatalog
+	needs      []privilege.Need
+	relations  []resolution
+	former     *cluster.Snapshot // replaces the present metadata, unless nil; it has only Meta
+	tx         *txn.Transaction  // of the call that binds; nil afterwards, because the statement outlives it
+	bound      bool              // The statement may be shared, so nothing is recorded any more.
 }
 
 // unversioned reports whether the statement holds something that can change while the

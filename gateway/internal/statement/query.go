@@ -170,7 +170,9 @@ func (e *Executor) runJobs(ctx context.Context, tx *txn.Transaction, q *Query, t
 			if len(q.jobs) > 1 {
 				id = fmt.Sprintf("%s-%d", q.ID, i+1)
 			}
-			to.Verify = e.compiler.Verifier(q.stmt)
+			if to.Verify = e.compiler.Verifier(q.stmt); q.stmt != nil {
+				to.Snapshot = q.stmt.Snapshot()
+			}
 			switch err := e.coordinator.Run(ctx, tx, id, job, to); {
 			case err == nil:
 			case begun || i > 0 || ctx.Err() != nil || q.stmt == nil || a.Last || !e.coordinator.NeedsRebind(err, job.Root):

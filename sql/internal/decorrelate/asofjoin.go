@@ -10,8 +10,9 @@ import (
 	"skein/sqlstate"
 )
 
-// AsOfJoin builds an inner or left join that gives each left row only the nearest of the right
+// AsOfJoin builds a join that gives each left row only the nearest of the right
 // rows that satisfy conds. One of them is an inequality between the inputs, and says what is near.
+// A right or full join also returns each right row that is the nearest of none.
 func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node, conds []planner.Expr, location int32) (planner.Node, error) {
 	width := ir.Width(left)
 	var o ordered // The inner operands read the right input alone, and the outer ones the left.
@@ -41,13 +42,18 @@ func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node,
 	if !separable {
 		return d.nearestPairs(kind, left, right, conds, t), nil
 	}
-	if filters != nil {
+	if filters != nil && !keepsRight(kind) {
 		right = &planner.Filter{Input: right, Predicate: planner.And(filters...)}
 	}
 	n := &neighbours{input: ir.Identity(right)}
 	n.window.Input = n.input
 	for _, k := range o.keys {
 		n.window.PartitionBy = append(n.window.PartitionBy, n.column(k.inner))
+	}
+	eligible := -1
+	if filters != nil && keepsRight(kind) { // The other rows stay, but are nobody's neighbours.
+		eligible = n.column(planner.And(filters...))
+		n.window.PartitionBy = append(n.window.PartitionBy, eligible)
 	}
 	// NULLs sort last, so they follow the last value as a missing neighbour does.
 	n.window.OrderBy = []planner.SortKey{{Column: n.column(t.inner), Descending: !t.upper}}
@@ -58,7 +64,14 @@ func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node,
 	for _, k := range o.keys {
 		on = append(on, compare(k.op, k.outer, paired(n.column(k.inner))))
 	}
+	if eligible >= 0 {
+		on = append(on, paired(eligible))
+	}
 	return ir.FirstColumns(d.build.Join(kind, left, &n.window, on), width+rightWidth), nil
+}
+
+func keepsRight(kind planner.JoinKind) bool {
+	return kind == planner.RightJoin || kind == planner.FullJoin
 }
 
 // acrossInputs takes apart a call with one operand from each input of a join, of which the left has
@@ -91,11 +104,33 @@ func (d *Decorrelator) nearestPairs(kind planner.JoinKind, left, right planner.N
 			return c
 		})
 	}
+	rightWidth := ir.Width(right)
+	if keepsRight(kind) {
+		right = &planner.Window{Input: right, Calls: []planner.WindowCall{ir.RowNumber()}}
+	}
 	joined := d.build.Join(kind, &planner.Window{Input: left, Calls: []planner.WindowCall{ir.RowNumber()}}, right, on)
 	columns := columnsOf(joined)
 	pairs, key := withColumn(joined, planner.MapColumns(t.inner, func(c *planner.Column) planner.Expr { return columns[width+1+c.Index] }))
 	ranked := &planner.Window{Input: pairs, PartitionBy: []int{width}, OrderBy: []planner.SortKey{{Column: key, Descending: t.upper}},
 		Calls: []planner.WindowCall{ir.RowNumber()}}
-	first := &planner.Filter{Input: ranked, Predicate: d.build.WithinLimit(columnsOf(ranked)[ir.Width(pairs)], 1, 0)}
-	return pickColumns(first, append(interval(0, width), interval(width+1, len(columns))...))
+	nearest := d.build.WithinLimit(columnsOf(ranked)[ir.Width(pairs)], 1, 0)
+	outputs := append(interval(0, width), interval(width+1, width+1+rightWidth)...)
+	if !keepsRight(kind) {
+		return pickColumns(&planner.Filter{Input: ranked, Predicate: nearest}, outputs)
+	}
+	// A right row without a nearest pair keeps one of its pairs, whose left columns become NULL.
+	flagged, chosen := withColumn(ranked, planner.And(isNotNull(columns[width]), nearest))
+	byRight := &planner.Window{Input: flagged, PartitionBy: []int{len(columns) - 1}, OrderBy: []planner.SortKey{{Column: chosen, Descending: true}},
+		Calls: []planner.WindowCall{ir.RowNumber()}}
+	all := columnsOf(byRight)
+	alone := planner.And(isNotNull(all[len(columns)-1]), ir.CompareInt("=", all[len(all)-1], 1))
+	out := &planner.Project{Input: &planner.Filter{Input: byRight, Predicate: planner.Or(all[chosen], alone)}}
+	for _, at := range outputs {
+		e := all[at]
+		if at < width {
+			e = onlyIf(all[chosen], e)
+		}
+		out.Exprs, out.Names = append(out.Exprs, e), append(out.Names, joined.Schema().Field(at).Name)
+	}
+	return out
 }

@@ -10,8 +10,21 @@ import (
 
 // clauses lists the rewrites within a statement. Each reads the text that the one before it wrote.
 var clauses = []func(*text){
-	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, filePath, pivot, starModifiers,
+	isNew(summarize), isNew(pivotStatement), isNew(usingSample),
+	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, filePath, pivot,
+	isNew(bareValues), isNew(columnsOfStar), isNew(prefixAlias), isNew(qualifiedReplace), starModifiers, isNew(semiJoin),
+	isNew(notNull), isNew(chainedCall),
 	asOf, byAll, copyFormat, fileArguments, bareFilter, nullTreatment, qualify, tryCast, listLiteral, subscript, inList,
+}
+
+// isNew marks the edits of a rewrite as New.
+func isNew(rewrite func(*text)) func(*text) {
+	return func(x *text) {
+		rewrite(x)
+		for i := range x.edits {
+			x.edits[i].New = true
+		}
+	}
 }
 
 // Clauses rewrites a text that the grammar has refused. It leaves a statement alone if accepted

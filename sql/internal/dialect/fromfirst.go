@@ -1,5 +1,7 @@
 package dialect
 
+import "slices"
+
 // fromFirst rewrites
 //
 //	FROM t             SELECT * FROM t
@@ -30,7 +32,12 @@ func (x *text) endOfList(i int) int {
 	return i
 }
 
-// beginsQuery reports whether the FROM at an index stands where a query may begin.
+// startsQuery reports whether a token is a reserved word with which a query begins, or VALUES with a row.
+func (x *text) startsQuery(i int) bool {
+	return slices.Contains([]string{"select", "from", "with", "table"}, x.word(i)) || x.are(i, "values", "(")
+}
+
+// beginsQuery reports whether the word at an index stands where a query may begin.
 func (x *text) beginsQuery(i int) bool {
 	t, previous := x.at(i), x.at(i-1)
 	switch {
@@ -45,6 +52,8 @@ func (x *text) beginsQuery(i int) bool {
 	switch previous.word {
 	case "as":
 		return true
+	case "for":
+		return x.word(t.scope+1) == "declare" && !x.opens(t.scope)
 	case "atomic":
 		return x.word(i-2) == "begin"
 	case "explain", "analyze", "analyse", "verbose":

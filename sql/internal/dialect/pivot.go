@@ -40,23 +40,36 @@ func pivot(x *text) {
 		for ; !x.endsScope(at) && !x.are(at, "group", "by"); at = x.skip(at) {
 			if x.are(at-1, "in", "(") {
 				x.pivotValues(at)
+				if next := x.skip(at); x.at(at).closer > 0 && !x.endsList(next) {
+					x.insertBefore(next, "AND")
+				}
 			}
 		}
 	}
 }
 
-// pivotValues rewrites the list that opens at an index. COLUMNS(* ...) in it stands for that star.
+// pivotValues rewrites the list that opens at an index. A query in its place becomes its only entry.
 func (x *text) pivotValues(open int) {
-	x.insert(x.at(open).End(), "SELECT ALL ")
-	for i := open + 1; !x.endsScope(i); i = x.skip(i) {
-		if t := x.at(i); t.Kind == sqllex.String && x.word(i-1) == "as" {
+	list := x.at(open)
+	if x.startsQuery(open+1) && list.closer > 0 {
+		x.insert(list.End(), "SELECT ALL (")
+		x.insertBefore(list.closer, ")")
+		return
+	}
+	x.insert(list.End(), "SELECT ALL ")
+	x.pivotEntries(open+1, list.closer)
+}
+
+// pivotEntries rewrites the entries between two indexes. COLUMNS(* ...) stands for that star.
+func (x *text) pivotEntries(from, to int) {
+	for i := from; i < to; i = x.skip(i) {
+		t, list := x.at(i), x.at(i+1)
+		alone := (i == from || x.word(i-1) == ",") && (list.closer+1 == to || x.word(list.closer+1) == ",")
+		if t.Kind == sqllex.String && x.word(i-1) == "as" {
 			x.replace(t, asName(t))
-		} else if list := x.at(i + 1); x.are(i, "columns", "(", "*") && list.closer > 0 {
+		} else if x.are(i, "columns", "(", "*") && list.closer > 0 && alone {
 			x.replaceAll(i, i+1, " ")
 			x.replace(x.at(list.closer), " ")
 		}
-	}
-	if next := x.skip(open); x.at(open).closer > 0 && !x.endsList(next) {
-		x.insertBefore(next, "AND")
 	}
 }

@@ -1,5 +1,11 @@
 package dialect
 
+import (
+	"strings"
+
+	"skein/internal/base/sqllex"
+)
+
 // starModifiers rewrites
 //
 //	x.* EXCLUDE (a, b) REPLACE (e AS c) RENAME d AS f    x.*, (SELECT a, b), (SELECT e AS c), (SELECT d AS f)
@@ -48,4 +54,32 @@ func (x *text) starModifier(i int) int {
 	x.replace(x.at(i), opening)
 	x.insertBefore(end, ")")
 	return end
+}
+
+// qualifiedReplace rewrites
+//
+//	REPLACE (e AS t.a)    REPLACE (e AS "t.a")
+func qualifiedReplace(x *text) {
+	for i, t := range x.tokens {
+		if t.word == "as" && x.are(t.scope-1, "replace", "(") && isName(x.at(i+1)) && x.word(i+2) == "." && isName(x.at(i+3)) {
+			name := sqllex.SplitName(x.at(i+1).Text + "." + x.at(i+3).Text)
+			x.replaceAll(i+1, i+3, sqllex.QuoteName(strings.Join(name, ".")))
+		}
+	}
+}
+
+// columnsOfStar rewrites
+//
+//	COLUMNS(* EXCLUDE a)    COLUMNS((SELECT * EXCLUDE a))
+func columnsOfStar(x *text) {
+	for i := range x.keywords() {
+		list, star := x.at(i+1), i+2
+		for isName(x.at(star)) && x.word(star+1) == "." {
+			star += 2
+		}
+		if x.are(i, "columns", "(") && x.word(star) == "*" && star+1 < list.closer {
+			x.insert(list.End(), "(SELECT ")
+			x.insertBefore(list.closer, ")")
+		}
+	}
 }

@@ -131,9 +131,25 @@ func (b *Builder) WithCTEs(node planner.Node) planner.Node {
 	return &planner.With{Commons: b.withoutRepeatedWork(node), Main: node}
 }
 
+// WithOwnCTEs wraps a part of the statement in the definitions of the shared subplans that it reads.
+func (b *Builder) WithOwnCTEs(node planner.Node) planner.Node {
+	if commons := b.readBy(node); len(commons) > 0 {
+		return &planner.With{Commons: commons, Main: node}
+	}
+	return node
+}
+
 // sortCommons puts each shared subplan before those that read it, and otherwise keeps their order.
 func (b *Builder) sortCommons() {
-	var sorted []*planner.Common
+	scans := make([]planner.Node, len(b.commons))
+	for i, c := range b.commons {
+		scans[i] = &planner.CommonScan{ID: c.ID}
+	}
+	b.commons = b.readBy(scans...)
+}
+
+// readBy returns the shared subplans that some trees read, each before those that read it.
+func (b *Builder) readBy(trees ...planner.Node) (sorted []*planner.Common) {
 	seen := make(map[planner.CommonID]bool)
 	var visit func(n planner.Node)
 	visit = func(n planner.Node) {
@@ -147,10 +163,10 @@ func (b *Builder) sortCommons() {
 			visit(in)
 		}
 	}
-	for _, c := range b.commons {
-		visit(&planner.CommonScan{ID: c.ID})
+	for _, n := range trees {
+		visit(n)
 	}
-	b.commons = sorted
+	return sorted
 }
 
 // ExactlyOneRow reports whether n is known to return exactly one row.

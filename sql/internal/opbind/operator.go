@@ -84,6 +84,10 @@ func (b *Binder) binaryOperator(name string, left, right planner.Expr, location 
 	switch name {
 	case "=", "<>", "<", "<=", ">", ">=":
 		return b.types.Operators.Compare(name, left, right, location)
+	case "//":
+		return b.types.Operators.Quotient(left, right, location)
+	case "**":
+		return b.types.Operators.Power(left, right, location)
 	case "||":
 		return b.types.Operators.Concatenate(left, right, location)
 	case "~", "!~", "~*", "!~*", "<<", ">>":

@@ -5,6 +5,9 @@
 package pivotbind
 
 import (
+	"strconv"
+	"strings"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/sql/internal/dialect"
@@ -19,17 +22,27 @@ type Clause struct {
 	Location int32
 	values   []*pgquery.Node // the select list before FOR
 	Keys     []Key
+	// condensed has what stands for each of the values after ReadCondensed.
+	condensed map[*pgquery.Node]*pgquery.Node
+	// Statement says that it is written as the statement of the same name.
+	Statement bool
 }
 
 // Key is one "expressions IN (entries)" after FOR.
 type Key struct {
 	Exprs   []*pgquery.Node
 	Entries []*pgquery.Node // a select list
+	// Searched says that the entries of this key of PIVOT come from the rows of Query, or without one from
+	// those of the source. The key has one expression, and Found sets the entries.
+	Searched bool
+	Query    *pgquery.SelectStmt
 }
 
 // Read returns the clause that a query stands for, according to parse.Statement.Marker.
 func Read(report *syntax.Reporter, q *pgquery.SelectStmt) (*Clause, error) {
 	c := &Clause{report: report, query: q, Location: syntax.Location(q.TargetList[0]), values: q.TargetList[1:]}
+	c.Statement = q.TargetList[0].GetResTarget().Name == "statement"
+	isPivot := report.Statement().Marker(q) == "pivot"
 	if report.OnlyFields(q, "target_list", "from_clause", "where_clause", "group_clause", "limit_option") != nil {
 		return nil, c.malformed(c.Location, "PIVOT and UNPIVOT do not take the clauses of a query")
 	}
@@ -37,13 +50,38 @@ func Read(report *syntax.Reporter, q *pgquery.SelectStmt) (*Clause, error) {
 	if and := q.WhereClause.GetBoolExpr(); and.GetBoolop() == pgquery.BoolExprType_AND_EXPR {
 		keys = and.Args
 	}
+	if c.Statement && isPivot {
+		if keys = q.WhereClause.GetList().GetItems(); q.WhereClause != nil && len(keys) == 0 {
+			return nil, c.malformed(c.Location, "ON needs a column")
+		}
+		if len(c.values) == 0 && len(keys) > 0 {
+			c.values = []*pgquery.Node{pgquery.MakeResTargetNodeWithVal(c.call("count"), c.Location)}
+		}
+	}
 	for _, key := range keys {
+		if entry := key.GetResTarget(); entry != nil {
+			if key = entry.Val; entry.Name != "" {
+				return nil, c.malformed(entry.Location, "an expression after ON takes no alias")
+			}
+			if key.GetSubLink().GetTestexpr() == nil {
+				c.Keys = append(c.Keys, Key{Exprs: []*pgquery.Node{key}, Searched: true})
+				continue
+			}
+		}
 		in := key.GetSubLink()
 		list := in.GetSubselect().GetSelectStmt()
 		if in.GetTestexpr() == nil || len(in.OperName) > 0 || len(list.GetTargetList()) == 0 || report.OnlyFields(list, "target_list", "limit_option") != nil {
+			if c.Statement {
+				return nil, c.malformed(max(syntax.Location(key), c.Location), "ON needs a list")
+			}
 			return nil, c.malformed(syntax.Location(key), "FOR needs a column, IN and a list")
 		}
-		c.Keys = append(c.Keys, Key{Parts(in.Testexpr), list.TargetList})
+		only := list.TargetList[0].GetResTarget()
+		if query := only.Val.GetSubLink(); isPivot && len(list.TargetList) == 1 && only.Name == "" && query.GetSubLinkType() == pgquery.SubLinkType_EXPR_SUBLINK {
+			c.Keys = append(c.Keys, Key{Exprs: []*pgquery.Node{in.Testexpr}, Searched: true, Query: query.Subselect.GetSelectStmt()})
+			continue
+		}
+		c.Keys = append(c.Keys, Key{Exprs: Parts(in.Testexpr), Entries: list.TargetList})
 	}
 	return c, nil
 }
@@ -57,7 +95,25 @@ func Parts(n *pgquery.Node) []*pgquery.Node {
 }
 
 func (c *Clause) malformed(location int32, format string, args ...any) error {
-	return c.report.ErrorAt(sqlstate.SyntaxError, location, format, args...).WithHint(dialect.PivotHint)
+	err := c.report.ErrorAt(sqlstate.SyntaxError, location, format, args...)
+	if c.Statement {
+		return err.WithHint(dialect.PivotStatementHint)
+	}
+	return err.WithHint(dialect.PivotHint)
+}
+
+// Deduplicate appends _1, _2 and so on to the names of a statement that repeat an earlier one in any case.
+func (c *Clause) Deduplicate(names []string) {
+	if !c.Statement {
+		return
+	}
+	uses := make(map[string]int, len(names))
+	for i, name := range names {
+		for first := strings.ToLower(name); uses[strings.ToLower(names[i])] > 0; uses[first]++ {
+			names[i] = name + "_" + strconv.Itoa(uses[first])
+		}
+		uses[strings.ToLower(names[i])] = 1
+	}
 }
 
 // plainName returns the name of an unqualified column reference, or "".

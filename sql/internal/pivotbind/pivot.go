@@ -14,8 +14,8 @@ import (
 	"skein/sqlstate"
 )
 
-// maxCells bounds the columns that one PIVOT computes.
-const maxCells = 4096
+// MaxCells bounds the columns that one PIVOT computes.
+const MaxCells = 4096
 
 // Cell is a column that a PIVOT computes.
 type Cell struct {
@@ -29,9 +29,8 @@ type Cell struct {
 func (c *Clause) Cells() ([]Cell, error) {
 	combinations := []Cell{{}}
 	for _, key := range c.Keys {
-		if len(combinations)*len(key.Entries)*len(c.values) > maxCells {
-			return nil, c.report.ErrorAt(sqlstate.ProgramLimitExceeded, c.Location, "PIVOT makes more than %d columns", maxCells).
-				WithHint("List fewer values, or use GROUP BY.")
+		if len(combinations)*len(key.Entries)*len(c.values) > MaxCells {
+			return nil, c.TooWide()
 		}
 		entries, err := c.entries(key)
 		if err != nil {
@@ -42,7 +41,7 @@ func (c *Clause) Cells() ([]Cell, error) {
 	values := make([]Cell, len(c.values))
 	for i, n := range c.values {
 		t := n.GetResTarget()
-		if values[i] = (Cell{Name: t.Name, Value: t.Val}); t.Name != "" || len(values) == 1 {
+		if values[i] = (Cell{Name: t.Name, Value: cmp.Or(c.condensed[n], t.Val)}); t.Name != "" || len(values) == 1 && len(c.Keys) > 0 {
 			continue
 		}
 		text, err := parse.FormatExpr(t.Val)
@@ -54,6 +53,12 @@ func (c *Clause) Cells() ([]Cell, error) {
 		}
 	}
 	return product(combinations, values), nil
+}
+
+// TooWide returns the error for more than MaxCells cells.
+func (c *Clause) TooWide() error {
+	return c.report.ErrorAt(sqlstate.ProgramLimitExceeded, c.Location, "PIVOT makes more than %d columns", MaxCells).
+		WithHint("List fewer values, or use GROUP BY.")
 }
 
 // product combines each of the first cells with each of the second.
@@ -103,7 +108,7 @@ func (c *Clause) entries(key Key) ([]Cell, error) {
 				pgquery.MakeAExprNode(kind, []*pgquery.Node{pgquery.MakeStrNode("=")}, key.Exprs[k], value, t.Location))
 		}
 		name := cmp.Or(t.Name, strings.Join(names, "_"))
-		if seen[name] {
+		if seen[name] && !key.Searched {
 			return nil, c.report.ErrorAt(sqlstate.DuplicateColumn, t.Location, "PIVOT lists %q more than once", name)
 		}
 		cells[i].Name, seen[name] = name, true

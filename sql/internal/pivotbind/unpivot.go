@@ -42,6 +42,7 @@ func (c *Clause) Unpivot(types *typecheck.Checker, p *planner.Project, rows []Ro
 		}
 		p.Exprs, p.Names = append(p.Exprs, typecheck.SetValue(list)), append(p.Names, names[i])
 	}
+	c.Deduplicate(p.Names)
 	unnest := &planner.Unnest{Input: p.Input}
 	typecheck.ExpandSets(unnest, p.Exprs)
 	unnest.Fanout, p.Input = uint64(len(rows)), unnest

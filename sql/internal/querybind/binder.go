@@ -23,6 +23,8 @@ type Binder struct {
 	Session Session
 	// ReadsNoRows says that the queries are only checked.
 	ReadsNoRows bool
+	// Substitute, unless nil, returns a part of the statement with values in place of its parameters.
+	Substitute func(planner.Node, Clock, func(*planner.Param) (*planner.Literal, error)) (planner.Node, error)
 
 	Scalar       *ExprBinder
 	Types        *typecheck.Checker
@@ -56,6 +58,9 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b.useCatalog(tables)
 	if session.PostgreSQL {
 		types.Aliases.References = scalar.info(&ExprContext{})
+	}
+	if cluster, ok := tables.(UpgradeCatalog); ok {
+		report.OnNewForm = cluster.NoteNewForm
 	}
 	scalar.inliner = &inliner{Binder: b}
 

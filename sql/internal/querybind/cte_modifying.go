@@ -2,6 +2,7 @@ package querybind
 
 import (
 	"math"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -71,10 +72,13 @@ func (b *WithBinder) materialize(c *cte) WithStep {
 	return step
 }
 
+// stepSchema is the schema of the tables that hold the results of steps.
+const stepSchema = "with"
+
 // resultScan returns a scan of a new table for the result of a step.
 func (w *withSteps) resultScan(name string, schema *arrow.Schema) *planner.Scan {
 	w.tables++
-	t := &catalog.Table{ID: catalog.TableID(math.MaxInt64 - w.tables), Schema: "with", Name: name, System: true}
+	t := &catalog.Table{ID: catalog.TableID(math.MaxInt64 - w.tables), Schema: stepSchema, Name: name, System: true}
 	for _, f := range schema.Fields() {
 		t.Columns = append(t.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: f.Nullable})
 	}
@@ -120,4 +124,10 @@ func (b *WithBinder) checkReadable(c *cte, location int32) error {
 		return err
 	}
 	return b.ErrorAt(sqlstate.FeatureNotSupported, location, "the WITH query %q has no RETURNING clause, so it cannot be read", c.name)
+}
+
+// readsStep reports whether a tree scans the result of a step.
+func readsStep(n planner.Node) bool {
+	scan, ok := n.(*planner.Scan)
+	return ok && scan.Table.System && scan.Table.Schema == stepSchema || slices.ContainsFunc(n.Inputs(), readsStep)
 }

@@ -44,6 +44,9 @@ type ExprBinder struct {
 	Clock bool // an expression reads the time of execution
 	sets  bool // an expression calls a set-returning function
 
+	// picked has the column that each call of COLUMNS stands for at present.
+	picked map[*pgquery.FuncCall]planner.Expr
+
 	aliasUses []*pgquery.ColumnRef // whose expressions are being bound, innermost last
 
 	MergeAction planner.Expr // merge_action(); nil outside the RETURNING of a MERGE
@@ -83,6 +86,8 @@ type ExprContext struct {
 	outputs *Selection
 	// aliases are the entries of the select list whose aliases may be named here.
 	aliases []*pgquery.Node
+	// ungrouped, unless nil, reports whether an alias hides a column of FROM.
+	ungrouped func(*planner.Column) bool
 	// filters are conditions that PIVOT adds to the FILTER of each aggregate.
 	filters []*pgquery.Node
 	// Subqueries says that subqueries may stand here.
@@ -123,6 +128,9 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 				return e, err
 			}
 		}
+		if e, err := b.hidingAlias(e.ColumnRef, c); e != nil || err != nil {
+			return e, err
+		}
 		return b.reference(e.ColumnRef, c)
 	case *pgquery.Node_AIndirection:
 		return b.indirection(e.AIndirection, c)
@@ -151,6 +159,9 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		}
 		return b.typeCast(e.TypeCast, c)
 	case *pgquery.Node_FuncCall:
+		if column := b.picked[e.FuncCall]; column != nil {
+			return column, nil
+		}
 		return b.repeatable(b.callOrSet(e.FuncCall, c))
 	case *pgquery.Node_CaseExpr:
 		return b.caseExpr(e.CaseExpr, c)

@@ -107,6 +107,17 @@ func (b *aggregateBinder) aggregate(fn *aggregate.Func, f *pgquery.FuncCall, c *
 	}, func(a *aggregates) (planner.Expr, error) { return a.add(call), nil })
 }
 
+// variant is an aggregate with the type of its argument.
+type variant struct {
+	name     string
+	argument arrow.Type
+}
+
+// variants has the aggregates that compute another for some types.
+var variants = map[variant]string{
+	{"min", arrow.BOOL}: "bool_and", {"max", arrow.BOOL}: "bool_or", {"avg", arrow.DATE32}: "avg_instant", {"avg", arrow.TIMESTAMP}: "avg_instant",
+}
+
 // aggregateCall binds the parts of a call, as an aggregate or in a window.
 func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall, c *ExprContext) (*aggregateCall, error) {
 	if err := b.OnlyFields(f, "funcname", "args", "agg_star", "agg_distinct", "agg_filter", "agg_order", "agg_within_group", "over"); err != nil {
@@ -118,6 +129,17 @@ func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall,
 	args, err := b.operands.exprs(f.Args, inAggregate(c))
 	if err != nil {
 		return nil, err
+	}
+	if len(args) == 1 {
+		if name := variants[variant{fn.Name, args[0].Type().ID()}]; name != "" {
+			b.NoteNewForm()
+			fn = aggregate.Get(name)
+		}
+	}
+	if fn.Gated {
+		if err := b.columns.names.RequireUpgrade("the aggregate "+fn.Name, f.Location); err != nil {
+			return nil, err
+		}
 	}
 	call := &aggregateCall{fn: fn, distinct: f.AggDistinct}
 	var order []aggregateOrder
@@ -203,6 +225,12 @@ func (b *aggregateBinder) orderAggregate(call *aggregateCall, written []planner.
 	for i, o := range order {
 		call.operands = append(call.operands, o.expr)
 		same := func(a planner.Expr) bool { return planner.EqualExpr(a, o.expr) }
+		if fn.Name == "string_agg" && b.isTextOf(call.args[0], o.expr) {
+			if call.distinct {
+				b.NoteNewForm()
+			}
+			continue // Its text has another order.
+		}
 		if at := max(slices.IndexFunc(written, same), slices.IndexFunc(call.args, same)); at >= 0 {
 			order[i].expr = call.args[at]
 		} else if call.distinct && (fn.Holistic != nil || fn.AppliesOrder) {
@@ -218,6 +246,15 @@ func (b *aggregateBinder) orderAggregate(call *aggregateCall, written []planner.
 		call.order = order
 	}
 	return nil
+}
+
+// isTextOf reports whether text is the cast of a value of another type.
+func (b *aggregateBinder) isTextOf(text, value planner.Expr) bool {
+	if !sqltype.IsText(text.Type()) || sqltype.IsText(value.Type()) {
+		return false
+	}
+	cast, err := b.types.Convert(value, catalog.Text)
+	return err == nil && planner.EqualExpr(cast, text)
 }
 
 // followsOrder reports whether an aggregate without ORDER BY takes that of its input. Rounding errors and
@@ -285,6 +322,12 @@ func (b *aggregateBinder) aggregateArgument(call *aggregateCall, e planner.Expr,
 		return b.types.DefaultToText(e)
 	case typecheck.IsUntyped(e):
 		dt = to
+	case name == "string_agg" && len(call.args) == 0 && !p.Accepts(dt):
+		b.NoteNewForm()
+		dt = catalog.Text
+	case (name == "sum" || name == "avg") && dt.ID() == arrow.BOOL:
+		b.NoteNewForm()
+		dt = catalog.Integer
 	case p.Accepts != nil && !p.Accepts(dt):
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "function %s(%s) does not exist", name, catalog.TypeName(dt)).
 			WithHint("Cast the argument to a type that %s takes.", name)

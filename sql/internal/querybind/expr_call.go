@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"skein/internal/aggregate"
 	"skein/planner"
@@ -29,6 +30,10 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	name, err := b.functionName(f)
 	if err != nil {
 		return nil, err
+	}
+	if expanded := funcbind.Expand(name, f); expanded != nil {
+		b.NoteNewForm()
+		return b.Expr(expanded, c)
 	}
 	f = funcbind.FullForm(name, funcbind.SpreadVariadic(name, f))
 	if e, err := b.json(c).Call(name, f); e != nil || err != nil {
@@ -108,4 +113,22 @@ func (b *ExprBinder) mergeSupport(f *pgquery.MergeSupportFunc) (planner.Expr, er
 		return nil, b.ErrorAt(sqlstate.SyntaxError, f.Location, "merge_action() is allowed only in the RETURNING list of a MERGE")
 	}
 	return b.MergeAction, nil
+}
+
+// chainedCall returns the built-in f(x, ...) for x.f(...), where x is a column and no schema of built-in functions.
+// It returns nil for another call.
+func (b *ExprBinder) chainedCall(f *pgquery.FuncCall, c *ExprContext) *pgquery.FuncCall {
+	last := len(f.Funcname) - 1
+	if _, err := b.functionName(f); err == nil || last == 0 || f.AggStar || c.stored {
+		return nil
+	}
+	subject := pgquery.MakeColumnRefNode(f.Funcname[:last], f.Location)
+	defer b.Columns.frame.mark()()
+	if _, err := b.Expr(subject, c); err != nil {
+		return nil
+	}
+	chained := proto.CloneOf(f)
+	chained.Funcname = []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), f.Funcname[last]}
+	chained.Args = append([]*pgquery.Node{subject}, f.Args...)
+	return chained
 }

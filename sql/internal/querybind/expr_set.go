@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"skein/internal/exec/scalar"
 	"skein/planner"
@@ -32,6 +33,15 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 	}
 	if name == "range" {
 		return b.rangeCall(f, c, false)
+	}
+	if name == "regexp_matches" && !c.Sets { // DuckDB's is a condition.
+		b.NoteNewForm()
+		f = proto.CloneOf(f)
+		name, f.Funcname = "regexp_like", []*pgquery.Node{pgquery.MakeStrNode("regexp_like")}
+	}
+	if chained := b.chainedCall(f, c); chained != nil {
+		b.NoteNewForm()
+		return b.callOrSet(chained, c)
 	}
 	if (name == "lower" || name == "upper") && len(f.Args) == 1 && sqltype.CasesASCII(f.Args[0]) {
 		e, err := b.Expr(sqltype.InASCIICase(f.Args[0], name == "upper", f.Location), c)

@@ -142,7 +142,7 @@ func (b *windowBinder) windowCall(name string, f *pgquery.FuncCall, c *ExprConte
 		if err != nil {
 			return nil, err
 		}
-		w.fn, w.args, w.dt = planner.WindowFunc(fn.Name), call.args, call.dt
+		w.fn, w.args, w.dt = planner.WindowFunc(call.fn.Name), call.args, call.dt
 		w.distinct, w.argOrder = call.distinct, call.order
 		if slices.ContainsFunc(call.direct, func(e planner.Expr) bool { return ir.HasColumn(e) || hasAggregate(e) || planner.IsVolatile(e) }) {
 			return nil, b.Unsupported(f.Location, "%s over a window with a fraction that is not constant", fn.Name)

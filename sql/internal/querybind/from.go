@@ -35,6 +35,9 @@ func (b *Binder) from(items []*pgquery.Node) (*Source, error) {
 		return nil, err
 	}
 	for _, item := range items[1:] {
+		if size, percent := b.Statement().Sample(item); size != nil {
+			return b.usingSample(left, size, percent)
+		}
 		if isLateral(item) {
 			if left, err = b.lateral(planner.CrossJoin, left, item, nil); err != nil {
 				return nil, err

@@ -49,7 +49,7 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 	call, err := inline.Resolve(candidates, args, names)
 	plain := f.Over == nil && !f.AggStar && !f.AggDistinct && f.AggFilter == nil && f.AggOrder == nil
 	overrides := plain && sqlstate.CodeOf(err) != sqlstate.UndefinedFunction && !inline.IsPostgresName(candidates[0].Name)
-	if pinned := b.view != nil && !b.view.Defining; !pinned && !overrides && b.isBuiltIn(f, args, names) {
+	if pinned := b.view != nil && !b.view.Defining; !pinned && !overrides && b.isBuiltIn(f, args, names, plain && err == nil) {
 		if b.builtIn == nil {
 			b.builtIn = map[*pgquery.FuncCall]bool{}
 		}
@@ -96,8 +96,8 @@ func (b *inliner) defaultArgument(p *catalog.Column) (e planner.Expr, err error)
 }
 
 // isBuiltIn reports whether a built-in function takes the arguments of a call. A binder without a
-// catalog tries it with parameters of their types.
-func (b *inliner) isBuiltIn(f *pgquery.FuncCall, args []planner.Expr, names []string) bool {
+// catalog tries it with parameters of their types. DuckDB's forms such as max(x, n) do not count if the user's function fits.
+func (b *inliner) isBuiltIn(f *pgquery.FuncCall, args []planner.Expr, names []string, fits bool) bool {
 	probe := &pgquery.FuncCall{Funcname: f.Funcname, AggStar: f.AggStar, Location: -1}
 	types := make([]arrow.DataType, len(args))
 	for i, a := range args {
@@ -113,13 +113,15 @@ func (b *inliner) isBuiltIn(f *pgquery.FuncCall, args []planner.Expr, names []st
 	if name, _ := b.Scalar.functionName(f); windowFuncs[name] != "" {
 		return f.Over != nil || f.AggWithinGroup
 	}
-	signature := fmt.Sprintf("%q %q %v %v", syntax.Strings(f.Funcname), names, types, f.AggStar)
+	signature := fmt.Sprintf("%q %q %v %v %v", syntax.Strings(f.Funcname), names, types, f.AggStar, fits)
 	if b.probed == nil {
 		b.probed = map[string]bool{}
 	}
 	if _, known := b.probed[signature]; !known {
-		_, err := newExprBinder(b.Ctx, b.Statement(), b.Session, types, nil).callOrSet(probe, &ExprContext{Scope: &Scope{}, aggregates: &aggregates{}, Sets: true})
-		b.probed[signature] = sqlstate.CodeOf(err) != sqlstate.UndefinedFunction
+		trial, yields := newExprBinder(b.Ctx, b.Statement(), b.Session, types, nil), false
+		trial.OnNewForm = func() { yields = fits }
+		_, err := trial.callOrSet(probe, &ExprContext{Scope: &Scope{}, aggregates: &aggregates{}, Sets: true})
+		b.probed[signature] = sqlstate.CodeOf(err) != sqlstate.UndefinedFunction && !yields
 	}
 	return b.probed[signature]
 }

@@ -343,11 +343,11 @@ func (g *grouping) overRows(e planner.Expr) planner.Expr {
 	})
 }
 
-// dependentKeys adds the columns of tables whose primary key is among the keys:
-// they have one value per group, so that expressions may refer to them.
-func (s *Selection) dependentKeys(g *grouping, having planner.Expr) {
+// dependent returns the names of the columns of tables whose primary key is among the keys, by their
+// ordinals. They have one value per group.
+func (g *grouping) dependent() map[int]string {
 	if len(g.keys) == 0 {
-		return
+		return nil
 	}
 	free := make(map[int]string)
 	for _, r := range g.in.Relations {
@@ -358,6 +358,12 @@ func (s *Selection) dependentKeys(g *grouping, having planner.Expr) {
 			free[c.Index] = c.Name
 		}
 	}
+	return free
+}
+
+// dependentKeys makes keys of the dependent columns that expressions refer to.
+func (s *Selection) dependentKeys(g *grouping, having planner.Expr) {
+	free := g.dependent()
 	if len(free) == 0 {
 		return
 	}

@@ -14,7 +14,7 @@ func (b *Binder) join(j *pgquery.JoinExpr, before *Source) (*Source, error) {
 	}
 	kind := planner.InnerJoin
 	switch j.Jointype {
-	case pgquery.JoinType_JOIN_INNER:
+	case pgquery.JoinType_JOIN_INNER, pgquery.JoinType_JOIN_SEMI, pgquery.JoinType_JOIN_ANTI:
 	case pgquery.JoinType_JOIN_LEFT:
 		kind = planner.LeftJoin
 	case pgquery.JoinType_JOIN_RIGHT:
@@ -31,13 +31,20 @@ func (b *Binder) join(j *pgquery.JoinExpr, before *Source) (*Source, error) {
 	if b.isAsOf(j, left) {
 		return b.asOfJoin(kind, left, j)
 	}
-	b.noteJoinKindAsAlias(j, left)
+	if j.Jointype == pgquery.JoinType_JOIN_SEMI || j.Jointype == pgquery.JoinType_JOIN_ANTI {
+		return b.semiJoin(j.Jointype, left, j)
+	}
 	if isLateral(j.Rarg) {
+		b.noteJoinKindAsAlias(j, left)
 		return b.lateral(kind, left, j.Rarg, j)
 	}
 	right, err := b.FromItem(j.Rarg)
 	if err != nil {
 		return nil, err
 	}
+	if semi, ok := b.meansSemiJoin(j, left, right); ok {
+		return b.semiJoin(semi, left, j)
+	}
+	b.noteJoinKindAsAlias(j, left)
 	return b.Joins.joinSources(kind, left, right, j)
 }

@@ -48,7 +48,7 @@ func (b *Binder) noteJoinKindAsAlias(j *pgquery.JoinExpr, left *Source) {
 		return
 	}
 	if alias := left.Scope.Relations[len(left.Scope.Relations)-1].Alias; existenceJoins[alias] != "" {
-		client.Notice(fmt.Sprintf("%[1]s is read as the name of a table, so this is a plain join: for DuckDB's %[1]s JOIN write WHERE %[2]s (SELECT ...)",
+		client.Notice(fmt.Sprintf("%[1]s is read as the name of a table, so this is a plain join: for DuckDB's %[1]s JOIN give that table an alias, or write WHERE %[2]s (SELECT ...)",
 			strings.ToUpper(alias), existenceJoins[alias]))
 	}
 }
@@ -57,7 +57,7 @@ func (b *Binder) noteJoinKindAsAlias(j *pgquery.JoinExpr, left *Source) {
 func (b *Binder) asOfJoin(kind planner.JoinKind, left *Source, j *pgquery.JoinExpr) (*Source, error) {
 	location, _ := parse.AsOfWord(j)
 	if kind != planner.InnerJoin && kind != planner.LeftJoin {
-		return nil, b.Unsupported(location, "ASOF with a RIGHT or FULL JOIN").WithHint("Use ASOF JOIN or ASOF LEFT JOIN.")
+		b.NoteNewForm()
 	}
 	if j.Rarg.GetRangeSubselect().GetLateral() || j.Rarg.GetRangeFunction().GetLateral() {
 		return nil, b.Unsupported(location, "LATERAL in an ASOF JOIN").WithHint("Use a lateral subquery with ORDER BY and LIMIT 1.")

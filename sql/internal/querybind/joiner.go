@@ -153,6 +153,12 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 		out.Scope.Columns = slices.DeleteFunc(slices.Clone(out.Scope.Columns), func(c ScopeColumn) bool {
 			return slices.ContainsFunc(pairs, func(p [2]ScopeColumn) bool { return c.Index == p[1].Index })
 		})
+		for _, pair := range pairs {
+			at := slices.IndexFunc(out.Scope.Columns, func(c ScopeColumn) bool { return c.Index == pair[0].Index })
+			if out.Scope.Columns[at], err = b.mergedColumn(kind, out, pair[0], pair[1], location); err != nil {
+				return nil, err
+			}
+		}
 		return out, nil
 	}
 	var merged []ScopeColumn

@@ -3,6 +3,7 @@ package querybind
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -13,45 +14,118 @@ import (
 	"skein/sqlstate"
 )
 
-// The queries of this file derive their columns from those of their inputs.
+// pivotBinder binds PIVOT and UNPIVOT, which derive their columns from those of their inputs.
+type pivotBinder struct{ *Selection }
 
 // pivot binds the query that stands for a PIVOT, whose FROM is bound.
-func (s *Selection) pivot() (*Output, error) {
+func (s pivotBinder) pivot() (*Output, error) {
 	clause, err := pivotbind.Read(s.Reporter, s.Stmt)
 	if err != nil {
+		return nil, err
+	}
+	keys, found, err := s.pivotKeys(clause)
+	if err != nil {
+		return nil, err
+	}
+	// The aggregates over the rows that have all keys tell which columns are left for the groups.
+	perKey := s.over(s.From)
+	var values []planner.Expr
+	for _, n := range clause.Aggregates() {
+		e, err := perKey.pivotCell(pivotbind.Cell{Value: n, Conditions: clause.Present()})
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, e)
+	}
+	read := slices.Clone(keys)
+	for _, call := range perKey.Context.aggregates.calls {
+		read = append(read, call.operands...)
+	}
+	groups, err := s.pivotGroups(clause, read)
+	if err != nil {
+		return nil, err
+	}
+	s = s.over(s.From)
+	if clause.HasAllValues() && !slices.ContainsFunc(values, func(e planner.Expr) bool { _, ok := e.(*aggregateRef); return !ok }) {
+		if s, err = perKey.condense(clause, groups, keys, values); err != nil {
+			return nil, err
+		}
+	}
+	if s.check, err = s.pivotCheck(clause.Found(found), clause.Location); err != nil {
 		return nil, err
 	}
 	cells, err := clause.Cells()
 	if err != nil {
 		return nil, err
 	}
-	var read []planner.Expr
-	for _, key := range clause.Keys {
-		exprs, err := s.Scalar.exprs(key.Exprs, &ExprContext{Scope: s.From.Scope, Clause: "the FOR of PIVOT"})
+	s.groupByTargets(groups, clause.Location)
+	names := make([]string, len(groups))
+	for i, t := range groups {
+		names[i] = t.Name
+	}
+	for _, cell := range cells {
+		e, err := s.pivotCell(cell)
 		if err != nil {
 			return nil, err
+		}
+		s.Targets, names = append(s.Targets, Target{Expr: e}), append(names, cell.Name)
+	}
+	switch {
+	case len(names) > maxOutputColumns:
+		return nil, s.ErrorAt(sqlstate.ProgramLimitExceeded, clause.Location, "PIVOT returns more than %d columns", maxOutputColumns)
+	case len(names) == 0:
+		return nil, s.Unsupported(clause.Location, "a PIVOT without values and without groups").WithHint("It has no columns. List its values with IN.")
+	}
+	clause.Deduplicate(names)
+	for i, name := range names {
+		s.Targets[i].Name = name
+	}
+	return s.bind(nil)
+}
+
+// over returns a SELECT without clauses over some rows.
+func (s pivotBinder) over(from *Source) pivotBinder {
+	c := &ExprContext{Scope: from.Scope, aggregates: &aggregates{}, Clause: "SELECT", Subqueries: true}
+	return pivotBinder{&Selection{Binder: s.Binder, Stmt: &pgquery.SelectStmt{FromClause: s.Stmt.FromClause}, From: from, Node: from.Node, Context: c}}
+}
+
+// groupByTargets begins the select list with the keys of its groups.
+func (s pivotBinder) groupByTargets(keys []Target, location int32) {
+	s.Targets = slices.Clone(keys)
+	for i := range keys {
+		s.Stmt.GroupClause = append(s.Stmt.GroupClause, pgquery.MakeAConstIntNode(int64(i+1), location))
+	}
+}
+
+// pivotKeys binds the expressions of all keys. It also returns the values of each key that is searched.
+func (s pivotBinder) pivotKeys(clause *pivotbind.Clause) (keys []planner.Expr, found [][]string, _ error) {
+	found = make([][]string, len(clause.Keys))
+	for i := range clause.Keys {
+		key := &clause.Keys[i]
+		exprs, err := s.Scalar.exprs(key.Exprs, &ExprContext{Scope: s.From.Scope, Clause: "a key of PIVOT"})
+		if err != nil {
+			return nil, nil, err
 		}
 		if slices.ContainsFunc(exprs, planner.IsVolatile) {
-			return nil, s.Unsupported(clause.Location, "a random value as the key of PIVOT").WithHint("Compute it in a subquery in FROM.")
+			return nil, nil, s.Unsupported(clause.Location, "a random value as the key of PIVOT").WithHint("Compute it in a subquery in FROM.")
 		}
-		read = append(read, exprs...)
-	}
-	computed := make([]Target, len(cells))
-	for i, cell := range cells {
-		e, err := s.Scalar.Expr(cell.Value, &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "PIVOT", Subqueries: true, filters: cell.Conditions})
-		if err != nil {
-			return nil, err
+		if key.Searched {
+			if exprs[0], err = s.searchedKey(key, exprs[0], clause.Location); err != nil {
+				return nil, nil, err
+			}
+			if found[i], err = s.pivotValues(clause, key, exprs[0]); err != nil {
+				return nil, nil, err
+			}
 		}
-		if !hasAggregate(e) {
-			return nil, s.ErrorAt(sqlstate.GroupingError, syntax.Location(cell.Value), "PIVOT needs an aggregate function before FOR")
-		}
-		computed[i] = Target{e, cell.Name}
+		keys = append(keys, exprs...)
 	}
-	for _, call := range s.Context.aggregates.calls {
-		read = append(read, call.operands...)
-	}
-	if len(s.Stmt.GroupClause) == 0 {
-		s.Targets = s.unreadColumns(read, clause.Location)
+	return keys, found, nil
+}
+
+// pivotGroups returns the columns of GROUP BY, or else those that the keys and the aggregates do not read.
+func (s pivotBinder) pivotGroups(clause *pivotbind.Clause, read []planner.Expr) (groups []Target, _ error) {
+	if len(s.Stmt.GroupClause) == 0 && len(clause.Keys) > 0 {
+		return s.unreadColumns(read, clause.Location), nil
 	}
 	for _, n := range s.Stmt.GroupClause {
 		if n.GetColumnRef() == nil {
@@ -61,20 +135,49 @@ func (s *Selection) pivot() (*Output, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.Targets = append(s.Targets, Target{e, outputName(n, e)})
+		groups = append(groups, Target{e, outputName(n, e)})
 	}
-	s.Stmt = &pgquery.SelectStmt{FromClause: s.Stmt.FromClause}
-	for i := range s.Targets {
-		s.Stmt.GroupClause = append(s.Stmt.GroupClause, pgquery.MakeAConstIntNode(int64(i+1), clause.Location))
+	return groups, nil
+}
+
+func (s pivotBinder) pivotCell(cell pivotbind.Cell) (planner.Expr, error) {
+	e, err := s.Scalar.Expr(cell.Value, &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "PIVOT", Subqueries: true, filters: cell.Conditions})
+	if err == nil && !hasAggregate(e) {
+		return nil, s.ErrorAt(sqlstate.GroupingError, syntax.Location(cell.Value), "PIVOT needs an aggregate function before FOR, or after USING")
 	}
-	if s.Targets = append(s.Targets, computed...); len(s.Targets) > maxOutputColumns {
-		return nil, s.ErrorAt(sqlstate.ProgramLimitExceeded, clause.Location, "PIVOT returns more than %d columns", maxOutputColumns)
+	return e, err
+}
+
+// condense computes the values, which are aggregates of s, once for each group and combination of keys. It
+// returns a SELECT over these rows, and makes the clause and the groups read them. The conditions of the
+// cells are then not tested for each row of the source.
+func (s pivotBinder) condense(clause *pivotbind.Clause, groups []Target, keys, values []planner.Expr) (pivotBinder, error) {
+	grouped := slices.Clone(groups)
+	for _, e := range keys {
+		grouped = append(grouped, Target{e, "key"})
 	}
-	return s.bind(nil)
+	s.groupByTargets(grouped, clause.Location)
+	counts := make([]bool, len(values))
+	for i, e := range values {
+		s.Targets, counts[i] = append(s.Targets, Target{e, "value"}), !e.Nullable()
+	}
+	out, err := s.bind(nil)
+	if err != nil {
+		return s, err
+	}
+	scope := &Scope{}
+	for i, f := range out.Fields {
+		scope.Columns = append(scope.Columns, ScopeColumn{strconv.Itoa(i), i, f.Type, f.Nullable})
+	}
+	for i := range groups {
+		groups[i].Expr = planner.ColumnOf(out.Node.Schema(), i)
+	}
+	clause.ReadCondensed(NamesOf(scope.Columns)[len(groups):], counts)
+	return s.over(&Source{out.Node, scope, len(out.Fields)}), nil
 }
 
 // unreadColumns returns the columns of FROM that none of some expressions reads.
-func (s *Selection) unreadColumns(exprs []planner.Expr, location int32) (unread []Target) {
+func (s pivotBinder) unreadColumns(exprs []planner.Expr, location int32) (unread []Target) {
 	read := map[int]bool{}
 	for _, e := range exprs {
 		planner.ContainsExpr(e, func(e planner.Expr) bool {
@@ -94,7 +197,7 @@ func (s *Selection) unreadColumns(exprs []planner.Expr, location int32) (unread 
 }
 
 // unpivot binds the query that stands for an UNPIVOT, whose FROM is bound.
-func (s *Selection) unpivot() (*Output, error) {
+func (s pivotBinder) unpivot() (*Output, error) {
 	clause, err := pivotbind.Read(s.Reporter, s.Stmt)
 	if err != nil {
 		return nil, err
@@ -127,10 +230,12 @@ func (s *Selection) unpivot() (*Output, error) {
 }
 
 // unpivotEntry binds one entry after IN, or a star with its modifiers.
-func (s *Selection) unpivotEntry(entry []*pgquery.Node) (rows []pivotbind.Row, _ error) {
+func (s pivotBinder) unpivotEntry(entry []*pgquery.Node) (rows []pivotbind.Row, _ error) {
 	t := entry[0].GetResTarget()
 	c := &ExprContext{Scope: s.From.Scope, Clause: "UNPIVOT"}
-	if syntax.EndsInStar(t.Val) {
+	if calls, err := (columnsBinder{s.Selection}).columnsCalls(t.Val); err != nil {
+		return nil, err
+	} else if syntax.EndsInStar(t.Val) || calls != nil {
 		star := &Selection{Binder: s.Binder, Stmt: &pgquery.SelectStmt{TargetList: entry}, From: s.From, Context: c}
 		err := star.SelectList(nil)
 		for _, column := range star.Targets {

@@ -42,6 +42,7 @@ type Selection struct {
 	untyped []int             // see Output
 	types   []arrow.DataType  // of the visible targets as they were bound
 	on      []int             // targets of DISTINCT ON
+	check   planner.Expr      // stands for the HAVING of a PIVOT, or is nil
 }
 
 // SelectStmt binds a SELECT or VALUES. wanted are the types that untyped
@@ -80,9 +81,13 @@ func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (
 	}
 	switch b.Statement().Marker(stmt) {
 	case "pivot":
-		return s.pivot()
+		return pivotBinder{s}.pivot()
 	case "unpivot":
-		return s.unpivot()
+		return pivotBinder{s}.unpivot()
+	case "summarize":
+		return s.summarize()
+	case "describe":
+		return s.describe(), nil
 	}
 	return s.bind(wanted)
 }
@@ -200,7 +205,7 @@ func (s *Selection) finish(visible int) (*Output, error) {
 func (s *Selection) FilterRows() (err error) {
 	var cond planner.Expr
 	if s.Stmt.WhereClause != nil {
-		cond, err = s.Scalar.Expr(s.Stmt.WhereClause, &ExprContext{Scope: s.From.Scope, Clause: "WHERE", Subqueries: true, aliases: s.Stmt.TargetList})
+		cond, err = columnsBinder{s}.forAllColumns(s.Stmt.WhereClause, &ExprContext{Scope: s.From.Scope, Clause: "WHERE", Subqueries: true, aliases: s.Stmt.TargetList})
 		if err != nil {
 			return err
 		}
@@ -215,6 +220,7 @@ func (s *Selection) FilterRows() (err error) {
 // SelectList binds the output columns, expanding stars.
 func (s *Selection) SelectList(wanted []arrow.DataType) error {
 	first := 0 // of the targets of the last entry
+	var star *pgquery.Node
 	for i, n := range s.Stmt.TargetList {
 		if len(s.Targets) > maxOutputColumns {
 			break
@@ -225,12 +231,17 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 		}
 		s.Context.aliases = s.Stmt.TargetList[:i]
 		if s.starModifier(t) != "" {
-			if err := s.modifyStar(t, first, wanted); err != nil {
+			if err := s.modifyStar(t, star, first, wanted); err != nil {
 				return err
 			}
 			continue
 		}
-		first = len(s.Targets)
+		first, star = len(s.Targets), t.Val
+		if done, err := (columnsBinder{s}).selectColumns(t); err != nil {
+			return err
+		} else if done {
+			continue
+		}
 		if done, err := s.selectFields(t.Val); err != nil {
 			return err
 		} else if done {

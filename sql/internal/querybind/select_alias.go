@@ -21,12 +21,7 @@ const aliasCost = 64
 // selectAlias binds the expression whose alias is the first part of a name, as if it stood in
 // the name's place. It returns nil if neither this query nor one around it has that alias.
 func (b *ExprBinder) selectAlias(ref *pgquery.ColumnRef, c *ExprContext) (planner.Expr, error) {
-	names := make([]string, len(c.aliases))
-	for i, n := range c.aliases {
-		if t := n.GetResTarget(); !syntax.EndsInStar(t.Val) {
-			names[i] = t.Name
-		}
-	}
+	names := aliasNames(c.aliases)
 	name, err := b.MatchColumn(ref.Fields[0].GetString_().GetSval(), ref.Location, names)
 	at := slices.Index(names, name)
 	switch {
@@ -44,7 +39,7 @@ func (b *ExprBinder) selectAlias(ref *pgquery.ColumnRef, c *ExprContext) (planne
 		return nil, err
 	}
 	earlier := *c
-	earlier.aliases, earlier.outputs = c.aliases[:at], nil
+	earlier.aliases, earlier.outputs, earlier.ungrouped = c.aliases[:at], nil, nil
 	b.aliasUses = append(b.aliasUses, ref)
 	entry := c.aliases[at].GetResTarget().Val
 	e, err := b.Expr(entry, &earlier)
@@ -56,6 +51,35 @@ func (b *ExprBinder) selectAlias(ref *pgquery.ColumnRef, c *ExprContext) (planne
 		return nil, err
 	}
 	return b.Columns.groupingSets[c.Scope].output(entry, e), nil
+}
+
+// hidingAlias is selectAlias for a name in HAVING that also means a column without a value in a group,
+// or several columns. It returns nil for other names.
+func (b *ExprBinder) hidingAlias(ref *pgquery.ColumnRef, c *ExprContext) (planner.Expr, error) {
+	if c.ungrouped == nil || len(ref.Fields) != 1 || ref.Fields[0].GetString_() == nil {
+		return nil, nil
+	}
+	names := aliasNames(c.aliases)
+	if name, _ := b.MatchColumn(ref.Fields[0].GetString_().Sval, ref.Location, names); !slices.Contains(names, name) {
+		return nil, nil
+	}
+	e, err := b.Columns.ownColumn(ref, c.Scope)
+	if column, ok := e.(*planner.Column); ok && c.ungrouped(column) || sqlstate.CodeOf(err) == sqlstate.AmbiguousColumn {
+		b.NoteNewForm()
+		return b.selectAlias(ref, c)
+	}
+	return nil, nil
+}
+
+// aliasNames returns the alias of each entry of a select list, or "".
+func aliasNames(entries []*pgquery.Node) []string {
+	names := make([]string, len(entries))
+	for i, n := range entries {
+		if t := n.GetResTarget(); !syntax.EndsInStar(t.Val) {
+			names[i] = t.Name
+		}
+	}
+	return names
 }
 
 // outerAlias is selectAlias for the query around a subquery.

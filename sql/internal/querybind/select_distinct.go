@@ -5,7 +5,6 @@ import (
 
 	"skein/planner"
 	"skein/sql/internal/ir"
-	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -25,8 +24,7 @@ func (s *Selection) distinct() (bool, error) {
 	return true, nil
 }
 
-// bindDistinctOn binds the expressions of DISTINCT ON like those of ORDER BY,
-// which must begin with them.
+// bindDistinctOn binds the expressions of DISTINCT ON like those of ORDER BY.
 func (s *Selection) bindDistinctOn() error {
 	for _, n := range s.Stmt.DistinctClause {
 		if n.GetNode() == nil {
@@ -40,13 +38,15 @@ func (s *Selection) bindDistinctOn() error {
 			s.on = append(s.on, at)
 		}
 	}
-	for i, k := range s.keys {
-		if i < len(s.on) && !slices.Contains(s.on, k.Column) {
-			return s.ErrorAt(sqlstate.InvalidColumnReference, syntax.Location(s.Stmt.DistinctClause[0]),
-				"SELECT DISTINCT ON expressions must match the first expressions of ORDER BY")
-		}
+	if s.sortsWithinGroups(min(len(s.on), len(s.keys))) {
+		s.NoteNewForm()
 	}
 	return nil
+}
+
+// sortsWithinGroups reports whether one of the first n sort keys is no expression of DISTINCT ON.
+func (s *Selection) sortsWithinGroups(n int) bool {
+	return slices.ContainsFunc(s.keys[:n], func(k planner.SortKey) bool { return !slices.Contains(s.on, k.Column) })
 }
 
 // distinctOn keeps, of the rows that agree on the DISTINCT ON columns, the
@@ -56,7 +56,7 @@ func (s *Selection) distinctOn() error {
 		return nil
 	}
 	var order *ir.Order
-	if len(s.keys) <= len(s.on) {
+	if len(s.keys) <= len(s.on) && !s.sortsWithinGroups(len(s.keys)) {
 		order = s.Decorrelator.LostOrder(s.Node)
 	}
 	rows, keys, err := order.Keyed(s.Node)

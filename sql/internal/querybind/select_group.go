@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -22,7 +23,7 @@ func (s *Selection) group() error {
 	} else if err := s.groupBy(g); err != nil {
 		return err
 	}
-	having, err := s.having()
+	having, err := s.having(g)
 	if err != nil {
 		return err
 	}
@@ -115,16 +116,48 @@ func (s *Selection) callNames(calls int) []string {
 	return names
 }
 
-func (s *Selection) having() (planner.Expr, error) {
+// having binds HAVING, where an alias hides a column that has no value in a group. A column that a key
+// reads is hidden only if the condition would be invalid otherwise, because it may be part of that key.
+func (s *Selection) having(g *grouping) (planner.Expr, error) {
 	if s.Stmt.HavingClause == nil {
-		return nil, nil
+		return s.check, nil
 	}
+	dependent := g.dependent()
+	ungrouped := func(c *planner.Column) bool { return g.keyOf(c) < 0 && dependent[c.Index] == "" }
+	doubtful := false
 	c := &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "HAVING", Subqueries: true, aliases: s.Stmt.TargetList}
+	c.ungrouped = func(c *planner.Column) bool {
+		inKey := slices.ContainsFunc(g.keys, func(k planner.Expr) bool {
+			return planner.ContainsExpr(k, func(e planner.Expr) bool { return planner.EqualExpr(e, c) })
+		})
+		doubtful = doubtful || inKey && ungrouped(c)
+		return !inKey && ungrouped(c)
+	}
+	rewind, calls := s.Scalar.Columns.frame.mark(), len(c.aggregates.calls)
 	e, err := s.Scalar.Expr(s.Stmt.HavingClause, c)
+	if doubtful && (err != nil || g.reads(e, ungrouped)) {
+		rewind()
+		c.ungrouped, c.aggregates.calls = ungrouped, c.aggregates.calls[:calls]
+		e, err = s.Scalar.Expr(s.Stmt.HavingClause, c)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return s.Types.ToBoolean(e, "HAVING")
+}
+
+// reads reports whether e has such a column outside the keys.
+func (g *grouping) reads(e planner.Expr, such func(*planner.Column) bool) (found bool) {
+	ir.Replace(e, func(x planner.Expr) planner.Expr {
+		if g.keyOf(x) >= 0 {
+			return x
+		}
+		if c, ok := x.(*planner.Column); ok && such(c) {
+			found = true
+		}
+		return nil
+	})
+	return found
 }
 
 // groupKey binds one entry of GROUP BY: an output column's number, a column of

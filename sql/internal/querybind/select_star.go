@@ -27,8 +27,8 @@ func (s *Selection) starModifier(t *pgquery.ResTarget) string {
 	return ""
 }
 
-// modifyStar applies a starModifier to the targets from an ordinal on.
-func (s *Selection) modifyStar(t *pgquery.ResTarget, first int, wanted []arrow.DataType) error {
+// modifyStar applies a starModifier to the targets of a star, which begin at an ordinal.
+func (s *Selection) modifyStar(t *pgquery.ResTarget, star *pgquery.Node, first int, wanted []arrow.DataType) error {
 	clause, link := s.starModifier(t), t.Val.GetSubLink()
 	malformed := func(location int32) error {
 		return s.ErrorAt(sqlstate.SyntaxError, location, "syntax error in %s", clause).
@@ -39,16 +39,29 @@ func (s *Selection) modifyStar(t *pgquery.ResTarget, first int, wanted []arrow.D
 		return malformed(t.Location)
 	}
 	columns, listed := slices.Clone(s.Targets[first:]), map[int]bool{}
+	excluded := map[int]bool{} // the keys of USING, by their index in the scope
 	for _, n := range list.TargetList {
 		entry := n.GetResTarget()
 		ref := entry.Val.GetColumnRef()
 		if clause == "REPLACE" {
 			ref = &pgquery.ColumnRef{Fields: []*pgquery.Node{pgquery.MakeStrNode(entry.Name)}, Location: entry.Location}
+			if table, name, ok := strings.Cut(entry.Name, "."); ok && !slices.ContainsFunc(columns, func(c Target) bool { return strings.EqualFold(c.Name, entry.Name) }) {
+				s.NoteNewForm()
+				ref.Fields = []*pgquery.Node{pgquery.MakeStrNode(table), pgquery.MakeStrNode(name)}
+			}
 		}
 		if ref == nil || syntax.EndsInStar(entry.Val) || (entry.Name == "") != (clause == "EXCLUDE") {
 			return malformed(entry.Location)
 		}
 		matches, err := s.starColumns(ref, columns, clause)
+		if key, sides := s.hiddenKey(ref, star); err != nil && key != nil {
+			// The star has one column for all sides. It goes with the last of them, and is changed through the first.
+			s.NoteNewForm()
+			excluded[key.Index], err = true, nil
+			if clause == "EXCLUDE" && !slices.ContainsFunc(sides, func(c ScopeColumn) bool { return !excluded[c.Index] }) || clause != "EXCLUDE" && key.Index == sides[0].Index {
+				matches, err = s.starColumns(&pgquery.ColumnRef{Fields: ref.Fields[len(ref.Fields)-1:], Location: ref.Location}, columns, clause)
+			}
+		}
 		for _, i := range matches {
 			target := &s.Targets[first+i]
 			switch {
@@ -72,6 +85,23 @@ func (s *Selection) modifyStar(t *pgquery.ResTarget, first int, wanted []arrow.D
 	}
 	s.Targets = slices.DeleteFunc(s.Targets, func(t Target) bool { return t.Expr == nil })
 	return nil
+}
+
+// hiddenKey returns the column that a qualified name means, if it is a key of USING for which a plain *
+// shows another. sides are the columns of that name in all entries of FROM.
+func (s *Selection) hiddenKey(ref *pgquery.ColumnRef, star *pgquery.Node) (key *planner.Column, sides []ScopeColumn) {
+	if len(ref.Fields) == 1 || len(star.GetColumnRef().GetFields()) != 1 {
+		return nil, nil
+	}
+	e, _ := s.Scalar.Columns.ownColumn(ref, s.From.Scope) // starColumns reports the error.
+	key, ok := e.(*planner.Column)
+	if !ok || slices.ContainsFunc(s.From.Scope.Columns, func(c ScopeColumn) bool { return c.Index == key.Index }) {
+		return nil, nil
+	}
+	for _, r := range s.From.Scope.Relations {
+		sides = append(sides, find(r.Columns, key.Name)...)
+	}
+	return key, sides
 }
 
 // starColumns returns the positions of the columns of a star that a name means.

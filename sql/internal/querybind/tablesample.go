@@ -51,3 +51,41 @@ func (b *Binder) tableSample(s *pgquery.RangeTableSample, from *Source) (*Source
 	from.Node = ir.FirstColumns(&planner.Filter{Input: scan, Predicate: sampled}, from.Width)
 	return from, nil
 }
+
+// usingSample binds USING SAMPLE, which picks from the rows of all FROM.
+func (b *Binder) usingSample(from *Source, size *pgquery.Node, percent bool) (*Source, error) {
+	location := syntax.Location(size)
+	rows, err := b.Decorrelator.Where(from.Node, nil)
+	if err != nil {
+		return nil, err
+	}
+	random, err := b.Types.Call("random", nil, location)
+	if err != nil {
+		return nil, err
+	}
+	p := ir.Identity(ir.FirstColumns(rows, from.Width))
+	p.Exprs, p.Names = append(p.Exprs, random), append(p.Names, "random")
+	if percent {
+		rows, err = b.samplePercent(p, size)
+	} else {
+		rows, err = b.Limits.limit(&pgquery.SelectStmt{LimitCount: size}, &planner.Sort{Input: p, Keys: []planner.SortKey{{Column: from.Width}}, Limit: -1})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &Source{ir.FirstColumns(rows, from.Width), from.Scope, from.Width}, nil
+}
+
+// samplePercent keeps the rows whose last column, a random fraction, lies below a percentage.
+func (b *Binder) samplePercent(rows *planner.Project, size *pgquery.Node) (planner.Node, error) {
+	percent, err := b.Scalar.ConstantExpr(size, catalog.Double, "the percentage of USING SAMPLE")
+	if err != nil {
+		return nil, err
+	}
+	if l, ok := percent.(*planner.Literal); ok && l.Value.(float64) > 100 {
+		return nil, b.ErrorAt(sqlstate.InvalidSampleArgument, syntax.Location(size), "the percentage of USING SAMPLE must lie between 0 and 100")
+	}
+	fraction := &planner.Call{Func: "/", Args: []planner.Expr{percent, &planner.Literal{Value: 100.0, DataType: catalog.Double}}, DataType: catalog.Double, Null: true}
+	below, err := b.Build.Predicate("<", -1, true, planner.ColumnOf(rows.Schema(), len(rows.Exprs)-1), fraction)
+	return &planner.Filter{Input: rows, Predicate: below}, err
+}

@@ -21,6 +21,8 @@ type Reporter struct {
 	FindType func(name []string, location int32) (arrow.DataType, error)
 	// Inspect, unless nil, gets each expression that is given a location.
 	Inspect func(e planner.Expr, location int32)
+	// OnNewForm, unless nil, learns of each call of NoteNewForm.
+	OnNewForm func()
 
 	stmt *parse.Statement
 	loc  map[planner.Expr]int32
@@ -40,7 +42,7 @@ func (r *Reporter) Statement() *parse.Statement { return r.stmt }
 func (r *Reporter) Enter(stmt *parse.Statement) (leave func()) {
 	outer := *r
 	*r = *NewReporter(stmt)
-	r.FindType, r.Inspect = outer.FindType, outer.Inspect
+	r.FindType, r.Inspect, r.OnNewForm = outer.FindType, outer.Inspect, outer.OnNewForm
 	return func() { *r = outer }
 }
 
@@ -94,3 +96,10 @@ func Suggest(name string, candidates []string) string {
 
 // ReplacesTable reports whether the statement is a CREATE OR REPLACE TABLE.
 func (r *Reporter) ReplacesTable() bool { return r.stmt.ReplacesTable }
+
+// NoteNewForm records that the statement has a form of DuckDB which release 0.3 parses, but cannot bind.
+func (r *Reporter) NoteNewForm() {
+	if r.OnNewForm != nil {
+		r.OnNewForm()
+	}
+}

@@ -1,0 +1,46 @@
+package compiler
+
+import (
+	"context"
+
+	"skein/columnar"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/txn"
+	"skein/internal/base/rules"
+	"skein/planner"
+	"skein/sql/bind"
+)
+
+var _ bind.SearchCatalog = bindCatalog{}
+
+// Searcher runs f as a query with a text, under the limits of the caller's session. It passes on the
+// transaction to read in, which is tx or else the session's, and an id for the query.
+type Searcher func(ctx context.Context, tx *txn.Transaction, text string, f func(ctx context.Context, tx *txn.Transaction, id string) error) error
+
+// Search runs a query whose rows decide the columns of the statement. The binder has checked the privileges.
+func (c bindCatalog) Search(ctx context.Context, query planner.Node, emit func(string) error) error {
+	c.Now() // No cache may keep the statement.
+	root, err := c.compiler.Optimize(rules.With(ctx, c.in.Rules), query)
+	if err != nil {
+		return err
+	}
+	return c.compiler.Searcher(ctx, c.saw.tx, c.saw.text, func(ctx context.Context, tx *txn.Transaction, id string) error {
+		if c.saw.searchedAt == 0 {
+			c.saw.searchedAt = c.compiler.cluster.Clock.Now()
+		}
+		to := coordinator.Sink{Snapshot: c.saw.searchedAt, Batch: func(b *columnar.Batch) error {
+			return batchutil.EachRow(b, func(row int) error {
+				if b.Cols[0].IsNull(row) {
+					return nil
+				}
+				return emit(string(b.Cols[0].BytesAt(row)))
+			})
+		}}
+		return c.compiler.coordinator.Run(ctx, tx, id, &coordinator.Job{Root: root, Needs: c.saw.needs}, to)
+	})
+}
+
+// Snapshot returns the timestamp at which a query reads outside a transaction, or 0 for that of its
+// execution. A query reads the rows that have decided its columns.
+func (st *Statement) Snapshot() uint64 { return st.reads.searchedAt }

@@ -1,0 +1,77 @@
+package pivotbind
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+)
+
+// Aggregates returns the expressions that PIVOT computes for each combination of entries.
+func (c *Clause) Aggregates() (exprs []*pgquery.Node) {
+	for _, n := range c.values {
+		exprs = append(exprs, n.GetResTarget().Val)
+	}
+	return exprs
+}
+
+// HasAllValues reports whether there are keys, and each has an entry for each value of the source.
+func (c *Clause) HasAllValues() bool {
+	return len(c.Keys) > 0 && !slices.ContainsFunc(c.Keys, func(k Key) bool { return !k.Searched || k.Query != nil })
+}
+
+// Present returns the conditions that no key begins with NULL.
+func (c *Clause) Present() (conditions []*pgquery.Node) {
+	for _, key := range c.Keys {
+		conditions = append(conditions, c.present(key))
+	}
+	return conditions
+}
+
+func (c *Clause) present(key Key) *pgquery.Node {
+	return &pgquery.Node{Node: &pgquery.Node_NullTest{NullTest: &pgquery.NullTest{Arg: key.Exprs[0], Nulltesttype: pgquery.NullTestType_IS_NOT_NULL, Location: c.Location}}}
+}
+
+// Found gives the searched keys their entries, from the texts of each key's values. For each key whose
+// values are those of the source, it returns the condition that a row has another one.
+func (c *Clause) Found(values [][]string) (others []*pgquery.Node) {
+	for i := range c.Keys {
+		key := &c.Keys[i]
+		var literals []*pgquery.Node
+		for _, value := range values[i] {
+			literal := pgquery.MakeAConstStrNode(value, c.Location)
+			literals, key.Entries = append(literals, literal), append(key.Entries, pgquery.MakeResTargetNodeWithVal(literal, c.Location))
+		}
+		switch {
+		case !key.Searched || key.Query != nil:
+		case literals == nil:
+			others = append(others, c.present(*key))
+		default:
+			others = append(others, pgquery.MakeAExprNode(pgquery.A_Expr_Kind_AEXPR_IN, []*pgquery.Node{pgquery.MakeStrNode("<>")}, key.Exprs[0], pgquery.MakeListNode(literals), c.Location))
+		}
+	}
+	return others
+}
+
+// ReadCondensed makes a clause that HasAllValues read a source with at most one row for each cell. Its
+// columns are the keys and then the results of the Aggregates. Counts says which of these are 0 without rows.
+func (c *Clause) ReadCondensed(columns []string, counts []bool) {
+	column := func(i int) *pgquery.Node {
+		return pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(columns[i])}, c.Location)
+	}
+	for i := range c.Keys {
+		c.Keys[i].Exprs = []*pgquery.Node{column(i)}
+	}
+	c.condensed = map[*pgquery.Node]*pgquery.Node{}
+	for i, n := range c.values {
+		if c.condensed[n] = c.call("first", column(len(c.Keys)+i)); counts[i] {
+			orZero := &pgquery.CoalesceExpr{Args: []*pgquery.Node{c.condensed[n], pgquery.MakeAConstIntNode(0, c.Location)}, Location: c.Location}
+			c.condensed[n] = &pgquery.Node{Node: &pgquery.Node_CoalesceExpr{CoalesceExpr: orZero}}
+		}
+	}
+}
+
+// call calls a built-in function. Without arguments, it has a star.
+func (c *Clause) call(name string, args ...*pgquery.Node) *pgquery.Node {
+	f := &pgquery.FuncCall{Funcname: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode(name)}, Args: args, AggStar: args == nil, Location: c.Location}
+	return &pgquery.Node{Node: &pgquery.Node_FuncCall{FuncCall: f}}
+}

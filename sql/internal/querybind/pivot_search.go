@@ -1,0 +1,130 @@
+package querybind
+
+import (
+	"context"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/pivotbind"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// maxPivotValue bounds the bytes of a value that names a column.
+const maxPivotValue = 255
+
+// SearchCatalog is a Catalog that runs the queries whose rows decide the columns of a statement.
+// Such a statement must be bound anew for each execution.
+type SearchCatalog interface {
+	HistoryCatalog
+	// Search runs a query of one text column as the session does, and calls emit for each value but NULL.
+	Search(ctx context.Context, query planner.Node, emit func(string) error) error
+}
+
+// searchedKey gives a key that is bound to e a type whose values can be written as literals.
+func (s pivotBinder) searchedKey(key *pivotbind.Key, e planner.Expr, location int32) (planner.Expr, error) {
+	if dt := e.Type(); !typecheck.IsUntyped(e) && !arrow.IsNested(dt.ID()) && !coltype.IsJSON(dt) {
+		return e, nil
+	}
+	text := &pgquery.TypeName{Names: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode("text")}, Typemod: -1, Location: location}
+	key.Exprs[0] = &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: key.Exprs[0], TypeName: text, Location: location}}}
+	return s.Types.Convert(e, catalog.Text)
+}
+
+// pivotValues searches for the values of a key that is bound to e, and returns their texts in the
+// order of their columns.
+func (s pivotBinder) pivotValues(clause *pivotbind.Clause, key *pivotbind.Key, e planner.Expr) (values []string, err error) {
+	location := clause.Location
+	rows := ir.Distinct(&planner.Project{Input: s.From.Node, Exprs: []planner.Expr{e}, Names: []string{"value"}}, 1)
+	if key.Query != nil {
+		out, err := s.exprSubquery(key.Query, location)
+		if err != nil {
+			return nil, err
+		}
+		if rows = out.Node; len(out.Fields) != 1 {
+			return nil, s.ErrorAt(sqlstate.SyntaxError, location, "the query after IN of PIVOT must return one column, not %d", len(out.Fields))
+		}
+	}
+	text, err := s.Types.Convert(planner.ColumnOf(rows.Schema(), 0), catalog.Text)
+	if err != nil {
+		return nil, err
+	}
+	seen := map[string]bool{}
+	err = s.search(&planner.Project{Input: rows, Exprs: []planner.Expr{text}, Names: []string{"value"}}, location, func(value string) error {
+		switch {
+		case len(value) > maxPivotValue:
+			return s.ErrorAt(sqlstate.NameTooLong, location, "a value of PIVOT has %d bytes, and the name of a column at most %d", len(value), maxPivotValue).
+				WithHint("Shorten the key, as in ON left(k, 50).")
+		case seen[value]:
+		case len(values) == pivotbind.MaxCells:
+			return clause.TooWide()
+		default:
+			values, seen[value] = append(values, value), true
+		}
+		return nil
+	})
+	if key.Query == nil {
+		slices.Sort(values)
+	}
+	return values, err
+}
+
+// search runs a part of the statement while it is bound.
+func (s pivotBinder) search(query planner.Node, location int32, emit func(string) error) error {
+	refuse := func(where string) error {
+		return s.Unsupported(location, "a PIVOT without a list of values %s", where).WithHint("List the values, as in ON k IN ('a', 'b').")
+	}
+	cluster, ok := s.Tables.(SearchCatalog)
+	switch {
+	case s.view != nil:
+		return refuse("in a " + s.view.kind())
+	case !ok || s.Substitute == nil:
+		return refuse("without a cluster")
+	case decorrelate.Correlated(query) || readsOuterRecursion(query):
+		return refuse("that reads an enclosing query")
+	}
+	query = s.Build.WithOwnCTEs(query)
+	if planner.NeedsSession(query) || readsStep(query) {
+		return refuse("over changed rows, locked rows or a sequence function")
+	}
+	if err := s.RequireUpgrade("a PIVOT without a list of values", location); err != nil {
+		return err
+	}
+	s.History.Present = &planner.Literal{Value: cluster.Now().UnixMicro(), DataType: catalog.TimestampTZ}
+	query, err := s.Substitute(query, NewClock(TransactionTime(s.Ctx), s.History.Present), func(p *planner.Param) (*planner.Literal, error) {
+		if value := cluster.Argument(p.Ordinal); value != nil {
+			return value, nil
+		}
+		return nil, s.ErrorAt(sqlstate.UndefinedColumn, location, "the columns of PIVOT depend on parameter $%d, which has no value yet", p.Ordinal).
+			WithHint("List the values, as in ON k IN ('a', 'b'), or write the parameter's value into the text.")
+	})
+	if err != nil {
+		return err
+	}
+	return cluster.Search(s.Ctx, query, emit)
+}
+
+// pivotCheck returns a condition on the groups, which fails if a row of a group meets one of some
+// conditions. The source is read again after the search, and such a row would be in no column.
+func (s pivotBinder) pivotCheck(missed []*pgquery.Node, location int32) (planner.Expr, error) {
+	if len(missed) == 0 {
+		return nil, nil
+	}
+	count := &pgquery.FuncCall{Funcname: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode("count")}, AggStar: true, Location: location,
+		AggFilter: pgquery.MakeBoolExprNode(pgquery.BoolExprType_OR_EXPR, missed, location)}
+	rows, err := s.Scalar.funcCall(count, s.Context)
+	if err != nil {
+		return nil, err
+	}
+	if rows, err = s.Types.CallInternal("pivot complete", []planner.Expr{rows}, location); err != nil {
+		return nil, err
+	}
+	return ir.CompareInt("=", rows, 0), nil
+}
