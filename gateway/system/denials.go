@@ -18,7 +18,7 @@ const maxQuestions = 1 << 20
 // Denials answers a function such as has_table_privilege; see bind.AccessCatalog. Path lists the
 // schemas whose relations need no qualifier, and find looks a relation up.
 func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.TableName) (*catalog.Table, error)) (denials [][2]any, err error) {
-	holds, err := s.privilegeTest(q)
+	holds, err := privilegeTest(&s, q)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (s *State) asked(kind privilege.Kind, arg any, find func(bind.TableName) (*
 }
 
 // privilegeTest parses the list of privileges in a question.
-func (s *State) privilegeTest(q bind.PrivilegeQuestion) (func(metastore.Access, secured) bool, error) {
+func privilegeTest(s *State, q bind.PrivilegeQuestion) (func(metastore.Access, secured) bool, error) {
 	if q.Privileges == nil {
 		return func(a metastore.Access, o secured) bool {
 			return o.kind == privilege.Role && a.Is(o.name) || o.kind != privilege.Role && a.Held(o.kind, o.acl) == o.kind.All()

@@ -27,7 +27,7 @@ type listedObject struct {
 	tableName
 }
 
-func (s State) listObjects(class objectfn.Class) ([]listedObject, error) {
+func listObjects(s State, class objectfn.Class) ([]listedObject, error) {
 	s.Stats = func(*catalog.Table) planner.TableStats { return planner.TableStats{} }
 	from := classTables[class]
 	t, _ := LookupFor(s.PostgreSQL, ImplicitSchema, from.table)
@@ -60,7 +60,7 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 	d, access := objectfn.Directory{Class: class, Database: Catalog}, s.Meta.AccessOf(s.Role)
 	d.Denied = slices.DeleteFunc(s.schemas(), func(schema string) bool { return access.Schema(schema, privilege.Usage) == nil })
 	path = slices.DeleteFunc(slices.Concat(path, []string{""}), func(schema string) bool { return slices.Contains(d.Denied, schema) })
-	list, err := s.listObjects(class)
+	list, err := listObjects(s, class)
 	count := map[tableName]int{}
 	for _, o := range list {
 		count[o.tableName]++

@@ -38,30 +38,33 @@ type finding struct {
 	summary, hint string
 }
 
+// checkup runs the checks of skein.health on a State.
+type checkup struct{ *State }
+
 var healthChecks = []struct {
 	name string
-	run  func(*State) finding
+	run  func(checkup) finding
 }{
-	{"workers", (*State).checkWorkers},
-	{"meta_quorum", (*State).checkMetaQuorum},
-	{"tablet_quorums", (*State).checkTabletQuorums},
-	{"replicas", (*State).checkReplicas},
-	{"disk", (*State).checkDisk},
-	{"backup", (*State).checkBackup},
-	{"upgrade", (*State).checkUpgrade},
+	{"workers", checkup.checkWorkers},
+	{"meta_quorum", checkup.checkMetaQuorum},
+	{"tablet_quorums", checkup.checkTabletQuorums},
+	{"replicas", checkup.checkReplicas},
+	{"disk", checkup.checkDisk},
+	{"backup", checkup.checkBackup},
+	{"upgrade", checkup.checkUpgrade},
 }
 
 func fillHealth(s *State, r *rows) {
 	for _, check := range healthChecks {
 		f := finding{statusUnknown, nil, "This gateway has not read the cluster's metadata yet.", "Start a majority of the workers."}
 		if len(s.Meta.Nodes) > 0 {
-			f = check.run(s)
+			f = check.run(checkup{s})
 		}
 		r.add(check.name, f.status, f.value, f.summary, orNull(f.hint))
 	}
 }
 
-func (s *State) silentWorkers() (nodes []catalog.NodeID) {
+func (s checkup) silentWorkers() (nodes []catalog.NodeID) {
 	for _, n := range s.Meta.InUse() {
 		if s.worker(n.ID) == nil {
 			nodes = append(nodes, n.ID)
@@ -70,7 +73,7 @@ func (s *State) silentWorkers() (nodes []catalog.NodeID) {
 	return nodes
 }
 
-func (s *State) checkWorkers() finding {
+func (s checkup) checkWorkers() finding {
 	silent, all := s.silentWorkers(), len(s.Meta.InUse())
 	f := finding{statusOK, len(silent), fmt.Sprintf("%d of %s.", all-len(silent), counted(all, "worker answers", "workers answer")), ""}
 	if len(silent) > 0 {
@@ -83,7 +86,7 @@ func (s *State) checkWorkers() finding {
 	return f
 }
 
-func (s *State) checkMetaQuorum() finding {
+func (s checkup) checkMetaQuorum() finding {
 	const until = "Until then, definitions and users cannot change, and lost replicas are not replaced."
 	g := s.metaGroup()
 	if g.members == 0 {
@@ -112,7 +115,7 @@ type tabletTotals struct {
 	missing, stopped, behind int // replicas
 }
 
-func (s *State) tabletTotals() tabletTotals {
+func (s checkup) tabletTotals() tabletTotals {
 	sum := tabletTotals{conditions: map[condition]int{}}
 	for _, t := range s.Meta.Tables {
 		for i := range t.Tablets {
@@ -128,7 +131,7 @@ func (s *State) tabletTotals() tabletTotals {
 	return sum
 }
 
-func (s *State) checkTabletQuorums() finding {
+func (s checkup) checkTabletQuorums() finding {
 	sum := s.tabletTotals()
 	lost, leaderless := sum.conditions[noQuorum], sum.conditions[noLeader]
 	summary := fmt.Sprintf("%d of %s", sum.tablets-lost-leaderless, counted(sum.tablets, "tablet is available", "tablets are available"))
@@ -142,7 +145,7 @@ func (s *State) checkTabletQuorums() finding {
 	return finding{statusOK, 0, summary + ".", ""}
 }
 
-func (s *State) checkReplicas() finding {
+func (s checkup) checkReplicas() finding {
 	sum := s.tabletTotals()
 	// A stopped replica of a dropped or hidden table also keeps its worker from being ready.
 	unlisted := -sum.stopped
@@ -163,7 +166,7 @@ func (s *State) checkReplicas() finding {
 	return f
 }
 
-func (s *State) checkDisk() finding {
+func (s checkup) checkDisk() finding {
 	f := finding{status: statusOK}
 	var low, nearlyFull, unknown []catalog.NodeID
 	least := int64(-1)
@@ -199,7 +202,7 @@ func (s *State) checkDisk() finding {
 	return f
 }
 
-func (s *State) checkBackup() finding {
+func (s checkup) checkBackup() finding {
 	if s.Meta.LastBackupUnixMS == 0 {
 		return finding{statusWarning, nil, "No backup is recorded.", "Run skein backup."}
 	}
@@ -212,7 +215,7 @@ func (s *State) checkBackup() finding {
 	return f
 }
 
-func (s *State) checkUpgrade() finding {
+func (s checkup) checkUpgrade() finding {
 	cluster := s.Meta.Compatibility
 	var versions []int
 	for _, n := range s.Meta.InUse() {

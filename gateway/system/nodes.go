@@ -36,7 +36,7 @@ func fillNodes(s *State, r *rows) {
 		values := []any{
 			n.ID, string(n.Status()), orNull(n.Zone), orNull(n.Version), n.FlightAddress, n.RaftAddress, false,
 			s.lastSeen(n.ID), placed[n.ID], nil, nil, positive(n.Capacity), nil,
-			s.metaRole(n), nil, nil,
+			metaRole(s, n), nil, nil,
 			nil, nil, nil, nil,
 			nil, nil, nil,
 		}
@@ -86,7 +86,7 @@ func (s *State) lastSeen(id catalog.NodeID) any {
 }
 
 // metaRole is what a node is in the meta group.
-func (s *State) metaRole(n metastore.NodeInfo) any {
+func metaRole(s *State, n metastore.NodeInfo) any {
 	w := s.worker(n.ID)
 	switch {
 	case n.State == metastore.NodeRemoved:
@@ -133,7 +133,7 @@ func fillRanges(s *State, r *rows) {
 				leader = g.leader
 			}
 			if best := s.furthest(tablet); best != nil {
-				count, bytes, applied, lag = best.Rows, best.Bytes, best.Applied, s.lag(tablet, best.Applied)
+				count, bytes, applied, lag = best.Rows, best.Bytes, best.Applied, greatestLag(s, tablet, best.Applied)
 			}
 			r.add(t.Schema, t.Name, tablet.ID, string(t.Partitioning.Kind), low, high, leader, nodeList(nodes), count, bytes, applied, lag,
 				orNull(nodeList(g.stopped)), orNull(nodeList(missing)), string(g.condition()))
@@ -141,9 +141,9 @@ func fillRanges(s *State, r *rows) {
 	}
 }
 
-// lag is by how many entries of the log the replica that has applied least is
+// greatestLag is by how many entries of the log the replica that has applied least is
 // behind, of those that are heard of.
-func (s *State) lag(t *catalog.Tablet, furthest uint64) uint64 {
+func greatestLag(s *State, t *catalog.Tablet, furthest uint64) uint64 {
 	var lag uint64
 	for _, replica := range t.Replicas {
 		if status := s.replica(replica.Node, t.ID); status != nil {

@@ -34,14 +34,14 @@ func fillPrepared(s *State, r *rows) {
 		r.add(p.Name, p.Text, p.At, p.ParamTypes, results, !p.Parsed, 0)
 		types := make([]int64, len(p.ParamTypes))
 		for i, name := range p.ParamTypes {
-			types[i] = s.typeSpelled(name)
+			types[i] = typeSpelled(s, name)
 		}
 		r.set("parameter_types", types)
 	}
 }
 
 // typeSpelled returns the identifier of a parameter's type, or 0 if that has been dropped.
-func (s *State) typeSpelled(name string) int64 {
+func typeSpelled(s *State, name string) int64 {
 	if dt, err := catalog.ParseType(name); err == nil {
 		return s.typeOf(&catalog.Column{Type: dt}).oid
 	}

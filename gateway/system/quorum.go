@@ -64,7 +64,7 @@ func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
 }
 
 // metaGroup judges the voters of the meta group.
-func (s *State) metaGroup() (g group) {
+func (s checkup) metaGroup() (g group) {
 	for _, w := range s.Status {
 		if w.MetaLeader == w.Node {
 			g.leader = w.Node
