@@ -91,7 +91,7 @@ async def test_prepared(conn):
 async def test_transactions(conn):
     with pytest.raises(asyncpg.UniqueViolationError):
         await conn.executemany("INSERT INTO t (id) VALUES ($1)", [(1,), (2,), (1,)])
-    async with conn.transaction(isolation="serializable"):
+    async with conn.transaction(isolation="repeatable_read"):
         await conn.execute("INSERT INTO t (id) VALUES ($1)", 3)
         with pytest.raises(asyncpg.NotNullViolationError):
             async with conn.transaction():

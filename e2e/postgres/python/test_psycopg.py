@@ -115,7 +115,7 @@ def test_transactions(conn):
     with pytest.raises(errors.InFailedSqlTransaction):
         conn.execute("SELECT 1")
     conn.rollback()
-    conn.isolation_level, conn.read_only = psycopg.IsolationLevel.SERIALIZABLE, True
+    conn.isolation_level, conn.read_only = psycopg.IsolationLevel.REPEATABLE_READ, True
     assert ids(conn) == [1, 3]
     with pytest.raises(errors.ReadOnlySqlTransaction):
         conn.execute("DELETE FROM t")
@@ -201,8 +201,8 @@ def test_type_lookup(conn):
 def test_notice(conn):
     notices = []
     conn.add_notice_handler(lambda notice: notices.append(notice.message_primary))
-    conn.execute("DROP TABLE IF EXISTS absent")
-    assert len(notices) == 1 and "absent" in notices[0]
+    conn.execute("COMMIT")
+    assert notices == ["there is no transaction in progress"]
 
 
 def test_cancel(conn):

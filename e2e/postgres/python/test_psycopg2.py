@@ -71,8 +71,8 @@ def test_transactions(cursor):
     conn.reset()
     conn.set_client_encoding("UTF8")
     conn.autocommit = True
-    conn.set_session(isolation_level="SERIALIZABLE", readonly=False, deferrable=False)
-    assert rows(cursor, "SHOW default_transaction_isolation") == [("serializable",)]
+    conn.set_session(isolation_level="REPEATABLE READ", readonly=False, deferrable=False)
+    assert rows(cursor, "SHOW default_transaction_isolation") == [("repeatable read",)]
 
 
 @pytest.mark.parametrize("withhold", [False, True])
