@@ -123,5 +123,4 @@ func TestSilentConnectionsEnd(t *testing.T) {
 			t.Errorf("a later connection is answered with %q", got)
 		}
 	}
-	dial() // Stop ends this one.
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/gateway/auth"
 	"skein/internal/metastore"
 )
 
@@ -36,6 +37,19 @@ func TestFormatOfIndexes(t *testing.T) {
 	} {
 		if got := formatOf(&manifest{Catalog: &metastore.MetaSnapshot{Tables: []*catalog.Table{table}}}, nil); got != want {
 			t.Errorf("%s has format %d, want %d", table.Name, got, want)
+		}
+	}
+}
+
+// A release that reads only format 1 would stop at the first user with a SCRAM verifier.
+func TestFormatOfPasswords(t *testing.T) {
+	secret, err := auth.NewSecret("a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for stored, want := range map[string]int{secret.Hash(): 1, string(secret): 2} {
+		if got := formatOf(&manifest{Catalog: &metastore.MetaSnapshot{Users: []metastore.User{{PasswordHash: stored}}}}, nil); got != want {
+			t.Errorf("%s has format %d, want %d", stored, got, want)
 		}
 	}
 }
