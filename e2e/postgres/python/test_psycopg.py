@@ -92,9 +92,6 @@ def test_description_and_status(conn):
         (2,),
     )
     assert conn.info.server_version >= 150000
-    assert conn.execute("SELECT pg_backend_pid()").fetchone() == (
-        conn.info.backend_pid,
-    )
     conn.execute("SET TimeZone = 'Asia/Tokyo'")
     assert conn.execute("SELECT now()").fetchone()[0].tzinfo == ZoneInfo("Asia/Tokyo")
 

@@ -71,7 +71,9 @@ def test_transactions(cursor):
     conn.reset()
     conn.set_client_encoding("UTF8")
     conn.autocommit = True
-    conn.set_session(isolation_level="REPEATABLE READ", readonly=False, deferrable=False)
+    conn.set_session(
+        isolation_level="REPEATABLE READ", readonly=False, deferrable=False
+    )
     assert rows(cursor, "SHOW default_transaction_isolation") == [("repeatable read",)]
 
 
