@@ -44,6 +44,8 @@ type Session struct {
 	ID   string // of its token: to be shown to nobody
 	Name string // what others may know it by
 	User string // whose it is
+	// ProcessID is the number by which a PostgreSQL client knows its connection, or 0.
+	ProcessID atomic.Uint32
 
 	settings    atomic.Pointer[Settings]
 	set         sync.Mutex // held while settings or declared change; guards prepared, cursors and drawn

@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -111,6 +112,7 @@ var unlisted = slices.Concat([]variable{
 		show: func(s *Settings) string { return s.User },
 	},
 	choice("session_replication_role", "whether foreign keys are checked, which they always are", "origin", "local"),
+	readOnly("skein.backend_pid", "number of a PostgreSQL client's connection, or 0", func(s *Settings) string { return fmt.Sprint(s.ProcessID) }),
 	{
 		name: "skein.copy_header", doc: "default of HEADER in COPY TO a CSV file", kind: "bool",
 		set: func(s *Settings, v []string) error {

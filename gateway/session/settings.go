@@ -67,6 +67,8 @@ type Settings struct {
 	User      string
 	Superuser bool
 	Declared  []string
+	// ProcessID is Session.ProcessID, for Show.
+	ProcessID uint32
 	// ServerVersion is what SHOW tells.
 	ServerVersion string
 	// Limits are those of the user, or nil for none. Set refuses a value above its ceiling.

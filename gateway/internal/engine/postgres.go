@@ -14,13 +14,14 @@ import (
 
 // ConnectPostgres is Connect for a PostgreSQL client, whose session has PostgreSQL's defaults. The startup
 // parameters are names and values of settings. A later one overrides an earlier one, and RESET returns to them.
-func (e *Engine) ConnectPostgres(ctx context.Context, id auth.Identity, host string, parameters [][2]string) (*Conn, error) {
+func (e *Engine) ConnectPostgres(ctx context.Context, id auth.Identity, host string, processID uint32, parameters [][2]string) (*Conn, error) {
 	c, err := e.Connect(ctx, id, host)
 	if err != nil {
 		return nil, err
 	}
 	opened, err := e.sessions.Session(c.ctx)
 	if err == nil {
+		opened.ProcessID.Store(processID)
 		err = e.sessions.StartPostgreSQL(c.ctx, opened, parameters)
 	}
 	if err != nil {

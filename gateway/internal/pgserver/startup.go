@@ -92,7 +92,7 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 			WithHint("Connect to the database %s, which is the only one. Schemas keep applications apart.", system.Catalog)
 	}
 	s.register(c, asked.version)
-	session, err := s.cfg.Engine.ConnectPostgres(ctx, id, host, asked.settings)
+	session, err := s.cfg.Engine.ConnectPostgres(ctx, id, host, c.processID, asked.settings)
 	if err != nil {
 		return err
 	}

@@ -156,6 +156,9 @@ func (m *Manager) Settings(ctx context.Context, tx *txn.Transaction) (*session.S
 func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Settings) *session.Settings {
 	settings := *of
 	settings.NumericRules, settings.Declared = m.numericRules(of).String(), s.Declared()
+	if s != nil {
+		settings.ProcessID = s.ProcessID.Load()
+	}
 	who := m.cluster.Signer.Caller(ctx)
 	if settings.User, settings.Superuser = cmp.Or(who.User, AnonymousUser), who.Superuser; of.Role != "" {
 		role, _ := m.cluster.Current().Meta.User(of.Role)
