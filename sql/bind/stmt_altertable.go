@@ -4,7 +4,6 @@ import (
 	"context"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
 	"skein/sql/internal/syntax"
@@ -67,8 +66,6 @@ func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error
 
 // alteration names the table of an ALTER TABLE, without looking it up.
 func (b *ddlBinder) alteration(r *pgquery.RangeVar, ifExists bool) (*AlterTable, error) {
-	r = proto.CloneOf(r)
-	r.Inh = true // ONLY changes nothing, because no table has children
 	if err := b.CheckTableRef(r); err != nil {
 		return nil, err
 	}

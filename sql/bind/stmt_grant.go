@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/proto"
 
 	"skein/internal/privilege"
 	"skein/sql/internal/syntax"
@@ -114,8 +113,6 @@ func (b *roleBinder) securedByName(kind privilege.Kind, name string) (privilege.
 
 // securedRelation finds a relation. As in PostgreSQL, TABLE also names views and sequences.
 func (b *ddlBinder) securedRelation(r *pgquery.RangeVar, object pgquery.ObjectType) (privilege.Object, error) {
-	r = proto.CloneOf(r)
-	r.Inh = true // ONLY changes nothing, because no table has children
 	if err := b.CheckTableRef(r); err != nil {
 		return privilege.Object{}, err
 	}

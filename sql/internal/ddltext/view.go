@@ -64,8 +64,10 @@ func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Ta
 			t = &catalog.Table{Schema: source.Schema, Name: source.Name, System: true}
 		}
 		before := view.Query[last:source.Offset]
-		if trimmed := strings.TrimRight(before, " \t\r\n"); strings.HasSuffix(strings.ToLower(trimmed), "table") && !strings.Contains(before, "--") {
-			before = trimmed[:len(trimmed)-len("table")] + "SELECT * FROM " // TABLE takes a bare name only
+		for _, keyword := range [][2]string{{"only", ""}, {"table", "SELECT * FROM "}} { // These take a bare name only.
+			if trimmed := strings.TrimRight(before, " \t\r\n"); strings.HasSuffix(strings.ToLower(trimmed), keyword[0]) && !strings.Contains(before, "--") {
+				before = trimmed[:len(trimmed)-len(keyword[0])] + keyword[1]
+			}
 		}
 		out.WriteString(before + fromEntry(source, t, view.Query, bare(t)))
 		last = source.Offset + nameLength(view.Query[source.Offset:])

@@ -180,10 +180,8 @@ func ObjectName(t pgquery.ObjectType) string {
 }
 
 // CheckTableRef fails if a table reference has more than a name and the handled fields.
+// ONLY changes nothing, because no table has children.
 func (r *Reporter) CheckTableRef(table *pgquery.RangeVar, handled ...string) error {
-	if !table.Inh {
-		return r.Unsupported(table.Location, "ONLY")
-	}
 	switch table.Relpersistence {
 	case "t":
 		return r.Unsupported(table.Location, "a temporary table")

@@ -64,7 +64,7 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 		on, err = c.BoolOption(def)
 		c.table.ManualSplit = !on
 	case "partition_kind":
-		c.options.kind = def.GetArg().GetString_().GetSval()
+		c.options.kind, _ = c.optionText(def) // partitionKind refuses an empty one
 	case catalog.HistoryRetentionSetting:
 		c.table.HistoryRetention, err = c.retentionOption(def)
 	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
@@ -265,13 +265,13 @@ func (c *creation) readSplits() error {
 	if len(c.table.Partitioning.Columns) != 1 {
 		return c.Unsupported(def.Location, "splits of more than one partition column")
 	}
-	list := def.GetArg().GetString_()
-	if list == nil {
+	list, err := c.optionText(def) // pg_dump writes a single word without quotes.
+	if err != nil || def.Arg.GetInteger() != nil {
 		return c.ErrorAt(sqlstate.InvalidParameter, def.Location, "option splits must be a string, as in splits = '1000, 2000'")
 	}
 	column := &c.table.Columns[c.table.Partitioning.Columns[0]]
 	var last []byte
-	for text := range strings.SplitSeq(list.Sval, ",") {
+	for text := range strings.SplitSeq(list, ",") {
 		e, err := c.types.Convert(typecheck.UntypedString(strings.TrimSpace(text)), column.Type)
 		if err != nil {
 			return c.WithLocation(err, def.Location)
