@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/exec/scalar"
 	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
@@ -37,6 +39,8 @@ type CreateView struct {
 	View      *catalog.Table // without an id; without a schema if it is temporary
 	Replace   bool
 	Temporary bool
+	// Interim, if not nil, must replace the old view first. It is View with the old view's types of decimals.
+	Interim *catalog.Table
 }
 
 func (c *CreateView) substitute(*substitution) (Statement, error) { return c, nil }
@@ -69,7 +73,35 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &CreateView{View: v, Replace: stmt.Replace, Temporary: v.Schema == ""}, nil
+	out := &CreateView{View: v, Replace: stmt.Replace, Temporary: v.Schema == ""}
+	if out.Replace && !out.Temporary {
+		out.Interim = b.interimView(v)
+	}
+	return out, nil
+}
+
+// interimView returns the Interim of a view, or nil. pg_dump exchanges a view that has readers with a placeholder,
+// which has no sources and plain NUMERIC columns. Under readers, only an unchanged query may change its digits.
+func (b *binder) interimView(v *catalog.Table) *catalog.Table {
+	old, err := b.Tables.Table(b.Ctx, v.Schema, v.Name)
+	if err != nil || old == nil || old.Kind() != catalog.KindView {
+		return nil
+	}
+	holdsPlace := func(view *catalog.Table, at int) bool {
+		return len(view.View.Sources) == 0 && arrow.TypeEqual(view.Columns[at].Type, catalog.Decimal(catalog.MaxDecimalPrecision, scalar.UnboundedScale))
+	}
+	interim, differs := *v, false
+	interim.Columns = slices.Clone(v.Columns)
+	for i := range min(len(v.Columns), len(old.Columns)) {
+		was := old.Columns[i].Type
+		if arrow.IsDecimal(was.ID()) && arrow.IsDecimal(v.Columns[i].Type.ID()) && holdsPlace(old, i) != holdsPlace(v, i) {
+			interim.Columns[i].Type, differs = was, true
+		}
+	}
+	if !differs {
+		return nil
+	}
+	return &interim
 }
 
 // defineView returns the descriptor of a new view. A view that reads a temporary

@@ -23,6 +23,13 @@ func createView(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.C
 	if err != nil {
 		return err
 	}
+	if b.Interim != nil {
+		interim := view
+		interim.Columns = b.Interim.Columns
+		if err := e.ddl.CreateView(ctx, tx, &interim, true); err != nil {
+			return err
+		}
+	}
 	if err := e.ddl.CreateView(ctx, tx, &view, b.Replace); err != nil {
 		return err
 	}
