@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
+	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -56,6 +58,10 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		return nil, err
 	}
 	state := s.state(ctx)
+	// pg_stats has values of rows, for which a revoked privilege counts at once.
+	if state.PostgreSQL && scan.Table.Schema != system.Schema && scan.Table.Name != "pg_stats" && !system.ShowsPositions(scan.Table) {
+		state.Meta = cmp.Or(s.fixedCatalog(ctx), state.Meta)
+	}
 	state.Role, state.Path = in.Role, in.UsablePath(state.Meta, true)
 	rows, err := system.Read(scan.Table, state)
 	if err != nil {
@@ -66,6 +72,21 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		columns[i] = rows.Cols[c]
 	}
 	return []exec.Operator{&heldBatch{schema, &columnar.Batch{Len: rows.Len, Cols: columns}}}, nil
+}
+
+// fixedCatalog returns the metadata of a read-only transaction under REPEATABLE READ, or nil. It takes the
+// snapshot if there is none. pg_dump relies on reading definitions and rows as of one moment.
+func (s systemTables) fixedCatalog(ctx context.Context) *metastore.MetaSnapshot {
+	settings, err := s.gw.sessions.Settings(ctx, s.tx)
+	t, _ := s.gw.sessions.Transaction(ctx, s.tx) // Settings has the same error.
+	if err != nil || t == nil || cmp.Or(settings.Isolation, settings.DefaultIsolation) != session.RepeatableRead ||
+		!*cmp.Or(settings.ReadOnly, &settings.DefaultReadOnly) {
+		return nil
+	}
+	if preview, _ := t.Preview(); preview != nil { // It has changed definitions before it became read-only.
+		return nil
+	}
+	return t.Snapshot.Catalog()
 }
 
 func (s systemTables) state(ctx context.Context) *system.State {
