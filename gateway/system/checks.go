@@ -22,11 +22,18 @@ func ConstraintClauses(s State) (list []bind.ObjectText) {
 			list = append(list, bind.ObjectText{OID: x.oid, Text: text})
 		}
 		for i, check := range t.Checks {
+			if s.PostgreSQL {
+				check.Expr = postgresText(&s).Condition(t, check)
+			}
 			check.Expr = "(" + check.Expr + ")" // as PostgreSQL prints an operation
 			list = append(list, bind.ObjectText{OID: s.checkOID(t, i), Text: bind.FormatCheck(check)})
 		}
 		for _, k := range s.foreignKeysOf(t) {
-			list = append(list, bind.ObjectText{OID: k.oid, Text: bind.FormatForeignKey(k.Reference)})
+			text := bind.FormatForeignKey(k.Reference)
+			if s.PostgreSQL {
+				text = postgresText(&s).ForeignKey(k.Reference)
+			}
+			list = append(list, bind.ObjectText{OID: k.oid, Text: text})
 		}
 	}
 	return list

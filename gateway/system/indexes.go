@@ -88,13 +88,16 @@ func (s *State) setIndexVectors(r *rows, t *catalog.Table, x index) {
 func fillIndexes(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, x := range s.indexesOf(t) {
-			r.add(t.Schema, t.Name, x.Name, nil, x.definition(t))
+			r.add(t.Schema, t.Name, x.Name, nil, s.indexDefinition(t, x))
 		}
 	}
 }
 
-// definition is the statement that creates an index of t.
-func (x index) definition(t *catalog.Table) string {
+// indexDefinition is the statement that creates an index of t.
+func (s *State) indexDefinition(t *catalog.Table, x index) string {
+	if s.PostgreSQL {
+		x.Index = postgresText(s).Index(t, x.Index)
+	}
 	create := "CREATE INDEX "
 	if x.Unique {
 		create = "CREATE UNIQUE INDEX "
@@ -136,7 +139,7 @@ func IndexDefinitions(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
 	for _, t := range s.Meta.Tables {
 		for _, x := range s.indexesOf(t) {
-			list = append(list, bind.ObjectText{OID: x.oid, Text: x.definition(t)})
+			list = append(list, bind.ObjectText{OID: x.oid, Text: s.indexDefinition(t, x)})
 			for i := range x.ordinals {
 				list = append(list, bind.ObjectText{OID: x.oid, Column: int64(i + 1), Text: x.element(t, i)})
 			}

@@ -32,6 +32,7 @@ var postgresFills = map[string]func(*State, *rows){
 	"pg_collation": fillCollations, "pg_opclass": fillOperatorClasses, "pg_opfamily": fillOperatorFamilies, "pg_tablespace": fillTablespaces,
 	"pg_default_acl": fillDefaultACLs, "pg_group": fillGroups, "pg_rewrite": fillRewrite, "pg_stats": fillColumnStatistics,
 	"pg_cursors": fillCursors, "pg_settings": fillSessionSettings, "pg_stat_activity": fillConnections,
+	"pg_depend": fillDependencies, "pg_extension": fillExtensions,
 	"pg_stat_all_indexes": fillIndexStatistics, "pg_statio_all_tables": fillTableIO,
 	"pg_statio_all_indexes": fillIndexStatistics, "pg_statio_user_indexes": fillIndexStatistics,
 

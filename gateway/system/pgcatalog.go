@@ -113,7 +113,7 @@ func (s *State) setRelation(r *rows, t *catalog.Table, keyed bool) {
 	r.set("relreplident", identity)
 	r.set("relhastriggers", keyed)
 	r.set("relnatts", len(listedColumns(t)))
-	r.set("reloptions", nil)
+	r.set("reloptions", storageOptions(s, t))
 }
 
 // persistence is relpersistence.
@@ -148,7 +148,9 @@ func fillAttribute(s *State, r *rows) {
 			_, dims := coltype.Leaf(c.Type)
 			r.add(s.RelationOID(t), c.Name, kind.oid, kind.length, i+1, s.typeModifier(c), dims, kind.length > 0 && kind.length <= 8, !c.Nullable,
 				c.DeclaredDefault() != "" || c.Generated != "", false, g.identityCode, g.generatedCode, false, true, 0, 0, -1)
-			setAttribute(r, kind)
+			if setAttribute(r, kind); s.PostgreSQL {
+				setDeclaration(s, r, t, c)
+			}
 		}
 		for _, x := range s.indexesOf(t) {
 			for i := range x.ordinals {
@@ -172,7 +174,7 @@ func setAttribute(r *rows, kind sqlType) {
 func fillAttrDef(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for i := range t.Columns {
-			if d := cmp.Or(t.Columns[i].DeclaredDefault(), t.Columns[i].Generated); d != "" {
+			if d := valueOf(s, t, &t.Columns[i]); d != "" {
 				r.add(s.defaultOID(t, i), s.RelationOID(t), i+1, d)
 			}
 		}

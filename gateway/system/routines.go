@@ -58,6 +58,9 @@ func (s *State) usableFunctions() []*catalog.Object {
 }
 
 func (s *State) functionText(o *catalog.Object) bind.FunctionText {
+	if s.PostgreSQL {
+		return postgresText(s).Function(o)
+	}
 	return bind.FormatFunction(o, s.Meta.Relation, s.Meta.Object)
 }
 

@@ -16,6 +16,9 @@ var viewTables = []table{
 }
 
 func (s *State) viewQuery(v *catalog.Table) string {
+	if s.PostgreSQL {
+		return postgresText(s).ViewQuery(v)
+	}
 	return bind.FormatViewQuery(bind.WithObjectNames(v, s.Meta.Object), s.Meta.Relation)
 }
 
@@ -28,10 +31,17 @@ func (s *State) definition(t *catalog.Table) string {
 }
 
 // ViewQueries lists the queries of the views that the state's session sees.
-func ViewQueries(s State) (list []bind.ObjectText) {
+func ViewQueries(s State) []bind.ObjectText { return viewQueries(&s, func(int64) bool { return true }) }
+
+// ViewQuery is ViewQueries for the view with an identifier.
+func ViewQuery(s State, oid int64) []bind.ObjectText {
+	return viewQueries(&s, func(other int64) bool { return other == oid })
+}
+
+func viewQueries(s *State, wanted func(oid int64) bool) (list []bind.ObjectText) {
 	s.hideTemporary()
 	for _, t := range s.relations() {
-		if t.View != nil {
+		if t.View != nil && wanted(s.RelationOID(t)) {
 			list = append(list, bind.ObjectText{OID: s.RelationOID(t), Text: s.viewQuery(t)})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/internal/privilege"
 	"skein/sql/internal/ddltext"
+	"skein/sql/internal/infobind"
 	"skein/sql/internal/querybind"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -18,6 +19,14 @@ type PostgreSQLText = ddltext.PostgreSQL
 
 // DefaultSequences lists the schemas and names of the sequences that a column's default draws from.
 func DefaultSequences(c *catalog.Column) [][2]string { return ddltext.DefaultSequences(c) }
+
+// DefinitionCatalog is an ObjectCatalog that answers the questions of PostgreSQL's tools.
+type DefinitionCatalog = infobind.DefinitionCatalog
+
+// ArrayModifier adds the number of dimensions to the type modifier of an array's elements, which may be -1.
+func ArrayModifier(element int64, dimensions int) int64 {
+	return infobind.ArrayModifier(element, dimensions)
+}
 
 // StoredCatalog finds what stored SQL names. It checks no privileges.
 type StoredCatalog struct {

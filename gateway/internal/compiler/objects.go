@@ -15,13 +15,14 @@ import (
 )
 
 var (
-	_ bind.ViewCatalog      = bindCatalog{}
-	_ bind.ObjectCatalog    = bindCatalog{}
-	_ bind.ReferenceCatalog = bindCatalog{}
-	_ bind.IndexCatalog     = bindCatalog{}
-	_ bind.SettingCatalog   = bindCatalog{}
-	_ bind.FileCatalog      = bindCatalog{}
-	_ bind.PostgresCatalog  = bindCatalog{}
+	_ bind.ViewCatalog       = bindCatalog{}
+	_ bind.ObjectCatalog     = bindCatalog{}
+	_ bind.ReferenceCatalog  = bindCatalog{}
+	_ bind.IndexCatalog      = bindCatalog{}
+	_ bind.SettingCatalog    = bindCatalog{}
+	_ bind.DefinitionCatalog = bindCatalog{}
+	_ bind.FileCatalog       = bindCatalog{}
+	_ bind.PostgresCatalog   = bindCatalog{}
 )
 
 func (c bindCatalog) Relation(id catalog.TableID) *catalog.Table {
@@ -84,6 +85,14 @@ func (c bindCatalog) Setting(ctx context.Context, name string, missingOK bool) (
 func (c bindCatalog) Comments() []bind.ObjectText { return system.Comments(c.state()) }
 
 func (c bindCatalog) ViewQueries() []bind.ObjectText { return system.ViewQueries(c.state()) }
+
+func (c bindCatalog) ViewQuery(oid int64) []bind.ObjectText { return system.ViewQuery(c.state(), oid) }
+
+func (c bindCatalog) RuleDefinitions() []bind.ObjectText { return system.RuleDefinitions(c.state()) }
+
+func (c bindCatalog) HiddenFunctions() []int64 { return system.HiddenFunctions(c.state()) }
+
+func (c bindCatalog) StructTypes() map[int64]string { return system.StructTypes(c.state()) }
 
 func (c bindCatalog) ConstraintClauses() []bind.ObjectText {
 	return system.ConstraintClauses(c.state())

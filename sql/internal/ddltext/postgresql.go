@@ -67,25 +67,6 @@ func (p PostgreSQL) TypeName(dt arrow.DataType) string {
 	return name + strings.Repeat("[]", dims)
 }
 
-// ColumnType is the type of a column with all its parameters.
-func (p PostgreSQL) ColumnType(c *catalog.Column) string {
-	leaf, dims := coltype.Leaf(c.Type)
-	name := p.TypeName(c.Type)
-	switch t := leaf.(type) {
-	case arrow.DecimalType:
-		return fmt.Sprintf("numeric(%d,%d)", t.GetPrecision(), t.GetScale()) + strings.Repeat("[]", dims)
-	case *arrow.TimestampType:
-		if t.Unit < arrow.Microsecond {
-			return strings.Replace(name, " ", fmt.Sprintf("(%d) ", 3*int(t.Unit)), 1)
-		}
-	case *arrow.StringType:
-		if c.MaxLength > 0 {
-			return fmt.Sprintf("character varying(%d)", c.MaxLength) + strings.Repeat("[]", dims)
-		}
-	}
-	return name
-}
-
 // ViewQuery is the result of pg_get_viewdef.
 func (p PostgreSQL) ViewQuery(stored *catalog.Table) string {
 	v := withObjectNames(stored, p.Object, p.FindsObject)
@@ -146,7 +127,7 @@ func (p PostgreSQL) constantType(c *catalog.Column) string {
 	case c.MaxLength > 0:
 		return "character varying" + strings.Repeat("[]", dims)
 	case arrow.IsDecimal(leaf.ID()): // Plain numeric may have too few digits.
-		return p.ColumnType(c)
+		return strings.Replace(catalog.TypeName(c.Type), "decimal", "numeric", 1)
 	}
 	return p.TypeName(c.Type)
 }

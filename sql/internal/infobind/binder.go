@@ -63,6 +63,9 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	if _, ok := sizeFuncs[name]; ok {
 		return b.sizeCall(name, f)
 	}
+	if name == "format_type" && b.env.PostgreSQL {
+		return b.formulaCall(name, formula{2, formatTypeFormula}, f)
+	}
 	if fn, ok := formulaOf(name); ok {
 		return b.formulaCall(name, fn, f)
 	}

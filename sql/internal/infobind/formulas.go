@@ -18,13 +18,6 @@ import (
 	"skein/sqlstate"
 )
 
-// PathCatalog is an ObjectCatalog that has a search path.
-type PathCatalog interface {
-	// SearchPath lists the existing schemas of the path that the role may use, in lookup order. With
-	// implicit, the list begins with those that are searched without being named.
-	SearchPath(implicit bool) []string
-}
-
 // formula is a function that a SQL expression defines, with $1 and so on for the arguments. Workers
 // thus need no kernel for it.
 type formula struct {
@@ -52,6 +45,8 @@ func formulaOf(name string) (formula, bool) {
 			}
 			return "0::bigint"
 		}}, true
+	case "pg_backend_pid":
+		return formula{0, always("nullif(current_setting('skein.backend_pid')::integer, 0)")}, true
 	case "pg_char_to_encoding":
 		return formula{1, always(`CASE regexp_replace(lower($1), '[^a-z0-9]', '', 'g') IN ('utf8', 'unicode') WHEN true THEN 6 WHEN false THEN -1 END`)}, true
 	case "pg_get_keywords":
@@ -101,7 +96,7 @@ func (b *Binder) formulaCall(name string, fn formula, f *pgquery.FuncCall) (plan
 }
 
 func (b *Binder) searchPath(implicit bool) []string {
-	if c, ok := b.env.Objects.(PathCatalog); ok {
+	if c, ok := b.env.Objects.(DefinitionCatalog); ok {
 		return c.SearchPath(implicit)
 	}
 	return []string{b.env.Schema}

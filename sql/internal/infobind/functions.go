@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/planner"
 	"skein/sql/internal/inline"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -57,6 +58,21 @@ func (b *Binder) signatureOID(text string, location int32) (*pgquery.Node, error
 		}
 	}
 	return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "user-defined function %q does not exist", text)
+}
+
+// functionIsVisible binds pg_function_is_visible, which is always true in a Flight session.
+func (b *Binder) functionIsVisible(args []planner.Expr, location int32) (_ planner.Expr, err error) {
+	in := &planner.InList{Negate: true}
+	if c, ok := b.env.Objects.(DefinitionCatalog); ok && b.env.PostgreSQL {
+		for _, oid := range c.HiddenFunctions() {
+			in.List = append(in.List, &planner.Literal{Value: oid, DataType: catalog.BigInt})
+		}
+	}
+	if len(in.List) == 0 {
+		return constantly(true)(b, args, location)
+	}
+	in.Arg, err = b.types.Convert(args[0], catalog.BigInt)
+	return b.At(in, location), err
 }
 
 func oidConstant(oid int64, location int32) *pgquery.Node {

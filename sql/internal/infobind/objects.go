@@ -40,6 +40,21 @@ type ObjectCatalog interface {
 	VisibleRelations() []int64
 }
 
+// DefinitionCatalog is an ObjectCatalog that answers the questions of PostgreSQL's tools.
+type DefinitionCatalog interface {
+	// SearchPath lists the existing schemas of the path that the role may use, in lookup order. With
+	// implicit, the list begins with those that are searched without being named.
+	SearchPath(implicit bool) []string
+	// HiddenFunctions lists the functions that a name without a schema does not find.
+	HiddenFunctions() []int64
+	// RuleDefinitions lists the SQL of the rules, which only views have.
+	RuleDefinitions() []ObjectText
+	// StructTypes has the names of the columns' struct types by their modifiers.
+	StructTypes() map[int64]string
+	// ViewQuery is ViewQueries for one view.
+	ViewQuery(oid int64) []ObjectText
+}
+
 // ObjectText is a text that belongs to an object.
 type ObjectText struct {
 	OID    int64
@@ -65,7 +80,7 @@ var objectFuncs = map[string]struct {
 	"pg_get_indexdef": {1, 3, catalog.BigInt}, "pg_get_partkeydef": {1, 1, catalog.Text}, "pg_table_is_visible": {1, 1, catalog.Text},
 	"pg_get_functiondef": {1, 1, nil}, "pg_get_function_result": {1, 1, nil},
 	"pg_get_function_arguments": {1, 1, nil}, "pg_get_function_identity_arguments": {1, 1, nil},
-	"pg_get_viewdef": {1, 2, nil}, "pg_get_constraintdef": {1, 2, nil}, "pg_get_userbyid": {1, 2, nil},
+	"pg_get_viewdef": {1, 2, nil}, "pg_get_ruledef": {1, 2, nil}, "pg_get_constraintdef": {1, 2, nil}, "pg_get_userbyid": {1, 2, nil},
 }
 
 // objectCall binds the functions that describe an object. It returns nil for
@@ -80,7 +95,7 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 	}
 	nodes := slices.Clone(f.Args)
 	var err error
-	if text := nodes[0].GetAConst().GetSval(); text != nil && name == "pg_get_viewdef" {
+	if text := nodes[0].GetAConst().GetSval(); text != nil && name == "pg_get_viewdef" && strings.Trim(text.Sval, "0123456789") != "" {
 		nodes[0], err = b.namedOID("regclass", text.Sval, f.Location)
 	} else {
 		nodes[0], err = b.withOID(nodes[0])
@@ -94,7 +109,11 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 	}
 	if fn.second == nil {
 		if args = args[:1]; !typecheck.IsUntyped(args[0]) && args[0].Type().ID() == arrow.STRING {
-			return nil, b.Unsupported(f.Location, "%s of a computed name", name).WithHint("Pass the oid.")
+			if name != "pg_get_viewdef" {
+				return nil, b.Unsupported(f.Location, "%s of a computed name", name).WithHint("Pass the oid.")
+			}
+			named := &pgquery.FuncCall{Args: nodes[:1], Location: f.Location}
+			return b.formulaCall(name, formula{1, always("pg_get_viewdef($1::regclass::oid)")}, named)
 		}
 	}
 	args = args[:min(len(args), 2)] // a third argument chooses a layout
@@ -106,7 +125,21 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 	if name == "pg_table_is_visible" {
 		return b.isVisible(args[0], f.Location), nil
 	}
-	return b.chooseText(b.objectTexts(name), args, f.Location)
+	if c, ok := b.env.Objects.(DefinitionCatalog); ok && name == "pg_get_viewdef" { // pg_dump asks for each view.
+		if oid, constant := args[0].(*planner.Literal); constant && oid.Value != nil {
+			return b.chooseText(c.ViewQuery(oid.Value.(int64)), args, f.Location)
+		}
+	}
+	texts := b.objectTexts(name)
+	if name == "pg_get_constraintdef" && b.env.PostgreSQL && nodes[len(nodes)-1].GetAConst().GetBoolval().GetBoolval() {
+		for i, t := range texts { // The pretty form has one pair of parentheses.
+			if rest, ok := strings.CutPrefix(t.Text, "CHECK (("); ok {
+				end := strings.LastIndex(rest, ")")
+				texts[i].Text = "CHECK (" + rest[:end] + rest[end+1:]
+			}
+		}
+	}
+	return b.chooseText(texts, args, f.Location)
 }
 
 // isVisible tests whether the search path finds the relation with an identifier.
@@ -128,6 +161,11 @@ func (b *Binder) objectTexts(function string) []ObjectText {
 		return nil
 	case ok && strings.HasPrefix(function, "pg_get_function"):
 		return functions.FunctionTexts(function)
+	case function == "pg_get_ruledef":
+		if c, ok := b.env.Objects.(DefinitionCatalog); ok {
+			return c.RuleDefinitions()
+		}
+		return nil
 	case function == "pg_get_userbyid":
 		return b.env.Objects.RoleNames()
 	case function == "pg_get_indexdef":

@@ -3,6 +3,7 @@ package infobind
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -60,7 +61,12 @@ func (b *Binder) Named(text planner.Expr, dt arrow.DataType, location int32) (pl
 	case notNumber == nil || name == noObject:
 		found = oidConstant(int64(oid), location)
 	case dt == pgtypes.RegProcedure:
-		found, err = b.signatureOID(name, location)
+		if found, err = b.signatureOID(name, location); err != nil { // Its types may be those that only built-in functions take.
+			d, _ := b.directory(objectfn.Signature, location) // The first error says more.
+			if at := slices.IndexFunc(d.Objects, func(o objectfn.Object) bool { return o.Value == name && strings.HasSuffix(name, ")") }); at >= 0 {
+				found, err = oidConstant(d.Objects[at].OID, location), nil
+			}
+		}
 	case dt == pgtypes.RegClass: // The plan can be cached, unless the name is that of an index.
 		if found, err = b.namedOID("regclass", name, location); sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 			return b.identifier(text, dt, true, location)

@@ -53,7 +53,7 @@ func infoFuncs(name string) (infoFunc, bool) {
 	case "pg_type_is_visible":
 		return infoFunc{1, 1, (*Binder).typeIsVisible}, true
 	case "pg_function_is_visible":
-		return infoFunc{1, 1, constantly(true)}, true
+		return infoFunc{1, 1, (*Binder).functionIsVisible}, true
 	case "pg_collation_is_visible", "pg_conversion_is_visible", "pg_opclass_is_visible", "pg_opfamily_is_visible", "pg_operator_is_visible",
 		"pg_statistics_obj_is_visible", "pg_ts_config_is_visible", "pg_ts_dict_is_visible", "pg_ts_parser_is_visible", "pg_ts_template_is_visible":
 		return infoFunc{1, 1, constantly(true)}, true // Only pg_catalog has such objects.

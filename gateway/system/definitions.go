@@ -1,0 +1,152 @@
+package system
+
+import (
+	"cmp"
+	"hash/fnv"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/sqllex"
+	"skein/internal/metastore"
+	"skein/sql/bind"
+)
+
+// A PostgreSQL session gets definitions in PostgreSQL's form, from which pg_dump writes its script.
+// Whatever a table has must therefore appear in some column that pg_dump copies.
+
+func postgresText(s *State) bind.PostgreSQLText {
+	return bind.PostgreSQLText{
+		Relation: s.Meta.Relation, Object: s.Meta.Object,
+		FindsRelation: func(schema, name string) bool { return findsRelation(s, schema, name) },
+		FindsObject:   func(o *catalog.Object) bool { return findsObject(s, o) },
+	}
+}
+
+// findsRelation reports whether a name alone certainly means the table, view or sequence of a schema.
+func findsRelation(s *State, schema, name string) bool {
+	for _, earlier := range s.Path[:max(slices.Index(s.Path, schema), 0)] {
+		if earlier == Schema || layouts()[tableName{earlier, name}] != nil || earlier != ImplicitSchema && hasRelation(s, earlier, name) {
+			return false
+		}
+	}
+	return slices.Contains(s.Path, schema)
+}
+
+func hasRelation(s *State, schema, name string) bool {
+	_, table := s.Meta.TableNamed(schema, name)
+	_, view := s.Meta.ViewNamed(schema, name)
+	return table || view || s.Meta.SequenceNamed(schema, name) != nil
+}
+
+// findsObject reports whether a name alone means a function or a type.
+func findsObject(s *State, o *catalog.Object) bool {
+	at := slices.Index(s.Path, o.Schema)
+	return at >= 0 && !slices.ContainsFunc(s.Meta.Objects, func(other *catalog.Object) bool {
+		return other.SameSignature(o) && slices.Contains(s.Path[:at], other.Schema)
+	})
+}
+
+// HiddenFunctions lists the functions that a name without a schema does not find.
+func HiddenFunctions(s State) (oids []int64) {
+	for _, o := range s.functions() {
+		if !findsObject(&s, o) {
+			oids = append(oids, s.FunctionOID(o))
+		}
+	}
+	return oids
+}
+
+// RuleDefinitions lists the statement of each view's rule.
+func RuleDefinitions(s State) (list []bind.ObjectText) {
+	s.hideTemporary()
+	for _, v := range s.relations() {
+		if v.View != nil && s.PostgreSQL {
+			rule := `CREATE RULE "_RETURN" AS ON SELECT TO ` + postgresText(&s).RelationName(v.Schema, v.Name) + " DO INSTEAD " + s.viewQuery(v)
+			list = append(list, bind.ObjectText{OID: s.ruleOID(v), Text: rule})
+		}
+	}
+	return list
+}
+
+// defaultOf is the default of a column or a parameter, or "".
+func defaultOf(s *State, c *catalog.Column) string {
+	if s.PostgreSQL {
+		return postgresText(s).Default(c)
+	}
+	return c.DeclaredDefault()
+}
+
+// valueOf is adbin: the default or the expression of a column, or "".
+func valueOf(s *State, t *catalog.Table, c *catalog.Column) string {
+	if s.PostgreSQL && c.Generated != "" {
+		return postgresText(s).Generated(t, c)
+	}
+	return cmp.Or(defaultOf(s, c), c.Generated)
+}
+
+// storageOptions is reloptions, or nil.
+func storageOptions(s *State, t *catalog.Table) any {
+	if t.System || t.Kind() == catalog.KindView {
+		return nil
+	}
+	var list []string
+	for _, o := range postgresText(s).Options(t, defaultReplicas(s), bind.DefaultBuckets) {
+		list = append(list, o.Name+"="+o.Value)
+	}
+	if list == nil {
+		return nil
+	}
+	return list
+}
+
+// defaultReplicas is how many replicas a new table gets that names no number.
+func defaultReplicas(s *State) int {
+	const usual = 3
+	if active := slices.DeleteFunc(s.Meta.InUse(), func(n metastore.NodeInfo) bool { return n.Status() != metastore.NodeActive }); len(active) < usual {
+		return 1
+	}
+	return usual
+}
+
+// setDeclaration completes the row of a column in pg_attribute.
+func setDeclaration(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
+	modifier := s.typeModifier(c)
+	leaf, dims := coltype.Leaf(c.Type)
+	switch decimal, _ := c.Type.(*arrow.Decimal128Type); {
+	case leaf.ID() == arrow.STRUCT:
+		modifier = structModifier(postgresText(s).TypeName(c.Type))
+	case dims > 1:
+		modifier = bind.ArrayModifier(modifier, dims)
+	case t.Kind() == catalog.KindView && decimal != nil && decimal.Precision == catalog.MaxDecimalPrecision: // such as a sum
+		modifier = noLimitModes
+	}
+	r.set("atttypmod", modifier)
+	if c.ArrowType != "" && t.View == nil { // pg_dump adds no quotes.
+		r.set("attoptions", []string{"arrow_type=" + sqllex.QuoteString(c.ArrowType)})
+	}
+}
+
+// structModifier tells the struct types apart, which share the identifiers of record and its array.
+func structModifier(name string) int64 {
+	h := fnv.New32a()
+	h.Write([]byte(name)) // never fails
+	return int64(h.Sum32() >> 1)
+}
+
+// StructTypes has the names of the columns' struct types, and of their arrays, by their modifiers.
+func StructTypes(s State) map[int64]string {
+	s.hideTemporary()
+	names := map[int64]string{}
+	for _, t := range s.relations() {
+		for _, c := range t.Columns {
+			if leaf, _ := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT {
+				name := postgresText(&s).TypeName(c.Type)
+				names[structModifier(name)] = name
+			}
+		}
+	}
+	return names
+}

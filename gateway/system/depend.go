@@ -1,0 +1,213 @@
+package system
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/sql/bind"
+)
+
+// The kinds of dependency, by what a drop of the needed object does.
+const (
+	needs     = "n" // It needs CASCADE.
+	follows   = "a" // It drops the dependent object.
+	isPartOf  = "i" // The same, and the dependent object cannot be dropped alone.
+	extension = "e"
+)
+
+// ownExtensionOID identifies the extension whose members are the schema skein and its tables. pg_dump
+// leaves out the members of an extension, and an extension with an identifier this low.
+const ownExtensionOID = ownSchemaOID
+
+func fillExtensions(s *State, r *rows) {
+	r.add(ownExtensionOID, Schema, ownerOID, ownSchemaOID, false, s.Version)
+}
+
+// catalogEntry is an object, or one of its columns, as pg_depend names it.
+type catalogEntry struct {
+	class  string
+	oid    int64
+	column int // from 1
+}
+
+// dependencies collects the rows of pg_depend, by which pg_dump orders its statements.
+type dependencies struct {
+	*State
+	rows *rows
+	seen map[[2]catalogEntry]bool
+	keys map[catalog.TableID][]*catalog.Table // the results of bind.KeysOfView
+}
+
+func fillDependencies(s *State, r *rows) {
+	d := dependencies{s, r, map[[2]catalogEntry]bool{}, map[catalog.TableID][]*catalog.Table{}}
+	fillDepend(s, r)
+	own := catalogEntry{"pg_extension", ownExtensionOID, 0}
+	d.add(d.schema(Schema), extension, own)
+	for _, t := range s.system {
+		if t.Schema == Schema {
+			d.add(d.relation(t), extension, own)
+		}
+	}
+	for _, q := range s.Meta.Sequences {
+		d.add(catalogEntry{"pg_class", s.sequenceOID(q), 0}, needs, d.schema(q.Schema))
+	}
+	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+		d.add(d.relation(t), needs, d.schema(t.Schema))
+		d.add(catalogEntry{"pg_type", s.rowTypeOID(t), 0}, isPartOf, d.relation(t))
+		d.ofColumns(t)
+		d.ofConstraints(t)
+		if t.View != nil {
+			d.ofView(t)
+		}
+	}
+	for _, o := range s.Meta.Objects {
+		d.add(d.object(o), needs, d.schema(o.Schema))
+		if f := o.Function; f != nil {
+			d.ofQuery(d.object(o), &f.Body)
+			for _, p := range slices.Concat(f.Params, f.Results) {
+				d.ofType(d.object(o), p.Type)
+			}
+		} else {
+			d.add(catalogEntry{"pg_type", s.arrayOID(s.enumType(o.EnumType())), 0}, isPartOf, d.object(o))
+		}
+	}
+}
+
+func (d dependencies) add(dependent catalogEntry, kind string, needed ...catalogEntry) {
+	for _, on := range needed {
+		if pair := [2]catalogEntry{dependent, on}; !d.seen[pair] {
+			d.seen[pair] = true
+			d.rows.add(d.classOID(dependent.class), dependent.oid, dependent.column, d.classOID(on.class), on.oid, on.column, kind)
+		}
+	}
+}
+
+func (d dependencies) schema(name string) catalogEntry {
+	return catalogEntry{"pg_namespace", d.SchemaOID(name), 0}
+}
+
+func (d dependencies) relation(t *catalog.Table) catalogEntry {
+	return catalogEntry{"pg_class", d.RelationOID(t), 0}
+}
+
+func (d dependencies) rule(view *catalog.Table) catalogEntry {
+	return catalogEntry{"pg_rewrite", d.ruleOID(view), 0}
+}
+
+func (d dependencies) object(o *catalog.Object) catalogEntry {
+	if o.Function != nil {
+		return catalogEntry{"pg_proc", d.objectOID(o.ID), 0}
+	}
+	return catalogEntry{"pg_type", d.objectOID(o.ID), 0}
+}
+
+// columns returns the entries of some columns, or that of the relation if there are none.
+func (d dependencies) columns(t *catalog.Table, ordinals ...int) (list []catalogEntry) {
+	for _, at := range ordinals {
+		list = append(list, catalogEntry{"pg_class", d.RelationOID(t), at + 1})
+	}
+	if list == nil {
+		return []catalogEntry{d.relation(t)}
+	}
+	return list
+}
+
+func (d dependencies) ofType(dependent catalogEntry, dt arrow.DataType) {
+	for _, e := range coltype.Enums(dt) {
+		d.add(dependent, needs, catalogEntry{"pg_type", d.objectOID(catalog.ObjectID(e.Object)), 0})
+	}
+}
+
+func (d dependencies) ofColumns(t *catalog.Table) {
+	for i := range t.Columns {
+		c, column := &t.Columns[i], d.columns(t, i)[0]
+		if d.ofType(column, c.Type); c.DeclaredDefault() == "" && c.Generated == "" {
+			continue
+		}
+		value, kind := catalogEntry{"pg_attrdef", d.defaultOID(t, i), 0}, follows
+		if c.Generated != "" {
+			kind = isPartOf
+		}
+		d.add(value, kind, column)
+		for _, name := range bind.DefaultSequences(c) {
+			if q := d.Meta.SequenceNamed(name[0], name[1]); q != nil {
+				d.add(value, needs, catalogEntry{"pg_class", d.sequenceOID(q), 0})
+			}
+		}
+	}
+}
+
+func (d dependencies) ofConstraints(t *catalog.Table) {
+	for _, x := range d.indexesOf(t) {
+		owner, ordinals := catalogEntry{"pg_class", x.oid, 0}, x.ordinals
+		if x.Constraint {
+			owner.class = "pg_constraint"
+			d.add(catalogEntry{"pg_class", x.oid, 0}, isPartOf, owner)
+		} else {
+			ordinals = t.Ordinals(x.Columns)
+		}
+		d.add(owner, follows, d.columns(t, ordinals...)...)
+	}
+	for i, check := range t.Checks {
+		d.add(catalogEntry{"pg_constraint", d.checkOID(t, i), 0}, follows, d.columns(t, t.Ordinals(check.Columns)...)...)
+	}
+	for _, k := range d.foreignKeysOf(t) {
+		key := catalogEntry{"pg_constraint", k.oid, 0}
+		d.add(key, follows, d.columns(t, k.ChildOrdinals()...)...)
+		d.add(key, needs, append(d.columns(k.Parent, k.ParentOrdinals()...), catalogEntry{"pg_class", k.parentKey.oid, 0})...)
+	}
+}
+
+// ofQuery adds what the query of a view or a function names.
+func (d dependencies) ofQuery(dependent catalogEntry, query *catalog.View) {
+	for _, source := range query.Sources {
+		t := d.Meta.Relation(source.Table)
+		if t == nil {
+			continue // a system table
+		}
+		var used []int
+		for _, c := range source.Columns {
+			if c.Used() {
+				used = append(used, c.Ordinal(t))
+			}
+		}
+		d.add(dependent, needs, d.columns(t, used...)...)
+	}
+	for _, use := range query.Objects {
+		if o := d.Meta.Object(use.ID); o != nil {
+			d.add(dependent, needs, d.object(o))
+		}
+	}
+}
+
+// ofView adds the dependencies of a view's rule. If its GROUP BY relies on a primary key, pg_dump first
+// writes a placeholder. A materialized view must not take its types from that, and so needs the rule itself.
+func (d dependencies) ofView(v *catalog.Table) {
+	d.add(d.rule(v), isPartOf, d.relation(v))
+	d.ofQuery(d.rule(v), v.View)
+	for _, t := range d.keysOf(v) {
+		d.add(d.rule(v), needs, catalogEntry{"pg_constraint", d.keyOID(t), 0})
+	}
+	beneath := []*catalog.Table{v}
+	for i := 0; v.View.Materialized && i < len(beneath); i++ {
+		for _, source := range beneath[i].View.Sources {
+			if t := d.Meta.Relation(source.Table); t != nil && t.Kind() == catalog.KindView && !slices.Contains(beneath, t) {
+				if beneath = append(beneath, t); d.keysOf(t) != nil {
+					d.add(d.rule(v), needs, d.rule(t))
+				}
+			}
+		}
+	}
+}
+
+func (d dependencies) keysOf(v *catalog.Table) []*catalog.Table {
+	keys, known := d.keys[v.ID]
+	if !known {
+		keys = bind.KeysOfView(v, bind.StoredCatalog{Relation: d.Meta.Relation, Object: d.Meta.Object, System: Lookup})
+		d.keys[v.ID] = keys
+	}
+	return keys
+}
