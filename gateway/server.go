@@ -135,7 +135,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	files := fileset.NewResolver(cfg.Files)
 	files.Formats["iceberg"] = cfg.Catalogs.Open
-	files.Compatibility = func() compat.Cluster { return g.cluster.Current().Meta.Compatibility }
+	files.Compatibility = g.Compatibility
 	g.compiler = compiler.New(compiler.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries,
 		Describe: statement.Describe, Files: files, CacheBytes: cfg.PlanMemory,
@@ -201,6 +201,9 @@ func (g *Server) AuthOptions() []grpc.ServerOption {
 // Ready returns nil once the cluster's metadata is known and its workers
 // answer, else why not.
 func (g *Server) Ready() error { return g.cluster.Ready() }
+
+// Compatibility returns the cluster's version, as far as the gateway knows it.
+func (g *Server) Compatibility() compat.Cluster { return g.cluster.Current().Meta.Compatibility }
 
 // Refused returns a channel that is closed when the cluster refuses this gateway's version.
 func (g *Server) Refused() <-chan struct{} { return g.cluster.Admitted().Done() }

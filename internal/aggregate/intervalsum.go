@@ -1,6 +1,8 @@
 package aggregate
 
 import (
+	"math"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
@@ -9,23 +11,48 @@ import (
 )
 
 // intervalSum is the sum of n intervals. Its fields are wider than an interval's, so that
-// an average never overflows.
+// an average never overflows. With an infinite term, months is one of the constants below.
 type intervalSum struct {
 	n, months, days int64
 	nanos           i128.Int
 }
 
+const (
+	infiniteMonths  = math.MaxInt64 // or its negation
+	undefinedMonths = math.MinInt64 // the sum has both infinities
+)
+
+func (s *intervalSum) finite() bool { return s.months > -infiniteMonths && s.months < infiniteMonths }
+
 // intervalTerm returns the sum of one interval times sign.
-func intervalTerm(x arrow.MonthDayNanoInterval, sign int64) *intervalSum {
-	return &intervalSum{1, sign * int64(x.Months), sign * int64(x.Days), i128.Mul64(sign, x.Nanoseconds)}
+func intervalTerm(x arrow.MonthDayNanoInterval, sign int64) intervalSum {
+	months := int64(x.Months)
+	if infinity := calendar.IntervalSign(x); infinity != 0 {
+		months = infinity * infiniteMonths
+	}
+	return intervalSum{1, sign * months, sign * int64(x.Days), i128.Mul64(sign, x.Nanoseconds)}
 }
 
 func (s *intervalSum) merge(o *intervalSum) {
-	*s = intervalSum{s.n + o.n, s.months + o.months, s.days + o.days, s.nanos.Add(o.nanos)}
+	months := s.months
+	switch {
+	case s.finite() && o.finite():
+		months += o.months
+	case s.finite():
+		months = o.months
+	case !o.finite() && o.months != months:
+		months = undefinedMonths
+	}
+	*s = intervalSum{s.n + o.n, months, s.days + o.days, s.nanos.Add(o.nanos)}
 }
 
 // quotient divides the sum. The remainder of each field moves to the next smaller one.
 func (s *intervalSum) quotient(n int64) (arrow.MonthDayNanoInterval, error) {
+	if s.months == undefinedMonths {
+		return arrow.MonthDayNanoInterval{}, calendar.IntervalRangeError()
+	} else if !s.finite() {
+		return calendar.InfiniteInterval(s.months)
+	}
 	months, days, nanos := s.months, s.days, s.nanos
 	if n > 1 {
 		monthDays := months % n * 30
@@ -59,7 +86,8 @@ func newIntervalSum(in Input, average bool) Accumulator {
 			v := b.Cols[in.Columns[0]]
 			vals := columnar.Values[arrow.MonthDayNanoInterval](v)
 			forEachValue(v, b, ids, func(row int, id int32) {
-				groups[id].merge(intervalTerm(vals[row], 1))
+				term := intervalTerm(vals[row], 1)
+				groups[id].merge(&term)
 			})
 		},
 		result: func(s *intervalSum, out *columnar.Vector) error {

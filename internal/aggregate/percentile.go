@@ -260,8 +260,13 @@ func appendInterpolated(out *columnar.Vector, values *rowstore.Column, i, j int3
 }
 
 func interpolateIntervals(a, b arrow.MonthDayNanoInterval, share float64) (arrow.MonthDayNanoInterval, error) {
+	if x, y := calendar.IntervalSign(a), calendar.IntervalSign(b); share == 0 {
+		return a, nil
+	} else if x|y != 0 {
+		return calendar.InfiniteSum(x, y)
+	}
 	sum := intervalTerm(b, 1)
-	sum.merge(intervalTerm(a, -1))
+	sum.merge(new(intervalTerm(a, -1)))
 	step, err := sum.quotient(1)
 	if err != nil {
 		return step, err
@@ -270,7 +275,7 @@ func interpolateIntervals(a, b arrow.MonthDayNanoInterval, share float64) (arrow
 		return step, err
 	}
 	sum = intervalTerm(a, 1)
-	sum.merge(intervalTerm(step, 1))
+	sum.merge(new(intervalTerm(step, 1)))
 	return sum.quotient(1)
 }
 

@@ -4,7 +4,7 @@ package pgdiff
 func init() {
 	const temporal = `date|time|interval`
 	known = append(known,
-		rule{why: "there are no infinite intervals", form: `interval`, skein: `ERROR (0A000|22008)`, pg: `"-?infinity"`},
+		rule{why: "PostgreSQL has infinite intervals only from version 17", form: `interval`, skein: `"-?infinity"`, pg: `ERROR 2200[78]`},
 		rule{why: "dates and timestamps have the range of their Arrow types", form: temporal, skein: `"(\d{4,}-.* BC"|\d{6,}-)`, pg: `ERROR 22008`},
 		rule{why: "the time of an interval is 64 bits of nanoseconds", form: `interval`, skein: `ERROR 22008 interval out`, pg: `\d{7,}:\d\d:`},
 		rule{why: "extract(julian) is a BIGINT", expr: `extract\(julian `, skein: `^\["\d+"\]`, pg: `\d\.\d`},

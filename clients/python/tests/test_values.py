@@ -1,7 +1,7 @@
 """Subclasses of str on the way in, and infinities on the way out."""
 
 import enum
-from datetime import date, datetime, timezone
+from datetime import date, datetime, timedelta, timezone
 
 import pyarrow as pa
 import pytest
@@ -24,6 +24,11 @@ def test_subclasses_of_str(connection):
     with connection.execute(Text.QUERY, [1]) as cursor:
         assert cursor.fetchall() == [(2,)]
     assert connection.adbc_get_table_schema(Text.TABLE).names == ["n"]
+
+
+def test_infinite_intervals_are_the_extremes_of_timedelta(connection):
+    query = "SELECT interval 'infinity', ARRAY[interval '-infinity']"
+    assert connection.execute(query).fetchall() == [(timedelta.max, [timedelta.min])]
 
 
 def test_infinities_are_the_extremes_of_python(connection, engine):

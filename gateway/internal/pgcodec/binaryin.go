@@ -158,11 +158,16 @@ func readTimestamp(p []byte, per int64) (int64, error) {
 }
 
 func readInterval(p []byte) (arrow.MonthDayNanoInterval, error) {
-	nanos, ok := i128.Mul64(int64(order.Uint64(p)), 1000).Int64()
-	if !ok {
+	micros := int64(order.Uint64(p))
+	iv := arrow.MonthDayNanoInterval{Nanoseconds: micros, Days: int32(order.Uint32(p[8:])), Months: int32(order.Uint32(p[12:]))}
+	if sign := calendar.IntervalSign(iv); sign != 0 {
+		return calendar.InfiniteInterval(sign)
+	}
+	var ok bool
+	if iv.Nanoseconds, ok = i128.Mul64(micros, 1000).Int64(); !ok {
 		return arrow.MonthDayNanoInterval{}, calendar.IntervalRangeError()
 	}
-	return arrow.MonthDayNanoInterval{Nanoseconds: nanos, Days: int32(order.Uint32(p[8:])), Months: int32(order.Uint32(p[12:]))}, nil
+	return iv, nil
 }
 
 // decodeSized decodes the value at the start of p, which follows its length, and returns the rest.

@@ -154,10 +154,13 @@ func timestampBinary(t *arrow.TimestampType) encoder {
 
 func intervalBinary(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 	iv := kernel.At[arrow.MonthDayNanoInterval](v, i)
-	if iv.Nanoseconds%1000 != 0 {
+	micros := iv.Nanoseconds / 1000
+	if calendar.IntervalSign(iv) != 0 {
+		micros = iv.Nanoseconds
+	} else if iv.Nanoseconds%1000 != 0 {
 		return nil, noBinaryTime(v, i, "has more fractional digits than", "Cast the value to text, or round it by a cast to interval(6).")
 	}
-	dst = order.AppendUint64(dst, uint64(iv.Nanoseconds/1000))
+	dst = order.AppendUint64(dst, uint64(micros))
 	return order.AppendUint32(order.AppendUint32(dst, uint32(iv.Days)), uint32(iv.Months)), nil
 }
 

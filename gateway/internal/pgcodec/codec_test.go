@@ -66,6 +66,8 @@ var samples = []struct{ typeName, text, binary string }{
 	{"time", "24:00:00", "000000141dd76000"},
 	{"time", "01:02:03.0405", "00000000dde916f4"},
 	{"timestamp(0)", "1999-12-31 23:59:59", "fffffffffff0bdc0"},
+	{"interval", "infinity", "7fffffffffffffff7fffffff7fffffff"},
+	{"interval", "-infinity", "80000000000000008000000080000000"},
 	{"timestamp(0)", "infinity", "7fffffffffffffff"},
 	{"timestamp(3)", "0001-01-01 00:00:00.01 BC", "ff1fc63d1bb14710"},
 	{"timestamp(6)", "2024-01-01 00:00:00.000001", "0002b0d5d4e94001"},

@@ -164,6 +164,9 @@ func isoInterval(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 	if iv == (arrow.MonthDayNanoInterval{}) {
 		return append(dst, "PT0S"...), nil
 	}
+	if calendar.IntervalSign(iv) != 0 {
+		return casts.AppendInterval(dst, iv), nil
+	}
 	field := func(n int64, unit byte) {
 		if n != 0 {
 			dst = append(strconv.AppendInt(dst, n, 10), unit)

@@ -171,8 +171,14 @@ func ToDate(days int64) (int32, error) {
 }
 
 // AddInterval adds an interval to a timestamp of the given resolution: months
-// first, then days, then time. An infinite timestamp stays as it is.
+// first, then days, then time. An infinite operand makes the result infinite.
 func AddInterval(ts int64, iv arrow.MonthDayNanoInterval, sign int64, perSecond int64) (int64, error) {
+	if infinity := sign * IntervalSign(iv); infinity != 0 {
+		if TimestampSign(ts, perSecond) == -infinity {
+			return 0, TimestampRangeError()
+		}
+		return InfiniteTimestamp(infinity, perSecond)
+	}
 	if IsInfinite(ts, perSecond) {
 		return ts, nil
 	}

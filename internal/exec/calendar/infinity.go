@@ -2,8 +2,12 @@ package calendar
 
 import (
 	"math"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/exec/i128"
 	"skein/sqlstate"
 )
@@ -48,4 +52,56 @@ func OnDate(d int32, units, perSecond int64) (int64, error) {
 // InfinityError returns the error for an operation that has no result for an infinite value.
 func InfinityError(message string) error {
 	return sqlstate.New(sqlstate.DatetimeOverflow, "%s", message).WithHint("Test the value with isfinite first.")
+}
+
+// As in PostgreSQL, an infinite interval has the greatest or the least value in each of its fields. So it
+// sorts beyond all others and equals none of them, and code that compares or hashes needs no case for it.
+var (
+	infiniteInterval      = arrow.MonthDayNanoInterval{Months: math.MaxInt32, Days: math.MaxInt32, Nanoseconds: math.MaxInt64}
+	minusInfiniteInterval = arrow.MonthDayNanoInterval{Months: math.MinInt32, Days: math.MinInt32, Nanoseconds: math.MinInt64}
+)
+
+// IntervalSign returns 1 if an interval is infinity, -1 if it is -infinity, and else 0.
+func IntervalSign(iv arrow.MonthDayNanoInterval) int64 {
+	switch iv {
+	case infiniteInterval:
+		return 1
+	case minusInfiniteInterval:
+		return -1
+	}
+	return 0
+}
+
+var intervalGate atomic.Pointer[func() compat.Cluster]
+
+// GateInfiniteIntervals makes InfiniteInterval fail in this process while the cluster has not passed
+// compat.InfiniteIntervals. No plan shows whether it will compute an infinite interval.
+func GateInfiniteIntervals(cluster func() compat.Cluster) { intervalGate.Store(&cluster) }
+
+// InfiniteInterval returns the infinite interval that has the sign of x.
+func InfiniteInterval(x int64) (arrow.MonthDayNanoInterval, error) {
+	if cluster := intervalGate.Load(); cluster != nil && !(*cluster)().Open(compat.InfiniteIntervals) {
+		return arrow.MonthDayNanoInterval{}, sqlstate.New(sqlstate.ObjectNotInState, "an infinite interval needs a finalized upgrade").
+			WithHint("Run skein admin upgrade finalize, or test the values with isfinite first.")
+	}
+	if x < 0 {
+		return minusInfiniteInterval, nil
+	}
+	return infiniteInterval, nil
+}
+
+// InfiniteSum returns the sum of two intervals, given the signs of their infinities. One is not 0.
+func InfiniteSum(a, b int64) (arrow.MonthDayNanoInterval, error) {
+	if a*b < 0 {
+		return arrow.MonthDayNanoInterval{}, IntervalRangeError()
+	}
+	return InfiniteInterval(a + b)
+}
+
+// TimestampSign is IntervalSign for a timestamp of a resolution.
+func TimestampSign(t, perSecond int64) int64 {
+	if !IsInfinite(t, perSecond) {
+		return 0
+	}
+	return t>>63 | 1
 }

@@ -4,17 +4,38 @@ import (
 	"math"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/base/coltype"
 )
 
 // ScaleInterval multiplies an interval. Fractions of months become days, at 30 days per
 // month, and fractions of days become time. The time is rounded to microseconds.
 func ScaleInterval(iv arrow.MonthDayNanoInterval, factor float64) (arrow.MonthDayNanoInterval, error) {
+	if IntervalSign(iv) != 0 || math.IsInf(factor, 0) {
+		return infiniteProduct(direction(iv) * factor)
+	}
 	return carryFractions(float64(iv.Months)*factor, float64(iv.Days)*factor, microsOf(iv)*factor)
 }
 
 // DivideInterval is ScaleInterval for a divisor, which must not be zero.
 func DivideInterval(iv arrow.MonthDayNanoInterval, divisor float64) (arrow.MonthDayNanoInterval, error) {
+	if IntervalSign(iv) != 0 {
+		return infiniteProduct(direction(iv) / divisor)
+	}
 	return carryFractions(float64(iv.Months)/divisor, float64(iv.Days)/divisor, microsOf(iv)/divisor)
+}
+
+// direction is the sign of an interval's length.
+func direction(iv arrow.MonthDayNanoInterval) float64 {
+	return float64(coltype.CompareIntervals(iv, arrow.MonthDayNanoInterval{}))
+}
+
+// infiniteProduct returns the infinity that has the sign of x. Zero and NaN have none.
+func infiniteProduct(x float64) (arrow.MonthDayNanoInterval, error) {
+	if x == 0 || math.IsNaN(x) {
+		return arrow.MonthDayNanoInterval{}, IntervalRangeError()
+	}
+	return InfiniteInterval(int64(math.Copysign(1, x)))
 }
 
 func microsOf(iv arrow.MonthDayNanoInterval) float64 {

@@ -224,7 +224,7 @@ func (n *errorOfNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, er
 		for out.Len() < int(row) {
 			out.AppendNull()
 		}
-		if err := out.AppendBytes([]byte(errorText(n.failures.errs[i]))); err != nil {
+		if err := out.AppendBytes([]byte(ErrorText(n.failures.errs[i]))); err != nil {
 			return nil, err
 		}
 	}
@@ -241,7 +241,8 @@ const (
 	maxErrorBytes = 1024
 )
 
-func errorText(err error) string {
+// ErrorText returns the text that stands for an error until planner.UnlessError raises it.
+func ErrorText(err error) string {
 	e := &sqlstate.Error{Code: sqlstate.CodeOf(err), Message: err.Error()}
 	errors.As(err, &e)
 	text := string(e.Code)

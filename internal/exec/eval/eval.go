@@ -109,6 +109,8 @@ type compiler struct {
 	nodes  []node
 	// unfused makes JSON extractions separate calls.
 	unfused bool
+	// finite says that the operands of an infinityNode are being compiled.
+	finite bool
 }
 
 func (c *compiler) compile(e planner.Expr) (node, error) {
@@ -121,6 +123,9 @@ func (c *compiler) compile(e planner.Expr) (node, error) {
 }
 
 func (c *compiler) newNode(e planner.Expr) (node, error) {
+	if n, err := c.withInfinity(e); n != nil || err != nil {
+		return n, err
+	}
 	switch x := e.(type) {
 	case *planner.Column:
 		return c.column(x)

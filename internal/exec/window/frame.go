@@ -215,7 +215,7 @@ type rangeKey struct {
 	f  float64
 }
 
-// infiniteKey is the high word of an infinite date or timestamp. No offset leads to it or away from it.
+// infiniteKey is the high word of an infinite date, timestamp or interval. No finite offset leads to it or away from it.
 const infiniteKey = math.MaxInt64
 
 // rangeKeys is the order key of a partition's rows; those with NULLs are at
@@ -267,7 +267,11 @@ func (r *framer) load(p *partition) (*rangeKeys, error) {
 		}
 	case arrow.INTERVAL_MONTH_DAY_NANO:
 		for row := k.s; row < k.e; row++ {
-			hi, lo := coltype.IntervalKey(columnar.Values[arrow.MonthDayNanoInterval](v)[row])
+			iv := columnar.Values[arrow.MonthDayNanoInterval](v)[row]
+			hi, lo := coltype.IntervalKey(iv)
+			if sign := calendar.IntervalSign(iv); sign != 0 {
+				hi, lo = sign*infiniteKey, 0
+			}
 			k.keys[row-p.lo] = rangeKey{hi: hi, lo: lo}
 		}
 	case arrow.DECIMAL128:
@@ -324,6 +328,12 @@ func (r *framer) shift(k rangeKey, offset *planner.Literal, sign int64) (rangeKe
 }
 
 func (r *framer) shiftTime(k rangeKey, iv arrow.MonthDayNanoInterval, sign int64) (rangeKey, error) {
+	if calendar.IntervalSign(iv) != 0 { // An offset is never negative.
+		return rangeKey{hi: sign * infiniteKey}, nil
+	}
+	if k.hi == infiniteKey || k.hi == -infiniteKey {
+		return k, nil
+	}
 	per := int64(1_000_000)
 	switch r.typ.ID() {
 	case arrow.DATE32:
@@ -338,9 +348,6 @@ func (r *framer) shiftTime(k rangeKey, iv arrow.MonthDayNanoInterval, sign int64
 		return k.plus(micros.Hi, micros.Lo, sign), nil
 	default:
 		return k, sqlstate.New(sqlstate.FeatureNotSupported, "RANGE with an interval is not supported for an order key of type %s", r.typ)
-	}
-	if k.hi == infiniteKey || k.hi == -infiniteKey {
-		return k, nil
 	}
 	add := calendar.AddInterval
 	if r.zone != nil {
@@ -397,6 +404,11 @@ func (r *framer) rangeBound(p *partition, row int, b planner.FrameBound, end boo
 	if math.IsNaN(limit.f) && !math.IsNaN(k.keys[row-p.lo].f) { // infinity minus infinity admits every number
 		if limit.f = math.Inf(1); end == r.descending {
 			limit.f = math.Inf(-1)
+		}
+	}
+	if r.typ.ID() != arrow.DECIMAL128 && limit.hi == sign*infiniteKey && k.keys[row-p.lo].hi == -limit.hi { // and every time
+		if limit.hi = infiniteKey; end == r.descending {
+			limit.hi = -infiniteKey
 		}
 	}
 	beyond := func(x rangeKey) bool { // x comes after the limit in the order of the window

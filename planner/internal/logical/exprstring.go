@@ -14,6 +14,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/exec/calendar"
 )
 
 // Binding strengths of SQL operators, weakest first.
@@ -211,6 +212,9 @@ func (e *Literal) String() string {
 		}
 		return `'\x` + hex.EncodeToString(v) + "'"
 	case arrow.MonthDayNanoInterval:
+		if sign := calendar.IntervalSign(v); sign != 0 {
+			return "interval " + sqllex.QuoteString(coltype.InfinityText(sign))
+		}
 		return fmt.Sprintf("interval '%d months %d days %s seconds'", v.Months, v.Days, secondsText(v.Nanoseconds))
 	}
 	return fmt.Sprint(e.Value)

@@ -1,12 +1,14 @@
 package funcbind
 
 import (
+	"math"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
+	"skein/internal/exec/scalar/timefn"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -70,7 +72,8 @@ func readsZone(format planner.Expr) bool {
 	return strings.Contains(strings.ReplaceAll(lowerConstant(format), "%%", ""), "%z")
 }
 
-// extract binds EXTRACT. The epoch of a constant gets a wider type if it needs one. Under
+// extract binds EXTRACT. The epoch of a constant gets a wider type if it needs one, and an infinite
+// field of a constant is a double. Under
 // PostgreSQL's rules, every field is a decimal.
 func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, error) {
 	name, err := b.types.ExtractFunction(args[0])
@@ -87,6 +90,14 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 		}
 	}
 	e, err := b.types.Call(name, args, location)
+	if _, constant := args[1].(*planner.Literal); constant && err == nil {
+		if call, open := e.(*planner.Call); open && timefn.ExtractsGrowingField(call) {
+			inFloats, _ := b.types.Call("date_part", args, location) // It takes what extract takes.
+			if l, ok := inFloats.(*planner.Literal); ok && l.Value != nil && math.IsInf(l.Value.(float64), 0) {
+				return l, nil
+			}
+		}
+	}
 	if err != nil || !sqltype.IsInteger(e.Type()) || !b.types.UsesDecimal(e.Type()) {
 		return e, err
 	}

@@ -3,10 +3,14 @@ package querybind
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
+	"skein/internal/exec/scalar/timefn"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 )
 
@@ -116,4 +120,20 @@ func effectsAfterLimit(n planner.Node) planner.Node {
 	}
 	limit.Input = list.Input // The Limit keeps its identity, by which its parameters are found.
 	return &planner.Project{Input: limit, Exprs: list.Exprs, Names: list.Names}
+}
+
+// sortableField replaces a sort key that is a field of extract by one that an infinite value has too.
+func sortableField(key planner.Expr) planner.Expr {
+	field := key
+	if cast, ok := key.(*planner.Cast); ok && arrow.TypeEqual(cast.DataType, sqltype.IntegerDecimal(catalog.Integer)) && sqltype.IsInteger(cast.Arg.Type()) {
+		field = cast.Arg // as under PostgreSQL's numeric rules
+	}
+	call, ok := field.(*planner.Call)
+	switch {
+	case !ok || !timefn.ExtractsGrowingField(call):
+		return key
+	case call.Func == "extract_fraction" && call.Args[1].Type().ID() != arrow.INTERVAL_MONTH_DAY_NANO:
+		return call.Args[1] // The epoch has its order.
+	}
+	return &planner.Call{Func: "date_part", Args: call.Args, DataType: catalog.Double, Null: true}
 }

@@ -7,6 +7,7 @@ import (
 
 	"skein/internal/base/cmpop"
 	"skein/internal/base/coltype"
+	"skein/internal/exec/calendar"
 	"skein/planner"
 )
 
@@ -36,7 +37,7 @@ func finerThan(e planner.Expr, unit arrow.TimeUnit) bool {
 	}
 	switch v := l.Value.(type) {
 	case arrow.MonthDayNanoInterval:
-		return v.Nanoseconds%int64(unit.Multiplier()) != 0
+		return calendar.IntervalSign(v) == 0 && v.Nanoseconds%int64(unit.Multiplier()) != 0
 	case int64:
 		t, ok := l.DataType.(*arrow.TimestampType)
 		return ok && t.Unit > unit && coltype.InfinitySign(t, v) == 0 && v%int64(unit.Multiplier()/t.Unit.Multiplier()) != 0

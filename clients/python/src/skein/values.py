@@ -31,7 +31,14 @@ def _values(column: pa.Array) -> list[Any]:
 
 
 def as_timedelta(interval: pa.MonthDayNano) -> timedelta:
-    """Count a year as 365 days and a month as 30, as PostgreSQL's drivers do."""
+    """Count a year as 365 days and a month as 30, as PostgreSQL's drivers do.
+
+    An infinite interval becomes the greatest or least timedelta.
+    """
+    if interval == (2**31 - 1, 2**31 - 1, 2**63 - 1):
+        return timedelta.max
+    if interval == (-(2**31), -(2**31), -(2**63)):
+        return timedelta.min
     years, months = divmod(abs(interval.months), 12)
     days = (365 * years + 30 * months) * (-1 if interval.months < 0 else 1)
     return timedelta(days + interval.days, microseconds=interval.nanoseconds // 1000)

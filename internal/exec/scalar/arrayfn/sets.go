@@ -178,6 +178,9 @@ func timeSeries(inclusive bool) rowFunc {
 		if direction == 0 {
 			return zeroStepError()
 		}
+		if calendar.IntervalSign(step) != 0 {
+			return sqlstate.New(sqlstate.InvalidParameter, "the step of a series cannot be infinite")
+		}
 		if cmp.Compare(at, stop) != direction && (calendar.IsInfinite(at, perSecond) || calendar.IsInfinite(stop, perSecond)) {
 			return calendar.InfinityError("a series cannot have an infinite start or stop")
 		}

@@ -139,6 +139,9 @@ func castOther(from arrow.DataType, f, t scalar.Kind) kernel.Func {
 		})
 	case f == scalar.Interval && t == scalar.Time:
 		return kernel.PerRow(func(x arrow.MonthDayNanoInterval) (int64, error) {
+			if calendar.IntervalSign(x) != 0 {
+				return 0, calendar.InfinityError("an infinite interval has no time of day")
+			}
 			return calendar.FloorMod(x.Nanoseconds, calendar.NanosPerDay) / 1000, nil
 		})
 	case f == scalar.UUID && t == scalar.Bytea:

@@ -233,6 +233,9 @@ func appendFraction(dst []byte, frac, perSecond int64) []byte {
 
 // AppendInterval prints in PostgreSQL's default style.
 func AppendInterval(dst []byte, iv arrow.MonthDayNanoInterval) []byte {
+	if sign := calendar.IntervalSign(iv); sign != 0 {
+		return append(dst, coltype.InfinityText(sign)...)
+	}
 	start, afterNegative := len(dst), false
 	field := func(n int64, unit string) {
 		if n == 0 {

@@ -68,10 +68,11 @@ func (s *IntervalSum) Value() (arrow.MonthDayNanoInterval, error) {
 	m, ok1 := s.Months.Int64()
 	d, ok2 := s.Days.Int64()
 	n, ok3 := s.Nanos.Int64()
-	if !ok1 || !ok2 || !ok3 || m != int64(int32(m)) || d != int64(int32(d)) {
+	iv := arrow.MonthDayNanoInterval{Months: int32(m), Days: int32(d), Nanoseconds: n}
+	if !ok1 || !ok2 || !ok3 || m != int64(int32(m)) || d != int64(int32(d)) || calendar.IntervalSign(iv) != 0 {
 		return arrow.MonthDayNanoInterval{}, calendar.IntervalRangeError()
 	}
-	return arrow.MonthDayNanoInterval{Months: int32(m), Days: int32(d), Nanoseconds: n}, nil
+	return iv, nil
 }
 
 // quantityScale is the denominator of a quantity's fraction.
@@ -139,8 +140,8 @@ func parseInterval(text []byte) (arrow.MonthDayNanoInterval, error) {
 // counts the unit last. With minutesFirst, "4:05" means minutes and seconds.
 func ParseInterval(text []byte, last Unit, minutesFirst bool) (iv arrow.MonthDayNanoInterval, err error) {
 	p := intervalParser{Scanner: Scanner{trimSpace(text)}}
-	if infinitySign(text) != 0 {
-		return iv, sqlstate.New(sqlstate.FeatureNotSupported, "infinity is not supported for type interval").WithHint("Use NULL or a long interval.")
+	if sign := infinitySign(text); sign != 0 {
+		return calendar.InfiniteInterval(sign)
 	}
 	ok := len(p.Rest) <= maxDatetimeText
 	if ok && p.AcceptWord("p") {

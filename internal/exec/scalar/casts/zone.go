@@ -205,6 +205,9 @@ func AppendOffset(dst []byte, seconds int64) []byte {
 }
 
 func (z *Zone) Shift(t int64, iv arrow.MonthDayNanoInterval, sign, per int64) (int64, error) {
+	if calendar.IntervalSign(iv) != 0 {
+		return calendar.AddInterval(t, iv, sign, per)
+	}
 	for _, step := range []arrow.MonthDayNanoInterval{{Months: iv.Months}, {Days: iv.Days}} {
 		if step.Months == 0 && step.Days == 0 {
 			continue

@@ -1,6 +1,8 @@
 package casts
 
 import (
+	"iter"
+	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -23,6 +25,9 @@ var zoneAbbreviations = func() map[string]int64 {
 	}
 	return all
 }()
+
+// ZoneAbbreviations yields each abbreviation, in lower case, with its seconds east of Greenwich.
+func ZoneAbbreviations() iter.Seq2[string, int64] { return maps.All(zoneAbbreviations) }
 
 // Abbreviation consumes the abbreviation of a time zone if one is next. It returns the
 // zone's offset in seconds.

@@ -17,7 +17,7 @@ func makeAge(site *kernel.CallSite) (kernel.Func, error) {
 	perA, perB := calendar.UnitsPerSecond(site.Args[0]), calendar.UnitsPerSecond(site.Args[1])
 	return kernel.PerRow2(func(a, b int64) (monthDayNano, error) {
 		if calendar.IsInfinite(a, perA) || calendar.IsInfinite(b, perB) {
-			return monthDayNano{}, infiniteDifferenceError()
+			return calendar.InfiniteSum(calendar.TimestampSign(a, perA), -calendar.TimestampSign(b, perB))
 		}
 		return ageOf(a, perA, b, perB), nil
 	}), nil

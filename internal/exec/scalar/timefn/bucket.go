@@ -47,7 +47,7 @@ func makeTimeBucket(site *kernel.CallSite) (kernel.Func, error) {
 		switch {
 		case err != nil, m.infinity != 0:
 			return m, err
-		case origin.infinity != 0:
+		case origin.infinity != 0, third == scalar.Interval && infinityAt(f.Args[2], i) != 0:
 			return m, infiniteOriginError()
 		case third == scalar.Text:
 			return zonedBucketOf(width, m)
@@ -95,7 +95,7 @@ func (m moment) add(iv monthDayNano, sign int64) moment {
 // bucketOf returns the start of the bucket of m. Buckets of months begin on the first.
 func bucketOf(width monthDayNano, m, origin moment) (moment, error) {
 	switch {
-	case width.Months == 0:
+	case width.Months == 0, calendar.IntervalSign(width) != 0:
 		stride, err := binWidth(width)
 		if err != nil {
 			return m, err

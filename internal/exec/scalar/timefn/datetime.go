@@ -124,7 +124,7 @@ func makeDateTime(*kernel.CallSite) (kernel.Func, error) {
 func makeDateDifference(*kernel.CallSite) (kernel.Func, error) {
 	return kernel.PerRow2(func(a, b int32) (int32, error) {
 		if calendar.IsInfiniteDate(a) || calendar.IsInfiniteDate(b) {
-			return 0, infiniteDifferenceError()
+			return 0, calendar.InfinityError("cannot subtract infinite dates")
 		}
 		n := int64(a) - int64(b)
 		if n != int64(int32(n)) {
@@ -151,6 +151,9 @@ func intervalStamp(site *kernel.CallSite) (kernel.Func, error) {
 func timeInterval(sign int64) func(*kernel.CallSite) (kernel.Func, error) {
 	return func(*kernel.CallSite) (kernel.Func, error) {
 		return kernel.PerRow2(func(t int64, iv monthDayNano) (int64, error) {
+			if calendar.IntervalSign(iv) != 0 {
+				return 0, calendar.InfinityError("cannot add an infinite interval to a time, or subtract it")
+			}
 			return calendar.FloorMod(t+sign*(iv.Nanoseconds/1000), calendar.MicrosPerDay), nil
 		}), nil
 	}
@@ -161,7 +164,7 @@ func makeStampDifference(site *kernel.CallSite) (kernel.Func, error) {
 	perA, perB := calendar.UnitsPerSecond(site.Args[0]), calendar.UnitsPerSecond(site.Args[1])
 	return kernel.PerRow2(func(a, b int64) (monthDayNano, error) {
 		if calendar.IsInfinite(a, perA) || calendar.IsInfinite(b, perB) {
-			return monthDayNano{}, infiniteDifferenceError()
+			return calendar.InfiniteSum(calendar.TimestampSign(a, perA), -calendar.TimestampSign(b, perB))
 		}
 		if perA == 1e6 && perB == 1e6 && isOrdinary(a) && isOrdinary(b) {
 			return monthDayNano{Days: int32((a - b) / calendar.MicrosPerDay), Nanoseconds: (a - b) % calendar.MicrosPerDay * 1000}, nil
@@ -183,6 +186,9 @@ func makeTimeDifference(*kernel.CallSite) (kernel.Func, error) {
 func addIntervals(sign int64) func(*kernel.CallSite) (kernel.Func, error) {
 	return func(*kernel.CallSite) (kernel.Func, error) {
 		return kernel.PerRow2(func(a, b monthDayNano) (monthDayNano, error) {
+			if x, y := calendar.IntervalSign(a), calendar.IntervalSign(b); x|y != 0 {
+				return calendar.InfiniteSum(x, sign*y)
+			}
 			var s casts.IntervalSum
 			s.Months = i128.From64(int64(a.Months) + sign*int64(b.Months))
 			s.Days = i128.From64(int64(a.Days) + sign*int64(b.Days))
@@ -194,6 +200,9 @@ func addIntervals(sign int64) func(*kernel.CallSite) (kernel.Func, error) {
 
 func makeNegateInterval(*kernel.CallSite) (kernel.Func, error) {
 	return kernel.PerRow(func(a monthDayNano) (monthDayNano, error) {
+		if sign := calendar.IntervalSign(a); sign != 0 {
+			return calendar.InfiniteInterval(-sign)
+		}
 		s := casts.IntervalSum{Months: i128.From64(-int64(a.Months)), Days: i128.From64(-int64(a.Days)), Nanos: i128.From64(a.Nanoseconds).Neg()}
 		return s.Value()
 	}), nil

@@ -89,7 +89,7 @@ func makeFormat(compile func(string) ([]patternNode, error), value, pattern int)
 				if arg.kind == scalar.Interval {
 					iv := kernel.At[monthDayNano](f.Args[value], i)
 					p = dateParts{year: int64(iv.Months / 12), month: int(iv.Months % 12), day: int(iv.Days), interval: true}
-					p.days, p.nanos = calendar.DaysOf(p.year, p.month, p.day), iv.Nanoseconds
+					p.days, p.nanos, p.infinity = calendar.DaysOf(p.year, p.month, p.day), iv.Nanoseconds, calendar.IntervalSign(iv)
 				} else {
 					p.moment, err = arg.at(f, i)
 					p.year, p.month, p.day = calendar.Civil(p.days)

@@ -2,6 +2,7 @@ package timefn
 
 import (
 	"math"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -11,6 +12,7 @@ import (
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -23,8 +25,9 @@ func init() {
 		return f
 	}
 	scalar.Register(test("isfinite", "Whether a value is neither infinity nor -infinity.", true, scalar.Date, scalar.Timestamp, scalar.TimestampTZ, scalar.Interval))
-	isinf := test("isinf", "Also for dates and timestamps.", false, datetimeKinds...)
-	for i, kind := range datetimeKinds { // An argument without a type is a float.
+	kinds := append(slices.Clip(datetimeKinds), scalar.Interval)
+	isinf := test("isinf", "Also for dates, timestamps and intervals.", false, kinds...)
+	for i, kind := range kinds { // An argument without a type is a float.
 		isinf.Overloads[i].Match = func(args []arrow.DataType) []arrow.DataType {
 			if scalar.KindOf(args[0]) != kind {
 				return nil
@@ -43,6 +46,9 @@ func infinityAt(v *columnar.Vector, i int) int64 {
 	case coltype.InfiniteTimestamp:
 		return coltype.InfinitySign(v.Type, kernel.At[int64](v, i))
 	}
+	if v.Type.ID() == arrow.INTERVAL_MONTH_DAY_NANO {
+		return calendar.IntervalSign(kernel.At[monthDayNano](v, i))
+	}
 	return 0
 }
 
@@ -54,7 +60,8 @@ func mayBeInfinite(v *columnar.Vector) bool {
 	case coltype.InfiniteTimestamp:
 		return hasMagnitude(columnar.Values[int64](v), coltype.InfiniteTimestamp)
 	}
-	return false
+	return v.Type.ID() == arrow.INTERVAL_MONTH_DAY_NANO &&
+		slices.ContainsFunc(columnar.Values[monthDayNano](v), func(iv monthDayNano) bool { return calendar.IntervalSign(iv) != 0 })
 }
 
 func hasMagnitude[T int32 | int64](values []T, magnitude T) bool {
@@ -84,21 +91,40 @@ func nullIfInfinite(finite kernel.Func) kernel.Func {
 // setInfiniteField sets row i of a result to a field of an infinite value. As in PostgreSQL, a field
 // that grows with time is infinite, and one that repeats is NULL.
 func setInfiniteField[R int64 | float64](f *kernel.Frame, out []R, i int, field datetimeField, sign int64) error {
-	switch field {
-	case fieldYear, fieldDecade, fieldCentury, fieldMillennium, fieldIsoYear, fieldEpoch, fieldJulian, fieldYearWeek:
-		if _, exact := any(R(0)).(int64); exact {
-			return sqlstate.New(sqlstate.DatetimeOverflow, "this field of %s is infinite, which the type of extract cannot hold", coltype.InfinityText(sign)).
-				WithHint("Use date_part, or test the value with isfinite first.")
-		}
-		out[i] = R(math.Inf(int(sign)))
-	default:
+	if !field.grows(f.Args[1].Type) {
 		columnar.ClearBit(f.WritableValid(), i)
+		return nil
 	}
+	if _, exact := any(R(0)).(int64); exact {
+		return sqlstate.New(sqlstate.DatetimeOverflow, "this field of %s is infinite, which the type of extract cannot hold", coltype.InfinityText(sign)).
+			WithHint("Use date_part, or test the value with isfinite first.")
+	}
+	out[i] = R(math.Inf(int(sign)))
 	return nil
 }
 
-func infiniteDifferenceError() error {
-	return calendar.InfinityError("cannot subtract infinite dates or timestamps")
+// grows reports whether the field of a type grows with time, and does not repeat.
+func (f datetimeField) grows(dt arrow.DataType) bool {
+	switch f {
+	case fieldYear, fieldDecade, fieldCentury, fieldMillennium, fieldIsoYear, fieldEpoch, fieldJulian, fieldYearWeek:
+		return true
+	}
+	return dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO && (f == fieldHour || f == fieldDay)
+}
+
+// ExtractsGrowingField reports whether a call is an extract that fails for an infinite value.
+func ExtractsGrowingField(x *planner.Call) bool {
+	if x.Func != "extract" && x.Func != "extract_fraction" {
+		return false
+	}
+	l, constant := x.Args[0].(*planner.Literal)
+	if !constant {
+		return false
+	}
+	name, _ := l.Value.(string)
+	field, err := fieldOf(name)
+	dt := x.Args[1].Type()
+	return err == nil && field.grows(dt) && (coltype.Infinity(dt) != 0 || dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO)
 }
 
 func infiniteOriginError() error {

@@ -66,6 +66,9 @@ func makeMakeInterval(*kernel.CallSite) (kernel.Func, error) {
 // justified carries hours into days, days into months, or both. The parts involved get
 // the sign of their total.
 func justified(iv monthDayNano, carryHours, carryDays bool) (monthDayNano, error) {
+	if calendar.IntervalSign(iv) != 0 {
+		return iv, nil
+	}
 	months, days, nanos := int64(iv.Months), int64(iv.Days), iv.Nanoseconds
 	if carryDays {
 		days += months * 30
@@ -94,6 +97,7 @@ func unitOf(name string) (casts.Unit, error) {
 // truncateInterval drops the parts that are smaller than a unit.
 func truncateInterval(iv monthDayNano, unit casts.Unit) monthDayNano {
 	switch {
+	case calendar.IntervalSign(iv) != 0:
 	case unit.Months != 0:
 		return monthDayNano{Months: iv.Months - iv.Months%int32(unit.Months)}
 	case unit.Days != 0:
@@ -133,7 +137,7 @@ func makeIntervalFields(site *kernel.CallSite) (kernel.Func, error) {
 		} else if iv, err = casts.ParseInterval(f.Args[0].BytesAt(i), unit, strings.HasPrefix(units.text, fromMinutes)); err != nil {
 			return iv, err
 		}
-		if unit.Name != "second" {
+		if unit.Name != "second" || calendar.IntervalSign(iv) != 0 {
 			return truncateInterval(iv, unit), nil
 		}
 		step := i128.Pow10Int64[9-min(max(scalar.IntArg(f.Args[2], i), 0), 9)]

@@ -63,6 +63,9 @@ func makeDateBin(site *kernel.CallSite) (kernel.Func, error) {
 
 // binWidth is the length of an interval in nanoseconds; days have 24 hours.
 func binWidth(iv monthDayNano) (int64, error) {
+	if calendar.IntervalSign(iv) != 0 {
+		return 0, calendar.InfinityError("timestamps cannot be binned into infinite intervals")
+	}
 	if iv.Months != 0 {
 		return 0, sqlstate.New(sqlstate.FeatureNotSupported, "timestamps cannot be binned into intervals containing months or years")
 	}

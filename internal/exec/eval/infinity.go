@@ -1,0 +1,142 @@
+package eval
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/cmpop"
+	"skein/internal/exec/scalar/timefn"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// The year or the epoch of infinity is infinite, which the exact types of extract cannot hold. An
+// expression that only tests such a field, or casts it to a float or to text, has a result all the
+// same. It is computed with date_part in the rows that have an infinite value.
+
+// infinityNode evaluates usual, and general for a batch in which that meets an infinite value.
+type infinityNode struct{ usual, general node }
+
+func (n *infinityNode) typ() arrow.DataType { return n.usual.typ() }
+
+func (n *infinityNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error) {
+	v, err := n.usual.eval(b, sel)
+	if err != nil && sqlstate.CodeOf(err) == sqlstate.DatetimeOverflow {
+		return n.general.eval(b, sel)
+	}
+	return v, err
+}
+
+// choose relies on usual to evaluate its operands before it writes to dst.
+func (n *infinityNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error) {
+	out, err := choose(n.usual, b, sel, dst)
+	if err != nil && sqlstate.CodeOf(err) == sqlstate.DatetimeOverflow {
+		return choose(n.general, b, sel, dst)
+	}
+	return out, err
+}
+
+// withInfinity compiles an expression that needs an infinityNode. It returns nil for another.
+func (c *compiler) withInfinity(e planner.Expr) (_ node, err error) {
+	if c.finite || c.loop != nil {
+		return nil, nil
+	}
+	var f floatForm
+	inFloats := f.consumer(e)
+	if inFloats == nil || planner.IsVolatile(e) {
+		return nil, nil
+	}
+	c.finite = true
+	defer func() { c.finite = false }()
+	n := &infinityNode{}
+	if n.usual, err = c.compile(e); err != nil {
+		return nil, err
+	}
+	n.general, err = c.compile(&planner.Case{Whens: []planner.When{{Cond: planner.Or(f.infinite...), Then: inFloats}}, Else: e, DataType: e.Type()})
+	return n, err
+}
+
+// floatForm restates exact arithmetic on fields in double precision.
+type floatForm struct {
+	// infinite has a test of each value whose field is read.
+	infinite []planner.Expr
+}
+
+// consumer restates a test or a cast of a field that may be infinite. It returns nil for another expression.
+func (f *floatForm) consumer(e planner.Expr) planner.Expr {
+	switch x := e.(type) {
+	case *planner.Cast:
+		if (arrow.IsFloating(x.DataType.ID()) || x.DataType == catalog.Text) && mayBeInfinite(x.Arg) {
+			return &planner.Cast{Arg: f.number(x.Arg), DataType: x.DataType}
+		}
+	case *planner.InList:
+		if mayBeInfinite(x.Arg) {
+			out := &planner.InList{Arg: f.number(x.Arg), Negate: x.Negate}
+			for _, item := range x.List {
+				l, err := Const(f.number(item))
+				if err != nil {
+					return nil
+				}
+				out.List = append(out.List, l)
+			}
+			return out
+		}
+	case *planner.Call:
+		if (cmpop.Is(x.Func) || slices.Contains(nullTests, x.Func)) && slices.ContainsFunc(x.Args, mayBeInfinite) {
+			return f.call(x, x.DataType)
+		}
+	}
+	return nil
+}
+
+var nullTests = []string{"is null", "is not null", "is distinct from", "is not distinct from"}
+
+func (f *floatForm) call(x *planner.Call, dt arrow.DataType) planner.Expr {
+	out := &planner.Call{Func: x.Func, DataType: dt, Null: true}
+	for _, arg := range x.Args {
+		out.Args = append(out.Args, f.number(arg))
+	}
+	return out
+}
+
+func (f *floatForm) number(e planner.Expr) planner.Expr {
+	if !mayBeInfinite(e) {
+		return &planner.Cast{Arg: e, DataType: catalog.Double}
+	}
+	if cast, ok := e.(*planner.Cast); ok {
+		return f.number(cast.Arg)
+	}
+	switch x := e.(*planner.Call); {
+	case timefn.ExtractsGrowingField(x):
+		finite := &planner.Call{Func: "isfinite", Args: x.Args[1:2], DataType: catalog.Boolean, Null: true}
+		f.infinite = append(f.infinite, &planner.Call{Func: "is false", Args: []planner.Expr{finite}, DataType: catalog.Boolean})
+		return &planner.Call{Func: "date_part", Args: x.Args, DataType: catalog.Double, Null: true}
+	case slices.Contains(roundings, x.Func):
+		return f.number(x.Args[0])
+	default:
+		return f.call(x, catalog.Double)
+	}
+}
+
+var (
+	roundings  = []string{"round", "trunc", "floor", "ceil"}
+	arithmetic = []string{"+", "-", "*", "/", "abs"}
+)
+
+// mayBeInfinite reports whether e is an exact number that is infinite if a date, timestamp or interval is.
+func mayBeInfinite(e planner.Expr) bool {
+	switch x := e.(type) {
+	case *planner.Cast:
+		return arrow.IsDecimal(x.DataType.ID()) && mayBeInfinite(x.Arg)
+	case *planner.Call:
+		if !arrow.IsDecimal(x.DataType.ID()) && x.DataType.ID() != arrow.INT64 {
+			return false
+		}
+		return timefn.ExtractsGrowingField(x) || slices.Contains(roundings, x.Func) && mayBeInfinite(x.Args[0]) ||
+			slices.Contains(arithmetic, x.Func) && slices.ContainsFunc(x.Args, mayBeInfinite)
+	}
+	return false
+}
