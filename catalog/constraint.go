@@ -14,6 +14,8 @@ type Check struct {
 	Zone string `json:"zone,omitempty"`
 	// NumericRules are the rules under which Expr is evaluated.
 	NumericRules NumericRules `json:"numeric_rules,omitempty"`
+	// Calls has the SQL functions of Expr. It needs the gate compat.TableFunctions.
+	Calls *Calls `json:"calls,omitempty"`
 	// Columns are the ids of the columns that Expr reads.
 	Columns []int `json:"columns,omitempty"`
 	// NotValid says that rows older than the constraint may violate it.
@@ -62,9 +64,12 @@ func (c *Column) MissingValue() string {
 	return cmp.Or(c.Missing, c.Default)
 }
 
-// SetDefault changes the default and keeps the MissingValue.
+// SetDefault changes the default to one without Calls, and keeps the MissingValue.
 func (c *Column) SetDefault(sql string) {
 	c.Missing, c.Default = cmp.Or(c.MissingValue(), "NULL"), sql
+	if c.Generated == "" {
+		c.Calls = nil
+	}
 }
 
 // DeclaredDefault is the DEFAULT clause that users see. An identity column has none.

@@ -201,7 +201,7 @@ func (t *Table) WithoutStaleLabels(r Relabeling) (_ *Table, lost []string) {
 			c.SetDefault("")
 		}
 		if _, err := r.Expression(c.Generated, ""); stale("the expression of generated column "+QuoteIdent(c.Name), err) {
-			c.Generated, c.Zone = "", ""
+			c.Generated, c.Zone, c.Calls = "", "", nil
 		}
 	}
 	out.Checks = slices.DeleteFunc(slices.Clone(t.Checks), func(check Check) bool {

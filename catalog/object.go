@@ -54,6 +54,17 @@ type Function struct {
 	Body View `json:"body"`
 	// Qualifiers are the offsets in Body at which the function's name qualifies a parameter.
 	Qualifiers []int `json:"qualifiers,omitempty"`
+	// SearchPath is the value of SET search_path, or nil. It needs the gate compat.TableFunctions.
+	SearchPath []string `json:"search_path,omitempty"`
+}
+
+// SequenceSchema returns the one schema of the function's search path that can hold sequences, or "".
+func (f *Function) SequenceSchema() string {
+	own := slices.DeleteFunc(slices.Clone(f.SearchPath), func(schema string) bool { return schema == "" || ReservedSchema(schema) })
+	if len(own) != 1 || own[0] == "$user" {
+		return ""
+	}
+	return own[0]
 }
 
 // ObjectUse is a name in stored SQL that means an Object.

@@ -137,6 +137,8 @@ type Column struct {
 	Zone string
 	// NumericRules are the rules under which Default or Generated is evaluated.
 	NumericRules NumericRules
+	// Calls has the SQL functions of Default or Generated. It needs the gate compat.TableFunctions.
+	Calls *Calls
 	// Identity is set for an identity column. Its Default draws from Sequence.
 	Identity Identity
 	// Sequence describes the sequence of a serial or identity column. The meta group
@@ -303,13 +305,14 @@ type columnJSON struct {
 	Added     uint64    `json:"added,omitempty"`
 
 	NumericRules NumericRules `json:"numeric_rules,omitempty"`
+	Calls        *Calls       `json:"calls,omitempty"`
 }
 
 // MarshalJSON spells the type as SQL.
 func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
 		c.Name, TypeDefinition(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
-		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added, c.NumericRules,
+		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added, c.NumericRules, c.Calls,
 	})
 }
 
@@ -329,7 +332,7 @@ func (c *Column) UnmarshalJSON(b []byte) error {
 	*c = Column{
 		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
 		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence, ArrowType: j.ArrowType,
-		Added: j.Added, NumericRules: j.NumericRules,
+		Added: j.Added, NumericRules: j.NumericRules, Calls: j.Calls,
 	}
 	return nil
 }

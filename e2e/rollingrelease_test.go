@@ -81,6 +81,15 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 		harness.Refused(t, u.client(), statement, "55000")
 	}
 	fileQueries{t, u.client()}.expect("SELECT sum(n // 2 == 3) FROM VALUES (7) v(n)", "1")
+	harness.MustExec(t, u.client(), "CREATE FUNCTION twice(n bigint) RETURNS bigint IMMUTABLE RETURN n * 2")
+	gatedSQL := []string{
+		"CREATE VIEW members AS SELECT * FROM JSON_TABLE('{}', '$' COLUMNS (a int))",
+		"CREATE INDEX ON all_new_upload0 (twice(id))", "ALTER FUNCTION twice SET search_path = ''",
+		"SELECT count(DISTINCT CASE WHEN id > 0 THEN timestamp 'infinity' END - timestamp '2024-01-01') FROM all_new_upload0",
+	}
+	for _, statement := range gatedSQL {
+		harness.Refused(t, u.client(), statement, "55000")
+	}
 	u.expectFragmentPerTablet("all_new", true)
 	backup := filepath.Join(t.TempDir(), "backup")
 	mustRun(t, harness.Binary, "backup", backup, "--addr", u.Flight)
@@ -110,6 +119,9 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	}
 	harness.MustExec(t, u.client(), gatedPassword)
 	fileQueries{t, u.client()}.expect(gatedScan, "1")
+	for _, statement := range gatedSQL {
+		harness.MustExec(t, u.client(), statement)
+	}
 	u.expectFragmentPerTablet("all_new", false)
 	u.checkDefinitions("new_gateway", "mixed_workers", "all_new", "finalized")
 	for _, load := range u.loads {

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
 	"skein/sql/bind"
 )
@@ -125,6 +126,13 @@ func fillProc(s *State, r *rows) {
 // setSignature completes the row of a user-defined function in pg_proc.
 func (s *State) setSignature(r *rows, o *catalog.Object) {
 	f := o.Function
+	if f.SearchPath != nil {
+		schemas := make([]string, len(f.SearchPath))
+		for i, schema := range f.SearchPath {
+			schemas[i] = sqllex.QuoteIfNeeded(schema)
+		}
+		r.set("proconfig", []string{"search_path=" + strings.Join(schemas, ", ")})
+	}
 	types, modes, names := []int64{}, []string{}, []string{}
 	for i, p := range parameters(f) {
 		mode := "i"

@@ -112,6 +112,8 @@ func appendValue(builder array.Builder, v any) bool {
 		return appendIf(b.Append, v)
 	case *array.TimestampBuilder:
 		return appendIf(func(t time.Time) { b.Append(arrow.Timestamp(t.UnixMicro())) }, v)
+	case *array.MonthDayNanoIntervalBuilder:
+		return appendIf(b.Append, v)
 	case *array.ListBuilder:
 		return appendList[string](b, v) || appendList[int64](b, v) || appendList[float64](b, v)
 	case *array.Float32Builder:

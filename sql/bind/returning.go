@@ -42,7 +42,9 @@ func (c *change) returned(row []querybind.Target) ([]querybind.Target, *querybin
 			n += len(columns)
 		}
 		names.Relations = append(names.Relations, &querybind.Relation{Alias: rel.Alias, Schema: rel.Schema, Columns: renumbered, Location: rel.Location})
-		names.Columns = append(names.Columns, renumbered...)
+		if rel.Listed() {
+			names.Columns = append(names.Columns, renumbered...)
+		}
 	}
 	return out, names
 }

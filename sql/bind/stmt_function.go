@@ -3,8 +3,10 @@ package bind
 import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/base/compat"
 	"skein/sql/internal/funcdef"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/tabledef"
 )
 
 func init() {
@@ -30,6 +32,10 @@ func (b *ddlBinder) alterFunction(stmt *pgquery.AlterFunctionStmt) (*DefineObjec
 		return nil, err
 	}
 	out := &DefineObject{Object: *old}
-	out.Object.Function = new(*old.Function)
-	return out, b.functions().Options(out.Object.Function, stmt.Actions)
+	return out, b.functions().Alter(&out.Object, stmt.Actions)
+}
+
+// CheckFunctionsGate refuses a feature that is behind compat.TableFunctions, while that is closed.
+func CheckFunctionsGate(cluster compat.Cluster, feature string) error {
+	return tabledef.CheckFunctionsGate(cluster, feature)
 }

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/system"
+	"skein/internal/base/compat"
 	"skein/internal/privilege"
 	"skein/sql/bind"
 )
@@ -53,4 +54,13 @@ func (c bindCatalog) FunctionOID(o *catalog.Object) int64 {
 
 func (c bindCatalog) FunctionTexts(describer string) []bind.ObjectText {
 	return system.FunctionTexts(c.state(), describer)
+}
+
+func (c bindCatalog) Compatibility() compat.Cluster {
+	return c.compiler.cluster.Current().Meta.Compatibility
+}
+
+func (c bindCatalog) WithSearchPath(path []string) bind.Catalog {
+	c.in = c.in.WithSearchPath(path)
+	return c
 }

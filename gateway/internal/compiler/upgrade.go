@@ -33,7 +33,7 @@ func (c bindCatalog) checkStoredForms(s *sql.Statement) error {
 	stores := t.GetViewStmt() != nil || t.GetCreateFunctionStmt() != nil || t.GetCreateStmt() != nil || t.GetAlterTableStmt() != nil ||
 		t.GetIndexStmt() != nil || t.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW
 	if stores && (c.saw.newForm || s.HasNewSyntax()) {
-		return c.RequireUpgrade("a definition with DuckDB's syntax that release 0.3 lacks")
+		return c.RequireUpgrade("a definition with syntax that release 0.3 lacks")
 	}
 	return nil
 }

@@ -224,6 +224,21 @@ func (c *Scope) UsablePath(meta *metastore.MetaSnapshot, implicit bool) (usable 
 	return usable
 }
 
+// WithSearchPath returns the scope in which a function with its own path finds names. It has no temporary tables.
+func (c *Scope) WithSearchPath(path []string) *Scope {
+	out := *c
+	out.path, out.temp = nil, nil
+	for _, schema := range path {
+		if schema == "$user" {
+			schema = c.User
+		}
+		if schema != "" {
+			out.path = append(out.path, schema)
+		}
+	}
+	return &out
+}
+
 // TempSchema is the alias of a session's own temporary schema.
 const TempSchema = "pg_temp"
 
@@ -240,7 +255,11 @@ func (c *Scope) Temporary() *catalog.Temporary { return c.temp }
 func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Table, bool) {
 	meta := c.Catalog(snap)
 	access := meta.AccessOf(c.Role)
-	for _, schema := range c.Schemas(schema) {
+	schemas := c.Schemas(schema)
+	if schema == "" && !c.PostgreSQL && system.YieldsName(name) {
+		schemas = append(slices.DeleteFunc(schemas, func(s string) bool { return s == system.ImplicitSchema }), system.ImplicitSchema)
+	}
+	for _, schema := range schemas {
 		if access.Schema(schema, privilege.Usage) != nil {
 			continue
 		}

@@ -11,20 +11,37 @@ import (
 	"skein/sql/bind"
 )
 
-// columnDrops returns the statements by which DROP TYPE ... CASCADE drops the columns of its types.
+// columnDrops returns the statements by which DROP ... CASCADE drops the columns of its types, and the
+// parts of tables that call its functions.
 func columnDrops(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropObjects) (statements []string, _ error) {
 	in, err := e.sessions.Scope(ctx, tx)
 	if err != nil || !b.Cascade {
 		return nil, err
 	}
 	for _, t := range e.txns.Catalog(tx).Tables {
+		if !in.Visible(t) { // The meta group reports another session's table.
+			continue
+		}
 		var actions []string
+		for _, c := range t.Callers() {
+			switch {
+			case !slices.ContainsFunc(b.Objects, func(o *catalog.Object) bool { return c.Function(o.ID) != nil }):
+			case c.Index != nil:
+				statements = append(statements, "DROP INDEX "+sqllex.QuoteName(t.Schema, c.Index.Name))
+			case c.Check != nil:
+				actions = append(actions, "DROP CONSTRAINT "+sqllex.QuoteName(c.Check.Name))
+			case c.Column.Generated != "":
+				actions = append(actions, "DROP COLUMN IF EXISTS "+sqllex.QuoteName(c.Column.Name)+" CASCADE")
+			default:
+				actions = append(actions, "ALTER COLUMN "+sqllex.QuoteName(c.Column.Name)+" DROP DEFAULT")
+			}
+		}
 		for _, c := range t.Columns {
 			if t.View == nil && slices.ContainsFunc(b.Objects, func(o *catalog.Object) bool { return c.Enum(o.ID) != nil }) {
 				actions = append(actions, "DROP COLUMN IF EXISTS "+sqllex.QuoteName(c.Name)+" CASCADE")
 			}
 		}
-		if actions != nil && in.Visible(t) { // The meta group reports another session's table.
+		if actions != nil {
 			statements = append(statements, "ALTER TABLE "+sqllex.QuoteName(t.Schema, t.Name)+" "+strings.Join(actions, ", "))
 		}
 	}
@@ -36,7 +53,12 @@ func dropWithColumns(ctx context.Context, tx *txn.Transaction, e *Executor, stat
 	all := func(ctx context.Context, tx *txn.Transaction) error {
 		for _, text := range statements {
 			st, err := e.compiler.Compile(ctx, tx, text)
-			if err == nil {
+			if err != nil {
+				return err
+			}
+			if index, ok := st.Bound.Statement.(*bind.DropIndex); ok {
+				err = dropIndexes(ctx, tx, e, index)
+			} else {
 				err = alterTable(ctx, tx, e, st.Bound.Statement.(*bind.AlterTable))
 			}
 			if err != nil {

@@ -15,6 +15,11 @@ func init() {
 }
 
 func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DefineObject) error {
+	if f := b.Object.Function; f != nil && f.SearchPath != nil {
+		if err := bind.CheckFunctionsGate(e.cluster.Current().Meta.Compatibility, "SET search_path on a function"); err != nil {
+			return err
+		}
+	}
 	request := metastore.DefineObject{Object: b.Object}
 	err := e.check(ctx, tx, func(a metastore.Access) error {
 		o := &request.Object

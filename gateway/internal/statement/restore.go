@@ -163,7 +163,7 @@ func (r *restoration) plan(ctx context.Context, t, past *catalog.Table) (*bind.A
 	related := committed.Lineage(stored) == committed.Lineage(t)
 	from := bind.Restoration{
 		Now: t, Past: past, Stored: stored, SameIDs: related, Succeeded: !related, Children: meta.ReferencesTo(t.ID),
-		Violated: r.violated[t.ID],
+		Violated: r.violated[t.ID], Object: meta.Object,
 		Parent: func(id catalog.TableID) *catalog.Table {
 			if at := slices.IndexFunc(meta.Tables, func(t *catalog.Table) bool { return t.ID == id || t.ID == r.successors[id] }); at >= 0 {
 				return meta.Tables[at]

@@ -154,6 +154,11 @@ func withCurrentIDs(meta *metastore.MetaSnapshot, r staging.Request) (_ *catalog
 	if r.Table, err = withCurrentEnums(meta, r); err != nil {
 		return nil, err
 	}
+	if r.Table.Callers() != nil {
+		if r.Table, err = withCurrentFunctions(meta, r); err != nil {
+			return nil, err
+		}
+	}
 	t := *r.Table
 	current := func(id *catalog.TableID) {
 		if *id == 0 { // the table itself, or a system table
@@ -188,6 +193,30 @@ func withCurrentIDs(meta *metastore.MetaSnapshot, r staging.Request) (_ *catalog
 		}
 	}
 	return &t, err
+}
+
+// withCurrentFunctions returns a copy of the request's table whose copies of functions have their ids in
+// this cluster. The meta group compares the definitions, and renames the calls.
+func withCurrentFunctions(meta *metastore.MetaSnapshot, r staging.Request) (*catalog.Table, error) {
+	err := bind.CheckFunctionsGate(meta.Compatibility, "a SQL function in a table's definition")
+	current := func(id *catalog.ObjectID) {
+		if o, missing := currentObject(meta, r, *id); missing != nil {
+			err = missing
+		} else {
+			*id = o.ID
+		}
+	}
+	t := r.Table.MapCalls(func(was *catalog.Object) *catalog.Object {
+		o := *was
+		o.Function = new(*was.Function)
+		o.Function.Body.Objects = slices.Clone(o.Function.Body.Objects)
+		current(&o.ID)
+		for i := range o.Function.Body.Objects {
+			current(&o.Function.Body.Objects[i].ID)
+		}
+		return &o
+	})
+	return t, err
 }
 
 // fitStaged checks that a definition describes the staged table's rows, and links its columns to

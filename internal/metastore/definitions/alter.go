@@ -52,7 +52,7 @@ func alterTable(s *Set, r *metastore.AlterTable, held holding) metastore.Answer 
 	if !changed {
 		return s.Accepted(record.Table)
 	}
-	if err := cmp.Or(tablecheck.Table(&t), checkTTL(s.tables, r.ID, &t), updateEnums(s, &t)); err != nil {
+	if err := cmp.Or(tablecheck.Table(&t), checkTTL(s.tables, r.ID, &t), updateCopies(s, &t)); err != nil {
 		return metastore.Reject(err)
 	}
 	children, err := followParent(s.tables, r.ID, &t, r.Definition != nil && r.Definition.Cascade)

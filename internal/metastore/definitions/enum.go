@@ -14,15 +14,6 @@ import (
 // Invariant: the columns of visible relations and of functions have the present versions of their
 // enum types. A hidden table may have a transaction's version, and is updated when it is published.
 
-// updateEnums gives a relation that is about to become visible the present versions of its types.
-func updateEnums(s *Set, t *catalog.Table) *sqlstate.Error {
-	current, err := t.WithEnums(s.objects.get)
-	if err == nil {
-		*t = *current
-	}
-	return err
-}
-
 // enumColumn returns the first of some columns that has a type, or -1.
 func enumColumn(columns []catalog.Column, id catalog.ObjectID) int {
 	return slices.IndexFunc(columns, func(c catalog.Column) bool { return c.Enum(id) != nil })

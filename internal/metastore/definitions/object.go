@@ -110,9 +110,18 @@ func (s *objectSet) dependents() []dependent { return asDependents(s.readers()) 
 
 // checkDrop refuses to drop a type while a table that stays has a column of it. That holds with
 // CASCADE too, because only a gateway knows what else depends on a column.
-func (s *objectSet) checkDrop(set *Set, doomed []ref, _ bool) *sqlstate.Error {
+func (s *objectSet) checkDrop(set *Set, doomed []ref, cascade bool) *sqlstate.Error {
 	for _, id := range idsOf[catalog.ObjectID](objectKind, doomed) {
 		o := s.get(id)
+		if o != nil && o.Function != nil && len(tablesCalling(set, id)) > 0 {
+			gone := doomed
+			if cascade {
+				gone = set.withDependents(doomed...)
+			}
+			if err := checkUncalled(set, o, gone); err != nil {
+				return err
+			}
+		}
 		if o == nil || o.Enum == nil {
 			continue
 		}
@@ -163,7 +172,7 @@ func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
 	if err := cmp.Or(tablecheck.Name(string(o.Kind()), o.Name), s.checkSchema(&catalog.Table{Schema: o.Schema}), checkObject(s, &o)); err != nil {
 		return metastore.Reject(err)
 	}
-	if err := followEnum(s, old, &o); err != nil {
+	if err := cmp.Or(followEnum(s, old, &o), followFunction(s, old, &o)); err != nil {
 		return metastore.Reject(err)
 	}
 	if o.ID == 0 {

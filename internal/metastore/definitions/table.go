@@ -28,7 +28,7 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidTableDefinition, "table %s has a query, but is no hidden materialized view", t.QualifiedName()))
 	}
 	if !r.Hidden {
-		if err := updateEnums(s, &t); err != nil {
+		if err := updateCopies(s, &t); err != nil {
 			return metastore.Reject(err)
 		}
 	}
@@ -91,7 +91,7 @@ func publishTable(s *Set, r *metastore.PublishTable) metastore.Answer {
 	}
 	t := *record.Table
 	t.Schema, t.Name = cmp.Or(r.Schema, t.Schema), cmp.Or(r.Name, t.Name)
-	if err := cmp.Or(s.checkSchema(&t), updateEnums(s, &t)); err != nil {
+	if err := cmp.Or(s.checkSchema(&t), updateCopies(s, &t)); err != nil {
 		return metastore.Reject(err)
 	}
 	name := tableset.Name{Schema: t.Schema, Name: t.Name}

@@ -48,7 +48,7 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 		answer.Undropped = &metastore.Undropped{Keys: keys}
 		return answer
 	}
-	if err := undropEnums(s, &t, r.Actor, left); err != nil {
+	if err := undropCopies(s, &t, r.Actor, left); err != nil {
 		return metastore.Reject(err)
 	}
 	s.Counters.Version++
@@ -87,8 +87,8 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 	return answer
 }
 
-// undropEnums is updateEnums for a table that comes back. Its dropped types come back in its schema.
-func undropEnums(s *Set, t *catalog.Table, actor string, left *metastore.Undropped) *sqlstate.Error {
+// undropCopies is updateCopies for a table that comes back. Its dropped types come back in its schema.
+func undropCopies(s *Set, t *catalog.Table, actor string, left *metastore.Undropped) *sqlstate.Error {
 	var revived []*catalog.Object
 	taken := func(name string) bool {
 		return slices.ContainsFunc(append(s.objects.all(), revived...), func(o *catalog.Object) bool { return o.Enum != nil && o.Schema == t.Schema && o.Name == name })
@@ -129,7 +129,15 @@ func undropEnums(s *Set, t *catalog.Table, actor string, left *metastore.Undropp
 			notef(left, "%s did not come back, because it may spell a label of type %s that was renamed", what, catalog.QualifiedTypeName(e))
 		}
 	}
+	if current.Callers() != nil {
+		var lost []string
+		current, lost = current.WithoutStaleCalls(object)
+		left.Notices = append(left.Notices, lost...)
+	}
 	current, err := current.WithEnums(object)
+	if err == nil {
+		current, err = current.WithFunctions(object)
+	}
 	if err != nil {
 		return err
 	}

@@ -22,8 +22,13 @@ type FunctionText struct {
 
 // FormatFunction spells a function. relation and object find what its body names.
 func FormatFunction(o *catalog.Object, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object) FunctionText {
-	body := currentQuery(bodyOf(o, object, inDefaultSchema), relation, onDefaultPath)
+	body := currentQuery(bodyOf(o, object, unlessOwnPath(o, inDefaultSchema)), relation, unlessOwnPath(o, onDefaultPath))
 	return formatFunction(o, body, functionType, (*catalog.Column).DeclaredDefault)
+}
+
+// unlessOwnPath restricts a test of which names need no schema. In a function with a search path, all do.
+func unlessOwnPath[T any](o *catalog.Object, bare func(T) bool) func(T) bool {
+	return func(named T) bool { return o.Function.SearchPath == nil && bare(named) }
 }
 
 func inDefaultSchema(o *catalog.Object) bool { return o.Schema == catalog.DefaultSchema }
@@ -74,6 +79,13 @@ func formatFunction(o *catalog.Object, body string, typeName func(arrow.DataType
 	}
 	if options != "" {
 		options += "\n"
+	}
+	if f.SearchPath != nil {
+		schemas := make([]string, len(f.SearchPath))
+		for i, schema := range f.SearchPath {
+			schemas[i] = sqllex.QuoteString(schema)
+		}
+		options += " SET search_path TO " + strings.Join(schemas, ", ") + "\n"
 	}
 	for strings.Contains(text.Body, quote) {
 		quote += "x"

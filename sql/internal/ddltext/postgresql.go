@@ -81,8 +81,8 @@ func (p PostgreSQL) bareIn(view *catalog.View) func(*catalog.Table) bool {
 
 // Function spells a function.
 func (p PostgreSQL) Function(o *catalog.Object) FunctionText {
-	body := bodyOf(o, p.Object, p.FindsObject)
-	query := withRules(querybind.Session{NumericRules: body.NumericRules}, currentQuery(body, p.Relation, p.bareIn(body)))
+	body := bodyOf(o, p.Object, unlessOwnPath(o, p.FindsObject))
+	query := withRules(querybind.Session{NumericRules: body.NumericRules}, currentQuery(body, p.Relation, unlessOwnPath(o, p.bareIn(body))))
 	return formatFunction(o, query, p.TypeName, p.Default)
 }
 
@@ -115,7 +115,7 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	if !isOperand(n) {
 		text = "(" + text + ")"
 	}
-	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, text, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, text, c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.DefaultValue(n, c)
 	})
 }
@@ -178,14 +178,14 @@ func DefaultSequences(c *catalog.Column) (names [][2]string) {
 
 // Generated writes the expression of a generated column.
 func (PostgreSQL) Generated(t *catalog.Table, c *catalog.Column) string {
-	return withNeededRules(querybind.Session{Zone: c.Zone, NumericRules: c.NumericRules}, c.Generated, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return withNeededRules(querybind.Session{Zone: c.Zone, NumericRules: c.NumericRules}, c.Generated, c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.ColumnValue(n, c, querybind.RowContext(t, "a generated column"))
 	})
 }
 
 // Condition writes the expression of a CHECK constraint.
 func (PostgreSQL) Condition(t *catalog.Table, check catalog.Check) string {
-	return withNeededRules(querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return withNeededRules(querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, check.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.CheckCondition(n, t)
 	})
 }
@@ -193,7 +193,7 @@ func (PostgreSQL) Condition(t *catalog.Table, check catalog.Check) string {
 // Index returns a copy of an index whose expressions are written for printing.
 func (PostgreSQL) Index(t *catalog.Table, x catalog.Index) catalog.Index {
 	out, _ := x.Rewritten(func(text string) (string, error) { // It fails only if this function does.
-		return withNeededRules(querybind.Session{Zone: x.Zone, NumericRules: x.NumericRules}, text, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		return withNeededRules(querybind.Session{Zone: x.Zone, NumericRules: x.NumericRules}, text, x.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 			return b.IndexExpr(n, t, false)
 		}), nil
 	})

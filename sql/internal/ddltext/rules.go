@@ -38,13 +38,13 @@ func withRules(s querybind.Session, text string) string {
 }
 
 // withNeededRules is withRules for an expression, and leaves out what does not change its meaning.
-func withNeededRules(s querybind.Session, text string, bind func(*querybind.ExprBinder, *pgquery.Node) (planner.Expr, error)) string {
+func withNeededRules(s querybind.Session, text string, calls *catalog.Calls, bind func(*querybind.ExprBinder, *pgquery.Node) (planner.Expr, error)) string {
 	means := func(other querybind.Session) bool {
 		if other == s {
 			return true
 		}
-		own, err := querybind.BindStored(context.Background(), s, text, bind)
-		e, failed := querybind.BindStored(context.Background(), other, text, bind)
+		own, err := querybind.BindStored(context.Background(), s, text, calls, bind)
+		e, failed := querybind.BindStored(context.Background(), other, text, calls, bind)
 		return err == nil && failed == nil && planner.EqualExpr(own, e)
 	}
 	for _, simpler := range []func(*querybind.Session){

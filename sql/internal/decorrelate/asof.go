@@ -292,7 +292,7 @@ func runs(c planner.AggCall) bool {
 // running is the left join of the domain with the running aggregates of n, which are its columns
 // from the returned ordinal on. It is nil if n has no such form, or may fail.
 func (d *domain) running(n *planner.Aggregate) (planner.Node, int) {
-	if len(n.GroupBy) > 0 || readsWorkingTable(n) {
+	if len(n.GroupBy) > 0 || readsWorkingTable(n) || planner.IsVolatileNode(n) {
 		return nil, 0
 	}
 	in, err := d.pull(n.Input)

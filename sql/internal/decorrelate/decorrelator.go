@@ -26,6 +26,8 @@ type Decorrelator struct {
 	parameterized func(*planner.Limit) bool
 	ctes          map[planner.CommonID]*deferred // the results of deferCTE
 	steps         map[planner.Node]*fromStep
+	// drawnOnce has the uncorrelated subqueries, which run once even inside a correlated one.
+	drawnOnce map[planner.Node]bool
 }
 
 // New returns a Decorrelator. parameterized reports whether a Limit takes a count from a
@@ -33,16 +35,16 @@ type Decorrelator struct {
 func New(ctx context.Context, report *syntax.Reporter, build *ir.Builder, parameterized func(*planner.Limit) bool) *Decorrelator {
 	return &Decorrelator{
 		ctx: ctx, report: report, build: build, parameterized: parameterized,
-		ctes: make(map[planner.CommonID]*deferred), steps: make(map[planner.Node]*fromStep),
+		ctes: make(map[planner.CommonID]*deferred), steps: make(map[planner.Node]*fromStep), drawnOnce: make(map[planner.Node]bool),
 	}
 }
 
 func (d *Decorrelator) on(r rules.Rule) bool { return rules.From(d.ctx).On(r) }
 
-// Share prepares n for several uses. A large, uncorrelated node becomes a shared
-// subplan. Any other node is returned unchanged.
+// Share prepares n for several uses. An uncorrelated node that is large or volatile becomes
+// a shared subplan. Any other node is returned unchanged.
 func (d *Decorrelator) Share(n planner.Node) planner.Node {
-	if countNodes(n, maxCopiedNodes) <= maxCopiedNodes || !Shareable(n) {
+	if countNodes(n, maxCopiedNodes) <= maxCopiedNodes && !planner.IsVolatileNode(n) || !Shareable(n) {
 		return n
 	}
 	return d.build.NewCTE("", n).Scan()

@@ -22,11 +22,14 @@ import (
 // byDomain unnests with the domain of what the subquery refers to, in the rows of node
 // that pass g. The node returned has the same columns and stands for it.
 func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef, g guard) (planner.Node, *pulled, error) {
-	if err := d.steady(s.plan); err != nil {
+	if err := d.checkDraws(s.plan); err != nil {
 		return nil, nil, err
 	}
 	dom := &domain{Decorrelator: d, working: make(map[planner.CommonID]bool)}
 	dom.collect(s.plan)
+	if s.number != nil {
+		dom.refs = append(dom.refs, s.number)
+	}
 	dom.addIdentities(s.plan)
 	// The rows around are read twice, as what they are and as the domain.
 	// A shared subplan cannot read the working table of a recursion, so such rows are computed twice.
@@ -47,6 +50,9 @@ func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef, g guard) (pla
 	}
 	dom.digestSets(s.plan, values)
 	dom.node = ir.Distinct(domainSource(values), len(values.Exprs))
+	if DrawsPerRow(dom.node) {
+		return nil, nil, RereadError(d.report, -1)
+	}
 	if shared(dom.node) {
 		dom.node = d.build.NewCTE("", dom.node).Scan()
 	}
@@ -122,15 +128,6 @@ func throughProjection(exprs []planner.Expr, p *planner.Project) []planner.Expr 
 		return nil
 	}
 	return out
-}
-
-// steady refuses correlated subqueries that draw random values: what SQL
-// computes for each row around is computed once for all rows that are alike.
-func (d *Decorrelator) steady(node planner.Node) error {
-	if Correlated(node) && planner.IsVolatileNode(node) {
-		return d.report.Unsupported(-1, "a random value in a correlated subquery")
-	}
-	return nil
 }
 
 // sameValue is whether two values are the same, NULLs included.
@@ -209,7 +206,10 @@ func (d *domain) needs(n planner.Node) bool {
 	if w, ok := n.(*planner.WorkingScan); ok {
 		return d.working[w.ID]
 	}
-	if slices.ContainsFunc(planner.NodeExprs(n), hasOuter) {
+	if d.drawnOnce[n] {
+		return false
+	}
+	if slices.ContainsFunc(planner.NodeExprs(n), func(e planner.Expr) bool { return hasOuter(e) || planner.IsVolatile(e) }) {
 		return true
 	}
 	return slices.ContainsFunc(n.Inputs(), d.needs)

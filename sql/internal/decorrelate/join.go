@@ -48,7 +48,7 @@ func (d *Decorrelator) filterBySubquery(node planner.Node, cond planner.Expr) (p
 	if not, ok := cond.(*planner.Call); ok && not.Func == "not" {
 		ref, negated = not.Args[0], true
 	}
-	if s, ok := ref.(*subqueryRef); ok && s.kind != scalarSubquery && !argsHaveSubquery(s) && !planner.IsVolatile(s) {
+	if s, ok := ref.(*subqueryRef); ok && s.kind != scalarSubquery && !argsHaveSubquery(s) && !planner.IsVolatile(s) && !DrawsPerRow(s.plan) {
 		if out, err := d.filterJoin(node, s, negated); out != nil || err != nil {
 			return out, err
 		}
@@ -188,6 +188,7 @@ func (d *Decorrelator) value(node planner.Node, s *subqueryRef, g guard) (planne
 		return node, planner.BoolLiteral(false), nil
 	}
 	node, s = fixOperands(node, s, g)
+	node, s = numbered(node, s, g)
 	p, err := d.pairUp(node, s, g, forValue)
 	if err != nil {
 		return nil, nil, err

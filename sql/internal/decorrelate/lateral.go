@@ -22,8 +22,8 @@ func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, w
 		return d.projectAfterJoin(kind, node, s, width, conds)
 	}
 	out, err := d.joinLateral(kind, node, s, width, conds)
-	if err != nil {
-		return nil, err
+	if err != nil || DrawsPerRow(plan) { // Such a subquery runs for the rows of all entries before it.
+		return out, err
 	}
 	d.NoteDependent(out, node, slices.Concat(s.args, conds), true, func(left planner.Node, operands []planner.Expr) (planner.Node, error) {
 		return d.joinLateral(kind, left, &subqueryRef{plan: plan, scope: outer, args: operands[:len(s.args)]}, width, operands[len(s.args):])
@@ -194,11 +194,21 @@ func nullableWhere(n planner.Node, nullable func(column int) bool) planner.Node 
 
 // joinLateral is Lateral for a subquery whose arguments are over node.
 func (d *Decorrelator) joinLateral(kind planner.JoinKind, node planner.Node, s *subqueryRef, width int, conds []planner.Expr) (planner.Node, error) {
-	out, err := d.joinRows(kind, node, s, width, conds)
-	if err == nil {
-		d.build.DeclareOrder(out, func(anyJoin bool) *ir.Order { return d.lateralOrder(kind, node, s, conds, anyJoin) })
+	left, each := numbered(node, s, guard{})
+	own, added := ir.Width(node), len(each.args)-len(s.args)
+	on := make([]planner.Expr, len(conds))
+	for i, c := range conds {
+		on[i] = ir.ShiftColumnsFrom(c, own, added)
 	}
-	return out, err
+	out, err := d.joinRows(kind, left, each, width, on)
+	if err != nil {
+		return nil, err
+	}
+	if added > 0 {
+		out = pickColumns(out, append(interval(0, own), interval(own+added, own+added+width)...))
+	}
+	d.build.DeclareOrder(out, func(anyJoin bool) *ir.Order { return d.lateralOrder(kind, node, s, conds, anyJoin) })
+	return out, nil
 }
 
 func (d *Decorrelator) joinRows(kind planner.JoinKind, node planner.Node, s *subqueryRef, width int, conds []planner.Expr) (planner.Node, error) {

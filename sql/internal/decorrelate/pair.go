@@ -57,8 +57,15 @@ func (d *Decorrelator) pairUp(node planner.Node, s *subqueryRef, g guard, u use)
 		}
 		return d.deferErrors(p.node)
 	}
-	if correlated && !d.on(rules.SubqueryPullUp) {
-		if around, p, err := d.byDomain(node, s, g); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
+	draws := DrawsPerRow(s.plan)
+	if draws {
+		d.report.NoteNewForm()
+	}
+	if !correlated && u != forRows {
+		d.drawnOnce[s.plan] = true
+	}
+	if draws || correlated && !d.on(rules.SubqueryPullUp) {
+		if around, p, err := d.byDomain(node, s, g); draws || sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
 			if err != nil {
 				return nil, err
 			}

@@ -38,9 +38,6 @@ func (d *Decorrelator) pull(n planner.Node) (*pulled, error) {
 	if !Correlated(n) {
 		return plainPulled(n, d.build.AtMostOneRow(n)), nil
 	}
-	if err := d.steady(n); err != nil {
-		return nil, err
-	}
 	switch n := n.(type) {
 	case *planner.Values:
 		return pullValues(n)

@@ -119,6 +119,8 @@ type subqueryRef struct {
 	args  []planner.Expr // of the scope
 	cond  planner.Expr   // of anySubquery: over innerRefs and the columns around
 	dt    arrow.DataType
+	// number refers to the argument that numbered adds, or is nil.
+	number *outerRef
 }
 
 // Type is the type of the value.
@@ -182,6 +184,9 @@ func OnlyOuter(exprs []planner.Expr) bool {
 	outerColumn := func(x planner.Expr) bool { ref, ok := x.(*outerRef); return ok && !ref.argument }
 	return slices.ContainsFunc(exprs, func(e planner.Expr) bool { return planner.ContainsExpr(e, outerColumn) }) && !slices.ContainsFunc(exprs, ir.HasColumn)
 }
+
+// HasOuter reports whether e contains an outer reference.
+func HasOuter(e planner.Expr) bool { return hasOuter(e) }
 
 func hasOuter(e planner.Expr) bool {
 	return planner.ContainsExpr(e, func(x planner.Expr) bool { _, ok := x.(*outerRef); return ok })

@@ -43,7 +43,11 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 			o.Function.Body.Query = "SELECT" + written[len("return"):] // of the same length
 		}
 	}
-	err := b.checkQuery(o)
+	tables := b.Tables
+	if as != nil { // As in PostgreSQL, RETURN and BEGIN ATOMIC are read on the session's path.
+		tables = b.onOwnPath(o.Function)
+	}
+	err := b.checkQuery(o, tables)
 	if err == nil && as != nil { // What was trimmed may be an open comment.
 		written = strs[0]
 		_, err = parse.Parse(written)
@@ -59,7 +63,7 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 }
 
 // checkQuery binds the body. Positions in its errors are those of the stored query.
-func (b Binder) checkQuery(o *catalog.Object) error {
+func (b Binder) checkQuery(o *catalog.Object, tables querybind.Catalog) error {
 	statements, err := parse.Parse(o.Function.Body.Query)
 	switch {
 	case err != nil:
@@ -75,7 +79,7 @@ func (b Binder) checkQuery(o *catalog.Object) error {
 	}
 	session := b.Session
 	session.NumericRules = o.Function.Body.NumericRules
-	checker := querybind.New(b.Ctx, s, session, b.Tables, nil)
+	checker := querybind.New(b.Ctx, s, session, tables, nil)
 	checker.ReadsNoRows = true
 	err = checker.DefineBody(o)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code == sqlstate.UndefinedFunction &&

@@ -38,6 +38,9 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 	if err = cmp.Or(err, b.body(stmt, o)); err != nil {
 		return err
 	}
+	if err := b.checkPathReaders(f); err != nil {
+		return err
+	}
 	at := slices.IndexFunc(others, o.SameSignature)
 	if at < 0 || !stmt.Replace {
 		return nil
@@ -54,7 +57,7 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 func (b Binder) Options(f *catalog.Function, options []*pgquery.Node) error {
 	for i, n := range options {
 		def := n.GetDefElem()
-		if option(options[:i], def.Defname) != nil {
+		if def.Defname != "set" && option(options[:i], def.Defname) != nil {
 			return b.ErrorAt(sqlstate.SyntaxError, def.Location, "conflicting or redundant options")
 		}
 		switch word := def.Arg.GetString_().GetSval(); def.Defname {
@@ -69,6 +72,10 @@ func (b Binder) Options(f *catalog.Function, options []*pgquery.Node) error {
 		case "security":
 			if def.Arg.GetBoolean().GetBoolval() {
 				return b.Unsupported(def.Location, "SECURITY DEFINER").WithHint("Let the function read a view, which has the privileges of its owner.")
+			}
+		case "set":
+			if err := b.setting(f, def); err != nil {
+				return err
 			}
 		case "as", "parallel", "cost", "rows", "leakproof": // The planner sees the body, and needs no hints.
 		default:

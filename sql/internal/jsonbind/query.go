@@ -54,15 +54,9 @@ func behavior(on *pgquery.JsonBehavior) string {
 
 // queryFunction binds JSON_EXISTS, JSON_VALUE and JSON_QUERY.
 func (b *Binder) queryFunction(f *pgquery.JsonFuncExpr) (planner.Expr, error) {
-	for _, on := range []*pgquery.JsonBehavior{f.OnEmpty, f.OnError} {
-		if on != nil && !slices.Contains(behaviors[f.Op], behavior(on)) {
-			return nil, b.ErrorAt(sqlstate.SyntaxError, on.Location, "%s does not allow %s here", strings.TrimSuffix(f.Op.String(), "_OP"), behavior(on)).
-				WithHint("Use one of %s.", strings.Join(behaviors[f.Op], ", "))
-		}
-	}
 	document, documentErr := b.jsonInput(f.ContextItem.RawExpr, catalog.JSONB)
 	path, pathErr := b.operands.Expr(f.Pathspec)
-	vars, temporal, err := b.passing(f)
+	vars, temporal, err := b.passing(f.Passing, f.Location)
 	if err := cmp.Or(documentErr, pathErr, err); err != nil {
 		return nil, err
 	}
@@ -71,6 +65,17 @@ func (b *Binder) queryFunction(f *pgquery.JsonFuncExpr) (planner.Expr, error) {
 	}
 	if path, err = b.types.Convert(path, catalog.Text); err != nil {
 		return nil, err
+	}
+	return b.apply(f, document, path, vars, temporal)
+}
+
+// apply binds a query function whose operands are bound.
+func (b *Binder) apply(f *pgquery.JsonFuncExpr, document, path, vars planner.Expr, temporal bool) (planner.Expr, error) {
+	for _, on := range []*pgquery.JsonBehavior{f.OnEmpty, f.OnError} {
+		if on != nil && !slices.Contains(behaviors[f.Op], behavior(on)) {
+			return nil, b.ErrorAt(sqlstate.SyntaxError, on.Location, "%s does not allow %s here", strings.TrimSuffix(f.Op.String(), "_OP"), behavior(on)).
+				WithHint("Use one of %s.", strings.Join(behaviors[f.Op], ", "))
+		}
 	}
 	args := []planner.Expr{document, path, vars, planner.BoolLiteral(behavior(f.OnError) != "ERROR"), b.zoneFor(path, temporal)}
 	if f.Op == pgquery.JsonExprOp_JSON_EXISTS_OP {
@@ -91,9 +96,9 @@ func (b *Binder) zoneFor(path planner.Expr, temporalVars bool) planner.Expr {
 
 // passing binds the variables as an object. Of two with one name, the first counts. temporal says
 // that one is a date or a time.
-func (b *Binder) passing(f *pgquery.JsonFuncExpr) (vars planner.Expr, temporal bool, err error) {
+func (b *Binder) passing(arguments []*pgquery.Node, location int32) (vars planner.Expr, temporal bool, err error) {
 	var members []planner.Expr
-	for _, n := range slices.Backward(f.Passing) {
+	for _, n := range slices.Backward(arguments) {
 		name := n.GetJsonArgument().Name
 		value, err := b.operands.Expr(jsonValue(n.GetJsonArgument().Val))
 		if err != nil {
@@ -104,7 +109,7 @@ func (b *Binder) passing(f *pgquery.JsonFuncExpr) (vars planner.Expr, temporal b
 		}
 		members = append(members, textLiteral(name), value)
 	}
-	vars, err = b.types.Call("jsonb_build_object", members, f.Location)
+	vars, err = b.types.Call("jsonb_build_object", members, location)
 	return vars, temporal, err
 }
 

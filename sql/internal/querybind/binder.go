@@ -68,7 +68,7 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 		_, parameterized := b.Limits.Deferred[n]
 		return parameterized
 	})
-	b.CTEs = WithBinder{Reporter: report, types: types, build: build, names: names, columns: &scalar.Columns, queries: b}
+	b.CTEs = WithBinder{Reporter: report, types: types, build: build, names: names, columns: &scalar.Columns, scalar: scalar, queries: b}
 	b.Joins = Joiner{Reporter: report, scalar: scalar, types: types, build: build, decorrelator: b.Decorrelator}
 	b.Limits = LimitBinder{Reporter: report, scalar: scalar, build: build, decorrelator: b.Decorrelator}
 	b.Files = FileBinder{Reporter: report, session: session, names: names, scalar: scalar, types: types}

@@ -141,14 +141,14 @@ func (b *ColumnResolver) star(ref *pgquery.ColumnRef, s *Scope) ([]ScopeColumn, 
 			return nil, b.ErrorAt(sqlstate.SyntaxError, ref.Location, "SELECT * without FROM has no columns")
 		}
 		b.names.dependOn(s, s.Columns...)
-		return shown(s.Columns), nil
+		return s.withoutTraversal(shown(s.Columns)), nil
 	}
 	r, err := b.relation(qualifier, s, ref.Location)
 	if err != nil {
 		return nil, err
 	}
 	b.names.dependOn(s, r.Columns...)
-	return shown(r.Columns), nil
+	return s.withoutTraversal(shown(r.Columns)), nil
 }
 
 // starTargets expands a star in a select list. alias.* may name a table of an outer query.

@@ -21,6 +21,7 @@ type WithBinder struct {
 	build   *ir.Builder
 	names   *Resolver
 	columns *ColumnResolver
+	scalar  *ExprBinder
 	queries queryBinder
 
 	visible []*cte // innermost last
@@ -40,11 +41,15 @@ type cte struct {
 	outer    []*cte // that it sees
 	frame    *frame // where it was defined
 
+	search *pgquery.CTESearchClause // may be nil
+	cycle  *pgquery.CTECycleClause  // may be nil
+
 	recursive bool // it may name itself
 	state     cteState
-	common    *planner.Common // once bound, unless it is to be bound anew
-	fields    []arrow.Field   // of common
-	working   *workingTable   // while the recursive term is bound
+	common    *planner.Common   // once bound, unless it is to be bound anew
+	fields    []arrow.Field     // of common
+	readAt    *pgquery.RangeVar // the last entry for which it was bound anew
+	working   *workingTable     // while the recursive term is bound
 
 	// These serve a WITH clause that changes rows.
 	stepwise   bool           // the query belongs to such a clause
@@ -80,7 +85,7 @@ func (b *WithBinder) With(w *pgquery.WithClause) (restore func(), err error) {
 	entries := make([]*cte, len(w.Ctes))
 	for i, n := range w.Ctes {
 		c := n.GetCommonTableExpr()
-		if err := b.OnlyFields(c, "ctename", "aliascolnames", "ctequery", "ctematerialized", "cterecursive", "cterefcount"); err != nil {
+		if err := b.OnlyFields(c, "ctename", "aliascolnames", "ctequery", "ctematerialized", "cterecursive", "cterefcount", "search_clause", "cycle_clause"); err != nil {
 			return restore, err
 		}
 		if named[c.Ctename] {
@@ -95,6 +100,7 @@ func (b *WithBinder) With(w *pgquery.WithClause) (restore func(), err error) {
 		entries[i] = &cte{
 			name: c.Ctename, query: sel, columns: syntax.Strings(c.Aliascolnames), location: c.Location,
 			mode: c.Ctematerialized, frame: b.columns.frame, recursive: w.Recursive, within: b.steps.binding,
+			search: c.SearchClause, cycle: c.CycleClause,
 		}
 		if w == b.steps.clause {
 			entries[i].stepwise, entries[i].mode = true, pgquery.CTEMaterialize_CTEMaterializeDefault
@@ -152,7 +158,7 @@ func (b *WithBinder) cteQuery(c *cte) (*Output, error) {
 	visible, frame, state, binding := b.visible, b.columns.frame, c.state, b.steps.binding
 	b.visible, b.columns.frame, c.state, b.steps.binding = c.outer, c.frame, cteBinding, c
 	defer func() { b.visible, b.columns.frame, c.state, b.steps.binding = visible, frame, state, binding }()
-	if c.change != nil {
+	if c.change != nil && c.search == nil && c.cycle == nil {
 		return b.modifyingQuery(c)
 	}
 	var out *Output
@@ -162,6 +168,8 @@ func (b *WithBinder) cteQuery(c *cte) (*Output, error) {
 		return nil, err
 	case recursive:
 		out, err = b.recursion(c)
+	case c.search != nil || c.cycle != nil:
+		return nil, b.ErrorAt(sqlstate.SyntaxError, c.location, "SEARCH and CYCLE need a recursive query, and %q is none", c.name)
 	default:
 		out, err = b.queries.SelectStmt(c.query, nil)
 	}
@@ -193,7 +201,11 @@ func (b *WithBinder) cteReference(c *cte, r *pgquery.RangeVar) (*Source, error) 
 		if c.working == nil {
 			return nil, b.Unsupported(r.Location, "mutual recursion between WITH queries")
 		}
-		return b.names.subquery(c.working.scan(), rel, r.Alias)
+		from, err := b.names.subquery(c.working.scan(), rel, r.Alias)
+		if err == nil && c.working.traversal != nil {
+			c.working.traversal.expose(from.Scope)
+		}
+		return from, err
 	}
 	if err := b.bindCTE(c); err != nil {
 		return nil, err
@@ -207,6 +219,10 @@ func (b *WithBinder) cteReference(c *cte, r *pgquery.RangeVar) (*Source, error) 
 	if err != nil {
 		return nil, err
 	}
+	if first := c.readAt; c.mode != pgquery.CTEMaterialize_CTEMaterializeNever && first != nil && first != r && decorrelate.DrawsPerRow(out.Node) {
+		return nil, decorrelate.RereadError(b.Reporter, r.Location)
+	}
+	c.readAt = r
 	return b.names.subquery(out, rel, r.Alias)
 }
 

@@ -98,6 +98,8 @@ type ExprContext struct {
 	record *arrow.StructType
 	// stored says that the expression belongs to a definition, which is bound again without a catalog.
 	stored bool
+	// parametersFirst says that a function's parameter hides a column of its name.
+	parametersFirst bool
 	// noColumns, when not empty, is why columns cannot be named here.
 	noColumns string
 }
@@ -117,10 +119,12 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
 	switch e := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
-		if c.noColumns != "" {
+		if c.noColumns != "" || c.parametersFirst {
 			if arg, err := b.namedArgument(e.ColumnRef, c); arg != nil || err != nil {
 				return arg, err
 			}
+		}
+		if c.noColumns != "" {
 			return nil, b.ErrorAt(sqlstate.InvalidColumnReference, e.ColumnRef.Location, "%s must not refer to columns", c.noColumns)
 		}
 		if c.outputs != nil {
@@ -386,12 +390,17 @@ func (b *ExprBinder) Constants(nodes []*pgquery.Node, what string) ([]planner.Ex
 
 // ConstantExpr binds an expression that must have a value now, of a type.
 func (b *ExprBinder) ConstantExpr(n *pgquery.Node, dt arrow.DataType, what string) (planner.Expr, error) {
-	e, err := b.Expr(n, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
+	return b.typedExpr(n, dt, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
+}
+
+// typedExpr binds the operand of a clause that takes one type.
+func (b *ExprBinder) typedExpr(n *pgquery.Node, dt arrow.DataType, c *ExprContext) (planner.Expr, error) {
+	e, err := b.Expr(n, c)
 	if err != nil {
 		return nil, err
 	}
 	if !typecheck.IsUntyped(e) && !sqltype.Implicit(e.Type(), dt) && !(sqltype.IsNumeric(e.Type()) && sqltype.IsNumeric(dt)) {
-		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, syntax.Location(n), "%s must be of type %s, not %s", what, sqltype.JoinNames(dt), sqltype.JoinNames(e.Type()))
+		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, syntax.Location(n), "%s must be of type %s, not %s", c.Clause, sqltype.JoinNames(dt), sqltype.JoinNames(e.Type()))
 	}
 	return b.types.Convert(e, dt)
 }

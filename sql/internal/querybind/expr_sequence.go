@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
 
+	"skein/internal/base/sqllex"
 	"skein/sql/parse"
 )
 
@@ -39,6 +40,16 @@ func SequenceNames(n *pgquery.Node) iter.Seq2[*pgquery.FuncCall, *pgquery.String
 			if name := sequenceArgument(f).GetAConst().GetSval(); name != nil && !yield(f, name) {
 				return
 			}
+		}
+	}
+}
+
+// qualifySequences gives a schema to the names of sequences that have none, so that the session's
+// search path does not change their meaning.
+func qualifySequences(n *pgquery.Node, schema string) {
+	for _, name := range SequenceNames(n) {
+		if len(sqllex.SplitName(name.Sval)) == 1 {
+			name.Sval = sqllex.QuoteIfNeeded(schema) + "." + name.Sval
 		}
 	}
 }

@@ -86,6 +86,12 @@ func (b *Binder) FromItem(n *pgquery.Node) (*Source, error) {
 		return b.join(item.JoinExpr, nil)
 	case *pgquery.Node_RangeFunction:
 		return b.rangeFunction(item.RangeFunction)
+	case *pgquery.Node_JsonTable:
+		entry, err := b.jsonTableEntry(item.JsonTable, &Scope{})
+		if err != nil {
+			return nil, err
+		}
+		return b.planFunctions(entry, nil, false)
 	}
 	return nil, b.UnsupportedNode(n, "")
 }

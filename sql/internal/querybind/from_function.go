@@ -26,6 +26,8 @@ type functionEntry struct {
 	names   []string       // of the column of each call that returns no struct
 	notNull bool
 	sets    bool // a call returns a set
+	// expand, if not nil, plans an entry whose values are its operands. It keeps the columns of input.
+	expand func(input planner.Node, values []planner.Expr, outer bool) (planner.Node, []Target, error)
 }
 
 // rangeFunction binds functions in FROM that see no other entry.
@@ -140,24 +142,22 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 	if left == nil {
 		left = &Source{Node: ir.OneRow(), Scope: &Scope{}}
 	}
-	u := &planner.Unnest{Input: left.Node, Outer: outer, NotNull: entry.notNull && !outer}
+	node, rel := left.Node, entry.rel
 	for i, e := range entry.values {
-		if u.Input, entry.values[i], err = b.Decorrelator.Attach(u.Input, e); err != nil {
+		if node, entry.values[i], err = b.Decorrelator.Attach(node, e); err != nil {
 			return nil, err
 		}
 	}
-	if typecheck.ExpandSets(u, entry.values); slices.ContainsFunc(entry.values, typecheck.HasSet) {
-		return nil, b.Unsupported(entry.rel.Location, "a set-returning function as an argument of a function in FROM")
-	}
-	p, rel := ir.Identity(u), entry.rel
 	var columns []Target
-	for i, e := range entry.values {
-		columns = append(columns, fieldsOf(e, entry.names[i])...)
+	if entry.expand != nil {
+		node, columns, err = entry.expand(node, entry.values, outer)
+	} else {
+		node, columns, err = entry.expandSets(b.Reporter, node, outer)
 	}
-	if entry.syntax.Ordinality {
-		columns = append(columns, Target{p.Exprs[len(p.Exprs)-1], "ordinality"})
+	if err != nil {
+		return nil, err
 	}
-	rel.scalar = len(columns) == 1 && entry.values[0].Type().ID() != arrow.STRUCT
+	p := ir.Identity(node)
 	p.Exprs, p.Names = p.Exprs[:left.Width], p.Names[:left.Width]
 	for i, c := range columns {
 		p.Exprs, p.Names = append(p.Exprs, c.Expr), append(p.Names, c.Name)
@@ -171,13 +171,34 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 	return &Source{p, s, len(p.Exprs)}, err
 }
 
+// expandSets produces the rows of the calls side by side, for each row of input.
+func (entry *functionEntry) expandSets(report *syntax.Reporter, input planner.Node, outer bool) (_ planner.Node, columns []Target, _ error) {
+	u := &planner.Unnest{Input: input, Outer: outer, NotNull: entry.notNull && !outer}
+	if typecheck.ExpandSets(u, entry.values); slices.ContainsFunc(entry.values, typecheck.HasSet) {
+		return nil, nil, report.Unsupported(entry.rel.Location, "a set-returning function as an argument of a function in FROM")
+	}
+	for i, e := range entry.values {
+		columns = append(columns, fieldsOf(e, entry.names[i])...)
+	}
+	if entry.syntax.Ordinality {
+		columns = append(columns, Target{planner.ColumnOf(u.Schema(), ir.Width(u.Input)), "ordinality"})
+	}
+	entry.rel.scalar = len(columns) == 1 && entry.values[0].Type().ID() != arrow.STRUCT
+	return u, columns, nil
+}
+
 // joinFunctions joins a function entry to left, whose columns its arguments may read. j
 // is nil for a comma.
-func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, r *pgquery.RangeFunction, j *pgquery.JoinExpr) (*Source, error) {
-	if b.tableCall(r) != nil || b.History.changesCall(r) != nil {
-		return b.joinAsSubquery(kind, left, r, j)
+func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, n *pgquery.Node, j *pgquery.JoinExpr) (_ *Source, err error) {
+	var entry *functionEntry
+	switch r := n.GetRangeFunction(); {
+	case r == nil:
+		entry, err = b.jsonTableEntry(n.GetJsonTable(), left.Scope)
+	case b.tableCall(r) != nil || b.History.changesCall(r) != nil:
+		return b.joinAsSubquery(kind, left, n, j)
+	default:
+		entry, err = b.functionEntry(r, left.Scope)
 	}
-	entry, err := b.functionEntry(r, left.Scope)
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +218,7 @@ func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, r *pgquery.R
 	case quals == nil || quals.GetAConst().GetBoolval().GetBoolval():
 		return b.lateralFunctions(entry, left, kind == planner.LeftJoin)
 	case kind == planner.LeftJoin: // the condition decides which rows are null-extended
-		return b.joinAsSubquery(kind, left, r, j)
+		return b.joinAsSubquery(kind, left, n, j)
 	}
 	out, err := b.lateralFunctions(entry, left, false)
 	if err != nil {
@@ -231,10 +252,10 @@ func (b *Binder) lateralFunctions(entry *functionEntry, left *Source, outer bool
 }
 
 // joinAsSubquery joins a function entry as it would a LATERAL subquery.
-func (b *Binder) joinAsSubquery(kind planner.JoinKind, left *Source, r *pgquery.RangeFunction, j *pgquery.JoinExpr) (*Source, error) {
+func (b *Binder) joinAsSubquery(kind planner.JoinKind, left *Source, n *pgquery.Node, j *pgquery.JoinExpr) (*Source, error) {
 	var right *Source
 	_, outer, err := b.Scalar.Columns.nested(&ExprContext{Scope: left.Scope, Clause: "FROM"}, func() (_ *Output, err error) {
-		right, err = b.rangeFunction(r)
+		right, err = b.FromItem(n)
 		return nil, err
 	})
 	if err != nil {
@@ -251,7 +272,7 @@ func (b *Binder) joinAsSubquery(kind planner.JoinKind, left *Source, r *pgquery.
 		return nil, refusal
 	}
 	// The call reads only the queries around this one, as any entry may.
-	if right, err = b.rangeFunction(r); err != nil {
+	if right, err = b.FromItem(n); err != nil {
 		return nil, err
 	}
 	return b.Joins.joinSources(kind, left, right, j)

@@ -34,6 +34,8 @@ type inliner struct {
 	// builtIn has the calls that a built-in function has won. Without it, nested ones would take exponential time.
 	builtIn map[*pgquery.FuncCall]bool
 	probed  map[string]bool // the results of isBuiltIn, by signature
+	// stored has the functions that the statement's definitions call, by the locations of the calls.
+	stored map[int32]*catalog.Object
 	// depth counts the bodies that are being bound, and inner the calls within the outermost one.
 	depth, inner int
 }
@@ -75,6 +77,9 @@ func (b *inliner) inBody(scope *ViewScope, location int32, bind func(*pgquery.Se
 	if stmt == nil {
 		if stmt, err = parseQuery(call.Function.Body.Query); err != nil {
 			return err
+		}
+		if schema := call.Function.SequenceSchema(); schema != "" {
+			qualifySequences(stmt.Tree, schema)
 		}
 		if b.parsed == nil {
 			b.parsed = map[catalog.ObjectID]*parse.Statement{}

@@ -63,7 +63,10 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 	case !plain:
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, f.Location, "%s is not an aggregate or a window function", call.Object)
 	case c.stored:
-		return nil, b.Unsupported(f.Location, "user-defined %s in %s", call.Object, c.Clause).WithHint("Write its expression in place of the call.")
+		if b.stored == nil {
+			b.stored = map[int32]*catalog.Object{}
+		}
+		b.stored[f.Location] = call.Object
 	}
 	for i, p := range call.Function.Params {
 		if call.Args[i] == nil {
@@ -81,7 +84,7 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 func (b *inliner) defaultArgument(p *catalog.Column) (e planner.Expr, err error) {
 	if session := b.Session; arrow.IsDecimal(p.Type.ID()) { // It keeps its digits.
 		session.NumericRules = p.NumericRules
-		e, err = BindStored(b.Ctx, session, p.Default, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		e, err = BindStored(b.Ctx, session, p.Default, nil, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 			e, err := b.Expr(n, &ExprContext{Scope: &Scope{}})
 			if err != nil {
 				return nil, err

@@ -9,9 +9,18 @@ import (
 // join binds a JOIN of any spelling. Unless before is nil, its first entry is
 // crossed with that.
 func (b *Binder) join(j *pgquery.JoinExpr, before *Source) (*Source, error) {
-	if err := b.OnlyFields(j, "jointype", "is_natural", "larg", "rarg", "using_clause", "quals", "rtindex"); err != nil {
+	if err := b.OnlyFields(j, "jointype", "is_natural", "larg", "rarg", "using_clause", "quals", "rtindex", "alias", "join_using_alias"); err != nil {
 		return nil, err
 	}
+	joined, err := b.joinEntries(j, before)
+	if err != nil || j.Alias == nil && j.JoinUsingAlias == nil {
+		return joined, err
+	}
+	return b.Joins.nameJoin(j, joined, before)
+}
+
+// joinEntries is join without the aliases.
+func (b *Binder) joinEntries(j *pgquery.JoinExpr, before *Source) (*Source, error) {
 	kind := planner.InnerJoin
 	switch j.Jointype {
 	case pgquery.JoinType_JOIN_INNER, pgquery.JoinType_JOIN_SEMI, pgquery.JoinType_JOIN_ANTI:

@@ -40,7 +40,7 @@ func (b *Binder) lateral(kind planner.JoinKind, left *Source, n *pgquery.Node, j
 	r, quals := n.GetRangeSubselect(), j.GetQuals()
 	switch {
 	case r == nil:
-		return b.joinFunctions(kind, left, n.GetRangeFunction(), j)
+		return b.joinFunctions(kind, left, n, j)
 	case kind == planner.RightJoin || kind == planner.FullJoin:
 		return nil, b.Unsupported(fromLocation(n), "LATERAL on the right of a RIGHT or FULL JOIN")
 	case j.GetIsNatural() || len(j.GetUsingClause()) > 0:
@@ -81,7 +81,8 @@ func hasLateral(n *pgquery.Node) bool {
 // isLateral reports whether a FROM entry may read the entries before it. A function needs
 // no keyword for that.
 func isLateral(n *pgquery.Node) bool {
-	return n.GetRangeSubselect().GetLateral() || n.GetRangeFunction() != nil && fileCall(n.GetRangeFunction()) == nil && syntax.NamesColumn(n)
+	return n.GetRangeSubselect().GetLateral() ||
+		(n.GetJsonTable() != nil || n.GetRangeFunction() != nil && fileCall(n.GetRangeFunction()) == nil) && syntax.NamesColumn(n)
 }
 
 // startsFrom reports whether a JOIN tree keeps all rows of its first entry next

@@ -3,7 +3,6 @@ package querybind
 import (
 	"math"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -29,8 +28,8 @@ type LimitBinder struct {
 // the node says it.
 type LimitExprs struct{ Limit, Offset planner.Expr }
 
-// limit applies LIMIT, OFFSET and FETCH FIRST.
-func (b *LimitBinder) limit(stmt *pgquery.SelectStmt, input planner.Node) (planner.Node, error) {
+// limit applies LIMIT, OFFSET and FETCH FIRST. own has the columns of the query, which they must not read.
+func (b *LimitBinder) limit(stmt *pgquery.SelectStmt, own *Scope, input planner.Node) (planner.Node, error) {
 	if stmt.LimitOption == pgquery.LimitOption_LIMIT_OPTION_WITH_TIES {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, syntax.Location(stmt.LimitCount), "WITH TIES needs an ORDER BY clause")
 	}
@@ -41,14 +40,17 @@ func (b *LimitBinder) limit(stmt *pgquery.SelectStmt, input planner.Node) (plann
 	var open LimitExprs
 	var err error
 	if stmt.LimitCount != nil {
-		if node.Limit, open.Limit, err = b.rowCount(stmt.LimitCount, "LIMIT", -1); err != nil {
+		if node.Limit, open.Limit, err = b.rowCount(stmt.LimitCount, own, "LIMIT", -1); err != nil {
 			return nil, err
 		}
 	}
 	if stmt.LimitOffset != nil {
-		if node.Offset, open.Offset, err = b.rowCount(stmt.LimitOffset, "OFFSET", 0); err != nil {
+		if node.Offset, open.Offset, err = b.rowCount(stmt.LimitOffset, own, "OFFSET", 0); err != nil {
 			return nil, err
 		}
+	}
+	if open.computed(input) {
+		return b.byRowNumber(stmt, input, node.Limit, node.Offset, open)
 	}
 	if open != (LimitExprs{}) {
 		b.deferLimit(node, open)
@@ -85,14 +87,18 @@ func (b *LimitBinder) deferLimit(node *planner.Limit, open LimitExprs) {
 	b.Deferred[node] = open
 }
 
-// rowCount is the value of a LIMIT or OFFSET, or the expression that parameters
-// will decide. NULL means absent.
-func (b *LimitBinder) rowCount(n *pgquery.Node, what string, absent int64) (int64, planner.Expr, error) {
-	e, err := b.scalar.ConstantExpr(n, catalog.BigInt, what)
-	if err != nil {
+// rowCount is the value of a LIMIT or OFFSET, or the expression that parameters,
+// outer rows or subqueries will decide. NULL means absent.
+func (b *LimitBinder) rowCount(n *pgquery.Node, own *Scope, what string, absent int64) (int64, planner.Expr, error) {
+	e, err := b.scalar.typedExpr(n, catalog.BigInt, &ExprContext{Scope: own, Clause: what, Subqueries: true, parametersFirst: true})
+	switch {
+	case err != nil:
 		return 0, nil, err
-	}
-	if planner.HasParams(e) {
+	case ir.HasColumn(e):
+		return 0, nil, b.ErrorAt(sqlstate.InvalidColumnReference, syntax.Location(n), "%s must not refer to columns of its own query", what)
+	case variesByRow(e):
+		return absent, e, b.scalar.types.Repeatable(e, syntax.Location(n), what)
+	case planner.HasParams(e):
 		return absent, e, nil
 	}
 	l, err := ir.Evaluate(e)
@@ -110,13 +116,26 @@ func CountValue(l *planner.Literal, what string, absent int64) (int64, error) {
 	}
 	count, ok := l.Value.(int64)
 	if !ok || count < 0 {
-		code := sqlstate.InvalidLimit
-		if what == "OFFSET" {
-			code = sqlstate.InvalidOffset
-		}
-		return 0, sqlstate.New(code, "%s must not be negative", what)
+		return 0, negativeCountError(what)
 	}
 	return count, nil
+}
+
+func negativeCountError(what string) error {
+	code := sqlstate.InvalidLimit
+	if what == "OFFSET" {
+		code = sqlstate.InvalidOffset
+	}
+	return sqlstate.New(code, "%s must not be negative", what)
+}
+
+// limitScope has the names that hide those of outer queries from LIMIT and OFFSET. The output columns
+// of a set operation or of VALUES hide none.
+func (s *Selection) limitScope() *Scope {
+	if len(s.Stmt.FromClause) == 0 {
+		return &Scope{}
+	}
+	return s.From.Scope
 }
 
 // limitWithTies keeps the rows that FETCH FIRST n ROWS WITH TIES asks for: those up
@@ -128,13 +147,17 @@ func (s *Selection) limitWithTies() error {
 	var open LimitExprs
 	var count, offset int64
 	var err error
-	if count, open.Limit, err = s.Limits.rowCount(s.Stmt.LimitCount, "LIMIT", -1); err != nil {
+	if count, open.Limit, err = s.Limits.rowCount(s.Stmt.LimitCount, s.limitScope(), "LIMIT", -1); err != nil {
 		return err
 	}
 	if s.Stmt.LimitOffset != nil {
-		if offset, open.Offset, err = s.Limits.rowCount(s.Stmt.LimitOffset, "OFFSET", 0); err != nil {
+		if offset, open.Offset, err = s.Limits.rowCount(s.Stmt.LimitOffset, s.limitScope(), "OFFSET", 0); err != nil {
 			return err
 		}
+	}
+	if open.computed(s.Node) {
+		s.Node, err = s.Limits.byRowNumber(s.Stmt, sortRows(s.Node, s.keys), count, offset, open)
+		return err
 	}
 	at := s.Node.Schema().NumFields()
 	rank := ir.RowNumber()
@@ -146,6 +169,9 @@ func (s *Selection) limitWithTies() error {
 		return nil
 	}
 	kept := ir.CompareInt(">", planner.ColumnOf(schema, at), offset)
+	if count == 0 { // A row after the offset may tie with one before it.
+		offset = 0
+	}
 	if count >= 0 {
 		upTo := ir.CompareInt("<=", planner.ColumnOf(schema, at+1), ir.SaturatingAdd(offset, count))
 		kept = s.Build.Combine("and", []planner.Expr{kept, upTo}, -1)
@@ -157,17 +183,13 @@ func (s *Selection) limitWithTies() error {
 // tiesByParameters filters the rows of w, whose last columns are the row number and the rank.
 // An expression in open takes the place of count or offset.
 func (s *Selection) tiesByParameters(w *planner.Window, count, offset int64, open LimitExprs) planner.Node {
-	number := func(n int64) planner.Expr { return &planner.Literal{Value: n, DataType: catalog.BigInt} }
-	call := func(op string, dt arrow.DataType, x, y planner.Expr) planner.Expr {
-		return &planner.Call{Func: op, DataType: dt, Args: []planner.Expr{x, y}}
-	}
 	// A Limit node refuses a negative parameter, and gets NULL for any other.
 	bound := func(e planner.Expr, otherwise int64) (value, negative planner.Expr) {
 		if e == nil {
-			return number(otherwise), nil
+			return bigint(otherwise), nil
 		}
 		when := func(op string) []planner.When { return []planner.When{{Cond: ir.CompareInt(op, e, 0), Then: e}} }
-		return &planner.Case{DataType: catalog.BigInt, Whens: when(">="), Else: number(otherwise)},
+		return &planner.Case{DataType: catalog.BigInt, Whens: when(">="), Else: bigint(otherwise)},
 			&planner.Case{DataType: catalog.BigInt, Whens: when("<"), Else: &planner.Literal{DataType: catalog.BigInt}}
 	}
 	if count < 0 {
@@ -178,8 +200,9 @@ func (s *Selection) tiesByParameters(w *planner.Window, count, offset int64, ope
 	schema := w.Schema()
 	row, rank := planner.ColumnOf(schema, schema.NumFields()-2), planner.ColumnOf(schema, schema.NumFields()-1)
 	kept := s.Build.Combine("and", []planner.Expr{
-		call(">", catalog.Boolean, row, skipped),
-		call("<=", catalog.Boolean, call("-", catalog.BigInt, rank, skipped), most),
+		operation(">", catalog.Boolean, row, skipped),
+		operation("<=", catalog.Boolean, operation("-", catalog.BigInt, rank, skipped), most),
+		ir.CompareInt(">", most, 0),
 	}, -1)
 	check := &planner.Limit{Input: &planner.Filter{Input: w, Predicate: kept}, Limit: -1}
 	s.Limits.deferLimit(check, LimitExprs{negativeCount, negativeOffset})

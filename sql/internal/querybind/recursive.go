@@ -21,6 +21,8 @@ type workingTable struct {
 	id     planner.CommonID
 	name   string
 	fields []arrow.Field
+	// traversal is nil without SEARCH and CYCLE.
+	traversal *traversal
 }
 
 func (w *workingTable) scan() *Output {
@@ -31,7 +33,7 @@ func (w *workingTable) scan() *Output {
 // isRecursive reports whether a WITH query names itself, and checks that it does
 // so where it may.
 func (b *WithBinder) isRecursive(c *cte) (bool, error) {
-	if !c.recursive {
+	if !c.recursive || c.query == nil {
 		return false, nil
 	}
 	anywhere := &selfReferences{Reporter: b.Reporter, name: c.name, counting: true}
@@ -205,7 +207,6 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
-	width := len(seed.Fields)
 	fields := append([]arrow.Field(nil), seed.Fields...)
 	if err := b.renameFields(c, fields); err != nil {
 		return nil, err
@@ -214,24 +215,40 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 		fields[i].Nullable = true
 		fields[i].Type = b.recursiveType(fields[i].Type)
 	}
-	c.working = &workingTable{id: b.build.NewCTEID(), name: c.name, fields: fields}
-	step, err := b.queries.SelectStmt(q.Rarg, typesOf(fields))
-	working := c.working
-	c.working = nil
-	if err != nil {
-		return nil, err
-	}
-	if len(step.Fields) != width {
-		return nil, b.ErrorAt(sqlstate.SyntaxError, c.location, "each UNION query must have the same number of columns")
-	}
-	node := &planner.Recursive{ID: working.id, Name: c.name, Distinct: !q.All, Fields: arrow.NewSchema(fields, nil)}
+	node := &planner.Recursive{ID: b.build.NewCTEID(), Name: c.name, Distinct: !q.All}
 	if node.Seed, err = b.asColumns(c, seed, fields); err != nil {
 		return nil, err
 	}
-	if node.Step, err = b.asColumns(c, step, fields); err != nil {
+	walk, err := b.traversal(c, fields)
+	if err != nil {
 		return nil, err
 	}
-	return &Output{Node: node, Fields: fields}, nil
+	c.working = &workingTable{id: node.ID, name: c.name, traversal: walk}
+	defer func() { c.working = nil }()
+	term := q.Rarg
+	if walk != nil {
+		if node.Seed, err = walk.extend(node.Seed); err != nil {
+			return nil, err
+		}
+		for _, added := range node.Seed.Schema().Fields()[len(fields):] {
+			fields = append(fields, arrow.Field{Name: added.Name, Type: added.Type, Nullable: true})
+		}
+		if term, err = walk.term(c); err != nil {
+			return nil, err
+		}
+	}
+	c.working.fields, node.Fields = fields, arrow.NewSchema(fields, nil)
+	step, err := b.queries.SelectStmt(term, typesOf(fields))
+	if err != nil {
+		return nil, err
+	}
+	if len(step.Fields) != len(fields) {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, c.location, "each UNION query must have the same number of columns")
+	}
+	if node.Step, err = b.asColumns(c, step, fields); err == nil && walk != nil {
+		node.Step, err = walk.extend(node.Step)
+	}
+	return &Output{Node: node, Fields: fields}, err
 }
 
 // recursiveType is the type of a column of a recursion that begins with a type:

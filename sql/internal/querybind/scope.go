@@ -42,6 +42,8 @@ type Relation struct {
 	scalar bool
 	// nullExtended says that an outer join may fill the columns with NULLs.
 	nullExtended bool
+	// restates says that other relations of the scope have the same columns.
+	restates bool
 }
 
 // Scope is what names mean in one SELECT: its relations, and the columns as

@@ -147,7 +147,9 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.Targets[i].Expr = folded
+		if s.Targets[i].Expr = folded; i >= s.visible {
+			s.Targets[i].Expr = sortableField(folded)
+		}
 	}
 	distinct, err := s.distinct()
 	if err != nil {
@@ -175,7 +177,7 @@ func (s *Selection) finish(visible int) (*Output, error) {
 		s.Node = sortRows(s.Node, s.keys)
 	}
 	var err error
-	if s.Node, err = s.Limits.limit(s.Stmt, s.Node); err != nil {
+	if s.Node, err = s.Limits.limit(s.Stmt, s.limitScope(), s.Node); err != nil {
 		return nil, err
 	}
 	s.Node = effectsAfterLimit(s.Node)

@@ -10,7 +10,6 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
-	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
@@ -26,14 +25,18 @@ func ParseStored(text string) (*parse.Statement, *pgquery.Node, error) {
 	return statements[0], statements[0].Tree.GetSelectStmt().TargetList[0].GetResTarget().GetVal(), nil
 }
 
-// BindStored binds a stored expression with a binder of its own. Errors have no
+// BindStored binds a stored expression with a binder of its own. calls may be nil. Errors have no
 // position, because the text is not the client's.
-func BindStored(ctx context.Context, session Session, text string, bind func(*ExprBinder, *pgquery.Node) (planner.Expr, error)) (planner.Expr, error) {
+func BindStored(ctx context.Context, session Session, text string, calls *catalog.Calls, bind func(*ExprBinder, *pgquery.Node) (planner.Expr, error)) (planner.Expr, error) {
 	stmt, n, err := ParseStored(text)
 	if err != nil {
 		return nil, err
 	}
 	b := newExprBinder(ctx, stmt, session, nil, nil)
+	if calls != nil {
+		b = New(ctx, stmt, session, copiedFunctions{calls}, nil).Scalar
+		b.FindType = nil // See storedExpr.
+	}
 	b.types.Decimals.Rules = session.NumericRules
 	e, err := bind(b, n)
 	if cause, ok := err.(*sqlstate.Error); ok {
@@ -48,12 +51,8 @@ func StoredDefault(ctx context.Context, session Session, c *catalog.Column) (pla
 		return &planner.Literal{DataType: c.Type}, nil
 	}
 	session.NumericRules = c.NumericRules
-	return BindStored(ctx, session, c.Default, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
-		for _, name := range SequenceNames(n) { // the search path must not change their meaning
-			if len(sqllex.SplitName(name.Sval)) == 1 {
-				name.Sval = catalog.DefaultSchema + "." + name.Sval
-			}
-		}
+	return BindStored(ctx, session, c.Default, c.Calls, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		qualifySequences(n, catalog.DefaultSchema)
 		return b.DefaultValue(n, c)
 	})
 }

@@ -68,7 +68,7 @@ func (b *Binder) usingSample(from *Source, size *pgquery.Node, percent bool) (*S
 	if percent {
 		rows, err = b.samplePercent(p, size)
 	} else {
-		rows, err = b.Limits.limit(&pgquery.SelectStmt{LimitCount: size}, &planner.Sort{Input: p, Keys: []planner.SortKey{{Column: from.Width}}, Limit: -1})
+		rows, err = b.Limits.limit(&pgquery.SelectStmt{LimitCount: size}, &Scope{}, &planner.Sort{Input: p, Keys: []planner.SortKey{{Column: from.Width}}, Limit: -1})
 	}
 	if err != nil {
 		return nil, err

@@ -96,7 +96,7 @@ func (b *Binder) UnevenRows(items []*pgquery.Node) error {
 func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node) (*Output, error) {
 	schema := node.Schema()
 	if len(stmt.SortClause) == 0 {
-		limited, err := b.Limits.limit(stmt, node)
+		limited, err := b.Limits.limit(stmt, &Scope{}, node)
 		return &Output{Node: limited, Fields: append([]arrow.Field(nil), schema.Fields()...)}, err
 	}
 	rel := &Relation{Alias: "*VALUES*", Location: -1}

@@ -97,7 +97,7 @@ func Suggest(name string, candidates []string) string {
 // ReplacesTable reports whether the statement is a CREATE OR REPLACE TABLE.
 func (r *Reporter) ReplacesTable() bool { return r.stmt.ReplacesTable }
 
-// NoteNewForm records that the statement has a form of DuckDB which release 0.3 parses, but cannot bind.
+// NoteNewForm records that the statement has a form which release 0.3 parses, but cannot bind.
 func (r *Reporter) NoteNewForm() {
 	if r.OnNewForm != nil {
 		r.OnNewForm()

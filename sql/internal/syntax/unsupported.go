@@ -71,8 +71,6 @@ func construct(message, field string) string {
 		return "DISTINCT in a function that is not an aggregate"
 	case "RangeVar.catalogname":
 		return "a table of another database"
-	case "JoinExpr.alias", "JoinExpr.join_using_alias":
-		return "an alias of a join"
 	case "InferClause.where_clause":
 		return "ON CONFLICT (...) WHERE"
 	case "CreateStmt.inh_relations":
@@ -147,8 +145,6 @@ func NodeName(message string) string {
 		return "WHERE CURRENT OF"
 	case "RangeFunction":
 		return "a function in FROM"
-	case "JsonTable":
-		return "the jsonpath function JSON_TABLE"
 	case "RangeTableFunc":
 		return "XMLTABLE"
 	case "IndexStmt":

@@ -183,11 +183,11 @@ func (a *alterer) setDefault(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err
 	if err := a.unchanged(c); err != nil {
 		return err
 	}
-	text := ""
+	var d storedDefault
 	if cmd.Def != nil && !cmd.Def.GetAConst().GetIsnull() {
-		text, _, err = a.defaultSQL(cmd.Def, c)
+		d, err = a.defaultSQL(cmd.Def, c)
 	}
-	c.SetDefault(text)
+	d.replace(c)
 	c.Sequence = nil
 	return err
 }
@@ -279,7 +279,9 @@ func (a *alterer) dropExpression(c *catalog.Column, cmd *pgquery.AlterTableCmd) 
 		return a.columnError(sqlstate.ObjectNotInState, c.Name, "is not a generated column")
 	}
 	err := a.unchanged(c)
-	c.Generated, c.Zone = "", ""
+	if c.Generated != "" {
+		c.Generated, c.Zone, c.Calls = "", "", nil
+	}
 	return err
 }
 

@@ -98,7 +98,7 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 	}
 	constant, _ := value.(*planner.Literal)
 	switch {
-	case constant != nil && constant.Value == nil:
+	case constant != nil && constant.Value == nil && c.Calls == nil:
 		c.Default = ""
 		return nil
 	case !sqltype.Assignable(was.Type, c.Type):

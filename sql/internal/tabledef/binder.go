@@ -34,6 +34,9 @@ func (b *Binder) Ordinal(t *catalog.Table, name string, location int32) (int, er
 
 // Default checks the default of a function's parameter, and returns its stored form.
 func (b *Binder) Default(n *pgquery.Node, param *catalog.Column) (string, error) {
-	text, _, err := b.defaultSQL(n, param)
-	return text, err
+	d, err := b.defaultSQL(n, param)
+	if d.calls != nil {
+		return "", b.Unsupported(syntax.Location(n), "user-defined %s in the default of a parameter", d.calls.Named[0]).WithHint("Write its expression in place of the call.")
+	}
+	return d.text, err
 }

@@ -55,11 +55,11 @@ func (c *creation) valueSource(column *catalog.Column, k *pgquery.Constraint) er
 		column.Generated = "NULL" // until all columns are known
 		return nil
 	}
-	text, constant, err := c.defaultSQL(k.RawExpr, column)
-	if constant {
-		column.Default = text
+	d, err := c.defaultSQL(k.RawExpr, column)
+	if d.constant {
+		column.Default = d.text
 	} else {
-		column.SetDefault(text)
+		d.replace(column)
 	}
 	return err
 }

@@ -50,43 +50,62 @@ func (b *Binder) sessionOf(n *pgquery.Node) (querybind.Session, error) {
 	return session, b.WithLocation(err, first)
 }
 
-// defaultSQL checks a DEFAULT expression and returns its stored form. A constant is
-// stored as its value. For an expression, the column records the numeric rules.
-func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (text string, constant bool, err error) {
-	if err := b.selfContained(n, "a DEFAULT expression"); err != nil {
-		return "", false, err
+const inDefault = "a DEFAULT expression"
+
+// storedDefault is the stored form of a DEFAULT expression.
+type storedDefault struct {
+	text     string
+	calls    *catalog.Calls
+	constant bool // text is a value
+}
+
+// replace makes d the default of a column, whose stored rows keep their values.
+func (d storedDefault) replace(c *catalog.Column) {
+	c.SetDefault(d.text)
+	c.Calls = d.calls
+}
+
+// defaultSQL checks a DEFAULT expression and returns its stored form. For one that is not
+// constant, the column records the numeric rules.
+func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDefault, err error) {
+	if err := b.selfContained(n, inDefault); err != nil {
+		return d, err
 	}
 	column.NumericRules = catalog.SkeinNumerics
 	e, err := b.scalar.DefaultValue(n, column)
 	if err != nil {
-		return "", false, err
+		return d, err
 	}
-	if !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) {
+	if d.calls, err = b.calls(inDefault, false, n); err != nil {
+		return d, err
+	}
+	if d.calls == nil && !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) {
 		l, err := ir.Evaluate(e)
 		if err != nil {
-			return "", false, b.WithLocation(err, syntax.Location(n))
+			return d, b.WithLocation(err, syntax.Location(n))
 		}
-		return sqltype.FormatLiteral(l), true, nil
+		return storedDefault{text: sqltype.FormatLiteral(l), constant: true}, nil
 	}
 	session, err := b.sessionOf(n)
 	if err != nil {
-		return "", false, err
+		return d, err
 	}
 	n, column.NumericRules = proto.CloneOf(n), session.NumericRules
 	for call, name := range querybind.SequenceNames(n) {
 		q, err := b.sequence(sqllex.SplitName(name.Sval))
 		if err != nil {
-			return "", false, b.WithLocation(err, call.Location)
+			return d, b.WithLocation(err, call.Location)
 		}
 		_, canonical, err := querybind.ParseStored(q.NextValue())
 		if err != nil {
-			return "", false, err
+			return d, err
 		}
 		call.Args[0] = canonical.GetFuncCall().Args[0]
 	}
 	b.markEnums(n)
-	text, err = parse.FormatExpr(n)
-	return text, false, err
+	b.qualifyCalls(n)
+	d.text, err = parse.FormatExpr(n)
+	return d, err
 }
 
 // rowSQL returns the stored form of an expression over a row of the table, and the ids
@@ -106,6 +125,7 @@ func (c *creation) rowSQL(n *pgquery.Node) (text string, ids []int, err error) {
 		}
 	}
 	c.markEnums(n)
+	c.qualifyCalls(n)
 	text, err = parse.FormatExpr(n)
 	return text, ids, err
 }
@@ -137,6 +157,9 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 	}
 	e, err := c.scalar.ColumnValue(n, column, querybind.RowContext(c.table, what))
 	if err != nil {
+		return err
+	}
+	if column.Calls, err = c.calls(what, true, n); err != nil {
 		return err
 	}
 	if planner.IsVolatile(e) || planner.HasParams(e) || c.scalar.ReadsSession(n) {
@@ -177,6 +200,9 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 		return "", err
 	}
 	check := catalog.Check{Name: k.Conname, Zone: session.Zone, NumericRules: session.NumericRules}
+	if check.Calls, err = c.calls("a CHECK constraint", false, k.RawExpr); err != nil {
+		return "", err
+	}
 	if check.Expr, check.Columns, err = c.rowSQL(k.RawExpr); err != nil {
 		return "", err
 	}
@@ -223,7 +249,7 @@ func DefaultIn(ctx context.Context, session querybind.Session, c *catalog.Column
 
 // Generated is the value of a generated column, over the columns of its table.
 func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planner.Expr, error) {
-	return querybind.BindStored(ctx, querybind.Session{Zone: c.Zone, NumericRules: c.NumericRules}, c.Generated, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return querybind.BindStored(ctx, querybind.Session{Zone: c.Zone, NumericRules: c.NumericRules}, c.Generated, c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.ColumnValue(n, c, querybind.RowContext(t, "a generated column"))
 	})
 }
@@ -231,7 +257,7 @@ func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planne
 // Violates is true for the rows of a table that fail a check. Its clock is the time of
 // this call.
 func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (planner.Expr, error) {
-	return querybind.BindStored(ctx, querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return querybind.BindStored(ctx, querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, check.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		e, err := b.CheckCondition(n, t)
 		if err != nil {
 			return nil, err

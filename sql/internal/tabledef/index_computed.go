@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,12 +15,10 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
-	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
-	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -45,7 +44,7 @@ func (x BoundIndex) exprs() []planner.Expr {
 // BindIndex binds the stored expressions of a computed index.
 func BindIndex(ctx context.Context, t *catalog.Table, x catalog.Index) (out BoundIndex, err error) {
 	stored := func(text string, predicate bool) (planner.Expr, error) {
-		return querybind.BindStored(ctx, querybind.Session{Zone: x.Zone, NumericRules: x.NumericRules}, text, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		return querybind.BindStored(ctx, querybind.Session{Zone: x.Zone, NumericRules: x.NumericRules}, text, x.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 			return b.IndexExpr(n, t, predicate)
 		})
 	}
@@ -88,7 +87,9 @@ func (c *creation) elementExpr(elem *pgquery.IndexElem, location int32) (*pgquer
 // defineIndex returns the unnamed index that has some elements and a predicate, which may be nil.
 func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (catalog.Index, error) {
 	x, plain := catalog.Index{Zone: c.session.Zone, NumericRules: c.session.NumericRules}, where == nil
+	var exprs []*pgquery.Node
 	store := func(n *pgquery.Node, predicate bool) (string, error) {
+		exprs = append(exprs, n)
 		e, err := c.immutable(n, predicate)
 		if err != nil {
 			return "", err
@@ -121,7 +122,15 @@ func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (c
 	if where != nil {
 		x.Where, err = store(where, true)
 	}
+	if err == nil {
+		x.Calls, err = c.calls("an index", true, exprs...)
+	}
 	meaning := fmt.Appendf(nil, "%q %q %q %q", x.Parts, x.Where, x.Zone, x.NumericRules)
+	if x.Calls != nil && err == nil {
+		var bodies []byte
+		bodies, err = json.Marshal(x.Calls)
+		meaning = append(meaning, bodies...)
+	}
 	for _, e := range catalog.EnumsOf(c.table.Columns) { // After a rename, the same label may mean another value.
 		meaning = append(meaning, catalog.TypeDefinition(e)...)
 	}
@@ -139,10 +148,7 @@ func (c *creation) immutable(n *pgquery.Node, predicate bool) (planner.Expr, err
 	if err != nil {
 		return nil, err
 	}
-	readsCatalog := slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](n), func(f *pgquery.FuncCall) bool {
-		return infobind.IsFunction(f.Funcname[len(f.Funcname)-1].GetString_().GetSval())
-	})
-	if readsCatalog || planner.IsVolatile(e) || planner.HasParams(e) || querybind.NeedsSession(e) || c.scalar.ReadsSession(n) {
+	if readsCatalog(n) || planner.IsVolatile(e) || planner.HasParams(e) || querybind.NeedsSession(e) || c.scalar.ReadsSession(n) {
 		return nil, c.ErrorAt(sqlstate.InvalidObjectDefinition, syntax.Location(n), "the expressions of an index must be immutable").
 			WithHint("They cannot read the clock, the session, the catalog or random numbers.")
 	}

@@ -41,7 +41,7 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 	}
 	if clause.Options&likeConstraints != 0 {
 		for _, from := range source.Checks {
-			check := catalog.Check{Name: from.Name, Expr: from.Expr, Zone: from.Zone, NumericRules: from.NumericRules}
+			check := catalog.Check{Name: from.Name, Expr: from.Expr, Zone: from.Zone, NumericRules: from.NumericRules, Calls: from.Calls}
 			for _, id := range from.Columns {
 				check.Columns = append(check.Columns, c.table.ColumnID(first+source.ColumnByID(id)))
 			}
@@ -75,7 +75,7 @@ func likeColumn(from *catalog.Column, options uint32) catalog.Column {
 		column.Generated, column.Zone = from.Generated, from.Zone
 	}
 	if column.Default != "" || column.Generated != "" {
-		column.NumericRules = from.NumericRules
+		column.NumericRules, column.Calls = from.NumericRules, from.Calls
 	}
 	if options&likeIdentity != 0 && from.Identity != "" {
 		column.Identity, column.Sequence = from.Identity, &catalog.Sequence{SequenceOptions: from.Sequence.SequenceOptions}

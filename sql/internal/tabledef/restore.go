@@ -37,6 +37,8 @@ type Restoration struct {
 	IndexTaken func(name string) bool
 	// Sequences are all that exist.
 	Sequences []*catalog.Sequence
+	// Object finds today's functions.
+	Object func(catalog.ObjectID) *catalog.Object
 }
 
 // restorer builds the plan of a Restoration.
@@ -61,6 +63,13 @@ func (r Restoration) Plan(ctx context.Context) (*AlterPlan, []string, error) {
 	p.columns()
 	if err := p.constraints(); err != nil {
 		return nil, nil, err
+	}
+	if t.Callers() != nil {
+		current, lost := t.WithoutStaleCalls(r.Object)
+		t = *current
+		for _, sentence := range lost {
+			p.notef("%s", sentence)
+		}
 	}
 	for _, check := range t.Checks {
 		ages, err := readsClock(ctx, &t, check)
@@ -122,14 +131,14 @@ func (p *restorer) columnDefault(c *catalog.Column, now catalog.Column, survives
 	switch {
 	case c.Generated != "":
 	case survives && alike && now.Generated == "" && (now.Identity == "" || !c.Nullable):
-		c.Default, c.NumericRules, c.Identity, c.Sequence = now.Default, now.NumericRules, now.Identity, now.Sequence
+		c.Default, c.Calls, c.NumericRules, c.Identity, c.Sequence = now.Default, now.Calls, now.NumericRules, now.Identity, now.Sequence
 	case c.Sequence != nil && now.Sequence != nil && (alike || c.Sequence.ID == now.Sequence.ID):
-		c.Default, c.Sequence = now.Default, now.Sequence
+		c.Default, c.Calls, c.Sequence = now.Default, now.Calls, now.Sequence
 	case c.Sequence != nil:
 		c.Default, c.Sequence = "", &catalog.Sequence{SequenceOptions: c.Sequence.SequenceOptions}
 	case p.lacksSequence(c.Default):
 		p.notef("column %q has no default, because its sequence was dropped or renamed", c.Name)
-		c.Default = ""
+		c.Default, c.Calls = "", nil
 	}
 }
 
@@ -381,7 +390,7 @@ func (p *restorer) noteLosses() {
 // readsClock reports whether a row that has passed a check may fail it later.
 func readsClock(ctx context.Context, t *catalog.Table, check catalog.Check) (bool, error) {
 	session := querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}
-	e, err := querybind.BindStored(ctx, session, check.Expr, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	e, err := querybind.BindStored(ctx, session, check.Expr, check.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.CheckCondition(n, t)
 	})
 	return err == nil && (planner.HasParams(e) || planner.IsVolatile(e)), err

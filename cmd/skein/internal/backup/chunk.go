@@ -166,6 +166,7 @@ func (b *backup) writeRows(f *file, to io.Writer, schema *arrow.Schema, r *clien
 		}
 		f.Rows += batch.NumRows()
 		f.Infinite = f.Infinite || slices.ContainsFunc(batch.Columns(), hasInfinity)
+		f.InfiniteInterval = f.InfiniteInterval || slices.ContainsFunc(batch.Columns(), hasInfiniteInterval)
 		b.meter.rows.Add(batch.NumRows())
 	}
 }

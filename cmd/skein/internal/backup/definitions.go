@@ -143,7 +143,7 @@ func (r *restore) createTables(ctx context.Context) error {
 		t := record(placed)
 		t.Schema, t.Checks, t.View = r.staging(t.Schema), nil, nil
 		for i := range t.Columns { // The tablets need the room in the request.
-			t.Columns[i].Default, t.Columns[i].Missing = "", ""
+			t.Columns[i].Default, t.Columns[i].Missing, t.Columns[i].Calls = "", "", nil
 		}
 		for _, from := range placed.Tablets {
 			t.Tablets = append(t.Tablets, catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh})
@@ -171,6 +171,14 @@ func (r *restore) define(ctx context.Context) error {
 		}
 	}
 	r.toStaged = strings.NewReplacer(renames...)
+	early, later := called(slices.Concat(r.tables, r.views)...), []catalog.TableID(nil)
+	for _, id := range r.queries {
+		if !slices.Contains(early, id) {
+			later = append(later, id)
+		} else if err := r.createObject(ctx, catalog.ObjectID(id)); err != nil {
+			return err
+		}
+	}
 	// Foreign keys may form cycles, so they follow the unique keys of all tables.
 	err := r.inSessions(ctx, r.tables, func(c *client.Client, t *catalog.Table) error {
 		request := r.request(t)
@@ -187,7 +195,7 @@ func (r *restore) define(ctx context.Context) error {
 			}
 		}
 	}
-	for _, id := range r.queries {
+	for _, id := range later {
 		if v := r.placed[id]; v != nil {
 			err = call(ctx, r.client, bind.StageDefinition, v, r.request(v))
 		} else {

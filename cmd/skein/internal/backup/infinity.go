@@ -5,25 +5,49 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/internal/base/coltype"
+	"skein/internal/exec/calendar"
 )
 
 // hasInfinity reports whether an array holds an infinite date or timestamp, at any depth.
 func hasInfinity(a arrow.Array) bool {
-	switch a := a.(type) {
-	case *array.Date32:
-		return someInfinite(a, a.Date32Values())
-	case *array.Timestamp:
-		return someInfinite(a, a.TimestampValues())
-	case *array.List:
-		return hasInfinity(a.ListValues())
-	case *array.Struct:
-		for i := range a.NumField() {
-			if hasInfinity(a.Field(i)) {
+	return someLeaf(a, func(a arrow.Array) bool {
+		switch a := a.(type) {
+		case *array.Date32:
+			return someInfinite(a, a.Date32Values())
+		case *array.Timestamp:
+			return someInfinite(a, a.TimestampValues())
+		}
+		return false
+	})
+}
+
+// hasInfiniteInterval is hasInfinity for intervals.
+func hasInfiniteInterval(a arrow.Array) bool {
+	return someLeaf(a, func(a arrow.Array) bool {
+		intervals, ok := a.(*array.MonthDayNanoInterval)
+		for i := 0; ok && i < a.Len(); i++ {
+			if calendar.IntervalSign(intervals.Value(i)) != 0 && a.IsValid(i) {
 				return true
 			}
 		}
+		return false
+	})
+}
+
+// someLeaf reports whether a test holds for an array of scalars that is a, or a part of it.
+func someLeaf(a arrow.Array, test func(arrow.Array) bool) bool {
+	switch a := a.(type) {
+	case *array.List:
+		return someLeaf(a.ListValues(), test)
+	case *array.Struct:
+		for i := range a.NumField() {
+			if someLeaf(a.Field(i), test) {
+				return true
+			}
+		}
+		return false
 	}
-	return false
+	return test(a)
 }
 
 func someInfinite[T arrow.Date32 | arrow.Timestamp](a arrow.Array, values []T) bool {

@@ -20,8 +20,9 @@ import (
 // format is the version of the manifest and of the layout around it. It changes with the JSON of
 // the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention,
 // infinity, ttl, functions, types, computed indexes, indexes of materialized views, SCRAM verifiers and the role pg_backup.
-// A backup that mentions none of them has format 1.
-const format = 2
+// A backup that mentions none of them has format 1. Format 3 adds infinite intervals, functions in the
+// definitions of tables, and the search paths of functions.
+const format = 3
 
 // manifest describes one complete backup.
 type manifest struct {
@@ -54,6 +55,8 @@ type file struct {
 	SHA256 string `json:"sha256"`
 	// Infinite says that a date or timestamp is infinite. A reader of format 1 would take it for a distant one.
 	Infinite bool `json:"infinite,omitempty"`
+	// InfiniteInterval says that an interval is infinite. A reader of format 2 would take it for a long one.
+	InfiniteInterval bool `json:"infinite_interval,omitempty"`
 }
 
 // key identifies the rows of a file. Files with one key may differ in the order of the rows.
@@ -85,6 +88,10 @@ func seal(format int, body []byte) []byte {
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
 func formatOf(m *manifest, body []byte) int {
+	if called(m.Catalog.Tables...) != nil || slices.ContainsFunc(m.files(), func(f file) bool { return f.InfiniteInterval }) ||
+		slices.ContainsFunc(m.Catalog.Objects, func(o *catalog.Object) bool { return o.Function != nil && o.Function.SearchPath != nil }) {
+		return format
+	}
 	policy := m.Catalog.Policy.OrInitial()
 	_, retains := m.Catalog.Settings[catalog.HistoryRetentionSetting]
 	newIndexes := slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool {
@@ -97,7 +104,7 @@ func formatOf(m *manifest, body []byte) int {
 		bytes.Contains(body, []byte(`"`+catalog.NumericRulesSetting+`":`)) ||
 		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return t.TTL != nil || t.HistoryRetention != nil }) ||
 		slices.ContainsFunc(policy.Members, func(m privilege.Membership) bool { return m.Role == privilege.Backup || m.Member == privilege.Backup }) {
-		return format
+		return 2
 	}
 	return 1
 }

@@ -52,6 +52,21 @@ func needs(c *metastore.MetaSnapshot, id catalog.TableID) (ids []catalog.TableID
 	for _, used := range query.Uses(columns) {
 		ids = append(ids, catalog.TableID(used))
 	}
+	if t := c.Relation(id); t != nil {
+		ids = append(ids, called(t)...)
+	}
+	return ids
+}
+
+// called lists the functions that the definitions of some tables call, at any depth. They read no relation.
+func called(tables ...*catalog.Table) (ids []catalog.TableID) {
+	for _, t := range tables {
+		for _, c := range t.Callers() {
+			for _, o := range c.All() {
+				ids = append(ids, catalog.TableID(o.ID))
+			}
+		}
+	}
 	return ids
 }
 
@@ -107,6 +122,10 @@ func (r *restore) standIn(o *catalog.Object) *catalog.Object {
 		return nil
 	}
 	if existing := namesake(r.target, o, cmp.Or(r.Into, o.Schema)); serves(existing, o) {
+		// Stored values and keys follow from the backup's definition.
+		if o.Function != nil && slices.Contains(called(r.manifest.Catalog.Tables...), catalog.TableID(o.ID)) && !o.Function.StandsFor(existing.Function) {
+			return nil
+		}
 		return existing
 	}
 	if existing := namesake(r.target, o, o.Schema); o.Enum != nil && serves(existing, o) {

@@ -277,9 +277,13 @@ func (r *restore) dropStaging(ctx context.Context) error {
 func (r *restore) swap(ctx context.Context) error {
 	s := script{"BEGIN"}
 	var oldTables, oldTypes []string
+	var afterTables script
+	inTables := called(r.old...)
 	for _, o := range r.oldObjects {
 		if o.Enum != nil {
 			oldTypes = append(oldTypes, o.QualifiedName())
+		} else if slices.Contains(inTables, catalog.TableID(o.ID)) {
+			afterTables.add("DROP FUNCTION IF EXISTS %s CASCADE", bind.FormatSignature(o))
 		} else {
 			s.add("DROP FUNCTION IF EXISTS %s CASCADE", bind.FormatSignature(o))
 		}
@@ -294,6 +298,7 @@ func (r *restore) swap(ctx context.Context) error {
 	if oldTables != nil {
 		s.add("DROP TABLE %s", strings.Join(oldTables, ", "))
 	}
+	s = append(s, afterTables...)
 	if oldTypes != nil {
 		s.add("DROP TYPE %s", strings.Join(oldTypes, ", "))
 	}

@@ -1,0 +1,86 @@
+package definitions
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/metastore/tableset"
+	"skein/sqlstate"
+)
+
+// Invariant: the functions that a visible table calls exist, with the names and definitions that its
+// copies have. A hidden or retired table is checked when it becomes visible.
+
+// updateCopies gives a relation that is about to become visible the present versions of its types and functions.
+func updateCopies(s *Set, t *catalog.Table) *sqlstate.Error {
+	current, err := t.WithEnums(s.objects.get)
+	if err == nil {
+		current, err = current.WithFunctions(s.objects.get)
+	}
+	if err == nil {
+		*t = *current
+	}
+	return err
+}
+
+// callerOf returns the first part of a table's definition that calls a function.
+func callerOf(t *catalog.Table, id catalog.ObjectID) (catalog.Caller, bool) {
+	for _, c := range t.Callers() {
+		if c.Function(id) != nil {
+			return c, true
+		}
+	}
+	return catalog.Caller{}, false
+}
+
+// tablesCalling returns the visible tables that call a function.
+func tablesCalling(s *Set, id catalog.ObjectID) []catalog.TableID {
+	return s.tables.Matching(func(r *tableset.Record) bool {
+		_, calls := callerOf(r.Table, id)
+		return calls && !r.Hidden
+	})
+}
+
+// followFunction renames a function that is about to become o in the tables that call it. It refuses
+// another definition, because stored values and keys follow from the present one. After an error,
+// nothing has changed.
+func followFunction(s *Set, old, o *catalog.Object) *sqlstate.Error {
+	if old == nil || o.Function == nil {
+		return nil
+	}
+	object := func(id catalog.ObjectID) *catalog.Object {
+		if id == o.ID {
+			return o
+		}
+		return s.objects.get(id)
+	}
+	var changed []tableset.Record
+	for _, id := range tablesCalling(s, o.ID) {
+		r := *s.tables.Stored(id)
+		t, err := r.Table.WithFunctions(object)
+		if err != nil {
+			return err
+		}
+		if t != r.Table {
+			r.Table = t
+			changed = append(changed, r)
+		}
+	}
+	for _, r := range changed {
+		s.tables.Store(&r)
+	}
+	return nil
+}
+
+// checkUncalled refuses to drop a function while a table that stays calls it. That holds with CASCADE
+// too, because only a gateway knows what else depends on a column.
+func checkUncalled(s *Set, o *catalog.Object, doomed []ref) *sqlstate.Error {
+	for _, id := range tablesCalling(s, o.ID) {
+		if t := s.tables.Relation(id); !slices.Contains(doomed, relationRef(id)) {
+			c, _ := callerOf(t, o.ID)
+			return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because %s of %s depends on it", o, c, t.QualifiedName()).
+				WithHint("Use DROP FUNCTION ... CASCADE to drop that too.")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,63 @@
+package decorrelate
+
+import (
+	"maps"
+	"slices"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
+)
+
+// A correlated subquery that calls a volatile function runs anew for each outer row, also for rows
+// with equal arguments. Those rows are numbered, and the number becomes a column of the domain.
+
+// DrawsPerRow reports whether a subquery is correlated and calls a volatile function.
+func DrawsPerRow(plan planner.Node) bool { return Correlated(plan) && planner.IsVolatileNode(plan) }
+
+// numbered adds a column to node that tells the rows with equal arguments of s apart, and returns s
+// with that column as its last argument. Every evaluation of node gives the same set of arguments.
+func numbered(node planner.Node, s *subqueryRef, g guard) (planner.Node, *subqueryRef) {
+	if !DrawsPerRow(s.plan) || !slices.ContainsFunc(s.args, ir.HasColumn) {
+		return node, s
+	}
+	read := map[int]bool{}
+	for _, e := range slices.Concat(s.args, g.conditions()) {
+		planner.ContainsExpr(e, func(x planner.Expr) bool {
+			if c, ok := x.(*planner.Column); ok {
+				read[c.Index] = true
+			}
+			return false
+		})
+	}
+	w := &planner.Window{Input: node, PartitionBy: slices.Sorted(maps.Keys(read)), Calls: []planner.WindowCall{ir.RowNumber()}}
+	number, out := planner.ColumnOf(w.Schema(), ir.Width(node)), *s
+	out.args = append(slices.Clip(s.args), number)
+	out.number = &outerRef{scope: s.scope, slot: len(s.args), name: "draw", dt: number.Type()}
+	return w, &out
+}
+
+// checkDraws refuses a subquery in which one volatile operator stands twice. Its copies would disagree.
+func (d *Decorrelator) checkDraws(plan planner.Node) error {
+	seen := map[planner.Node]bool{}
+	var repeats func(planner.Node) bool
+	repeats = func(n planner.Node) bool {
+		if slices.ContainsFunc(planner.NodeExprs(n), planner.IsVolatile) {
+			if seen[n] {
+				return true
+			}
+			seen[n] = true
+		}
+		return slices.ContainsFunc(n.Inputs(), repeats)
+	}
+	if repeats(plan) {
+		return RereadError(d.report, -1)
+	}
+	return nil
+}
+
+// RereadError returns the refusal of correlated rows that are volatile and are needed twice.
+func RereadError(report *syntax.Reporter, location int32) error {
+	return report.Unsupported(location, "reading the random rows of a correlated subquery twice").
+		WithHint("Compute the random values in a WITH query that does not refer to the outer query.")
+}

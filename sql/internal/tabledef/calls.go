@@ -1,0 +1,129 @@
+package tabledef
+
+import (
+	"cmp"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/base/compat"
+	"skein/sql/internal/infobind"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// VersionCatalog is a Catalog that knows the cluster's compatibility version.
+type VersionCatalog interface {
+	Compatibility() compat.Cluster
+}
+
+// calls returns the copies of the SQL functions that some bound expressions need, or nil. With immutable,
+// their bodies must not read the session or the catalog. As in PostgreSQL, which inlines them too, their
+// declared volatility does not count.
+func (b *Binder) calls(what string, immutable bool, exprs ...*pgquery.Node) (*catalog.Calls, error) {
+	out := &catalog.Calls{}
+	var add func(o *catalog.Object, list *[]*catalog.Object, location int32) error
+	add = func(o *catalog.Object, list *[]*catalog.Object, location int32) error {
+		if slices.ContainsFunc(*list, func(known *catalog.Object) bool { return known.ID == o.ID }) {
+			return nil
+		}
+		if err := b.checkCallable(o, what, immutable, location); err != nil {
+			return err
+		}
+		*list = append(*list, &catalog.Object{ID: o.ID, Schema: o.Schema, Name: o.Name, Function: o.Function})
+		for _, use := range o.Function.Body.Objects {
+			if err := add(b.lookup.ObjectByID(use.ID), &out.Inner, location); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	for _, n := range exprs {
+		for _, f := range parse.FindAll[*pgquery.FuncCall](n) {
+			o := b.scalar.StoredCall(f)
+			if o == nil {
+				continue
+			}
+			if err := add(o, &out.Named, f.Location); err != nil {
+				return nil, err
+			}
+			if out.Overloaded() != nil {
+				return nil, b.Unsupported(f.Location, "calling two functions named %s in %s", o.QualifiedName(), what).WithHint("Rename one of them.")
+			}
+		}
+	}
+	if out.Named == nil {
+		return nil, nil
+	}
+	if cluster, ok := b.lookup.Tables.(VersionCatalog); ok {
+		return out, CheckFunctionsGate(cluster.Compatibility(), "a SQL function in "+what)
+	}
+	return out, nil
+}
+
+// CheckFunctionsGate refuses a feature that is behind compat.TableFunctions, while that is closed.
+func CheckFunctionsGate(cluster compat.Cluster, feature string) error {
+	if cluster.Open(compat.TableFunctions) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "%s needs a finalized upgrade", feature).WithHint("Run skein admin upgrade finalize.")
+}
+
+// checkCallable refuses a function that cannot be bound without a catalog.
+func (b *Binder) checkCallable(o *catalog.Object, what string, immutable bool, location int32) error {
+	f := o.Function
+	if len(f.Body.Sources) > 0 {
+		return b.Unsupported(location, "%s, which runs a query, in %s", o, what)
+	}
+	if slices.ContainsFunc(f.Uses(), func(id catalog.ObjectID) bool {
+		used := b.lookup.ObjectByID(id)
+		return used == nil || used.Function == nil
+	}) {
+		return b.Unsupported(location, "%s, which uses an enum type, in %s", o, what).WithHint("Write its expression in place of the call.")
+	}
+	texts := []string{f.Body.Query}
+	for _, p := range f.Params {
+		texts = append(texts, "SELECT "+cmp.Or(p.Default, "NULL"))
+	}
+	for _, text := range texts {
+		statements, err := parse.Parse(text)
+		if err != nil {
+			return err
+		}
+		body := statements[0].Tree
+		refused := b.selfContained(withoutParams(body), what) != nil || b.scalar.ReadsSession(body) && what != inDefault
+		switch {
+		case immutable && (refused || readsCatalog(body)):
+			return b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "%s in %s is not immutable, because it reads the session or the catalog", o, what)
+		case refused:
+			return b.Unsupported(location, "%s, which reads the session or the catalog, in %s", o, what)
+		}
+	}
+	return nil
+}
+
+// withoutParams replaces $1 and its like by NULL.
+func withoutParams(body *pgquery.Node) *pgquery.Node {
+	for _, n := range parse.FindAll[*pgquery.Node](body) {
+		if n.GetParamRef() != nil {
+			n.Node = &pgquery.Node_AConst{AConst: &pgquery.A_Const{Isnull: true}}
+		}
+	}
+	return body
+}
+
+func readsCatalog(n *pgquery.Node) bool {
+	return slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](n), func(f *pgquery.FuncCall) bool {
+		return infobind.IsFunction(f.Funcname[len(f.Funcname)-1].GetString_().GetSval())
+	})
+}
+
+// qualifyCalls prepares a bound expression for storage. It adds the schemas to the names of SQL functions.
+func (b *Binder) qualifyCalls(n *pgquery.Node) {
+	for _, f := range parse.FindAll[*pgquery.FuncCall](n) {
+		if o := b.scalar.StoredCall(f); o != nil {
+			f.Funcname, f.Funcformat = []*pgquery.Node{pgquery.MakeStrNode(o.Schema), pgquery.MakeStrNode(o.Name)}, pgquery.CoercionForm_COERCE_EXPLICIT_CALL
+		}
+	}
+}
