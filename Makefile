@@ -211,6 +211,12 @@ test-mirror: build postgresql ## Test skein mirror against a scratch PostgreSQL,
 	npm install --silent --no-fund --no-audit --prefix $(@D)
 	touch $@
 
+PGJDBC_VERSION := 42.7.8
+PGJDBC         := .cache/java/postgresql-$(PGJDBC_VERSION).jar
+
+$(PGJDBC):
+	mvn --batch-mode --no-transfer-progress --quiet dependency:copy -Dartifact=org.postgresql:postgresql:$(PGJDBC_VERSION) -DoutputDirectory=$(@D)
+
 POSTGRES_CLIENTS := .cache/venv/e2e/postgres/installed $(if $(shell command -v npm),.cache/node/postgres/installed)
 POSTGRES_ENV      = E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) E2E_PYTHON=$(CURDIR)/.cache/venv/e2e/postgres/bin/python \
 	E2E_NODE=$(if $(shell command -v npm),$(CURDIR)/.cache/node/postgres)
@@ -220,8 +226,8 @@ test-postgres: build postgresql $(POSTGRES_CLIENTS) ## Test PostgreSQL's protoco
 	$(POSTGRES_ENV) $(GO) test ./e2e/postgres -count=1 -short $(TEST_FLAGS)
 
 .PHONY: test-postgres-all
-test-postgres-all: build postgresql $(POSTGRES_CLIENTS) ## The same with the slow clients and all SQL suites; also needs a JDK, Maven and Node
-	$(POSTGRES_ENV) E2E_THOROUGH=1 $(GO) test ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
+test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) ## The same with the slow clients and all SQL suites; also needs a JDK, Maven and Node
+	$(POSTGRES_ENV) E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_THOROUGH=1 $(GO) test ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
 	E2E_BINARY=$(CURDIR)/bin/skein $(GO) test ./e2e -run '^TestSLTOverPostgres' -count=1 -timeout 30m
 
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
