@@ -45,8 +45,7 @@ func (b *builder) dealFor(op planner.Operator) {
 	var perPart, sharded bool // the operator has a state in each part, or shards that all parts fill
 	switch op := op.(type) {
 	case *planner.FilterOp, *planner.ProjectOp:
-		// The scans of a common table often keep few of its rows, and dealing copies them.
-		if len(s.parts) < b.parallelism && (s.received == nil || !s.received.Unordered) {
+		if len(s.parts) < b.parallelism {
 			b.deal(s)
 		}
 		return
@@ -70,12 +69,12 @@ func (b *builder) dealFor(op planner.Operator) {
 }
 
 // deal is the local shuffle. It replaces the sources of a stream by one part per core.
-// A single source may be sorted, unless it is a repartition or marked as unordered. Rows for a table
+// A single source may be sorted, unless it is a repartition. Rows for a table
 // keep their order too.
 func (b *builder) deal(s *stream) {
 	x := s.received
 	s.received = nil
-	if x == nil || x.ToWriter || len(s.parts) == b.parallelism || len(s.parts) == 1 && x.Kind != planner.HashRepartitionExchange && !x.Unordered {
+	if x == nil || x.ToWriter || len(s.parts) == b.parallelism || len(s.parts) == 1 && x.Kind != planner.HashRepartitionExchange {
 		return
 	}
 	*s = stream{parts: operator.NewShuffle(s.parts, b.parallelism, b.env)}

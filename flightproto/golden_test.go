@@ -213,17 +213,12 @@ func TestPlanGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	unordered, err := flightproto.EncodeExchange(&planner.Exchange{Kind: planner.SharedExchange, Schema: arrow.NewSchema(nil, nil), Unordered: true}, "")
-	if err != nil {
-		t.Fatal(err)
-	}
 	several, err := flightproto.EncodeFragment(&planner.Fragment{SpillShares: 3}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	set := map[protoreflect.FullName]bool{}
 	noteFields(several.ProtoReflect(), set)
-	noteFields(unordered.ProtoReflect(), set)
 	noteFields(toRanges.ProtoReflect(), set)
 	noteFields(toWriter.ProtoReflect(), set)
 	noteFields(fragment.ProtoReflect(), set)
@@ -253,7 +248,6 @@ func TestPlanGolden(t *testing.T) {
 	line("Exchange by tablet", byTablet)
 	line("Exchange to writer", toWriter)
 	line("Exchange to several ranges", toRanges)
-	line("Exchange without an order", unordered)
 	golden(t, "plan.txt", out.String())
 }
 

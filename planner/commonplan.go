@@ -5,8 +5,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/base/rules"
-	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -59,7 +57,6 @@ func (p *distributor) planCommonScan(n *logical.CommonScan) (*stage, error) {
 	if len(groups) < len(c.stage.producers) {
 		out = &stage{schema: out.schema, est: out.est, sites: out.sites}
 	}
-	unordered := p.cluster != nil && p.on(rules.ParallelCTEScans) && c.stage.est.Rows >= threshold.PartitionRows.Uint() && !mayBeOrdered(c.common.Input)
 	for _, group := range groups {
 		var rows, bytes uint64
 		for _, producer := range group {
@@ -67,28 +64,12 @@ func (p *distributor) planCommonScan(n *logical.CommonScan) (*stage, error) {
 		}
 		b := p.graph.newFragment(group[0].Assignment, rows, bytes)
 		p.graph.wire(&stage{producers: group, schema: c.stage.schema}, []*building{b}, physical.SharedExchange, nil, false)
-		for _, e := range b.incoming {
-			e.Unordered = unordered
-		}
 		out.producers = append(out.producers, b)
 		if !b.onCoordinator() {
 			out.places = append(out.places, b.Assignment)
 		}
 	}
 	return out.onlyColumns(n.Columns), nil
-}
-
-// mayBeOrdered reports whether the rows of a subtree may come in an order that a reader can rely on.
-func mayBeOrdered(n logical.Node) bool {
-	switch n := n.(type) {
-	case *logical.Scan, *logical.Aggregate:
-		return false
-	case *logical.Window:
-		return len(n.PartitionBy) == 0
-	case *logical.Project, *logical.Filter, *logical.Join, *logical.Union:
-		return slices.ContainsFunc(n.Inputs(), mayBeOrdered)
-	}
-	return true
 }
 
 // readerGroups groups the producers of a common table by worker, or else by tablet. A scan reads each

@@ -37,17 +37,3 @@ func TestJoinsWithIntervalsBetweenNeighbours(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyUnorderedCommonTablesAreDealtToCores(t *testing.T) {
-	w := twoTables(t, [2]int{1, 1}, [2]uint64{1e7, 1e7})
-	groups := &Aggregate{Input: w.Scan("a"), GroupBy: []int{0}}
-	for input, want := range map[Node]bool{groups: true, &Sort{Input: groups, Keys: []SortKey{{}}, Limit: -1}: false} {
-		common := &Common{ID: 1, Input: input}
-		plan := planOn(t, w, evenCluster(w, 1), &With{Commons: []*Common{common}, Main: &Union{Branches: []Node{common.Scan(), common.Scan()}}})
-		for _, x := range plan.Exchanges {
-			if x.Unordered != (want && x.Kind == SharedExchange) {
-				t.Errorf("a %s exchange of a %T is unordered: %t", x.Kind, input, x.Unordered)
-			}
-		}
-	}
-}

@@ -10,11 +10,12 @@
 package pb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -3696,10 +3697,8 @@ type Exchange struct {
 	RunRows  uint32 `protobuf:"varint,23,opt,name=run_rows,json=runRows,proto3" json:"run_rows,omitempty"`
 	KeyLow   []byte `protobuf:"bytes,24,opt,name=key_low,json=keyLow,proto3" json:"key_low,omitempty"`
 	// The consumer's further buckets, as pairs of low and high, or the lows of its further key ranges.
-	MoreBuckets []uint32 `protobuf:"varint,30,rep,packed,name=more_buckets,json=moreBuckets,proto3" json:"more_buckets,omitempty"`
-	MoreKeyLows [][]byte `protobuf:"bytes,31,rep,name=more_key_lows,json=moreKeyLows,proto3" json:"more_key_lows,omitempty"`
-	// Of a shared exchange: its rows have no order that the consumer must keep.
-	Unordered     bool `protobuf:"varint,32,opt,name=unordered,proto3" json:"unordered,omitempty"`
+	MoreBuckets   []uint32 `protobuf:"varint,30,rep,packed,name=more_buckets,json=moreBuckets,proto3" json:"more_buckets,omitempty"`
+	MoreKeyLows   [][]byte `protobuf:"bytes,31,rep,name=more_key_lows,json=moreKeyLows,proto3" json:"more_key_lows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3914,13 +3913,6 @@ func (x *Exchange) GetMoreKeyLows() [][]byte {
 		return x.MoreKeyLows
 	}
 	return nil
-}
-
-func (x *Exchange) GetUnordered() bool {
-	if x != nil {
-		return x.Unordered
-	}
-	return false
 }
 
 type Fragment struct {
@@ -7933,7 +7925,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06refill\x18\x05 \x01(\bR\x06refill\"7\n" +
 	"\aLimitOp\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x12R\x05limit\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x12R\x06offset\"\xea\x06\n" +
+	"\x06offset\x18\x02 \x01(\x12R\x06offset\"\xcc\x06\n" +
 	"\bExchange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1a\n" +
 	"\bproducer\x18\x02 \x01(\rR\bproducer\x12\x1a\n" +
@@ -7966,8 +7958,7 @@ const file_skein_proto_rawDesc = "" +
 	"\brun_rows\x18\x17 \x01(\rR\arunRows\x12\x17\n" +
 	"\akey_low\x18\x18 \x01(\fR\x06keyLow\x12!\n" +
 	"\fmore_buckets\x18\x1e \x03(\rR\vmoreBuckets\x12\"\n" +
-	"\rmore_key_lows\x18\x1f \x03(\fR\vmoreKeyLows\x12\x1c\n" +
-	"\tunordered\x18  \x01(\bR\tunordered\"\xb1\x02\n" +
+	"\rmore_key_lows\x18\x1f \x03(\fR\vmoreKeyLows\"\xb1\x02\n" +
 	"\bFragment\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1b\n" +
 	"\ttablet_id\x18\x02 \x01(\x04R\btabletId\x12+\n" +

@@ -66,8 +66,7 @@ func TestExchangeRoundTrip(t *testing.T) {
 			Keys: genOrdinals().Draw(t, "keys"), Partition: rapid.IntRange(0, 9).Draw(t, "partition"), Partitions: rapid.IntRange(0, 9).Draw(t, "partitions"),
 			Schema: genSchema().Draw(t, "schema"), Fingerprint: rapid.Uint64().Draw(t, "fingerprint"),
 			Grain: rapid.SampledFrom([]uint{0, 0, 1, 63}).Draw(t, "grain"), AwaitsKeys: rapid.Bool().Draw(t, "awaits keys"), SpreadsNulls: rapid.Bool().Draw(t, "spreads nulls"),
-			Unordered: rapid.Bool().Draw(t, "unordered"),
-			Spread:    genLiterals().Draw(t, "spread"), Copied: genLiterals().Draw(t, "copied"),
+			Spread: genLiterals().Draw(t, "spread"), Copied: genLiterals().Draw(t, "copied"),
 		}
 		if x.Kind == planner.HashRepartitionExchange && len(x.Keys) > 0 && x.Grain == 0 {
 			x.Buckets = rapid.Uint32Range(1, catalog.MaxBuckets).Draw(t, "buckets")

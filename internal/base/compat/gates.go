@@ -30,7 +30,7 @@ const TableWriters Gate = 4
 
 // WorkerFragments gates plans with one fragment per stage and worker: scans and writes of several
 // tablets, scans that replicas share, and exchanges to several ranges of buckets or keys. Only such
-// plans have nearest joins and unordered exchanges.
+// plans have nearest joins.
 const WorkerFragments Gate = 4
 
 // LargeKeyFilters gates the lists, digests and large sets of keys that a join sends to its probe side,

@@ -65,7 +65,6 @@ var (
 // The rules of distributed plans.
 var (
 	NearestJoin         = define("nearest_join")
-	ParallelCTEScans    = define("parallel_cte_scans")
 	PruneTablets        = define("prune_tablets")
 	ColocatedJoin       = define("colocated_join")
 	BucketShuffleJoin   = define("bucket_shuffle_join")

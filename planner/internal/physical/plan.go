@@ -267,8 +267,6 @@ type Exchange struct {
 	// SpreadsNulls says that rows with a NULL among their keys may go to any consumer: they
 	// match nothing there.
 	SpreadsNulls bool
-	// Unordered says that the rows of a SharedExchange have no order that a consumer must keep.
-	Unordered bool
 	// Spread and Copied, of the first partition, are values of the only key that too many
 	// rows share for one consumer. Of all rows that the producer sends, those with one of
 	// Spread may go to any, and those with one of Copied go to every one.
