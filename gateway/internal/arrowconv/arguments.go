@@ -25,8 +25,8 @@ type Argument struct {
 	// Widened says that the client's driver converted the values to Type, so their
 	// original type is unknown.
 	Widened bool
-	// Inexact, if not nil, says that the values are texts of numbers that no decimal holds. They may be
-	// stored in a column, which rounds them. Any other use fails with this error.
+	// Inexact, if not nil, says that the values stand for numerics that no decimal holds. They may be
+	// stored in a column or become floats, which rounds them. Any other use fails with this error.
 	Inexact error
 
 	ordinal int

@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"
@@ -108,7 +109,7 @@ func (c *Compiler) Apply(ctx context.Context, tx *txn.Transaction, st *Statement
 		return nil, nil, sqlstate.New(sqlstate.ProtocolViolation, "the statement takes %d parameters, %d were bound", len(st.Params()), len(args.Columns))
 	}
 	for i, a := range args.Columns {
-		if a.Inexact != nil && st.Bound.ParamUse(i) != bind.ParamAssigned {
+		if leaf, _ := coltype.Leaf(st.Params()[i]); a.Inexact != nil && st.Bound.ParamUse(i) != bind.ParamAssigned && !arrow.IsFloating(leaf.ID()) {
 			return nil, nil, a.Inexact
 		}
 	}

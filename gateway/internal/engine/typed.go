@@ -70,7 +70,7 @@ func (e *Engine) BindTyped(ctx context.Context, t *Typed, st *compiler.Statement
 	if slices.ContainsFunc(t.Declared, shapedByValue) {
 		declared := slices.Clone(t.Declared)
 		for i, dt := range declared {
-			if own := args.Columns[i].Type; shapedByValue(dt) && own.ID() == dt.ID() {
+			if own := args.Columns[i].Type; shapedByValue(dt) && own.ID() == dt.ID() && args.Columns[i].Inexact == nil {
 				declared[i] = own
 			} else if shapedByValue(dt) && own.ID() != arrow.NULL { // The value decides what it is cast to.
 				declared[i] = nil

@@ -97,7 +97,7 @@ func bytesBinary(dt arrow.DataType, oid uint32) encoder {
 				WithHint("Ask for the text format, or cast the value to text or to oid.")
 		}
 	}
-	return func(dst []byte, v *columnar.Vector, i int) ([]byte, error) { return append(dst, v.BytesAt(i)...), nil }
+	return rawBytes
 }
 
 func unsignedBinary(dst []byte, v *columnar.Vector, i int) ([]byte, error) {

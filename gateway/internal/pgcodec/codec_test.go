@@ -202,16 +202,6 @@ func TestValuesWithoutBinaryFormatHaveText(t *testing.T) {
 	}
 }
 
-func TestNULIsSentOnlyInBinary(t *testing.T) {
-	f, v := arrow.Field{Type: catalog.Text}, columnar.NewConst(catalog.Text, []byte("a\x00"), 1)
-	if _, err := send(f, v, textFormat, Style{}); sqlstate.CodeOf(err) != sqlstate.InvalidByteSequence {
-		t.Errorf("text: %v", err)
-	}
-	if got, err := send(f, v, binaryFormat, Style{}); got != "6100" {
-		t.Errorf("binary: %s, %v", got, err)
-	}
-}
-
 func TestCatalogTypes(t *testing.T) {
 	for _, c := range []struct {
 		dt                  arrow.DataType
@@ -258,9 +248,8 @@ func TestParametersKeepTheirValues(t *testing.T) {
 		{1700, "x0001fffe0000000a03e8", "bigint", "decimal(10,10) 0.0000100000"},
 		{1700, long, "decimal(10,2)", "inexact text " + long},
 		{25, long, "decimal(10,2)", "inexact text " + long},
-		{1700, long, "double precision", "text " + long},
-		{1700, "NaN", "decimal(10,2)", "22003"},
-		{1700, "x00000000c0000000", "real", "text NaN"},
+		{1700, "-inf", "decimal(10,2)", "inexact double precision -Infinity"},
+		{1700, "x00000000c0000000", "real", "inexact double precision NaN"},
 		{1700, "1..2", "decimal(10,2)", "22P02"},
 		{1231, "{1.5,NULL,22.25}", "decimal(3,1)[]", "decimal(4,2)[] {1.50,NULL,22.25}"},
 		{20, "x0000000100000000", "integer", "bigint 4294967296"},

@@ -214,7 +214,11 @@ func (in *copyInput) keep(n int) error {
 		return in.tooLong()
 	}
 	if need := len(in.pending) + n; need > cap(in.pending) { // Doubling leaves less garbage than append does.
-		in.pending = append(make([]byte, 0, min(2*need, in.limit)), in.pending...)
+		size := 2 * need
+		if size > in.limit/2 {
+			size = in.limit
+		}
+		in.pending = append(make([]byte, 0, size), in.pending...)
 	}
 	in.pending, in.rest = append(in.pending, in.rest[:n]...), in.rest[n:]
 	return nil

@@ -154,8 +154,8 @@ func (s sent) layout() (arrow.DataType, error) {
 	return dt, nil
 }
 
-// decode returns the value in its own type. A numeric that no decimal holds stays text, and
-// inexact says why it cannot be compared or computed with.
+// decode returns the value in its own type. A numeric that no decimal holds stays text, or becomes a
+// double if it is not finite. Inexact then says why it cannot be compared or computed with.
 func (s sent) decode(style Style) (v *columnar.Vector, inexact, err error) {
 	s.binary = s.binary && !isCharacters(s.oid) // The two formats are the same.
 	layout, err := s.layout()
@@ -188,10 +188,9 @@ func (s sent) decode(style Style) (v *columnar.Vector, inexact, err error) {
 			}
 		}
 		switch inexact = digits.refusal(); {
-		case inexact != nil && (arrow.IsFloating(implied.ID()) || implied.ID() == arrow.STRING):
-			return v, nil, nil
 		case digits.special != nil:
-			return nil, nil, inexact
+			v, err = newParser(coltype.ArrayOf(catalog.Double, dims), style).parse(v)
+			return v, inexact, err
 		case inexact != nil:
 			return v, inexact, nil
 		}

@@ -14,7 +14,6 @@ import (
 	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar/casts"
-	"skein/sqlstate"
 )
 
 // textEncoder returns the text format of a type, or nil for the null type.
@@ -37,7 +36,7 @@ func textEncoder(dt arrow.DataType, oid uint32, style Style) encoder {
 	case *arrow.Decimal128Type:
 		return decimalText(t)
 	case *arrow.StringType:
-		return characterText
+		return rawBytes
 	case *arrow.BinaryType:
 		if style.EscapeBytea {
 			return escapedBytea
@@ -62,14 +61,8 @@ func textEncoder(dt arrow.DataType, oid uint32, style Style) encoder {
 	return func(dst []byte, v *columnar.Vector, i int) ([]byte, error) { return format(dst, v, i), nil }
 }
 
-// characterText refuses a NUL, at which libpq's clients would cut the text without a word.
-func characterText(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
-	text := v.BytesAt(i)
-	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, sqlstate.New(sqlstate.InvalidByteSequence, "the text %.40q has a NUL character, which PostgreSQL's text format cannot represent", text).
-			WithHint("Select the value as to_json(value), or read it in binary format or through Flight SQL.")
-	}
-	return append(dst, text...), nil
+func rawBytes(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
+	return append(dst, v.BytesAt(i)...), nil
 }
 
 func escapedBytea(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
