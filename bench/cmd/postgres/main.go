@@ -22,6 +22,9 @@ type options struct {
 	skein, scratch string
 	duration       time.Duration
 	connections    int
+	data, pgBin    string
+	scale          float64
+	runs           int
 }
 
 // measurement gets a new server. It prints its figures beside their targets.
@@ -30,7 +33,7 @@ type measurement struct {
 	run  func(context.Context, *options, *server) error
 }
 
-var measurements = []measurement{{"point", pointReads}, {"idle", idleConnections}}
+var measurements = []measurement{{"point", pointReads}, {"idle", idleConnections}, {"bulk", bulkRows}}
 
 func main() { program.Main("postgres", mainError) }
 
@@ -45,12 +48,16 @@ func mainError(ctx context.Context, args []string) error {
 	fs.StringVar(&o.scratch, "scratch", "", "where data directories are made (default the system's)")
 	fs.DurationVar(&o.duration, "time", 5*time.Second, "how long each kind of point read is measured")
 	fs.IntVar(&o.connections, "connections", 1000, "idle connections")
+	fs.StringVar(&o.data, "data", ".data", "where generated tables are kept")
+	fs.StringVar(&o.pgBin, "pg-bin", "", "folder of PostgreSQL's programs; by default Debian's")
+	fs.Float64Var(&o.scale, "sf", 1, "TPC-H scale factor of the bulk measurements")
+	fs.IntVar(&o.runs, "runs", 2, "runs of each bulk measurement")
 	only := fs.String("only", strings.Join(names, ","), "the measurements to run")
 	if err := fs.Parse(args); err != nil {
 		return err
 	}
-	if fs.NArg() > 0 || o.duration <= 0 || o.connections < 1 {
-		return fmt.Errorf("unexpected arguments %v, or time or connections out of range", fs.Args())
+	if fs.NArg() > 0 || o.duration <= 0 || o.connections < 1 || o.scale <= 0 || o.runs < 1 {
+		return fmt.Errorf("unexpected arguments %v, or time, connections, sf or runs out of range", fs.Args())
 	}
 	for name := range strings.SplitSeq(*only, ",") {
 		at := slices.Index(names, name)
