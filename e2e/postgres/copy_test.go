@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -210,21 +209,18 @@ func TestCopy(t *testing.T) {
 		})
 		expectRows(t, conn, "SELECT count(*) FROM cut", "0")
 	})
-}
 
-func TestCopyNeedsOnlyTablePrivileges(t *testing.T) {
-	_, files := harness.PublicFiles(t)
-	s := harness.StartSecuredDev(t, files, "--postgres", "127.0.0.1:0")
-	conn := connectTo(t, fmt.Sprintf("postgresql://%s@%s/skein?sslmode=require", url.UserPassword("ann", "ann's: secret"), s.Postgres))
-	mustExec(t, conn, "CREATE ROLE loader", "CREATE TABLE granted (id int)", "SET ROLE loader")
-	_, err := copyIn(t, conn, "COPY granted FROM STDIN", "1\n")
-	expectCode(t, err, "42501")
-	mustExec(t, conn, "RESET ROLE", "GRANT INSERT ON granted TO loader", "SET ROLE loader")
-	mustCopyIn(t, conn, "COPY granted FROM STDIN", "1\n", 1)
-	_, err = conn.PgConn().CopyTo(harness.Context(t), io.Discard, "COPY granted TO STDOUT")
-	expectCode(t, err, "42501")
-	mustExec(t, conn, "RESET ROLE", "GRANT SELECT ON granted TO loader", "SET ROLE loader")
-	if got := copyOut(t, conn, "COPY granted TO STDOUT"); got != "1\n" {
-		t.Errorf("%q", got)
-	}
+	t.Run("privileges", func(t *testing.T) {
+		mustExec(t, conn, "REVOKE pg_all_access FROM PUBLIC", "CREATE ROLE loader", "CREATE TABLE granted (id int)", "SET ROLE loader")
+		_, err := copyIn(t, conn, "COPY granted FROM STDIN", "1\n")
+		expectCode(t, err, "42501")
+		mustExec(t, conn, "RESET ROLE", "GRANT INSERT ON granted TO loader", "SET ROLE loader")
+		mustCopyIn(t, conn, "COPY granted FROM STDIN", "1\n", 1)
+		_, err = conn.PgConn().CopyTo(harness.Context(t), io.Discard, "COPY granted TO STDOUT")
+		expectCode(t, err, "42501")
+		mustExec(t, conn, "RESET ROLE", "GRANT SELECT ON granted TO loader", "SET ROLE loader")
+		if got := copyOut(t, conn, "COPY granted TO STDOUT"); got != "1\n" {
+			t.Errorf("%q", got)
+		}
+	})
 }
