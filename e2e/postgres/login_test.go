@@ -178,8 +178,10 @@ func TestLogin(t *testing.T) {
 		log, err := os.ReadFile(audit)
 		harness.NoError(t, err)
 		harness.NoError(t, harness.ContainsAll(string(log), `"event":"login","user":"nobody","host":"127.0.0.1","sqlstate":"28P01"`, "PASSWORD ***"))
+		_, err = ann.Prepare(harness.Context(t), "kept", "ALTER USER bob PASSWORD 'hidden six'")
+		harness.NoError(t, err)
 		shown := string(log) + s.Stderr.String()
-		for _, table := range []string{"skein.users", "pg_roles", "pg_user", "skein.query_history"} {
+		for _, table := range []string{"skein.users", "pg_roles", "pg_user", "skein.query_history", "pg_prepared_statements"} {
 			rows, err := query(t, ann, "SELECT * FROM "+table)
 			harness.NoError(t, err)
 			shown += strings.Join(rows, "\n")

@@ -1,6 +1,7 @@
 package pgserver
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -23,6 +24,7 @@ const maxKeptText = 1 << 10
 // prepared is a statement of a Parse message.
 type prepared struct {
 	engine.Typed
+	redacted   string // the text without its password, or ""
 	parameters []uint32
 	result     *description // that the client relies on; nil for a FETCH, which follows its cursor
 
@@ -31,7 +33,7 @@ type prepared struct {
 }
 
 // Source implements session.Parsed.
-func (p *prepared) Source() string { return p.Text }
+func (p *prepared) Source() string { return cmp.Or(p.redacted, p.Text) }
 
 func (c *conn) parse(ctx context.Context, m *pgproto3.Parse) error {
 	if m.Name == "" {
@@ -66,7 +68,7 @@ func (c *conn) prepare(ctx context.Context, text string, oids []uint32) (*prepar
 		return nil, sqlstate.New(sqlstate.SyntaxError, "cannot insert multiple commands into a prepared statement").
 			WithHint("Send the statements one by one, or as a simple query without parameters.")
 	}
-	p.parameters = slices.Clone(oids)
+	p.redacted, p.parameters = st.Redacted, slices.Clone(oids)
 	for i, f := range st.ParameterSchema().Fields() {
 		if i == len(p.parameters) {
 			p.parameters = append(p.parameters, 0)

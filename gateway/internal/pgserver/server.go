@@ -161,7 +161,7 @@ func (s *Server) handle(socket net.Conn, secure *tls.Config, place *list.Element
 		err = errShutdown
 	}
 	if c.session != nil { // First, so that a client that connects again finds its place free.
-		if err := c.session.Close(); err != nil {
+		if err := s.recovering(c.session.Close); err != nil {
 			s.cfg.Logger.Warn("a session could not be closed", "err", err)
 		}
 	}
