@@ -73,10 +73,10 @@ func (p *Preview) objects(s *MetaSnapshot) []*catalog.Object {
 
 func (p *Preview) schemas(s *MetaSnapshot) []Schema {
 	return p.Schemas.apply(s.Schemas, func(c Schema) string { return c.Name }, func(changed, committed Schema) Schema {
-		if changed.ID == committed.ID {
-			return committed
+		if committed.Name == "" || slices.Contains(p.ReplacedSchemas, committed.ID) {
+			return changed
 		}
-		return changed
+		return committed // It may be one that another session has created since.
 	})
 }
 

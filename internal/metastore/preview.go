@@ -37,6 +37,8 @@ type Preview struct {
 	Schemas   Difference[Schema, string]                     `json:"schemas,omitzero"`
 	Sequences Difference[*SequenceState, catalog.SequenceID] `json:"sequences,omitzero"`
 	Users     Difference[User, string]                       `json:"users,omitzero"` // without passwords
+	// ReplacedSchemas are the ids of the stored schemas that were dropped and created again.
+	ReplacedSchemas []uint64 `json:"replaced_schemas,omitempty"`
 	// Comments are the changed ones of MetaSnapshot.Comments. An empty text removes one.
 	Comments map[string]string `json:"comments,omitempty"`
 

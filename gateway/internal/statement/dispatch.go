@@ -133,7 +133,7 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 		return dml.Result{}, nil
 	case !slices.Contains(writingKinds, h.kind):
 		return h.run(ctx, tx, e, r)
-	case h.anyKind:
+	case tx != nil && h.anyKind:
 		if err := e.ddl.CheckAllKinds(tx); err != nil {
 			return dml.Result{}, err
 		}

@@ -2,7 +2,6 @@ package statement
 
 import (
 	"context"
-
 	"slices"
 
 	"skein/catalog"
@@ -19,6 +18,17 @@ func init() {
 
 // truncateTables runs TRUNCATE.
 func truncateTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (done dml.Result, err error) {
+	if b := r.Statement.Bound.Statement.(*bind.Truncate); tx != nil && b.RestartIdentity {
+		if err := e.ddl.CheckAllKinds(tx); err != nil {
+			return done, err
+		}
+		if err := lockNumbered(ctx, tx, e, b.Tables); err != nil {
+			return done, err
+		}
+		if r.Statement, err = e.compiler.Compile(ctx, tx, r.Statement.Text); err != nil { // A lock gives its table a new version.
+			return done, err
+		}
+	}
 	err = retry.Usual.Do(ctx, e.cluster.Pause(tx), func(a retry.Attempt) (again bool, err error) {
 		if a.Cause != nil {
 			if r.Statement, err = e.compiler.BindAgain(ctx, tx, r.Statement); err != nil {
@@ -33,9 +43,6 @@ func truncateTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml
 
 func truncateBound(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	b := r.Statement.Bound.Statement.(*bind.Truncate)
-	if err := e.ddl.CheckAllKinds(tx); err != nil && b.RestartIdentity {
-		return dml.Result{}, err
-	}
 	for _, t := range b.Tables {
 		if err := e.mayAlter(ctx, tx, t); err != nil && b.RestartIdentity {
 			return dml.Result{}, err
@@ -53,6 +60,15 @@ func truncateBound(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 		}
 	}
 	return dml.Result{}, nil
+}
+
+// lockNumbered locks the tables that own a sequence. A row of another session would otherwise outlast
+// the TRUNCATE, with a value that the restarted sequence gives out again.
+func lockNumbered(ctx context.Context, tx *txn.Transaction, e *Executor, tables []*catalog.Table) error {
+	all := e.txns.Catalog(tx).Sequences
+	return lockTables(ctx, tx, e, &bind.LockTables{Tables: slices.DeleteFunc(slices.Clone(tables), func(t *catalog.Table) bool {
+		return !slices.ContainsFunc(all, func(q *metastore.SequenceState) bool { return q.OwnerTable == t.ID })
+	})})
 }
 
 // restartInTransaction restarts the sequences that the columns of some tables own.

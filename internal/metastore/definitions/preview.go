@@ -57,6 +57,11 @@ func previewChanges(s *Set, r *metastore.PreviewChanges) metastore.Answer {
 // previewOthers records how the schemas, sequences and roles of after differ from those of s.
 func previewOthers(s, after *Set, p *metastore.Preview) {
 	p.Schemas = metastore.Diff(s.schemas.all(), after.schemas.all(), func(c metastore.Schema) string { return c.Name })
+	for _, schema := range p.Schemas.Changed {
+		if stored, ok := s.schemas.byName[schema.Name]; ok && stored.ID != schema.ID {
+			p.ReplacedSchemas = append(p.ReplacedSchemas, stored.ID)
+		}
+	}
 	p.Sequences = metastore.Diff(s.sequences.all(), after.sequences.all(), func(q *metastore.SequenceState) catalog.SequenceID { return q.ID })
 	p.Users = metastore.Diff(s.roles.list(), after.roles.list(), func(u metastore.User) string { return u.Name })
 	for i := range p.Users.Changed {
