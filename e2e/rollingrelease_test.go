@@ -63,6 +63,8 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	step("all_new")
 	const gated = "ALTER ROLE all_new_reader SET skein.division_notice = off"
 	harness.Refused(t, u.client(), gated, "55000")
+	const gatedDefault = "ALTER ROLE all_new_reader SET default_transaction_read_only = on"
+	harness.Refused(t, u.client(), gatedDefault, "55000")
 	const gatedScan = "SELECT id FROM read_csv('sent.zip')"
 	fileQueries{t, u.client()}.fails(gatedScan, "55000", "upgrade finalize")
 	const gatedBlock = "CREATE SCHEMA block; CREATE TABLE block.t (id serial); INSERT INTO block.t DEFAULT VALUES"
@@ -118,6 +120,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 		harness.MustExec(t, u.client(), statement)
 	}
 	harness.MustExec(t, u.client(), gatedPassword)
+	harness.MustExec(t, u.client(), gatedDefault)
 	fileQueries{t, u.client()}.expect(gatedScan, "1")
 	for _, statement := range gatedSQL {
 		harness.MustExec(t, u.client(), statement)

@@ -223,3 +223,56 @@ func TestReset(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestCustomSettingsAreBounded(t *testing.T) {
+	var in Session
+	for i := range maxCustom {
+		if err := in.Declare(fmt.Sprint("app.s", i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if again, extra := in.Declare("app.s0"), in.Declare("app.extra"); again != nil || sqlstate.CodeOf(extra) != sqlstate.ProgramLimitExceeded {
+		t.Errorf("a known name: %v; a new one: %v", again, extra)
+	}
+	s, half := NewSettings("v", 0), strings.Repeat("x", maxCustomBytes/2)
+	if first, second := s.Set("app.a", half), s.Set("app.b", half); first != nil || sqlstate.CodeOf(second) != sqlstate.ProgramLimitExceeded {
+		t.Errorf("the first half: %v; the second: %v", first, second)
+	}
+	for _, name := range []string{"skein.typo", "a.", ".a", "a.1", "a.b c", "a." + strings.Repeat("b", maxCustomName)} {
+		if err := s.Set(name, "1"); sqlstate.CodeOf(err) != sqlstate.UndefinedObject {
+			t.Errorf("%.20s: %v", name, err)
+		}
+	}
+}
+
+// Tools save a setting with SHOW, and restore it with set_config.
+func TestSettingsTakeWhatTheyShow(t *testing.T) {
+	s := new(NewSettings("v", 0)).ForPostgreSQL()
+	for _, d := range s.Describe(s) {
+		was, _ := s.Show(d.Name)
+		values, err := Values(d.Name, was.Value)
+		if d.Changeable && err == nil {
+			err = s.Set(d.Name, values...)
+		}
+		if now, _ := s.Show(d.Name); err != nil || now != was {
+			t.Errorf("%v has become %v: %v", was, now, err)
+		}
+	}
+}
+
+func FuzzSearchPathText(f *testing.F) {
+	for _, seed := range []string{"", ` "$user" , Public`, `"a""b,c",d`, `a,,b`, `"open`} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var s Settings
+		names, err := Values("search_path", text)
+		if err != nil || s.Set("search_path", names...) != nil || len(s.SearchPath) == 0 {
+			return
+		}
+		shown, _ := s.Show("search_path")
+		if again, err := Values("search_path", shown.Value); err != nil || !cmp.Equal(again, s.SearchPath) {
+			t.Errorf("%q is shown as %s, which reads as %q: %v", s.SearchPath, shown.Value, again, err)
+		}
+	})
+}

@@ -16,6 +16,7 @@ type LockTables struct {
 	// Tables are those whose write locks it takes. There are none for ACCESS SHARE: a query sees the
 	// definitions of its snapshot, or fails.
 	Tables []*catalog.Table
+	NoWait bool
 }
 
 func (l *LockTables) substitute(*substitution) (Statement, error) { return l, nil }
@@ -27,18 +28,14 @@ const (
 )
 
 func (b *binder) lockTables(stmt *pgquery.LockStmt) (*LockTables, error) {
-	switch {
-	case stmt.Mode == accessShareMode:
-	case stmt.Mode < shareMode:
+	if stmt.Mode != accessShareMode && stmt.Mode < shareMode {
 		return nil, b.Unsupported(-1, "LOCK TABLE in this mode").
 			WithHint("The modes are ACCESS SHARE, SHARE, SHARE ROW EXCLUSIVE, EXCLUSIVE and ACCESS EXCLUSIVE. SELECT ... FOR UPDATE locks rows.")
-	case stmt.Nowait:
-		return nil, b.Unsupported(-1, "LOCK TABLE with NOWAIT").WithHint("Set lock_timeout.")
 	}
-	out := &LockTables{}
+	out := &LockTables{NoWait: stmt.Nowait}
 	for _, n := range stmt.Relations {
 		r := n.GetRangeVar()
-		if err := b.CheckTableRef(r); err != nil {
+		if err := b.OnlyFields(r, "schemaname", "relname", "inh", "relpersistence"); err != nil { // ONLY changes nothing without inheritance.
 			return nil, err
 		}
 		find := b.TargetTable

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -55,6 +56,9 @@ func (b *sessionBinder) set(stmt *pgquery.VariableSetStmt) (Statement, error) {
 	out := &Set{Name: name, Local: stmt.IsLocal}
 	for _, n := range stmt.Args {
 		value, ok := settingText(n.GetAConst())
+		if !ok && name == "timezone" {
+			value, ok = offsetHours(n.GetTypeCast().GetArg().GetAConst().GetSval().GetSval())
+		}
 		if !ok {
 			return nil, b.Unsupported(syntax.Location(n), "this form of a value in SET %s", stmt.Name).WithHint("Write it as a string.")
 		}
@@ -74,6 +78,13 @@ func (b *sessionBinder) sessionCharacteristics(stmt *pgquery.VariableSetStmt) (f
 		first = &Set{Name: "default_" + mode.Defname, Values: []string{value}, Local: stmt.IsLocal, Next: first}
 	}
 	return first, nil
+}
+
+// offsetHours converts the text in SET TIME ZONE INTERVAL '+02:00' HOUR TO MINUTE to a number of hours.
+func offsetHours(text string) (string, bool) {
+	hours, minutes, ok := strings.Cut(strings.TrimSpace(text), ":")
+	offset, err := time.ParseDuration(hours + "h" + minutes + "m")
+	return strconv.FormatFloat(offset.Hours(), 'f', -1, 64), ok && err == nil && len(minutes) == 2
 }
 
 // settingText is a constant of SET as text.

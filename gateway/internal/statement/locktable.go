@@ -2,6 +2,7 @@ package statement
 
 import (
 	"context"
+	"time"
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
@@ -14,10 +15,13 @@ func init() {
 	register(handler[*bind.LockTables]{kind: "lock_table", exec: lockTables})
 }
 
-// lockTables runs LOCK TABLE. It takes the write locks of the tables, as a migration does.
+// lockTables runs LOCK TABLE. It takes the write locks of the tables. Unlike a migration, it waits for their writers without a bound.
 func lockTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.LockTables) error {
 	if tx == nil {
 		return outsideTransaction("LOCK TABLE")
+	}
+	if b.NoWait {
+		ctx = txn.WithLockTimeout(ctx, time.Millisecond)
 	}
 	for _, bound := range b.Tables {
 		err := tx.Write(cluster.ForWrite(ctx), func(ctx context.Context) error {
@@ -55,5 +59,13 @@ func lockTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bind.
 			return err
 		}
 	}
-	return lockForAlter(ctx, e, tx, &bind.AlterPlan{}, t)
+	if tx.Catalog.Owns(t.ID) {
+		return nil
+	}
+	reopen, err := e.txns.OutlastWriters(ctx, tx, t.ID)
+	if err != nil {
+		return err
+	}
+	defer reopen()
+	return e.ddl.LockInTransaction(ctx, tx, t.ID, t.Version)
 }

@@ -63,7 +63,7 @@ func discardState(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 }
 
 // discardTemporary drops the temporary objects of a session. In a transaction, which pools have when they send
-// several statements at once, it drops the tables and views as DROP does.
+// several statements at once, it drops them as DROP does.
 func discardTemporary(ctx context.Context, tx *txn.Transaction, e *Executor, s *session.Session) error {
 	owner := e.sessions.TemporaryOwner(ctx)
 	if tx == nil || owner == nil {
@@ -76,13 +76,25 @@ func discardTemporary(ctx context.Context, tx *txn.Transaction, e *Executor, s *
 			request.IDs = append(request.IDs, t.ID)
 		}
 	}
-	if slices.ContainsFunc(meta.Sequences, func(q *metastore.SequenceState) bool { return own(q.Temporary) && q.OwnerTable == 0 }) {
-		return sqlstate.New(sqlstate.ActiveTransaction, "DISCARD TEMP cannot drop a temporary sequence inside a transaction").WithHint("Drop the sequence first.")
+	var sequences metastore.DropSequences
+	for _, q := range meta.Sequences {
+		if own(q.Temporary) && q.OwnerTable == 0 {
+			sequences.IDs = append(sequences.IDs, q.ID)
+		}
 	}
-	if request.IDs == nil {
+	if request.IDs == nil && sequences.IDs == nil {
 		return nil
 	}
-	return tx.Write(ctx, func(ctx context.Context) error {
-		return tx.Catalog.Define(ctx, metastore.CatalogChange{Drop: &request})
+	return tx.Write(ctx, func(ctx context.Context) (err error) {
+		if request.IDs != nil {
+			err = tx.Catalog.Define(ctx, metastore.CatalogChange{Drop: &request})
+		}
+		if err == nil && sequences.IDs != nil {
+			err = e.ddl.CheckAllKinds(tx)
+		}
+		if err != nil || sequences.IDs == nil {
+			return err
+		}
+		return tx.Catalog.Define(ctx, metastore.CatalogChange{DropSequences: &sequences})
 	})
 }

@@ -1,8 +1,10 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"skein/gateway/internal/sessionctx"
@@ -19,6 +21,21 @@ type statementSettings struct {
 	settings *session.Settings // as the statement sees them
 	shown    bool              // settings is the statement's own result of Shown
 	before   *session.Settings // of the session, before the first lasting change; or nil
+	// batchReads and writes have names in lower case. The name "" stands for all, once there are too many.
+	batchReads map[string]bool
+	writes     map[string]int
+}
+
+// maxBatchReads bounds statementSettings.batchReads.
+const maxBatchReads = 2000
+
+// checkOrder fails if rows pass a value on through a setting. Each expression runs for a whole batch, so they would not see it.
+func (s *statementSettings) checkOrder(name string) error {
+	if s.writes[name] > 1 && (s.batchReads[name] || s.batchReads[""]) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "changing and reading the setting %q in each of several rows is not supported", name).
+			WithHint("Use a window function, or a statement for each row.")
+	}
+	return nil
 }
 
 // own returns the settings that the statement may modify. The caller holds mu.
@@ -33,9 +50,21 @@ func (s *statementSettings) own(ctx context.Context) (*session.Settings, error) 
 	return s.settings, nil
 }
 
-func (s *statementSettings) Setting(ctx context.Context, name string) (string, error) {
+func (s *statementSettings) Setting(ctx context.Context, name string, batch bool) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if key := strings.ToLower(name); batch {
+		if s.batchReads == nil {
+			s.batchReads = map[string]bool{}
+		}
+		s.batchReads[key] = true
+		if len(s.batchReads) > maxBatchReads {
+			s.batchReads = map[string]bool{"": true}
+		}
+		if err := s.checkOrder(key); err != nil {
+			return "", err
+		}
+	}
 	settings, err := s.own(ctx)
 	if err != nil {
 		return "", err
@@ -71,8 +100,13 @@ func (s *statementSettings) SetConfig(ctx context.Context, name string, text *st
 	if err != nil {
 		return "", err
 	}
+	if s.writes == nil {
+		s.writes = map[string]int{}
+	}
+	key := strings.ToLower(name)
+	s.writes[key]++
 	one, err := s.sessions.Shown(ctx, in, changed).Show(name)
-	return one.Value, err
+	return one.Value, cmp.Or(err, s.checkOrder(key))
 }
 
 // undo takes back the changes of a statement that has failed. A transaction that follows PostgreSQL's rules does so itself.

@@ -2,6 +2,7 @@ package statement
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -148,7 +149,7 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	default:
 		err = t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return f(ctx, t) })
 	}
-	if err != nil && call.Err() == nil { // A client that stops reading keeps the changes of the rows that it has.
+	if err != nil && call.Err() == nil && !errors.Is(err, errEnough) { // A client that stops reading keeps the changes of the rows that it has.
 		config.undo(ctx, t)
 	}
 	return coordinator.NameLimit(settings.UserLimits(), retry.Cause(ctx, err))

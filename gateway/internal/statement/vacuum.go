@@ -8,11 +8,11 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/sql/bind"
-	"skein/sqlstate"
 )
 
 func init() {
@@ -21,8 +21,8 @@ func init() {
 
 // vacuum runs VACUUM and ANALYZE. In a transaction, ANALYZE measures the committed rows, and a rollback keeps its statistics.
 func vacuum(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Vacuum) error {
-	if tx != nil && b.Compact {
-		return sqlstate.New(sqlstate.ActiveTransaction, "VACUUM cannot run inside a transaction").WithHint("Commit or roll back first, or turn autocommit on.")
+	if tx != nil && (b.Compact || !tx.FollowsPostgreSQL()) { // Released Flight clients answer this error by committing first.
+		return ddl.NotInTransaction()
 	}
 	snap, err := e.cluster.Fresh(ctx)
 	if err != nil {

@@ -38,6 +38,15 @@ const (
 // to them have ended. It gives up after some seconds, at the lock timeout, and in a deadlock.
 // The caller locks or changes the tables at once, and then calls reopen.
 func (m *Manager) AwaitWriters(ctx context.Context, tx *Transaction, ids ...catalog.TableID) (reopen func(), err error) {
+	return m.awaitWriters(ctx, tx, false, ids)
+}
+
+// OutlastWriters is AwaitWriters that gives up only in a deadlock. It fails at the lock timeout.
+func (m *Manager) OutlastWriters(ctx context.Context, tx *Transaction, id catalog.TableID) (reopen func(), err error) {
+	return m.awaitWriters(ctx, tx, true, []catalog.TableID{id})
+}
+
+func (m *Manager) awaitWriters(ctx context.Context, tx *Transaction, outlast bool, ids []catalog.TableID) (reopen func(), err error) {
 	snap, owner := m.cluster.Current(), cluster.NewID()
 	tables := slices.DeleteFunc(slices.Clone(snap.Tables()), func(table *catalog.Table) bool {
 		return !slices.Contains(ids, table.ID) || table.Temporary != nil || table.Lock != nil
@@ -47,14 +56,18 @@ func (m *Manager) AwaitWriters(ctx context.Context, tx *Transaction, ids ...cata
 	}
 	waiting, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	defer time.AfterFunc(patienceOf(ctx), giveUp).Stop()
+	if !outlast {
+		defer time.AfterFunc(patienceOf(ctx), giveUp).Stop()
+	}
 	if tx != nil {
 		owner = tx.id
 		tx.mu.do(func() { tx.Locks.giveUp = giveUp })
 		defer tx.mu.do(func() { tx.Locks.giveUp, tx.Locks.queued = nil, false })
 	}
-	for m.askTablets(waiting, owner, tables, pb.LockRequest_CLOSE) && waiting.Err() == nil {
-		admission.Pause(ctx)
+	for began := time.Now(); err == nil && m.askTablets(waiting, owner, tables, pb.LockRequest_CLOSE) && waiting.Err() == nil; {
+		if admission.Pause(ctx); outlast {
+			err = CheckLockTimeout(ctx, tables[0], time.Since(began))
+		}
 		if tx != nil {
 			tx.mu.do(func() { tx.Locks.queued = true })
 		}
@@ -64,7 +77,7 @@ func (m *Manager) AwaitWriters(ctx context.Context, tx *Transaction, ids ...cata
 		defer cancel()
 		m.askTablets(ctx, owner, tables, pb.LockRequest_REOPEN)
 	}
-	if err := cmp.Or(admission.Resume(ctx), ctx.Err()); err != nil {
+	if err := cmp.Or(err, admission.Resume(ctx), ctx.Err()); err != nil {
 		reopen()
 		return nil, retry.Cause(ctx, err)
 	}

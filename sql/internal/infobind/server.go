@@ -34,7 +34,7 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{0, 0, constantly(parse.Database)}, true
 	case "current_schema":
 		return infoFunc{0, 0, func(b *Binder, _ []planner.Expr, location int32) (planner.Expr, error) {
-			return b.At(&planner.Literal{Value: b.env.Schema, DataType: catalog.Text}, location), nil
+			return b.CurrentSchema(location), nil
 		}}, true
 	case "current_setting":
 		return infoFunc{1, 2, (*Binder).currentSetting}, true

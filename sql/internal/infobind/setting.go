@@ -88,3 +88,12 @@ func (b *Binder) sleepFor(args []planner.Expr, location int32) (planner.Expr, er
 	}
 	return b.types.Call("pg_sleep_until", []planner.Expr{end}, location)
 }
+
+// CurrentSchema binds current_schema. For a PostgreSQL client it is NULL if the search path is empty.
+func (b *Binder) CurrentSchema(location int32) planner.Expr {
+	out := &planner.Literal{Value: b.env.Schema, DataType: catalog.Text}
+	if b.env.PostgreSQL && b.env.Schema == "pg_none" {
+		out.Value = nil
+	}
+	return b.At(out, location)
+}

@@ -83,7 +83,7 @@ func (b *ExprBinder) sqlValue(f *pgquery.SQLValueFunction, c *ExprContext) (plan
 	}
 	if f.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA {
 		b.Clock = true // so that the statement is not Timeless
-		return b.At(&planner.Literal{Value: CurrentSchema(b.session), DataType: catalog.Text}, f.Location), nil
+		return b.info(c).CurrentSchema(f.Location), nil
 	}
 	return b.functions(c).Clock(f)
 }

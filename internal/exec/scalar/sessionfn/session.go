@@ -17,8 +17,9 @@ import (
 
 // Source gives one statement access to its session's settings. It must be safe for concurrent use.
 type Source interface {
-	// Setting returns a value as SHOW does, or an error with code UndefinedObject.
-	Setting(ctx context.Context, name string) (string, error)
+	// Setting returns a value as SHOW does, or an error with code UndefinedObject. Batch says that
+	// the call is one of several rows, which all read before any of them runs the next expression.
+	Setting(ctx context.Context, name string, batch bool) (string, error)
 	// SetConfig is SET, or RESET with a nil value. It returns the new value as SHOW does.
 	SetConfig(ctx context.Context, name string, value *string, local bool) (string, error)
 }
@@ -63,7 +64,7 @@ func form(row func(s Source, f *kernel.Frame, i int) (string, error), params ...
 }
 
 func currentSetting(s Source, f *kernel.Frame, i int) (string, error) {
-	value, err := s.Setting(f.Context(), string(f.Args[0].BytesAt(i)))
+	value, err := s.Setting(f.Context(), string(f.Args[0].BytesAt(i)), f.N > 1)
 	if err != nil && sqlstate.CodeOf(err) == sqlstate.UndefinedObject && kernel.At[byte](f.Args[1], i) != 0 {
 		bitutil.ClearBit(f.WritableValid(), i)
 		return "", nil
