@@ -270,7 +270,8 @@ func TestBackupAndRestoreIgnoreRoleDefaults(t *testing.T) {
 	harness.MustExec(t, g.ann, `SET statement_timeout = 0; SET ROLE NONE; CREATE TABLE kept AS SELECT 1::bigint AS id;
 		REVOKE pg_all_access FROM PUBLIC; CREATE ROLE weak; GRANT weak, pg_backup TO bob;
 		ALTER ROLE ann SET role = weak; ALTER ROLE ann SET statement_timeout = 1; ALTER ROLE ALL SET numeric_rules = 'postgresql';
-		ALTER ROLE bob SET role = weak; ALTER ROLE bob SET statement_timeout = '1h'; ALTER ROLE bob SET max_statement_timeout = '2h'`)
+		ALTER ROLE bob SET role = weak; ALTER ROLE bob SET statement_timeout = '1h'; ALTER ROLE bob SET max_statement_timeout = '2h';
+		SET default_transaction_read_only = off; ALTER ROLE ALL SET default_transaction_read_only = on`)
 	as := func(user string, command ...string) []string {
 		return append(command, "--addr", g.server.Flight, "--user", user, "--password-file", harness.PasswordFile(t, user[:1]))
 	}
