@@ -163,6 +163,7 @@ func TestDumpKeepsSkeinFeatures(t *testing.T) {
 		"CREATE VIEW mean AS SELECT sum(n) / count(*) AS n FROM (VALUES (1::bigint), (2)) v(n)",
 		"CREATE MATERIALIZED VIEW kept WITH (history_retention = '1 hour') AS SELECT avg(n) AS n FROM mean",
 		"CREATE FUNCTION half() RETURNS numeric RETURN (SELECT sum(1::bigint) / 2)",
+		"SET TIME ZONE 'UTC'",
 	} {
 		harness.MustExec(t, from, statement)
 	}
