@@ -112,6 +112,11 @@ var definitionScripts = map[string]string{
 		BEGIN; ALTER SEQUENCE shared INCREMENT 2; SELECT nextval('shared') -> 1
 		b: SELECT nextval('shared') -> 1
 		COMMIT -> error 40001
+		CREATE SEQUENCE restarted
+		BEGIN; ALTER SEQUENCE restarted RESTART 1
+		b: SELECT nextval('restarted') -> 1
+		COMMIT -> error 40001
+		SELECT nextval('restarted') -> 2
 		BEGIN; ALTER SEQUENCE shared RENAME TO mine
 		b: ALTER SEQUENCE shared INCREMENT 3
 		COMMIT -> error 40001

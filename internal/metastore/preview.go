@@ -39,6 +39,8 @@ type Preview struct {
 	Users     Difference[User, string]                       `json:"users,omitzero"` // without passwords
 	// ReplacedSchemas are the ids of the stored schemas that were dropped and created again.
 	ReplacedSchemas []uint64 `json:"replaced_schemas,omitempty"`
+	// Unmoved are moves that change nothing, and fail once somebody has drawn from a sequence that the last change restarts.
+	Unmoved []*sequences.Move `json:"unmoved,omitempty"`
 	// Comments are the changed ones of MetaSnapshot.Comments. An empty text removes one.
 	Comments map[string]string `json:"comments,omitempty"`
 

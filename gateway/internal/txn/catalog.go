@@ -84,6 +84,11 @@ func (c *CatalogChanges) takePositions(change metastore.CatalogChange, next *met
 
 // list returns the changes in their order.
 func (c *CatalogChanges) list() (all []metastore.CatalogChange) {
+	for _, d := range c.definitions { // A restart would repeat the values that others have drawn since its statement.
+		for _, check := range d.preview.Unmoved {
+			all = append(all, metastore.CatalogChange{Move: check})
+		}
+	}
 	for _, d := range c.definitions {
 		all = append(all, d.change)
 		for _, position := range d.positions {

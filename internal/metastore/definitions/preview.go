@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/metastore/sequences"
 	"skein/internal/metastore/tableset"
 )
 
@@ -28,6 +29,11 @@ func previewChanges(s *Set, r *metastore.PreviewChanges) metastore.Answer {
 	preview.Objects, preview.DroppedObjects = objects.Changed, objects.Dropped
 	if s.host.Compatibility().Open(compat.TransactionalDefinitions) {
 		previewOthers(s, after, preview)
+		for _, q := range s.sequences.all() {
+			if n := len(r.Changes); n > 0 && r.Changes[n-1].Restarts(q.ID) {
+				preview.Unmoved = append(preview.Unmoved, &sequences.Move{ID: q.ID, FromLast: q.Last, FromCalled: q.Called, Last: q.Last, Called: q.Called})
+			}
+		}
 	}
 	visible := func(r *tableset.Record) bool { return !r.Hidden }
 	for _, id := range after.tables.Relations(visible) {
