@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -130,4 +131,12 @@ func prefixed(place string, err error) error {
 	named := *user
 	named.Message = place + ": " + user.Message
 	return &named
+}
+
+// MayRefuse reports whether a column has a type of which the binary format cannot hold every value.
+func MayRefuse(schema *arrow.Schema) bool {
+	return slices.ContainsFunc(schema.Fields(), func(f arrow.Field) bool {
+		instant, ok := f.Type.(*arrow.TimestampType)
+		return ok && instant.Unit == arrow.Nanosecond || f.Type.ID() == arrow.INTERVAL_MONTH_DAY_NANO || arrow.IsNested(f.Type.ID())
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/engine"
+	"skein/gateway/internal/pgcodec"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -29,7 +30,8 @@ func (c *conn) execute(ctx context.Context, name string, limit int64, last bool)
 	}
 	// The statements up to a Sync share a transaction. A single one needs none, and its portal ends with it.
 	alone := last && status == engine.Idle
-	if status == engine.Idle && !last {
+	// A write needs one all the same if sending its rows can fail.
+	if status == engine.Idle && (!last || p.stmt.Target != nil && p.stmt.Result != nil && pgcodec.MayRefuse(p.stmt.Result)) {
 		c.epoch++
 		if err := c.engine.BeginImplicit(ctx); err != nil {
 			return err
