@@ -23,6 +23,7 @@ const (
 	ParamWithColumn = typecheck.ParamWithColumn // in arithmetic with a column
 	ParamZoned      = typecheck.ParamZoned      // the value before AT TIME ZONE
 	ParamOverloaded = typecheck.ParamOverloaded // chooses among user-defined functions
+	ParamConverted  = typecheck.ParamConverted  // cast to another type than DECIMAL(p,s)
 )
 
 // ParamUse returns how the statement uses the parameter with index i in Params.

@@ -28,6 +28,9 @@ type Argument struct {
 	// Inexact, if not nil, says that the values stand for numerics that no decimal holds. They may be
 	// stored in a column or become floats, which rounds them. Any other use fails with this error.
 	Inexact error
+	// Shortened, if not nil, replaces an inexact argument that is only compared or rounded. It gives
+	// the same results there.
+	Shortened *Argument
 
 	ordinal int
 	chunks  []*columnar.Vector

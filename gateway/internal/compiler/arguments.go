@@ -109,7 +109,12 @@ func (c *Compiler) Apply(ctx context.Context, tx *txn.Transaction, st *Statement
 		return nil, nil, sqlstate.New(sqlstate.ProtocolViolation, "the statement takes %d parameters, %d were bound", len(st.Params()), len(args.Columns))
 	}
 	for i, a := range args.Columns {
-		if leaf, _ := coltype.Leaf(st.Params()[i]); a.Inexact != nil && st.Bound.ParamUse(i) != bind.ParamAssigned && !arrow.IsFloating(leaf.ID()) {
+		leaf, _ := coltype.Leaf(st.Params()[i])
+		switch use := st.Bound.ParamUse(i); {
+		case a.Inexact == nil || use == bind.ParamAssigned || arrow.IsFloating(leaf.ID()):
+		case a.Shortened != nil && use&(bind.ParamComputed|bind.ParamConverted) == 0:
+			args.Columns[i] = *a.Shortened
+		default:
 			return nil, nil, a.Inexact
 		}
 	}

@@ -2,6 +2,7 @@ package pgcodec
 
 import (
 	"bytes"
+	"math/big"
 	"strconv"
 
 	"skein/internal/exec/i128"
@@ -191,4 +192,29 @@ func (d *digitCounts) refusal() error {
 			WithHint("Round the value, or send it as double precision.")
 	}
 	return nil
+}
+
+// maxShortened bounds the work of shortenNumeric. The exact value of a double has at most 1,074 places.
+const maxShortened = 1200
+
+// shortenNumeric cuts a numeric that has more than 38 digits to that many. The last digit is made odd, so the result
+// lies between the same numbers of fewer places, and is equal to none. It returns nil unless more than scale+1 places remain.
+func shortenNumeric(text []byte, scale int) []byte {
+	var digits digitCounts
+	digits.add(text)
+	places := 38 - digits.whole
+	if places <= scale+1 || len(text) > maxShortened || digits.places > maxShortened {
+		return nil
+	}
+	x, ok := new(big.Rat).SetString(string(bytes.TrimSpace(text)))
+	if !ok {
+		return nil
+	}
+	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(places)), nil)
+	n := new(big.Int).Abs(x.Num())
+	n.Mul(n, unit).Quo(n, x.Denom()).SetBit(n, 0, 1)
+	if x.Sign() < 0 {
+		n.Neg(n)
+	}
+	return []byte(x.SetFrac(n, unit).FloatString(places))
 }

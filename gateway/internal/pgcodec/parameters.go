@@ -101,6 +101,10 @@ func (p *Parameters) Arguments(types []arrow.DataType) (*arrowconv.Arguments, er
 		a := arrowconv.NewArgument(i+1, v)
 		if inexact != nil {
 			a.Inexact = inParameter(i, inexact)
+			if short := s.shortened(v, p.Style); short != nil {
+				replacement := arrowconv.NewArgument(i+1, short)
+				a.Shortened = &replacement
+			}
 		}
 		args.Columns = append(args.Columns, a)
 		return nil
@@ -205,6 +209,25 @@ func (s sent) decode(style Style) (v *columnar.Vector, inexact, err error) {
 	}
 	v, err = newParser(coltype.ArrayOf(leaf, dims), style).parse(v)
 	return v, nil, err
+}
+
+// shortened returns a decimal that compares with values of the implied type, and rounds to that type,
+// as the inexact numeric in v does. It returns nil if there is none.
+func (s sent) shortened(v *columnar.Vector, style Style) *columnar.Vector {
+	implied, ok := s.implied.(*arrow.Decimal128Type)
+	if !ok || v.Type.ID() != arrow.STRING {
+		return nil
+	}
+	text := shortenNumeric(v.BytesAt(0), int(implied.Scale))
+	if text == nil {
+		return nil
+	}
+	s.binary, s.value = false, text
+	short, inexact, err := s.decode(style)
+	if inexact != nil || err != nil {
+		return nil
+	}
+	return short
 }
 
 // dimensions returns those of an array. An empty one takes them from the statement.

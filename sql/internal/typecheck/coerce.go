@@ -150,6 +150,9 @@ func (c *Checker) ToBoolean(e planner.Expr, what string) (planner.Expr, error) {
 // ExplicitCast checks and builds CAST(e AS t).
 func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
 	c.Params.noteUse(ParamMatched, e)
+	if t.Unbounded || !arrow.IsDecimal(t.ID()) {
+		c.Params.noteUse(ParamConverted, e)
+	}
 	if pgtypes.IsAlias(e.Type()) || pgtypes.IsAlias(t.DataType) {
 		return c.Aliases.cast(e, t, location)
 	}

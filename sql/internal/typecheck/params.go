@@ -40,6 +40,8 @@ const (
 	ParamZoned
 	// ParamOverloaded marks an argument whose type chooses among user-defined functions.
 	ParamOverloaded
+	// ParamConverted marks the operand of a cast to another type than DECIMAL(p,s).
+	ParamConverted
 )
 
 var operatorUses = map[string]ParamUse{

@@ -1,0 +1,45 @@
+package postgres
+
+import (
+	"strings"
+	"testing"
+)
+
+// asyncpg sends a float for a numeric with all the digits of its binary value.
+func TestNumericParametersOfManyDigits(t *testing.T) {
+	conn := start(t).connect(t)
+	mustExec(t, conn, "CREATE TABLE prices (p numeric(10,2) PRIMARY KEY, n numeric)",
+		"INSERT INTO prices VALUES (-1, -1), (0, 0), (1, 1), (9.99, 9.99), (12345678, 12345678)")
+	const float = "9.9900000000000002131628207280300557613372802734375"
+	aboveOne, belowOne := "1."+strings.Repeat("0", 50)+"1", "0."+strings.Repeat("9", 50)
+	const count = "SELECT count(*) FROM prices WHERE "
+	for _, c := range []struct{ text, value, want, code string }{
+		{text: "SELECT $1::numeric(10,2)", value: float, want: "9.99"},
+		{text: "SELECT $1::numeric(10,2)", value: "-0.004" + strings.Repeat("9", 50), want: "0.00"},
+		{text: "SELECT $1::numeric(10,2)", value: "-0.005" + strings.Repeat("0", 50) + "1", want: "-0.01"},
+		{text: count + "p < $1", value: float, want: "4"},
+		{text: count + "n < $1", value: float, want: "4"},
+		{text: count + "p = $1::numeric(10,2)", value: float, want: "1"},
+		{text: count + "p = $1", value: aboveOne, want: "0"},
+		{text: count + "p = $1", value: belowOne, want: "0"},
+		{text: count + "p >= $1", value: aboveOne, want: "2"},
+		{text: count + "p <= $1", value: belowOne, want: "2"},
+		{text: count + "p > $1", value: "-" + aboveOne, want: "5"},
+		{text: count + "p > $1", value: "-1e-60", want: "4"},
+		{text: "SELECT $1::numeric", value: float, code: "22003"},
+		{text: "SELECT $1::numeric(10,2), $1::text", value: float, code: "22003"},
+		{text: "SELECT p * $1 FROM prices", value: float, code: "22003"},
+		{text: count + "p > $1", value: "1e-5000", code: "22003"},
+		{text: count + "p > $1", value: "1e40", code: "22003"},
+		{text: count + "p > $1", value: "NaN", code: "22003"},
+	} {
+		for _, oid := range []uint32{0, 1700} {
+			result := conn.PgConn().ExecParams(t.Context(), c.text, [][]byte{[]byte(c.value)}, []uint32{oid}, nil, nil).Read()
+			if c.code != "" {
+				expectCode(t, result.Err, c.code)
+			} else if result.Err != nil || string(result.Rows[0][0]) != c.want {
+				t.Errorf("%s with %s of type %d: got %s, %v; want %s", c.text, c.value, oid, result.Rows, result.Err, c.want)
+			}
+		}
+	}
+}
