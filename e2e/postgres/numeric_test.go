@@ -43,3 +43,19 @@ func TestNumericParametersOfManyDigits(t *testing.T) {
 		}
 	}
 }
+
+func TestParameterInColumnsOfDifferentPrecision(t *testing.T) {
+	conn := start(t).connect(t)
+	mustExec(t, conn, "CREATE TABLE readings (coarse numeric(10,2), fine numeric(10,4), second timestamp(0), moment timestamp)")
+	for _, c := range []struct{ text, value, want string }{
+		{"INSERT INTO readings (coarse, fine) VALUES ($1, $1) RETURNING coarse || ' ' || fine", "1.2345", "1.23 1.2345"},
+		{"INSERT INTO readings (fine, coarse) VALUES ($1, $1) RETURNING coarse || ' ' || fine", "1.23499", "1.23 1.2350"},
+		{"UPDATE readings SET coarse = $1, fine = $1 RETURNING coarse || ' ' || fine", "2.3456", "2.35 2.3456"},
+		{"INSERT INTO readings (second, moment) VALUES ($1, $1) RETURNING (second - moment)::text", "2020-01-01 00:00:00.75", "00:00:00.25"},
+	} {
+		result := conn.PgConn().ExecParams(t.Context(), c.text, [][]byte{[]byte(c.value)}, nil, nil, nil).Read()
+		if result.Err != nil || string(result.Rows[0][0]) != c.want {
+			t.Errorf("%s with %s: got %s, %v; want %s", c.text, c.value, result.Rows, result.Err, c.want)
+		}
+	}
+}

@@ -115,7 +115,7 @@ func (c *Checker) Convert(e planner.Expr, dt arrow.DataType) (planner.Expr, erro
 // Assign converts e to the type of a column by an assignment cast.
 func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
 	e = c.Constructors.retypeRow(e, column.Type)
-	c.Params.noteUse(ParamAssigned, e)
+	c.Params.noteAssignment(e, column.Type)
 	if !IsUntyped(e) && !sqltype.Assignable(e.Type(), column.Type) {
 		return nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e),
 			"column %q is of type %s but the expression is of type %s", column.Name, catalog.TypeName(column.Type), catalog.TypeName(e.Type())).

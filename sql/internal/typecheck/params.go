@@ -61,6 +61,8 @@ type Params struct {
 	// defaulted has the parameters that became text for lack of a context. A later
 	// context casts them, as in $1 IS NULL OR id = $1.
 	defaulted map[int]bool
+	// stored has the type of the first column into which a parameter is stored.
+	stored map[int]arrow.DataType
 }
 
 // paramRef is one occurrence of a parameter in the text.
@@ -72,16 +74,38 @@ type paramRef struct {
 // noteUse records a use for those operands that are bare parameters.
 func (ps *Params) noteUse(use ParamUse, operands ...planner.Expr) {
 	for _, e := range operands {
-		ordinal := 0
-		switch p := e.(type) {
-		case *untyped:
-			ordinal = p.param
-		case *planner.Param:
-			ordinal = p.Ordinal
-		}
-		if ordinal > 0 {
+		if ordinal := ordinalOf(e); ordinal > 0 {
 			ps.noteRef(paramRef{ordinal, ps.report.LocationOf(e)}, use)
 		}
+	}
+}
+
+// ordinalOf returns the number of a bare parameter. It is not positive for other expressions.
+func ordinalOf(e planner.Expr) int {
+	switch p := e.(type) {
+	case *untyped:
+		return p.param
+	case *planner.Param:
+		return p.Ordinal
+	}
+	return 0
+}
+
+// noteAssignment records that e is stored into a column of a type. A parameter for columns of
+// different types also counts as cast, so that one column does not round it for the others.
+func (ps *Params) noteAssignment(e planner.Expr, column arrow.DataType) {
+	ordinal := ordinalOf(e)
+	if ordinal <= 0 {
+		return
+	}
+	ps.noteUse(ParamAssigned, e)
+	if ps.stored == nil {
+		ps.stored = make(map[int]arrow.DataType)
+	}
+	if first := ps.stored[ordinal]; first == nil {
+		ps.stored[ordinal] = column
+	} else if !arrow.TypeEqual(first, column) {
+		ps.noteUse(ParamMatched, e)
 	}
 }
 
