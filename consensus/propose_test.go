@@ -23,11 +23,17 @@ func TestMembersAreReadWithLittleTimeLeft(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer g.leave()
-	g.caughtUp.Store(false)
 	late := errors.New("late")
 	ctx, cancel := context.WithTimeoutCause(consensustest.Context(t), time.Millisecond, late)
 	defer cancel()
-	if err := g.checkLone(ctx); !errors.Is(err, late) {
+	var err error
+	for range 100 { // A read in the background may note again that the replica has caught up.
+		g.caughtUp.Store(false)
+		if err = g.checkLone(ctx); err != nil {
+			break
+		}
+	}
+	if !errors.Is(err, late) {
 		t.Errorf("got %v", err)
 	}
 	if err := g.checkLone(consensustest.Context(t)); err != nil {
