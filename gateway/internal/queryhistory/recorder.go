@@ -93,6 +93,7 @@ func (r *Recorder) Record(s coordinator.EndedStatement) {
 	if s.Error != "" {
 		hideFailure(&s)
 	}
+	hideSetting(&s)
 	var tokens [48]token
 	of := shapeOf(tokens[:0], expanded(s.Text, s.Prepared))
 	s.Text, s.Prepared = clipWithoutSecrets(s.Text), ""

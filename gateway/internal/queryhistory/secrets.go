@@ -46,6 +46,13 @@ func hideFailure(s *coordinator.EndedStatement) {
 	}
 }
 
+// hideSetting removes a SET whose value may be a secret. That value may be a bare word, which passes for a name.
+func hideSetting(s *coordinator.EndedStatement) {
+	if s.Kind == "set" && mayHoldSecret(s.Text) {
+		s.Text = hiddenStatement
+	}
+}
+
 // classesWithOwnNames are the SQLSTATE classes whose messages quote only constraints, tables and limits that exist.
 var classesWithOwnNames = []string{"23", "40", "53", "55", "57"}
 
