@@ -64,7 +64,10 @@ func (s *Selection) outputSpelling(name string, location int32) (string, error) 
 }
 
 // outputName names a select list entry without an alias. A column keeps its own spelling.
-func outputName(n *pgquery.Node, e planner.Expr) string {
+func (s *Selection) outputName(n *pgquery.Node, e planner.Expr) string {
+	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Session.PostgreSQL { // Flight has released CURRENT_USER without a name.
+		return strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(keyword.Op.String(), "SVFOP_"), "_N"))
+	}
 	name := syntax.ColumnName(n)
 	if c, ok := e.(*planner.Column); ok && n.GetColumnRef() != nil && strings.EqualFold(c.Name, name) {
 		return c.Name

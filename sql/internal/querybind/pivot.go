@@ -135,7 +135,7 @@ func (s pivotBinder) pivotGroups(clause *pivotbind.Clause, read []planner.Expr) 
 		if err != nil {
 			return nil, err
 		}
-		groups = append(groups, Target{e, outputName(n, e)})
+		groups = append(groups, Target{e, s.outputName(n, e)})
 	}
 	return groups, nil
 }
@@ -253,7 +253,7 @@ func (s pivotBinder) unpivotEntry(entry []*pgquery.Node) (rows []pivotbind.Row, 
 		if err != nil {
 			return nil, err
 		}
-		name := outputName(n, e)
+		name := s.outputName(n, e)
 		if n.GetColumnRef() == nil { // An expression is named after its first column.
 			planner.ContainsExpr(e, func(e planner.Expr) bool {
 				column, ok := e.(*planner.Column)

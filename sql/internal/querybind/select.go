@@ -266,7 +266,7 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 		}
 		name := t.Name
 		if name == "" {
-			name = outputName(t.Val, e)
+			name = s.outputName(t.Val, e)
 		}
 		s.Targets = append(s.Targets, Target{s.Scalar.Columns.groupingSets[s.From.Scope].output(t.Val, e), name})
 	}
