@@ -153,9 +153,3 @@ func (s *server) run(t *testing.T, stdin, program string, args ...string) string
 	}
 	return string(out)
 }
-
-// pytest runs a file of the folder python against the server, or skips the test.
-func (s *server) pytest(t *testing.T, file string) {
-	t.Helper()
-	t.Log(s.run(t, "", required(t, "E2E_PYTHON"), "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", filepath.Join("python", file)))
-}

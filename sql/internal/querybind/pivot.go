@@ -233,7 +233,7 @@ func (s pivotBinder) unpivot() (*Output, error) {
 func (s pivotBinder) unpivotEntry(entry []*pgquery.Node) (rows []pivotbind.Row, _ error) {
 	t := entry[0].GetResTarget()
 	c := &ExprContext{Scope: s.From.Scope, Clause: "UNPIVOT"}
-	if calls, err := (columnsBinder{s.Selection}).columnsCalls(t.Val); err != nil {
+	if calls, err := columnsBinder(s).columnsCalls(t.Val); err != nil {
 		return nil, err
 	} else if syntax.EndsInStar(t.Val) || calls != nil {
 		star := &Selection{Binder: s.Binder, Stmt: &pgquery.SelectStmt{TargetList: entry}, From: s.From, Context: c}
