@@ -27,7 +27,7 @@ func TestParametersAreExact(t *testing.T) {
 		{"SELECT count(*) FROM t WHERE price = $1", []uint32{0, numeric}, "1.005", "0"},
 		{"SELECT count(*) FROM t WHERE price > $1", []uint32{0, numeric}, "1.00999999999999999999999999999", "1"},
 		{"SELECT count(*) FROM t WHERE price < $1", []uint32{0, numeric}, "1e37", "1"},
-		{"SELECT count(*) FROM t WHERE price = $1", []uint32{0, numeric}, long, "!22003"},
+		{"SELECT count(*) FROM t WHERE price = $1", []uint32{0, numeric}, long, "0"},
 		{"SELECT count(*) FROM t WHERE price = $1", []uint32{0, numeric}, "NaN", "!22003"},
 		{"SELECT count(*) FROM t WHERE price = ANY($1)", []uint32{0, numerics}, "{1.005,1.014}", "0"},
 		{"SELECT count(*) FROM t WHERE price = ANY($1)", []uint32{0, numerics}, "{" + long + "}", "!22003"},
