@@ -89,7 +89,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if err = cmp.Or(err, ignored); err != nil {
 		return nil, err
 	}
-	if err := b.returnText(bound); err != nil {
+	if err := (resultBinder{b.Binder}).returnText(bound); err != nil {
 		return nil, err
 	}
 	b.noteTruncation(stmt, params)

@@ -10,11 +10,15 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/planner"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"
 )
 
+// resultBinder converts the values that leave a statement to the types that clients and tables know.
+type resultBinder struct{ *querybind.Binder }
+
 // returnText makes a statement whose rows leave the system return enum values and references as text.
-func (b *binder) returnText(statement Statement) (err error) {
+func (b resultBinder) returnText(statement Statement) (err error) {
 	switch s := statement.(type) {
 	case *Query:
 		s.Node, s.Schema, err = b.projectText(s.Node, s.Schema)
@@ -36,13 +40,13 @@ func (b *binder) returnText(statement Statement) (err error) {
 // leavesAsText reports whether clients get the values of a field as text.
 func leavesAsText(f arrow.Field) bool { return coltype.HasEnum(f.Type) || pgtypes.IsReference(f.Type) }
 
-func (b *binder) texts(exprs []planner.Expr) ([]planner.Expr, error) {
+func (b resultBinder) texts(exprs []planner.Expr) ([]planner.Expr, error) {
 	return b.Types.Aliases.AllNames(typecheck.Labels(exprs))
 }
 
 // resultSchema has only the types that clients know. In a PostgreSQL session, a field's metadata
 // names the enum or alias type that it had.
-func (b *binder) resultSchema(s *arrow.Schema) *arrow.Schema {
+func (b resultBinder) resultSchema(s *arrow.Schema) *arrow.Schema {
 	if s == nil || !slices.ContainsFunc(s.Fields(), func(f arrow.Field) bool { return leavesAsText(f) || pgtypes.IsAlias(f.Type) }) {
 		return s
 	}
@@ -60,7 +64,7 @@ func (b *binder) resultSchema(s *arrow.Schema) *arrow.Schema {
 }
 
 // projectText converts the columns of a query, whose first ones are those of result.
-func (b *binder) projectText(n planner.Node, result *arrow.Schema) (_ planner.Node, _ *arrow.Schema, err error) {
+func (b resultBinder) projectText(n planner.Node, result *arrow.Schema) (_ planner.Node, _ *arrow.Schema, err error) {
 	if slices.ContainsFunc(result.Fields(), leavesAsText) {
 		n, err = projectColumns(n, result, b.texts)
 	}
@@ -68,7 +72,7 @@ func (b *binder) projectText(n planner.Node, result *arrow.Schema) (_ planner.No
 }
 
 // storeNames makes the query of a new table return its references as text, because no column has such a type.
-func (b *binder) storeNames(q *Query) (err error) {
+func (b resultBinder) storeNames(q *Query) (err error) {
 	if !slices.ContainsFunc(q.Schema.Fields(), func(f arrow.Field) bool { return pgtypes.IsReference(f.Type) }) {
 		return nil
 	}

@@ -93,7 +93,7 @@ func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectS
 	if err != nil {
 		return nil, err
 	}
-	if err := b.storeNames(rows); err != nil {
+	if err := (resultBinder{b.Binder}).storeNames(rows); err != nil {
 		return nil, err
 	}
 	if err := b.widenDecimals(rows, query); err != nil {
