@@ -36,15 +36,15 @@ func (s *Session) AddCursor(c Cursor) error {
 	switch {
 	case s.Closed():
 		return sqlstate.New(sqlstate.SessionExpired, "the session has ended")
-	case s.cursors[name] != nil:
+	case s.own().cursors[name] != nil:
 		return sqlstate.New(sqlstate.DuplicateCursor, "cursor %q already exists", name).WithHint("CLOSE it first.")
-	case len(s.cursors) >= maxCursors:
+	case len(s.own().cursors) >= maxCursors:
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a session can have %d cursors and portals", maxCursors).
 			WithHint("Close those that are not needed.")
-	case s.cursors == nil:
-		s.cursors = map[string]Cursor{}
+	case s.own().cursors == nil:
+		s.own().cursors = map[string]Cursor{}
 	}
-	s.cursors[name] = c
+	s.own().cursors[name] = c
 	return nil
 }
 
@@ -53,8 +53,8 @@ func (s *Session) RemoveCursor(c Cursor) {
 	name := c.Info().Name
 	s.set.Lock()
 	defer s.set.Unlock()
-	if s.cursors[name] == c {
-		delete(s.cursors, name)
+	if s.own().cursors[name] == c {
+		delete(s.own().cursors, name)
 	}
 }
 
@@ -65,7 +65,7 @@ func (s *Session) Cursor(name string) Cursor {
 	}
 	s.set.Lock()
 	defer s.set.Unlock()
-	return s.cursors[name]
+	return s.own().cursors[name]
 }
 
 // Cursors lists the cursors, oldest first. The session may be nil.
@@ -75,10 +75,10 @@ func (s *Session) Cursors() []Cursor {
 	}
 	s.set.Lock()
 	defer s.set.Unlock()
-	if len(s.cursors) == 0 {
+	if len(s.own().cursors) == 0 {
 		return nil
 	}
-	return slices.SortedFunc(maps.Values(s.cursors), func(a, b Cursor) int { return a.Info().At.Compare(b.Info().At) })
+	return slices.SortedFunc(maps.Values(s.own().cursors), func(a, b Cursor) int { return a.Info().At.Compare(b.Info().At) })
 }
 
 // CloseCursors closes all cursors. The session may be nil.

@@ -48,9 +48,8 @@ type Session struct {
 	ProcessID atomic.Uint32
 
 	settings    atomic.Pointer[Settings]
-	set         sync.Mutex // held while settings or declared change; guards prepared, cursors and drawn
-	prepared    preparedSet
-	cursors     map[string]Cursor
+	set         sync.Mutex // held while settings or declared change; guards named and drawn
+	named       *named     // a pointer keeps Session comparable, as it is released
 	declared    atomic.Pointer[[]string]
 	startup     *startup // nil for a Flight client
 	drawn       *Drawn
@@ -63,6 +62,20 @@ type Session struct {
 	// Guarded by the manager's mutex.
 	used time.Time
 	busy int // statements that run
+}
+
+// named holds the objects that a session knows by name.
+type named struct {
+	prepared preparedSet
+	cursors  map[string]Cursor
+}
+
+// own returns the session's named objects. The caller holds set.
+func (s *Session) own() *named {
+	if s.named == nil {
+		s.named = new(named)
+	}
+	return s.named
 }
 
 // Defaults are the settings of a client without a session.
