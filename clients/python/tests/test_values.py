@@ -26,9 +26,10 @@ def test_subclasses_of_str(connection):
     assert connection.adbc_get_table_schema(Text.TABLE).names == ["n"]
 
 
-def test_infinite_intervals_are_the_extremes_of_timedelta(connection):
+def test_infinite_intervals_are_the_extremes_of_timedelta(engine):
     query = "SELECT interval 'infinity', ARRAY[interval '-infinity']"
-    assert connection.execute(query).fetchall() == [(timedelta.max, [timedelta.min])]
+    with engine.connect() as c:
+        assert c.exec_driver_sql(query).all() == [(timedelta.max, [timedelta.min])]
 
 
 def test_infinities_are_the_extremes_of_python(connection, engine):
