@@ -37,6 +37,9 @@ type ObjectCatalog = infobind.ObjectCatalog
 // SettingCatalog is a Catalog that knows the session's settings.
 type SettingCatalog = infobind.SettingCatalog
 
+// SetConfigCatalog is a SettingCatalog whose statements can change and read settings while they run.
+type SetConfigCatalog = infobind.SetConfigCatalog
+
 // ObjectText is a text that belongs to an object.
 type ObjectText = infobind.ObjectText
 

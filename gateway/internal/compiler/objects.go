@@ -20,6 +20,7 @@ var (
 	_ bind.ReferenceCatalog  = bindCatalog{}
 	_ bind.IndexCatalog      = bindCatalog{}
 	_ bind.SettingCatalog    = bindCatalog{}
+	_ bind.SetConfigCatalog  = bindCatalog{}
 	_ bind.DefinitionCatalog = bindCatalog{}
 	_ bind.FileCatalog       = bindCatalog{}
 	_ bind.PostgresCatalog   = bindCatalog{}
@@ -60,26 +61,18 @@ func (c bindCatalog) SchemaOID(name string) (int64, error) {
 
 func (c bindCatalog) NoteSetConfig() { c.saw.setConfig = true }
 
-func (c bindCatalog) Setting(ctx context.Context, name string, missingOK bool) (_ *planner.Literal, err error) {
-	if c.saw.setConfig {
-		return nil, nil
-	}
-	custom := session.IsCustom(name)
-	c.saw.settings, c.saw.custom = true, c.saw.custom || custom
+func (c bindCatalog) SetsConfig() bool { return c.saw.setConfig }
+
+func (bindCatalog) IsCustomSetting(name string) bool { return session.IsCustom(name) }
+
+func (c bindCatalog) Setting(ctx context.Context, name string) (string, error) {
+	c.saw.settings, c.saw.custom = true, c.saw.custom || session.IsCustom(name)
 	settings, err := c.compiler.sessions.Settings(ctx, c.saw.tx)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	switch one, err := settings.Show(name); {
-	case err == nil:
-		return &planner.Literal{Value: one.Value, DataType: catalog.Text}, nil
-	case missingOK:
-		return &planner.Literal{DataType: catalog.Text}, nil
-	case custom: // A view or a prepared statement may precede the SET.
-		return nil, nil
-	default:
-		return nil, err
-	}
+	one, err := settings.Show(name)
+	return one.Value, err
 }
 
 func (c bindCatalog) Comments() []bind.ObjectText { return system.Comments(c.state()) }

@@ -5,16 +5,24 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sqlstate"
 )
 
 // SettingCatalog is a Catalog that knows the session's settings.
 type SettingCatalog interface {
-	// Setting returns a value as SHOW does. An unknown name gives NULL with missingOK, and otherwise an error
-	// with code UndefinedObject. The value becomes a constant, so the bound statement is good for one execution.
-	// Setting returns nil if the statement must read the value while it runs.
-	Setting(ctx context.Context, name string, missingOK bool) (*planner.Literal, error)
-	// NoteSetConfig tells that the statement changes settings while it runs.
+	// Setting returns a value as SHOW does, or an error with code UndefinedObject. The
+	// value becomes a constant, so the bound statement is good for one execution.
+	Setting(ctx context.Context, name string) (string, error)
+}
+
+// SetConfigCatalog is a SettingCatalog whose statements can change and read settings while they run.
+type SetConfigCatalog interface {
+	// NoteSetConfig tells that the statement changes settings.
 	NoteSetConfig()
+	// SetsConfig reports whether NoteSetConfig was called.
+	SetsConfig() bool
+	// IsCustomSetting reports whether a later SET can create a setting of that name.
+	IsCustomSetting(name string) bool
 }
 
 // PostgresVersion returns the version of PostgreSQL that a client is told. A PostgreSQL client chooses its
@@ -47,17 +55,22 @@ func (b *Binder) currentSetting(args []planner.Expr, location int32) (_ planner.
 	}
 	name, _ := args[0].(*planner.Literal)
 	missingOK, _ := args[1].(*planner.Literal)
+	running, _ := b.env.Settings.(SetConfigCatalog)
 	switch {
 	case name == nil || missingOK == nil:
 	case name.Value == nil || missingOK.Value == nil:
 		return b.At(&planner.Literal{DataType: catalog.Text}, location), nil
+	case running != nil && running.SetsConfig():
 	default:
-		value, err := b.env.Settings.Setting(b.ctx, name.Value.(string), missingOK.Value.(bool))
-		if err != nil {
+		value, err := b.env.Settings.Setting(b.ctx, name.Value.(string))
+		switch unknown := sqlstate.CodeOf(err) == sqlstate.UndefinedObject; {
+		case err == nil:
+			return b.At(&planner.Literal{Value: value, DataType: catalog.Text}, location), nil
+		case unknown && missingOK.Value.(bool):
+			return b.At(&planner.Literal{DataType: catalog.Text}, location), nil
+		case unknown && running != nil && running.IsCustomSetting(name.Value.(string)): // A view or a prepared statement may precede the SET.
+		default:
 			return nil, b.WithLocation(err, location)
-		}
-		if value != nil {
-			return b.At(value, location), nil
 		}
 	}
 	return b.types.Call("current_setting", args, location)
@@ -65,10 +78,11 @@ func (b *Binder) currentSetting(args []planner.Expr, location int32) (_ planner.
 
 // setConfig binds set_config(name, value, is_local).
 func (b *Binder) setConfig(args []planner.Expr, location int32) (planner.Expr, error) {
-	if b.env.Settings == nil {
+	running, ok := b.env.Settings.(SetConfigCatalog)
+	if !ok {
 		return nil, b.Unsupported(location, "set_config without a session's settings")
 	}
-	b.env.Settings.NoteSetConfig()
+	running.NoteSetConfig()
 	return b.types.Call("set_config", args, location)
 }
 
