@@ -9,7 +9,6 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/session"
 	"skein/gateway/system"
-	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
