@@ -144,7 +144,7 @@ func explodedACL(*Binder) string {
 			regexp_matches(_acl_item[2], '(\w)(\*?)', 'g') _acl_right))`
 }
 
-// keywords is pg_get_keywords(). The grammar's scanner knows the words and their categories.
+// keywords is pg_get_keywords().
 var keywords = sync.OnceValue(func() string {
 	categories := map[pgquery.KeywordKind][2]string{
 		pgquery.KeywordKind_UNRESERVED_KEYWORD:     {"U", "unreserved"},
@@ -152,22 +152,13 @@ var keywords = sync.OnceValue(func() string {
 		pgquery.KeywordKind_TYPE_FUNC_NAME_KEYWORD: {"T", "reserved (can be function or type name)"},
 		pgquery.KeywordKind_RESERVED_KEYWORD:       {"R", "reserved"},
 	}
-	var words []string
-	for _, token := range pgquery.Token_name {
-		words = append(words, strings.TrimSuffix(strings.ToLower(token), "_p"))
-	}
-	slices.Sort(words)
 	var columns [5][]string
-	for _, word := range slices.Compact(words) {
-		scanned, err := pgquery.Scan(word)
-		if err != nil || scanned.Tokens[0].KeywordKind == pgquery.KeywordKind_NO_KEYWORD {
-			continue
-		}
-		category, bare := categories[scanned.Tokens[0].KeywordKind], [2]string{"false", "requires AS"}
-		if tree, err := pgquery.Parse("SELECT 1 " + word); err == nil && tree.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Name == word {
+	for _, k := range parse.Keywords() {
+		category, bare := categories[k.Kind], [2]string{"false", "requires AS"}
+		if k.BareLabel {
 			bare = [2]string{"true", "can be bare label"}
 		}
-		for i, value := range []string{word, category[0], bare[0], category[1], bare[1]} {
+		for i, value := range []string{k.Word, category[0], bare[0], category[1], bare[1]} {
 			columns[i] = append(columns[i], value)
 		}
 	}
