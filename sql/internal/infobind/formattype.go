@@ -27,7 +27,8 @@ func formatTypeFormula(b *Binder) string {
 	parameters := strings.ReplaceAll(`CASE WHEN $1::oid IN (1042, 1014, 1043, 1015) AND @ >= 4 THEN (@ - 4)::text
 		WHEN $1::oid IN (1700, 1231) AND @ >= 4 THEN ((@ - 4) >> 16)::text || ',' || ((@ - 4) & 65535)::text
 		WHEN $1::oid IN (1083, 1183, 1114, 1115, 1184, 1185) THEN @::text END`, "@", modifier)
-	name := fmt.Sprintf(`regexp_replace($1::oid::regtype::text, '( with(out)? time zone)?(\[\])?$', coalesce('(' || %s || ')', '') || '\&')
+	// An unknown regtype prints as its number.
+	name := fmt.Sprintf(`regexp_replace(regexp_replace($1::oid::regtype::text, '^[0-9]+$', '???'), '( with(out)? time zone)?(\[\])?$', coalesce('(' || %s || ')', '') || '\&')
 		|| repeat('[]', greatest($2::integer >> %d, 0))`, parameters, dimensionsShift)
 	c, ok := b.env.Objects.(DefinitionCatalog)
 	if !ok {
