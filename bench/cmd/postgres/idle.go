@@ -12,7 +12,7 @@ import (
 const (
 	mostIdleMemory = 100 << 20
 	largeMessage   = 1 << 20
-	idleSettling   = 3 * time.Second
+	idleSettling   = 3 * time.Second // how long the connections have been idle at each measurement
 )
 
 // idleConnections measures by how much idle connections raise the server's resident memory.
