@@ -86,6 +86,8 @@ type Table struct {
 	Lock *WriteLock `json:"lock,omitempty"`
 	// ACL has the owner and the grants. In a request to create the table, only its owner counts.
 	ACL *privilege.ACL `json:"acl,omitempty"`
+	// RowSecurity has the table's policies, or is nil.
+	RowSecurity *RowSecurity `json:"row_security,omitempty"`
 	// Defined is the commit timestamp of the last change that a query can see: the creation, a new name,
 	// query or column type, or a dropped or renamed column. It is 0 if an earlier release made that change.
 	Defined uint64 `json:"defined,omitempty"`

@@ -18,6 +18,10 @@ type View struct {
 	Materialized bool `json:"materialized,omitempty"`
 	// Unpopulated says that a materialized view cannot be read until it is refreshed.
 	Unpopulated bool `json:"unpopulated,omitempty"`
+	// Barrier says that a reader's conditions see only the rows that Query returns. It needs the gate compat.RowSecurity.
+	Barrier bool `json:"barrier,omitempty"`
+	// Invoker says that Query reads as the current role, and not as the view's owner. It needs the same gate.
+	Invoker bool `json:"invoker,omitempty"`
 }
 
 // ViewSource is a relation as a view saw it when the view was created.

@@ -26,6 +26,8 @@ type User struct {
 	NoLogin bool `json:"no_login,omitempty"`
 	// ConnectionLimit bounds the user's connections to each gateway. Nil is no bound.
 	ConnectionLimit *int `json:"connection_limit,omitempty"`
+	// BypassRLS exempts the role from row-level security. It needs the gate compat.RowSecurity.
+	BypassRLS bool `json:"bypass_rls,omitempty"`
 }
 
 // CanLogIn reports whether the user may log in and has a password.

@@ -15,6 +15,14 @@ const maxGrants = 1000
 type ACL struct {
 	Owner  string  `json:"owner,omitempty"`
 	Grants []Grant `json:"grants,omitempty"`
+	// Columns are the grants on single columns of a table or view. They need the gate compat.ColumnPrivileges.
+	Columns []ColumnGrant `json:"columns,omitempty"`
+}
+
+// ColumnGrant is a grant on the column with an id.
+type ColumnGrant struct {
+	Column int `json:"column"`
+	Grant
 }
 
 // Grant is what one role has given to another. An ACL has at most one for each pair.

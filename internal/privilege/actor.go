@@ -6,6 +6,8 @@ import "slices"
 type Actor struct {
 	Name      string
 	Superuser bool
+	// BypassRLS exempts the role from row-level security. Like Superuser, it is not inherited.
+	BypassRLS bool
 	roles     map[string]bool
 }
 

@@ -73,3 +73,16 @@ const DuckDBForms Gate = 4
 
 // TransactionalDefinitions gates a transaction's changes of schemas, sequences and roles, and their previews.
 const TransactionalDefinitions Gate = 4
+
+// RowSecurity gates policies, BYPASSRLS, and the options security_barrier and security_invoker of a view.
+// An older gateway would ignore them.
+const RowSecurity Gate = 4
+
+// ColumnPrivileges gates the grants on single columns, and the tickets that depend on one.
+const ColumnPrivileges Gate = 4
+
+// SingleSignOn gates what the metadata and the login tokens say about the users of an identity provider.
+const SingleSignOn Gate = 4
+
+// ManagedWorkers gates the commands and messages with which workers join, replace and drain themselves.
+const ManagedWorkers Gate = 4
