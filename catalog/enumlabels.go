@@ -68,8 +68,11 @@ func (r Relabeling) View(v View, what string) (*View, *sqlstate.Error) { return 
 // query is View, and moves further offsets into the query in place.
 func (r Relabeling) query(v View, what string, further []int) (_ *View, err *sqlstate.Error) {
 	types := map[int]ObjectID{}
-	v.Sources, v.Objects = slices.Clone(v.Sources), slices.Clone(v.Objects)
+	v.Sources, v.Objects, v.RowColumns = slices.Clone(v.Sources), slices.Clone(v.Objects), slices.Clone(v.RowColumns)
 	var offsets []*int
+	for i := range v.RowColumns {
+		offsets = append(offsets, &v.RowColumns[i])
+	}
 	for i, use := range v.Objects {
 		types[use.Offset], offsets = use.ID, append(offsets, &v.Objects[i].Offset)
 	}

@@ -1,6 +1,11 @@
 package catalog
 
-import "skein/internal/privilege"
+import (
+	"slices"
+	"strings"
+
+	"skein/internal/privilege"
+)
 
 // RowSecurity is the row-level security of a table. It needs the gate compat.RowSecurity. A stored
 // RowSecurity is immutable, and nil is disabled and has no policies.
@@ -28,6 +33,64 @@ type Policy struct {
 	Check *View `json:"check,omitempty"`
 	// Comment is the text of COMMENT ON POLICY.
 	Comment string `json:"comment,omitempty"`
+}
+
+// Conditions returns those of Using and Check that the policy has.
+func (p Policy) Conditions() []*View {
+	return slices.DeleteFunc([]*View{p.Using, p.Check}, func(v *View) bool { return v == nil })
+}
+
+// MapConditions returns the policy in which f has replaced each condition.
+func (p Policy) MapConditions(f func(*View) *View) Policy {
+	for _, condition := range []**View{&p.Using, &p.Check} {
+		if *condition != nil {
+			*condition = f(*condition)
+		}
+	}
+	return p
+}
+
+// OrEmpty returns a copy that shares the policies.
+func (s *RowSecurity) OrEmpty() RowSecurity {
+	if s == nil {
+		return RowSecurity{}
+	}
+	return *s
+}
+
+// Policy returns the policy of a name.
+func (s *RowSecurity) Policy(name string) (Policy, bool) {
+	for _, p := range s.OrEmpty().Policies {
+		if p.Name == name {
+			return p, true
+		}
+	}
+	return Policy{}, false
+}
+
+// With returns a copy that has a policy, in place of any other of that name.
+func (s *RowSecurity) With(p Policy) *RowSecurity {
+	out := s.Without(p.Name).OrEmpty()
+	out.Policies = append(out.Policies, p)
+	slices.SortFunc(out.Policies, func(a, b Policy) int { return strings.Compare(a.Name, b.Name) })
+	return &out
+}
+
+// Without returns a copy that lacks a policy.
+func (s *RowSecurity) Without(name string) *RowSecurity {
+	out := s.OrEmpty()
+	out.Policies = slices.DeleteFunc(slices.Clone(out.Policies), func(p Policy) bool { return p.Name == name })
+	return out.OrNil()
+}
+
+// OrNil returns the stored form, which is nil if nothing is set.
+func (s RowSecurity) OrNil() *RowSecurity {
+	if len(s.Policies) == 0 {
+		if s.Policies = nil; !s.Enabled && !s.Forced {
+			return nil
+		}
+	}
+	return &s
 }
 
 // Restricts reports whether the table's policies apply to an actor.

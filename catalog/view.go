@@ -22,6 +22,8 @@ type View struct {
 	Barrier bool `json:"barrier,omitempty"`
 	// Invoker says that Query reads as the current role, and not as the view's owner. It needs the same gate.
 	Invoker bool `json:"invoker,omitempty"`
+	// RowColumns has the offsets at which the condition of a policy names a column of its first source, in order.
+	RowColumns []int `json:"row_columns,omitempty"`
 }
 
 // ViewSource is a relation as a view saw it when the view was created.
