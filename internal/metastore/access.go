@@ -32,11 +32,11 @@ func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
 		switch n.Kind {
 		case privilege.Table:
 			if t := s.Relation(catalog.TableID(n.ID)); t != nil {
-				err = a.Table(t, n.Privileges)
+				err = a.Need(t, n)
 			} else if r, ok := s.RetiredByID(catalog.TableID(n.ID)); ok && n.Past {
 				retired := *r.Table
 				retired.ACL = s.PresentACL(r)
-				if err = a.Table(&retired, n.Privileges); err == nil {
+				if err = a.Need(&retired, n); err == nil {
 					_, err = s.PastColumns(a, r.Table.ID)
 				}
 			}

@@ -15,14 +15,8 @@ const maxGrants = 1000
 type ACL struct {
 	Owner  string  `json:"owner,omitempty"`
 	Grants []Grant `json:"grants,omitempty"`
-	// Columns are the grants on single columns of a table or view. They need the gate compat.ColumnPrivileges.
+	// Columns are the grants on single columns of a table or view, ordered by column. They need the gate compat.ColumnPrivileges.
 	Columns []ColumnGrant `json:"columns,omitempty"`
-}
-
-// ColumnGrant is a grant on the column with an id.
-type ColumnGrant struct {
-	Column int `json:"column"`
-	Grant
 }
 
 // Grant is what one role has given to another. An ACL has at most one for each pair.
@@ -60,7 +54,9 @@ func (a *ACL) Entries(k Kind) []Grant {
 
 // Mentions reports whether a role other than the owner has received or given a grant.
 func (a *ACL) Mentions(role string) bool {
-	return a != nil && a.Owner != role && slices.ContainsFunc(a.Grants, func(g Grant) bool { return g.Grantee == role || g.Grantor == role })
+	mentions := func(g Grant) bool { return g.Grantee == role || g.Grantor == role }
+	return a != nil && a.Owner != role &&
+		(slices.ContainsFunc(a.Grants, mentions) || slices.ContainsFunc(a.Columns, func(g ColumnGrant) bool { return mentions(g.Grant) }))
 }
 
 // add merges a grant into a list that the caller owns.
@@ -76,7 +72,7 @@ func add(list []Grant, g Grant) []Grant {
 
 // With returns the ACL with a further grant.
 func (a *ACL) With(k Kind, g Grant) (*ACL, *sqlstate.Error) {
-	out := &ACL{Owner: a.OwnerName(), Grants: add(slices.Clone(a.Entries(k)), g)}
+	out := &ACL{Owner: a.OwnerName(), Grants: add(slices.Clone(a.Entries(k)), g), Columns: a.ColumnGrants()}
 	if len(out.Grants) > maxGrants {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "a %s can have at most %d grants", k, maxGrants).
 			WithHint("Grant to a role, and make the users its members.")
@@ -84,29 +80,44 @@ func (a *ACL) With(k Kind, g Grant) (*ACL, *sqlstate.Error) {
 	return out, nil
 }
 
-// Without returns the ACL without a grant. The owner revokes whoever the grantor was, and another
-// grantor revokes only its own grants. Grants that rested on a lost option are an error, or with
-// cascade are revoked too.
+// Without returns the ACL without a grant, also on single columns. The owner revokes whoever the
+// grantor was, and another grantor revokes only its own grants. Grants that rested on a lost option
+// are an error, or with cascade are revoked too.
 func (a *ACL) Without(k Kind, revoked Grant, cascade bool) (*ACL, *sqlstate.Error) {
-	out := &ACL{Owner: a.OwnerName(), Grants: slices.Clone(a.Entries(k))}
+	out := &ACL{Owner: a.OwnerName(), Grants: slices.Clone(a.Entries(k)), Columns: slices.Clone(a.ColumnGrants())}
 	for i := range out.Grants {
-		if g := &out.Grants[i]; g.Grantee == revoked.Grantee && (g.Grantor == revoked.Grantor || revoked.Grantor == out.Owner) {
-			g.Privileges &^= revoked.Privileges
-			g.Options &^= revoked.Privileges | revoked.Options
-		}
+		out.revoke(&out.Grants[i], revoked)
+	}
+	for i := range out.Columns {
+		out.revoke(&out.Columns[i].Grant, revoked)
 	}
 	options := out.options(k)
 	for i := range out.Grants {
-		g := &out.Grants[i]
-		if lost := g.Privileges &^ options[g.Grantor]; lost != 0 && !cascade {
-			return nil, sqlstate.New(sqlstate.DependentObjects, "dependent privileges exist").
-				WithDetail("Role %q has granted %s to %q.", g.Grantor, lost, g.Grantee).WithHint("Use CASCADE to revoke them too.")
+		if err := out.Grants[i].restOn(options, cascade); err != nil {
+			return nil, err
 		}
-		g.Privileges &= options[g.Grantor]
-		g.Options &= g.Privileges
 	}
 	out.Grants = slices.DeleteFunc(out.Grants, func(g Grant) bool { return g.Privileges == 0 })
-	return out, nil
+	return out.settleColumns(cascade)
+}
+
+// revoke takes from one of the ACL's grants what a revocation covers.
+func (a *ACL) revoke(g *Grant, revoked Grant) {
+	if g.Grantee == revoked.Grantee && (g.Grantor == revoked.Grantor || revoked.Grantor == a.Owner) {
+		g.Privileges &^= revoked.Privileges
+		g.Options &^= revoked.Privileges | revoked.Options
+	}
+}
+
+// restOn takes from the grant what its grantor has no option for. Without cascade, that is an error.
+func (g *Grant) restOn(options map[string]Set, cascade bool) *sqlstate.Error {
+	if lost := g.Privileges &^ options[g.Grantor]; lost != 0 && !cascade {
+		return sqlstate.New(sqlstate.DependentObjects, "dependent privileges exist").
+			WithDetail("Role %q has granted %s to %q.", g.Grantor, lost, g.Grantee).WithHint("Use CASCADE to revoke them too.")
+	}
+	g.Privileges &= options[g.Grantor]
+	g.Options &= g.Privileges
+	return nil
 }
 
 // options returns the grant options that lead from the owner to each role.
@@ -125,15 +136,21 @@ func (a *ACL) options(k Kind) map[string]Set {
 
 // WithOwner returns the ACL with a new owner, who takes the old one's place in all grants.
 func (a *ACL) WithOwner(k Kind, owner string) *ACL {
-	out := &ACL{Owner: owner}
-	for _, g := range a.Entries(k) {
+	passed := func(g Grant) Grant {
 		if g.Grantee == a.OwnerName() {
 			g.Grantee = owner
 		}
 		if g.Grantor == a.OwnerName() {
 			g.Grantor = owner
 		}
-		out.Grants = add(out.Grants, g)
+		return g
+	}
+	out := &ACL{Owner: owner}
+	for _, g := range a.Entries(k) {
+		out.Grants = add(out.Grants, passed(g))
+	}
+	for _, g := range a.ColumnGrants() {
+		out.Columns = addToColumn(out.Columns, ColumnGrant{g.Column, passed(g.Grant)})
 	}
 	return out
 }

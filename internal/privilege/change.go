@@ -22,14 +22,24 @@ type Change struct {
 	// Option also grants the grant or admin option. With Revoke, only that is revoked.
 	Option  bool `json:"option,omitempty"`
 	Cascade bool `json:"cascade,omitempty"`
-	// Privileges of 0 are all that an object has.
+	// Privileges of 0 are all that an object has, or none if the change has Columns.
 	Privileges Set      `json:"privileges,omitempty"`
 	Objects    []Object `json:"objects,omitempty"`
-	Roles      []string `json:"roles,omitempty"`
-	Grantees   []string `json:"grantees,omitempty"`
+	// Columns are further privileges, on single columns of Objects. They need the gate compat.ColumnPrivileges.
+	Columns  []ColumnChange `json:"columns,omitempty"`
+	Roles    []string       `json:"roles,omitempty"`
+	Grantees []string       `json:"grantees,omitempty"`
 	// GrantedBy, if not "", is the role that acts. The actor must have its privileges.
 	GrantedBy string   `json:"granted_by,omitempty"`
 	Setting   *Setting `json:"setting,omitempty"`
+}
+
+// ColumnChange is the part of a Change that concerns one column.
+type ColumnChange struct {
+	// Object is the place of the table or view in Change.Objects.
+	Object     int `json:"object,omitempty"`
+	Column     int `json:"column"` // its id
+	Privileges Set `json:"privileges"`
 }
 
 // Grant returns the change as a grant on an object of a kind. For a revocation, the result has

@@ -125,4 +125,8 @@ type Need struct {
 	View uint64 `json:"view,omitempty"`
 	// Past says that the statement reads the table's history, which a dropped or replaced table still has.
 	Past bool `json:"past,omitempty"`
+	// OnColumns says that grants on single columns suffice: on each of Columns, or on any one if that is
+	// empty. An older release ignores both fields, and so asks for more.
+	OnColumns bool      `json:"on_columns,omitempty"`
+	Columns   ColumnSet `json:"columns,omitempty"`
 }

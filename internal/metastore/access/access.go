@@ -73,14 +73,14 @@ func (a Access) Table(t *catalog.Table, wanted privilege.Set) error {
 	return a.require(privilege.Table, t.QualifiedName(), t.ACL, wanted)
 }
 
-// Reads reports whether the role may see the values of a table or view.
+// Reads reports whether the role has SELECT on a whole table or view.
 func (a Access) Reads(t *catalog.Table) bool {
 	return t.System || a.Held(privilege.Table, t.ACL)&privilege.Select != 0
 }
 
-// Sees reports whether the role owns a table or view, or has a privilege on it.
+// Sees reports whether the role owns a table or view, or has a privilege on it or on one of its columns.
 func (a Access) Sees(t *catalog.Table) bool {
-	return t.System || a.Owns(t.ACL) || a.Held(privilege.Table, t.ACL) != 0
+	return t.System || a.Owns(t.ACL) || a.HeldOnAnyColumn(t.ACL) != 0
 }
 
 // Sequence checks that the role has at least one of the privileges on a sequence.
