@@ -53,6 +53,7 @@ nav:
           - operations/install.md
           - operations/cluster.md
           - operations/security.md
+          - operations/sso.md
           - operations/proxy.md
           - operations/files.md
           - operations/monitoring.md

@@ -124,6 +124,7 @@ type Clients struct {
 	// Insecure lets clients beyond this machine in without TLS or without asking who
 	// they are.
 	Insecure bool `koanf:"insecure"`
+	OIDC     OIDC `koanf:",squash"`
 }
 
 // TLS reports whether the traffic with clients is encrypted.
@@ -139,6 +140,9 @@ func (c *Clients) validate(flight string) error {
 	}
 	if c.TokenLife < 0 || (c.TokenLife > 0 && c.TokenLife < time.Minute) {
 		return errors.New("token_life is shorter than a minute; give a time such as 8h, or 0 for the default")
+	}
+	if err := c.OIDC.validate(c.Auth); err != nil {
+		return err
 	}
 	if err := c.checkListener("flight", flight); err != nil || c.Postgres == "" {
 		return err

@@ -64,6 +64,7 @@ func clientFlags(fs *pflag.FlagSet) {
 	fs.String("auth", AuthNone, "who is let in: "+AuthNone+" asks nobody, "+AuthUsers+" wants a user and password of the cluster")
 	fs.Duration("token-life", 0, "how long a login is good for, 0 for 8h")
 	fs.Bool("insecure", false, "let clients beyond this machine in without TLS or without asking who they are")
+	oidcFlags(fs)
 }
 
 func statementFlags(fs *pflag.FlagSet) {

@@ -5,7 +5,7 @@ import "strings"
 // order lists the packages of the product from the bottom up. A package may
 // import only the packages before it.
 var order = strings.Fields(`
-	sqlstate merge internal/base/abspath internal/base/wire internal/base/lru internal/base/parallel internal/base/notice internal/base/retention internal/base/batchsize internal/base/threshold internal/base/rules internal/base/raftapi internal/base/memdisk internal/base/reserve internal/base/compat internal/base/certfiles internal/base/sqllex internal/base/cmpop internal/base/fingerprint
+	sqlstate merge internal/base/abspath internal/base/wire internal/base/lru internal/base/parallel internal/base/notice internal/base/retention internal/base/batchsize internal/base/threshold internal/base/rules internal/base/raftapi internal/base/memdisk internal/base/reserve internal/base/compat internal/base/certfiles internal/base/signon internal/base/sqllex internal/base/cmpop internal/base/fingerprint
 	internal/base/cpusched internal/base/growstack internal/base/alloc internal/base/bitmap internal/base/simd internal/base/floats internal/base/jsondoc internal/base/coltype internal/base/pgtypes columnar internal/datum internal/privilege catalog internal/staging internal/arrowtype
 	internal/base/hll internal/base/hlc internal/base/strictjson internal/rowid
 
@@ -54,7 +54,7 @@ var order = strings.Fields(`
 
 	internal/indexkey internal/rowrules worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
 
-	gateway/internal/caller gateway/internal/callheader gateway/internal/audit gateway/internal/activity gateway/auth gateway/session gateway/system
+	gateway/internal/caller gateway/internal/callheader gateway/internal/audit gateway/internal/activity gateway/internal/provider gateway/auth gateway/session gateway/system
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/pgcodec gateway/internal/admission
 	gateway/internal/cluster gateway/internal/twophase gateway/internal/constraint gateway/internal/tablewrite
 	gateway/internal/txn gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/fileset
