@@ -111,11 +111,15 @@ func (s *MetaSnapshot) Lineage(t *catalog.Table) catalog.TableID {
 
 // PresentACL returns the owner and grants of a retired table. They are those of the newest
 // table of its lineage, so a REVOKE covers the history too.
-func (s *MetaSnapshot) PresentACL(r RetiredTable) *privilege.ACL {
+// The grants on columns have the column ids of that table.
+func (s *MetaSnapshot) PresentACL(r RetiredTable) *privilege.ACL { return s.Newest(r).ACL }
+
+// Newest returns the newest table in the lineage of a retired table.
+func (s *MetaSnapshot) Newest(r RetiredTable) *catalog.Table {
 	lineage := s.Lineage(r.Table)
 	for _, t := range s.Tables {
 		if s.Lineage(t) == lineage {
-			return t.ACL
+			return t
 		}
 	}
 	for _, other := range s.Retired {
@@ -123,7 +127,7 @@ func (s *MetaSnapshot) PresentACL(r RetiredTable) *privilege.ACL {
 			r = other
 		}
 	}
-	return r.Table.ACL
+	return r.Table
 }
 
 // PastColumns returns the ids of the columns that a role with SELECT may read in the past of a stored

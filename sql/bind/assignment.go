@@ -5,6 +5,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -52,6 +53,9 @@ func (b assigner) assignments(t *catalog.Table, list []*pgquery.Node, value valu
 			return nil, err
 		}
 		at, err := b.targetColumn(t, r.Name, r.Location)
+		if err == nil {
+			err = b.query.RequireColumns(t, privilege.Update, r.Location, at)
+		}
 		if err != nil {
 			return nil, err
 		}

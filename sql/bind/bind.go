@@ -86,7 +86,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 		}
 	}
 	bound, err := b.statement(stmt.Tree)
-	if err = cmp.Or(err, ignored); err != nil {
+	if err = cmp.Or(err, b.Denied(), ignored); err != nil {
 		return nil, err
 	}
 	if err := (resultBinder{b.Binder}).returnText(bound); err != nil {

@@ -85,7 +85,7 @@ func (c *change) location() []querybind.Target {
 func (c *change) columns(of []querybind.ScopeColumn) []querybind.Target {
 	out := make([]querybind.Target, len(of))
 	for i, col := range of {
-		out[i] = querybind.Target{Expr: c.Scalar.Columns.Column(col, -1), Name: col.Name}
+		out[i] = querybind.Target{Expr: c.Scalar.Columns.Column(col.Unguarded(), -1), Name: col.Name}
 	}
 	return out
 }
@@ -93,7 +93,7 @@ func (c *change) columns(of []querybind.ScopeColumn) []querybind.Target {
 // oldValues are stored columns of the changed row.
 func (c *change) oldValues(ordinals []int) (out []querybind.Target) {
 	for _, at := range ordinals {
-		out = append(out, querybind.Target{Expr: c.Scalar.Columns.Column(c.From.Scope.Relations[0].Columns[at], -1), Name: c.table.Columns[at].Name})
+		out = append(out, querybind.Target{Expr: c.Scalar.Columns.Column(c.From.Scope.Relations[0].Columns[at].Unguarded(), -1), Name: c.table.Columns[at].Name})
 	}
 	return out
 }

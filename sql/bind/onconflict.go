@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sqlstate"
@@ -54,6 +55,15 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	if err != nil {
 		return nil, err
 	}
+	if clause.Infer != nil { // The outcome tells which values the key has.
+		read := slices.Concat(keys...)
+		for _, x := range computed {
+			read = append(read, n.table.Ordinals(x.Columns)...)
+		}
+		if err := n.RequireColumns(n.table, privilege.Select, clause.Infer.Location, read...); err != nil {
+			return nil, err
+		}
+	}
 	if computed == nil && len(keys) == 1 && slices.Equal(keys[0], n.table.PrimaryKey) {
 		keys = nil
 	}
@@ -82,7 +92,7 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	out.Set = set
 	for i, e := range set {
 		if e == nil {
-			out.Set[i] = n.Scalar.Columns.Column(c.Scope.Relations[0].Columns[i], -1)
+			out.Set[i] = n.Scalar.Columns.Column(c.Scope.Relations[0].Columns[i].Unguarded(), -1)
 		}
 	}
 	if clause.WhereClause != nil {

@@ -36,7 +36,8 @@ func (c *change) returned(row []querybind.Target) ([]querybind.Target, *querybin
 			} else if at < n {
 				col.Null, col.Type = c.table.Columns[j].Nullable, c.table.Columns[j].Type
 			}
-			renumbered[j] = querybind.ScopeColumn{Name: col.Name, Index: at, Type: col.Type, Null: col.Null}
+			col.Index = at
+			renumbered[j] = col
 		}
 		if i > 0 {
 			n += len(columns)

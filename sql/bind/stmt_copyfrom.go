@@ -29,7 +29,7 @@ func (b *binder) copyTarget(stmt *pgquery.CopyStmt) (*insertion, error) {
 	}
 	t, err := b.TargetTable(stmt.Relation)
 	if err == nil {
-		err = b.Require(t, privilege.Insert, stmt.Relation.Location)
+		err = b.RequireColumns(t, privilege.Insert, stmt.Relation.Location)
 	}
 	if err != nil {
 		return nil, err
@@ -114,6 +114,7 @@ func (n *insertion) where(source planner.Node, condition *pgquery.Node) (planner
 func (n *insertion) condition(condition *pgquery.Node, rows *arrow.Schema) (planner.Expr, error) {
 	rel, _ := querybind.TableRelation(n.table, n.location)
 	for i := range n.table.Columns {
+		rel.Columns[i] = rel.Columns[i].Unguarded() // The values are the statement's own.
 		rel.Columns[i].Null = rows == nil || rows.Field(i).Nullable
 	}
 	// Generated columns are computed later, by the writer.

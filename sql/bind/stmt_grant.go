@@ -67,8 +67,9 @@ func (b *roleBinder) grantClauses(stmt *pgquery.GrantStmt, action privilege.Acti
 	for _, n := range stmt.Privileges {
 		p := n.GetAccessPriv()
 		switch named := privilege.Named(p.PrivName); {
-		case len(p.Cols) > 0:
-			return nil, "", b.Unsupported(-1, "a privilege on columns").WithHint("Grant on a view that has only those columns.")
+		case len(p.Cols) > 0 && action == privilege.OnDefaults:
+			return nil, "", b.ErrorAt(sqlstate.InvalidGrant, -1, "default privileges cannot be set for columns")
+		case len(p.Cols) > 0 && (named != 0 || p.PrivName == ""): // See columnChanges.
 		case named == 0:
 			return nil, "", b.ErrorAt(sqlstate.SyntaxError, -1, "unrecognized privilege type %q", p.PrivName).WithHint("A %s has %s.", kind, kind.All())
 		default:
@@ -97,7 +98,43 @@ func (b *ddlBinder) grant(stmt *pgquery.GrantStmt) (*ChangeAccess, error) {
 		}
 		out.Change.Objects = append(out.Change.Objects, o)
 	}
-	return out, nil
+	out.Change.Columns, err = columnChanges(b, stmt, out.Change.Objects)
+	return out, err
+}
+
+// columnChanges binds the privileges of a GRANT or REVOKE that have a column list.
+func columnChanges(b *ddlBinder, stmt *pgquery.GrantStmt, objects []privilege.Object) (changes []privilege.ColumnChange, _ error) {
+	for _, n := range stmt.Privileges {
+		p := n.GetAccessPriv()
+		if len(p.Cols) == 0 {
+			continue
+		}
+		set := cmp.Or(privilege.Named(p.PrivName), privilege.OnColumns)
+		if set&^privilege.OnColumns != 0 {
+			return nil, b.ErrorAt(sqlstate.InvalidGrant, -1, "invalid privilege type %s for a column", set).WithHint("A column has %s.", privilege.OnColumns)
+		}
+		for i, o := range objects {
+			r := stmt.Objects[i].GetRangeVar()
+			switch {
+			case o.Kind != privilege.Table:
+				return nil, b.ErrorAt(sqlstate.InvalidGrant, -1, "a %s has no privileges on columns", o.Kind)
+			case r == nil:
+				return nil, b.Unsupported(-1, "a column list with ALL TABLES IN SCHEMA").WithHint("List the tables.")
+			}
+			t, err := b.lookup.Table(r)
+			if err != nil {
+				return nil, err
+			}
+			for _, name := range syntax.Strings(p.Cols) {
+				at, err := b.lookup.assigner().targetColumn(t, name, -1)
+				if err != nil {
+					return nil, b.WithLocation(err, r.Location)
+				}
+				changes = append(changes, privilege.ColumnChange{Object: i, Column: t.ColumnID(at), Privileges: set})
+			}
+		}
+	}
+	return changes, nil
 }
 
 // securedByName returns the database, a schema, or all relations of a kind in a schema.

@@ -127,6 +127,7 @@ type insertion struct {
 	columns  []int // ordinals named, or all
 	explicit bool
 	byName   bool // the query's columns name the table's
+	allowed  bool // INSERT on the columns has been checked
 	override pgquery.OverridingKind
 	fill     []planner.Expr // by ordinal: what a column gets by default
 }
@@ -185,6 +186,12 @@ func (n *insertion) width(values int, location int32) error {
 // row is a full row of the table: values for the named columns, the defaults
 // for the others. A nil value is the default too.
 func (n *insertion) row(values []planner.Expr) ([]planner.Expr, error) {
+	if !n.allowed {
+		if err := n.RequireColumns(n.table, privilege.Insert, n.location, n.columns...); err != nil {
+			return nil, err
+		}
+		n.allowed = true
+	}
 	out := make([]planner.Expr, len(n.table.Columns))
 	for i, at := range n.columns {
 		if values[i] == nil {

@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/system"
+	"skein/internal/metastore/access"
 	"skein/internal/privilege"
 	"skein/sql/bind"
 )
@@ -35,6 +36,34 @@ func (c bindCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catal
 		}
 	}
 	return c.need(append(schema, need)...)
+}
+
+// RequireColumns is Require for the columns with some ordinals, or for any one column.
+func (c bindCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, view *catalog.Table, ordinals []int) error {
+	if c.in.Role == privilege.System && view == nil {
+		return nil
+	}
+	need := privilege.Need{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Privileges: wanted, Role: c.in.Role, Past: t.AsOf != 0, OnColumns: true}
+	if view != nil {
+		need.View = uint64(view.ID)
+	} else if !need.Past { // TableAt has checked the schemas.
+		if err := c.need(privilege.Need{Object: privilege.Object{Kind: privilege.Schema, Name: t.Schema}, Privileges: privilege.Usage, Role: c.in.Role}); err != nil {
+			return err
+		}
+	}
+	need.Columns = access.WithColumns("", t, ordinals)
+	if !c.saw.bound { // One need has all columns, so that a ticket stays short.
+		at := slices.IndexFunc(c.saw.needs, func(old privilege.Need) bool { old.Columns = need.Columns; return old == need })
+		if at < 0 {
+			at, c.saw.needs = len(c.saw.needs), append(c.saw.needs, need)
+		}
+		c.saw.needs[at].Columns = access.WithColumns(c.saw.needs[at].Columns, t, ordinals)
+	}
+	meta := c.snapshot().Meta
+	if !need.Past { // The past is that of the committed tables.
+		meta = c.in.Catalog(c.snapshot())
+	}
+	return meta.CheckNeeds([]privilege.Need{need})
 }
 
 func (c bindCatalog) need(needs ...privilege.Need) error {

@@ -118,7 +118,7 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 		} else { // A query evaluates no expression of the table.
 			past.Columns, past.EnumConflict = meta.ColumnsWithEnums(t.Columns), err.Message
 		}
-		return past, c.requirePast(snap.Meta, t, schema)
+		return past, requirePast(c, snap.Meta, t, schema)
 	}
 	return nil, cmp.Or(access.Schema(schema, privilege.Usage), missing)
 }
@@ -211,11 +211,12 @@ func (c bindCatalog) Withheld(past *catalog.Table) (ordinals []int, err error) {
 }
 
 // requirePast checks today's SELECT privilege on a table of the past, and records it with the statement.
-func (c bindCatalog) requirePast(meta *metastore.MetaSnapshot, t *catalog.Table, named string) error {
+func requirePast(c bindCatalog, meta *metastore.MetaSnapshot, t *catalog.Table, named string) error {
 	if c.in.Role == privilege.System {
 		return nil
 	}
 	needs := []privilege.Need{{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Privileges: privilege.Select, Role: c.in.Role, Past: true}}
+	needs[0].OnColumns = len(t.ACL.ColumnGrants()) > 0 // The binder then checks each column that is read.
 	// A former name must not open a table that has moved to a closed schema.
 	schemas, lineage := []string{named}, meta.Lineage(t)
 	if stored, ok := meta.Stored(t.ID); ok {

@@ -58,7 +58,7 @@ func newUse(q *metastore.SequenceState, meta *metastore.MetaSnapshot, role strin
 	u.denied.next = access.Sequence(q, privilege.Usage|privilege.Update)
 	u.denied.current = access.Sequence(q, privilege.Usage|privilege.Select)
 	u.denied.set = access.Sequence(q, privilege.Update)
-	if t, ok := meta.Table(q.OwnerTable); ok && access.Held(privilege.Table, t.ACL)&(privilege.Insert|privilege.Update) != 0 {
+	if t, ok := meta.Table(q.OwnerTable); ok && access.HeldOnAnyColumn(t.ACL)&(privilege.Insert|privilege.Update) != 0 {
 		if at := t.ColumnByID(q.OwnerColumn); at >= 0 && t.Columns[at].Identity != "" {
 			u.denied.next = nil
 		}

@@ -6,6 +6,7 @@ import (
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
+	"skein/internal/metastore/access"
 	"skein/sql/bind"
 )
 
@@ -17,6 +18,11 @@ func changeAccess(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	in, err := e.sessions.Scope(ctx, tx)
 	if err != nil {
 		return err
+	}
+	if len(b.Change.Columns) > 0 {
+		if err := access.CheckColumnGate(e.cluster.Current().Meta.Compatibility); err != nil {
+			return err
+		}
 	}
 	request := metastore.ChangeAccess{Actor: in.Role, Change: b.Change}
 	return e.ddl.Define(ctx, tx, metastore.CatalogChange{Access: &request})

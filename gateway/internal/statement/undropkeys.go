@@ -79,7 +79,7 @@ func mayAddKey(access metastore.Access, meta *metastore.MetaSnapshot, retired ca
 		return "you lack USAGE on schema " + catalog.QuoteIdent(other.Schema)
 	case other.ID == k.Child && access.OwnTable(other) != nil:
 		return "you do not own table " + other.QualifiedName()
-	case other.ID != k.Child && access.Table(other, privilege.References) != nil:
+	case other.ID != k.Child && access.Columns(other, privilege.References, other.Ordinals(k.Key.ParentColumns)...) != nil:
 		return "you lack REFERENCES on table " + other.QualifiedName()
 	}
 	return ""

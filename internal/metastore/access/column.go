@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -11,6 +12,32 @@ import (
 // ReadsColumn reports whether the role has SELECT on the column with an ordinal, or on its whole table.
 func (a Access) ReadsColumn(t *catalog.Table, ordinal int) bool {
 	return t.System || a.HeldOnColumn(t.ACL, t.ColumnID(ordinal))&privilege.Select != 0
+}
+
+// Columns checks privileges on the columns with some ordinals, or without ordinals on any one column.
+func (a Access) Columns(t *catalog.Table, wanted privilege.Set, ordinals ...int) error {
+	return a.Need(t, privilege.Need{Privileges: wanted, OnColumns: true, Columns: WithColumns("", t, ordinals)})
+}
+
+// WithColumns returns a set with the ids of further columns of a table. A negative ordinal stands for a column that is gone.
+func WithColumns(set privilege.ColumnSet, t *catalog.Table, ordinals []int) privilege.ColumnSet {
+	for _, at := range ordinals {
+		id := 0
+		if at >= 0 {
+			id = t.ColumnID(at)
+		}
+		set = set.With(id)
+	}
+	return set
+}
+
+// CheckColumnGate refuses a change of the grants on columns while the cluster may have nodes that cannot read it.
+func CheckColumnGate(cluster compat.Cluster) *sqlstate.Error {
+	if cluster.Open(compat.ColumnPrivileges) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "privileges on columns are not available while the cluster's upgrade is not finalized").
+		WithHint("Run skein admin upgrade finalize.")
 }
 
 // Need checks what a statement needs of a table or view.

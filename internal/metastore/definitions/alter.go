@@ -99,6 +99,7 @@ func alterTable(s *Set, r *metastore.AlterTable, held holding) metastore.Answer 
 			putChild(s.tables, child)
 		}
 	}
+	t.ACL = withoutDroppedColumns(&t)
 	s.Counters.Version++
 	// Running plans and writes do not depend on the number of replicas.
 	if r.Definition != nil || slices.ContainsFunc(r.Actions, func(a metastore.AlterAction) bool { return a.Kind != metastore.AlterReplicas }) {

@@ -84,24 +84,42 @@ func grantOnObjects(s *Set, actor privilege.Actor, c *privilege.Change) *sqlstat
 		if err := checkPrivileges(c, o.Kind); err != nil {
 			return err
 		}
-		grantor, ok := actor.Grantor(o.Kind, o.acl, cmp.Or(c.Privileges, o.Kind.All()))
-		if !ok {
-			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change the privileges on %s", s.describe(o.ref)).
-				WithHint("Its owner %q may, and roles that have them WITH GRANT OPTION.", privilege.Shown(o.acl.OwnerName()))
+		if len(c.Columns) == 0 || c.Privileges != 0 {
+			o.acl, err = grantOnWhole(s, actor, c, o)
 		}
-		for _, grantee := range c.Grantees {
-			if g := c.Grant(o.Kind, grantor, grantee); c.Revoke {
-				o.acl, err = o.acl.Without(o.Kind, g, c.Cascade)
-			} else {
-				o.acl, err = o.acl.With(o.Kind, g)
-			}
-			if err != nil {
-				return err
-			}
+		if err == nil && len(c.Columns) > 0 {
+			o.acl, err = grantOnColumns(s, actor, c, o)
+		}
+		if err != nil {
+			return err
 		}
 		s.setACL(o.ref, o.acl)
 	}
 	return nil
+}
+
+// grantOnWhole returns the ACL of an object with the change's Privileges granted or revoked.
+func grantOnWhole(s *Set, actor privilege.Actor, c *privilege.Change, o entry) (acl *privilege.ACL, err *sqlstate.Error) {
+	grantor, ok := actor.Grantor(o.Kind, o.acl, cmp.Or(c.Privileges, o.Kind.All()))
+	if !ok {
+		return nil, notGrantor(s.describe(o.ref), o.acl)
+	}
+	for _, grantee := range c.Grantees {
+		if g := c.Grant(o.Kind, grantor, grantee); c.Revoke {
+			o.acl, err = o.acl.Without(o.Kind, g, c.Cascade)
+		} else {
+			o.acl, err = o.acl.With(o.Kind, g)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return o.acl, nil
+}
+
+func notGrantor(what string, acl *privilege.ACL) *sqlstate.Error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change the privileges on %s", what).
+		WithHint("Its owner %q may, and roles that have them WITH GRANT OPTION.", privilege.Shown(acl.OwnerName()))
 }
 
 func grantRoles(s *Set, actor privilege.Actor, c *privilege.Change) (err *sqlstate.Error) {

@@ -55,7 +55,7 @@ func (h *History) Forget(r *tableset.Record) {
 	}
 	if earlier := h.tables.Lineage(r); len(earlier) > 0 {
 		if next := earlier[len(earlier)-1]; r.Retired == nil || metastore.CompareRetired(next.Public(), r.Public()) < 0 {
-			h.tables.Amend(next, func(e *tableset.Record) { e.Table.ACL = r.Table.ACL })
+			h.tables.Amend(next, func(e *tableset.Record) { e.Table.ACL = aclOfEarlier(next.Table, r.Table) })
 		}
 	}
 	end := h.Now

@@ -124,7 +124,7 @@ func publishTable(s *Set, r *metastore.PublishTable) metastore.Answer {
 		updateReaders(s, readers...)
 		removeTable(s, replaced, metastore.TableReplaced, t.ID)
 		s.cascade(s.partRefs([]ref{relationRef(replaced)})...)
-		t.ACL = old.ACL
+		t.ACL = aclByColumnName(old, &t)
 		s.passOwner(relationRef(t.ID), t.ACL.OwnerName())
 	}
 	s.Counters.Version++

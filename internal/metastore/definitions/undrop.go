@@ -29,7 +29,7 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 	t, name := *old.Table, tableset.Name{Schema: r.Schema, Name: r.Name}
 	var present metastore.MetaSnapshot
 	s.tables.Snapshot(&present)
-	t.Schema, t.Name, t.ACL = r.Schema, r.Name, present.PresentACL(old.Public())
+	t.Schema, t.Name, t.ACL = r.Schema, r.Name, aclOfEarlier(old.Table, present.Newest(old.Public()))
 	if err := s.checkSchema(&t); err != nil {
 		return metastore.Reject(err.WithHint("Create the schema, or name another one with UNDROP TABLE ... AS schema.name."))
 	}

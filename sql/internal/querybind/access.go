@@ -20,19 +20,24 @@ type AccessCatalog interface {
 	infobind.PrivilegeCatalog
 }
 
-// Require checks privileges on a relation, or on files if t is nil. A view reads with those of
-// its owner. EXPLAIN shows statistics of the tables beneath a view, so it does not.
+// Require checks privileges on a whole relation, or on files if t is nil.
 func (b *Resolver) Require(t *catalog.Table, wanted privilege.Set, location int32) error {
 	access, ok := b.Tables.(AccessCatalog)
 	if !ok || wanted == 0 {
 		return nil
 	}
+	return b.asReader(location, func(view *catalog.Table) error { return access.Require(t, wanted, view) })
+}
+
+// asReader runs a check for each role that must pass it: the owner of a view, or with nil the session's role.
+// A view reads with the privileges of its owner. EXPLAIN shows statistics of the tables beneath a view, so it does not.
+func (b *Resolver) asReader(location int32, check func(view *catalog.Table) error) error {
 	if view := b.view; view != nil && view.View != nil {
-		if err := access.Require(t, wanted, view.View); err != nil || !b.Explaining {
+		if err := check(view.View); err != nil || !b.Explaining {
 			return b.WithLocation(err, location)
 		}
 	}
-	return b.WithLocation(access.Require(t, wanted, nil), location)
+	return b.WithLocation(check(nil), location)
 }
 
 // RequireTarget checks privileges on the table that a statement changes. It adds SELECT if one
@@ -56,5 +61,5 @@ func (b *Resolver) RequireTarget(t *catalog.Table, r *pgquery.RangeVar, wanted p
 			}
 		}
 	}
-	return b.Require(t, wanted, r.Location)
+	return b.RequireColumns(t, wanted, r.Location)
 }

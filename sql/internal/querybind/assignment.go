@@ -17,7 +17,9 @@ func (b *Binder) PartialAssignment(c *catalog.Column, old planner.Expr, r *pgque
 		for _, name := range []string{b.targetAlias, c.Name} {
 			ref.Fields = append(ref.Fields, &pgquery.Node{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: name}}})
 		}
+		b.columns.exempt = true // The statement does not show the rest of the value.
 		old, err = bind(&pgquery.Node{Node: &pgquery.Node_ColumnRef{ColumnRef: ref}}, c.Type)
+		b.columns.exempt = false
 	}
 	if err != nil {
 		return nil, err

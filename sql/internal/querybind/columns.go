@@ -21,12 +21,21 @@ type ColumnResolver struct {
 	groupingSets map[*Scope]*setOperands
 }
 
-// Column returns the expression that reads a column.
+// Column returns the expression that reads a column. That takes SELECT on the column, unless it is Unguarded.
 func (b *ColumnResolver) Column(c ScopeColumn, location int32) planner.Expr {
+	e := b.candidate(c, location)
+	b.names.read(e)
+	return e
+}
+
+// candidate is Column for a column that the statement may leave out yet. Pass the result to Resolver.read if it stays.
+func (b *ColumnResolver) candidate(c ScopeColumn, location int32) planner.Expr {
 	if c.hidden() {
 		c.Type = pgtypes.OID
 	}
-	return b.At(&planner.Column{Index: c.Index, Name: c.Name, DataType: c.Type, Null: c.Null}, location)
+	e := b.At(&planner.Column{Index: c.Index, Name: c.Name, DataType: c.Type, Null: c.Null}, location)
+	b.names.columns.offer(e, c.guard, location)
+	return e
 }
 
 // columnRef resolves a possibly qualified column name.
@@ -38,6 +47,7 @@ func (b *ColumnResolver) columnRef(ref *pgquery.ColumnRef, s *Scope) (planner.Ex
 	}
 	found, err := b.ownColumn(ref, s)
 	b.names.dependOnExpr(s, found)
+	b.names.read(found)
 	if err == nil || b.frame == nil {
 		return found, err
 	}
@@ -56,7 +66,7 @@ func (b *ColumnResolver) columnRef(ref *pgquery.ColumnRef, s *Scope) (planner.Ex
 	return nil, err
 }
 
-// ownColumn resolves a column name within one query.
+// ownColumn resolves a column name within one query, to a candidate.
 func (b *ColumnResolver) ownColumn(ref *pgquery.ColumnRef, s *Scope) (planner.Expr, error) {
 	parts := syntax.Strings(ref.Fields)
 	if len(parts) == 1 {
@@ -76,7 +86,7 @@ func (b *ColumnResolver) ownColumn(ref *pgquery.ColumnRef, s *Scope) (planner.Ex
 	}
 	switch matches := find(r.Columns, name); len(matches) {
 	case 1:
-		return b.Column(matches[0], ref.Location), nil
+		return b.candidate(matches[0], ref.Location), nil
 	case 0:
 		return nil, b.NoColumn(r.Alias+"."+name, name, r.Columns, ref.Location)
 	}
@@ -86,7 +96,7 @@ func (b *ColumnResolver) ownColumn(ref *pgquery.ColumnRef, s *Scope) (planner.Ex
 func (b *ColumnResolver) plainColumn(name string, s *Scope, location int32) (planner.Expr, error) {
 	switch matches := find(s.Columns, name); len(matches) {
 	case 1:
-		return b.Column(matches[0], location), nil
+		return b.candidate(matches[0], location), nil
 	case 0:
 	default:
 		return nil, b.ErrorAt(sqlstate.AmbiguousColumn, location, "the column reference %q is ambiguous", name).
@@ -151,7 +161,7 @@ func (b *ColumnResolver) star(ref *pgquery.ColumnRef, s *Scope) ([]ScopeColumn, 
 	return s.withoutTraversal(shown(r.Columns)), nil
 }
 
-// starTargets expands a star in a select list. alias.* may name a table of an outer query.
+// starTargets expands a star in a select list, to candidates. alias.* may name a table of an outer query.
 func (b *ColumnResolver) starTargets(ref *pgquery.ColumnRef, s *Scope) ([]Target, error) {
 	columns, err := b.star(ref, s)
 	if f := b.frame; err != nil && sqlstate.CodeOf(err) == sqlstate.UndefinedTable && f != nil && f.context != nil {
@@ -162,13 +172,14 @@ func (b *ColumnResolver) starTargets(ref *pgquery.ColumnRef, s *Scope) ([]Target
 			return nil, err
 		}
 		for i, t := range outer {
+			b.names.read(t.Expr)
 			outer[i].Expr = b.At(f.refs.Ref(t.Expr, t.Name), ref.Location)
 		}
 		return outer, nil
 	}
 	targets := make([]Target, len(columns))
 	for i, c := range columns {
-		targets[i] = Target{b.Column(c, ref.Location), c.Name}
+		targets[i] = Target{b.candidate(c, ref.Location), c.Name}
 	}
 	return targets, err
 }

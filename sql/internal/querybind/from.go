@@ -150,7 +150,7 @@ func (b *Binder) sampledOrPast(entry *pgquery.RangeTableSample) (from *Source, e
 func (b *Binder) namedRelation(r *pgquery.RangeVar) (*Source, error) {
 	t, pinned, err := b.resolve(r)
 	if err == nil {
-		err = b.Require(t, privilege.Select, r.Location)
+		err = b.RequireColumns(t, privilege.Select, r.Location)
 	}
 	if err != nil {
 		return nil, err
@@ -165,9 +165,9 @@ func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *c
 		rel.Alias, rel.Schema = r.Relname, cmp.Or(r.Schemaname, t.Schema)
 	}
 	scan := &planner.Scan{Table: t, Projection: make([]int, len(t.Columns))}
-	for i, c := range t.Columns {
+	for i := range t.Columns {
 		scan.Projection[i] = i
-		rel.Columns = append(rel.Columns, ScopeColumn{c.Name, i, c.Type, c.Nullable})
+		rel.Columns = append(rel.Columns, tableColumn(t, i))
 	}
 	node := planner.Node(scan)
 	switch {
@@ -223,7 +223,7 @@ func (b *Binder) derived(r *pgquery.RangeSubselect) (*Source, error) {
 // subquery makes a bound query a FROM entry.
 func (b *Resolver) subquery(out *Output, rel *Relation, alias *pgquery.Alias) (*Source, error) {
 	for i, f := range out.Fields {
-		rel.Columns = append(rel.Columns, ScopeColumn{f.Name, i, f.Type, f.Nullable})
+		rel.Columns = append(rel.Columns, ScopeColumn{Name: f.Name, Index: i, Type: f.Type, Null: f.Nullable})
 	}
 	if err := b.ApplyAlias(rel, alias); err != nil {
 		return nil, err

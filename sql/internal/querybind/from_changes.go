@@ -91,5 +91,10 @@ func (b *HistoryBinder) changes(r *pgquery.RangeFunction, call *pgquery.FuncCall
 			fields[i].Name = name
 		}
 	}
-	return b.names.subquery(&Output{Node: scan, Fields: fields}, &Relation{Alias: "changes", Location: call.Location}, r.Alias)
+	rel := &Relation{Alias: "changes", Location: call.Location}
+	from, err := b.names.subquery(&Output{Node: scan, Fields: fields}, rel, r.Alias)
+	for i, at := range stored {
+		rel.Columns[2+i].guard = tableColumn(t, at).guard // The scope shares the slice.
+	}
+	return from, err
 }

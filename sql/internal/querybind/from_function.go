@@ -161,7 +161,7 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 	p.Exprs, p.Names = p.Exprs[:left.Width], p.Names[:left.Width]
 	for i, c := range columns {
 		p.Exprs, p.Names = append(p.Exprs, c.Expr), append(p.Names, c.Name)
-		rel.Columns = append(rel.Columns, ScopeColumn{c.Name, i, c.Expr.Type(), c.Expr.Nullable()})
+		rel.Columns = append(rel.Columns, ScopeColumn{Name: c.Name, Index: i, Type: c.Expr.Type(), Null: c.Expr.Nullable()})
 	}
 	if err := b.ApplyAlias(rel, entry.syntax.Alias); err != nil {
 		return nil, err

@@ -167,7 +167,7 @@ func (s pivotBinder) condense(clause *pivotbind.Clause, groups []Target, keys, v
 	}
 	scope := &Scope{}
 	for i, f := range out.Fields {
-		scope.Columns = append(scope.Columns, ScopeColumn{strconv.Itoa(i), i, f.Type, f.Nullable})
+		scope.Columns = append(scope.Columns, ScopeColumn{Name: strconv.Itoa(i), Index: i, Type: f.Type, Null: f.Nullable})
 	}
 	for i := range groups {
 		groups[i].Expr = planner.ColumnOf(out.Node.Schema(), i)

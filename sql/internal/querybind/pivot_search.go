@@ -83,6 +83,8 @@ func (s pivotBinder) search(query planner.Node, location int32, emit func(string
 	}
 	cluster, ok := s.Tables.(SearchCatalog)
 	switch {
+	case s.Denied() != nil:
+		return s.Denied()
 	case s.view != nil:
 		return refuse("in a " + s.view.kind())
 	case !ok || s.Substitute == nil:

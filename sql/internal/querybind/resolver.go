@@ -27,6 +27,7 @@ type Resolver struct {
 	refreshed *catalog.Table
 	// targetAlias is the name by which expressions refer to the table that is being changed.
 	targetAlias string
+	columns     columnReads
 }
 
 // Catalog answers what the binder asks about tables.

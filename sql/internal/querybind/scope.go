@@ -18,6 +18,8 @@ type ScopeColumn struct {
 	Index int
 	Type  arrow.DataType
 	Null  bool
+
+	guard *columnGuard // nil if reading the column takes no privilege of its own
 }
 
 // hidden reports whether a star omits the column.
@@ -91,9 +93,9 @@ func isStar(n *pgquery.Node) (*pgquery.ColumnRef, bool) {
 func TableRelation(t *catalog.Table, location int32) (*Relation, []int) {
 	rel := &Relation{Alias: t.Name, Schema: t.Schema, Location: location}
 	projection := make([]int, len(t.Columns), len(t.Columns)+2)
-	for i, c := range t.Columns {
+	for i := range t.Columns {
 		projection[i] = i
-		rel.Columns = append(rel.Columns, ScopeColumn{c.Name, i, c.Type, c.Nullable})
+		rel.Columns = append(rel.Columns, tableColumn(t, i))
 	}
 	return rel, projection
 }

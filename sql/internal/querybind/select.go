@@ -43,12 +43,19 @@ type Selection struct {
 	types   []arrow.DataType  // of the visible targets as they were bound
 	on      []int             // targets of DISTINCT ON
 	check   planner.Expr      // stands for the HAVING of a PIVOT, or is nil
+
+	candidates bool // the caller picks among the columns of the stars
 }
 
 // SelectStmt binds a SELECT or VALUES. wanted are the types that untyped
 // output columns get, as the target of INSERT ... SELECT gives them; nil and
 // missing ones are text.
-func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Output, error) {
+func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (_ *Output, err error) {
+	defer func() {
+		if err == nil {
+			err = b.Denied()
+		}
+	}()
 	if stmt.Op != pgquery.SetOperation_SETOP_NONE {
 		if err := b.OnlyFields(stmt, "op", "all", "larg", "rarg", "target_list", "sort_clause", "limit_offset", "limit_count", "limit_option", "with_clause"); err != nil {
 			return nil, err
@@ -278,6 +285,9 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 		return s.ErrorAt(sqlstate.SyntaxError, syntax.Location(list[1]), "EXCLUDE leaves no columns")
 	}
 	s.Context.aliases = s.Stmt.TargetList
+	for i := 0; i < len(s.Targets) && !s.candidates; i++ { // EXCLUDE and REPLACE have been applied.
+		s.read(s.Targets[i].Expr)
+	}
 	return nil
 }
 

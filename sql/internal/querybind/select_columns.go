@@ -118,7 +118,7 @@ func (s columnsBinder) picks(f *pgquery.FuncCall) (picks []pick, err error) {
 	default:
 		return nil, s.columnsUsage(f.Location)
 	}
-	all := &Selection{Binder: s.Binder, Stmt: &pgquery.SelectStmt{TargetList: list}, From: s.From, Context: &ExprContext{Scope: s.From.Scope, Clause: "COLUMNS"}}
+	all := &Selection{Binder: s.Binder, Stmt: &pgquery.SelectStmt{TargetList: list}, From: s.From, Context: &ExprContext{Scope: s.From.Scope, Clause: "COLUMNS"}, candidates: true}
 	if err := all.SelectList(nil); err != nil {
 		return nil, err
 	}
@@ -132,6 +132,7 @@ func (s columnsBinder) picks(f *pgquery.FuncCall) (picks []pick, err error) {
 			p.groups = append(p.groups, groups[1:]...)
 		}
 		if names == nil || slices.Contains(names, t.Name) {
+			s.read(t.Expr)
 			picks = append(picks, p)
 		}
 	}

@@ -127,7 +127,7 @@ func (b *ExprBinder) IndexExpr(n *pgquery.Node, t *catalog.Table, predicate bool
 func RowContext(t *catalog.Table, clause string) *ExprContext {
 	rel, _ := TableRelation(t, -1)
 	for i := range rel.Columns {
-		rel.Columns[i].Null = true
+		rel.Columns[i].Null, rel.Columns[i].guard = true, nil
 	}
 	return &ExprContext{Scope: &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, Clause: clause, stored: true}
 }

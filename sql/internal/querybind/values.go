@@ -101,7 +101,7 @@ func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node) (*Outp
 	}
 	rel := &Relation{Alias: "*VALUES*", Location: -1}
 	for i, f := range schema.Fields() {
-		rel.Columns = append(rel.Columns, ScopeColumn{f.Name, i, f.Type, f.Nullable})
+		rel.Columns = append(rel.Columns, ScopeColumn{Name: f.Name, Index: i, Type: f.Type, Null: f.Nullable})
 	}
 	names := &Scope{[]*Relation{rel}, rel.Columns}
 	s := &Selection{

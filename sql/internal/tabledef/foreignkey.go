@@ -120,6 +120,8 @@ func (c *creation) referencedKey(r *catalog.Reference, k *pgquery.Constraint) (e
 	case r.ParentKeyName() == "":
 		return c.ErrorAt(sqlstate.InvalidForeignKey, location, "referenced table %q has no unique key on (%s)", r.Parent.Name, ddltext.ColumnNames(r.Parent, ordinals)).
 			WithHint("Add one with ALTER TABLE %s ADD UNIQUE (%s).", ddltext.QuoteIdent(r.Parent.Name), ddltext.ColumnNames(r.Parent, ordinals))
+	case r.Parent != r.Child:
+		return c.lookup.RequireColumns(r.Parent, privilege.References, location, ordinals...)
 	}
 	return nil
 }
@@ -137,7 +139,7 @@ func (c *creation) parent(name *pgquery.RangeVar) (*catalog.Table, error) {
 	}
 	parent, err := c.lookup.Table(name)
 	if err == nil && !parent.ReadOnly() {
-		err = c.lookup.Require(parent, privilege.References, name.Location)
+		err = c.lookup.RequireColumns(parent, privilege.References, name.Location)
 	}
 	switch {
 	case sqlstate.CodeOf(err) == sqlstate.UndefinedTable && creates && name.Relname == t.Name && name.Schemaname == "":

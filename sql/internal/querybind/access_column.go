@@ -1,0 +1,88 @@
+package querybind
+
+import (
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/planner"
+)
+
+// A relation with grants on single columns is checked in two steps. Naming it takes the privilege on any one
+// column. Each expression that reads a column then takes SELECT on that column, when ColumnResolver makes it.
+// So a check does not depend on what the optimizer keeps.
+
+// columnCatalog is an AccessCatalog that enforces the privileges on single columns.
+type columnCatalog interface {
+	// RequireColumns is Require for the columns with some ordinals, or without ordinals for any one column.
+	RequireColumns(t *catalog.Table, wanted privilege.Set, view *catalog.Table, ordinals []int) error
+}
+
+// RequireColumns checks privileges on the columns with some ordinals, or without ordinals on any one column.
+// A privilege on the whole relation includes them.
+func (b *Resolver) RequireColumns(t *catalog.Table, wanted privilege.Set, location int32, ordinals ...int) error {
+	access, ok := b.Tables.(columnCatalog)
+	if !ok || wanted == 0 || len(t.ACL.ColumnGrants()) == 0 {
+		return b.Require(t, wanted, location)
+	}
+	return b.asReader(location, func(view *catalog.Table) error { return access.RequireColumns(t, wanted, view, ordinals) })
+}
+
+// columnGuard names the column of a table or view that a ScopeColumn stands for.
+type columnGuard struct {
+	table   *catalog.Table
+	ordinal int
+	checked bool
+}
+
+// tableColumn returns a column of a table or view as the index of its ordinal.
+func tableColumn(t *catalog.Table, ordinal int) ScopeColumn {
+	c := &t.Columns[ordinal]
+	out := ScopeColumn{Name: c.Name, Index: ordinal, Type: c.Type, Null: c.Nullable}
+	if len(t.ACL.ColumnGrants()) > 0 {
+		out.guard = &columnGuard{table: t, ordinal: ordinal}
+	}
+	return out
+}
+
+// Unguarded returns the column for a use that shows nothing of its values to the client.
+func (c ScopeColumn) Unguarded() ScopeColumn {
+	c.guard = nil
+	return c
+}
+
+// columnReads tracks the guarded columns of a statement.
+type columnReads struct {
+	candidates map[planner.Expr]mention
+	denied     error // the first refusal
+	exempt     bool  // the name that is being bound is not in the statement
+}
+
+type mention struct {
+	*columnGuard
+	location int32
+}
+
+func (r *columnReads) offer(e planner.Expr, guard *columnGuard, location int32) {
+	if guard == nil || guard.checked || r.exempt {
+		return
+	}
+	if r.candidates == nil {
+		r.candidates = map[planner.Expr]mention{}
+	}
+	r.candidates[e] = mention{guard, location}
+}
+
+// read checks SELECT for a result of ColumnResolver.candidate, and ignores other expressions. Binding goes on after
+// a refusal, because a name must not get another meaning by it. See Denied.
+func (b *Resolver) read(e planner.Expr) {
+	column, ok := e.(*planner.Column)
+	if !ok {
+		return
+	}
+	if m, guarded := b.columns.candidates[column]; guarded && !m.checked && b.columns.denied == nil {
+		m.checked, b.columns.denied = true, b.RequireColumns(m.table, privilege.Select, m.location, m.ordinal)
+	}
+}
+
+// Denied returns the error for the first column that was read without the privilege, or nil. No plan of the
+// statement may run then.
+func (b *Resolver) Denied() error { return b.columns.denied }
