@@ -211,6 +211,7 @@ func TestUsersOfCluster(t *testing.T) {
 		}
 		return nil
 	})
+	c.Workers[0].AwaitLog("event=operator", "command=put_user name=ann superuser=true")
 	if _, stderr, code := harness.Command(t, "", add...); code == 0 || !strings.Contains(stderr, "28000") {
 		t.Errorf("without the secret: %d, %s", code, stderr)
 	}

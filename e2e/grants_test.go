@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -329,35 +328,4 @@ func TestRefusedStatementsAreRecorded(t *testing.T) {
 	harness.ExpectRows(t, g.bob, "SELECT statement, sqlstate FROM skein.recent_queries WHERE kind = 'refused' ORDER BY started",
 		"SELECT * FROM s.t,42501", "SELECT nope,42703", "a statement that may hold a password,42601")
 	failsWith(t, "42501", "load", filepath.Join(g.files, "in.csv"), "--table", "s.t", "--addr", g.server.Flight, "--user", "bob", "--password-file", harness.PasswordFile(t, "b"))
-}
-
-func TestAuditLog(t *testing.T) {
-	g := startGuarded(t)
-	harness.MustExec(t, g.ann, "GRANT ALL ON SCHEMA s TO bob")
-	harness.MustExec(t, g.ann, "ALTER USER bob PASSWORD 'hidden word' NOSUPERUSER")
-	harness.Refused(t, g.bob, "SELECT 1", "28P01")
-	bob := harness.DialAs(t, g.server.Flight, client.Access{User: "bob", Password: "hidden word"})
-	harness.Refused(t, bob, "SELECT * FROM s.t", "42501")
-	_, err := bob.Ingest(harness.Context(t), client.Table{Schema: "s", Name: "line\nbreak"}, client.Create, idRow(1))
-	harness.NoError(t, err)
-	text, err := os.ReadFile(g.audits)
-	harness.NoError(t, err)
-	var got []string
-	for line := range strings.Lines(string(text)) {
-		var r struct{ Event, User, Host, Sqlstate, Statement string }
-		harness.NoError(t, json.Unmarshal([]byte(line), &r))
-		got = append(got, strings.TrimSpace(fmt.Sprintln(r.Event, r.User, r.Host, r.Sqlstate, r.Statement)))
-	}
-	for _, want := range []string{
-		"login ann 127.0.0.1 00000", "login bob 127.0.0.1 28P01", "ddl ann 127.0.0.1 00000 CREATE SCHEMA s",
-		"grant ann 127.0.0.1 00000 GRANT ALL ON SCHEMA s TO bob", "grant ann 127.0.0.1 00000 ALTER USER bob PASSWORD *** NOSUPERUSER",
-		"denial bob 127.0.0.1 42501 SELECT * FROM s.t", "ddl bob 127.0.0.1 00000 INGEST INTO s.\"line\nbreak\"",
-	} {
-		if !slices.Contains(got, want) {
-			t.Errorf("%q is not among %q", want, got)
-		}
-	}
-	if strings.Contains(string(text), "hidden word") {
-		t.Error("the log has a password")
-	}
 }

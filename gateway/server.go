@@ -97,7 +97,7 @@ func New(cfg Config) (*Server, error) {
 	g.commits, g.checker = twophase.New(g.cluster, cfg.Logger), &constraint.Checker{Cluster: g.cluster}
 	g.writes = tablewrite.New(tablewrite.Config{Cluster: g.cluster, Commits: g.commits, Checker: g.checker, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
 	g.txns = txn.New(txn.Config{Cluster: g.cluster, Commits: g.commits, Writes: g.writes, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
-	g.sessions = sessionctx.New(sessionctx.Config{Cluster: g.cluster, Transactions: g.txns, Logger: cfg.Logger, Store: session.Config{
+	g.sessions = sessionctx.New(sessionctx.Config{Cluster: g.cluster, Transactions: g.txns, Logger: cfg.Logger, AuditLogger: cfg.AuditLogger, Store: session.Config{
 		Limit: cfg.MaxSessions, Idle: cfg.SessionIdle, Defaults: cfg.sessionDefaults(),
 		Ended: func(ended *session.Session) { g.service.ReleaseSession(ended) },
 	}})

@@ -156,6 +156,7 @@ func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaRes
 		ctx = watching
 	}
 	body, err := s.cfg.Node.DoMeta(ctx, request.GetCommand(), request.GetBody())
+	s.auditOperator(ctx, request, err)
 	if err != nil {
 		return nil, err
 	}

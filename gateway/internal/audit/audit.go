@@ -23,6 +23,12 @@ const (
 	Grant  Event = "grant" // also users, roles and owners
 	Call   Event = "call"
 	Denial Event = "denial"
+	// Setting is a change of a session's role, or of whether it accepts row-level security.
+	Setting Event = "setting"
+	// Outcome says what has become of a statement of a transaction.
+	Outcome Event = "outcome"
+	// Continued has the next part of a long statement.
+	Continued Event = "continued"
 )
 
 // Record logs an event of the call that ctx belongs to. Err is its outcome.

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"time"
 
+	"skein/gateway/internal/redact"
 	"skein/internal/base/sqllex"
 	"skein/sql"
 	"skein/sqlstate"
@@ -27,6 +28,8 @@ const hiddenStatement = "a statement that may hold a password"
 // syntax error was meant to say, so its strings are masked.
 func refused(text string, began time.Time, err error) error {
 	switch {
+	case sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege: // It has parsed, so its strings are where they seem.
+		text = redact.Statement(text)
 	case sqllex.MayHoldPassword(text):
 		text = hiddenStatement
 	case sqlstate.CodeOf(err) == sqlstate.SyntaxError:

@@ -137,8 +137,13 @@ func (l *Loader) publish(ctx context.Context, tx *txn.Transaction, target *inges
 	if err != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
 		l.ddl.DiscardTable(target.table)
 	}
-	audit.Record(ctx, l.audit, audit.DDL, l.cluster.Signer.Caller(ctx).User, err,
-		slog.String("statement", "INGEST INTO "+target.table.QualifiedName()), slog.Bool("replace", target.replace))
+	user, statement := l.cluster.Signer.Caller(ctx).User, slog.String("statement", "INGEST INTO "+target.table.QualifiedName())
+	attrs := []slog.Attr{statement, slog.Bool("replace", target.replace)}
+	if tx != nil && err == nil {
+		attrs = append(attrs, slog.Bool("in_transaction", true))
+		tx.Outcomes.Record(ctx, l.audit, user, statement)
+	}
+	audit.Record(ctx, l.audit, audit.DDL, user, err, attrs...)
 	return err
 }
 

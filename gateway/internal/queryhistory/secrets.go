@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/redact"
 )
 
 // The texts that stand for those which are not stored.
@@ -13,18 +14,6 @@ const (
 	hiddenStatement = "a statement that may hold a secret"
 	hiddenError     = "the message may hold a secret"
 )
-
-// secretWords also count as parts of names, as in password_hash.
-var secretWords = []string{"passw", "passphrase", "pwd", "secret", "token", "credential", "api_key", "apikey", "access_key", "private_key"}
-
-// mayHoldSecret reports whether a text has a word for a secret, or a URL with a user or a query.
-func mayHoldSecret(text string) bool {
-	lower := strings.ToLower(text)
-	if _, address, ok := strings.Cut(lower, "://"); ok && strings.ContainsAny(address, "@?") {
-		return true
-	}
-	return slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(lower, word) })
-}
 
 // kindsWithKnownNames are those in which the binder has resolved every name. In a failed statement
 // of another kind, a secret may pass for a name.
@@ -36,7 +25,7 @@ func hideFailure(s *coordinator.EndedStatement) {
 	if at := strings.IndexAny(s.Error, `"'`); at >= 0 && mayQuoteValue(s) {
 		s.Error = s.Error[:at] + "..." // It quotes a stored value or a parameter.
 	}
-	if !mayHoldSecret(s.Text) && !mayHoldSecret(s.Prepared) && !mayHoldSecret(s.Error) {
+	if !redact.MayHoldSecret(s.Text) && !redact.MayHoldSecret(s.Prepared) && !redact.MayHoldSecret(s.Error) {
 		return
 	}
 	if s.Error = hiddenError; !slices.Contains(kindsWithKnownNames, s.Kind) {
@@ -48,7 +37,7 @@ func hideFailure(s *coordinator.EndedStatement) {
 
 // hideSetting removes a SET whose value may be a secret. That value may be a bare word, which passes for a name.
 func hideSetting(s *coordinator.EndedStatement) {
-	if s.Kind == "set" && mayHoldSecret(s.Text) {
+	if s.Kind == "set" && redact.MayHoldSecret(s.Text) {
 		s.Text = hiddenStatement
 	}
 }
@@ -66,7 +55,7 @@ func mayQuoteValue(s *coordinator.EndedStatement) bool {
 // withoutSecrets returns a statement without its constants and comments, if it may hold a secret
 // or the values of parameters.
 func withoutSecrets(text string) string {
-	if mayHoldSecret(text) || hasArguments(text) {
+	if redact.MayHoldSecret(text) || hasArguments(text) {
 		return shapeOf(nil, text).format(maxText)
 	}
 	return text

@@ -2,7 +2,11 @@ package sessionctx
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
+	"strings"
 
+	"skein/gateway/internal/audit"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 )
@@ -16,12 +20,18 @@ type Change struct {
 }
 
 // Change changes a setting of a session, and returns settings that have the new value.
-func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Session, c Change) (*session.Settings, error) {
+func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Session, c Change) (_ *session.Settings, err error) {
 	name, err := session.Name(c.Name)
 	if err != nil {
 		return nil, err
 	}
 	t := TransactionOf(tx, s)
+	if name == "row_security" || name == "role" && (c.Values != nil || m.SettingsOf(ctx, t, s).Role != "") { // Pools reset the role all the time.
+		defer func() {
+			audit.Record(ctx, m.audit, audit.Setting, m.cluster.Signer.Caller(ctx).User, err,
+				slog.String("name", name), slog.String("value", fmt.Sprintf("%.128s", strings.Join(c.Values, ", "))), slog.Bool("local", c.Local))
+		}()
+	}
 	if t != nil && c.Values != nil && (name == session.IsolationSetting || name == session.ReadOnlySetting) {
 		err := setMode(ctx, t, name, c.Values)
 		return m.SettingsOf(ctx, t, s), err

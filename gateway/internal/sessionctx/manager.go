@@ -20,6 +20,8 @@ import (
 type Config struct {
 	Cluster *cluster.Client // reaches the meta group
 	Logger  *slog.Logger    // must not be nil
+	// AuditLogger receives the changes of a session's role; nil is Logger.
+	AuditLogger *slog.Logger
 	// Transactions starts the transactions of sessions.
 	Transactions *txn.Manager
 	// Store configures the session store. Its Ended function runs before the
@@ -34,6 +36,7 @@ type Manager struct {
 	txns    *txn.Manager
 	idle    time.Duration // after which an unused session ends
 	keeper  *keeper
+	audit   *slog.Logger
 	// plainScope is the scope of calls without a session.
 	plainScope       *Scope
 	postgresDefaults *session.Settings
@@ -43,7 +46,7 @@ type Manager struct {
 // New returns a Manager. The caller runs Run in the background.
 func New(cfg Config) *Manager {
 	m := &Manager{
-		cluster: cfg.Cluster, txns: cfg.Transactions, idle: cfg.Store.Idle,
+		cluster: cfg.Cluster, txns: cfg.Transactions, idle: cfg.Store.Idle, audit: cmp.Or(cfg.AuditLogger, cfg.Logger),
 		keeper: newKeeper(cfg.Cluster, cfg.Logger), plainScope: plainScope(),
 	}
 	ended := cfg.Store.Ended

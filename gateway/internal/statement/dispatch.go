@@ -3,6 +3,7 @@ package statement
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"slices"
 
@@ -119,7 +120,7 @@ func (h *handler[S]) runUpdate(ctx context.Context, tx *txn.Transaction, e *Exec
 		err = e.withoutValues(ctx, tx, r.Statement.Target, err)
 	}
 	if h.event != "" {
-		e.record(ctx, tx, h.event, r.ID, r.Statement.Text, err)
+		e.record(ctx, tx, h.event, r.ID, r.Statement.Text+parameterValues(h.event, r.Sets), err)
 	}
 	return done, err
 }
@@ -154,7 +155,9 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 	}
 	var done dml.Result
 	err := tx.Write(ctx, func(ctx context.Context) (err error) {
-		done, err = h.run(ctx, tx, e, r)
+		if done, err = h.run(ctx, tx, e, r); err == nil && h.event != "" {
+			tx.Outcomes.Record(ctx, e.audit, e.cluster.Signer.Caller(ctx).User, slog.String("query_id", r.ID))
+		}
 		return err
 	})
 	return done, err

@@ -14,7 +14,6 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/queryhistory"
-	"skein/gateway/internal/txn"
 	"skein/sqlstate"
 )
 
@@ -92,9 +91,9 @@ func (e *Executor) LogFault(ctx context.Context, err error) {
 	var attrs []slog.Attr
 	user, code := e.cluster.Signer.Caller(ctx).User, sqlstate.CodeOf(err)
 	f, known := errors.AsType[*compiler.Failure](err)
+	var id string
 	if known {
-		id := f.ID
-		if id == "" {
+		if id = f.ID; id == "" {
 			id = cluster.NewID()
 			e.metrics.Activity.Add(time.Now(), time.Since(f.Began), true)
 			e.remember(ctx, coordinator.EndedStatement{
@@ -106,23 +105,12 @@ func (e *Executor) LogFault(ctx context.Context, err error) {
 	}
 	if code == sqlstate.InsufficientPrivilege {
 		if known {
-			attrs = append(attrs, slog.String("statement", clipped(f.Text, historyText)))
+			audit.RecordStatement(ctx, e.audit, audit.Denial, user, err, id, clipped(f.Text, historyText), sessionAttrs(ctx, nil, e)...)
+		} else {
+			audit.Record(ctx, e.audit, audit.Denial, user, err)
 		}
-		audit.Record(ctx, e.audit, audit.Denial, user, err, attrs...)
 	}
 	if serverFault(err) {
 		e.log.LogAttrs(ctx, slog.LevelError, "statement failed", append(attrs, slog.Any("err", err))...)
 	}
-}
-
-// record writes a statement to the audit log.
-func (e *Executor) record(ctx context.Context, tx *txn.Transaction, event audit.Event, id, text string, err error) {
-	attrs := []slog.Attr{slog.String("query_id", id), slog.String("statement", clipped(text, historyText))}
-	if settings, _ := e.sessions.Settings(ctx, tx); settings != nil && settings.Role != "" {
-		attrs = append(attrs, slog.String("set_role", settings.Role))
-	}
-	if tx != nil {
-		attrs = append(attrs, slog.Bool("in_transaction", true))
-	}
-	audit.Record(ctx, e.audit, event, e.cluster.Signer.Caller(ctx).User, err, attrs...)
 }

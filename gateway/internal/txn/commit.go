@@ -34,6 +34,9 @@ func (t *Transaction) Commit(ctx context.Context) error {
 		}
 		if err == nil {
 			t.Cursors.committed()
+			t.Outcomes.settle(0, outcomeCommitted)
+		} else if !twophase.MustAbort(err) {
+			t.Outcomes.settle(0, outcomeUnknown)
 		}
 		t.discard()
 		t.end()

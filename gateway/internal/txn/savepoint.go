@@ -49,6 +49,7 @@ func (t *Transaction) atSavepoint(ctx context.Context, name string, f func(at in
 // beginLevel adds a level: the part of a transaction since a savepoint or the start of a statement.
 func (t *Transaction) beginLevel(name string) {
 	t.mu.do(func() { t.local.level = len(t.levels) })
+	t.Outcomes.level = len(t.levels)
 	t.Catalog.level, t.levels = len(t.levels), append(t.levels, name)
 	t.Writes.beginLevel()
 }
@@ -57,6 +58,7 @@ func (t *Transaction) beginLevel(name string) {
 func (t *Transaction) merge(at int) {
 	t.mu.do(func() { t.local.merge(at) })
 	t.Cursors.merge(at)
+	t.Outcomes.merge(at)
 	t.levels = t.levels[:at]
 	t.Catalog.merge(at)
 	t.Writes.merge(at)
@@ -65,6 +67,7 @@ func (t *Transaction) merge(at int) {
 // undo removes the levels from at on, and drops what they have staged and created.
 func (t *Transaction) undo(at int) {
 	t.Cursors.undo(at)
+	t.Outcomes.settle(at, outcomeRolledBack)
 	t.mu.do(func() {
 		t.local.cut(at)
 		t.stakes.list = t.stakes.list[:0] // They may name a draft that is about to go. The end of the turn notes them again.

@@ -30,6 +30,7 @@ type Transaction struct {
 	Writes   WriteSet
 	Locks    LockSet
 	Cursors  CursorSet
+	Outcomes Outcomes
 
 	keys      keyChecker
 	collector collector

@@ -7,9 +7,12 @@ import (
 	"os"
 )
 
-// openAuditLog returns the logger that appends to an audit file, or nil if path is empty.
-func (p *process) openAuditLog(path string) (*slog.Logger, error) {
-	if path == "" {
+// openAuditLog returns the logger that appends to an audit file. If path is empty, the records go to the
+// process's log. On a gateway with logins, they do so at every log level.
+func (p *process) openAuditLog(path string, logins bool) (*slog.Logger, error) {
+	if path == "" && logins {
+		return slog.New(everyLevel{p.logger.With("role", "gateway").Handler()}), nil
+	} else if path == "" {
 		return nil, nil
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
@@ -19,6 +22,11 @@ func (p *process) openAuditLog(path string) (*slog.Logger, error) {
 	p.onStop("audit log", func(context.Context) error { return f.Close() })
 	return slog.New(slog.NewJSONHandler(auditFile{f, p.logger}, nil)), nil
 }
+
+// everyLevel passes on the records of all levels.
+type everyLevel struct{ slog.Handler }
+
+func (everyLevel) Enabled(context.Context, slog.Level) bool { return true }
 
 // auditFile sends a record that the file refuses to the process's log, because slog drops write errors.
 type auditFile struct {

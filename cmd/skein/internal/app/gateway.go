@@ -149,7 +149,7 @@ func (p *process) newGateway(address string, workers []string, statements config
 		catalogs.Close()
 		return nil
 	})
-	audit, err := p.openAuditLog(statements.AuditLog)
+	audit, err := p.openAuditLog(statements.AuditLog, clients.Auth == config.AuthUsers)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,0 +1,123 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"skein/e2e/internal/harness"
+	"skein/internal/client"
+)
+
+type auditRecord struct {
+	Event, User, Host, Sqlstate, Statement, Name, Value, Outcome string
+
+	ID string `json:"query_id"`
+}
+
+// audited returns the records of the audit log, and its text.
+func (g *guarded) audited() (records []auditRecord, _ string) {
+	text, err := os.ReadFile(g.audits)
+	harness.NoError(g.t, err)
+	for line := range strings.Lines(string(text)) {
+		var r auditRecord
+		harness.NoError(g.t, json.Unmarshal([]byte(line), &r))
+		records = append(records, r)
+	}
+	return records, string(text)
+}
+
+func (g *guarded) expectAudited(wants ...string) {
+	g.t.Helper()
+	var got []string
+	records, _ := g.audited()
+	for _, r := range records {
+		got = append(got, strings.TrimSpace(fmt.Sprintln(r.Event, r.User, r.Host, r.Sqlstate, strings.TrimSpace(r.Statement)+r.Name, r.Value)))
+	}
+	for _, want := range wants {
+		if !slices.Contains(got, want) {
+			g.t.Errorf("%q is not among %.200q", want, got)
+		}
+	}
+}
+
+func TestAuditLog(t *testing.T) {
+	g := startGuarded(t)
+	harness.MustExec(t, g.ann, "GRANT ALL ON SCHEMA s TO bob")
+	harness.MustExec(t, g.ann, "ALTER USER bob PASSWORD 'hidden word' NOSUPERUSER")
+	harness.Refused(t, g.bob, "SELECT 1", "28P01")
+	bob := harness.DialAs(t, g.server.Flight, client.Access{User: "bob", Password: "hidden word"})
+	harness.Refused(t, bob, "SELECT * FROM s.t", "42501")
+	_, err := bob.Ingest(harness.Context(t), client.Table{Schema: "s", Name: "line\nbreak"}, client.Create, idRow(1))
+	harness.NoError(t, err)
+	g.expectAudited(
+		"login ann 127.0.0.1 00000", "login bob 127.0.0.1 28P01", "ddl ann 127.0.0.1 00000 CREATE SCHEMA s",
+		"grant ann 127.0.0.1 00000 GRANT ALL ON SCHEMA s TO bob", "grant ann 127.0.0.1 00000 ALTER USER bob PASSWORD *** NOSUPERUSER",
+		"denial bob 127.0.0.1 42501 SELECT * FROM s.t", "ddl bob 127.0.0.1 00000 INGEST INTO s.\"line\nbreak\"",
+	)
+
+	t.Run("settings", func(t *testing.T) {
+		harness.MustExec(t, g.ann, "CALL skein.set_setting('history_retention', '2h'); ALTER ROLE bob SET statement_timeout = '5s'")
+		harness.MustExec(t, g.ann, "SET ROLE bob; RESET ROLE; SELECT set_config('row_security', 'on', false)")
+		harness.Refused(t, bob, "SET ROLE ann", "42501")
+		g.expectAudited(
+			"call ann 127.0.0.1 00000 CALL skein.set_setting('history_retention', '2h')", "grant ann 127.0.0.1 00000 ALTER ROLE bob SET statement_timeout = '5s'",
+			"setting ann 127.0.0.1 00000 role bob", "setting ann 127.0.0.1 00000 role", "setting ann 127.0.0.1 00000 row_security on", "setting bob 127.0.0.1 42501 role ann",
+		)
+	})
+	t.Run("secrets", func(t *testing.T) {
+		harness.MustExec(t, g.ann, "ALTER ROLE bob SET app.api_key = 'hidden key'")
+		harness.MustExec(t, g.ann, "CREATE TABLE s.keys (token TEXT DEFAULT 'hidden default'); INSERT INTO s.keys VALUES (DEFAULT), (DEFAULT)")
+		harness.Refused(t, g.ann, "CREATE UNIQUE INDEX ON s.keys (token)", "23505")
+		harness.Refused(t, g.ann, "CREATE TABLE s.numbers AS SELECT token::int AS n FROM s.keys", "22P02")
+		harness.Refused(t, bob, "SELECT v AS password FROM s.t; CREATE USER eve PASSWORD 'hidden too'", "42501")
+		g.expectAudited("grant ann 127.0.0.1 00000 ALTER ROLE bob SET app.api_key = '***'", "denial bob 127.0.0.1 42501 SELECT v AS password FROM s.t")
+		if _, text := g.audited(); strings.Contains(text, "hidden") {
+			t.Errorf("the log has a secret:\n%s", text)
+		}
+	})
+	t.Run("padding hides nothing", func(t *testing.T) {
+		padded := "GRANT SELECT /* " + strings.Repeat("é", 20_000) + " */ ON s.keys TO bob"
+		harness.MustExec(t, g.ann, padded)
+		texts := map[string]string{}
+		records, _ := g.audited()
+		for _, r := range records {
+			texts[r.ID] += r.Statement
+		}
+		if last := records[len(records)-1]; last.Event != "continued" || texts[last.ID] != padded {
+			t.Errorf("the last record is %.100v", last)
+		}
+	})
+	t.Run("outcomes", func(t *testing.T) {
+		for _, text := range []string{
+			"BEGIN", "CREATE TABLE kept (n INT)", "SAVEPOINT a", "CREATE TABLE undone (n INT)", "SAVEPOINT b", "GRANT SELECT ON kept TO bob", "RELEASE b",
+			"ROLLBACK TO a", "COMMENT ON TABLE kept IS 'x'", "COMMIT", "BEGIN", "DROP TABLE kept", "ROLLBACK",
+		} {
+			harness.MustExec(t, g.ann, text)
+		}
+		var got []string
+		texts := map[string]string{}
+		records, _ := g.audited()
+		for _, r := range records {
+			if texts[r.ID] += r.Statement; r.Event == "outcome" {
+				got = append(got, texts[r.ID]+": "+r.Outcome)
+			}
+		}
+		want := []string{
+			"CREATE TABLE undone (n INT): rolled_back", "GRANT SELECT ON kept TO bob: rolled_back", "CREATE TABLE kept (n INT): committed",
+			"COMMENT ON TABLE kept IS 'x': committed", "DROP TABLE kept: rolled_back",
+		}
+		if got = got[max(0, len(got)-len(want)):]; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestAuditIgnoresTheLogLevel(t *testing.T) {
+	server := harness.StartDev(t, t.TempDir(), "--auth", "users", "--log-level", "error")
+	harness.Refused(t, harness.DialAs(t, server.Flight, client.Access{User: "eve", Password: "e"}), "SELECT 1", "28P01")
+	server.AwaitLog("msg=audit", "event=login user=eve")
+}

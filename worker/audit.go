@@ -1,0 +1,52 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net"
+
+	"google.golang.org/grpc/peer"
+
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/internal/metastore"
+	"skein/sqlstate"
+)
+
+// operatorUser is the name under which skein admin signs its requests.
+const operatorUser = "operator"
+
+// auditOperator records a change that skein admin has sent past the gateways. The record has the message
+// and the keys of their audit log.
+func (s *Server) auditOperator(ctx context.Context, request *pb.MetaRequest, failure error) {
+	switch request.GetCommand() {
+	case metastore.CmdPutUser, metastore.CmdDropUser, consensus.MetaNewToken:
+	default:
+		return
+	}
+	claims, err := s.auth.claims(ctx, flightproto.SubjectMeta, request.GetAuthorization())
+	if err == nil && (claims == nil || claims.User != operatorUser) { // A gateway records its own.
+		return
+	}
+	host, code := "", "00000"
+	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {
+		host, _, _ = net.SplitHostPort(p.Addr.String())
+	}
+	if failure != nil {
+		code = string(sqlstate.CodeOf(failure))
+	}
+	attrs := []slog.Attr{
+		slog.String("event", "operator"), slog.String("user", operatorUser), slog.String("host", host),
+		slog.String("sqlstate", code), slog.String("command", request.GetCommand()),
+	}
+	var put metastore.PutUser
+	if json.Unmarshal(request.GetBody(), &put) == nil && put.Name != "" {
+		attrs = append(attrs, slog.String("name", put.Name))
+	}
+	if put.Superuser != nil {
+		attrs = append(attrs, slog.Bool("superuser", *put.Superuser))
+	}
+	s.cfg.Logger.LogAttrs(ctx, slog.LevelWarn, "audit", attrs...)
+}
