@@ -13,7 +13,9 @@ type Access = access.Access
 // AccessOf returns the access of a role. An unknown role has the privileges of PUBLIC.
 func (s *MetaSnapshot) AccessOf(role string) Access {
 	u, _ := s.User(role)
-	return access.Of(s, s.Policy.OrInitial(), role, role == privilege.System || u.Superuser)
+	a := access.Of(s, s.Policy.OrInitial(), role, role == privilege.System || u.Superuser)
+	a.BypassRLS = u.BypassRLS
+	return a
 }
 
 // CheckNeeds checks what a statement was bound under. It fails with SQLSTATE 42P01 if a relation

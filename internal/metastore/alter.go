@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/sqlstate"
 )
 
 // CmdAlterTable changes a table: AlterTable -> TableReply.
@@ -41,16 +42,44 @@ const (
 	AlterTTL              AlterKind = "ttl"
 )
 
+// The kinds that change row-level security. They need the gate compat.RowSecurity.
+const (
+	AlterRowSecurity      AlterKind = "row_security"
+	AlterForceRowSecurity AlterKind = "force_row_security"
+	AlterCreatePolicy     AlterKind = "create_policy"
+	AlterPolicy           AlterKind = "alter_policy" // its roles and conditions, unless they are nil
+	AlterRenamePolicy     AlterKind = "rename_policy"
+	AlterCommentPolicy    AlterKind = "comment_policy"
+	AlterDropPolicy       AlterKind = "drop_policy"
+	AlterBarrier          AlterKind = "security_barrier" // of a view
+	AlterInvoker          AlterKind = "security_invoker" // of a view
+)
+
+// OnSecurity reports whether the kind changes row-level security.
+func (k AlterKind) OnSecurity() bool {
+	switch k {
+	case AlterRowSecurity, AlterForceRowSecurity, AlterCreatePolicy, AlterPolicy, AlterRenamePolicy, AlterCommentPolicy, AlterDropPolicy, AlterBarrier, AlterInvoker:
+		return true
+	}
+	return false
+}
+
+// RowSecurityNotFinalized refuses what needs the gate compat.RowSecurity while that is closed.
+func RowSecurityNotFinalized() *sqlstate.Error {
+	return sqlstate.New(sqlstate.ObjectNotInState, "row-level security is not available while the cluster's upgrade is not finalized").
+		WithDetail("That includes BYPASSRLS, security_barrier and security_invoker.").WithHint("Run skein admin upgrade finalize.")
+}
+
 // AlterAction is one step of an AlterTable.
 type AlterAction struct {
 	Kind    AlterKind       `json:"kind"`
-	Name    string          `json:"name,omitempty"`     // the column dropped or renamed
+	Name    string          `json:"name,omitempty"`     // the column dropped or renamed, or the policy
 	NewName string          `json:"new_name,omitempty"` // of the column or table renamed, or the schema
 	Column  *catalog.Column `json:"column,omitempty"`   // the one added; its id is assigned
 	// Quiet makes adding a column that exists, or dropping one that does not, do
 	// nothing.
 	Quiet bool `json:"quiet,omitempty"`
-	On    bool `json:"on,omitempty"` // of AlterAutoSplit
+	On    bool `json:"on,omitempty"` // of AlterAutoSplit, and of the switches of row-level security
 	// Cascade drops the views that use a dropped column.
 	Cascade bool `json:"cascade,omitempty"`
 	// Replicas is the count of AlterReplicas.
@@ -58,6 +87,8 @@ type AlterAction struct {
 	// Retention is the value of AlterHistoryRetention, and TTL that of AlterTTL. Nil resets the option.
 	Retention *time.Duration `json:"retention,omitempty"`
 	TTL       *catalog.TTL   `json:"ttl,omitempty"`
+	// Policy has what the action sets of the policy Name.
+	Policy *catalog.Policy `json:"policy,omitempty"`
 }
 
 // Definition holds the columns and constraints that a gateway has derived from one

@@ -96,7 +96,7 @@ func (p *Preview) sequences(s *MetaSnapshot) []*SequenceState {
 func (p *Preview) users(s *MetaSnapshot) []User {
 	return p.Users.apply(s.Users, func(u User) string { return u.Name }, func(changed, committed User) User {
 		if changed.ID == committed.ID {
-			changed.Superuser, changed.PasswordHash = committed.Superuser, committed.PasswordHash
+			changed.Superuser, changed.BypassRLS, changed.PasswordHash = committed.Superuser, committed.BypassRLS, committed.PasswordHash
 		}
 		return changed
 	})

@@ -100,6 +100,7 @@ func (p *Preview) Table(stored *catalog.Table) *catalog.Table {
 	changed.Schema, changed.Name, changed.View = t.Schema, t.Name, t.View
 	if t.Version == stored.Version { // Comments change without it.
 		changed.Comment, changed.KeyComment, changed.Columns, changed.Checks, changed.Indexes = t.Comment, t.KeyComment, t.Columns, t.Checks, t.Indexes
+		changed.RowSecurity = t.RowSecurity // The policies follow what they name without it.
 	}
 	// Foreign keys follow their parents without it, also those that another session changes.
 	if t.Version == stored.Version && slices.EqualFunc(p.StoredKeys[t.ID], stored.ForeignKeys, func(a, b catalog.ForeignKey) bool { return reflect.DeepEqual(a, b) }) {

@@ -44,6 +44,8 @@ type PutUser struct {
 	NoLogin      *bool   `json:"no_login,omitempty"`
 	// ConnectionLimit is negative for none.
 	ConnectionLimit *int `json:"connection_limit,omitempty"`
+	// BypassRLS needs the gate compat.RowSecurity.
+	BypassRLS *bool `json:"bypass_rls,omitempty"`
 }
 
 func (PutUser) Command() string { return CmdPutUser }

@@ -191,6 +191,16 @@ const (
 
 	SetHistoryRetention = tabledef.SetHistoryRetention
 	SetTTL              = tabledef.SetTTL
+
+	SetRowSecurity   = tabledef.SetRowSecurity
+	ForceRowSecurity = tabledef.ForceRowSecurity
+	CreatePolicy     = tabledef.CreatePolicy
+	AlterPolicy      = tabledef.AlterPolicy
+	RenamePolicy     = tabledef.RenamePolicy
+	CommentPolicy    = tabledef.CommentPolicy
+	DropPolicy       = tabledef.DropPolicy
+	SetBarrier       = tabledef.SetBarrier
+	SetInvoker       = tabledef.SetInvoker
 )
 
 // The methods of an ALTER TABLE, in ascending order of work.

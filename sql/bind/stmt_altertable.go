@@ -33,7 +33,7 @@ func (a *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, 
 	return b.ddl().definitions().Plan(old, a.Actions)
 }
 
-// alterRelation binds ALTER TABLE, SET LOGGED of a sequence, or OWNER TO of any relation.
+// alterRelation binds ALTER TABLE, SET LOGGED of a sequence, SET and RESET of a view, or OWNER TO of any relation.
 func (b *ddlBinder) alterRelation(stmt *pgquery.AlterTableStmt) (Statement, error) {
 	if cmd := stmt.Cmds[0].GetAlterTableCmd(); len(stmt.Cmds) == 1 && cmd.Subtype == pgquery.AlterTableType_AT_ChangeOwner {
 		return b.alterRelationOwner(stmt, cmd.Newowner)
@@ -41,6 +41,9 @@ func (b *ddlBinder) alterRelation(stmt *pgquery.AlterTableStmt) (Statement, erro
 	if kind := stmt.Cmds[0].GetAlterTableCmd().Subtype; stmt.Objtype == pgquery.ObjectType_OBJECT_SEQUENCE && len(stmt.Cmds) == 1 &&
 		(kind == pgquery.AlterTableType_AT_SetLogged || kind == pgquery.AlterTableType_AT_SetUnLogged) {
 		return b.changeSequence(stmt.Relation, stmt.MissingOk, func(*DefineSequence) error { return nil }) // Every sequence is durable.
+	}
+	if stmt.Objtype == pgquery.ObjectType_OBJECT_VIEW {
+		return b.setViewOptions(stmt)
 	}
 	return b.alterTable(stmt)
 }

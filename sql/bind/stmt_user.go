@@ -31,6 +31,7 @@ type CreateUser struct {
 	Password  Password // "" is none: nobody can log in
 	Superuser bool
 	NoLogin   bool
+	BypassRLS bool
 	// InRoles grants the roles of IN ROLE, or is nil.
 	InRoles *ChangeAccess
 	// ConnectionLimit is nil or -1 for none.
@@ -45,6 +46,7 @@ type AlterUser struct {
 	Password  *Password // of "" is none
 	Superuser *bool
 	NoLogin   *bool
+	BypassRLS *bool
 	// ConnectionLimit is -1 for none.
 	ConnectionLimit *int
 }
@@ -64,6 +66,7 @@ type userOptions struct {
 	password    *Password
 	superuser   *bool
 	noLogin     *bool
+	bypassRLS   *bool
 	inRoles     []string
 	connections *int
 }
@@ -77,6 +80,7 @@ func (b *roleBinder) createUser(stmt *pgquery.CreateRoleStmt) (*CreateUser, erro
 		return nil, err
 	}
 	out := &CreateUser{Name: stmt.Role, Superuser: options.superuser != nil && *options.superuser, ConnectionLimit: options.connections}
+	out.BypassRLS = options.bypassRLS != nil && *options.bypassRLS
 	out.NoLogin = stmt.StmtType != pgquery.RoleStmtType_ROLESTMT_USER
 	if options.noLogin != nil {
 		out.NoLogin = *options.noLogin
@@ -105,7 +109,7 @@ func (b *roleBinder) alterUser(stmt *pgquery.AlterRoleStmt) (*AlterUser, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &AlterUser{Name: name, Password: options.password, Superuser: options.superuser, NoLogin: options.noLogin, ConnectionLimit: options.connections}, nil
+	return &AlterUser{Name: name, Password: options.password, Superuser: options.superuser, NoLogin: options.noLogin, BypassRLS: options.bypassRLS, ConnectionLimit: options.connections}, nil
 }
 
 func (b *roleBinder) dropUser(stmt *pgquery.DropRoleStmt) (*DropUser, error) {
@@ -135,7 +139,7 @@ func (b *roleBinder) userName(role *pgquery.RoleSpec) (string, error) {
 }
 
 // fixedRoleOptions are the attributes that all roles have, or lack. A statement may say so.
-var fixedRoleOptions = map[string]bool{"inherit": true, "createdb": false, "createrole": false, "isreplication": false, "bypassrls": false}
+var fixedRoleOptions = map[string]bool{"inherit": true, "createdb": false, "createrole": false, "isreplication": false}
 
 func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 	var out userOptions
@@ -157,6 +161,8 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 			out.superuser = &on
 		case "canlogin":
 			again, out.noLogin = out.noLogin != nil, new(!option.Arg.GetBoolean().GetBoolval())
+		case "bypassrls":
+			again, out.bypassRLS = out.bypassRLS != nil, new(option.Arg.GetBoolean().GetBoolval())
 		case "connectionlimit":
 			again, out.connections = out.connections != nil, new(int(option.Arg.GetInteger().GetIval()))
 			if *out.connections < -1 {
@@ -167,7 +173,7 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 		default:
 			if always, fixed := fixedRoleOptions[option.GetDefname()]; !fixed || always != option.Arg.GetBoolean().GetBoolval() {
 				return out, b.Unsupported(option.GetLocation(), "the user option %s", strings.ToUpper(option.GetDefname())).
-					WithHint("There are PASSWORD, SUPERUSER, NOSUPERUSER, LOGIN, NOLOGIN, CONNECTION LIMIT and IN ROLE.")
+					WithHint("There are PASSWORD, SUPERUSER, NOSUPERUSER, LOGIN, NOLOGIN, BYPASSRLS, NOBYPASSRLS, CONNECTION LIMIT and IN ROLE.")
 			}
 		}
 		if again {

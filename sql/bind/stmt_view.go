@@ -16,6 +16,7 @@ import (
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/tabledef"
 	"skein/sqlstate"
 )
 
@@ -63,16 +64,19 @@ func (a *AlterView) OfTable() *AlterTable {
 func (a *AlterView) substitute(*substitution) (Statement, error) { return a, nil }
 
 func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
-	switch {
-	case stmt.WithCheckOption != pgquery.ViewCheckOption_NO_CHECK_OPTION:
+	if stmt.WithCheckOption != pgquery.ViewCheckOption_NO_CHECK_OPTION {
 		return nil, b.Unsupported(-1, "WITH CHECK OPTION")
-	case len(stmt.Options) > 0:
-		return nil, b.Unsupported(syntax.Location(stmt.Options[0]), "the view option %s", stmt.Options[0].GetDefElem().GetDefname())
+	}
+	options, err := tabledef.ViewOptions(b.Reporter, stmt.Options, false)
+	if err != nil {
+		return nil, err
 	}
 	v, err := b.defineView(stmt.View, stmt.Aliases, stmt.Query)
 	if err != nil {
 		return nil, err
 	}
+	v.View.Barrier = slices.Contains(options, AlterAction{Kind: SetBarrier, On: true})
+	v.View.Invoker = slices.Contains(options, AlterAction{Kind: SetInvoker, On: true})
 	out := &CreateView{View: v, Replace: stmt.Replace, Temporary: v.Schema == ""}
 	if out.Replace && !out.Temporary {
 		out.Interim = b.interimView(v)
@@ -192,6 +196,27 @@ func (b *ddlBinder) renameView(stmt *pgquery.RenameStmt) (*AlterView, error) {
 		action.Kind, action.Name = RenameColumn, stmt.Subname
 	}
 	return b.alterView(stmt.Relation, objectType(stmt), stmt.MissingOk, action)
+}
+
+// setViewOptions binds ALTER VIEW with a list of actions.
+func (b *ddlBinder) setViewOptions(stmt *pgquery.AlterTableStmt) (*AlterTable, error) {
+	out, err := b.alteration(stmt.Relation, stmt.MissingOk)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range stmt.Cmds {
+		cmd := n.GetAlterTableCmd()
+		reset := cmd.Subtype == pgquery.AlterTableType_AT_ResetRelOptions
+		if !reset && cmd.Subtype != pgquery.AlterTableType_AT_SetRelOptions {
+			return nil, b.Unsupported(-1, "this form of ALTER VIEW")
+		}
+		actions, err := tabledef.ViewOptions(b.Reporter, cmd.Def.GetList().GetItems(), reset)
+		if err != nil {
+			return nil, err
+		}
+		out.Actions = append(out.Actions, actions...)
+	}
+	return out, nil
 }
 
 func (b *ddlBinder) setViewSchema(stmt *pgquery.AlterObjectSchemaStmt) (*AlterView, error) {

@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -27,7 +28,9 @@ func alterTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.A
 		if t == nil || err != nil {
 			return false, err
 		}
-		err = alterVersion(ctx, tx, e, b, t)
+		if err = alterVersion(ctx, tx, e, b, t); err == nil {
+			noteOpenAccess(ctx, tx, e, b.Actions)
+		}
 		return retry.CanRerun(err) && !txn.IsConflict(err) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, e, t), err
 	})
 }
@@ -47,7 +50,7 @@ func alteredTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 		return nil, nil
 	}
 	if err == nil {
-		err = e.mayAlter(ctx, tx, t, b.Actions...)
+		err = cmp.Or(e.mayAlter(ctx, tx, t, b.Actions...), maySecure(ctx, tx, e, t, b.Actions))
 	}
 	return t, err
 }
@@ -114,7 +117,7 @@ func alterRequest(plan *bind.AlterPlan, t *catalog.Table) metastore.AlterTable {
 	for _, a := range plan.Actions {
 		request.Actions = append(request.Actions, metastore.AlterAction{
 			Kind: alterKinds[a.Kind], Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
-			Retention: a.Retention, TTL: a.TTL,
+			Retention: a.Retention, TTL: a.TTL, Policy: a.Policy,
 		})
 	}
 	if plan.Method >= bind.ByDefinition {
@@ -137,4 +140,14 @@ var alterKinds = map[bind.AlterKind]metastore.AlterKind{
 
 	bind.SetHistoryRetention: metastore.AlterHistoryRetention,
 	bind.SetTTL:              metastore.AlterTTL,
+
+	bind.SetRowSecurity:   metastore.AlterRowSecurity,
+	bind.ForceRowSecurity: metastore.AlterForceRowSecurity,
+	bind.CreatePolicy:     metastore.AlterCreatePolicy,
+	bind.AlterPolicy:      metastore.AlterPolicy,
+	bind.RenamePolicy:     metastore.AlterRenamePolicy,
+	bind.CommentPolicy:    metastore.AlterCommentPolicy,
+	bind.DropPolicy:       metastore.AlterDropPolicy,
+	bind.SetBarrier:       metastore.AlterBarrier,
+	bind.SetInvoker:       metastore.AlterInvoker,
 }

@@ -33,6 +33,9 @@ func describeCreateUser(b *bind.CreateUser) (d compiler.Description, err error) 
 		if b.NoLogin {
 			d.Redacted += " NOLOGIN"
 		}
+		if b.BypassRLS {
+			d.Redacted += " BYPASSRLS"
+		}
 		d.Redacted += connectionClause(b.ConnectionLimit)
 		if b.InRoles != nil {
 			d.Redacted += " IN ROLE " + strings.Join(b.InRoles.Change.Roles, ", ")
@@ -55,6 +58,9 @@ func describeAlterUser(b *bind.AlterUser) (d compiler.Description, err error) {
 		if b.NoLogin != nil {
 			d.Redacted += map[bool]string{true: " NOLOGIN", false: " LOGIN"}[*b.NoLogin]
 		}
+		if b.BypassRLS != nil {
+			d.Redacted += map[bool]string{true: " BYPASSRLS", false: " NOBYPASSRLS"}[*b.BypassRLS]
+		}
 		d.Redacted += connectionClause(b.ConnectionLimit)
 	}
 	return d, nil
@@ -72,6 +78,12 @@ func createUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.C
 	request := metastore.PutUser{Name: b.Name, Create: true, Superuser: &b.Superuser, ConnectionLimit: b.ConnectionLimit}
 	if b.NoLogin {
 		request.NoLogin = &b.NoLogin
+	}
+	if b.BypassRLS {
+		if err := requireRowSecurity(e); err != nil {
+			return err
+		}
+		request.BypassRLS = &b.BypassRLS
 	}
 	if b.InRoles != nil {
 		for _, role := range b.InRoles.Change.Roles {
@@ -104,10 +116,16 @@ func alterUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Al
 		}
 		request.Name = cmp.Or(in.User, own)
 	}
-	if request.Name != own || b.Superuser != nil || b.NoLogin != nil || b.ConnectionLimit != nil {
+	if request.Name != own || b.Superuser != nil || b.NoLogin != nil || b.BypassRLS != nil || b.ConnectionLimit != nil {
 		if err := e.requireSuperuser(ctx, tx, "change users"); err != nil {
 			return err
 		}
+	}
+	// No role has BYPASSRLS while the gate is closed, so NOBYPASSRLS then changes nothing.
+	if err := requireRowSecurity(e); err == nil {
+		request.BypassRLS = b.BypassRLS
+	} else if b.BypassRLS != nil && *b.BypassRLS {
+		return err
 	}
 	if b.Password != nil {
 		hash, err := passwordHash(ctx, e, *b.Password)

@@ -16,6 +16,9 @@ func init() {
 
 func createView(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.CreateView) error {
 	view := *b.View
+	if err := requireRowSecurity(e); err != nil && (view.View.Barrier || view.View.Invoker) {
+		return err
+	}
 	owner, err := e.sessions.AssignOwner(ctx, &view, b.Temporary)
 	if err == nil {
 		err = e.claim(ctx, tx, &view, b.Replace)

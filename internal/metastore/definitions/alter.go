@@ -79,13 +79,15 @@ func alterTable(s *Set, r *metastore.AlterTable, held holding) metastore.Answer 
 			return metastore.Reject(err)
 		}
 	}
-	s.cascade(broken...)
+	if s.cascade(broken...); len(broken) > 0 { // Its own policies may be among them.
+		passPolicies(s, r.ID, &t, nil)
+	}
 	if t.ID != r.ID {
 		readers, err := redirectedReaders(s, record.Table, &t, r.Restores)
 		if err != nil {
 			return metastore.Reject(err)
 		}
-		updateReaders(s, readers...)
+		updateReaders(s, passPolicies(s, r.ID, &t, readers)...)
 		if r.Restores && s.history.Kept() { // The table may be a copy that retire forgets.
 			s.history.passSeal(record, metastore.RetiredTable{Table: record.Table, Retirement: metastore.Retirement{At: s.Now, Cause: metastore.TableRewritten, Restored: true}})
 		}
@@ -124,6 +126,9 @@ func checkOutlasts(s *Set, old *catalog.Table, broken []ref) *sqlstate.Error {
 // alter applies one action to a copy of a table, whose columns are its own, and
 // reports whether that changed anything.
 func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.Error) {
+	if a.Kind.OnSecurity() {
+		return alterSecurity(s, t, a)
+	}
 	if err := checkViewAction(t, a.Kind); err != nil {
 		return false, err
 	}

@@ -77,11 +77,17 @@ func followEnum(s *Set, old, o *catalog.Object) *sqlstate.Error {
 	return nil
 }
 
-// relabelReaders returns those views and functions that depend on some objects and change with the labels.
+// relabelReaders returns those views, policies and functions that depend on some objects and change with the labels.
 // It stores nothing.
 func relabelReaders(s *Set, r catalog.Relabeling, refs []ref) (views []reader, functions []*catalog.Object, err *sqlstate.Error) {
 	for _, d := range s.withDependents(refs...) {
-		if v := s.tables.Relation(catalog.TableID(d.id)); d.kind == relationKind && v != nil && v.View != nil {
+		if d.kind == policyKind {
+			conditions, err := relabelPolicy(s, r, d)
+			if err != nil {
+				return nil, nil, err
+			}
+			views = append(views, conditions...)
+		} else if v := s.tables.Relation(catalog.TableID(d.id)); d.kind == relationKind && v != nil && v.View != nil {
 			changed := viewReader(v)
 			if changed.View, err = r.View(*v.View, s.describe(d)); err != nil {
 				return nil, nil, err
@@ -137,7 +143,7 @@ func (s *objectSet) relabeled() []*catalog.Object {
 	return slices.DeleteFunc(s.all(), func(o *catalog.Object) bool { return o.Relabeled == 0 })
 }
 
-// checkRelabeled refuses a view or function that depends on one of some types, if that has renamed a
+// checkRelabeled refuses a view, function or policy that depends on one of some types, if that has renamed a
 // label after c.Since. The rename could not see the new SQL, whose strings may now mean other values.
 func checkRelabeled(s *Set, c metastore.CatalogChange, types []*catalog.Object) *sqlstate.Error {
 	var defined reader
@@ -148,6 +154,11 @@ func checkRelabeled(s *Set, c metastore.CatalogChange, types []*catalog.Object) 
 		defined = functionReader(&c.Object.Object)
 	case c.Publish != nil && !c.Publish.Replace && hidden != nil && hidden.Table.View != nil:
 		defined, c.Since = viewReader(hidden.Table), cmp.Or(c.Since, hidden.Table.Version)
+	case c.Alter != nil && len(c.Alter.Actions) == 1 && c.Alter.Actions[0].Policy != nil:
+		defined = reader{View: &catalog.View{}, name: c.Alter.Actions[0].Name}
+		for _, v := range c.Alter.Actions[0].Policy.Conditions() {
+			defined.View.Sources, defined.uses = append(defined.View.Sources, v.Sources...), append(defined.uses, v.Uses(nil)...)
+		}
 	default:
 		return nil
 	}

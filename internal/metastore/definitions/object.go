@@ -48,7 +48,7 @@ func newObjectSet(s *Set) kind {
 func objectRef(id catalog.ObjectID) ref { return ref{kind: objectKind, id: uint64(id)} }
 
 func functionReader(o *catalog.Object) reader {
-	return reader{objectRef(o.ID), &o.Function.Body, o.Function.Uses(), o.Name}
+	return reader{ref: objectRef(o.ID), View: &o.Function.Body, uses: o.Function.Uses(), name: o.Name}
 }
 
 func (s *objectSet) clone(into *Set) kind {
@@ -98,10 +98,10 @@ func (s *objectSet) readers() (list []reader) {
 	return list
 }
 
-func (s *objectSet) setQuery(r ref, query *catalog.View) {
-	o := *s.get(catalog.ObjectID(r.id))
+func (s *objectSet) setQuery(r reader) {
+	o := *s.get(catalog.ObjectID(r.ref.id))
 	f := *o.Function
-	o.Function, f.Body = &f, *query
+	o.Function, f.Body = &f, *r.View
 	o.Revision++
 	s.put(&o)
 }

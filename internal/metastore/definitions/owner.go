@@ -134,6 +134,11 @@ func dropOwned(s *Set, actor privilege.Actor, roles []string, cascade bool) *sql
 			owned = append(owned, o.ref)
 		}
 	}
+	for _, role := range roles {
+		if err := leavePolicies(s, actor, role); err != nil {
+			return err
+		}
+	}
 	s.roles.setPolicy(s.roles.policy.OrInitial().WithoutDefaults(func(d privilege.Default) bool {
 		return slices.Contains(roles, d.Grantor) || slices.Contains(roles, d.Grantee)
 	}))
@@ -195,6 +200,9 @@ func dropUser(s *Set, r *metastore.DropUser) metastore.Answer {
 	if slices.ContainsFunc(p.Defaults, func(d privilege.Default) bool { return d.Grantor == r.Name || d.Grantee == r.Name }) {
 		return inUse("It appears in default privileges.")
 	}
+	if policy := policyNaming(s, r.Name); policy != "" {
+		return inUse("It is a target of " + policy + ".")
+	}
 	answer := s.roles.drop(r)
 	if answer.Rejected != nil {
 		return answer
@@ -207,6 +215,7 @@ func dropUser(s *Set, r *metastore.DropUser) metastore.Answer {
 		s.setACL(o.ref, o.acl.WithOwner(o.Kind, heir))
 	}
 	s.history.revoke(r.Name)
+	forgetInRetiredPolicies(s.tables, r.Name)
 	s.history.reassign(r.Name, heir)
 	if s.roles.policy != nil {
 		s.roles.setPolicy(s.roles.policy.WithoutRole(r.Name))

@@ -8,18 +8,20 @@ import (
 	"skein/sqlstate"
 )
 
-// reader is an object with a stored query: a view or a function.
+// reader is an object with a stored query: a view, a function, or a policy with one of its conditions.
 type reader struct {
 	ref  ref
 	View *catalog.View
 	uses []catalog.ObjectID
 	name string
+	// check says that View is the WITH CHECK of a policy.
+	check bool
 }
 
 // readerKind is a kind that has readers. Their queries follow the relations that they read.
 type readerKind interface {
 	readers() []reader
-	setQuery(ref, *catalog.View)
+	setQuery(reader)
 }
 
 // needs returns the relations and objects that the reader names.
@@ -58,7 +60,7 @@ func readersOf(s *Set, id catalog.TableID) (list []reader) {
 // updateReaders stores the Views of readers.
 func updateReaders(s *Set, readers ...reader) {
 	for _, r := range readers {
-		s.kinds[r.ref.kind].(readerKind).setQuery(r.ref, r.View)
+		s.kinds[r.ref.kind].(readerKind).setQuery(r)
 	}
 }
 

@@ -29,7 +29,7 @@ func newRelationSet(s *Set) kind { return relationSet{tables: s.tables} }
 func relationRef(id catalog.TableID) ref { return ref{kind: relationKind, id: uint64(id)} }
 
 func viewReader(v *catalog.Table) reader {
-	return reader{relationRef(v.ID), v.View, v.View.Uses(v.Columns), v.Name}
+	return reader{ref: relationRef(v.ID), View: v.View, uses: v.View.Uses(v.Columns), name: v.Name}
 }
 
 func (relationSet) clone(into *Set) kind { return newRelationSet(into) }
@@ -131,9 +131,9 @@ func (k relationSet) readers() (list []reader) {
 	return list
 }
 
-func (k relationSet) setQuery(r ref, query *catalog.View) {
-	v := *k.record(r).Table
-	v.View = query
+func (k relationSet) setQuery(r reader) {
+	v := *k.record(r.ref).Table
+	v.View = r.View
 	k.tables.Update(&v)
 }
 

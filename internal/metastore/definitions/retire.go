@@ -121,4 +121,5 @@ func (s *Set) RevertRetired(before *Set, changes []metastore.CatalogChange) {
 			r.Retired = &end
 		})
 	}
+	revertRetiredPolicies(s, before)
 }

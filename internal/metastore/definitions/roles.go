@@ -14,7 +14,14 @@ import (
 )
 
 func init() {
-	register(func(s *Set, r *metastore.PutUser) metastore.Answer { return s.roles.put(r) })
+	register(putUser)
+}
+
+func putUser(s *Set, r *metastore.PutUser) metastore.Answer {
+	if err := checkRowSecurityGate(s.host.Compatibility()); err != nil && r.BypassRLS != nil {
+		return metastore.Reject(err)
+	}
+	return s.roles.put(r)
 }
 
 const (
@@ -52,7 +59,9 @@ func (s *roleSet) snapshot(snap *metastore.MetaSnapshot) {
 }
 
 func (s *roleSet) actor(role string) privilege.Actor {
-	return s.policy.OrInitial().Actor(role, role == privilege.System || s.users[role].Superuser)
+	a := s.policy.OrInitial().Actor(role, role == privilege.System || s.users[role].Superuser)
+	a.BypassRLS = s.users[role].BypassRLS
+	return a
 }
 
 func (s *roleSet) setPolicy(p *privilege.Policy) {
@@ -106,6 +115,9 @@ func (s *roleSet) put(r *metastore.PutUser) metastore.Answer {
 	user.Name = r.Name
 	if r.Superuser != nil {
 		user.Superuser = *r.Superuser
+	}
+	if r.BypassRLS != nil {
+		user.BypassRLS = *r.BypassRLS
 	}
 	if r.PasswordHash != nil {
 		user.PasswordHash = *r.PasswordHash

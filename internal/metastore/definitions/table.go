@@ -24,6 +24,7 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 		return metastore.Reject(err)
 	}
 	t := *r.Table
+	t.RowSecurity = nil // A copy takes that of its table when it replaces it.
 	if t.View != nil && (!t.View.Materialized || !r.Hidden) {
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidTableDefinition, "table %s has a query, but is no hidden materialized view", t.QualifiedName()))
 	}
@@ -121,7 +122,8 @@ func publishTable(s *Set, r *metastore.PublishTable) metastore.Answer {
 		if err != nil {
 			return metastore.Reject(err)
 		}
-		updateReaders(s, readers...)
+		t.RowSecurity = old.RowSecurity
+		updateReaders(s, passPolicies(s, replaced, &t, readers)...)
 		removeTable(s, replaced, metastore.TableReplaced, t.ID)
 		s.cascade(s.partRefs([]ref{relationRef(replaced)})...)
 		t.ACL = aclByColumnName(old, &t)

@@ -51,6 +51,7 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 	if err := undropCopies(s, &t, r.Actor, left); err != nil {
 		return metastore.Reject(err)
 	}
+	undropPolicies(s, &t, old.Table.WriteEpoch, left)
 	s.Counters.Version++
 	if t.ACL.OwnerName() == privilege.Nobody {
 		t.ACL = t.ACL.WithOwner(privilege.Table, r.Actor)
@@ -78,6 +79,9 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 	}
 	for _, function := range old.Retired.Functions {
 		notef(left, "function %s was dropped with the table, and did not come back", function)
+	}
+	for _, policy := range old.Retired.Policies {
+		notef(left, "%s was dropped with the table, and did not come back", policy)
 	}
 	s.tables.Store(&tableset.Record{Table: &t, CreatedUnixMS: old.CreatedUnixMS, History: history})
 	s.sequences.apply(sequenceChanges{stored: owned})

@@ -22,6 +22,9 @@ func createView(s *Set, r *metastore.CreateView) metastore.Answer {
 	if r.View == nil || r.View.Kind() != catalog.KindView || len(r.View.Tablets) > 0 {
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidTableDefinition, "a view has a query and no tablets"))
 	}
+	if err := checkRowSecurityGate(s.host.Compatibility()); err != nil && (r.View.View.Barrier || r.View.View.Invoker) {
+		return metastore.Reject(err)
+	}
 	v := *r.View
 	v.Columns = slices.Clone(v.Columns)
 	v.AssignColumnIDs()
@@ -116,7 +119,7 @@ func redefine(s *Set, old, v *catalog.Table, unchanged bool) *sqlstate.Error {
 	return nil
 }
 
-// alterView renames a view or its columns, or moves it to another schema.
+// alterView renames a view or its columns, moves it to another schema, or sets its options.
 func alterView(s *Set, old *catalog.Table, actions []metastore.AlterAction) metastore.Answer {
 	v := *old
 	v.Columns = slices.Clone(v.Columns)

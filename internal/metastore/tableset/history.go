@@ -22,6 +22,8 @@ type Retirement struct {
 	// Views and Functions name those that were dropped with it.
 	Views     []string `json:"views,omitempty"`
 	Functions []string `json:"functions,omitempty"`
+	// Policies describe those of other tables that were dropped with it.
+	Policies []string `json:"policies,omitempty"`
 	// Seal is that of RetiredTable.
 	Seal *access.Seal `json:"seal,omitempty"`
 	// Replicas is the count that the table had before a drain has lowered it, or 0.

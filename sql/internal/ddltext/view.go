@@ -36,7 +36,7 @@ func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.
 		kind, name = "TEMPORARY VIEW", QuoteIdent(v.Name)
 	}
 	var out strings.Builder
-	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(lifetimeOptions(v)), currentQuery(v.View, relation, onDefaultPath))
+	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(append(lifetimeOptions(v), ViewOptions(v)...)), currentQuery(v.View, relation, onDefaultPath))
 	formatCreateIndexes(&out, v, name)
 	return out.String()
 }
@@ -120,12 +120,14 @@ func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string, bare 
 }
 
 // mentions reports whether a query has a word, in any case.
-func mentions(query, word string) bool {
+func mentions(query, word string) bool { return countMentions(query, word) > 0 }
+
+func countMentions(query, word string) (n int) {
 	lexer := sqllex.New(query)
 	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
 		if strings.EqualFold(strings.Trim(t.Text, `"`), word) {
-			return true
+			n++
 		}
 	}
-	return false
+	return n
 }

@@ -46,7 +46,9 @@ func (b *ColumnResolver) columnRef(ref *pgquery.ColumnRef, s *Scope) (planner.Ex
 		}
 	}
 	found, err := b.ownColumn(ref, s)
-	b.names.dependOnExpr(s, found)
+	if b.names.dependOnExpr(s, found); err == nil {
+		noteRowColumn(b.names, s, ref.Location)
+	}
 	b.names.read(found)
 	if err == nil || b.frame == nil {
 		return found, err

@@ -17,6 +17,8 @@ type ViewScope struct {
 	// Defining says that the view is new. Names then resolve as usual and are recorded.
 	Defining  bool
 	Temporary bool // a recorded source is temporary
+	// RowColumns are the offsets of the names that mean columns of the first recorded source.
+	RowColumns []int
 
 	call *inline.Call // whose body the query is, or nil
 }

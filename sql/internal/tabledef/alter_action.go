@@ -33,6 +33,16 @@ const (
 	RenameConstraint AlterKind = "rename constraint"
 	AddIndex         AlterKind = "add index"
 
+	SetRowSecurity   AlterKind = "set row level security"
+	ForceRowSecurity AlterKind = "force row level security"
+	CreatePolicy     AlterKind = "create policy"
+	AlterPolicy      AlterKind = "alter policy"
+	RenamePolicy     AlterKind = "rename policy"
+	CommentPolicy    AlterKind = "comment on policy"
+	DropPolicy       AlterKind = "drop policy"
+	SetBarrier       AlterKind = "set security_barrier"
+	SetInvoker       AlterKind = "set security_invoker"
+
 	// tuneHeap is an action that says how PostgreSQL stores rows, such as SET UNLOGGED. It changes nothing.
 	tuneHeap AlterKind = "tune heap"
 )
@@ -40,12 +50,12 @@ const (
 // AlterAction is one step of an AlterTable.
 type AlterAction struct {
 	Kind    AlterKind
-	Name    string          // the column or constraint
+	Name    string          // the column, constraint or policy
 	NewName string          // of RenameColumn and RenameTable, the schema of SetSchema
 	Column  *catalog.Column // of AddColumn, without an id
 	// Quiet is IF NOT EXISTS or IF EXISTS.
 	Quiet bool
-	On    bool // of SetAutoSplit
+	On    bool // of SetAutoSplit, and of the switches of row-level security
 	// Cascade drops the views and foreign keys that use a dropped column or constraint.
 	Cascade bool
 	// Replicas is the count of SetReplicas.
@@ -54,6 +64,8 @@ type AlterAction struct {
 	Retention *time.Duration
 	// TTL is the value of SetTTL in an AlterPlan. Nil resets the option.
 	TTL *catalog.TTL
+	// Policy has what the action sets of the policy Name.
+	Policy *catalog.Policy
 
 	ttl   *ttlOptions            // of SetTTL, nil for RESET. A map would make AlterAction incomparable.
 	cmd   *pgquery.AlterTableCmd // has the clauses that Plan binds against the table
@@ -91,6 +103,10 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 			pgquery.AlterTableType_AT_DropCluster, pgquery.AlterTableType_AT_ReplicaIdentity, pgquery.AlterTableType_AT_SetStatistics,
 			pgquery.AlterTableType_AT_SetStorage, pgquery.AlterTableType_AT_SetCompression:
 			action = AlterAction{Kind: tuneHeap, cmd: cmd}
+		case pgquery.AlterTableType_AT_EnableRowSecurity, pgquery.AlterTableType_AT_DisableRowSecurity:
+			action = AlterAction{Kind: SetRowSecurity, On: cmd.Subtype == pgquery.AlterTableType_AT_EnableRowSecurity}
+		case pgquery.AlterTableType_AT_ForceRowSecurity, pgquery.AlterTableType_AT_NoForceRowSecurity:
+			action = AlterAction{Kind: ForceRowSecurity, On: cmd.Subtype == pgquery.AlterTableType_AT_ForceRowSecurity}
 		case pgquery.AlterTableType_AT_ChangeOwner:
 			err = b.Unsupported(stmt.Relation.Location, "OWNER TO together with other actions").WithHint("Run it as a statement of its own.")
 		case pgquery.AlterTableType_AT_SetRelOptions, pgquery.AlterTableType_AT_ResetRelOptions:
@@ -135,6 +151,8 @@ func (b *Binder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterAction, 
 			err = b.ErrorAt(sqlstate.SyntaxError, def.Location, "option %s is given twice", def.Defname)
 		case def.Defnamespace != "":
 			err = b.Unsupported(def.Location, "table option %s.%s", def.Defnamespace, def.Defname)
+		case viewOptions[def.Defname] != "":
+			action, err = viewOption(b.Reporter, def, cmd.Subtype == pgquery.AlterTableType_AT_ResetRelOptions)
 		case cmd.Subtype == pgquery.AlterTableType_AT_ResetRelOptions:
 			action, err = b.resetOption(def, cmd.Def.GetList().GetItems())
 		default:

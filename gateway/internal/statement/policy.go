@@ -1,0 +1,48 @@
+package statement
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
+	"skein/internal/base/notice"
+	"skein/internal/metastore"
+	"skein/internal/metastore/access"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+)
+
+// requireRowSecurity fails while a node of an earlier release may be running, which would ignore policies.
+func requireRowSecurity(e *Executor) error {
+	if e.cluster.Current().Meta.Compatibility.Open(compat.RowSecurity) {
+		return nil
+	}
+	return metastore.RowSecurityNotFinalized()
+}
+
+// maySecure checks the actions that change row-level security. As with GRANT, pg_all_access does not stand in
+// for the owner, because its members are subject to the policies.
+func maySecure(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table, actions []bind.AlterAction) error {
+	if !slices.ContainsFunc(actions, func(a bind.AlterAction) bool { return alterKinds[a.Kind].OnSecurity() }) {
+		return nil
+	}
+	if err := requireRowSecurity(e); err != nil {
+		return err
+	}
+	return e.check(ctx, tx, func(a metastore.Access) error {
+		if !a.Is(t.ACL.OwnerName()) {
+			return access.NotOwner(access.DescribeRelation(t), t.ACL)
+		}
+		return nil
+	})
+}
+
+// noteOpenAccess warns who has enabled row-level security while every role can get around it.
+func noteOpenAccess(ctx context.Context, tx *txn.Transaction, e *Executor, actions []bind.AlterAction) {
+	enables := slices.ContainsFunc(actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetRowSecurity && a.On })
+	if enables && e.txns.Catalog(tx).AccessOf(privilege.Nobody).Is(privilege.AllAccess) {
+		notice.From(ctx).Add("every role has pg_all_access, and can get around the policies by changing what they depend on; run REVOKE pg_all_access FROM PUBLIC")
+	}
+}
