@@ -106,6 +106,7 @@ nav:
           - sql/sessions.md
           - sql/users.md
           - sql/privileges.md
+          - sql/row-security.md
           - sql/catalog.md
           - sql/maintenance.md
       - functions.md
