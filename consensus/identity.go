@@ -34,3 +34,9 @@ func Provision(dir string, id Identity) (err error) { return datadir.Provision(d
 
 // ReadIdentity returns the identity in a data directory. See [datadir.ReadIdentity].
 func ReadIdentity(dir string) (Identity, error) { return datadir.ReadIdentity(dir) }
+
+// DiscardDirectory empties the directory of a removed node. See [datadir.Discard].
+func DiscardDirectory(dir string) error { return datadir.Discard(dir) }
+
+// PrepareDirectory checks a directory before a worker of a set uses it. See [datadir.Prepare].
+func PrepareDirectory(dir string) error { return datadir.Prepare(dir) }

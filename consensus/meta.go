@@ -25,6 +25,7 @@ type Meta struct {
 	host     *Host
 	sm       *metaSM
 	founding MetaFounding
+	forming  forming
 }
 
 // Applied is the Raft index up to which the local replica has applied the meta

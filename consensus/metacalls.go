@@ -9,12 +9,16 @@ import (
 	"skein/internal/base/strictjson"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
+	"skein/internal/metastore/membership"
 	"skein/sqlstate"
 )
 
 // Handle serves one command or read by its wire name, JSON in and JSON out.
 // A command needs a case here only if this node does more than replicate it.
 func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte, error) {
+	if err := m.forming.admit(m.Local(), command); err != nil {
+		return nil, err
+	}
 	switch command {
 	case metastore.CmdCreateTable:
 		return handle(ctx, command, body, m.CreateTable)
@@ -26,6 +30,10 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, m.NewToken)
 	case MetaJoin:
 		return handle(ctx, command, body, m.Join)
+	case membership.CmdEnrollNode:
+		return handle(ctx, command, body, m.enroll)
+	case membership.CmdScaleSet:
+		return handle(ctx, command, body, m.scale)
 	case metastore.CallSplitTablet:
 		return handle(ctx, command, body, m.SplitTablet)
 	case metastore.CallTransferLeader:

@@ -52,6 +52,8 @@ type NodeConfig struct {
 	Standalone bool
 	Zone       string // where the node is, for placement
 	Version    string // of the build
+	// Slot is the node's ordinal in a set of SetSize workers, plus one. Both are 0 outside a set.
+	Slot, SetSize int
 	// ListenAddress is where to listen for Raft, "" for the own RaftAddress.
 	ListenAddress string
 	// Ask has the worker at a Flight address run a meta command, which is how a node
@@ -205,6 +207,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	n.meta.forming.workers.Store(int64(cfg.SetSize))
 	reconcile = newReconciler(n.host, n.meta)
 	close(started)
 	// Lost nodes that return together have a majority of their own, and must not serve.
@@ -248,7 +251,7 @@ func (n *Node) hostConfig() Config {
 	c.ListenAddress = n.cfg.ListenAddress
 	c.Store, c.Logger = n.store, n.cfg.Logger
 	c.declaredLost = func(by catalog.NodeID) {
-		n.refuse(sqlstate.New(sqlstate.ObjectNotInState, "node %d says that a recovery has removed node %d from the cluster", by, c.NodeID).
+		n.refuse(sqlstate.New(sqlstate.ObjectNotInState, "node %d says that a recovery has removed node %d from the cluster, or another node has replaced it", by, c.NodeID).
 			WithHint("Do not start this data directory again. Join its machine as a new node, with an empty data directory."))
 	}
 	c.outdated = func(refusal error) { n.refuse(refusal) }

@@ -19,7 +19,7 @@ import (
 
 func newCluster() *cobra.Command {
 	cmd := &cobra.Command{Use: "cluster", Short: "Found a cluster, join one and look at its nodes"}
-	cmd.AddCommand(newInit(), newToken(), newJoin(), newStatus())
+	cmd.AddCommand(newInit(), newToken(), newJoin(), newScale(), newStatus())
 	return cmd
 }
 
@@ -114,6 +114,45 @@ func newJoin() *cobra.Command {
 	}
 	config.WorkerFlags(cmd.Flags())
 	cmd.Flags().StringVar(&token, "token", "", "the token, better set as SKEIN_JOIN_TOKEN")
+	return cmd
+}
+
+func newScale() *cobra.Command {
+	var s app.Scaling
+	cmd := &cobra.Command{
+		Use:   "scale",
+		Short: "Prepare a set of workers for another size",
+		Long: "Run it before the number of workers that were started with --ordinal changes. It drains and removes the ordinals\n" +
+			"from --workers on, and keeps them out until a later run raises the number. It changes nothing if too few\n" +
+			"workers would remain, and may be repeated. It needs the cluster's secret and a gateway's certificate, if there are any.",
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			tools, logger, err := nodeTools(cmd)
+			switch {
+			case err != nil:
+				return err
+			case s.Workers < 1 || s.Workers > config.MaxSetSize:
+				return fmt.Errorf("give the new number of workers with --workers, from 1 to %d", config.MaxSetSize)
+			case len(s.Seeds) == 0:
+				return errors.New("give the Flight addresses of some workers with --worker")
+			case s.Timeout <= 0:
+				return errors.New("--timeout must be longer than zero")
+			}
+			if size := os.Getenv("SKEIN_SET_SIZE"); size != "" && !cmd.Flags().Changed("from") {
+				if err := cmd.Flags().Set("from", size); err != nil {
+					return fmt.Errorf("SKEIN_SET_SIZE: %w", err)
+				}
+			}
+			s.Out = cmd.OutOrStdout()
+			return app.Scale(cmd.Context(), tools, s, logger)
+		},
+	}
+	cmd.Flags().IntVar(&s.Workers, "workers", 0, "the new number of workers")
+	cmd.Flags().IntVar(&s.From, "from", 0, "the number until now, by default SKEIN_SET_SIZE; if --workers is no less, a cluster that is down is only a warning")
+	cmd.Flags().StringSliceVar(&s.Seeds, "worker", nil, "Flight addresses of workers of the cluster")
+	cmd.Flags().DurationVar(&s.Timeout, "timeout", 30*time.Minute, "how long to wait; the drain goes on afterwards")
+	config.SecretFlag(cmd.Flags())
+	config.NodeTLSFlags(cmd.Flags())
 	return cmd
 }
 

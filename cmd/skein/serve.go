@@ -127,6 +127,7 @@ func newWorker() *cobra.Command {
 		Use:   "worker",
 		Short: "Run a worker: replicated tablets and the fragments over them",
 		Long: "Runs one worker of a cluster, whose data directory was provisioned with skein admin cluster init or join.\n" +
+			"With --ordinal it is one of a set of workers, which found and join their cluster by themselves.\n" +
 			"Settings come from the file of --config, then SKEIN_* variables, then flags.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -215,6 +215,10 @@ type Worker struct {
 	History `koanf:",squash"`
 	Disk    `koanf:",squash"`
 	Files   `koanf:",squash"`
+
+	WorkerSet  `koanf:",squash"`
+	FirstUsers `koanf:",squash"`
+
 	Cluster string   `koanf:"cluster"` // name, "" for that of the data directory
 	NodeID  uint64   `koanf:"node_id"` // 0 for that of the data directory
 	Data    string   `koanf:"data"`
@@ -387,12 +391,15 @@ func (g *Gateway) validate() error {
 }
 
 func (w *Worker) validate() error {
+	if err := cmp.Or(w.takeOrdinal(), w.FirstUsers.validate()); err != nil {
+		return err
+	}
 	switch {
 	case w.Data == "":
 		return errors.New("data is empty; give the directory that holds this worker's data")
-	case w.InitIfEmpty && w.NodeID == 0:
+	case w.InitIfEmpty && !w.InSet() && w.NodeID == 0:
 		return errors.New("node_id is missing; with init_if_empty give each founder its own number, starting with 1")
-	case w.InitIfEmpty && len(w.Members) == 0:
+	case w.InitIfEmpty && !w.InSet() && len(w.Members) == 0:
 		return errors.New("members is empty; with init_if_empty list every founder with its id, raft and flight address")
 	case w.MaxFragments < 0:
 		return errors.New("max_fragments may not be negative; 0 is the default")

@@ -131,7 +131,8 @@ func WorkerFlags(fs *pflag.FlagSet) {
 	fs.String("advertise", "", "address of the Flight service as others reach it; empty likewise")
 	fs.String("zone", "", "where this worker is, for example a data centre; replicas are spread over zones")
 	fs.Int("max-fragments", 0, "fragments of all gateways' queries here at a time, beyond which they are refused, 0 for 1024")
-	fs.Bool("init-if-empty", false, "found the cluster of members if the data directory is empty")
+	fs.Bool("init-if-empty", false, "found the cluster of members, or of the set, if the data directory is empty")
+	workerSetFlags(fs)
 }
 
 // LoadDev reads the settings of `skein dev`; environ is as os.Environ has it.
@@ -312,7 +313,7 @@ func settingsOf(t reflect.Type) []string {
 			names = append(names, settingsOf(t.Field(i).Type)...)
 			continue
 		}
-		if tag != "-" {
+		if tag != "-" && t.Field(i).IsExported() {
 			names = append(names, tag)
 		}
 	}

@@ -49,6 +49,8 @@ type Memory struct {
 	// takes four fifths of what the machine or the container has, or less where
 	// that leaves too little for what the runtime does not count.
 	MemoryLimit Size `koanf:"memory_limit"`
+	// MemoryTotal is what the container has, where no control group shows it. 0 is unknown.
+	MemoryTotal Size `koanf:"memory_total"`
 	// NodeMemory and QueryMemory bound what the operators of all queries and of
 	// one query hold: sorts, hash tables, windows; 0 derives them from the
 	// memory limit. Beyond them rows go to temporary files.
@@ -74,6 +76,7 @@ const defaultGCPercent = 100
 func memoryFlags(fs *pflag.FlagSet) {
 	fs.Int("gc-percent", defaultGCPercent, "growth of the heap before it is collected, in percent")
 	fs.String("memory-limit", "0", "memory the process aims to stay below, for example 4GiB; 0 for 80 % of what there is, less below 2GiB")
+	fs.String("memory-total", "0", "memory of the container, from which the default memory limit follows; 0 for what the system says")
 	fs.String("node-memory", "0", "memory for the operators of all queries, for example 4GiB; 0 for about a third of the memory limit, half on a gateway")
 	fs.String("query-memory", "0", "memory for the operators of one query, for example 256MiB; 0 for that of all, on a gateway half of it above 512MiB")
 	fs.String("spill-limit", "0", "temporary files of one fragment of a query, for example 20GiB; 0 for 80 % of the free disk space")
@@ -92,6 +95,9 @@ func (m *Memory) validate() error {
 	if m.MemoryLimit != 0 && m.MemoryLimit < 256<<20 {
 		return fmt.Errorf("memory_limit is %d bytes; give at least 256MiB, or 0 for the default", m.MemoryLimit)
 	}
+	if m.MemoryTotal != 0 && m.MemoryTotal < 256<<20 {
+		return fmt.Errorf("memory_total is %d bytes; give at least 256MiB, or 0 for what the system says", m.MemoryTotal)
+	}
 	if m.QueryMemory != 0 && m.QueryMemory < minQueryMemory || m.NodeMemory != 0 && m.NodeMemory < minQueryMemory {
 		return fmt.Errorf("node_memory or query_memory is below %d bytes; give more, or 0 for the default", minQueryMemory)
 	}
@@ -106,7 +112,11 @@ func (m *Memory) Limit() int64 {
 	if m.MemoryLimit > 0 {
 		return int64(m.MemoryLimit)
 	}
-	return defaultLimit(physicalMemory())
+	total := physicalMemory()
+	if given := int64(m.MemoryTotal); given > 0 && (total == 0 || given < total) {
+		total = given
+	}
+	return defaultLimit(total)
 }
 
 // uncounted is the memory that stays free of the runtime's by default: pages of

@@ -16,6 +16,8 @@ type (
 	NodeSpace     = membership.NodeSpace
 	AddToken      = membership.AddToken
 	RedeemToken   = membership.RedeemToken
+	EnrollNode    = membership.EnrollNode
+	ScaleSet      = membership.ScaleSet
 	NodeInfo      = membership.NodeInfo
 	NodeState     = membership.NodeState
 	TabletReport  = membership.TabletReport

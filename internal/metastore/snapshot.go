@@ -48,6 +48,8 @@ type MetaSnapshot struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Compatibility is the cluster's version. Writers of a gated format or message ask it.
 	Compatibility compat.Cluster `json:"compatibility,omitzero"`
+	// SetSize is the number of workers to which the cluster was last scaled, or 0.
+	SetSize int `json:"set_size,omitempty"`
 	// Gateways are ordered by address, and may include some that are gone. They move on without a new version.
 	Gateways []GatewayInfo `json:"gateways,omitempty"`
 	// Settings are those that were set; see MetaSnapshot.Setting.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -17,6 +18,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
+	"skein/internal/metastore"
 )
 
 // hello is the first frame of a connection in each direction. Its form is the same in all
@@ -25,6 +27,8 @@ type hello struct {
 	Version int            `json:"version"` // compat.Version
 	Cluster uint64         `json:"cluster"` // DeploymentID
 	Node    catalog.NodeID `json:"node"`
+	// Address is the node's Raft address. A peer that has missed the node's join can thus answer it.
+	Address string `json:"address,omitempty"`
 	// Required is the oldest version that the cluster admits, as far as the node knows.
 	Required int `json:"required,omitempty"`
 	// Removed and Lost are set in an answer that refuses the caller. Lost means that a
@@ -40,7 +44,10 @@ const greetTime = time.Second
 var errRefused = errors.New("the peer is refused")
 
 func (t *Transport) hello() hello {
-	return hello{Version: compat.Version, Cluster: DeploymentID(t.book.cluster), Node: t.node, Required: int(t.required.Load())}
+	return hello{
+		Version: compat.Version, Cluster: DeploymentID(t.book.cluster), Node: t.node,
+		Address: t.book.addressOf(t.book.Target(t.node)), Required: int(t.required.Load()),
+	}
 }
 
 // Require refuses new connections with peers that are older than a version.
@@ -73,7 +80,7 @@ func sendHello(conn net.Conn, h hello) error {
 }
 
 // admit answers the hello of an accepted connection and returns the peer. certified is the
-// node in the peer's certificate, 0 without TLS.
+// node in the peer's certificate, 0 without TLS and for a shared one.
 func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.NodeID, error) {
 	if certified != 0 && t.book.isExpelled(certified) { // It may stay only to be told so.
 		defer time.AfterFunc(greetTime, func() { _ = conn.Close() }).Stop()
@@ -104,7 +111,7 @@ func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.Node
 		return 0, errors.Join(errors.New("it belongs to another cluster"), sendHello(conn, answer))
 	}
 	answer.Lost = t.book.IsLost(peer.Node)
-	answer.Removed = answer.Lost || certified != 0 && t.book.isExpelled(peer.Node)
+	answer.Removed = answer.Lost || t.certs != nil && t.book.isExpelled(peer.Node)
 	if err := sendHello(conn, answer); err != nil {
 		return 0, err
 	}
@@ -115,6 +122,9 @@ func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.Node
 	address := t.book.addressOf(t.book.Target(peer.Node))
 	if err := t.checkVersion(cmp.Or(address, conn.RemoteAddr().String()), peer); err != nil {
 		return 0, errors.Join(errRefused, err)
+	}
+	if peer.Address != "" {
+		t.book.introduce(peer.Node, peer.Address)
 	}
 	return peer.Node, nil
 }
@@ -133,7 +143,7 @@ func (t *Transport) connect(ctx context.Context, address string) (*connection, e
 		t.others.Remove(t.book.describe(address))
 		return nil, err
 	}
-	switch {
+	switch expected := t.book.NodesAt(address); {
 	case peer.Cluster != t.hello().Cluster:
 		err = fmt.Errorf("a node of another cluster answers at %s", address)
 	case t.book.IsLost(peer.Node):
@@ -143,6 +153,8 @@ func (t *Transport) connect(ctx context.Context, address string) (*connection, e
 			t.declaredLost(peer.Node)
 		}
 		err = fmt.Errorf("node %d says that this node was removed", peer.Node)
+	case len(expected) > 0 && !slices.Contains(expected, peer.Node): // A name may still lead to a reused IP address.
+		err = fmt.Errorf("node %d answers at %s, where nodes %v should be", peer.Node, address, expected)
 	default:
 		if err = t.checkVersion(address, peer); err == nil {
 			return &connection{conn: conn, peer: peer.Node}, nil
@@ -234,4 +246,33 @@ func (t *Transport) Greet(ctx context.Context) {
 		})
 	}
 	all.Wait()
+}
+
+// answerTime bounds Absent.
+const answerTime = 2 * time.Second
+
+// Absent exchanges hellos with other nodes, and lists those that do not answer within answerTime.
+func (t *Transport) Absent(ctx context.Context, nodes []metastore.NodeInfo) (absent []catalog.NodeID) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	answers := make([]bool, len(nodes))
+	var all sync.WaitGroup
+	for i, n := range nodes {
+		if answers[i] = n.ID == t.node; answers[i] {
+			continue
+		}
+		all.Go(func() {
+			if conn, err := t.connect(ctx, n.RaftAddress); err == nil {
+				answers[i] = conn.peer == n.ID
+				conn.Close()
+			}
+		})
+	}
+	all.Wait()
+	for i, n := range nodes {
+		if !answers[i] {
+			absent = append(absent, n.ID)
+		}
+	}
+	return absent
 }

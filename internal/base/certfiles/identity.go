@@ -4,22 +4,28 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 )
 
 // Scheme is that of the URIs in certificates: skein://CLUSTER/node/N for a worker,
-// skein://CLUSTER/gateway for a gateway or an operator's tool.
+// skein://CLUSTER/worker for any worker, skein://CLUSTER/gateway for a gateway or an operator's tool.
 const Scheme = "skein"
 
 // Owner is who a certificate was made for.
 type Owner struct {
 	Cluster string
-	Node    uint64 // 0 for a gateway
+	Node    uint64 // 0 for a gateway and for Workers
+	// Workers says that the cluster's workers share the certificate.
+	Workers bool
 }
 
 // String names the owner.
 func (o Owner) String() string {
+	if o.Workers {
+		return fmt.Sprintf("the workers of cluster %q", o.Cluster)
+	}
 	if o.Node == 0 {
 		return fmt.Sprintf("a gateway of cluster %q", o.Cluster)
 	}
@@ -29,22 +35,29 @@ func (o Owner) String() string {
 // URI is what a certificate of the owner must have among its alternative names.
 func (o Owner) URI() *url.URL {
 	u := &url.URL{Scheme: Scheme, Host: o.Cluster, Path: "/gateway"}
-	if o.Node != 0 {
+	if o.Workers {
+		u.Path = "/worker"
+	} else if o.Node != 0 {
 		u.Path = fmt.Sprintf("/node/%d", o.Node)
 	}
 	return u
 }
 
-// OwnerOf reads the one URI of this scheme in a certificate.
+// OwnerOf reads the one URI of this scheme in a certificate. Without one among the alternative
+// names, the common name may be such a URI, because some issuers cannot make the former.
 func OwnerOf(c *x509.Certificate) (Owner, error) {
 	var found []Owner
-	for _, u := range c.URIs {
+	uris := c.URIs
+	if named, err := url.Parse(c.Subject.CommonName); err == nil && !slices.ContainsFunc(uris, func(u *url.URL) bool { return u.Scheme == Scheme }) {
+		uris = []*url.URL{named}
+	}
+	for _, u := range uris {
 		if u.Scheme != Scheme {
 			continue
 		}
 		o, ok := ownerAt(u)
 		if !ok {
-			return Owner{}, fmt.Errorf("the certificate names %s; the forms are %s://CLUSTER/node/N and %s://CLUSTER/gateway", u, Scheme, Scheme)
+			return Owner{}, fmt.Errorf("the certificate names %s; the forms are %[2]s://CLUSTER/node/N, %[2]s://CLUSTER/worker and %[2]s://CLUSTER/gateway", u, Scheme)
 		}
 		found = append(found, o)
 	}
@@ -58,8 +71,8 @@ func ownerAt(u *url.URL) (Owner, bool) {
 	if u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 		return Owner{}, false
 	}
-	o := Owner{Cluster: u.Host}
-	if u.Path == "/gateway" {
+	o := Owner{Cluster: u.Host, Workers: u.Path == "/worker"}
+	if o.Workers || u.Path == "/gateway" {
 		return o, true
 	}
 	text, ok := strings.CutPrefix(u.Path, "/node/")

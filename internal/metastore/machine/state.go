@@ -32,7 +32,7 @@ var (
 var (
 	nodeRecords = []byte{
 		membership.ClusterRecord, membership.NodeRecord, membership.HeartbeatRecord, membership.ReportRecord, membership.SpaceRecord,
-		membership.TokensRecord, membership.VersionRecord, membership.GatewaysRecord,
+		membership.TokensRecord, membership.VersionRecord, membership.GatewaysRecord, membership.SizeRecord,
 	}
 	jobRecords = []byte{jobs.JobRecord, jobs.MoveRecord, jobs.RepairRecord}
 )
@@ -153,7 +153,7 @@ func (s *State) Snapshot() *metastore.MetaSnapshot {
 	snap := &metastore.MetaSnapshot{
 		Version: c.Version, Timestamp: c.Timestamp, LastBackupUnixMS: c.LastBackup, TotalsReset: c.TotalsReset,
 		HistoryBegan: c.HistoryBegan, NamesKnownFrom: c.NamesKnownFrom,
-		ClusterID: s.nodes.ClusterID(), Compatibility: s.nodes.Version(), Nodes: s.nodes.List(), Gateways: s.nodes.Gateways(),
+		ClusterID: s.nodes.ClusterID(), Compatibility: s.nodes.Version(), Nodes: s.nodes.List(), Gateways: s.nodes.Gateways(), SetSize: s.nodes.Size(),
 		Tokens: s.nodes.Tokens(), Seen: s.nodes.Heartbeats(), Reports: s.nodes.Reports(), Space: s.nodes.Space(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
 		Keys: s.keys, Settings: s.settings, CommitRecords: s.commitList(), Dropped: s.droppedList(),

@@ -12,6 +12,8 @@ const (
 	CmdAddToken        = "add_token"
 	CmdSetNodeState    = "set_node_state"
 	CmdRedeemToken     = "redeem_token"
+	CmdEnrollNode      = "enroll_node"
+	CmdScaleSet        = "scale_set"
 )
 
 func (AnnounceGateway) Command() string { return CmdAnnounceGateway }
@@ -24,3 +26,5 @@ func (ReportSpace) Command() string     { return CmdReportSpace }
 func (AddToken) Command() string        { return CmdAddToken }
 func (SetNodeState) Command() string    { return CmdSetNodeState }
 func (RedeemToken) Command() string     { return CmdRedeemToken }
+func (EnrollNode) Command() string      { return CmdEnrollNode }
+func (ScaleSet) Command() string        { return CmdScaleSet }

@@ -40,11 +40,13 @@ type NodeInfo struct {
 	// oldest version under which its directory opens.
 	Compatibility int `json:"compatibility,omitempty"`
 	Required      int `json:"required,omitempty"`
+	// Slot is the worker's ordinal in its set plus one, and 0 outside a set. It needs the gate compat.ManagedWorkers.
+	Slot int `json:"slot,omitempty"`
 	// The following are the meta group's, and ignored in a registration.
 	State NodeState `json:"state,omitempty"`
 	// Voter has a vote in the meta group; the others follow it.
 	Voter bool `json:"voter,omitempty"`
-	// Lost says that a recovery has removed the node. Its logs may contradict the cluster's.
+	// Lost says that a recovery or a replacement has removed the node. Its logs may contradict the cluster's.
 	Lost bool `json:"lost,omitempty"`
 }
 
@@ -345,7 +347,7 @@ func (s *Set) CanDrain(id catalog.NodeID, t *catalog.Table) bool {
 	return s.drainable(s.byID[id], []*catalog.Table{t}) == nil
 }
 
-// MarkLost removes a node that a recovery has given up, whatever it still holds.
+// MarkLost removes a node that a recovery or a replacement has given up, whatever it still holds.
 func (s *Set) MarkLost(id catalog.NodeID) {
 	n := s.byID[id]
 	n.ID, n.State, n.Lost = id, NodeRemoved, true

@@ -19,6 +19,7 @@ const (
 	TokensRecord    = 'o'
 	VersionRecord   = 'U'
 	GatewaysRecord  = 'G'
+	SizeRecord      = 'W'
 )
 
 // Journal persists the changes of a Set, and holds the counters that it uses.
@@ -50,6 +51,7 @@ type Set struct {
 	tokens    []JoinToken
 	version   compat.Cluster
 	gateways  []GatewayInfo
+	size      int // see Size
 }
 
 // NewSet returns a Set without nodes.
@@ -74,6 +76,8 @@ func (s *Set) Load(kind byte, value []byte) (err error) {
 		err = json.Unmarshal(value, &s.version)
 	case GatewaysRecord:
 		err = json.Unmarshal(value, &s.gateways)
+	case SizeRecord:
+		err = json.Unmarshal(value, &s.size)
 	case NodeRecord:
 		var n NodeInfo
 		if err = json.Unmarshal(value, &n); err == nil {

@@ -115,6 +115,9 @@ func Join(ctx context.Context, c config.Worker, token string, logger *slog.Logge
 		return id, err
 	}
 	a, err := newAsker(c.NodeTLS, c.NodeID, c.ClusterSecret, logger)
+	if err != nil && c.NodeID == 0 { // With the workers' shared certificate, the cluster assigns the id.
+		a, err = newAsker(c.NodeTLS, unassigned, c.ClusterSecret, logger)
+	}
 	if err != nil {
 		return id, err
 	}
@@ -159,7 +162,7 @@ func (a *asker) ask(ctx context.Context, address, command string, request, reply
 	ctx, cancel := context.WithTimeout(ctx, askPatience)
 	defer cancel()
 	authority := a.authority
-	if a.secret == "" && command != metastore.CallSnapshot && command != consensus.MetaJoin {
+	if a.secret == "" && command != metastore.CallSnapshot && command != consensus.MetaJoin && command != callVacancy {
 		var snapshot metastore.MetaSnapshot
 		if err := a.ask(ctx, address, metastore.CallSnapshot, metastore.SnapshotRequest{Stale: true}, &snapshot); err != nil {
 			return err

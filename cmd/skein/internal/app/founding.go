@@ -45,22 +45,11 @@ func awaitFounder(ctx context.Context, c config.Worker, logger *slog.Logger) err
 	if len(others) == 0 {
 		return nil
 	}
-	l, err := listen("flight", c.Flight)
+	stop, err := (&newcomer{command: metastore.CallSnapshot, answer: &metastore.MetaSnapshot{}}).serve(c.Flight, a.tls)
 	if err != nil {
 		return err
 	}
-	none := func(catalog.NodeID) bool { return false }
-	server := grpc.NewServer(append(flightproto.ServerOptions(), a.tls.serverOptions(none)...)...)
-	flight.RegisterFlightServiceServer(server, &newcomer{})
-	served := make(chan struct{})
-	go func() {
-		defer close(served)
-		_ = server.Serve(l) // until it is stopped below
-	}()
-	defer func() {
-		server.Stop()
-		<-served
-	}()
+	defer stop()
 	pace := time.NewTicker(foundersEvery)
 	defer pace.Stop()
 	for began, told := time.Now(), false; ; {
@@ -106,16 +95,40 @@ func (a *asker) askFounders(ctx context.Context, c config.Worker, others []strin
 }
 
 // newcomer answers for a worker that has no metadata yet.
-type newcomer struct{ flight.BaseFlightServer }
+type newcomer struct {
+	flight.BaseFlightServer
+	command string // the only one that it serves
+	answer  any
+}
 
-// DoAction answers the question for metadata.
-func (*newcomer) DoAction(action *flight.Action, stream flight.FlightService_DoActionServer) error {
+// serve answers at an address until stop is called.
+func (n *newcomer) serve(address string, t *nodeTLS) (stop func(), err error) {
+	l, err := listen("flight", address)
+	if err != nil {
+		return nil, err
+	}
+	none := func(catalog.NodeID) bool { return false }
+	server := grpc.NewServer(append(flightproto.ServerOptions(), t.serverOptions(none)...)...)
+	flight.RegisterFlightServiceServer(server, n)
+	served := make(chan struct{})
+	go func() {
+		defer close(served)
+		_ = server.Serve(l) // until stop
+	}()
+	return func() {
+		server.Stop()
+		<-served
+	}, nil
+}
+
+// DoAction answers the newcomer's command.
+func (n *newcomer) DoAction(action *flight.Action, stream flight.FlightService_DoActionServer) error {
 	request := &pb.MetaRequest{}
 	if action.GetType() != flightproto.ActionMeta || flightproto.Decode(action.GetBody(), request, flightproto.MaxMessageBytes) != nil ||
-		request.GetCommand() != metastore.CallSnapshot {
-		return flightproto.ToStatus(flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "worker is bootstrapping").WithHint("Retry in a moment.")))
+		request.GetCommand() != n.command {
+		return bootstrapping()
 	}
-	body, err := json.Marshal(&metastore.MetaSnapshot{})
+	body, err := json.Marshal(n.answer)
 	if err != nil {
 		return err
 	}
@@ -125,3 +138,18 @@ func (*newcomer) DoAction(action *flight.Action, stream flight.FlightService_DoA
 	}
 	return stream.Send(&flight.Result{Body: encoded})
 }
+
+func bootstrapping() error {
+	return flightproto.ToStatus(flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "worker is bootstrapping").WithHint("Retry in a moment.")))
+}
+
+// DoGet makes a gateway that knows a former node at this address turn to other workers.
+func (*newcomer) DoGet(*flight.Ticket, flight.FlightService_DoGetServer) error {
+	return bootstrapping()
+}
+
+// DoPut is like DoGet.
+func (*newcomer) DoPut(flight.FlightService_DoPutServer) error { return bootstrapping() }
+
+// DoExchange is like DoGet.
+func (*newcomer) DoExchange(flight.FlightService_DoExchangeServer) error { return bootstrapping() }

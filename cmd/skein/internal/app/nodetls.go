@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 
 	"google.golang.org/grpc"
@@ -23,8 +24,12 @@ type nodeTLS struct {
 	cluster string
 }
 
+// unassigned stands for the node id of a worker that is yet to get one.
+const unassigned = math.MaxUint64
+
 // openNodeTLS reads the files of the settings; nil is for plaintext. The cluster is
 // that of the own certificate, which must be the node's, 0 for a gateway.
+// The workers' shared certificate is that of every node.
 func openNodeTLS(c config.NodeTLS, node uint64, logger *slog.Logger) (*nodeTLS, error) {
 	if !c.On() {
 		return nil, nil
@@ -37,7 +42,10 @@ func openNodeTLS(c config.NodeTLS, node uint64, logger *slog.Logger) (*nodeTLS, 
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", c.Cert, err)
 	}
-	if owner.Node != node {
+	if owner.Node != node && (!owner.Workers || node == 0) {
+		if node == unassigned {
+			return nil, fmt.Errorf("%s is the certificate of %s; a worker without a node id needs the one for %s", c.Cert, owner, certfiles.Owner{Cluster: owner.Cluster, Workers: true}.URI())
+		}
 		return nil, fmt.Errorf("%s is the certificate of %s, this is %s", c.Cert, owner, certfiles.Owner{Cluster: owner.Cluster, Node: node})
 	}
 	return &nodeTLS{source, owner.Cluster}, nil
@@ -52,10 +60,10 @@ func (t *nodeTLS) owner(leaf *x509.Certificate) (certfiles.Owner, error) {
 	return owner, err
 }
 
-// Node is the worker that a certificate of this cluster was made for.
+// Node is the worker that a certificate of this cluster was made for, 0 for the workers' shared one.
 func (t *nodeTLS) Node(leaf *x509.Certificate) (catalog.NodeID, error) {
 	owner, err := t.owner(leaf)
-	if err == nil && owner.Node == 0 {
+	if err == nil && owner.Node == 0 && !owner.Workers {
 		err = fmt.Errorf("the certificate is that of %s, a worker's is needed", owner)
 	}
 	return catalog.NodeID(owner.Node), err
@@ -106,7 +114,7 @@ type nodeCredentials struct {
 func (c *nodeCredentials) ClientHandshake(ctx context.Context, address string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	return credentials.NewTLS(c.tls.source.Client(func(leaf *x509.Certificate) error {
 		node, err := c.tls.Node(leaf)
-		if want := c.nodeAt(address); err == nil && want != 0 && node != want {
+		if want := c.nodeAt(address); err == nil && want != 0 && node != 0 && node != want {
 			err = fmt.Errorf("node %d answers at %s, where node %d should be", node, address, want)
 		}
 		return err

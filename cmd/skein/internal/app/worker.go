@@ -26,9 +26,26 @@ import (
 )
 
 // RunWorker serves a worker's fragments and replicas until ctx ends or it
-// fails. started is called once with the addresses, while the other workers
+// fails. started is called with the addresses of each node that it becomes, while the other workers
 // may still be out of reach.
-func RunWorker(ctx context.Context, c config.Worker, version string, logger *slog.Logger, started func(Endpoints)) (err error) {
+func RunWorker(ctx context.Context, c config.Worker, version string, logger *slog.Logger, started func(Endpoints)) error {
+	if !c.InSet() {
+		return runNode(ctx, c, nil, version, logger, started)
+	}
+	m, err := newSetMember(c, logger)
+	if err != nil {
+		return err
+	}
+	for {
+		// A removed worker must not exit: its supervisor would restart it over and over.
+		if err := runNode(ctx, c, m, version, logger, started); err == nil || !m.wasRemoved(ctx) {
+			return err
+		}
+	}
+}
+
+// runNode serves one node. m is nil outside a set.
+func runNode(ctx context.Context, c config.Worker, m *setMember, version string, logger *slog.Logger, started func(Endpoints)) (err error) {
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
 	p.cacheBytes, p.fragments = c.Bytes(&c.Memory), c.MaxFragments
@@ -38,6 +55,13 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 	http, err := p.serveHTTP(nil)
 	if err != nil {
 		return err
+	}
+	if m != nil {
+		if err := m.provision(ctx, func(why error) { p.setReady(func() error { return why }) }); err != nil {
+			return err
+		}
+		p.setReady(func() error { return errStarting })
+		c.Zone, c.InitIfEmpty = m.Zone, false
 	}
 	nodeConfig, node, err := workerNode(ctx, c, version, logger)
 	if err != nil {
@@ -56,12 +80,12 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 	if err != nil {
 		return err
 	}
-	host := running.Host()
+	host, users := running.Host(), p.createFirstUsers(running, c.FirstUsers)
 	p.setReady(func() error {
 		if !running.Ready() {
 			return errors.Join(errors.New("this worker has not reached a majority of the cluster's workers yet"), running.Incompatible())
 		}
-		return cmp.Or(host.Stopped(), running.CatchingUp())
+		return cmp.Or(host.Stopped(), running.CatchingUp(), running.Settled(), users())
 	})
 	p.onStop("service to gateways", p.withinHalf(p.drain))
 	started(Endpoints{Flight: l.Addr().String(), HTTP: http, Data: c.Data, Node: running.Identity().String()})
@@ -74,6 +98,9 @@ func workerNode(ctx context.Context, c config.Worker, version string, logger *sl
 	out := consensus.NodeConfig{
 		Cluster: c.Cluster, NodeID: catalog.NodeID(c.NodeID), DataDir: c.Data, Members: peers(c.Members),
 		InitIfEmpty: c.InitIfEmpty, Zone: c.Zone, Version: version, ListenAddress: c.RaftListen, DiskReserve: c.ReserveBytes(),
+	}
+	if c.InSet() {
+		out.Slot, out.SetSize = c.Number()+1, c.SetSize
 	}
 	if c.Wall != nil {
 		out.Host.Clock = hlc.NewClock(hlc.WithWall(c.Wall))
@@ -112,7 +139,11 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 		n, _ := node.Meta().Local().Node(id)
 		return n.Status() == metastore.NodeRemoved
 	}
-	p.serveFlight(l, "worker", w.rpc, w.Register, certificates.serverOptions(removed)...)
+	options := certificates.serverOptions(removed)
+	if nodeConfig.Slot != 0 {
+		l, options = hangUpListener{l}, append(options, refuseMisdirected(node, nodeConfig.Self.FlightAddress))
+	}
+	p.serveFlight(l, "worker", w.rpc, w.Register, options...)
 	return node, nil
 }
 

@@ -1,0 +1,56 @@
+package app
+
+import (
+	"net"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+
+	"skein/consensus"
+	"skein/flightproto"
+	"skein/sqlstate"
+)
+
+// refuseMisdirected ends a connection whose caller has dialed another worker's name. A cached name
+// may lead to an IP address that this worker has taken over, and gRPC would keep that connection.
+// A shared certificate does not tell the workers apart. The listener must be a hangUpListener.
+func refuseMisdirected(node *consensus.Node, own string) grpc.ServerOption {
+	return grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+		dialed := metadata.ValueFromIncomingContext(stream.Context(), ":authority")
+		if len(dialed) != 1 || dialed[0] == own {
+			return handle(server, stream)
+		}
+		meant := node.Meta().Local().NodeAt(dialed[0])
+		if meant == 0 || meant == node.ID() {
+			return handle(server, stream)
+		}
+		if from, ok := peer.FromContext(stream.Context()); ok {
+			if caller, ok := from.Addr.(callerAddress); ok {
+				_ = caller.conn.Close() // The caller dials again.
+			}
+		}
+		return flightproto.ToStatus(flightproto.WithReason(flightproto.Unavailable,
+			sqlstate.New(sqlstate.ConnectionFailure, "node %d answers at %s, where node %d should be", node.ID(), dialed[0], meant)))
+	})
+}
+
+// hangUpListener lets a gRPC handler reach its connection, through the peer's address.
+type hangUpListener struct{ net.Listener }
+
+func (l hangUpListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return hangUpConn{conn}, nil
+}
+
+type hangUpConn struct{ net.Conn }
+
+func (c hangUpConn) RemoteAddr() net.Addr { return callerAddress{c.Conn.RemoteAddr(), c.Conn} }
+
+type callerAddress struct {
+	net.Addr
+	conn net.Conn
+}

@@ -1,0 +1,300 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
+
+	"skein/cmd/skein/internal/kube"
+	"skein/consensus"
+	"skein/internal/base/compat"
+	"skein/internal/config"
+	"skein/internal/metastore"
+	"skein/internal/metastore/membership"
+	"skein/sqlstate"
+)
+
+const (
+	// A worker that waits asks again after firstPause, and less and less often up to longestPause.
+	firstPause   = 50 * time.Millisecond
+	longestPause = 2 * time.Second
+	// remindEvery is how often a worker that waits logs the reason.
+	remindEvery = 30 * time.Second
+	// peersAtOnce bounds the questions under way.
+	peersAtOnce = 16
+)
+
+// callVacancy asks a worker of a set for its vacancy. Only one that runs no node answers.
+const callVacancy = "vacancy"
+
+// vacancy describes a worker that runs no node.
+type vacancy struct {
+	Cluster string `json:"cluster"`
+	Ordinal int    `json:"ordinal"`
+	Empty   bool   `json:"empty"` // It has no data. Otherwise its node was removed.
+}
+
+// setMember gives a worker of a set its node. Ordinal 0 founds the cluster alone, and only if every
+// other worker of the set says that it is empty. Each other empty worker enrolls under a new id, so
+// no id ever votes without its log.
+type setMember struct {
+	config.Worker
+	asker *asker
+	log   *slog.Logger
+
+	zoneKnown   bool
+	incarnation string // of the directory that is to be provisioned
+	removed     bool   // The directory's node was removed.
+	clusterSeen bool   // A cluster exists, so this worker must not found one.
+}
+
+func newSetMember(c config.Worker, logger *slog.Logger) (*setMember, error) {
+	if err := c.CheckPlaintext(c.Raft, c.Advertise, c.Flight, c.RaftListen); err != nil {
+		return nil, err
+	}
+	a, err := newAsker(c.NodeTLS, unassigned, c.ClusterSecret, logger)
+	return &setMember{Worker: c, asker: a, log: logger.With("ordinal", c.Number()), zoneKnown: c.Zone != "" || c.KubernetesNode == ""}, err
+}
+
+// waiting is the reason why a worker has no node yet. Other errors end the worker.
+type waiting struct{ error }
+
+func waitFor(format string, args ...any) error { return waiting{fmt.Errorf(format, args...)} }
+
+// provision returns when the directory is that of a node which may run. It passes each reason to wait to report.
+func (m *setMember) provision(ctx context.Context, report func(error)) error {
+	if err := consensus.PrepareDirectory(m.Data); err != nil {
+		return err
+	}
+	if m.removed {
+		if err := m.await(ctx, report, m.discard); err != nil {
+			return err
+		}
+		m.removed = false
+	}
+	if _, err := consensus.ReadIdentity(m.Data); !errors.Is(err, consensus.ErrNotProvisioned) {
+		if unknown := m.findZone(ctx); unknown != nil {
+			m.log.Warn("the zone stays that of the data directory", "error", unknown)
+		}
+		return err
+	}
+	m.incarnation = uuid.NewString()
+	return m.await(ctx, report, m.enter)
+}
+
+// await repeats a step for as long as it has to wait, and meanwhile answers callVacancy.
+func (m *setMember) await(ctx context.Context, report func(error), step func(context.Context) error) error {
+	stop, err := (&newcomer{command: callVacancy, answer: vacancy{m.Cluster, m.Number(), !m.removed}}).serve(m.Flight, m.asker.tls)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	remind := time.Now().Add(askPatience) // A short wait is usual.
+	for pause := firstPause; ; pause = min(pause*3/2, longestPause) {
+		err := step(ctx)
+		if !errors.As(err, new(waiting)) {
+			return err
+		}
+		if report(err); time.Now().After(remind) {
+			remind = time.Now().Add(remindEvery)
+			m.log.Warn("this worker waits", "reason", err)
+		}
+		if err := sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (m *setMember) findZone(ctx context.Context) (err error) {
+	if m.zoneKnown {
+		return nil
+	}
+	if m.Zone, err = kube.InCluster().Zone(ctx, m.KubernetesNode); err != nil {
+		return err
+	}
+	if m.zoneKnown = true; m.Zone == "" {
+		m.log.Warn("the Kubernetes node has no zone", "kubernetes_node", m.KubernetesNode, "label", kube.ZoneLabel)
+	}
+	return nil
+}
+
+// survey is what the other workers of the set have said.
+type survey struct {
+	newest  *metastore.MetaSnapshot // nil if no node has answered
+	members []string                // the addresses of the nodes that have answered
+	doubt   error                   // about the first worker that has not said that it is empty
+}
+
+func (m *setMember) survey(ctx context.Context) (s survey) {
+	snapshots, doubts := make([]*metastore.MetaSnapshot, m.SetSize), make([]error, m.SetSize)
+	var all errgroup.Group
+	all.SetLimit(peersAtOnce)
+	for ordinal := range m.SetSize {
+		if ordinal != m.Number() {
+			all.Go(func() error {
+				snapshots[ordinal], doubts[ordinal] = m.askPeer(ctx, ordinal)
+				return nil
+			})
+		}
+	}
+	_ = all.Wait() // never fails
+	for ordinal, snapshot := range snapshots {
+		if s.doubt = cmp.Or(s.doubt, doubts[ordinal]); snapshot == nil {
+			continue
+		}
+		m.clusterSeen, s.members = true, append(s.members, m.FlightOf(ordinal))
+		if s.newest == nil || snapshot.Version > s.newest.Version {
+			s.newest = snapshot
+		}
+	}
+	return s
+}
+
+// askPeer returns the metadata of a worker that runs a node. Both results are nil for an empty worker.
+func (m *setMember) askPeer(ctx context.Context, ordinal int) (*metastore.MetaSnapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, askPatience/2)
+	defer cancel()
+	var snapshot metastore.MetaSnapshot
+	var v vacancy
+	address := m.FlightOf(ordinal)
+	err := m.asker.ask(ctx, address, metastore.CallSnapshot, metastore.SnapshotRequest{Stale: true}, &snapshot)
+	switch {
+	case err == nil:
+		return &snapshot, nil
+	case m.asker.ask(ctx, address, callVacancy, struct{}{}, &v) != nil:
+		return nil, err
+	case v.Cluster != m.Cluster || v.Ordinal != ordinal:
+		return nil, fmt.Errorf("ordinal %d of cluster %q answers at %s", v.Ordinal, v.Cluster, address)
+	case !v.Empty:
+		return nil, fmt.Errorf("the worker at %s has the data of a removed node", address)
+	}
+	return nil, nil
+}
+
+// enter provisions the empty directory, by joining the cluster or founding it.
+func (m *setMember) enter(ctx context.Context) error {
+	if err := m.findZone(ctx); err != nil {
+		return waiting{err}
+	}
+	const empty = "the data directory is empty, and no worker of the cluster answers"
+	switch s := m.survey(ctx); {
+	case s.newest != nil:
+		return m.enroll(ctx, s)
+	case s.doubt != nil:
+		return waitFor(empty+"; a new cluster needs all %d workers to say that they are empty: %w", m.SetSize, s.doubt)
+	case m.clusterSeen:
+		return waitFor(empty + " any more; restart this worker to found a new cluster")
+	case m.Number() != 0:
+		return waitFor(empty + "; waiting for ordinal 0 to found it")
+	case !m.InitIfEmpty:
+		return waitFor(empty + "; all workers are empty, and only init_if_empty founds a new cluster")
+	}
+	id, err := Found(m.Worker, "")
+	if err == nil {
+		m.log.Warn("all workers of the set are empty: founded a new cluster", "cluster", id.Cluster, "cluster_id", id.ClusterID)
+	}
+	return err
+}
+
+// enroll has the cluster admit this worker, in place of the node that had its ordinal.
+func (m *setMember) enroll(ctx context.Context, s survey) error {
+	node := metastore.NodeInfo{
+		Slot: m.Number() + 1, RaftAddress: m.Raft, FlightAddress: m.Advertise, Zone: m.Zone, Incarnation: m.incarnation, Compatibility: compat.Version,
+	}
+	if len(s.newest.Keys) == 0 {
+		return waitFor("the cluster is being founded")
+	}
+	if err := consensus.CheckSetGate(s.newest.Compatibility); err != nil {
+		return waiting{err}
+	}
+	former, _ := membership.Occupant(s.newest.Nodes, node)
+	request := consensus.EnrollRequest{Cluster: m.Cluster, EnrollNode: metastore.EnrollNode{RequestID: uuid.NewString(), Node: node, Replaces: former.ID}}
+	var reply consensus.JoinReply
+	err := m.asker.askAny(ctx, s.members, membership.CmdEnrollNode, request, &reply)
+	if unanswered(err) {
+		return waitFor("the data directory is empty, and the cluster has no majority to admit this worker; start the other workers, "+
+			"or run skein admin recover if their volumes are lost too: %w", err)
+	}
+	if err != nil {
+		return waitFor("the data directory is empty, and the cluster does not admit this worker: %w", err)
+	}
+	if former.ID == 0 || former.ID == reply.Node.ID {
+		m.log.Info("joined the cluster", "node", uint64(reply.Node.ID))
+	} else {
+		m.log.Warn("the data directory was empty: joined the cluster in place of the former node", "node", uint64(reply.Node.ID), "former", uint64(former.ID))
+	}
+	return reply.Provision(m.Data)
+}
+
+// ownRecord returns the record of the directory's node, if the metadata is that of its cluster.
+func (m *setMember) ownRecord(s *metastore.MetaSnapshot) (n metastore.NodeInfo, ok bool) {
+	id, err := consensus.ReadIdentity(m.Data)
+	if err != nil || s == nil || s.ClusterID != id.ClusterID {
+		return n, false
+	}
+	return s.Node(id.Node)
+}
+
+// wasRemoved asks the other workers whether the node that has just stopped was removed.
+func (m *setMember) wasRemoved(ctx context.Context) bool {
+	if m.removed || ctx.Err() != nil {
+		return false // It has failed while it waited.
+	}
+	n, _ := m.ownRecord(m.survey(ctx).newest)
+	if m.removed = n.State == metastore.NodeRemoved; m.removed {
+		m.log.Warn("this worker's node was removed from the cluster", "node", uint64(n.ID))
+	}
+	return m.removed
+}
+
+// discard empties the directory of a drained and removed node, once the cluster admits its ordinal again.
+func (m *setMember) discard(ctx context.Context) error {
+	s := m.survey(ctx)
+	n, ok := m.ownRecord(s.newest)
+	switch {
+	case !ok || n.State != metastore.NodeRemoved:
+		return waitFor("this worker's node was removed, and no worker of its cluster confirms that now")
+	case n.Lost: // It was not drained, so it may have rows that the cluster lacks.
+		return waitFor("node %d was removed as lost, and its data is back; empty %s and restart this worker to join as a new node", n.ID, m.Data)
+	case n.Voter:
+		return waitFor("node %d was removed, and its vote in the meta group has not moved yet", n.ID)
+	}
+	if err := membership.CheckSlot(m.Number()+1, s.newest.SetSize); err != nil {
+		return waitFor("node %d was removed: %w", n.ID, err)
+	}
+	m.log.Warn("emptying the data directory of a removed node, to join as a new one", "node", uint64(n.ID), "data", m.Data)
+	return consensus.DiscardDirectory(m.Data)
+}
+
+// unanswered reports whether a request has failed for lack of a worker or of a quorum.
+func unanswered(err error) bool {
+	return err != nil && (errors.Is(err, context.DeadlineExceeded) ||
+		slices.Contains([]sqlstate.Code{sqlstate.ConnectionFailure, sqlstate.CannotConnectNow, sqlstate.QueryCanceled}, sqlstate.CodeOf(err)))
+}
+
+// askAny is ask for the first of some workers that answers. It moves that one to the front.
+func (a *asker) askAny(ctx context.Context, addresses []string, command string, request, reply any) (err error) {
+	for i, address := range addresses {
+		if err = a.ask(ctx, address, command, request, reply); !unanswered(err) {
+			addresses[0], addresses[i] = address, addresses[0]
+			break
+		}
+	}
+	return err
+}

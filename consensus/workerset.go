@@ -1,0 +1,145 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"skein/catalog"
+	"skein/internal/base/compat"
+	"skein/internal/metastore"
+	"skein/internal/metastore/membership"
+	"skein/sqlstate"
+)
+
+// fullQuorum is the number of voters from which the meta group survives the loss of one.
+const fullQuorum = 3
+
+// EnrollRequest is the body of the command membership.CmdEnrollNode, which answers a JoinReply.
+type EnrollRequest struct {
+	Cluster string `json:"cluster,omitempty"` // the name that the worker expects, "" for any
+	metastore.EnrollNode
+}
+
+// CheckSetGate refuses the commands of a set of workers until all nodes can read them.
+func CheckSetGate(cluster compat.Cluster) error {
+	if cluster.Open(compat.ManagedWorkers) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "workers cannot join or leave by their ordinal until the upgrade to release 0.4 is finalized").
+		WithHint("Run skein admin upgrade finalize.")
+}
+
+// enroll admits a worker of a set, in place of the node that had its slot.
+func (m *Meta) enroll(ctx context.Context, r EnrollRequest) (JoinReply, error) {
+	snapshot, err := m.Snapshot(ctx)
+	if err != nil {
+		return JoinReply{}, err
+	}
+	if m.founding.Standalone || r.Cluster != "" && r.Cluster != m.host.cfg.Cluster {
+		return JoinReply{}, sqlstate.New(sqlstate.ObjectNotInState, "this worker belongs to another cluster, %q", m.host.cfg.Cluster)
+	}
+	if err := CheckSetGate(snapshot.Compatibility); err != nil {
+		return JoinReply{}, err
+	}
+	if r.Absent = nil; r.Replaces != 0 {
+		r.Absent = m.host.transport.Absent(ctx, snapshot.InUse())
+		if former, _ := snapshot.Node(r.Replaces); former.State != metastore.NodeRemoved && former.Incarnation != r.Node.Incarnation && !slices.Contains(r.Absent, r.Replaces) {
+			return JoinReply{}, sqlstate.New(sqlstate.ObjectInUse, "node %d has ordinal %d, and still runs at %s", r.Replaces, r.Node.Slot-1, former.RaftAddress).
+				WithHint("Give each worker its own ordinal.")
+		}
+	}
+	reply, err := m.command(ctx, r.EnrollNode)
+	if err != nil {
+		return JoinReply{}, err
+	}
+	if notices := reply.Ended.All(); len(notices) > 0 {
+		m.host.log.Warn("history has ended early", "notices", notices)
+	}
+	now := m.Local()
+	return JoinReply{Node: *reply.Node, Cluster: m.host.cfg.Cluster, ClusterID: now.ClusterID, Nodes: now.InUse(), Compatibility: now.Compatibility}, nil
+}
+
+// scale replicates a ScaleSet.
+func (m *Meta) scale(ctx context.Context, r metastore.ScaleSet) (metastore.TableReply, error) {
+	snapshot, err := m.Snapshot(ctx)
+	if err == nil {
+		err = CheckSetGate(snapshot.Compatibility)
+	}
+	if err != nil {
+		return metastore.TableReply{}, err
+	}
+	return m.command(ctx, r)
+}
+
+// forming holds back the use of a new set until its first workers have joined. An earlier table
+// would get one replica, and an earlier write would depend on one volume.
+type forming struct {
+	workers atomic.Int64 // that are awaited, 0 once they are there
+}
+
+// check returns ErrNotReady while the cluster is forming.
+func (f *forming) check(s *metastore.MetaSnapshot) error {
+	want := min(int(f.workers.Load()), fullQuorum)
+	if want == 0 {
+		return nil
+	}
+	if s.SetSize != 0 {
+		want = min(want, s.SetSize)
+	}
+	joined := len(slices.DeleteFunc(s.InUse(), func(n metastore.NodeInfo) bool { return n.State == metastore.NodeJoining }))
+	voted := want < fullQuorum || countVoters(s) >= min(fullQuorum, int(s.SettingInt(metastore.SettingMetaVoters)))
+	if joined >= want && voted || len(s.Tables)+len(s.Users) > 0 {
+		f.workers.Store(0)
+		return nil
+	}
+	return fmt.Errorf("%w: the cluster is forming; %d of its first %d workers have joined, and %d vote", ErrNotReady, joined, want, countVoters(s))
+}
+
+// admit is check for a command. Reads and changes of the membership pass.
+func (f *forming) admit(s *metastore.MetaSnapshot, command string) error {
+	switch command {
+	case metastore.CallSnapshot, metastore.CallVersion, metastore.CallWatch, MetaJoin, MetaNewToken,
+		membership.CmdRegisterNode, membership.CmdSetNodeState, membership.CmdEnrollNode, membership.CmdScaleSet:
+		return nil
+	}
+	return f.check(s)
+}
+
+// slot is the node's slot as it may be registered.
+func (n *Node) slot() int {
+	if !n.noted.Load().Open(compat.ManagedWorkers) {
+		return 0
+	}
+	return n.cfg.Slot
+}
+
+// Settled returns nil once a worker of a set has taken its place. The cluster must have formed, and
+// must no longer count on the nodes that the worker has replaced.
+func (n *Node) Settled() error {
+	snapshot := n.meta.Local()
+	if err := n.meta.forming.check(snapshot); err != nil || n.cfg.Slot == 0 {
+		return err
+	}
+	for _, former := range snapshot.Nodes {
+		if former.ID == n.identity.Node && former.State == metastore.NodeRemoved {
+			return fmt.Errorf("node %d was removed from the cluster", former.ID)
+		}
+		if !former.Lost || former.Slot != n.cfg.Slot {
+			continue
+		}
+		if left := visibleReplicas(snapshot, former.ID); left > 0 {
+			return fmt.Errorf("this worker replaces node %d; replicas that are not rebuilt yet: %d", former.ID, left)
+		}
+		if former.Voter {
+			return fmt.Errorf("this worker replaces node %d, whose vote in the meta group has not moved yet", former.ID)
+		}
+	}
+	return nil
+}
+
+// visibleReplicas counts a node's replicas of the tables that users see.
+func visibleReplicas(s *metastore.MetaSnapshot, node catalog.NodeID) int {
+	return (&metastore.MetaSnapshot{Tables: s.Tables, Moves: s.Moves}).Holds(node)
+}
