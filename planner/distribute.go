@@ -87,7 +87,7 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 	if env.on(rules.WorkerFragments) {
 		env.cluster = d.Cluster
 	}
-	root := d.Root
+	root := logical.WithoutBarriers(d.Root)
 	if env.cluster != nil && env.on(rules.NearestJoin) {
 		root = rewrite.NearestJoins(root)
 	}

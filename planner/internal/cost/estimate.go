@@ -537,6 +537,8 @@ func (s *Estimator) Estimate(n logical.Node) (Estimate, error) {
 		return in.Project(n.Exprs), nil
 	case *logical.Aggregate:
 		return in.Aggregate(n.GroupBy, n.Calls), nil
+	case *logical.Barrier:
+		return in, nil
 	case *logical.Unnest:
 		return in.Unnest(n), nil
 	case *logical.Window:

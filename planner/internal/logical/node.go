@@ -18,7 +18,9 @@ type Node interface {
 
 // Scan reads a base table. The output is the Projection, columns of the table
 // by ordinal, RowIDColumn and TabletColumn among them. Filter, nil or boolean,
-// is over the output columns and is applied by the scan itself.
+// is over the output columns and is applied by the scan itself. The scan tests
+// the conjuncts in order, and each sees only the rows that no earlier one has
+// rejected. Row-level security relies on that, so a rewrite adds conjuncts at the end.
 type Scan struct {
 	Table      *catalog.Table
 	Alias      string // for display

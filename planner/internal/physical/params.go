@@ -194,9 +194,21 @@ func ScanTablets(n *logical.Scan, bind Binder, locator logical.Locator) ([]catal
 // values of its parameters, so that one made without them may be much worse: a
 // condition on parameters alone switches a part of the tree on or off, and with
 // joins, anything but "expression = parameter" may change the sizes that joins
-// are ordered by.
+// are ordered by. A value that is computed from parameters passes a barrier only
+// once it is folded.
 func ParamsSteer(root logical.Node) bool {
-	return steers(root, hasJoin(root))
+	return steers(root, hasJoin(root)) || waitsAtBarrier(root)
+}
+
+// waitsAtBarrier reports whether a filter above a barrier computes a value from parameters alone.
+func waitsAtBarrier(n logical.Node) bool {
+	if f, ok := n.(*logical.Filter); ok {
+		computed := func(e logical.Expr) bool { return !logical.HasColumns(e) && HasParams(e) && !logical.Leakproof(e) }
+		if _, above := f.Input.(*logical.Barrier); above && logical.Contains(f.Predicate, computed) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(n.Inputs(), waitsAtBarrier)
 }
 
 func hasJoin(n logical.Node) bool {

@@ -162,7 +162,7 @@ func copyable(n logical.Node, budget *int) bool {
 		if len(n.Calls) > 0 || slices.ContainsFunc(logical.OutputFields(n), func(f arrow.Field) bool { return !logical.IdenticalIfEqual(f.Type) }) {
 			return false
 		}
-	case *logical.Values, *logical.CommonScan, *logical.WorkingScan, *logical.Filter, *logical.Project, *logical.Join, *logical.Union, *logical.Unnest:
+	case *logical.Values, *logical.CommonScan, *logical.WorkingScan, *logical.Filter, *logical.Project, *logical.Join, *logical.Union, *logical.Unnest, *logical.Barrier:
 	default:
 		return false
 	}

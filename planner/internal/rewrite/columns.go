@@ -55,6 +55,9 @@ func prune(n logical.Node, need []bool) (logical.Node, []int) {
 	case *logical.Limit:
 		in, mapping := prune(n.Input, need)
 		return &logical.Limit{Input: in, Limit: n.Limit, Offset: n.Offset}, mapping
+	case *logical.Barrier:
+		in, mapping := prune(n.Input, need)
+		return &logical.Barrier{Input: in}, mapping
 	case *logical.CommonScan:
 		return pruneCommonScan(n, need)
 	}

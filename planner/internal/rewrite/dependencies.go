@@ -180,7 +180,7 @@ func distinctIn(n logical.Node, columns []int) bool {
 	switch n := n.(type) {
 	case *logical.Aggregate:
 		return !n.Partial && !slices.ContainsFunc(sequence(0, len(n.GroupBy)), func(g int) bool { return !slices.Contains(columns, g) })
-	case *logical.Filter, *logical.Project:
+	case *logical.Filter, *logical.Project, *logical.Barrier:
 		return distinctIn(n.Inputs()[0], slices.DeleteFunc(picks(logical.PassedColumns(n), columns), func(c int) bool { return c == logical.Computed }))
 	case *logical.Join:
 		return (n.Kind == logical.SemiJoin || n.Kind == logical.AntiJoin) && distinctIn(n.Left, columns)

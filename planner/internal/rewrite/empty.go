@@ -15,7 +15,7 @@ func collapseEmpty(n logical.Node) logical.Node {
 		if len(n.GroupBy) > 0 && isEmpty(n.Input) {
 			return emptyOf(n)
 		}
-	case *logical.Filter, *logical.Project, *logical.Sort, *logical.Limit, *logical.Window, *logical.Unnest, *logical.Recursive:
+	case *logical.Filter, *logical.Project, *logical.Sort, *logical.Limit, *logical.Window, *logical.Unnest, *logical.Recursive, *logical.Barrier:
 		if isEmpty(n.Inputs()[0]) {
 			return emptyOf(n)
 		}

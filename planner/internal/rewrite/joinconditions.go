@@ -122,7 +122,7 @@ func (r *joinRegion) shareConstants() {
 		own[i] = l.conds
 	}
 	for i, l := range r.leaves {
-		for _, c := range own[i] {
+		for _, c := range slices.Concat(knownComparisons(l.node), own[i]) {
 			column, ok := comparedWithConstant(c)
 			if !ok {
 				continue

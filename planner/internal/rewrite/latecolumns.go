@@ -231,10 +231,14 @@ func identifiedScan(n *logical.Scan) *logical.Scan {
 }
 
 // rescan is the second scan. It repeats the conditions that are sure to hold again, because they may
-// skip tablets and blocks.
+// skip tablets and blocks. The first one that it leaves out may be a policy, so only leakproof ones follow.
 func (s *lateSource) rescan() *logical.Scan {
 	out := identifiedScan(s.scan)
-	safe, _ := partition(logical.Conjuncts(out.Filter), func(e logical.Expr) bool { return !logical.IsVolatile(e) && !logical.CanFail(e) })
+	complete := true
+	safe, _ := partition(logical.Conjuncts(out.Filter), func(e logical.Expr) bool {
+		complete = complete && !logical.IsVolatile(e) && !logical.CanFail(e)
+		return complete || logical.Leakproof(e)
+	})
 	if out.Filter = nil; len(safe) > 0 {
 		out.Filter = logical.And(safe...)
 	}

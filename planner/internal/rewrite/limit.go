@@ -22,6 +22,8 @@ func pushLimit(in logical.Node, limit, offset int64) logical.Node {
 	switch in := in.(type) {
 	case *logical.Project:
 		return logical.NewProject(pushLimit(in.Input, limit, offset), in.Exprs, in.Names)
+	case *logical.Barrier:
+		return &logical.Barrier{Input: pushLimit(in.Input, limit, offset)}
 	case *logical.Union:
 		reach := logical.AddLimit(limit, offset)
 		if reach < 0 {

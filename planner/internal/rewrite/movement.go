@@ -241,7 +241,7 @@ func hashedBy(n logical.Node) (columns []int, table *catalog.Table) {
 			return nil, nil
 		}
 		return hashedBy(n.Left)
-	case *logical.Filter, *logical.Project:
+	case *logical.Filter, *logical.Project, *logical.Barrier:
 		passed = logical.PassedColumns(n)
 	default:
 		return nil, nil

@@ -151,7 +151,7 @@ func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logic
 			rightConds = append(rightConds, logical.ShiftColumns(e, -width))
 		}
 		residual = rest
-		for _, e := range moved {
+		for _, e := range slices.Concat(knownComparisons(n.Left), moved) {
 			if p.on(rules.ImpliedConditions) {
 				rightConds = append(rightConds, impliedRight(n, e)...)
 			}

@@ -154,7 +154,7 @@ func repeatable(n logical.Node) bool {
 		if n.Table.System || n.Files != nil {
 			return false
 		}
-	case *logical.Filter, *logical.Project, *logical.Join, *logical.Union:
+	case *logical.Filter, *logical.Project, *logical.Join, *logical.Union, *logical.Barrier:
 	default:
 		return false
 	}

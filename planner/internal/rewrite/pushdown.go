@@ -87,6 +87,8 @@ func (p *pushdown) push(n logical.Node, conds []logical.Expr) (logical.Node, err
 			return p.around(n, n.Input, moved, kept)
 		}
 		return p.around(n, n.Input, nil, conds)
+	case *logical.Barrier:
+		return p.throughBarrier(n, conds)
 	case *logical.With:
 		return p.throughWith(n, conds)
 	case *logical.Recursive:

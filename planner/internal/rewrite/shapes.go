@@ -63,7 +63,7 @@ func (t *treeShapes) add(n logical.Node) (hash uint64, shareable bool) {
 		}
 	case *logical.CommonScan:
 		mix(uint64(n.ID) << 8)
-	case *logical.Filter, *logical.Project, *logical.Union, *logical.Limit, *logical.Values, *logical.Unnest:
+	case *logical.Filter, *logical.Project, *logical.Union, *logical.Limit, *logical.Values, *logical.Unnest, *logical.Barrier:
 	default:
 		works = true
 	}
