@@ -21,8 +21,14 @@ func (s *MetaSnapshot) AccessOf(role string) Access {
 // CheckNeeds checks what a statement was bound under. It fails with SQLSTATE 42P01 if a relation
 // is gone.
 func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
-	gone := sqlstate.New(sqlstate.UndefinedTable, "another statement has dropped or replaced a relation of the query").WithHint("Run the query again.")
+	gone := relationGone()
 	for _, n := range needs {
+		if isRowNeed(n) {
+			if err := checkRowNeed(s, n); err != nil {
+				return err
+			}
+			continue
+		}
 		if n.View != 0 {
 			v := s.Relation(catalog.TableID(n.View))
 			if v == nil {
@@ -30,7 +36,7 @@ func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
 			}
 			n.Role = v.ACL.OwnerName()
 		}
-		a, err := s.AccessOf(n.Role), error(gone)
+		a, err := s.AccessOf(n.Role), gone
 		switch n.Kind {
 		case privilege.Table:
 			if t := s.Relation(catalog.TableID(n.ID)); t != nil {
@@ -62,4 +68,8 @@ func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
 		}
 	}
 	return nil
+}
+
+func relationGone() error {
+	return sqlstate.New(sqlstate.UndefinedTable, "another statement has dropped or replaced a relation of the query").WithHint("Run the query again.")
 }

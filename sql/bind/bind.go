@@ -28,6 +28,9 @@ type binder struct {
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {
 	b := &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
 	b.Substitute = func(n planner.Node, now querybind.Clock, argument func(*planner.Param) (*planner.Literal, error)) (planner.Node, error) {
+		if err := cmp.Or(b.RowSecurity.Failure, querybind.CheckScan(n)); err != nil {
+			return nil, err
+		}
 		return (&substitution{argument: argument, limits: b.Limits.Deferred, zone: session.Zone, now: now}).node(n)
 	}
 	return b
@@ -89,12 +92,15 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if err = cmp.Or(err, b.Denied(), ignored); err != nil {
 		return nil, err
 	}
+	if err := checkScans(bound); err != nil {
+		return nil, err
+	}
 	if err := (resultBinder{b.Binder}).returnText(bound); err != nil {
 		return nil, err
 	}
 	b.noteTruncation(stmt, params)
 	query, _ := bound.(*Query)
-	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: session.Zone, clock: b.Scalar.Clock, present: b.History.Present}, nil
+	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: session.Zone, clock: b.Scalar.Clock, present: b.History.Present, failure: b.RowSecurity.Failure}, nil
 }
 
 // Bound is a statement ready for planning once its parameters have values.
@@ -112,6 +118,7 @@ type Bound struct {
 	present        *planner.Literal // the time of its execution, if the binding has used that
 	transaction    time.Time        // the value of now(), or zero for the time of its execution
 	statementClock bool             // it is a query that calls statement_timestamp
+	failure        error            // of each execution; see querybind.RowSecurity
 }
 
 // Styled names the types whose text form a session has changed.
@@ -147,7 +154,7 @@ func readsStatementClock(n planner.Node) bool {
 // Timeless reports whether the statement may be executed as it is: it has no
 // parameters and does not ask for the time. Otherwise Substitute makes what is
 // executed.
-func (b *Bound) Timeless() bool { return len(b.Params) == 0 && !b.clock }
+func (b *Bound) Timeless() bool { return len(b.Params) == 0 && !b.clock && b.failure == nil }
 
 // TableName is the name of a table, with an empty schema if it has none.
 type TableName struct {

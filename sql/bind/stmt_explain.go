@@ -23,6 +23,8 @@ type Explain struct {
 	Summary   bool // how long planning and execution take
 	JSON      bool // instead of text
 	Rules     bool // instead of the plan: the rules that it depends on
+	// NoStatistics says that row-level security hides rows from the role. The plan must not depend on them.
+	NoStatistics bool
 }
 
 func (e *Explain) substitute(s *substitution) (Statement, error) {
@@ -70,6 +72,12 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 	inner, err := b.statement(s.Query)
 	if err != nil {
 		return nil, err
+	}
+	if e.NoStatistics = b.RowSecurity.Applies; e.NoStatistics {
+		if e.Costs = false; e.Analyze || e.Rules {
+			return nil, b.ErrorAt(sqlstate.InsufficientPrivilege, -1, "EXPLAIN with ANALYZE or RULES would show rows that row-level security hides").
+				WithHint("Use plain EXPLAIN, or a role with BYPASSRLS.")
+		}
 	}
 	if _, ok := inner.(explainable); ok {
 		e.Statement = inner

@@ -27,6 +27,9 @@ func (s *Bound) Substitute(values []*planner.Literal) (*Bound, error) {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation,
 			"the statement has %d parameters, but %d values are given", len(s.Params), len(values))
 	}
+	if s.failure != nil {
+		return nil, s.failure
+	}
 	if s.Timeless() {
 		return s, nil
 	}
@@ -74,10 +77,15 @@ type substitution struct {
 	now    querybind.Clock
 	// argument, unless nil, replaces values.
 	argument func(*planner.Param) (*planner.Literal, error)
+	// check, unless nil, is called for each plan of the statement, and nothing is replaced.
+	check func(planner.Node) error
 }
 
 // node rebuilds a plan with the parameters replaced.
 func (s *substitution) node(n planner.Node) (planner.Node, error) {
+	if s.check != nil {
+		return n, s.check(n)
+	}
 	inputs := n.Inputs()
 	built := make([]planner.Node, len(inputs))
 	for i, in := range inputs {
@@ -140,7 +148,12 @@ func (s *substitution) exprs(exprs []planner.Expr) ([]planner.Expr, error) {
 }
 
 // expr replaces parameters and folds what has become constant.
-func (s *substitution) expr(e planner.Expr) (planner.Expr, error) { return ir.Substitute(e, s.value) }
+func (s *substitution) expr(e planner.Expr) (planner.Expr, error) {
+	if s.check != nil {
+		return e, nil
+	}
+	return ir.Substitute(e, s.value)
+}
 
 func (s *substitution) value(p *planner.Param) (planner.Expr, error) {
 	if querybind.IsClock(p) {
@@ -171,6 +184,9 @@ func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error)
 	if len(values) != len(s.Params) {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation,
 			"the statement has %d parameters, but %d values are given", len(s.Params), len(values))
+	}
+	if s.failure != nil {
+		return nil, s.failure
 	}
 	out := make([]*planner.Literal, len(values)+1)
 	out[querybind.ClockParam] = s.now().Now

@@ -33,6 +33,7 @@ type Snapshot struct {
 	byNode  map[catalog.NodeID]*report
 	sources map[catalog.TabletID]tabletSources
 	sums    map[catalog.TableID]*tableSum
+	blind   bool // see WithoutStatistics
 }
 
 // tabletSources are the replicas that a snapshot takes a tablet's figures from.
@@ -175,10 +176,20 @@ func (s *Snapshot) TableByID(id catalog.TableID) (*catalog.Table, bool) {
 // Version is the metadata version.
 func (s *Snapshot) Version() uint64 { return s.Meta.Version }
 
+// WithoutStatistics returns a copy for planning, in which all tables seem empty. A plan then tells nothing of their rows.
+func (s *Snapshot) WithoutStatistics() *Snapshot {
+	out := *s
+	out.Stats, out.Sizes, out.blind = nil, nil, true
+	return &out
+}
+
 // TableStats returns the last reported statistics of a table.
 func (s *Snapshot) TableStats(t *catalog.Table) (planner.TableStats, error) {
 	if t.System {
 		return planner.TableStats{Rows: system.EstimatedRows(t, s.Meta)}, nil
+	}
+	if s.blind {
+		return planner.TableStats{}, nil
 	}
 	if t.AsOf != 0 {
 		return s.pastStats(t)

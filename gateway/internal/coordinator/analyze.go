@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/exec"
+	"skein/gateway/internal/cluster"
 	"skein/planner"
 )
 
@@ -144,8 +145,7 @@ func (r *run) fetchReport(ctx context.Context, addr string) ([]planner.FragmentS
 // Explain distributes a tree without running it. The returned function names the
 // worker that would run a fragment.
 // Target is nil unless workers write the rows.
-func (c *Coordinator) Explain(ctx context.Context, root planner.Node, target *planner.WriteTarget) (*planner.Plan, func(planner.FragmentID) string, error) {
-	snap := c.cluster.Current()
+func (c *Coordinator) Explain(ctx context.Context, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (*planner.Plan, func(planner.FragmentID) string, error) {
 	plan, err := c.distribute(ctx, root, target, snap)
 	if err != nil {
 		return nil, nil, err

@@ -29,6 +29,7 @@ type follower struct {
 
 	login    *metastore.User // nil if the gateway authenticates nobody
 	table    catalog.TableID
+	policies []string // the digests of those that choose the rows
 	resolved time.Time
 	columns  *arrow.Schema // of the first query
 	out      *writer
@@ -65,6 +66,7 @@ func (f *follower) start(ctx context.Context) error {
 		return err
 	}
 	f.table, f.resolved = empty.Changes().ID, hlc.TimeOf(empty.Changes().AsOf)
+	f.policies = empty.PolicyDigests()
 	if !f.request.Copy {
 		return nil
 	}
@@ -103,6 +105,10 @@ func (f *follower) compile(ctx context.Context, text string) (*compiler.Statemen
 
 // send runs a query whose rows are in commit order, and then resolves a time.
 func (f *follower) send(ctx context.Context, columns *arrow.Schema, st *compiler.Statement, upTo time.Time) error {
+	if !slices.Equal(st.PolicyDigests(), f.policies) { // Rows have come or gone without a write.
+		return sqlstate.New(sqlstate.ObjectNotInState, "the row-level security of table %s has changed after %s", f.request.Table, catalog.TimeText(f.resolved)).
+			WithHint("Follow the table again with a copy.")
+	}
 	q, err := f.cfg.Executor.Plan(ctx, nil, st, nil)
 	if err != nil {
 		return err

@@ -73,7 +73,11 @@ func explainPlan(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bi
 func (x *explanation) addPlan(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bind.Explain, node planner.Node) (err error) {
 	var target *planner.WriteTarget
 	var root planner.Node
-	switch b := stmt.Statement.(type) {
+	snap, writes := e.cluster.Current(), stmt.Statement
+	if stmt.NoStatistics { // They also choose the path of written rows.
+		snap, writes = snap.WithoutStatistics(), nil
+	}
+	switch b := writes.(type) {
 	case *bind.Insert:
 		x.WritePath, target, err = e.dml.ExplainInsert(ctx, tx, b)
 	case *bind.Update:
@@ -82,12 +86,12 @@ func (x *explanation) addPlan(ctx context.Context, tx *txn.Transaction, e *Execu
 		x.WritePath, target, err = e.dml.ExplainInsert(ctx, tx, &bind.Insert{Table: b.Create.Table, Source: b.Source})
 	}
 	if err == nil && root == nil {
-		root, err = e.compiler.Optimize(ctx, node)
+		root, err = planner.OptimizeContext(ctx, node, snap)
 	}
 	if err != nil {
 		return err
 	}
-	plan, worker, err := e.coordinator.Explain(ctx, root, target)
+	plan, worker, err := e.coordinator.Explain(ctx, root, target, snap)
 	if err != nil {
 		return err
 	}

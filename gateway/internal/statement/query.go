@@ -3,6 +3,7 @@ package statement
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/internal/base/notice"
+	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -124,13 +126,13 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 }
 
 // stillPermitted checks the privileges of a query again, because its ticket may be older than a
-// REVOKE. If a relation has been replaced since, it returns the query planned anew.
+// REVOKE. If a relation has been replaced since, or other policies apply, it returns the query planned anew.
 func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Query) (*Query, error) {
 	if q.stmt == nil || q.fetch != nil {
 		return q, nil
 	}
 	err := e.compiler.Recheck(ctx, q.stmt)
-	if sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
+	if sqlstate.CodeOf(err) != sqlstate.UndefinedTable && !errors.Is(err, metastore.ErrPoliciesChanged) {
 		return q, err
 	}
 	stmt, err := e.compiler.Rebind(ctx, tx, q.stmt, 1, err)

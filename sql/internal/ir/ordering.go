@@ -127,6 +127,10 @@ func (b *Builder) OrderOf(n planner.Node, anyJoin bool) *Order {
 		return b.OrderOf(n.Input, anyJoin).through(func(in planner.Node, keys []planner.SortKey) (planner.Node, []planner.SortKey) {
 			return &planner.Filter{Input: in, Predicate: n.Predicate}, keys
 		})
+	case *planner.Barrier:
+		return b.OrderOf(n.Input, anyJoin).through(func(in planner.Node, keys []planner.SortKey) (planner.Node, []planner.SortKey) {
+			return &planner.Barrier{Input: in}, keys
+		})
 	case *planner.Project:
 		return b.projectOrder(n, anyJoin)
 	case *planner.Window:

@@ -38,6 +38,8 @@ type Binder struct {
 	History HistoryBinder
 	setOps  setOpBinder
 	budget  refBudget
+
+	RowSecurity RowSecurity
 }
 
 // queryBinder binds a query that is part of another construct. Binder implements it.
@@ -103,6 +105,8 @@ type Session struct {
 	PostgreSQL bool
 	// NoCopyHeader turns the default of HEADER off, for COPY TO a CSV file.
 	NoCopyHeader bool
+	// NoRowSecurity makes a statement fail if policies would apply to it.
+	NoRowSecurity bool
 	// Styled are the types whose text form the session has changed.
 	Styled Styled
 	// User is who asks, "" where nobody has to say who they are.

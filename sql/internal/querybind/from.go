@@ -169,7 +169,7 @@ func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *c
 		scan.Projection[i] = i
 		rel.Columns = append(rel.Columns, tableColumn(t, i))
 	}
-	node := planner.Node(scan)
+	var node planner.Node
 	switch {
 	case t.Kind() == catalog.KindView:
 		out, err := b.ExpandView(t, r.Location)
@@ -198,7 +198,12 @@ func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *c
 	if pinned != nil || len(withheld) > 0 {
 		rel.trim()
 	}
-	scan.Alias = rel.Alias
+	if node == nil {
+		scan.Alias, rel.scan = rel.Alias, scan
+		if node, err = b.visibleRows(scan, r.Location); err != nil {
+			return nil, err
+		}
+	}
 	return &Source{node, &Scope{[]*Relation{rel}, rel.Columns}, len(t.Columns)}, nil
 }
 

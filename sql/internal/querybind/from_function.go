@@ -39,7 +39,11 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 		return b.storedRows(r, call)
 	}
 	if call := b.History.changesCall(r); call != nil {
-		return b.History.changes(r, call)
+		from, err := b.History.changes(r, call)
+		if err == nil { // Each version of a row is judged by its own values.
+			from.Node, err = b.visibleRows(from.Node.(*planner.Scan), call.Location)
+		}
+		return from, err
 	}
 	if from, err := b.tableFunction(r); from != nil || err != nil {
 		return from, err

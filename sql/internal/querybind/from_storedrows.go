@@ -59,10 +59,21 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 	}
 	_, projection := TableRelation(t, call.Location)
 	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append(projection, planner.TabletColumn, planner.RowIDColumn)}
+	policies, err := b.Policies(t, call.Location)
+	if err != nil {
+		return nil, err
+	}
+	if policies.Apply() {
+		return nil, policies.Refuse().WithHint("A backup needs all rows. Run it as a role with BYPASSRLS.")
+	}
+	rows, err := policies.Restrict(scan, privilege.Select)
+	if err != nil {
+		return nil, err
+	}
 	fields := scan.Schema().Fields()
 	for i := range t.Columns {
 		fields[i].Name = fmt.Sprintf("c%d", t.ColumnID(i))
 	}
 	fields[len(t.Columns)].Name, fields[len(t.Columns)+1].Name = "tablet", "row_id"
-	return b.subquery(&Output{Node: scan, Fields: fields}, &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
+	return b.subquery(&Output{Node: rows, Fields: fields}, &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
 }

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/pgtypes"
+	"skein/planner"
 )
 
 // ScopeColumn is a column that expressions can name: ordinal index of the
@@ -40,6 +41,7 @@ type Relation struct {
 	Columns  []ScopeColumn
 	Location int32
 	table    *catalog.Table // nil if it is not a table
+	scan     *planner.Scan  // of all rows of that table; nil for a view
 	// scalar says that the entry is a function whose row is its one value.
 	scalar bool
 	// nullExtended says that an outer join may fill the columns with NULLs.

@@ -23,8 +23,8 @@ func (b *Binder) tableSample(s *pgquery.RangeTableSample, from *Source) (*Source
 	if len(s.Args) != 1 {
 		return nil, b.ErrorAt(sqlstate.InvalidSampleArgument, s.Location, "TABLESAMPLE takes one argument, a percentage")
 	}
-	scan, ok := from.Node.(*planner.Scan)
-	if !ok || scan.Table.System || from.Scope.Relations[0].table == nil || from.Scope.Relations[0].table.ID != scan.Table.ID {
+	scan := from.Scope.Relations[0].scan
+	if scan == nil || scan.Table.System {
 		return nil, b.Unsupported(s.Location, "TABLESAMPLE on a view, a WITH query or a system table").
 			WithHint("Filter the rows with random() instead.")
 	}
@@ -43,12 +43,16 @@ func (b *Binder) tableSample(s *pgquery.RangeTableSample, from *Source) (*Source
 	}
 	scan = &planner.Scan{Table: scan.Table, Alias: scan.Alias,
 		Projection: append(slices.Clone(scan.Projection), planner.TabletColumn, planner.RowIDColumn)}
+	rows, err := b.visibleRows(scan, s.Location)
+	if err != nil {
+		return nil, err
+	}
 	tablet, rowID := planner.ColumnOf(scan.Schema(), from.Width), planner.ColumnOf(scan.Schema(), from.Width+1)
 	sampled, err := b.Types.Call("sample_row", []planner.Expr{percent, seed, tablet, rowID}, s.Location)
 	if err != nil {
 		return nil, err
 	}
-	from.Node = ir.FirstColumns(&planner.Filter{Input: scan, Predicate: sampled}, from.Width)
+	from.Node = ir.FirstColumns(&planner.Filter{Input: rows, Predicate: sampled}, from.Width)
 	return from, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -31,7 +32,9 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	}
 	rules := b.Types.Decimals.Rules
 	if view.View != nil {
-		rules = view.View.View.NumericRules
+		if rules = view.View.View.NumericRules; view.View.View.Invoker { // It reads as a function does, also within another view.
+			view.View = b.refreshed
+		}
 	}
 	defer b.enterStored(stmt, view, rules)()
 	return b.SelectStmt(stmt.Tree.GetSelectStmt(), nil)
@@ -92,6 +95,9 @@ func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	}
 	if len(out.Fields) != len(v.Columns) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the query of view %s no longer returns its %d columns", v.QualifiedName(), len(v.Columns))
+	}
+	if v.View.Barrier {
+		out.Node = &planner.Barrier{Input: out.Node}
 	}
 	return out, nil
 }

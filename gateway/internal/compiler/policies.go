@@ -1,0 +1,49 @@
+package compiler
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/metastore"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+var _ bind.RowSecurityCatalog = bindCatalog{}
+
+// Policies finds the policies of a table, and records them with the statement.
+func (c bindCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catalog.Policy, error) {
+	if c.in.Role == privilege.System && view == nil {
+		return nil, nil, nil
+	}
+	need := privilege.Need{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Role: c.in.Role, Past: t.AsOf != 0}
+	if view != nil {
+		need.View = uint64(view.ID)
+	}
+	snap := c.snapshot()
+	found, err := metastore.PoliciesFor(c.in.Catalog(snap), need)
+	if need.Past && sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // The transaction has dropped it.
+		found, err = metastore.PoliciesFor(snap.Meta, need)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if need.Name = found.Digest(); !c.saw.bound && !slices.Contains(c.saw.needs, need) {
+		c.saw.needs = append(c.saw.needs, need)
+	}
+	return found.Table, found.Policies, nil
+}
+
+// Restricted reports whether row-level security applies to a table of the statement.
+func (st *Statement) Restricted() bool { return slices.ContainsFunc(st.Needs(), metastore.HidesRows) }
+
+// PolicyDigests returns one text for each table that policies restrict in the statement. It differs for other policies.
+func (st *Statement) PolicyDigests() (digests []string) {
+	for _, n := range st.Needs() {
+		if metastore.HidesRows(n) {
+			digests = append(digests, n.Name)
+		}
+	}
+	return digests
+}

@@ -1,0 +1,337 @@
+package querybind
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/infobind"
+	"skein/sql/internal/ir"
+	"skein/sql/parse"
+	"skein/sqlstate"
+)
+
+// This file is the one place that applies row-level security. Every scan of a stored table passes through
+// RowPolicies.Restrict, and a statement with any other scan of a table that has policies is refused.
+
+// RowSecurityCatalog is a Catalog that enforces row-level security.
+type RowSecurityCatalog interface {
+	// Policies returns the policies of a table that name the session's role, or the owner of view if that is
+	// not nil. It also returns the present definition of the table, or nil if that role sees all rows.
+	Policies(t, view *catalog.Table) (present *catalog.Table, policies []catalog.Policy, err error)
+}
+
+// RowSecurity is what a Binder knows of the policies in its statement.
+type RowSecurity struct {
+	// Applies says that policies restrict a table of the statement.
+	Applies bool
+	// Failure is the error that a policy raises whatever the row, or nil. Each execution must return it at
+	// once. Otherwise the error would show that a hidden row has met the statement's conditions.
+	Failure error
+
+	binding []boundCondition // outermost first
+}
+
+// boundCondition is a condition of a policy that is being bound.
+type boundCondition struct {
+	table     catalog.TableID
+	condition *catalog.View
+	reader    *catalog.Table
+}
+
+// RowPolicies are the policies of one table for the role that reads it at one place of a statement.
+type RowPolicies struct {
+	b        *Binder
+	table    *catalog.Table
+	present  *catalog.Table // nil if the role sees all rows
+	policies []catalog.Policy
+	reader   *catalog.Table // the view whose owner is that role, or nil
+	location int32
+}
+
+// PolicyClause chooses a condition of a policy.
+type PolicyClause int
+
+// The clauses. A policy without WITH CHECK checks its USING.
+const (
+	Using PolicyClause = iota
+	WithCheck
+)
+
+// PolicyCondition is a condition that a row must meet.
+type PolicyCondition struct {
+	// Policy is the name of a restrictive policy, or "" for all permissive ones.
+	Policy string
+	// Holds may be NULL, which counts as false. It may contain subqueries.
+	Holds planner.Expr
+}
+
+// Policies looks up the policies of a table. Beneath a view, they are those of the view's owner.
+func (b *Binder) Policies(t *catalog.Table, location int32) (*RowPolicies, error) {
+	p := &RowPolicies{b: b, table: t, location: location}
+	if t.System || b.ReadsNoRows {
+		return p, nil
+	}
+	tables, ok := b.Tables.(RowSecurityCatalog)
+	if !ok {
+		return p, CheckScan(&planner.Scan{Table: t})
+	}
+	if b.view != nil {
+		p.reader = b.view.View
+	}
+	var err error
+	if p.present, p.policies, err = tables.Policies(t, p.reader); err != nil {
+		return nil, b.WithLocation(err, location)
+	}
+	if p.Apply() && b.Session.NoRowSecurity {
+		return nil, p.Refuse().WithHint("The setting row_security is off. Turn it on, or use a role with BYPASSRLS.")
+	}
+	hidden := p.present
+	if hidden == nil && b.Explaining && p.reader != nil { // The plan shows more of the table than the view does.
+		hidden, _, err = tables.Policies(t, nil)
+	}
+	b.RowSecurity.Applies = b.RowSecurity.Applies || hidden != nil
+	return p, b.WithLocation(err, location)
+}
+
+// Apply reports whether the policies restrict the role.
+func (p *RowPolicies) Apply() bool { return p.present != nil }
+
+// Refuse returns the error of a statement that needs all rows of the table.
+func (p *RowPolicies) Refuse() *sqlstate.Error {
+	return p.b.ErrorAt(sqlstate.InsufficientPrivilege, p.location, "query would be affected by row-level security policy for table %q", p.table.Name)
+}
+
+// visibleRows returns the rows of a scan that its reader may select.
+func (b *Binder) visibleRows(scan *planner.Scan, location int32) (planner.Node, error) {
+	p, err := b.Policies(scan.Table, location)
+	if err != nil {
+		return nil, err
+	}
+	return p.Restrict(scan, privilege.Select)
+}
+
+// Restrict returns the rows of a scan that the policies of each of the commands allow. The result has the
+// scan's columns. Conditions on the row alone become the first ones of the scan, which tests them before any that
+// the optimizer adds. All others stand below a barrier.
+func (p *RowPolicies) Restrict(scan *planner.Scan, commands privilege.Set) (planner.Node, error) {
+	out := *scan
+	if scan.Table.RowSecurity != nil { // CheckScan accepts this copy.
+		cleared := *scan.Table
+		cleared.RowSecurity, out.Table = nil, &cleared
+	}
+	if p.b.ReadsNoRows && (out.Table != scan.Table || scan.Table.AsOf != 0) { // A PIVOT still searches for its values.
+		out.Filter = planner.BoolLiteral(false)
+	}
+	if !p.Apply() {
+		return &out, nil
+	}
+	row := slices.Repeat([]ScopeColumn{{Index: -1}}, len(p.table.Columns))
+	for i, at := range scan.Projection {
+		if at >= 0 {
+			row[at] = ScopeColumn{Index: i, Type: p.table.Columns[at].Type, Null: p.table.Columns[at].Nullable}
+		}
+	}
+	var inScan, above []planner.Expr
+	for _, command := range []privilege.Set{privilege.Update, privilege.Delete, privilege.Select} {
+		if commands&command == 0 {
+			continue
+		}
+		conditions, err := p.Conditions(command, Using, row)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range conditions {
+			p.b.RowSecurity.Failure = cmp.Or(p.b.RowSecurity.Failure, p.certainFailure(c.Holds))
+			for _, e := range planner.Conjuncts(c.Holds) {
+				if decorrelate.HasSubquery(e) || planner.IsVolatile(e) {
+					above = append(above, e)
+				} else {
+					inScan = append(inScan, e)
+				}
+			}
+		}
+	}
+	if out.Filter = planner.And(append(inScan, scan.Filter)...); len(above) == 0 {
+		return &out, nil
+	}
+	rows, err := p.b.Decorrelator.Filter(&out, planner.And(above...))
+	if err != nil {
+		return nil, p.explain(err)
+	}
+	return &planner.Barrier{Input: ir.FirstColumns(rows, len(scan.Projection))}, nil
+}
+
+// CheckScan refuses a scan of a table with row-level security that does not come from Restrict.
+func CheckScan(n planner.Node) error {
+	if scan, ok := n.(*planner.Scan); ok && scan.Table.RowSecurity.OrEmpty().Enabled {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "this statement cannot apply the row-level security of table %s", scan.Table.QualifiedName())
+	}
+	for _, in := range n.Inputs() {
+		if err := CheckScan(in); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Conditions binds one clause of the policies for one command. Row has the place of each column of the table in the
+// input of the conditions. The result has the permissive policies first, and then each restrictive one.
+func (p *RowPolicies) Conditions(command privilege.Set, clause PolicyClause, row []ScopeColumn) ([]PolicyCondition, error) {
+	if !p.Apply() {
+		return nil, nil
+	}
+	condition := func(policy catalog.Policy) *catalog.View {
+		if clause == WithCheck && policy.Check != nil {
+			return policy.Check
+		}
+		return policy.Using
+	}
+	chosen := slices.DeleteFunc(slices.Clone(p.policies), func(policy catalog.Policy) bool {
+		return policy.Command != 0 && policy.Command != command || condition(policy) == nil
+	})
+	if !slices.ContainsFunc(chosen, func(policy catalog.Policy) bool { return !policy.Restrictive }) {
+		return []PolicyCondition{{Holds: planner.BoolLiteral(false)}}, nil
+	}
+	var permissive []planner.Expr
+	out := []PolicyCondition{{}}
+	for _, policy := range chosen {
+		e, err := p.bind(policy, condition(policy), row)
+		switch {
+		case err != nil:
+			return nil, err
+		case policy.Restrictive:
+			out = append(out, PolicyCondition{Policy: policy.Name, Holds: e})
+		default:
+			permissive = append(permissive, e)
+		}
+	}
+	var err error
+	out[0].Holds, err = p.b.Build.Fold(planner.Or(permissive...))
+	return out, p.explain(err)
+}
+
+// bind binds a condition, which sees nothing of the statement around it. Its subqueries read as the table's reader.
+func (p *RowPolicies) bind(policy catalog.Policy, condition *catalog.View, row []ScopeColumn) (planner.Expr, error) {
+	b := p.b
+	if p.recurses(policy, condition) {
+		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, p.location, "infinite recursion detected in policy for relation %q", p.table.Name).
+			WithDetail("Policy %q reads a relation whose policies lead back to it.", policy.Name).
+			WithHint("Let the policy read a view, which has the policies of its owner.")
+	}
+	scope, err := p.scope(policy, &condition.Sources[0], row)
+	if err != nil {
+		return nil, err
+	}
+	stmt, err := parseQuery(condition.Query)
+	if err != nil {
+		return nil, p.explain(err)
+	}
+	outer := b.RowSecurity.binding
+	b.RowSecurity.binding = append(outer, boundCondition{p.table.ID, condition, p.reader})
+	leave := b.enterStored(stmt, &ViewScope{Sources: condition.Sources, Objects: condition.Objects, View: p.reader}, condition.NumericRules)
+	s := &Selection{Binder: b, Stmt: stmt.Tree.GetSelectStmt(), From: &Source{Scope: scope}}
+	e, err := columnsBinder{s}.forAllColumns(s.Stmt.WhereClause, &ExprContext{Scope: scope, Clause: "POLICY", Subqueries: true})
+	if err == nil {
+		e, err = b.Types.ToBoolean(e, "POLICY")
+	}
+	if err == nil {
+		e, err = b.Build.Fold(e)
+	}
+	leave()
+	b.RowSecurity.binding = outer
+	return e, p.explain(err)
+}
+
+// explain moves an error of a policy's text to the place of the table in the statement. Err may be nil.
+func (p *RowPolicies) explain(err error) error {
+	cause, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok {
+		return err
+	}
+	if cause.Detail == "" {
+		cause = cause.WithDetail("The error is in a policy of table %s.", p.table.QualifiedName())
+	}
+	return cause.At(p.b.Statement().Position(p.location))
+}
+
+// recurses reports whether a condition is needed within itself. As in PostgreSQL, a policy with a subquery also must not
+// be needed within another such policy of its table.
+func (p *RowPolicies) recurses(policy catalog.Policy, condition *catalog.View) bool {
+	return slices.ContainsFunc(p.b.RowSecurity.binding, func(outer boundCondition) bool {
+		return outer.table == p.table.ID && (outer.condition == condition && outer.reader == p.reader ||
+			hasSublink(outer.condition) && slices.ContainsFunc(policy.Conditions(), hasSublink))
+	})
+}
+
+func hasSublink(condition *catalog.View) bool {
+	stmt, err := parseQuery(condition.Query)
+	return err == nil && len(parse.FindAll[*pgquery.SubLink](stmt.Tree)) > 0
+}
+
+// scope gives the columns of a row the names that they had when a policy was made. Reading them takes no privilege.
+func (p *RowPolicies) scope(policy catalog.Policy, source *catalog.ViewSource, row []ScopeColumn) (*Scope, error) {
+	rel := &Relation{Alias: source.Name, Schema: source.Schema, Location: -1}
+	for _, c := range source.Columns {
+		if at := p.ordinal(c); at >= 0 && row[at].Index >= 0 {
+			rel.Columns = append(rel.Columns, ScopeColumn{Name: c.Name, Index: row[at].Index, Type: row[at].Type, Null: row[at].Null})
+		} else if c.Used() {
+			return nil, p.b.ErrorAt(sqlstate.InsufficientPrivilege, p.location, "policy %q of table %s reads column %q, which the table did not have at that time",
+				policy.Name, p.present.QualifiedName(), c.Name).WithHint("Today's policies apply to the past. Read a later time, or as a role with BYPASSRLS.")
+		}
+	}
+	return &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, nil
+}
+
+// ordinal returns the place of a policy's column in the table, or -1. In a table that the present one has taken the
+// place of, an id may mean another column, so the name must agree too.
+func (p *RowPolicies) ordinal(c catalog.ViewColumn) int {
+	at, now := c.Ordinal(p.table), c.Ordinal(p.present)
+	if at < 0 || p.table == p.present {
+		return at
+	}
+	if then := p.table.Columns[at]; now < 0 || catalog.TypeName(then.Type) != catalog.TypeName(p.present.Columns[now].Type) ||
+		p.table.ID != p.present.ID && then.Name != p.present.Columns[now].Name {
+		return -1
+	}
+	return at
+}
+
+// certainFailure returns the error of a part of a folded condition that is the same for all rows: a constant that
+// fails, or a setting without a value.
+func (p *RowPolicies) certainFailure(condition planner.Expr) (failure error) {
+	settings, _ := p.b.Scalar.settings.(infobind.SetConfigCatalog)
+	varies := func(e planner.Expr) bool {
+		switch e := e.(type) {
+		case *planner.Call:
+			return e.Func == planner.LetValueFunc || e.Func == planner.ElementFunc || e.Func == planner.OperandFunc || planner.IsVolatile(e)
+		case *planner.Literal, *planner.Cast, *planner.Case, *planner.InList:
+			return false
+		}
+		return true
+	}
+	planner.ContainsExpr(condition, func(e planner.Expr) bool {
+		call, _ := e.(*planner.Call)
+		switch _, literal := e.(*planner.Literal); {
+		case literal:
+		case call != nil && call.Func == "current_setting" && settings != nil && !settings.SetsConfig():
+			name, _ := call.Args[0].(*planner.Literal)
+			if missingOK, _ := call.Args[1].(*planner.Literal); name != nil && name.Value != nil && missingOK != nil && missingOK.Value == false {
+				_, failure = p.b.Scalar.settings.Setting(p.b.Ctx, name.Value.(string))
+			}
+		case !planner.ContainsExpr(e, varies):
+			if _, err := ir.Evaluate(e); strings.HasPrefix(string(sqlstate.CodeOf(err)), "22") {
+				failure = err
+			}
+		}
+		return failure != nil
+	})
+	return p.explain(failure)
+}
