@@ -123,6 +123,9 @@ var unlisted = slices.Concat([]variable{
 		copy: func(to, from *Settings) { to.NoCopyHeader = from.NoCopyHeader },
 		show: func(s *Settings) string { return onOff(!s.NoCopyHeader) },
 	},
+	readOnly("skein.token_life", "seconds for which the gateway's login tokens are valid", func(s *Settings) string {
+		return strconv.Itoa(int(s.TokenLife.Seconds()))
+	}),
 	transactionRules,
 	readOnly("skein_version", "version of the gateway", func(s *Settings) string { return s.ServerVersion }),
 	choice("temp_tablespaces", "tablespaces of temporary tables", "", "pg_default"),

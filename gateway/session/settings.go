@@ -69,8 +69,9 @@ type Settings struct {
 	Declared  []string
 	// ProcessID is Session.ProcessID, for Show.
 	ProcessID uint32
-	// ServerVersion is what SHOW tells.
+	// ServerVersion and TokenLife are what SHOW tells.
 	ServerVersion string
+	TokenLife     time.Duration
 	// Limits are those of the user, or nil for none. Set refuses a value above its ceiling.
 	Limits *Limits
 
