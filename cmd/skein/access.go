@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,31 +10,45 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"skein/cmd/skein/internal/signin"
 	"skein/internal/client"
 	"skein/internal/config"
 )
 
-// Variables that stand for flags of clients. There is no flag for a password:
+// Variables that stand for flags of clients. There is no flag for a password or a token:
 // other users of the machine could see it.
 const (
 	addrVariable        = "SKEIN_ADDR"
 	userVariable        = "SKEIN_USER"
 	passwordVariable    = "SKEIN_PASSWORD"
+	tokenVariable       = "SKEIN_TOKEN"
+	tokenFileVariable   = "SKEIN_TOKEN_FILE"
 	newPasswordVariable = "SKEIN_NEW_PASSWORD"
 )
 
-// addAddr adds the flags that say which server a command connects to, and as whom.
-func addAddr(cmd *cobra.Command, addr *string) {
+// addAddress adds the flag that says which server a command is about.
+func addAddress(cmd *cobra.Command, addr *string) {
 	initial := config.DefaultFlight
 	if v := os.Getenv(addrVariable); v != "" {
 		initial = v
 	}
+	cmd.Flags().StringVar(addr, "addr", initial, "server to connect to: host:port, or grpc+tls://host:port with TLS; "+addrVariable+" sets the default")
+}
+
+// addServer adds the flags that say which server a command connects to, and how.
+func addServer(cmd *cobra.Command, addr *string) {
+	addAddress(cmd, addr)
+	cmd.Flags().String("tls-ca", "", "PEM file with the CA of the server's certificate, empty for the system's; turns on TLS")
+	cmd.Flags().Bool("insecure", false, "take any certificate, and send a password or a given token without TLS")
+}
+
+// addAddr adds the flags of addServer, and those that say as whom a command connects.
+func addAddr(cmd *cobra.Command, addr *string) {
+	addServer(cmd, addr)
 	f := cmd.Flags()
-	f.StringVar(addr, "addr", initial, "server to connect to: host:port, or grpc+tls://host:port with TLS; "+addrVariable+" sets the default")
-	f.String("tls-ca", "", "PEM file with the CA of the server's certificate, empty for the system's; turns on TLS")
-	f.Bool("insecure", false, "take any certificate, and send a password without TLS")
 	f.String("user", os.Getenv(userVariable), "user to log in as; "+userVariable+" sets the default")
 	f.String("password-file", "", "file with the password, which may also be in "+passwordVariable+", or is asked for")
+	f.String("token-file", os.Getenv(tokenFileVariable), "file with a token of single sign-on, which may also be in "+tokenVariable+"; "+tokenFileVariable+" sets the default")
 }
 
 // dialServer connects to the server of the flags that addAddr has added.
@@ -45,20 +60,52 @@ func dialServer(cmd *cobra.Command, addr string) (*client.Client, error) {
 	return client.DialAs(addr, access)
 }
 
+// transportOf returns the access of the flags that addServer has added. It has no credentials.
+func transportOf(cmd *cobra.Command) (a client.Access, _ error) {
+	var errs [2]error
+	a.CA, errs[0] = cmd.Flags().GetString("tls-ca")
+	a.Insecure, errs[1] = cmd.Flags().GetBool("insecure")
+	return a, errors.Join(errs[:]...)
+}
+
+// accessOf returns the access of the flags that addAddr has added. Credentials come from flags, or else from
+// variables, or else from `skein login`.
 func accessOf(cmd *cobra.Command) (client.Access, error) {
 	f := cmd.Flags()
-	var a client.Access
-	var file string
-	var errs [4]error
-	a.CA, errs[0] = f.GetString("tls-ca")
-	a.Insecure, errs[1] = f.GetBool("insecure")
-	a.User, errs[2] = f.GetString("user")
-	file, errs[3] = f.GetString("password-file")
-	if err := errors.Join(errs[:]...); err != nil || a.User == "" {
+	text := func(flag string) string { return f.Lookup(flag).Value.String() }
+	a, err := transportOf(cmd)
+	if err != nil || f.Changed("data") {
 		return a, err
 	}
-	var err error
-	a.Password, err = readPassword(file, passwordVariable, fmt.Sprintf("Password of %s: ", a.User), "--password-file")
+	user, file, token := text("user"), text("token-file"), os.Getenv(tokenVariable)
+	switch {
+	case f.Changed("user") && f.Changed("token-file"):
+		return a, errors.New("give --user or --token-file, not both; a token names its user")
+	case f.Changed("user"):
+		file, token = "", ""
+	case f.Changed("token-file") && file == "":
+		return a, errors.New("--token-file is empty; give the path of a file")
+	case f.Changed("token-file"):
+		user = ""
+	case user != "" && file+token != "", file != "" && token != "":
+		return a, fmt.Errorf("set only one of %s, %s and %s, or choose with --user or --token-file", userVariable, tokenVariable, tokenFileVariable)
+	}
+	var source tokenSource
+	switch {
+	case user != "":
+		a.User = user
+		a.Password, err = readPassword(text("password-file"), passwordVariable, fmt.Sprintf("Password of %s: ", user), "--password-file")
+		return a, err
+	case file != "":
+		source = tokenFile(file)
+	case token != "":
+		source = func(context.Context) (string, error) { return checkedToken(token, tokenVariable) }
+	default:
+		if source, err = storedLogin(text("addr"), &a); errors.Is(err, signin.ErrNoLogin) {
+			return a, nil
+		}
+	}
+	a.Bearer = client.NewBearer(source)
 	return a, err
 }
 

@@ -59,7 +59,7 @@ func addData(cmd *cobra.Command, addr *string, create bool) {
 		usage = "database directory to open or create instead of --addr, or " + embedded.InMemory + "; needs no running server"
 	}
 	data := cmd.Flags().String("data", "", usage)
-	for _, flag := range []string{"addr", "tls-ca", "insecure", "user", "password-file"} {
+	for _, flag := range []string{"addr", "tls-ca", "insecure", "user", "password-file", "token-file"} {
 		cmd.MarkFlagsMutuallyExclusive("data", flag)
 	}
 	run := cmd.RunE
@@ -75,9 +75,6 @@ func addData(cmd *cobra.Command, addr *string, create bool) {
 		binary, err := os.Executable()
 		if err != nil {
 			return fmt.Errorf("finding the server's program: %w", err)
-		}
-		if err := cmd.Flags().Set("user", ""); err != nil { // whatever the variable says
-			return err
 		}
 		lease, err := embedded.Open(cmd.Context(), binary, *data)
 		if err != nil {

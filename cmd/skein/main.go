@@ -21,9 +21,10 @@ func main() {
 // Exit codes beyond success.
 const (
 	exitFailure     = 1
-	exitUnreachable = 2 // of sql
+	exitUnreachable = 2 // of sql, login and token
 	exitDamaged     = 3 // of admin check
 	exitInUse       = 4 // of admin check and admin recover
+	exitNoLogin     = 5 // of token
 	exitInterrupted = 130
 )
 
@@ -66,7 +67,7 @@ func newRoot(stdin *os.File) *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(newDev(), newEmbedded(), newGateway(), newWorker(), newSQL(stdin), newLoad(stdin), newBackup(), newRestore(), newMirror(), newHealth(), newAdmin(), newVersion())
+	root.AddCommand(newDev(), newEmbedded(), newGateway(), newWorker(), newSQL(stdin), newLoad(stdin), newBackup(), newRestore(), newMirror(), newLogin(), newLogout(), newPrintToken(), newHealth(), newAdmin(), newVersion())
 	return root
 }
 

@@ -23,11 +23,38 @@ type Access struct {
 	// CA is a PEM file with the authorities that the server's certificate is checked
 	// with, "" for the system's. Giving one means TLS.
 	CA string
-	// Insecure takes any certificate, and lets a password go unencrypted beyond this
-	// machine.
+	// Encrypt means TLS for an address without a scheme, also without CA.
+	Encrypt bool
+	// Insecure takes any certificate, and lets a password or a token go unencrypted
+	// beyond this machine.
 	Insecure bool
 	User     string // "" for nobody
 	Password string
+	// Bearer logs in with tokens instead, if it is not nil.
+	Bearer *Bearer
+}
+
+// Gateway is where an address leads.
+type Gateway struct {
+	HostPort string // in lower case
+	TLS      bool
+	// Scheme says that the address itself decides on TLS.
+	Scheme bool
+}
+
+// Gateway takes a TCP address apart.
+func (a Access) Gateway(addr string) (Gateway, error) {
+	target, encrypted, err := parseAddress(addr, a)
+	return Gateway{strings.ToLower(target), encrypted, strings.Contains(addr, "://")}, err
+}
+
+// Private reports whether the connection is encrypted or stays on this machine.
+func (g Gateway) Private() bool { return g.TLS || isLoopback(g.HostPort) }
+
+func isLoopback(target string) bool {
+	host, _, err := net.SplitHostPort(target)
+	ip, perr := netip.ParseAddr(host)
+	return err == nil && (host == "localhost" || perr == nil && ip.IsLoopback())
 }
 
 // UnixScheme precedes the absolute path of an embedded server's socket in an address.
@@ -56,7 +83,7 @@ func parseAddress(addr string, a Access) (target string, encrypted bool, err err
 	}
 	scheme, rest, ok := strings.Cut(addr, "://")
 	if !ok {
-		return addr, a.CA != "", nil
+		return addr, a.CA != "" || a.Encrypt, nil
 	}
 	switch scheme {
 	case "grpc+unix":
@@ -82,10 +109,12 @@ func (a Access) transport(target string, encrypted bool) (credentials.TransportC
 		}
 		return credentials.NewTLS(c), nil
 	}
-	host, _, err := net.SplitHostPort(target)
-	ip, perr := netip.ParseAddr(host)
-	if local := err == nil && (host == "localhost" || perr == nil && ip.IsLoopback()); a.User != "" && !local && !a.Insecure {
-		return nil, fmt.Errorf("the password would go to %s unencrypted; use grpc+tls://, or --insecure where the network is to be trusted", target)
+	if (a.User != "" || a.Bearer != nil) && !isLoopback(target) && !a.Insecure {
+		secret := "password"
+		if a.Bearer != nil {
+			secret = "token"
+		}
+		return nil, fmt.Errorf("the %s would go to %s unencrypted; use grpc+tls://, or --insecure where the network is to be trusted", secret, target)
 	}
 	return insecure.NewCredentials(), nil
 }

@@ -29,8 +29,9 @@ const windowBytes = 8 << 20
 // Client talks to one Flight SQL server. It may be used from several
 // goroutines.
 type Client struct {
-	sql  *flightsql.Client
-	addr string
+	sql      *flightsql.Client
+	addr     string
+	signedOn bool
 
 	mu     sync.Mutex
 	others map[string]*Client // to workers, by URI
@@ -70,7 +71,7 @@ func DialAs(addr string, access Access) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", target, err)
 	}
-	return &Client{sql: c, addr: target}, nil
+	return &Client{sql: c, addr: target, signedOn: access.Bearer != nil}, nil
 }
 
 // Result is what one statement gave: rows, or a count of changed rows. Use it

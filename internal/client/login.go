@@ -28,6 +28,9 @@ type login struct {
 
 // middleware returns the login of the user, or nil if there is no user.
 func (a Access) middleware() ([]flight.ClientMiddleware, error) {
+	if a.Bearer != nil {
+		return []flight.ClientMiddleware{{Unary: a.Bearer.unary, Stream: a.Bearer.stream}}, nil
+	}
 	if a.User == "" {
 		return nil, nil
 	}

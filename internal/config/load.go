@@ -26,7 +26,7 @@ const envPrefix = "SKEIN_"
 
 // clientVariables are read by commands that are clients, of whose settings a process
 // that serves has none.
-var clientVariables = []string{"addr", "user", "password", "new_password", "join_token", "history", "pager", "binary"}
+var clientVariables = []string{"addr", "user", "password", "new_password", "token", "token_file", "join_token", "history", "pager", "binary"}
 
 // FileFlag is the flag, and with SKEIN_ the variable, that names the YAML file.
 const FileFlag = "config"

@@ -32,14 +32,13 @@ func (s *Shell) follow(ctx context.Context, argument string) error {
 	if err := s.accepts(format); err != nil {
 		return err
 	}
-	r, err := s.client.Follow(ctx, client.Feed{Table: parts[1], After: unquote(parts[2])})
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	p := &feedPrinter{from: r, to: out, options: writer.Options{Format: format}}
-	for err == nil {
-		err = p.printNext()
+	p := &feedPrinter{to: out, options: writer.Options{Format: format}}
+	feed := client.Feed{Table: parts[1], After: unquote(parts[2])}
+	err := p.print(ctx, s.client, feed)
+	// A stream ends with its login. Going on after a part of a result would print that part twice.
+	for s.client.LogsInAgain(err) && !p.partial && !p.resolved.IsZero() && feed.After != catalog.TimeText(p.resolved) {
+		feed.After = catalog.TimeText(p.resolved)
+		err = p.print(ctx, s.client, feed)
 	}
 	if !p.resolved.IsZero() {
 		fmt.Fprintf(s.err, "skein: to go on: \\follow %s '%s'\n", parts[1], catalog.TimeText(p.resolved))
@@ -56,6 +55,19 @@ type feedPrinter struct {
 	to       io.Writer
 	options  writer.Options
 	resolved time.Time // all changes up to it are printed
+	partial  bool      // some later ones are too
+}
+
+// print prints one stream until it fails.
+func (p *feedPrinter) print(ctx context.Context, c *client.Client, feed client.Feed) (err error) {
+	if p.from, err = c.Follow(ctx, feed); err != nil {
+		return err
+	}
+	defer p.from.Close()
+	for err == nil {
+		err = p.printNext()
+	}
+	return err
 }
 
 // printNext prints the changes up to the next resolved time, and that time. It prints nothing if there are none.
@@ -81,5 +93,6 @@ func (p *feedPrinter) printNext() error {
 	if err == nil {
 		p.resolved = at
 	}
+	p.partial = err != nil
 	return err
 }
