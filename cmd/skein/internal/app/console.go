@@ -8,6 +8,7 @@ import (
 
 	"skein/cmd/skein/internal/console"
 	"skein/cmd/skein/internal/ops"
+	"skein/cmd/skein/internal/signin"
 	"skein/gateway"
 	"skein/internal/config"
 )
@@ -40,7 +41,13 @@ func (p *process) startConsole(c config.Console, clients config.Clients, g *gate
 	if err != nil {
 		return err
 	}
-	web, err := console.New(hosts)
+	var provider *signin.Provider
+	if info := clients.OIDC.Info(); info.Issuer != "" {
+		if provider, err = signin.NewProvider(info, clients.OIDC.CA); err != nil {
+			return err
+		}
+	}
+	web, err := console.New(hosts, provider)
 	if err != nil {
 		return err
 	}

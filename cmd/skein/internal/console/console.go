@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
 
+	"skein/cmd/skein/internal/signin"
 	"skein/flightproto"
 	"skein/gateway/session"
 	"skein/internal/files/writer"
@@ -36,12 +37,15 @@ type Console struct {
 	conn     *grpc.ClientConn
 	client   *flightsql.Client // Its Close is not safe during calls, so Close closes conn.
 	calls    chan struct{}     // a semaphore of maxCalls
+	provider *signin.Provider  // nil without single sign-on
+	signOns  chan struct{}     // a semaphore of maxSignOns
 }
 
 // New returns a console that answers to localhost, to IP addresses and to the given
-// host names. The caller serves the gateway on Listener, with ServerOptions.
-func New(hosts []string) (*Console, error) {
-	c := &Console{hosts: hosts, mux: http.NewServeMux(), calls: make(chan struct{}, maxCalls)}
+// host names. The provider is nil without single sign-on. The caller serves
+// the gateway on Listener, with ServerOptions.
+func New(hosts []string, provider *signin.Provider) (*Console, error) {
+	c := &Console{hosts: hosts, mux: http.NewServeMux(), calls: make(chan struct{}, maxCalls), provider: provider, signOns: make(chan struct{}, maxSignOns)}
 	if err := c.connect(); err != nil {
 		return nil, err
 	}
@@ -51,6 +55,7 @@ func New(hosts []string) (*Console, error) {
 	c.mux.HandleFunc("GET /console/words.js", serveWords)
 	for name, op := range map[string]operation{
 		"login": c.login, "open": c.openSession, "close": c.closeSession, "query": c.query, "plan": c.plan,
+		"signon": c.describeSignOn, "authorize": c.withProvider(c.authorize), "redeem": c.withProvider(c.redeem),
 	} {
 		c.mux.HandleFunc("POST /console/api/"+name, func(w http.ResponseWriter, r *http.Request) { c.call(w, r, op, false) })
 	}
@@ -87,8 +92,13 @@ type request struct {
 	Params   []string      `json:"params"`
 	Analyze  bool          `json:"analyze"`
 	Format   writer.Format `json:"format"`
+	// Attempt, Again and Code are those of single sign-on.
+	Attempt signin.Attempt `json:"attempt"`
+	Again   bool           `json:"again"`
+	Code    string         `json:"code"`
 
-	file *fileStream // nil unless the call sends a file
+	origin string      // of the page, which refusal has checked
+	file   *fileStream // nil unless the call sends a file
 }
 
 // response is the body of the answer. The tokens replace those of the request, also
@@ -127,7 +137,7 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request, op operation, wit
 		http.Error(w, "the request is larger than 1 MiB; run the statement with skein sql", http.StatusRequestEntityTooLarge)
 		return
 	}
-	var req request
+	req := request{origin: r.Header.Get("Origin")}
 	if err == nil {
 		err = json.Unmarshal(body, &req)
 	}

@@ -39,7 +39,7 @@ func (*fakeGateway) Handshake(stream flight.FlightService_HandshakeServer) error
 
 func newConsole(t *testing.T) *Console {
 	t.Helper()
-	c, err := New([]string{"Skein.example.com"})
+	c, err := New([]string{"Skein.example.com"}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,5 +3,6 @@
 //
 // The console reaches the gateway only as a Flight SQL client, with the credentials
 // of the browser's user. It has no privileges of its own. It keeps no state between
-// requests, because the page holds the login token and the session token.
+// requests, because the page holds the login token, the session token, and a single
+// sign-on that is under way.
 package console

@@ -1,10 +1,11 @@
 // Login, navigation and the refresh of the visible view.
 import { call, forgetLogin, hasLogin, select } from "./api.js";
 import { cluster } from "./cluster.js";
-import { errorBox, visible } from "./dom.js";
+import { errorBox, modal, visible } from "./dom.js";
 import { forgetDraft } from "./draft.js";
 import { endSession, mayEndSession, restoreText, sql } from "./editor.js";
 import { collectRecent, queries } from "./queries.js";
+import { beginSignOn, finishSignOn, noteLogout, notePasswordLogin, providerName, signedOut } from "./signon.js";
 import { tables } from "./tables.js";
 
 const views = new Map(Object.entries({ "#cluster": cluster, "#tables": tables, "#queries": queries, "#sql": sql }));
@@ -33,6 +34,15 @@ function showLogin(shown, error) {
   $("main").hidden = $("nav").hidden = $("#user").hidden = shown;
   $("#logout").hidden = !hasLogin();
   $("#login-error").replaceChildren(...(error ? [errorBox(error)] : []));
+  if (shown) offerSignOn().catch(() => {}); // A login reports a server that does not answer.
+}
+
+async function offerSignOn() {
+  const name = await providerName();
+  $("#signon").hidden = !name;
+  $("#signon button").textContent = `Sign in with ${name}`;
+  $("#signed-out").hidden = !signedOut() || $("#login-error").hasChildNodes();
+  form.send.classList.toggle("primary", !name);
 }
 
 async function start() {
@@ -66,10 +76,17 @@ form.addEventListener("submit", async (event) => {
   form.password.value = "";
   try {
     await call("login", fields);
+    notePasswordLogin();
     await start();
   } catch (error) {
     showLogin(true, error);
   }
+});
+
+$("#signon button").addEventListener("click", async ({ target }) => {
+  target.disabled = true;
+  await beginSignOn().catch((error) => showLogin(true, error));
+  target.disabled = false;
 });
 
 $("#logout").addEventListener("click", async () => {
@@ -77,9 +94,12 @@ $("#logout").addEventListener("click", async () => {
   await endSession();
   forgetLogin();
   forgetDraft();
+  noteLogout();
   location.reload();
 });
 
 addEventListener("hashchange", refresh);
 document.addEventListener("visibilitychange", refresh);
-start();
+
+// A tab that is logged in stays so if it opens another's link.
+finishSignOn().then(start, (error) => (hasLogin() ? start().then(() => modal("Sign in", errorBox(error))) : showLogin(true, error)));
