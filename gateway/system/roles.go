@@ -36,10 +36,13 @@ func RoleNames(s State) (list []bind.ObjectText) {
 	return list
 }
 
+// canLogIn reports whether a user has a way to log in.
+func canLogIn(u metastore.User) bool { return u.CanLogIn() || u.Link != nil && !u.NoLogin }
+
 func fillRoles(s *State, r *rows) {
 	for _, u := range s.roles() {
 		system := u.Name == privilege.SystemName
-		r.add(roleOID(u.Name), u.Name, u.Superuser, true, u.Superuser, system, u.CanLogIn(), false, system, connectionLimit(u), s.roleConfig(u.Name))
+		r.add(roleOID(u.Name), u.Name, u.Superuser, true, u.Superuser, system, canLogIn(u), false, system, connectionLimit(u), s.roleConfig(u.Name))
 	}
 }
 
@@ -72,7 +75,7 @@ func fillAuthMembers(s *State, r *rows) {
 
 func fillGroups(s *State, r *rows) {
 	for _, u := range s.roles() {
-		if u.CanLogIn() {
+		if canLogIn(u) {
 			continue
 		}
 		members := []int64{}

@@ -29,6 +29,8 @@ type TableReply struct {
 	Ended *EndedHistory `json:"ended,omitempty"`
 	// Node is the node that a redeemed token has admitted.
 	Node *NodeInfo `json:"node,omitempty"`
+	// Link is what a SignOn or a LinkUser has done.
+	Link *LinkChange `json:"link,omitempty"`
 }
 
 // DecodeReply decodes the answer to the named command. It returns a rejection as a

@@ -25,6 +25,8 @@ type CatalogChange struct {
 	Move          *sequences.Move `json:"move,omitempty"`
 	User          *PutUser        `json:"user,omitempty"`
 	DropUser      *DropUser       `json:"drop_user,omitempty"`
+	// Link needs the gate compat.SingleSignOn.
+	Link *LinkUser `json:"link,omitempty"`
 	// FormerSequence is the definition that Sequence replaces. It stands in for the version, which
 	// an earlier change of the transaction may raise.
 	FormerSequence *catalog.Sequence `json:"former_sequence,omitempty"`
@@ -72,6 +74,8 @@ func (c CatalogChange) Request() Request {
 		return c.User
 	case c.DropUser != nil:
 		return c.DropUser
+	case c.Link != nil:
+		return c.Link
 	}
 	return nil
 }

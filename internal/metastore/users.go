@@ -28,6 +28,8 @@ type User struct {
 	ConnectionLimit *int `json:"connection_limit,omitempty"`
 	// BypassRLS exempts the role from row-level security. It needs the gate compat.RowSecurity.
 	BypassRLS bool `json:"bypass_rls,omitempty"`
+	// Link is nil unless the user logs in through an identity provider. It needs the gate compat.SingleSignOn.
+	Link *Link `json:"link,omitempty"`
 }
 
 // CanLogIn reports whether the user may log in and has a password.

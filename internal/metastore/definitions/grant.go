@@ -142,6 +142,9 @@ func grantRoles(s *Set, actor privilege.Actor, c *privilege.Change) (err *sqlsta
 			} else if p, err = p.WithMember(m); err != nil {
 				return err
 			}
+			if !c.Revoke || !c.Option {
+				s.roles.detach(member, role)
+			}
 		}
 	}
 	s.history.noteJoins(s.roles.policy.OrInitial(), p)

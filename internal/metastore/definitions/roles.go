@@ -42,6 +42,7 @@ type roleSet struct {
 	*journal.Journal
 	users  map[string]metastore.User // by name
 	policy *privilege.Policy         // nil until it is first changed; replaced, never modified
+	ended  []metastore.Link          // see endLink; replaced, never modified
 }
 
 func (s *roleSet) load(record byte, _ uint64, value []byte) (bool, error) {
@@ -50,6 +51,8 @@ func (s *roleSet) load(record byte, _ uint64, value []byte) (bool, error) {
 		return true, decode(value, func(u metastore.User) { s.users[u.Name] = u })
 	case recordPolicy:
 		return true, json.Unmarshal(value, &s.policy)
+	case recordEndedLinks:
+		return true, json.Unmarshal(value, &s.ended)
 	}
 	return false, nil
 }
@@ -127,6 +130,10 @@ func (s *roleSet) put(r *metastore.PutUser) metastore.Answer {
 			user.ConnectionLimit = nil
 		}
 	}
+	var err *sqlstate.Error
+	if user.Link, err = alteredLink(user, r); err != nil {
+		return metastore.Reject(err)
+	}
 	wasRole := r.Create || user.NoLogin
 	if r.NoLogin != nil {
 		user.NoLogin = *r.NoLogin
@@ -143,8 +150,7 @@ func (s *roleSet) put(r *metastore.PutUser) metastore.Answer {
 	if r.Create || r.PasswordHash != nil {
 		user.Credential = s.Counters.Version
 	}
-	s.users[user.Name] = user
-	s.Write(recordUser, user.ID, user)
+	s.store(user)
 	return s.Accepted(nil)
 }
 
@@ -169,6 +175,8 @@ func (s *roleSet) drop(r *metastore.DropUser) metastore.Answer {
 			WithHint("Make another SUPERUSER first."))
 	}
 	s.Counters.Version++
+	s.endLink(user.Link)
+	s.detachAll(r.Name)
 	delete(s.users, r.Name)
 	s.Erase(recordUser, user.ID)
 	return s.Accepted(nil)

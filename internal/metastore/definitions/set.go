@@ -77,7 +77,7 @@ func NewSet(j *journal.Journal, host Host) *Set {
 func (s *Set) Clone(j *journal.Journal, host Host) *Set {
 	c := &Set{
 		Journal: j, host: host, tables: s.tables.Clone(j),
-		roles:  &roleSet{Journal: j, users: maps.Clone(s.roles.users), policy: s.roles.policy},
+		roles:  &roleSet{Journal: j, users: maps.Clone(s.roles.users), policy: s.roles.policy, ended: s.roles.ended},
 		leases: &leaseSet{byGateway: maps.Clone(s.leases.byGateway)},
 	}
 	c.history = &History{Journal: j, host: host, tables: c.tables, joins: s.history.joins}

@@ -87,6 +87,8 @@ func applyChange(s *Set, c metastore.CatalogChange, all []metastore.CatalogChang
 		return s.roles.put(c.User)
 	case c.DropUser != nil:
 		return dropUser(s, c.DropUser)
+	case c.Link != nil:
+		return linkUser(s, c.Link)
 	}
 	return impossible
 }

@@ -48,13 +48,15 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 		return err
 	}
 	// A cluster needs a superuser who can log in before it takes other users.
-	var admins, others script
+	var admins, others, links script
 	for _, u := range r.source.Users {
 		verb, options, to := "CREATE", "LOGIN NOSUPERUSER", &others
 		existing, exists := r.target.User(u.Name)
 		limit := connectionLimit(u)
+		// The link restores an attribute that a group has given.
+		u.Superuser, existing.Superuser = superuserByHand(u), superuserByHand(existing)
 		if exists {
-			same := existing.PasswordHash == u.PasswordHash && existing.Superuser == u.Superuser && existing.NoLogin == u.NoLogin
+			same := sameLink(existing.Link, u.Link) && existing.PasswordHash == u.PasswordHash && existing.Superuser == u.Superuser && existing.NoLogin == u.NoLogin
 			switch verb = "ALTER"; {
 			case same && connectionLimit(existing) == limit:
 				continue
@@ -82,9 +84,15 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 		if u.PasswordHash != "" {
 			password = sqllex.QuoteString(u.PasswordHash)
 		}
+		if existing.Link != nil && !existing.Link.SameAccount(u.Link) {
+			to.link(u.Name, nil)
+		}
 		to.add("%s ROLE %s %s PASSWORD %s", verb, sqllex.QuoteName(u.Name), options, password)
+		if u.Link != nil {
+			links.link(u.Name, u.Link)
+		}
 	}
-	*s = slices.Concat(*s, admins, others)
+	*s = slices.Concat(*s, admins, others, links)
 	return nil
 }
 
@@ -202,7 +210,8 @@ func (r *restore) addRoleGrants(s *script) {
 	for _, m := range from.Members {
 		var grant script
 		grant.add("GRANT %s TO %s%s", sqllex.QuoteName(m.Role), roleIdent(m.Member), map[bool]string{true: " WITH ADMIN OPTION"}[m.Admin])
-		switch {
+		switch member, _ := r.source.User(m.Member); {
+		case member.Link != nil && slices.Contains(member.Link.Roles, m.Role): // The link restores it.
 		case m.Member == privilege.Public && m.Role == privilege.AllAccess && !isOpen(r.target):
 			r.note("PUBLIC had pg_all_access in the backup, and does not get it back")
 		case applies(m.Member):
