@@ -37,6 +37,8 @@ type Config struct {
 	// then show tokens, which are good for TokenLife (8 hours).
 	Authenticate bool
 	TokenLife    time.Duration
+	// SignOn also lets the users of an identity provider in; nil for none. It needs Authenticate.
+	SignOn *SignOn
 	// Identify tells who makes a call. Nil is what Authenticate has found out, without
 	// it all are AnonymousUser, who is a superuser.
 	Identify func(context.Context) Identity

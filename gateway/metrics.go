@@ -43,7 +43,7 @@ func newMetrics() *metrics {
 		}),
 	}
 	m.logins = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "skein_gateway_logins_total", Help: "Logins with a password, by result: ok, failed, or refused as too many.",
+		Name: "skein_gateway_logins_total", Help: "Logins with a password or a token of single sign-on, by result: ok, failed, or refused as too many.",
 	}, []string{"result"})
 	m.expired = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "skein_gateway_expired_rows_total", Help: "Rows that this gateway has removed because of a ttl.",

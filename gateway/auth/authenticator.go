@@ -22,6 +22,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/callheader"
+	"skein/gateway/internal/provider"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sqlstate"
@@ -36,6 +37,17 @@ type Identity struct {
 	Superuser bool
 	// UserID tells the user from a dropped one of the same name. It is 0 if the cluster does not store the user.
 	UserID uint64
+	// Until is when a login by single sign-on ends. It is zero for other logins.
+	Until time.Time
+}
+
+// CheckExpiry fails once the login has ended. A connection, and a call without an end, must repeat this check.
+func (id Identity) CheckExpiry(now time.Time) error {
+	if id.Until.IsZero() || now.Before(id.Until) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.InvalidAuthorization, "the login of user %q by single sign-on has reached the end of token_life", id.User).
+		WithHint("Connect again with a new token of the provider.")
 }
 
 // Account returns a key that only the identities of one user share.
@@ -61,6 +73,13 @@ const (
 	LoginRefused = "refused" // too many at a time, or after too many failures
 )
 
+// Methods of logins, for the audit log.
+const (
+	byPassword = "password"
+	byScram    = "scram"
+	byProvider = "oidc"
+)
+
 // Config configures an Authenticator.
 type Config struct {
 	Directory Directory
@@ -71,6 +90,8 @@ type Config struct {
 	// Counted is told the result of each login; it must not block.
 	Counted func(result string)
 	Now     func() time.Time
+	// SignOn is nil for no single sign-on.
+	SignOn *SignOn
 }
 
 const (
@@ -97,6 +118,10 @@ type Authenticator struct {
 	logins *lru.Cache[[sha256.Size]byte, login]
 	tokens *lru.Cache[string, openedToken]
 	flight singleflight.Group // logins with the same password at the same time
+
+	signedOn  *lru.Cache[[sha256.Size]byte, signedOn] // by the hash of a provider's token
+	exchanges singleflight.Group
+	refused   *lru.Cache[attempt, time.Time] // when Refuse has last recorded
 
 	refreshed atomic.Pointer[time.Time]
 	refresh   sync.Mutex
@@ -132,6 +157,12 @@ func New(cfg Config) (*Authenticator, error) {
 	if a.logins, err = lru.New[[sha256.Size]byte, login](keptLogins); err != nil {
 		return nil, err
 	}
+	if a.signedOn, err = lru.New[[sha256.Size]byte, signedOn](keptTokens); err != nil {
+		return nil, err
+	}
+	if a.refused, err = lru.New[attempt, time.Time](watchedPairs); err != nil {
+		return nil, err
+	}
 	a.tokens, err = lru.New[string, openedToken](keptTokens)
 	return a, err
 }
@@ -159,17 +190,22 @@ func (a *Authenticator) HashPassword(ctx context.Context, password string) (hash
 // returns who makes the call and, where the client should have a new one, a token.
 // Errors have SQLSTATE 28000, 28P01 or 53400.
 func (a *Authenticator) Header(ctx context.Context, value, host string) (Identity, string, error) {
+	return a.header(ctx, value, host, false)
+}
+
+// header is Header. For atLogin, see signOn.
+func (a *Authenticator) header(ctx context.Context, value, host string, atLogin bool) (Identity, string, error) {
 	if login, _, ok := callheader.ParseBearer(value); ok {
-		return a.Token(ctx, login)
+		return a.bearer(ctx, login, host, atLogin)
 	}
 	if scheme, credential, _ := strings.Cut(strings.TrimSpace(value), " "); strings.EqualFold(scheme, "Basic") {
 		user, password, ok := decodeBasic(strings.TrimSpace(credential))
 		if !ok {
-			return Identity{}, "", sqlstate.New(sqlstate.InvalidAuthorization, "the authorization header is not Basic with USER:PASSWORD in base64")
+			return Identity{}, "", a.Refuse(ctx, "", host, sqlstate.New(sqlstate.InvalidAuthorization, "the authorization header is not Basic with USER:PASSWORD in base64"))
 		}
 		return a.Password(ctx, user, password, host)
 	}
-	return Identity{}, "", errNobody
+	return Identity{}, "", a.Refuse(ctx, "", host, errNobody)
 }
 
 // errNobody is the error for a call without authorization.
@@ -187,7 +223,8 @@ func decodeBasic(text string) (user, password string, ok bool) {
 	return user, password, ok && utf8.ValidString(user)
 }
 
-// Password checks a user's password, as Header does, and gives out a token.
+// Password checks a user's password, as Header does, and gives out a token. With single sign-on,
+// a password that is a JWT is taken for a provider's token, and user may then be "".
 func (a *Authenticator) Password(ctx context.Context, user, password, host string) (Identity, string, error) {
 	// A directory that cannot know any user says why, so that the password is not blamed.
 	if d, ok := a.cfg.Directory.(interface{ Refusal() error }); ok {
@@ -195,33 +232,43 @@ func (a *Authenticator) Password(ctx context.Context, user, password, host strin
 			return Identity{}, "", err
 		}
 	}
+	if a.cfg.SignOn != nil {
+		if _, isToken := provider.IssuerOf(password); isToken {
+			return a.signOn(ctx, password, sha256.Sum256([]byte(password)), attempt{user, host}, true)
+		}
+	}
 	found, err := a.login(ctx, user, password, host)
-	if err := a.conclude(ctx, attempt{user, host}, found, err); err != nil {
+	if err := a.conclude(ctx, attempt{user, host}, byPassword, found, err); err != nil {
 		return Identity{}, "", err
 	}
 	token, err := issue(a.cfg.Directory.Metadata(), found, a.cfg.Now(), a.cfg.TokenLife)
 	if err != nil {
 		return Identity{}, "", err
 	}
-	a.counted(LoginOK)
 	return identityOf(found), token, nil
 }
 
-// conclude takes the outcome of a password's check, and returns that of the login. It audits the login,
-// and counts a failure.
-func (a *Authenticator) conclude(ctx context.Context, who attempt, found metastore.User, err error) error {
+// conclude takes the outcome of a password's check, and reports and returns that of the login.
+func (a *Authenticator) conclude(ctx context.Context, who attempt, method string, found metastore.User, err error) error {
 	if err == nil {
 		err = admit(a.cfg.Directory.Metadata(), found)
 	}
-	audit.Record(ctx, cmp.Or(a.cfg.AuditLogger, a.cfg.Logger), audit.Login, clip(who.user), err)
-	switch sqlstate.CodeOf(err) {
-	case sqlstate.TooManyRequests:
+	a.report(ctx, who, method, err)
+	return err
+}
+
+// report audits and counts a login.
+func (a *Authenticator) report(ctx context.Context, who attempt, method string, err error) {
+	audit.Record(ctx, cmp.Or(a.cfg.AuditLogger, a.cfg.Logger), audit.Login, clip(who.user), err, slog.String("method", method))
+	switch {
+	case err == nil:
+		a.counted(LoginOK)
+	case sqlstate.CodeOf(err) == sqlstate.TooManyRequests:
 		a.counted(LoginRefused)
-	case sqlstate.InvalidPassword, sqlstate.InvalidAuthorization:
+	default:
 		a.counted(LoginFailed)
 		a.cfg.Logger.Info("a login failed", "user", clip(who.user), "host", who.host)
 	}
-	return err
 }
 
 // admit refuses a user who has proven who it is, but may not connect.
@@ -358,9 +405,15 @@ func (a *Authenticator) renewMetadata(ctx context.Context) {
 }
 
 // Token checks a token that was given out before. One that has lived half of its
-// life is renewed, so that clients which take up new ones stay connected.
-func (a *Authenticator) Token(ctx context.Context, token string) (Identity, string, error) {
+// life is renewed, so that clients which take up new ones stay connected. That of a login by
+// single sign-on is not, because only the provider can extend such a login.
+func (a *Authenticator) Token(ctx context.Context, token string) (_ Identity, _ string, err error) {
 	opened, err := a.open(token)
+	defer func() {
+		if err != nil {
+			err = a.Refuse(ctx, opened.user, audit.Host(ctx), err)
+		}
+	}()
 	if errors.Is(err, errUnknownKey) {
 		ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 		defer cancel()
@@ -374,11 +427,23 @@ func (a *Authenticator) Token(ctx context.Context, token string) (Identity, stri
 	}
 	meta, now := a.cfg.Directory.Metadata(), a.cfg.Now()
 	u, ok := meta.User(opened.user)
-	if !ok || u.ID != opened.userID || u.Credential != opened.credential || u.PasswordHash == "" {
+	if u.Credential < opened.credential && meta.Version < opened.credential { // Another gateway has just created or linked the user.
+		ctx, cancel := context.WithTimeout(ctx, renewalPatience)
+		defer cancel()
+		a.renewMetadata(ctx)
+		meta = a.cfg.Directory.Metadata()
+		u, ok = meta.User(opened.user)
+	}
+	if !ok || u.ID != opened.userID || u.Credential != opened.credential || u.PasswordHash == "" && u.Link == nil {
 		return Identity{}, "", refusedToken("is void: the user was dropped or has another password now")
 	}
 	if err := admit(meta, u); err != nil {
 		return Identity{}, "", err
+	}
+	if u.Link != nil {
+		id := identityOf(u)
+		id.Until = opened.expires
+		return id, "", nil
 	}
 	if now.Sub(opened.issued) < opened.expires.Sub(opened.issued)/2 {
 		return identityOf(u), "", nil

@@ -1,8 +1,10 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"sync"
+	"time"
 
 	"skein/internal/metastore"
 	"skein/sqlstate"
@@ -22,6 +24,7 @@ func CheckLogin(meta *metastore.MetaSnapshot, was metastore.User) error {
 // Login is the login of a network connection. It is safe for concurrent use.
 type Login struct {
 	mu     sync.Mutex
+	id     Identity
 	user   metastore.User
 	chosen string // the stored form of the password that the connection has set last, or ""
 }
@@ -30,20 +33,20 @@ type loginKey struct{}
 
 // WithLogin returns the Login of a user who has just logged in, and the context of the connection's calls.
 func WithLogin(ctx context.Context, meta *metastore.MetaSnapshot, id Identity) (context.Context, *Login) {
-	l := &Login{}
+	l := &Login{id: id}
 	l.user, _ = meta.User(id.User)
 	l.user.Name, l.user.ID, l.user.Superuser = id.User, id.UserID, id.Superuser
 	return context.WithValue(ctx, loginKey{}, l), l
 }
 
-// Check is CheckLogin, but it accepts a password that the connection itself has set.
+// Check is CheckLogin and CheckExpiry, but it accepts a password that the connection itself has set.
 func (l *Login) Check(meta *metastore.MetaSnapshot) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if u, _ := meta.User(l.user.Name); l.chosen != "" && u.PasswordHash == l.chosen {
 		l.user.Credential = u.Credential
 	}
-	return CheckLogin(meta, l.user)
+	return cmp.Or(CheckLogin(meta, l.user), l.id.CheckExpiry(time.Now()))
 }
 
 // KeepLogin precedes a change of a user's password to a stored form. If the call comes over a connection of

@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc"
@@ -12,6 +13,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/callheader"
+	"skein/internal/base/signon"
 	"skein/sqlstate"
 )
 
@@ -23,7 +25,10 @@ const (
 	tokenHeader = "auth-token-bin"
 )
 
-const handshakeMethod = "/arrow.flight.protocol.FlightService/Handshake"
+const (
+	handshakeMethod = "/arrow.flight.protocol.FlightService/Handshake"
+	actionMethod    = "/arrow.flight.protocol.FlightService/DoAction"
+)
 
 type identityKey struct{}
 
@@ -34,7 +39,7 @@ func FromContext(ctx context.Context) (Identity, bool) {
 }
 
 // ServerOptions have a gRPC server let only those through whom the Authenticator
-// knows. It answers Flight's handshake itself.
+// knows. It answers Flight's handshake itself, and signon.Action for a client that has not logged in.
 func (a *Authenticator) ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.StatsHandler(a.connections),
@@ -51,6 +56,9 @@ func (a *Authenticator) ServerOptions() []grpc.ServerOption {
 		grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 			if info.FullMethod == handshakeMethod {
 				return flightproto.ToStatus(a.handshake(stream))
+			}
+			if info.FullMethod == actionMethod && first(stream.Context(), authorizationHeader) == "" && first(stream.Context(), tokenHeader) == "" {
+				return flightproto.ToStatus(a.describeSignOn(stream))
 			}
 			return callheader.Stream(server, stream, func(server any, stream grpc.ServerStream) error {
 				ctx, leave, err := a.identified(stream.Context())
@@ -78,11 +86,17 @@ func (a *Authenticator) identified(ctx context.Context) (_ context.Context, leav
 	var login, session, renewed string
 	if header := first(ctx, authorizationHeader); header != "" {
 		login, session, _ = callheader.ParseBearer(header)
+		// A client that adds a provider's token to each call may also return the header of the last answer.
+		for _, other := range metadata.ValueFromIncomingContext(ctx, authorizationHeader)[1:] {
+			if _, returned, _ := callheader.ParseBearer(other); session == "" {
+				session = returned
+			}
+		}
 		id, renewed, err = a.Header(ctx, header, audit.Host(ctx))
 	} else if login = first(ctx, tokenHeader); login != "" {
-		id, _, err = a.Token(ctx, login) // its client cannot take up another one
+		id, _, err = a.bearer(ctx, login, audit.Host(ctx), false) // its client cannot take up another one
 	} else {
-		err = errNobody
+		err = a.nobody(ctx)
 	}
 	if err == nil {
 		leave, err = a.connect(ctx, id)
@@ -109,7 +123,7 @@ func (a *Authenticator) connect(ctx context.Context, id Identity) (leave func(),
 func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	ctx := stream.Context()
 	if header := first(ctx, authorizationHeader); header != "" {
-		id, token, err := a.Header(ctx, header, audit.Host(ctx))
+		id, token, err := a.header(ctx, header, audit.Host(ctx), true)
 		if err != nil || token == "" {
 			return err
 		}
@@ -124,11 +138,11 @@ func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	}
 	var request flight.HandshakeRequest
 	if err := stream.RecvMsg(&request); err != nil {
-		return errNobody
+		return a.nobody(ctx)
 	}
 	var basic flight.BasicAuth
 	if err := proto.Unmarshal(request.GetPayload(), &basic); err != nil {
-		return sqlstate.New(sqlstate.ProtocolViolation, "the payload of the handshake is not a BasicAuth message")
+		return a.Refuse(ctx, "", audit.Host(ctx), sqlstate.New(sqlstate.ProtocolViolation, "the payload of the handshake is not a BasicAuth message"))
 	}
 	id, token, err := a.Password(ctx, basic.GetUsername(), basic.GetPassword(), audit.Host(ctx))
 	if err != nil {
@@ -140,6 +154,24 @@ func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	}
 	defer leave()
 	return stream.SendMsg(&flight.HandshakeResponse{Payload: []byte(token)})
+}
+
+// describeSignOn answers the one action that needs no login.
+func (a *Authenticator) describeSignOn(stream grpc.ServerStream) error {
+	var action flight.Action
+	if err := stream.RecvMsg(&action); err != nil || action.GetType() != signon.Action {
+		return a.nobody(stream.Context())
+	}
+	body, err := json.Marshal(a.SignOnInfo())
+	if err != nil {
+		return err
+	}
+	return stream.SendMsg(&flight.Result{Body: body})
+}
+
+// nobody refuses a call without authorization.
+func (a *Authenticator) nobody(ctx context.Context) error {
+	return a.Refuse(ctx, "", audit.Host(ctx), errNobody)
 }
 
 func first(ctx context.Context, header string) string {

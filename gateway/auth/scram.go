@@ -67,9 +67,10 @@ func (a *Authenticator) BeginScram(ctx context.Context, user, host string, bindi
 }
 
 // NeedsPassword reports whether the user has a password without a verifier, and so can log in only by
-// sending it. While nobody has a verifier, that is reported of every name.
+// sending it. While nobody has a verifier, that is reported of every name. With single sign-on it is reported
+// of every name without a verifier, because its client may have a token to send.
 func (s *Scram) NeedsPassword() bool {
-	if s.user.PasswordHash != "" {
+	if s.user.PasswordHash != "" || s.a.cfg.SignOn != nil {
 		return !s.real
 	}
 	return !slices.ContainsFunc(s.a.cfg.Directory.Metadata().Users, func(u metastore.User) bool { return Secret(u.PasswordHash).HasVerifier() })
@@ -122,7 +123,7 @@ func (s *Scram) Verify(ctx context.Context, final string) (_ Identity, signature
 	signed, encoded, _ := strings.Cut(final, ",p=")
 	proof, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil || len(proof) != sha256.Size {
-		return Identity{}, "", malformedScram("the final one has no proof")
+		return Identity{}, "", s.a.Refuse(ctx, s.who.user, s.who.host, malformedScram("the final one has no proof"))
 	}
 	if s.finalPrefix == "" || !strings.HasPrefix(signed+",", s.finalPrefix) {
 		err = sqlstate.New(sqlstate.InvalidAuthorization, "the channel binding or the nonce of the SCRAM login does not match").
@@ -132,10 +133,9 @@ func (s *Scram) Verify(ctx context.Context, final string) (_ Identity, signature
 		stored := sha256.Sum256(proof)
 		err = s.decide(ctx, hmac.Equal(stored[:], s.verifier.storedKey) && s.real)
 	}
-	if err := s.a.conclude(audit.WithHost(ctx, s.who.host), s.who, s.user, err); err != nil {
+	if err := s.a.conclude(audit.WithHost(ctx, s.who.host), s.who, byScram, s.user, err); err != nil {
 		return Identity{}, "", err
 	}
-	s.a.counted(LoginOK)
 	return identityOf(s.user), "v=" + base64.StdEncoding.EncodeToString(mac(s.verifier.serverKey, s.transcript+signed)), nil
 }
 

@@ -37,7 +37,7 @@ type Conn struct {
 // It fails at the user's CONNECTION LIMIT, and at the gateway's limit of sessions. The caller must
 // Close the Conn.
 func (e *Engine) Connect(ctx context.Context, id auth.Identity, host string) (_ *Conn, err error) {
-	ctx, check := e.loginCheck(ctx, id)
+	ctx, check := e.loginCheck(ctx, id, host)
 	if err := check(); err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (e *Engine) Connect(ctx context.Context, id auth.Identity, host string) (_ 
 
 // loginCheck returns the check that each call of a connection must pass. The identity of a connection
 // never changes, so without it a superuser who is demoted or dropped would stay one.
-func (e *Engine) loginCheck(ctx context.Context, id auth.Identity) (context.Context, func() error) {
+func (e *Engine) loginCheck(ctx context.Context, id auth.Identity, host string) (context.Context, func() error) {
 	if !e.authenticate {
 		return ctx, func() error { return nil }
 	}
@@ -73,7 +73,7 @@ func (e *Engine) loginCheck(ctx context.Context, id auth.Identity) (context.Cont
 		return ctx, func() error { return sqlstate.New(sqlstate.InvalidAuthorization, "the connection has no user") }
 	}
 	ctx, login := auth.WithLogin(ctx, e.cluster.Current().Meta, id)
-	return ctx, func() error { return login.Check(e.cluster.Current().Meta) }
+	return ctx, func() error { return e.auth.Refuse(ctx, id.User, host, login.Check(e.cluster.Current().Meta)) }
 }
 
 // Call returns the context for the Engine's methods during one request of the client. The caller

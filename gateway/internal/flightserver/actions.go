@@ -13,6 +13,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/cluster"
 	"skein/internal/base/coltype"
+	"skein/internal/base/signon"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -80,6 +81,7 @@ var actionTypes = []*flight.ActionType{
 	{Type: actionCancelQuery, Description: `cancel a running query: {"query_id": "..."}`},
 	{Type: actionClusterStatus, Description: "workers, tablets and running queries as JSON"},
 	{Type: actionDumpCatalog, Description: "definitions, users and settings as JSON, for skein backup"},
+	{Type: signon.Action, Description: "the provider of single sign-on as JSON; needs no login"},
 }
 
 // ListActions lists the actions of Flight and Flight SQL that there are, and Skein's own.
@@ -112,6 +114,8 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 			return fail(stream.Context(), s.cfg.Engine, err)
 		}
 		result = map[string]bool{"cancelled": cancelled}
+	case signon.Action:
+		result = s.cfg.SignOn
 	case actionDumpCatalog:
 		var err error
 		if result, err = s.cfg.Engine.DumpCatalog(stream.Context()); err != nil {

@@ -26,6 +26,7 @@ import (
 	"skein/gateway/internal/feed"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/session"
+	"skein/internal/base/signon"
 	"skein/sqlstate"
 )
 
@@ -40,6 +41,7 @@ type Config struct {
 	Background  *sync.WaitGroup          // tracks polled queries
 
 	Version          string        // reported to clients
+	SignOn           signon.Info   // reported to clients
 	StatementTimeout time.Duration // reported to clients
 	MaxStatements    int           // bounds polled queries
 	MaxHandles       int           // bounds unfetched queries, and cached prepared statements

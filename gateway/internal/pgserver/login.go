@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"skein/gateway/auth"
+	"skein/gateway/internal/provider"
 	"skein/sqlstate"
 )
 
@@ -23,28 +24,33 @@ func (s *Server) logIn(ctx context.Context, socket net.Conn, user, host string, 
 	if err != nil {
 		return id, err
 	}
+	refuse := func(err error) error { return s.cfg.Auth.Refuse(ctx, user, host, err) }
 	if scram.NeedsPassword() {
 		if certificate == nil && !net.ParseIP(host).IsLoopback() {
-			return id, sqlstate.New(sqlstate.InvalidAuthorization, "user %.64q has no SCRAM verifier, and a password is accepted only over TLS", user).
-				WithHint("Set the password again with ALTER USER, which stores a verifier.")
+			return id, refuse(sqlstate.New(sqlstate.InvalidAuthorization, "user %.64q has no SCRAM verifier, and a password is accepted only over TLS", user).
+				WithHint("Set the password again with ALTER USER, which stores a verifier. A token of single sign-on always needs TLS."))
+		}
+		limit := int64(maxLoginMessage)
+		if s.cfg.Auth.SignOnInfo().Issuer != "" {
+			limit = provider.MaxToken + 1
 		}
 		var answer pgproto3.PasswordMessage
-		if err := ask(socket, &pgproto3.AuthenticationCleartextPassword{}, &answer); err != nil {
-			return id, err
+		if err := ask(socket, &pgproto3.AuthenticationCleartextPassword{}, &answer, limit); err != nil {
+			return id, refuse(err)
 		}
 		return s.cfg.Engine.Authenticate(ctx, user, answer.Password, host)
 	}
 	var first pgproto3.SASLInitialResponse
-	if err := ask(socket, &pgproto3.AuthenticationSASL{AuthMechanisms: scram.Mechanisms()}, &first); err != nil {
-		return id, err
+	if err := ask(socket, &pgproto3.AuthenticationSASL{AuthMechanisms: scram.Mechanisms()}, &first, maxLoginMessage); err != nil {
+		return id, refuse(err)
 	}
 	challenge, err := scram.Challenge(first.AuthMechanism, string(first.Data))
 	if err != nil {
-		return id, err
+		return id, refuse(err)
 	}
 	var final pgproto3.SASLResponse
-	if err := ask(socket, &pgproto3.AuthenticationSASLContinue{Data: []byte(challenge)}, &final); err != nil {
-		return id, err
+	if err := ask(socket, &pgproto3.AuthenticationSASLContinue{Data: []byte(challenge)}, &final, maxLoginMessage); err != nil {
+		return id, refuse(err)
 	}
 	id, signature, err := scram.Verify(ctx, string(final.Data))
 	if err != nil {
@@ -53,8 +59,8 @@ func (s *Server) logIn(ctx context.Context, socket net.Conn, user, host string, 
 	return id, send(socket, &pgproto3.AuthenticationSASLFinal{Data: []byte(signature)})
 }
 
-// ask sends an authentication request, and reads the client's answer.
-func ask(socket net.Conn, request pgproto3.BackendMessage, answer pgproto3.FrontendMessage) error {
+// ask sends an authentication request, and reads the client's answer of at most limit bytes.
+func ask(socket net.Conn, request pgproto3.BackendMessage, answer pgproto3.FrontendMessage, limit int64) error {
 	if err := send(socket, request); err != nil {
 		return err
 	}
@@ -62,7 +68,7 @@ func ask(socket net.Conn, request pgproto3.BackendMessage, answer pgproto3.Front
 	if _, err := io.ReadFull(socket, head[:]); err != nil {
 		return err // A client that has no password leaves here, to ask its user for one.
 	}
-	body, err := readBody(socket, head[1:], 0)
+	body, err := readBody(socket, head[1:], 0, limit)
 	if err == nil && (head[0] != 'p' || answer.Decode(body) != nil) {
 		err = sqlstate.New(sqlstate.ProtocolViolation, "the message of type %q is no answer to the authentication request", head[0])
 	}

@@ -74,7 +74,11 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 		}
 	}
 	if _, encrypted := c.socket.(*tls.Conn); secure != nil && !encrypted {
-		return sqlstate.New(sqlstate.InvalidAuthorization, "this gateway requires TLS").WithHint("Connect with sslmode=verify-full, or with sslmode=require.")
+		err := sqlstate.New(sqlstate.InvalidAuthorization, "this gateway requires TLS").WithHint("Connect with sslmode=verify-full, or with sslmode=require.")
+		if s.cfg.Auth != nil {
+			return s.cfg.Auth.Refuse(ctx, asked.user, host, err)
+		}
+		return err
 	}
 	if s.cfg.Engine.Draining() {
 		return sqlstate.New(sqlstate.CannotConnectNow, "the gateway is stopping").WithHint("Connect to another gateway, or retry later.")
@@ -127,7 +131,7 @@ func negotiate(c *client, secure *tls.Config) (body []byte, certificate *tls.Cer
 			askedTLS, askedGSS = true, true
 			continue
 		}
-		if body, err = readBody(c.socket, head[:], 4); err != nil {
+		if body, err = readBody(c.socket, head[:], 4, maxLoginMessage); err != nil {
 			return nil, nil, err
 		}
 		switch code := binary.BigEndian.Uint32(body); {
@@ -183,10 +187,10 @@ func (r *replayed) Read(p []byte) (int, error) {
 }
 
 // readBody reads the body of a message before the login, given the four bytes of the message's length.
-func readBody(socket io.Reader, length []byte, least int64) ([]byte, error) {
+func readBody(socket io.Reader, length []byte, least, most int64) ([]byte, error) {
 	n := int64(binary.BigEndian.Uint32(length)) - 4
-	if n < least || n > maxLoginMessage {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a message before the login has a length of %d bytes, and %d to %d are possible", n, least, maxLoginMessage).
+	if n < least || n > most {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a message before the login has a length of %d bytes, and %d to %d are possible", n, least, most).
 			WithHint("This port serves PostgreSQL's protocol. Flight SQL and HTTP have other ports.")
 	}
 	body := make([]byte, n)

@@ -169,7 +169,7 @@ func (p *process) newGateway(address string, workers []string, statements config
 		Files:        p.files,
 		Catalogs:     catalogs,
 		AuditLogger:  audit,
-		Authenticate: clients.Auth == config.AuthUsers, TokenLife: clients.TokenLife,
+		Authenticate: clients.Auth == config.AuthUsers, TokenLife: clients.TokenLife, SignOn: signOn(clients.OIDC),
 		Workers: workers, Logger: p.logger.With("role", "gateway"), Registerer: p.registry, Version: version,
 		Memory: memory, QueryMemory: queryMemory, ProcessMemory: p.operators,
 		SpillDir: p.settings.SpillDir, SpillLimit: uint64(p.settings.SpillLimit),

@@ -1,0 +1,18 @@
+package app
+
+import (
+	"skein/gateway"
+	"skein/internal/config"
+)
+
+// signOn returns a gateway's configuration of single sign-on, or nil for none.
+func signOn(o config.OIDC) *gateway.SignOn {
+	if o.Issuer == "" {
+		return nil
+	}
+	roles, _ := o.RolesOfGroups() // Loading the settings has checked them.
+	return &gateway.SignOn{
+		Info: o.Info(), UserClaim: o.UserClaim, GroupsClaim: o.GroupsClaim, Roles: roles,
+		SuperuserGroups: o.SuperuserGroups, CreateUsers: o.CreateUsers, CA: o.CA,
+	}
+}

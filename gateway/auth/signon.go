@@ -1,0 +1,218 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"skein/gateway/internal/audit"
+	"skein/gateway/internal/provider"
+	"skein/internal/base/compat"
+	"skein/internal/base/signon"
+	"skein/internal/metastore"
+	"skein/internal/privilege"
+	"skein/sqlstate"
+)
+
+// SignOn configures single sign-on.
+type SignOn struct {
+	Provider *provider.Provider
+	// Record sends a command to the meta group. It returns once the Directory has the outcome.
+	Record func(context.Context, metastore.SignOn) (*metastore.LinkChange, error)
+}
+
+// recordPatience bounds the wait for the meta group of a login that would change nothing.
+const recordPatience = 2 * time.Second
+
+// signedOn is the outcome of a login with a provider's token that was verified.
+type signedOn struct {
+	account provider.Account
+	// version is one of the metadata that the outcome has taken into account.
+	version uint64
+	// refusal is the meta group's. Without one, the token has logged in as this user.
+	refusal            error
+	userID, credential uint64
+}
+
+// SignOnInfo returns what clients are told about single sign-on.
+func (a *Authenticator) SignOnInfo() signon.Info {
+	if a.cfg.SignOn == nil {
+		return signon.Info{}
+	}
+	return a.cfg.SignOn.Provider.Info
+}
+
+// bearer checks a token of the cluster or of the provider. For atLogin, see signOn.
+func (a *Authenticator) bearer(ctx context.Context, token, host string, atLogin bool) (Identity, string, error) {
+	if a.cfg.SignOn == nil || a.tokens.Contains(token) {
+		return a.Token(ctx, token)
+	}
+	sum := sha256.Sum256([]byte(token))
+	if !a.signedOn.Contains(sum) {
+		if claimed, _ := provider.IssuerOf(token); claimed == issuer {
+			return a.Token(ctx, token)
+		}
+	}
+	return a.signOn(ctx, token, sum, attempt{host: host}, atLogin)
+}
+
+// signOn logs in with a provider's token, whose hash is sum, and gives out a token of the cluster. who has the
+// user whom the client has named, or "". A client may send the token with every call. Such a call counts as a
+// login only if it is the first, if it fails, or if atLogin is set.
+func (a *Authenticator) signOn(ctx context.Context, token string, sum [sha256.Size]byte, who attempt, atLogin bool) (Identity, string, error) {
+	meta, now, name := a.cfg.Directory.Metadata(), a.cfg.Now(), who.user
+	known, ok := a.signedOn.Get(sum)
+	var err error
+	if !ok || !a.cfg.SignOn.Provider.Valid(&known.account, now) || !known.holds(meta, atLogin) {
+		known, err = a.exchange(ctx, token, sum, name)
+		meta, atLogin = a.cfg.Directory.Metadata(), true
+	}
+	u, exists := known.user(meta)
+	if err = cmp.Or(err, checkName(name, &known.account), known.refusal); err == nil && !exists {
+		err = sqlstate.New(sqlstate.InvalidAuthorization, "user %q was changed during the login", known.account.User).WithHint("Log in again.")
+	}
+	if err == nil {
+		err = admit(meta, u)
+	}
+	var own string
+	if err == nil {
+		own, err = issue(meta, u, now, a.cfg.TokenLife)
+	}
+	if atLogin || err != nil {
+		a.report(ctx, attempt{cmp.Or(known.account.User, name), who.host}, byProvider, err)
+	}
+	if err != nil {
+		return Identity{}, "", err
+	}
+	id := identityOf(u)
+	id.Until = now.Add(a.cfg.TokenLife)
+	return id, own, nil
+}
+
+// user returns the user that the token has logged in as, unless that login is void.
+func (s *signedOn) user(meta *metastore.MetaSnapshot) (metastore.User, bool) {
+	u, ok := meta.User(s.account.User)
+	return u, ok && u.ID == s.userID && u.Credential == s.credential
+}
+
+// holds reports whether the outcome may serve again. After a change of the metadata, a login
+// goes to the meta group again, so that it finds a role or a user that is new.
+func (s *signedOn) holds(meta *metastore.MetaSnapshot, atLogin bool) bool {
+	if s.refusal != nil || atLogin {
+		return s.version == meta.Version
+	}
+	_, ok := s.user(meta)
+	return ok
+}
+
+func checkName(name string, account *provider.Account) error {
+	if name == "" || name == account.User {
+		return nil
+	}
+	return sqlstate.New(sqlstate.InvalidAuthorization, "the token is that of user %q, not of %q", account.User, clip(name)).WithHint("Connect as the token's user.")
+}
+
+// exchange verifies a token and records its login. Calls that come with one token at the same time share the work.
+func (a *Authenticator) exchange(ctx context.Context, token string, sum [sha256.Size]byte, name string) (signedOn, error) {
+	result, err, _ := a.exchanges.Do(string(sum[:])+name, func() (_ any, err error) {
+		// Others may share the result, so the end of this call does not matter.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), loginTimeout)
+		defer cancel()
+		var s signedOn
+		s.account, err = a.cfg.SignOn.Provider.Verify(ctx, token, a.cfg.Now())
+		if err = cmp.Or(err, checkName(name, &s.account)); err == nil {
+			err = a.record(ctx, &s)
+		}
+		if err == nil {
+			a.signedOn.Add(sum, s)
+		}
+		return s, err
+	})
+	return result.(signedOn), err
+}
+
+// record tells the meta group of a login, and completes s with the answer. It fails if there is none.
+func (a *Authenticator) record(ctx context.Context, s *signedOn) error {
+	if !a.cfg.Directory.Metadata().Compatibility.Open(compat.SingleSignOn) {
+		a.renewMetadata(ctx)
+	}
+	meta := a.cfg.Directory.Metadata()
+	if len(meta.Keys) == 0 {
+		return errNoKey
+	}
+	if !meta.Compatibility.Open(compat.SingleSignOn) {
+		return metastore.ErrSignOnGated()
+	}
+	settled := isSettled(meta, &s.account)
+	if settled {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, recordPatience)
+		defer cancel()
+	}
+	change, err := a.cfg.SignOn.Record(ctx, metastore.SignOn{Name: s.account.User, Token: s.account.Link, Create: a.cfg.SignOn.Provider.CreateUsers})
+	if change != nil {
+		a.auditChange(ctx, &s.account, change)
+	}
+	s.version = meta.Version
+	switch code := sqlstate.CodeOf(err); {
+	case err == nil:
+		meta = a.cfg.Directory.Metadata()
+	case code == sqlstate.InvalidAuthorization:
+		s.refusal = err
+		return nil
+	case !settled:
+		return err
+	default: // Like one with a password, this login needs no quorum.
+		a.cfg.Logger.Warn("a login by single sign-on could not be recorded", "user", s.account.User, "err", err)
+	}
+	if u, _ := meta.User(s.account.User); u.Link.SameAccount(&s.account.Link) {
+		s.userID, s.credential = u.ID, u.Credential
+	}
+	return nil
+}
+
+// isSettled reports whether a token's user is linked, and would neither gain nor lose anything by the token.
+func isSettled(meta *metastore.MetaSnapshot, account *provider.Account) bool {
+	u, _ := meta.User(account.User)
+	token := &account.Link
+	if !u.Link.SameAccount(token) || u.Link.Superuser && !token.Superuser || token.Superuser && !u.Superuser {
+		return false
+	}
+	member := meta.Policy.OrInitial().Actor(u.Name, false)
+	lost := func(role string) bool { return !slices.Contains(token.Roles, role) }
+	gained := func(role string) bool {
+		_, exists := meta.User(role)
+		return (exists || privilege.IsPredefined(role)) && !member.Is(role)
+	}
+	return !slices.ContainsFunc(u.Link.Roles, lost) && !slices.ContainsFunc(token.Roles, gained)
+}
+
+// auditChange records what a login has done to its user.
+func (a *Authenticator) auditChange(ctx context.Context, account *provider.Account, c *metastore.LinkChange) {
+	if len(c.Skipped) > 0 {
+		a.cfg.Logger.Warn("a role in oidc_roles cannot be granted", "user", account.User, "err", strings.Join(c.Skipped, "; "))
+	}
+	record := func(action string, attrs ...slog.Attr) {
+		attrs = append([]slog.Attr{slog.String("method", byProvider), slog.String("action", action)}, attrs...)
+		audit.Record(ctx, cmp.Or(a.cfg.AuditLogger, a.cfg.Logger), audit.Grant, account.User, nil, attrs...)
+	}
+	if c.Created {
+		record("create_user")
+	}
+	if c.Linked {
+		record("link_user", slog.String("issuer", account.Link.Issuer), slog.String("subject", account.Link.Subject))
+	}
+	for _, role := range c.Revoked {
+		record("revoke_role", slog.String("role", role))
+	}
+	for _, role := range c.Granted {
+		record("grant_role", slog.String("role", role))
+	}
+	if c.Superuser != nil {
+		record("set_superuser", slog.Bool("superuser", *c.Superuser))
+	}
+}
