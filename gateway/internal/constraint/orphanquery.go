@@ -86,8 +86,11 @@ func NotPresent(r catalog.Reference, key []byte) *sqlstate.Error {
 		WithDetail("%s is not present in table %q.", r.Child.DescribeKey(r.ChildOrdinals(), key), r.Parent.Name)
 }
 
+// removedParent begins the message of StillReferenced.
+const removedParent = "update or delete on table"
+
 // StillReferenced returns error 23503 for an encoded key that was taken from under a child row.
 func StillReferenced(r catalog.Reference, key []byte) *sqlstate.Error {
-	return sqlstate.New(sqlstate.ForeignKeyViolation, "update or delete on table %q violates foreign key constraint %q on table %q", r.Parent.Name, r.Key.Name, r.Child.Name).
+	return sqlstate.New(sqlstate.ForeignKeyViolation, removedParent+" %q violates foreign key constraint %q on table %q", r.Parent.Name, r.Key.Name, r.Child.Name).
 		WithDetail("%s is still referenced from table %q.", r.Parent.DescribeKey(r.ParentOrdinals(), key), r.Child.Name)
 }

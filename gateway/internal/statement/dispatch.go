@@ -117,7 +117,7 @@ func (h *handler[S]) authorize(ctx context.Context, tx *txn.Transaction, e *Exec
 func (h *handler[S]) runUpdate(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	done, err := h.runChecked(ctx, tx, e, r)
 	if err != nil {
-		err = e.withoutValues(ctx, tx, r.Statement.Target, err)
+		err = e.sessions.Conceal(ctx, tx, err, writtenBy(r.Statement.Bound.Statement, r.Statement.Target)...)
 	}
 	if h.event != "" {
 		e.record(ctx, tx, h.event, r.ID, r.Statement.Text+parameterValues(h.event, r.Sets), err)

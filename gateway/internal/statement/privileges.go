@@ -2,9 +2,6 @@ package statement
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"strings"
 
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
@@ -65,29 +62,6 @@ func (e *Executor) mayDrop(a metastore.Access, what, schema string, acl *privile
 		return nil
 	}
 	return a.Own(what, acl)
-}
-
-// withoutValues removes the detail of a constraint violation, which quotes stored values, unless
-// the caller may read the changed table and those that its foreign keys can change.
-func (e *Executor) withoutValues(ctx context.Context, tx *txn.Transaction, target *catalog.Table, err error) error {
-	var cause *sqlstate.Error
-	if target == nil || !errors.As(err, &cause) || !strings.HasPrefix(string(cause.Code), "23") {
-		return err
-	}
-	meta := e.cluster.Current().Meta
-	access, unknown := e.sessions.Access(cluster.WithoutConfirm(ctx), tx)
-	tables := []*catalog.Table{target}
-	for i := 0; i < len(tables); i++ {
-		if t := tables[i]; unknown != nil || t.ID != 0 && !access.Reads(t) {
-			return cause.WithDetail("The values are hidden, because the role lacks SELECT on %s.", t.QualifiedName())
-		}
-		for _, r := range meta.ReferencesTo(tables[i].ID) {
-			if !slices.Contains(tables, r.Child) {
-				tables = append(tables, r.Child)
-			}
-		}
-	}
-	return err
 }
 
 func (e *Executor) ownSchema(ctx context.Context, tx *txn.Transaction, name string) error {

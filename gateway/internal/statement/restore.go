@@ -244,7 +244,7 @@ func (r *restoration) checkReferences(ctx context.Context, t *catalog.Table, che
 			})
 		})
 		if err != nil {
-			return r.withoutValues(ctx, r.tx, ref.Child, err)
+			return r.sessions.Conceal(ctx, r.tx, err, constraint.Written{Table: ref.Child})
 		}
 	}
 	return nil

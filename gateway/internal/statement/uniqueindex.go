@@ -97,7 +97,7 @@ func findDuplicates(ctx context.Context, tx *txn.Transaction, e *Executor, plan 
 			})
 		})
 		if err != nil {
-			return err
+			return e.sessions.Conceal(ctx, tx, err, constraint.Written{Table: plan.Table})
 		}
 	}
 	return nil

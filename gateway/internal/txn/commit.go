@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"skein/catalog"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
@@ -27,7 +28,7 @@ func (t *Transaction) Commit(ctx context.Context) error {
 	err := t.inTurn(ctx, func(ctx context.Context) error {
 		t.mu.do(func() { t.stakes.list = nil }) // The commit changes tables itself, and must not be cancelled for that.
 		t.merge(1)
-		err := t.commit(ctx)
+		err := concealed(ctx, t, t.commit(ctx))
 		if !twophase.MustAbort(err) {
 			t.Writes.handOver()
 			t.Catalog.handOver(err == nil)
@@ -81,6 +82,19 @@ func (t *Transaction) commit(ctx context.Context) error {
 	}
 	t.manager.cluster.Monitor.RequestStatus()
 	return err
+}
+
+// concealed returns the error of a commit as the transaction's role may see it. SET LOCAL ROLE ends
+// with the transaction, so the caller of Commit cannot decide that.
+func concealed(ctx context.Context, t *Transaction, err error) error {
+	if !constraint.QuotesValues(err) {
+		return err
+	}
+	var written []constraint.Written
+	for _, writes := range t.Writes.lastLayers() {
+		written = append(written, constraint.Written{Table: writes.table})
+	}
+	return t.manager.Conceal(ctx, t, err, written...)
 }
 
 // addWriter gives a group the writes to a table.

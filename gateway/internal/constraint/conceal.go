@@ -1,0 +1,121 @@
+package constraint
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"skein/catalog"
+	"skein/internal/metastore"
+	"skein/sqlstate"
+)
+
+// Written is a table that a statement or a transaction has written to.
+type Written struct {
+	Table *catalog.Table
+	// Supplied are the ordinals of the columns whose new values the role has given.
+	Supplied []int
+}
+
+// QuotesValues reports whether the detail of an error may quote the values of a row.
+func QuotesValues(err error) bool {
+	cause, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok || cause.Detail == "" {
+		return false
+	}
+	switch cause.Code {
+	case sqlstate.UniqueViolation, sqlstate.ForeignKeyViolation, sqlstate.CheckViolation:
+		return true
+	}
+	return cause.Code == sqlstate.SerializationFailure && strings.HasPrefix(cause.Detail, "Key (")
+}
+
+// Conceal replaces the detail of an error that QuotesValues, unless the role may see those values.
+// The error is that of a write to some tables, or of a referential action that the write has caused.
+//
+// Workers raise such errors too, and know no role. So the constraint is found by its name in the
+// message. If none has that name, the role must be able to read all the tables.
+func Conceal(err error, meta *metastore.MetaSnapshot, access metastore.Access, written ...Written) error {
+	if access.Superuser || !QuotesValues(err) {
+		return err
+	}
+	cause, _ := errors.AsType[*sqlstate.Error](err)
+	written = withChildren(meta, written)
+	var sources []quoted
+	for _, w := range written {
+		sources = append(sources, w.quotedBy(meta, cause)...)
+	}
+	if sources == nil {
+		for _, w := range written {
+			sources = append(sources, quoted{w.Table, firstColumns(len(w.Table.Columns))})
+		}
+	}
+	for _, q := range sources {
+		switch t := q.table; {
+		case t.ID == 0: // The statement creates it.
+		case t.Restricts(access.Actor):
+			return cause.WithDetail("The values are hidden, because %s has row-level security.", t.QualifiedName())
+		case slices.ContainsFunc(q.columns, func(at int) bool { return !access.ReadsColumn(t, at) }):
+			return cause.WithDetail("The values are hidden, because the role lacks SELECT on %s.", t.QualifiedName())
+		}
+	}
+	return err
+}
+
+// withChildren adds the tables that the foreign keys of written ones can change.
+func withChildren(meta *metastore.MetaSnapshot, written []Written) []Written {
+	written = slices.Clone(written)
+	for i := 0; i < len(written); i++ {
+		for _, r := range meta.ReferencesTo(written[i].Table.ID) {
+			// An action supplies no value, even if it changes the statement's own table.
+			if !slices.ContainsFunc(written, func(w Written) bool { return w.Table.ID == r.Child.ID && w.Supplied == nil }) {
+				written = append(written, Written{Table: r.Child})
+			}
+		}
+	}
+	return written
+}
+
+// quoted are columns whose values a detail shows.
+type quoted struct {
+	table   *catalog.Table
+	columns []int
+}
+
+// quotedBy returns the columns of the table's constraints that an error names.
+func (w Written) quotedBy(meta *metastore.MetaSnapshot, cause *sqlstate.Error) (list []quoted) {
+	t := w.Table
+	add := func(name string, columns []int) {
+		if cause.Code == sqlstate.SerializationFailure { // It names the table in place of the key.
+			name = t.Name
+		}
+		if strings.Contains(cause.Message, strconv.Quote(name)) {
+			list = append(list, quoted{t, columns})
+		}
+	}
+	switch {
+	case cause.Code == sqlstate.CheckViolation:
+		for _, check := range t.Checks {
+			add(check.Name, slices.DeleteFunc(t.Ordinals(check.Columns), func(at int) bool { return slices.Contains(w.Supplied, at) }))
+		}
+	case cause.Code != sqlstate.ForeignKeyViolation:
+		if len(t.PrimaryKey) > 0 {
+			add(t.PrimaryKeyName(), t.PrimaryKey)
+		}
+		for _, x := range t.Indexes {
+			if x.Unique {
+				add(x.Name, t.Ordinals(x.Columns))
+			}
+		}
+	case strings.HasPrefix(cause.Message, removedParent):
+		for _, r := range meta.ReferencesTo(t.ID) {
+			add(r.Key.Name, t.Ordinals(r.Key.ParentColumns))
+		}
+	default:
+		for _, key := range t.ForeignKeys {
+			add(key.Name, t.Ordinals(key.Columns))
+		}
+	}
+	return list
+}

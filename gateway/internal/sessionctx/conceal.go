@@ -1,0 +1,25 @@
+package sessionctx
+
+import (
+	"context"
+	"errors"
+
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/txn"
+	"skein/sqlstate"
+)
+
+// Conceal is constraint.Conceal for the caller's role. The error may be nil.
+func (m *Manager) Conceal(ctx context.Context, tx *txn.Transaction, err error, written ...constraint.Written) error {
+	if len(written) == 0 || !constraint.QuotesValues(err) {
+		return err
+	}
+	snap := m.cluster.Current()
+	in, unknown := m.Scope(cluster.WithoutConfirm(ctx), tx)
+	if unknown != nil {
+		cause, _ := errors.AsType[*sqlstate.Error](err)
+		return cause.WithDetail("The values are hidden, because the session has ended.")
+	}
+	return constraint.Conceal(err, in.Catalog(snap), in.Access(snap), written...)
+}
