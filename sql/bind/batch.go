@@ -29,6 +29,8 @@ type Batcher struct {
 	bound   *Bound
 	project *planner.Project
 	scan    *planner.Scan
+	// visible is the scan, behind the filter of the policies if they apply.
+	visible planner.Node
 	// keys[i] must equal values[i], which has parameters and no columns.
 	keys, values []planner.Expr
 	// fixed are the other conditions without parameters, and residual those with.
@@ -41,7 +43,7 @@ func (s *Bound) Batcher() *Batcher {
 	var assigned []int
 	switch b := s.Statement.(type) {
 	case *Update:
-		if assigned = b.Columns; b.Returning == nil && len(b.Referenced) == 0 { // Actions may change the rows of later sets.
+		if assigned = b.Columns; b.Returning == nil && len(b.Referenced) == 0 && !b.Check.ReadsTable() { // Actions may change the rows of later sets.
 			source = b.Source
 		}
 	case *Delete:
@@ -57,8 +59,8 @@ func (s *Bound) Batcher() *Batcher {
 	if filter == nil || planner.IsVolatile(filter.Predicate) || slices.ContainsFunc(project.Exprs, planner.IsVolatile) {
 		return nil
 	}
-	b := &Batcher{bound: s, project: project}
-	if b.scan, _ = filter.Input.(*planner.Scan); b.scan == nil {
+	b := &Batcher{bound: s, project: project, visible: filter.Input}
+	if b.scan = filteredScan(filter.Input); b.scan == nil {
 		return nil
 	}
 	for _, condition := range planner.Conjuncts(filter.Predicate) {
@@ -68,6 +70,21 @@ func (s *Bound) Batcher() *Batcher {
 		return nil
 	}
 	return b
+}
+
+// filteredScan returns the scan whose rows n chooses by their own values, or nil.
+func filteredScan(n planner.Node) *planner.Scan {
+	switch n := n.(type) {
+	case *planner.Barrier:
+		return filteredScan(n.Input)
+	case *planner.Filter:
+		if !planner.IsVolatile(n.Predicate) {
+			return filteredScan(n.Input)
+		}
+	case *planner.Scan:
+		return n
+	}
+	return nil
 }
 
 func (b *Batcher) addCondition(condition planner.Expr, assigned []int) {
@@ -111,9 +128,18 @@ func (b *Batcher) Next(sets [][]*planner.Literal) (_ Statement, n int) {
 		fields[i] = arrow.Field{Name: fmt.Sprint("set", i), Type: value.Type(), Nullable: true}
 	}
 	rows.Fields = arrow.NewSchema(fields, nil)
-	source := b.join(rows)
+	clock := &substitution{zone: b.bound.zone, now: b.bound.now()} // Policies have no other parameters.
+	visible, err := clock.node(b.visible)
+	if err != nil {
+		return nil, 0
+	}
+	source := b.join(visible, rows)
 	if update, ok := b.bound.Statement.(*Update); ok {
-		return &Update{Table: update.Table, Columns: update.Columns, Source: source}, len(rows.Rows)
+		out := &Update{Table: update.Table, Columns: update.Columns, Source: source, Check: update.Check}
+		if clock.rowChecks(&out.Check) != nil {
+			return nil, 0
+		}
+		return out, len(rows.Rows)
 	}
 	return &Delete{Table: b.scan.Table, Source: source}, len(rows.Rows)
 }
@@ -156,7 +182,7 @@ func literalBytes(l *planner.Literal) int {
 }
 
 // join returns the statement's source for the sets that are rows.
-func (b *Batcher) join(rows *planner.Values) planner.Node {
+func (b *Batcher) join(visible planner.Node, rows *planner.Values) planner.Node {
 	conditions := slices.Clone(b.fixed)
 	for i, key := range b.keys { // These let the scan use the table's keys and indexes.
 		list := &planner.InList{Arg: key}
@@ -165,7 +191,7 @@ func (b *Batcher) join(rows *planner.Values) planner.Node {
 		}
 		conditions = append(conditions, list)
 	}
-	stored := ir.Identity(&planner.Filter{Input: b.scan, Predicate: planner.And(conditions...)})
+	stored := ir.Identity(&planner.Filter{Input: visible, Predicate: planner.And(conditions...)})
 	join := &planner.Join{Kind: planner.InnerJoin, Left: stored, Right: rows}
 	for i, key := range b.keys {
 		join.On = append(join.On, planner.JoinKey{Left: len(stored.Exprs), Right: i})

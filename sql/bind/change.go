@@ -18,8 +18,10 @@ import (
 // of FROM or USING beside it.
 type change struct {
 	*querybind.Selection
-	binder *binder
-	table  *catalog.Table
+	binder   *binder
+	table    *catalog.Table
+	target   *querybind.Relation
+	policies targetPolicies
 }
 
 // targetScan reads the table of an UPDATE or DELETE with all its columns and,
@@ -39,7 +41,7 @@ func (b *binder) targetScan(r *pgquery.RangeVar, wanted privilege.Set, clauses .
 	if err := b.RequireTarget(t, r, wanted, clauses...); err != nil {
 		return nil, nil, err
 	}
-	rel, projection := querybind.TableRelation(t, r.Location)
+	rel, projection := querybind.TargetRelation(t, r.Location)
 	if err := b.ApplyAlias(rel, r.Alias); err != nil {
 		return nil, nil, err
 	}
@@ -49,9 +51,17 @@ func (b *binder) targetScan(r *pgquery.RangeVar, wanted privilege.Set, clauses .
 }
 
 // change binds what UPDATE and DELETE share: the tables and the condition.
-// The action is UPDATE or DELETE, and lists are the statement's other expressions.
-func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgquery.Node, action privilege.Set, lists []*pgquery.Node) (*change, error) {
+// The action is UPDATE or DELETE, and lists are the statement's other expressions. Selects is as in bindChange.
+func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgquery.Node, action privilege.Set, lists []*pgquery.Node, selects bool) (*change, error) {
 	from, t, err := b.targetScan(r, action, append(slices.Concat(lists, others), where)...)
+	if err != nil {
+		return nil, err
+	}
+	target := from.Scope.Relations[0]
+	policies, err := policiesOf(b, t, r.Location, selects)
+	if err == nil {
+		err = policies.restrict(from, action)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +79,7 @@ func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgqu
 	if err := s.FilterRows(); err != nil {
 		return nil, err
 	}
-	return &change{s, b, t}, nil
+	return &change{s, b, t, target, policies}, nil
 }
 
 // location is where a changed row lives: its tablet and its id.

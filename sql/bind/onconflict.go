@@ -33,6 +33,9 @@ type OnConflict struct {
 	// Computed are the partial and expression indexes that the clause is about. If there is one, Keys
 	// omits no key. With Set, the two have at most one entry together.
 	Computed []catalog.Index
+	// VisibleCheck is for the stored rows that Where reads, StoredCheck for those that are changed, and
+	// UpdatedCheck for the results of Set.
+	VisibleCheck, StoredCheck, UpdatedCheck *RowCheck
 }
 
 // OnPrimaryKey reports whether the clause is about no other key than the primary one.
@@ -203,6 +206,9 @@ func (s *substitution) conflict(c *OnConflict) (*OnConflict, error) {
 	var err error
 	if out.Set, err = s.exprs(c.Set); err == nil && c.Where != nil {
 		out.Where, err = s.expr(c.Where)
+	}
+	if err == nil {
+		err = s.rowChecks(&out.VisibleCheck, &out.StoredCheck, &out.UpdatedCheck)
 	}
 	return &out, err
 }

@@ -21,12 +21,17 @@ type CopyIn struct {
 	Row []planner.Expr
 	// Where, unless nil, selects among the rows of the table.
 	Where planner.Expr
+	// Check is for the selected rows.
+	Check *RowCheck
 }
 
 func (c *CopyIn) substitute(s *substitution) (_ Statement, err error) {
 	out := *c
 	if out.Row, err = s.exprs(c.Row); err == nil && c.Where != nil {
 		out.Where, err = s.expr(c.Where)
+	}
+	if err == nil {
+		err = s.rowChecks(&out.Check)
 	}
 	return &out, err
 }
@@ -66,6 +71,9 @@ func (b *binder) copyIn(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	}
 	if c.Row, err = into.row(values); err == nil && stmt.WhereClause != nil {
 		c.Where, err = into.condition(stmt.WhereClause, nil)
+	}
+	if err == nil {
+		c.Check, err = copiedRows(b, c.Table, into.location)
 	}
 	return c, err
 }

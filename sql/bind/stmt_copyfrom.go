@@ -62,7 +62,11 @@ func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Stateme
 	if err == nil && stmt.WhereClause != nil {
 		source, err = into.where(source, stmt.WhereClause)
 	}
-	return &Insert{Table: into.table, Columns: into.columns, Source: source}, err
+	if err != nil {
+		return nil, err
+	}
+	check, err := copiedRows(b, into.table, into.location)
+	return &Insert{Table: into.table, Columns: into.columns, Source: source, Check: check}, err
 }
 
 // files plans the table's rows from files. A column that the files lack gets its default.

@@ -52,17 +52,21 @@ func (d *Delete) substitute(s *substitution) (Statement, error) {
 
 // deleteRows binds DELETE.
 func (b *binder) deleteRows(stmt *pgquery.DeleteStmt) (*Delete, error) {
+	return bindChange(b, stmt.WhereClause, stmt.ReturningList, func(selects bool) (*Delete, *change, error) { return bindDelete(b, stmt, selects) })
+}
+
+func bindDelete(b *binder, stmt *pgquery.DeleteStmt, selects bool) (*Delete, *change, error) {
 	if err := b.OnlyFields(stmt, "relation", "using_clause", "where_clause", "returning_list", "with_clause"); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	restore, err := b.CTEs.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	c, err := b.change(stmt.Relation, stmt.UsingClause, stmt.WhereClause, privilege.Delete, stmt.ReturningList)
+	c, err := b.change(stmt.Relation, stmt.UsingClause, stmt.WhereClause, privilege.Delete, stmt.ReturningList, selects)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	out := &Delete{Table: c.table, Joined: len(stmt.UsingClause) > 0}
 	targets := c.location()
@@ -70,10 +74,10 @@ func (b *binder) deleteRows(stmt *pgquery.DeleteStmt) (*Delete, error) {
 		row, names := c.returned(c.columns(c.From.Scope.Relations[0].Columns))
 		targets = append(targets, row...)
 		if out.Returning, err = b.returning(stmt.ReturningList, names); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	old := c.oldValues(b.referenced(c.table, nil))
 	out.Source, out.Referenced = c.Build.WithCTEs(c.projectTargets(append(targets, old...))), len(old)
-	return out, nil
+	return out, c, nil
 }

@@ -33,6 +33,8 @@ type Insert struct {
 	Conflict *OnConflict
 	// Returning is over the columns of the table, of the rows as stored.
 	Returning *Returning
+	// Check is for the rows of Source, also for those in conflict.
+	Check *RowCheck
 }
 
 func (*Insert) explainable() {}
@@ -44,6 +46,9 @@ func (i *Insert) substitute(s *substitution) (Statement, error) {
 		return nil, err
 	}
 	if out.Conflict, err = s.conflict(i.Conflict); err != nil {
+		return nil, err
+	}
+	if err = s.rowChecks(&out.Check); err != nil {
 		return nil, err
 	}
 	out.Returning, err = s.returning(i.Returning)
@@ -104,14 +109,18 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	if out.Conflict, err = into.onConflict(stmt.OnConflictClause, stmt.Relation.Alias); err != nil {
 		return nil, err
 	}
+	selects := wanted&privilege.Select != 0
 	if len(stmt.ReturningList) > 0 {
-		rel, _ := querybind.TableRelation(t, stmt.Relation.Location)
+		rel, _ := querybind.TargetRelation(t, stmt.Relation.Location)
 		if err := b.ApplyAlias(rel, stmt.Relation.Alias); err != nil {
 			return nil, err
 		}
-		out.Returning, err = b.returning(stmt.ReturningList, &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns})
+		if out.Returning, err = b.returning(stmt.ReturningList, &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns}); err != nil {
+			return nil, err
+		}
+		selects = selects || rel.Read()
 	}
-	return out, err
+	return out, insertChecks(b, out, stmt.Relation.Location, selects)
 }
 
 // plainValues reports a bare VALUES list, where DEFAULT may stand.

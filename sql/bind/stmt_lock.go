@@ -98,6 +98,13 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*L
 	if err != nil {
 		return nil, err
 	}
+	policies, err := policiesOf(b, t, stmt.FromClause[0].GetRangeVar().Location, true)
+	if err == nil {
+		err = policies.restrict(from, privilege.Update)
+	}
+	if err != nil {
+		return nil, err
+	}
 	for _, n := range clause.LockedRels {
 		if named := n.GetRangeVar(); named.Relname != from.Scope.Relations[0].Alias {
 			return nil, b.ErrorAt(sqlstate.UndefinedTable, named.Location, "relation %q in FOR UPDATE is not in FROM", named.Relname)

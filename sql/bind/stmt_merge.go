@@ -33,6 +33,7 @@ const (
 //   - one value per column of the table: the new row, or the old row of a delete;
 //   - the action;
 //   - with Returning, the columns of USING;
+//   - with Checks.Replaced, the stored row;
 //   - the old values of the Referenced columns.
 //
 // Returning's columns are Source's after the first two.
@@ -41,6 +42,7 @@ type Merge struct {
 	Source     planner.Node
 	Returning  *Returning
 	Referenced []int // as in Update
+	Checks     MergeChecks
 }
 
 func (*Merge) explainable() {}
@@ -49,6 +51,9 @@ func (m *Merge) substitute(s *substitution) (Statement, error) {
 	out := *m
 	var err error
 	if out.Source, err = s.node(m.Source); err != nil {
+		return nil, err
+	}
+	if err = s.rowChecks(&out.Checks.Inserted, &out.Checks.Updated, &out.Checks.Replaced, &out.Checks.Deleted); err != nil {
 		return nil, err
 	}
 	out.Returning, err = s.returning(m.Returning)
@@ -65,9 +70,11 @@ const (
 // WHEN clause for each row, and computes each column with a CASE over that choice.
 type merging struct {
 	*binder
-	stmt  *pgquery.MergeStmt
-	table *catalog.Table
-	node  planner.Node
+	stmt     *pgquery.MergeStmt
+	table    *catalog.Table
+	node     planner.Node
+	policies targetPolicies
+	commands privilege.Set // of the WHEN clauses
 	// joined has the target's columns, tablet and row id, then the source's columns and a
 	// marker that is NULL without a source row.
 	joined *arrow.Schema
@@ -103,8 +110,16 @@ func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
 			return nil, err
 		}
 	}
+	if out.Checks, err = m.policies.merge(m.commands, out.Returning != nil); err != nil {
+		return nil, err
+	}
+	var stored []int
+	if out.Checks.Replaced != nil {
+		_, stored = querybind.TableRelation(m.table, -1)
+		out.Checks.StoredAt = len(rows.Exprs)
+	}
 	out.Referenced = b.referenced(m.table, nil)
-	for _, at := range out.Referenced {
+	for _, at := range append(stored, out.Referenced...) {
 		rows.Exprs, rows.Names = append(rows.Exprs, planner.ColumnOf(m.joined, at)), append(rows.Names, m.table.Columns[at].Name)
 	}
 	out.Source = b.Build.WithCTEs(rows)
@@ -135,12 +150,17 @@ var mergePrivileges = map[pgquery.CmdType]privilege.Set{
 }
 
 func (m *merging) joinSource() error {
-	wanted := privilege.Select
 	for _, n := range m.stmt.MergeWhenClauses {
-		wanted |= mergePrivileges[n.GetMergeWhenClause().CommandType]
+		m.commands |= mergePrivileges[n.GetMergeWhenClause().CommandType]
 	}
-	stored, table, err := m.targetScan(m.stmt.Relation, wanted)
+	stored, table, err := m.targetScan(m.stmt.Relation, m.commands|privilege.Select)
 	if err != nil {
+		return err
+	}
+	if m.policies, err = policiesOf(m.binder, table, m.stmt.Relation.Location, true); err != nil {
+		return err
+	}
+	if err := m.policies.restrict(stored, privilege.Select); err != nil {
 		return err
 	}
 	using, err := m.FromItem(m.stmt.SourceRelation)

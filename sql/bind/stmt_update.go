@@ -33,6 +33,8 @@ type Update struct {
 	// Referenced are the ordinals of columns that foreign keys reference. Source ends with
 	// their old values.
 	Referenced []int
+	// Check is for the new rows.
+	Check *RowCheck
 }
 
 func (*Update) explainable() {}
@@ -43,27 +45,34 @@ func (u *Update) substitute(s *substitution) (Statement, error) {
 	if out.Source, err = s.node(u.Source); err != nil {
 		return nil, err
 	}
+	if err = s.rowChecks(&out.Check); err != nil {
+		return nil, err
+	}
 	out.Returning, err = s.returning(u.Returning)
 	return &out, err
 }
 
 // updateRows binds UPDATE.
 func (b *binder) updateRows(stmt *pgquery.UpdateStmt) (*Update, error) {
+	return bindChange(b, stmt.WhereClause, stmt.ReturningList, func(selects bool) (*Update, *change, error) { return bindUpdate(b, stmt, selects) })
+}
+
+func bindUpdate(b *binder, stmt *pgquery.UpdateStmt, selects bool) (*Update, *change, error) {
 	if err := b.OnlyFields(stmt, "relation", "target_list", "where_clause", "from_clause", "returning_list", "with_clause"); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	restore, err := b.CTEs.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	c, err := b.change(stmt.Relation, stmt.FromClause, stmt.WhereClause, privilege.Update, slices.Concat(stmt.TargetList, stmt.ReturningList))
+	c, err := b.change(stmt.Relation, stmt.FromClause, stmt.WhereClause, privilege.Update, slices.Concat(stmt.TargetList, stmt.ReturningList), selects)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	set, err := c.assignments(stmt.TargetList)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	out := &Update{Table: c.table, Joined: len(stmt.FromClause) > 0}
 	row := make([]querybind.Target, len(c.table.Columns))
@@ -80,12 +89,13 @@ func (b *binder) updateRows(stmt *pgquery.UpdateStmt) (*Update, error) {
 		var names *querybind.Scope
 		row, names = c.returned(row)
 		if out.Returning, err = b.returning(stmt.ReturningList, names); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	out.Referenced = b.referenced(c.table, out.Columns)
 	out.Source = c.Build.WithCTEs(c.projectTargets(slices.Concat(targets, row, c.oldValues(out.Referenced))))
-	return out, nil
+	out.Check, err = c.policies.newRows(privilege.Update)
+	return out, c, err
 }
 
 // assignments binds SET: the new value of each column, nil for those that stay.

@@ -3,7 +3,6 @@ package dml
 import (
 	"context"
 
-	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
@@ -73,17 +72,18 @@ func (c *change) copyRows(ctx context.Context, b *bind.CopyIn, from ClientRows) 
 	if err != nil {
 		return err
 	}
+	write := c.checked(ctx, b.Check, c.w.Write)
 	for {
 		batch, err := from.Next()
 		if batch == nil || err != nil {
 			return err
 		}
-		err = complete(batch, func(rows *columnar.Batch) error { return c.w.Write(ctx, rows) })
+		err = complete(batch, write)
 		if err == nil {
 			continue
 		}
 		if causedByValues(err) {
-			if row, cause := c.firstInvalid(ctx, b.Table, batch, complete); cause != nil {
+			if row, cause := c.firstInvalid(ctx, b, batch, complete); cause != nil {
 				from.Blame(row)
 				return cause
 			}
@@ -125,14 +125,18 @@ func (c *change) completer(ctx context.Context, b *bind.CopyIn) (_ completeFunc,
 }
 
 // firstInvalid returns the first row of a batch that violates a rule of the table by itself, and its error.
-func (c *change) firstInvalid(ctx context.Context, t *catalog.Table, b *columnar.Batch, complete completeFunc) (row int, cause error) {
-	rules, err := rowrules.New(ctx, t, c.executor.budget)
+func (c *change) firstInvalid(ctx context.Context, in *bind.CopyIn, b *columnar.Batch, complete completeFunc) (row int, cause error) {
+	rules, err := rowrules.New(ctx, in.Table, c.executor.budget)
 	if err != nil {
 		return 0, nil
 	}
-	check := func(rows *columnar.Batch) error {
-		return rules.Apply(ctx, rows, func(*columnar.Batch) error { return nil })
+	policies := in.Check
+	if policies != nil && policies.Query != nil { // A query for each row would take too long.
+		policies = nil
 	}
+	check := c.checked(ctx, policies, func(ctx context.Context, rows *columnar.Batch) error {
+		return rules.Apply(ctx, rows, func(*columnar.Batch) error { return nil })
+	})
 	for row := 0; row < b.Len && ctx.Err() == nil; row++ {
 		if err := complete(batchutil.SliceRows(b, row, row+1), check); err != nil {
 			return row, err

@@ -22,6 +22,7 @@ const (
 	pathWorkers   = "worker to worker"
 	pathConstants = "through the gateway (the rows are part of the statement)"
 	pathReturning = "through the gateway (RETURNING)"
+	pathPolicies  = "through the gateway (row-level security)"
 	pathUpsert    = "through the gateway (ON CONFLICT DO UPDATE)"
 	pathLookup    = "through the gateway (ON CONFLICT on a unique index or in a transaction)"
 	pathPinned    = "through the gateway (the query has a recursion, a system table or a sequence)"
@@ -44,6 +45,8 @@ func (e *Executor) planInsert(ctx context.Context, tx *txn.Transaction, b *sql.I
 		return insertPlan{path: pathConstants}, nil
 	case b.Returning != nil:
 		return insertPlan{path: pathReturning}, nil
+	case b.Check != nil:
+		return insertPlan{path: pathPolicies}, nil
 	case b.Conflict != nil && b.Conflict.Set != nil:
 		return insertPlan{path: pathUpsert}, nil
 	case b.Conflict != nil && (!b.Conflict.OnPrimaryKey() || tx != nil):

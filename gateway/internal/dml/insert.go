@@ -23,6 +23,9 @@ func (e *Executor) Insert(ctx context.Context, tx *txn.Transaction, r Request) (
 
 func attemptInsert(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	b := c.st.Bound.Statement.(*sql.Insert)
+	if len(sets) > 1 && b.ChecksReadTable() { // The policies must see the rows of earlier sets.
+		return c.inTurn(ctx, sets)
+	}
 	if len(sets) == 1 && (producesRows(b.Source) || c.analysis != nil) {
 		bound, err := c.st.Substitute(ctx, sets[0])
 		if err != nil {
@@ -96,8 +99,9 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 		}
 		return nil
 	}
+	emit := c.checked(ctx, first.Check, write)
 	for _, root := range mergeValues(roots) {
-		if err := c.query(ctx, root, func(b *columnar.Batch) error { return write(ctx, b) }); err != nil {
+		if err := c.query(ctx, root, emit); err != nil {
 			return err
 		}
 	}

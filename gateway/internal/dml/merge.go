@@ -36,15 +36,19 @@ func (c *change) mergeRows(ctx context.Context, bound sql.Bound) error {
 	if err != nil {
 		return err
 	}
+	policies, err := c.mergeChecker(b.Checks)
+	if err != nil {
+		return err
+	}
 	once, width := c.rowSet(true), len(b.Table.Columns)
 	// A nil selection would mean all rows.
-	deleted, written, dropped, updated := []int32{}, []int32{}, []int32{}, []int32{}
+	deleted, written, dropped, updated, inserted := []int32{}, []int32{}, []int32{}, []int32{}, []int32{}
 	return c.query(ctx, b.Source, func(rows *columnar.Batch) error {
-		deleted, written, dropped, updated = deleted[:0], written[:0], dropped[:0], updated[:0]
+		deleted, written, dropped, updated, inserted = deleted[:0], written[:0], dropped[:0], updated[:0], inserted[:0]
 		_ = batchutil.EachRow(rows, func(row int) error {
 			switch at := int32(row); string(rows.Cols[2+width].BytesAt(row)) {
 			case bind.MergeInsert:
-				written = append(written, at)
+				written, inserted = append(written, at), append(inserted, at)
 			case bind.MergeDelete:
 				deleted, dropped = append(deleted, at), append(dropped, at)
 			default:
@@ -52,6 +56,9 @@ func (c *change) mergeRows(ctx context.Context, bound sql.Bound) error {
 			}
 			return nil
 		})
+		if err := policies.check(ctx, rows, inserted, updated, dropped); err != nil {
+			return err
+		}
 		old, err := once.first(&columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: deleted})
 		if err != nil {
 			return err

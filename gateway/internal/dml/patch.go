@@ -71,7 +71,7 @@ func (e *Executor) planPatch(ctx context.Context, b *sql.Update) (plan updatePla
 		return plan, err
 	}
 	fields := b.Source.Schema().Fields()
-	read := slices.Clone(b.Referenced)
+	read := slices.Concat(b.Referenced, b.Check.Columns())
 	if b.Returning != nil {
 		for _, expr := range b.Returning.Exprs {
 			read = append(read, planner.ColumnsOf(expr, len(fields)-2)...)

@@ -57,15 +57,22 @@ func (c *change) runUpdate(ctx context.Context, b *sql.Update, plan updatePlan) 
 	if err != nil {
 		return err
 	}
+	policies, err := c.checker(b.Check)
+	if err != nil {
+		return err
+	}
 	return c.queryOptimized(ctx, plan.root, plan.widened(b, func(rows *columnar.Batch) error {
 		rows, err := once.first(rows)
 		if err != nil {
 			return err
 		}
+		row := rows.Cols[2:]
+		if err := policies.New(ctx, &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel}); err != nil {
+			return err
+		}
 		if err := c.w.Delete(rows); err != nil {
 			return err
 		}
-		row := rows.Cols[2:]
 		if plan.patch != nil {
 			err = c.w.WritePatch(ctx, rows)
 		} else {

@@ -34,6 +34,8 @@ type upsert struct {
 	set   []*exec.Evaluator // over stored and incoming columns; nil: DO NOTHING
 	where *exec.Evaluator   // nil: all
 	watch *keyWatch         // of the keys that set may change
+	// These run the checks of sql.OnConflict.
+	visible, stored, updated *RowChecker
 	// later says that other sets of parameters came before this statement.
 	later bool
 
@@ -53,7 +55,9 @@ func (c *change) upsertRows(ctx context.Context, b *sql.Insert, later bool) erro
 	if u.watch, err = c.watchKeys(c.changedByUpsert(b)); err != nil {
 		return err
 	}
-	if err := c.query(ctx, b.Source, c.withGenerated(ctx, u.add)); err != nil {
+	generate := c.withGenerated(ctx, u.add)
+	add := func(_ context.Context, rows *columnar.Batch) error { return generate(rows) }
+	if err := c.query(ctx, b.Source, c.checked(ctx, b.Check, add)); err != nil {
 		return err
 	}
 	return u.flush(ctx)
@@ -88,13 +92,20 @@ func (c *change) newUpsert(conflict *sql.OnConflict, later bool) (*upsert, error
 		}
 		u.set = append(u.set, eval)
 	}
+	var err error
 	if conflict.Where != nil {
-		var err error
 		if u.where, err = exec.Compile(conflict.Where, both); err != nil {
 			return nil, fmt.Errorf("compiling the condition of ON CONFLICT: %w", err)
 		}
 	}
-	return u, nil
+	if u.visible, err = c.checker(conflict.VisibleCheck); err != nil {
+		return nil, err
+	}
+	if u.stored, err = c.checker(conflict.StoredCheck); err != nil {
+		return nil, err
+	}
+	u.updated, err = c.checker(conflict.UpdatedCheck)
+	return u, err
 }
 
 func (u *upsert) add(ctx context.Context, b *columnar.Batch) error {
@@ -268,6 +279,9 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 	for i := range n {
 		both.Cols = append(both.Cols, columnar.Gather(incoming.Cols[i], with, nil))
 	}
+	if err := u.visible.Stored(ctx, both); err != nil {
+		return err
+	}
 	if u.where != nil {
 		var sel []int32
 		err := exec.EvalInPieces(ctx, u.c.executor.budget, []*exec.Evaluator{u.where}, both, func(b *columnar.Batch) error {
@@ -287,7 +301,13 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 		}
 		both.Sel = sel
 	}
+	if err := u.stored.Stored(ctx, both); err != nil {
+		return err
+	}
 	return exec.EvalInPieces(ctx, u.c.executor.budget, u.set, both, func(rows *columnar.Batch) error {
+		if err := u.updated.New(ctx, rows); err != nil {
+			return err
+		}
 		return u.update(ctx, rows, stored, match, func(row int) { mark(with[row]) })
 	})
 }

@@ -126,7 +126,7 @@ func (c *change) insertStep(ctx context.Context, b *sql.Insert) error {
 		return err
 	}
 	if !canConflict(b) {
-		return c.query(ctx, b.Source, func(rows *columnar.Batch) error { return c.insertRows(ctx, rows) })
+		return c.query(ctx, b.Source, c.checked(ctx, b.Check, c.insertRows))
 	}
 	c.upserts, c.affected = true, c.shared.keys
 	return c.upsertRows(ctx, b, false)

@@ -8,9 +8,11 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -57,6 +59,9 @@ func createFromQuery(ctx context.Context, tx *txn.Transaction, e *Executor, r dm
 	}
 	b := bound.(*bind.CreateTableAs)
 	err = createHidden(ctx, tx, e, b.Create, func(t *catalog.Table) (err error) {
+		if err := checkReadsWhole(ctx, tx, e, t, b); err != nil {
+			return err
+		}
 		if b.Tablets > 1 {
 			t, err = e.dml.AddTablets(ctx, t, b.Tablets)
 		}
@@ -73,6 +78,23 @@ func createFromQuery(ctx context.Context, tx *txn.Transaction, e *Executor, r dm
 			"Drop the view and create it again to make room before the point.")
 	}
 	return rows, err
+}
+
+// checkReadsWhole refuses to make t from some rows of the table that it replaces. The rows that
+// policies hide from the role would be lost.
+func checkReadsWhole(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table, b *bind.CreateTableAs) error {
+	old, ok := e.txns.Catalog(tx).TableNamed(t.Schema, t.Name)
+	named := func(read *catalog.Table) bool { return read.Schema == t.Schema && read.Name == t.Name }
+	if !ok || old.RowSecurity == nil || !slices.ContainsFunc(coordinator.ScannedTables(b.Source, nil), named) {
+		return nil
+	}
+	return e.check(ctx, tx, func(a metastore.Access) error {
+		if !old.Restricts(a.Actor) {
+			return nil
+		}
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot replace table %s by a query of it, because row-level security may hide some of its rows", t.QualifiedName()).
+			WithHint("Run ALTER TABLE %s NO FORCE ROW LEVEL SECURITY first.", t.QualifiedName())
+	})
 }
 
 // createHidden creates a hidden table, lets fill write to it, and publishes it. The

@@ -189,3 +189,9 @@ func (b *Binder) Who(f *pgquery.SQLValueFunction) (planner.Expr, bool) {
 	}
 	return b.At(&planner.Literal{Value: text, DataType: catalog.Text}, f.Location), true
 }
+
+// As returns the environment with another current_user, and the same session_user.
+func (e Environment) As(role string) Environment {
+	e.User, e.Login = role, cmp.Or(e.Login, e.User, userName)
+	return e
+}

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/funcbind"
 	"skein/sql/internal/infobind"
@@ -68,9 +69,13 @@ func (b *ExprBinder) json(c *ExprContext) *jsonbind.Binder {
 }
 
 func (b *ExprBinder) info(c *ExprContext) *infobind.Binder {
-	return infobind.New(b.Ctx, b.Reporter, b.types, b.build, operands{b, c}, infobind.Environment{
+	env := infobind.Environment{
 		User: b.session.User, Login: b.session.Login, Schema: CurrentSchema(b.session), InView: b.names.view != nil,
 		PostgreSQL: b.session.PostgreSQL, Objects: b.objects, Settings: b.settings, Privileges: b.access,
 		PostgresCatalog: b.postgresCatalog() && !c.stored,
-	})
+	}
+	if v := b.names.refreshed; v != nil && v.ACL.OwnerName() != privilege.System {
+		env = env.As(v.ACL.OwnerName())
+	}
+	return infobind.New(b.Ctx, b.Reporter, b.types, b.build, operands{b, c}, env)
 }

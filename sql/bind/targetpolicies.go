@@ -1,0 +1,181 @@
+package bind
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
+	"skein/sqlstate"
+)
+
+// targetPolicies binds the policies of the table that a statement changes.
+type targetPolicies struct {
+	query    *querybind.Binder
+	table    *catalog.Table
+	policies *querybind.RowPolicies
+	// selects says that the statement reads the table's columns, so that the SELECT policies apply too.
+	selects bool
+}
+
+func policiesOf(b *binder, t *catalog.Table, location int32, selects bool) (targetPolicies, error) {
+	policies, err := b.Policies(t, location)
+	return targetPolicies{query: b.Binder, table: t, policies: policies, selects: selects}, err
+}
+
+// bindChange binds an UPDATE or DELETE with the SELECT policies, if it reads a column of its table. Those
+// filter the scan, which is bound before the clauses. So a wrong guess makes it bind the statement again.
+func bindChange[S Statement](b *binder, where *pgquery.Node, returning []*pgquery.Node, bind func(selects bool) (S, *change, error)) (S, error) {
+	guess, before := where != nil || len(returning) > 0, b.RowSecurity
+	bound, c, err := bind(guess)
+	if err == nil && c.policies.policies.Apply() && c.target.Read() != guess {
+		b.RowSecurity = before
+		bound, _, err = bind(!guess)
+	}
+	return bound, err
+}
+
+// copiedRows binds the check of the rows that COPY or an ingest adds.
+func copiedRows(b *binder, t *catalog.Table, location int32) (*RowCheck, error) {
+	p, err := policiesOf(b, t, location, false)
+	if err != nil {
+		return nil, err
+	}
+	return p.newRows(privilege.Insert)
+}
+
+// insertChecks binds the checks of an INSERT.
+func insertChecks(b *binder, out *Insert, location int32, selects bool) error {
+	p, err := policiesOf(b, out.Table, location, selects)
+	if err != nil {
+		return err
+	}
+	if out.Check, err = p.newRows(privilege.Insert); err != nil {
+		return err
+	}
+	return p.onConflict(out.Conflict)
+}
+
+// restrict filters a targetScan by the policies of a command.
+func (p targetPolicies) restrict(from *querybind.Source, command privilege.Set) (err error) {
+	if p.selects {
+		command |= privilege.Select
+	}
+	from.Node, err = p.policies.Restrict(from.Node.(*planner.Scan), command)
+	return err
+}
+
+// policyTest is one clause of the policies of one command.
+type policyTest struct {
+	command privilege.Set
+	clause  querybind.PolicyClause
+}
+
+// withSelect adds the SELECT policies to a test, if they apply.
+func (p targetPolicies) withSelect(test policyTest) []policyTest {
+	if !p.selects {
+		return []policyTest{test}
+	}
+	return []policyTest{test, {privilege.Select, querybind.Using}}
+}
+
+// newRows binds the check of the rows that an INSERT or an UPDATE stores.
+func (p targetPolicies) newRows(command privilege.Set) (*RowCheck, error) {
+	return p.check("new row", "", p.withSelect(policyTest{command, querybind.WithCheck})...)
+}
+
+// usingNote is what the error of a stored row adds to the policy's name.
+const usingNote = " (USING expression)"
+
+// mergedRows binds the check of the stored rows that a MERGE updates or deletes.
+func (p targetPolicies) mergedRows(command privilege.Set) (*RowCheck, error) {
+	return p.check("target row", usingNote, policyTest{command, querybind.Using})
+}
+
+// onConflict binds the checks of ON CONFLICT DO UPDATE.
+func (p targetPolicies) onConflict(c *OnConflict) (err error) {
+	if c == nil || c.Set == nil {
+		return nil
+	}
+	// PostgreSQL calls the stored row new here.
+	if c.StoredCheck, err = p.check("new row", usingNote, p.withSelect(policyTest{privilege.Update, querybind.Using})...); err != nil {
+		return err
+	}
+	width := len(p.table.Columns)
+	if c.Where != nil && slices.ContainsFunc(planner.ColumnsOf(c.Where, 2*width), func(at int) bool { return at < width }) {
+		if c.VisibleCheck, err = p.check("new row", usingNote, policyTest{privilege.Select, querybind.Using}); err != nil {
+			return err
+		}
+	}
+	c.UpdatedCheck, err = p.newRows(privilege.Update)
+	c.Replace = c.Replace && c.StoredCheck == nil && c.UpdatedCheck == nil
+	return err
+}
+
+// check binds tests in their order. Subject and note word their errors.
+func (p targetPolicies) check(subject, note string, tests ...policyTest) (*RowCheck, error) {
+	if !p.policies.Apply() {
+		return nil, nil
+	}
+	c := &RowCheck{Table: p.table, Rows: &catalog.Table{ID: math.MaxInt64, Schema: "checked", Name: "rows", System: true}}
+	for _, column := range p.table.Columns {
+		c.Rows.Columns = append(c.Rows.Columns, catalog.Column{Name: column.Name, Type: column.Type, Nullable: true})
+	}
+	row, projection := querybind.TableRelation(c.Rows, -1)
+	number := func(n int) planner.Expr { return &planner.Literal{Value: int64(n), DataType: catalog.BigInt} }
+	verdict := &planner.Case{Else: number(0), DataType: catalog.BigInt}
+	for _, test := range tests {
+		conditions, err := p.policies.Conditions(test.command, test.clause, row.Columns)
+		if err != nil {
+			return nil, err
+		}
+		for _, condition := range conditions {
+			if constant, ok := condition.Holds.(*planner.Literal); ok && constant.Value == true {
+				continue
+			}
+			name := ""
+			if condition.Policy != "" {
+				name = " " + strconv.Quote(condition.Policy)
+			}
+			c.violations = append(c.violations,
+				sqlstate.New(sqlstate.InsufficientPrivilege, "%s violates row-level security policy%s%s for table %q", subject, name, note, p.table.Name))
+			fails := &planner.Call{Func: "is not true", Args: []planner.Expr{condition.Holds}, DataType: catalog.Boolean}
+			verdict.Whens = append(verdict.Whens, planner.When{Cond: fails, Then: number(len(c.violations))})
+		}
+	}
+	if len(verdict.Whens) == 0 {
+		return nil, nil
+	}
+	scan := &planner.Scan{Table: c.Rows, Alias: p.table.Name, Projection: projection}
+	joined, value, err := p.query.Decorrelator.Attach(scan, verdict)
+	if err != nil || joined == planner.Node(scan) {
+		c.Verdict = value
+		return c, err
+	}
+	verdicts := &planner.Project{Input: joined, Exprs: []planner.Expr{value}, Names: []string{"verdict"}}
+	c.Query = p.query.Build.WithOwnCTEs(&planner.Filter{Input: verdicts, Predicate: ir.CompareInt(">", planner.ColumnOf(verdicts.Schema(), 0), 0)})
+	return c, nil
+}
+
+// merge binds the checks of the actions that a MERGE has.
+func (p targetPolicies) merge(actions privilege.Set, returning bool) (c MergeChecks, err error) {
+	if actions&privilege.Update != 0 {
+		if c.Replaced, err = p.mergedRows(privilege.Update); err == nil {
+			c.Updated, err = p.newRows(privilege.Update)
+		}
+	}
+	if err == nil && actions&privilege.Delete != 0 {
+		c.Deleted, err = p.mergedRows(privilege.Delete)
+	}
+	if err == nil && actions&privilege.Insert != 0 {
+		p.selects = returning
+		c.Inserted, err = p.newRows(privilege.Insert)
+	}
+	return c, err
+}
