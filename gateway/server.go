@@ -117,8 +117,12 @@ func New(cfg Config) (*Server, error) {
 // coordinator up to the Flight service.
 func (g *Server) assemble(life context.Context) (err error) {
 	cfg, log, m := &g.cfg, g.cfg.Logger, newMetrics()
+	signOn, err := g.startSignOn(life)
+	if err != nil {
+		return fmt.Errorf("preparing single sign-on: %w", err)
+	}
 	g.auth, err = auth.New(auth.Config{
-		Directory: usersDirectory{g.cluster}, Logger: log, AuditLogger: cfg.AuditLogger, TokenLife: cfg.TokenLife,
+		Directory: usersDirectory{g.cluster}, Logger: log, AuditLogger: cfg.AuditLogger, TokenLife: cfg.TokenLife, SignOn: signOn,
 		Counted: func(result string) { m.logins.WithLabelValues(result).Inc() },
 	})
 	if err != nil {
@@ -170,7 +174,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	g.service, err = flightserver.New(flightserver.Config{
 		Engine: g.engine, Feeds: feeds, Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries, Background: &g.background,
-		Version: cfg.Version, StatementTimeout: cfg.StatementTimeout, QueryMemory: cfg.QueryMemory,
+		Version: cfg.Version, SignOn: g.auth.SignOnInfo(), StatementTimeout: cfg.StatementTimeout, QueryMemory: cfg.QueryMemory,
 		MaxStatements: cfg.MaxStatements, MaxHandles: cfg.MaxHandles, MaxPrepared: cfg.MaxPrepared, HandleTTL: cfg.HandleTTL,
 	})
 	if err != nil {

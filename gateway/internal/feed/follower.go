@@ -98,7 +98,7 @@ func (f *follower) advance(ctx context.Context, upTo time.Time) error {
 func (f *follower) compile(ctx context.Context, text string) (*compiler.Statement, error) {
 	st, err := f.cfg.Compiler.Compile(ctx, nil, text)
 	if f.login != nil {
-		err = cmp.Or(auth.CheckLogin(f.cfg.Cluster.Current().Meta, *f.login), err)
+		err = cmp.Or(auth.CheckLogin(f.cfg.Cluster.Current().Meta, *f.login), f.cfg.Cluster.Signer.Caller(ctx).CheckExpiry(time.Now()), err)
 	}
 	return st, err
 }
