@@ -36,10 +36,13 @@ type Request struct {
 	Table *catalog.Table `json:"table"`
 	// Object is a function or type in place of Table. Only skein.stage_definition takes one.
 	Object *catalog.Object `json:"object,omitempty"`
-	// Objects has today's kinds and signatures of the functions and types that either uses, by
+	// Policy, in place of Table, is a policy that the staged table PolicyOf gets. Only skein.stage_definition takes one.
+	Policy   *catalog.Policy `json:"policy,omitempty"`
+	PolicyOf Name            `json:"policy_of,omitzero"`
+	// Objects has today's kinds and signatures of the functions and types that any of these uses, by
 	// their ids in the backup.
 	Objects map[catalog.ObjectID]string `json:"objects,omitempty"`
-	// Relations has today's names of the relations that Table's foreign keys and query refer to,
+	// Relations has today's names of the relations that foreign keys, queries and policies refer to,
 	// by their ids in the backup.
 	Relations map[catalog.TableID]Name `json:"relations,omitempty"`
 }

@@ -30,6 +30,9 @@ func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Ca
 	if err == nil && call.Procedure == bind.StageDefinition && r.Object != nil && staging.IsSchema(r.Object.Schema) {
 		return e.stageObject(ctx, tx, r)
 	}
+	if err == nil && call.Procedure == bind.StageDefinition && r.Policy != nil && staging.IsSchema(r.PolicyOf.Schema) {
+		return stagePolicy(ctx, e, r)
+	}
 	if err != nil || r.Table == nil || !staging.IsSchema(r.Table.Schema) {
 		return sqlstate.New(sqlstate.InvalidParameter, "%s takes the JSON of a relation in a staging schema", call.Procedure).
 			WithHint("Run skein restore, which calls it.")
@@ -86,6 +89,9 @@ func (e *Executor) stageDefinition(ctx context.Context, tx *txn.Transaction, r s
 		return err
 	}
 	if t.Kind() == catalog.KindView {
+		if err := requireRowSecurity(e); err != nil && (t.View.Barrier || t.View.Invoker) {
+			return err
+		}
 		v := &catalog.Table{Schema: t.Schema, Name: t.Name, Columns: t.Columns, NextColumnID: t.NextColumnID, View: t.View}
 		if err := e.claim(ctx, tx, v, false); err != nil {
 			return err
@@ -138,6 +144,31 @@ func (e *Executor) stageObject(ctx context.Context, tx *txn.Transaction, r stagi
 	}
 	r.Object.ID = 0
 	return defineObject(ctx, tx, e, &bind.DefineObject{Object: *r.Object})
+}
+
+// stagePolicy gives a staged table a policy. It binds no SQL.
+func stagePolicy(ctx context.Context, e *Executor, r staging.Request) error {
+	snap, err := e.cluster.Fresh(ctx)
+	if err = cmp.Or(err, requireRowSecurity(e)); err != nil {
+		return err
+	}
+	staged, ok := snap.Meta.TableNamed(r.PolicyOf.Schema, r.PolicyOf.Name)
+	if !ok {
+		return sqlstate.New(sqlstate.UndefinedTable, "staged table %q does not exist", r.PolicyOf.Name).WithHint("Run only one restore of a backup at a time.")
+	}
+	p := r.Policy.MapConditions(func(v *catalog.View) *catalog.View { // Its references are those of a view.
+		r.Table = &catalog.Table{Name: r.Policy.Name, View: v}
+		current, missing := withCurrentIDs(snap.Meta, r)
+		if missing != nil {
+			err = missing
+			return v
+		}
+		return current.View
+	})
+	if err != nil {
+		return err
+	}
+	return e.ddl.AlterTable(ctx, metastore.AlterTable{ID: staged.ID, Actions: []metastore.AlterAction{{Kind: metastore.AlterCreatePolicy, Name: p.Name, Policy: &p}}})
 }
 
 // currentObject returns this cluster's function or type for an id in the backup.

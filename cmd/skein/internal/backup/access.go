@@ -52,19 +52,22 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 	for _, u := range r.source.Users {
 		verb, options, to := "CREATE", "LOGIN NOSUPERUSER", &others
 		existing, exists := r.target.User(u.Name)
-		limit := connectionLimit(u)
+		limit, bypass := connectionLimit(u), ""
+		if u.BypassRLS != existing.BypassRLS {
+			bypass = map[bool]string{true: " BYPASSRLS", false: " NOBYPASSRLS"}[u.BypassRLS]
+		}
 		// The link restores an attribute that a group has given.
 		u.Superuser, existing.Superuser = superuserByHand(u), superuserByHand(existing)
 		if exists {
 			same := sameLink(existing.Link, u.Link) && existing.PasswordHash == u.PasswordHash && existing.Superuser == u.Superuser && existing.NoLogin == u.NoLogin
 			switch verb = "ALTER"; {
-			case same && connectionLimit(existing) == limit:
+			case same && connectionLimit(existing) == limit && bypass == "":
 				continue
 			case !r.Replace || u.Name == me:
 				r.note("role %q exists, and keeps its password and attributes", u.Name)
 				continue
 			case same: // Setting the password again would end the user's logins.
-				others.add("ALTER ROLE %s CONNECTION LIMIT %d", sqllex.QuoteName(u.Name), limit)
+				others.add("ALTER ROLE %s CONNECTION LIMIT %d%s", sqllex.QuoteName(u.Name), limit, bypass)
 				continue
 			}
 		}
@@ -87,7 +90,7 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 		if existing.Link != nil && !existing.Link.SameAccount(u.Link) {
 			to.link(u.Name, nil)
 		}
-		to.add("%s ROLE %s %s PASSWORD %s", verb, sqllex.QuoteName(u.Name), options, password)
+		to.add("%s ROLE %s %s PASSWORD %s", verb, sqllex.QuoteName(u.Name), options+bypass, password)
 		if u.Link != nil {
 			links.link(u.Name, u.Link)
 		}

@@ -180,6 +180,9 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 	if err := b.exclude(m); err != nil {
 		return nil, err
 	}
+	if err := requireAllRows(ctx, c, m.Catalog.Tables); err != nil {
+		return nil, err
+	}
 	// A table that is often replaced is among the newest, and must be copied before its next replacement.
 	newestFirst := slices.SortedFunc(slices.Values(m.Catalog.Tables), func(a, b *catalog.Table) int { return cmp.Compare(b.ID, a.ID) })
 	for _, t := range newestFirst {

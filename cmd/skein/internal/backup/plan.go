@@ -21,7 +21,7 @@ func (r *restore) plan() (err error) {
 			err = r.checkViewSources()
 		}
 		if err == nil && before == decisions() {
-			err = r.findReplaced()
+			err = cmp.Or(r.checkPolicies(), r.findReplaced())
 		}
 		if err != nil {
 			return err
@@ -154,6 +154,7 @@ func dependencies(c *metastore.MetaSnapshot, id catalog.TableID) []catalog.Table
 	if t == nil {
 		return ids
 	}
+	ids = append(ids, policyNeeds(t)...)
 	for _, key := range t.ForeignKeys {
 		ids = append(ids, key.Parent)
 	}

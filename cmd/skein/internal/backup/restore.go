@@ -308,6 +308,7 @@ func (r *restore) swap(ctx context.Context) error {
 	for _, t := range slices.Concat(r.tables, r.views) {
 		s.add("ALTER %s %s SET SCHEMA %s", t.Kind(), r.stagedName(t), sqllex.QuoteName(t.Schema))
 	}
+	r.addRestrictedMembers(&s)
 	if err := r.run(ctx, s...); err != nil {
 		return errors.Join(fmt.Errorf("no table was restored: %w", err), r.run(context.WithoutCancel(ctx), "ROLLBACK"), r.dropStaging(ctx))
 	}

@@ -86,6 +86,11 @@ func (r *restore) selectObjects() (*selection, error) {
 	for _, t := range chosen {
 		place(t.ID)
 	}
+	for _, t := range s.tables { // They come last, because they may read the views of their table.
+		for _, needed := range policyNeeds(t) {
+			place(needed)
+		}
+	}
 	for _, object := range source.Objects {
 		if len(o.Tables) == 0 || r.creates[object.ID] {
 			place(catalog.TableID(object.ID))
