@@ -87,6 +87,13 @@ func (b *binder) restoredTable(r *pgquery.RangeVar, at *pgquery.Node) (RestoredT
 	if err != nil {
 		return RestoredTable{}, err
 	}
+	for _, table := range []*catalog.Table{t, past} { // A rewrite discards the rows of one, and copies those of the other.
+		if policies, err := b.Policies(table, r.Location); err != nil {
+			return RestoredTable{}, err
+		} else if policies.Apply() {
+			return RestoredTable{}, policies.Refuse().WithHint("RESTORE TABLE needs all rows. Run it as a role that the policies do not restrict.")
+		}
+	}
 	withheld, err := b.Withheld(past, r.Location)
 	switch {
 	case len(withheld) > 0:
