@@ -29,6 +29,9 @@ func Comments(s State) (list []bind.ObjectText) {
 		for _, k := range s.foreignKeysOf(t) {
 			add("pg_constraint", k.oid, 0, k.Key.Comment)
 		}
+		for i, p := range t.RowSecurity.OrEmpty().Policies {
+			add("pg_policy", policyOID(&s, t, i), 0, p.Comment)
+		}
 		for i := range t.Columns {
 			add("pg_class", s.RelationOID(t), i+1, t.Columns[i].Comment)
 		}

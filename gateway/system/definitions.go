@@ -89,11 +89,12 @@ func valueOf(s *State, t *catalog.Table, c *catalog.Column) string {
 
 // storageOptions is reloptions, or nil.
 func storageOptions(s *State, t *catalog.Table) any {
-	if t.System || t.Kind() == catalog.KindView {
-		return nil
+	options := bind.ViewOptions(t)
+	if !t.System && t.Kind() != catalog.KindView {
+		options = postgresText(s).Options(t, defaultReplicas(s), bind.DefaultBuckets)
 	}
 	var list []string
-	for _, o := range postgresText(s).Options(t, defaultReplicas(s), bind.DefaultBuckets) {
+	for _, o := range options {
 		list = append(list, o.Name+"="+o.Value)
 	}
 	if list == nil {

@@ -59,6 +59,7 @@ func fillDependencies(s *State, r *rows) {
 		d.add(catalogEntry{"pg_type", s.rowTypeOID(t), 0}, isPartOf, d.relation(t))
 		d.ofColumns(t)
 		d.ofConstraints(t)
+		d.ofPolicies(t)
 		if t.View != nil {
 			d.ofView(t)
 		}

@@ -36,6 +36,7 @@ const (
 	indexOIDs      = 1 << 53 // of secondary indexes
 	foreignKeyOIDs = 1 << 56 // of foreign keys
 	enumValueOIDs  = 1 << 58
+	policyOIDs     = 1 << 60
 )
 
 // oidKey names an object in a PostgreSQL session, whose identifiers have 31 bits. A relation, function
@@ -57,6 +58,7 @@ const (
 	ofDefault
 	ofRule
 	ofEnumValue
+	ofPolicy
 )
 
 // attempt returns the identifier that an object asks for after n others were taken.
@@ -101,6 +103,9 @@ func (s *State) assignOIDs() {
 		}
 		for _, k := range t.ForeignKeys {
 			assign(ofForeignKey, id, k.Name)
+		}
+		for _, p := range t.RowSecurity.OrEmpty().Policies {
+			assign(ofPolicy, id, p.Name)
 		}
 		for i := range t.Columns {
 			if c := &t.Columns[i]; c.Default != "" || c.Generated != "" {

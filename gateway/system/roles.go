@@ -42,24 +42,24 @@ func canLogIn(u metastore.User) bool { return u.CanLogIn() || u.Link != nil && !
 func fillRoles(s *State, r *rows) {
 	for _, u := range s.roles() {
 		system := u.Name == privilege.SystemName
-		r.add(roleOID(u.Name), u.Name, u.Superuser, true, u.Superuser, system, canLogIn(u), false, system, connectionLimit(u), s.roleConfig(u.Name))
+		r.add(roleOID(u.Name), u.Name, u.Superuser, true, u.Superuser, system, canLogIn(u), false, system || u.BypassRLS, connectionLimit(u), s.roleConfig(u.Name))
 	}
 }
 
 func fillUser(s *State, r *rows) {
 	for _, u := range s.users() {
 		if !u.NoLogin {
-			r.add(u.Name, roleOID(u.Name), false, u.Superuser, false, false, s.roleConfig(u.Name))
+			r.add(u.Name, roleOID(u.Name), false, u.Superuser, false, u.BypassRLS, s.roleConfig(u.Name))
 		}
 	}
 }
 
 func fillOwnRoles(s *State, r *rows) {
 	for _, u := range s.Meta.Users {
-		r.add(u.Name, !u.NoLogin, u.Superuser, false)
+		r.add(u.Name, !u.NoLogin, u.Superuser, false, u.BypassRLS)
 	}
 	for _, name := range privilege.Predefined() {
-		r.add(name, false, false, true)
+		r.add(name, false, false, true, false)
 	}
 }
 

@@ -106,7 +106,7 @@ type tableName struct{ schema, name string }
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
 	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, linkedUsersTable, functionsTable},
-	informationTables, storedTables, viewTables, routineTables, accessTables, roleSettingTables, pgTables, statisticsTables, timeZoneTables, []table{pgPreparedStatements, pgSequences},
+	informationTables, storedTables, viewTables, routineTables, accessTables, roleSettingTables, pgTables, policyTables, statisticsTables, timeZoneTables, []table{pgPreparedStatements, pgSequences},
 ))
 
 func byName(all []table) map[tableName]table {

@@ -20,10 +20,12 @@ var timeZoneTables = []table{
 	defineIn(ImplicitSchema, "pg_timezone_abbrevs", fillZoneAbbreviations, text("abbrev"), utcOffset, flag("is_dst")),
 }
 
+var yieldingTables = slices.Concat(timeZoneTables, policyTables)
+
 // YieldsName reports whether a user's table on the search path goes before the system table of its name
 // in a Flight session. Earlier releases lack these system tables.
 func YieldsName(name string) bool {
-	return slices.ContainsFunc(timeZoneTables, func(t table) bool { return t.descriptor.Name == name })
+	return slices.ContainsFunc(yieldingTables, func(t table) bool { return t.descriptor.Name == name })
 }
 
 // fillZoneNames gives each zone the offset that it has now.

@@ -27,7 +27,7 @@ func (s *State) definition(t *catalog.Table) string {
 	if t.View != nil {
 		return bind.FormatCreateView(bind.WithObjectNames(t, s.Meta.Object), s.Meta.Relation)
 	}
-	return bind.FormatCreateTableIn(t, s.Meta.Relation)
+	return bind.FormatCreateTableIn(t, s.Meta.Relation) + bind.FormatRowSecurity(t, s.Meta.Relation, s.Meta.Object)
 }
 
 // ViewQueries lists the queries of the views that the state's session sees.

@@ -84,7 +84,7 @@ func applyChange(s *Set, c metastore.CatalogChange, all []metastore.CatalogChang
 	case c.Move != nil:
 		return moveSequence(s, c.Move)
 	case c.User != nil:
-		return s.roles.put(c.User)
+		return putUser(s, c.User)
 	case c.DropUser != nil:
 		return dropUser(s, c.DropUser)
 	case c.Link != nil:

@@ -176,6 +176,7 @@ func (l *loading) tellOfReplacement(ctx context.Context, c *client.Client) error
 	if err != nil {
 		return err
 	}
+	ddl, _, _ = strings.Cut(ddl, ";\nCREATE POLICY ") // The new table keeps the policies.
 	if declarations.MatchString(ddl) {
 		changes = append(changes, "defaults, checks, generated columns and partitioning are not kept")
 	}

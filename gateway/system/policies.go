@@ -1,0 +1,95 @@
+package system
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+)
+
+// policyTables are the system tables about row-level security.
+var policyTables = []table{
+	defineIn(ImplicitSchema, "pg_policy", fillPolicy, slices.Concat(numbers("oid"), texts("polname"), numbers("polrelid"), texts("polcmd"),
+		flags("polpermissive"), texts("polroles polqual polwithcheck"))...),
+	defineIn(ImplicitSchema, "pg_policies", fillPolicies, slices.Concat(texts("schemaname tablename policyname permissive"),
+		[]catalog.Column{textArray("roles")}, texts("cmd qual with_check"))...),
+}
+
+// policyCommands has the values of polcmd.
+var policyCommands = map[privilege.Set]string{0: "*", privilege.Select: "r", privilege.Insert: "a", privilege.Update: "w", privilege.Delete: "d"}
+
+func policyOID(s *State, t *catalog.Table, at int) int64 {
+	return s.partOID(ofPolicy, policyOIDs, t, at, t.RowSecurity.Policies[at].Name)
+}
+
+// conditionOf is the text of a policy's condition, or nil.
+func conditionOf(s *State, t *catalog.Table, condition *catalog.View) any {
+	switch {
+	case condition == nil:
+		return nil
+	case !s.PostgreSQL: // Only pg_dump needs the comment that names the numeric rules.
+		condition = new(*condition)
+		condition.NumericRules = catalog.PostgreSQLNumerics
+	}
+	return postgresText(s).PolicyCondition(t, condition)
+}
+
+func fillPolicy(s *State, r *rows) {
+	for _, t := range s.Meta.Tables {
+		for i, p := range t.RowSecurity.OrEmpty().Policies {
+			roles := make([]int64, len(p.Roles))
+			for k, role := range p.Roles {
+				if role != privilege.Public {
+					roles[k] = roleOID(role)
+				}
+			}
+			r.add(policyOID(s, t, i), p.Name, s.RelationOID(t), policyCommands[p.Command], !p.Restrictive,
+				either{oidArray(roles), roles}, conditionOf(s, t, p.Using), conditionOf(s, t, p.Check))
+		}
+	}
+}
+
+// oidArray prints identifiers as PostgreSQL prints an array.
+func oidArray(oids []int64) string {
+	return strings.NewReplacer("[", "{", " ", ",", "]", "}").Replace(fmt.Sprint(oids))
+}
+
+func fillPolicies(s *State, r *rows) {
+	for _, t := range s.Meta.Tables {
+		for _, p := range t.RowSecurity.OrEmpty().Policies {
+			kind, roles := "PERMISSIVE", make([]string, len(p.Roles))
+			if p.Restrictive {
+				kind = "RESTRICTIVE"
+			}
+			for k, role := range p.Roles {
+				roles[k] = privilege.Shown(role)
+			}
+			r.add(t.Schema, t.Name, p.Name, kind, roles, cmp.Or(p.Command.String(), "ALL"), conditionOf(s, t, p.Using), conditionOf(s, t, p.Check))
+		}
+	}
+}
+
+// ofPolicies adds the dependencies of a table's policies.
+func (d dependencies) ofPolicies(t *catalog.Table) {
+	for i, p := range t.RowSecurity.OrEmpty().Policies {
+		policy := catalogEntry{"pg_policy", policyOID(d.State, t, i), 0}
+		d.add(policy, follows, d.relation(t))
+		for _, condition := range p.Conditions() {
+			d.ofQuery(policy, condition)
+		}
+	}
+}
+
+// restrictedTables pairs the role that asks with the oid of each table whose policies restrict it.
+func restrictedTables(s *State) (pairs [][2]any) {
+	access := s.Meta.AccessOf(s.Role)
+	for _, t := range s.Meta.Tables {
+		if t.Restricts(access.Actor) {
+			pairs = append(pairs, [2]any{s.Role, s.RelationOID(t)})
+		}
+	}
+	return pairs
+}
