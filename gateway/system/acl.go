@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
 )
@@ -82,20 +83,34 @@ func fillDefaultACLs(s *State, r *rows) {
 	}
 }
 
-// fillColumnPrivileges repeats the grants on each table for its columns.
+// columnACL is the value of attacl. It is NULL for a column without grants of its own.
+func columnACL(t *catalog.Table, ordinal int) either {
+	grants := t.ACL.OfColumn(t.ColumnID(ordinal))
+	if grants == nil {
+		return either{}
+	}
+	return either{flight: (&privilege.ACL{Grants: grants}).Text(privilege.Table), postgres: aclItems(privilege.Table, grants)}
+}
+
+// fillColumnPrivileges lists for each column its own grants and those on its table.
 func fillColumnPrivileges(public bool) func(*State, *rows) {
-	const onColumns = privilege.Select | privilege.Insert | privilege.Update | privilege.References
 	return func(s *State, r *rows) {
 		access := s.Meta.AccessOf(s.Role)
 		for _, t := range s.standardRelations() {
-			for _, g := range t.ACL.Entries(privilege.Table) {
-				if t.System || !concerns(access, g, public) {
-					continue
+			for i := 0; !t.System && i < len(t.Columns); i++ {
+				type entry struct {
+					grantor, grantee string
+					privilege        privilege.Set
+					grantable        bool
 				}
-				for one := range (g.Privileges & onColumns).Each() {
-					for i := range t.Columns {
-						r.add(privilege.Shown(g.Grantor), granteeName(g.Grantee), Catalog, t.Schema, t.Name, t.Columns[i].Name, one.String(),
-							yesNo(g.Options&one != 0 || g.Grantee == t.ACL.OwnerName()))
+				listed := map[entry]bool{}
+				for _, g := range t.ACL.ForColumn(t.ColumnID(i)).Grants {
+					for one := range (g.Privileges & privilege.OnColumns).Each() {
+						e := entry{g.Grantor, g.Grantee, one, g.Options&one != 0 || g.Grantee == t.ACL.OwnerName()}
+						if concerns(access, g, public) && !listed[e] {
+							listed[e] = true
+							r.add(privilege.Shown(g.Grantor), granteeName(g.Grantee), Catalog, t.Schema, t.Name, t.Columns[i].Name, one.String(), yesNo(e.grantable))
+						}
 					}
 				}
 			}

@@ -39,7 +39,7 @@ func fillTablets(s *State, r *rows) {
 				low, high = tablet.BucketLow, tablet.BucketHigh
 			}
 			if best := s.furthest(tablet); best != nil {
-				count, bytes = best.Rows, best.Bytes
+				count, bytes = measured(s, t, best.Rows), measured(s, t, best.Bytes)
 			}
 			if node := s.leader(tablet); node != 0 {
 				leader = node
@@ -84,7 +84,7 @@ func fillReplicas(s *State, r *rows) {
 					r.add(tablet.ID, replica.ID, replica.Node, "stopped", status.Applied, lag, nil, nil, status.Failure)
 					continue
 				}
-				r.add(tablet.ID, replica.ID, replica.Node, s.role(tablet.ID, replica, leader), status.Applied, lag, status.Rows, status.Bytes, nil)
+				r.add(tablet.ID, replica.ID, replica.Node, s.role(tablet.ID, replica, leader), status.Applied, lag, measured(s, t, status.Rows), measured(s, t, status.Bytes), nil)
 			}
 		}
 	}

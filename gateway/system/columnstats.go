@@ -10,12 +10,16 @@ import (
 	"skein/planner"
 )
 
-// fillColumnStatistics shows the planner's statistics of the tables that the role may read. There are no histograms.
+// fillColumnStatistics shows the planner's statistics of the columns that the role may read. There are no histograms.
 func fillColumnStatistics(s *State, r *rows) {
+	access := s.Meta.AccessOf(s.Role)
 	for _, t := range s.Meta.Tables {
 		table := s.Stats(t)
 		total := float64(table.Rows)
 		for i := 0; i < min(len(table.Columns), len(t.Columns)) && total > 0; i++ {
+			if !access.ReadsAllValues(t, i) {
+				continue
+			}
 			c := table.Columns[i]
 			distinct := float64(c.Distinct)
 			if distinct > total/10 { // A negative number is a share of the rows.

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -40,15 +41,58 @@ func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.Ta
 		}
 		access := s.Meta.AccessOf(name)
 		for _, o := range objects {
-			if holds(access, o) {
-				continue
+			denied, err := deniedParts(&s, q, o, func(o secured) bool { return holds(access, o) })
+			if err != nil {
+				return nil, err
 			}
-			for _, key := range o.keys(q.ByOID[1], path) {
-				denials = append(denials, [2]any{role.keys(q.ByOID[0], nil)[0], key})
+			for _, column := range denied {
+				for _, key := range o.keys(q.ByOID[1], path) {
+					if column != nil {
+						key = [2]any{key, column}
+					}
+					denials = append(denials, [2]any{role.keys(q.ByOID[0], nil)[0], key})
+				}
 			}
 		}
 	}
 	return denials, nil
+}
+
+// deniedParts returns the columns of an object for which the answer is no, as the question names them. One nil
+// stands for the whole object.
+func deniedParts(s *State, q bind.PrivilegeQuestion, o secured, holds func(secured) bool) (denied []any, _ error) {
+	whole, exact := []any{nil}, q.Args[1] != nil && q.Column != nil
+	if holds(o) {
+		whole = nil
+	}
+	if !q.OnColumns || o.kind != privilege.Table || !exact && (whole == nil || len(o.acl.ColumnGrants()) == 0) {
+		return whole, nil
+	}
+	t, ok := s.Meta.TableNamed(o.schema, o.name)
+	if !ok {
+		t, _ = s.Meta.ViewNamed(o.schema, o.name)
+	}
+	for i := range t.Columns {
+		var key any = t.Columns[i].Name
+		if q.ByNumber {
+			key = int64(i + 1)
+		}
+		switch held := holds(secured{kind: o.kind, acl: o.acl.ForColumn(t.ColumnID(i))}); {
+		case held && (q.AnyColumn || key == q.Column):
+			return nil, nil
+		case key == q.Column:
+			return whole, nil
+		case !held:
+			denied = append(denied, key)
+		}
+	}
+	switch {
+	case exact:
+		return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", fmt.Sprint(q.Column), t.Name)
+	case q.AnyColumn || q.Column != nil:
+		return whole, nil
+	}
+	return denied, nil
 }
 
 // keys returns the values by which an argument can name the object.
@@ -111,6 +155,9 @@ func privilegeTest(s *State, q bind.PrivilegeQuestion) (func(metastore.Access, s
 	for item := range strings.SplitSeq(strings.ToUpper(*q.Privileges), ",") {
 		name, option := strings.CutSuffix(strings.Replace(strings.TrimSpace(item), "ADMIN", "GRANT", 1), " WITH GRANT OPTION")
 		one := privilege.Named(name) & q.Kind.All()
+		if q.OnColumns {
+			one &= privilege.OnColumns
+		}
 		if q.Kind == privilege.Role && slices.Contains([]string{"MEMBER", "USAGE", "SET"}, name) {
 			one = privilege.Usage
 		}

@@ -7,7 +7,6 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
-	"skein/planner"
 )
 
 // accessTables are the system tables about roles and privileges.
@@ -17,8 +16,12 @@ var accessTables = []table{
 	define("default_privileges", fillDefaults, append(texts("role_name object_schema object_type grantee privilege"), flag("grantable"))...),
 	defineIn(informationSchema, "table_privileges", fillTablePrivileges(true), tablePrivilegeColumns()...),
 	defineIn(informationSchema, "role_table_grants", fillTablePrivileges(false), tablePrivilegeColumns()...),
+	defineIn(informationSchema, "column_privileges", fillColumnPrivileges(true), texts(columnPrivilegeColumns)...),
+	defineIn(informationSchema, "role_column_grants", fillColumnPrivileges(false), texts(columnPrivilegeColumns)...),
 	defineIn(ImplicitSchema, "pg_auth_members", fillAuthMembers, slices.Concat(numbers("roleid member grantor"), flags("admin_option inherit_option set_option"))...),
 }
+
+const columnPrivilegeColumns = "grantor grantee table_catalog table_schema table_name column_name privilege_type is_grantable"
 
 func tablePrivilegeColumns() []catalog.Column {
 	return texts("grantor grantee table_catalog table_schema table_name privilege_type is_grantable with_hierarchy")
@@ -73,6 +76,16 @@ func fillGrants(s *State, r *rows) {
 			}
 		}
 	}
+	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+		for i := 0; len(t.ACL.ColumnGrants()) > 0 && i < len(t.Columns); i++ {
+			name := catalog.QuoteIdent(t.Name) + "." + catalog.QuoteIdent(t.Columns[i].Name)
+			for _, g := range t.ACL.OfColumn(t.ColumnID(i)) {
+				for one := range g.Privileges.Each() {
+					r.add("column", t.Schema, name, granteeName(g.Grantee), one.String(), privilege.Shown(g.Grantor), g.Options&one != 0)
+				}
+			}
+		}
+	}
 }
 
 func fillDefaults(s *State, r *rows) {
@@ -103,40 +116,5 @@ func fillTablePrivileges(public bool) func(*State, *rows) {
 				}
 			}
 		}
-	}
-}
-
-// hideForbidden removes the statistics and the split keys of the tables that the role may not read,
-// because both are values of their rows. With unlisted, it leaves out the relations on which
-// the role has no privilege at all.
-func (s *State) hideForbidden(unlisted bool) {
-	access := s.Meta.AccessOf(s.Role)
-	if access.Is(privilege.AllAccess) {
-		return
-	}
-	seen, stats := *s.Meta, s.Stats
-	seen.Tables = slices.Clone(seen.Tables)
-	for i, t := range seen.Tables {
-		if !access.Reads(t) {
-			masked := *t
-			masked.Tablets, seen.Tables[i] = slices.Clone(t.Tablets), &masked
-			for k := range masked.Tablets {
-				masked.Tablets[k].KeyLow, masked.Tablets[k].KeyHigh = nil, nil
-			}
-		}
-	}
-	if unlisted {
-		hidden := func(t *catalog.Table) bool { return !access.Sees(t) }
-		seen.Tables, seen.Views = slices.DeleteFunc(seen.Tables, hidden), slices.DeleteFunc(slices.Clone(seen.Views), hidden)
-		seen.Sequences = slices.DeleteFunc(slices.Clone(seen.Sequences), func(q *metastore.SequenceState) bool {
-			return !access.Owns(q.ACL) && access.Held(privilege.Sequence, q.ACL) == 0
-		})
-	}
-	s.Meta, s.Stats = &seen, func(t *catalog.Table) planner.TableStats {
-		known := stats(t)
-		if !access.Reads(t) {
-			known.Columns = nil
-		}
-		return known
 	}
 }

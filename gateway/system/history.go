@@ -44,7 +44,7 @@ func fillHistory(s *State, r *rows) {
 			t.Schema, t.Name, t.ID, string(t.Kind()), privilege.Shown(t.ACL.OwnerName()), state, retired != nil && retired.CanUndrop(),
 			from, ended, expires,
 		}
-		if known {
+		if known && !hidesRows(s, t) && (retired == nil || !hidesRows(s, s.Meta.Newest(*retired))) {
 			row = append(row, count, bytes, history)
 		}
 		r.add(row...)

@@ -87,8 +87,12 @@ func informationColumns() []catalog.Column {
 const octetsPerCharacter = 4
 
 func fillInformationColumns(s *State, r *rows) {
+	access := s.Meta.AccessOf(s.Role)
 	for _, t := range s.standardRelations() {
 		for i := range listedColumns(t) {
+			if !access.SeesColumn(t, i) {
+				continue
+			}
 			c := &t.Columns[i]
 			kind, g := s.typeOf(c), generationOf(c)
 			var length, octets, precision, radix, scale, digits any
@@ -137,15 +141,20 @@ func fillTableConstraints(s *State, r *rows) {
 }
 
 func fillKeyColumnUsage(s *State, r *rows) {
+	access := s.Meta.AccessOf(s.Role)
 	for _, t := range s.Meta.Tables {
 		for _, x := range s.keyConstraints(t) {
 			for i, c := range x.ordinals {
-				r.add(Catalog, t.Schema, x.Name, Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, nil)
+				if access.SeesColumn(t, c) {
+					r.add(Catalog, t.Schema, x.Name, Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, nil)
+				}
 			}
 		}
 		for _, k := range s.foreignKeysOf(t) {
 			for i, c := range k.ChildOrdinals() {
-				r.add(Catalog, t.Schema, k.Key.Name, Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, slices.Index(k.parentKey.ordinals, k.ParentOrdinals()[i])+1)
+				if access.SeesColumn(t, c) {
+					r.add(Catalog, t.Schema, k.Key.Name, Catalog, t.Schema, t.Name, t.Columns[c].Name, i+1, slices.Index(k.parentKey.ordinals, k.ParentOrdinals()[i])+1)
+				}
 			}
 		}
 	}

@@ -31,13 +31,14 @@ func fillJobs(s *State, r *rows) {
 			continue
 		}
 		var schema, name, owner any
-		if t, ok := s.Meta.Table(j.Table); ok {
+		t, exists := s.Meta.Stored(j.Table)
+		if _, retired := s.Meta.RetiredByID(j.Table); exists && !retired {
 			schema, name = t.Schema, t.Name
 		}
 		if j.Owner != 0 {
 			owner = j.Owner
 		}
-		if e, ok := j.Expiry(); ok {
+		if e, ok := j.Expiry(); ok && !(exists && hidesRows(s, t)) {
 			j.Note = fmt.Sprintf("%d rows removed", e.Rows)
 		}
 		ids := make([]string, len(j.Tablets))

@@ -37,8 +37,8 @@ var postgresFills = map[string]func(*State, *rows){
 	"pg_statio_all_indexes": fillIndexStatistics, "pg_statio_user_indexes": fillIndexStatistics,
 
 	"applicable_roles": fillApplicableRoles(false), "administrable_role_authorizations": fillApplicableRoles(true), "enabled_roles": fillEnabledRoles,
-	"column_privileges": fillColumnPrivileges(true), "role_column_grants": fillColumnPrivileges(false), "role_routine_grants": fillRoutinePrivileges(false),
-	"usage_privileges": fillUsagePrivileges(true), "role_usage_grants": fillUsagePrivileges(false),
+	"role_routine_grants": fillRoutinePrivileges(false),
+	"usage_privileges":    fillUsagePrivileges(true), "role_usage_grants": fillUsagePrivileges(false),
 	"collations": fillStandardCollations("NO PAD"), "collation_character_set_applicability": fillStandardCollations(nil, nil, "UTF8"),
 	"column_udt_usage": fillColumnTypeUsage, "constraint_table_usage": fillConstraintTableUsage, "element_types": fillElementTypes,
 }

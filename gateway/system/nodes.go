@@ -133,7 +133,7 @@ func fillRanges(s *State, r *rows) {
 				leader = g.leader
 			}
 			if best := s.furthest(tablet); best != nil {
-				count, bytes, applied, lag = best.Rows, best.Bytes, best.Applied, greatestLag(s, tablet, best.Applied)
+				count, bytes, applied, lag = measured(s, t, best.Rows), measured(s, t, best.Bytes), best.Applied, greatestLag(s, tablet, best.Applied)
 			}
 			r.add(t.Schema, t.Name, tablet.ID, string(t.Partitioning.Kind), low, high, leader, nodeList(nodes), count, bytes, applied, lag,
 				orNull(nodeList(g.stopped)), orNull(nodeList(missing)), string(g.condition()))

@@ -77,8 +77,9 @@ func fillClass(s *State, r *rows) {
 	for _, t := range s.relations() {
 		kind, pages, tuples := "v", int64(0), int64(-1)
 		if !t.System && t.Kind() != catalog.KindView {
-			stats := s.Stats(t)
-			kind, pages, tuples = "r", int64(stats.Bytes/bytesPerPage), int64(stats.Rows)
+			if kind = "r"; !hidesRows(s, t) {
+				pages, tuples = int64(s.Stats(t).Bytes/bytesPerPage), int64(s.Stats(t).Rows)
+			}
 		}
 		if t.Kind() == catalog.KindMaterializedView {
 			kind = "m"
@@ -147,7 +148,7 @@ func fillAttribute(s *State, r *rows) {
 			kind, g := s.typeOf(c), generationOf(c)
 			_, dims := coltype.Leaf(c.Type)
 			r.add(s.RelationOID(t), c.Name, kind.oid, kind.length, i+1, s.typeModifier(c), dims, kind.length > 0 && kind.length <= 8, !c.Nullable,
-				c.DeclaredDefault() != "" || c.Generated != "", false, g.identityCode, g.generatedCode, false, true, 0, 0, -1)
+				c.DeclaredDefault() != "" || c.Generated != "", false, g.identityCode, g.generatedCode, false, true, 0, 0, -1, columnACL(t, i))
 			if setAttribute(r, kind); s.PostgreSQL {
 				setDeclaration(s, r, t, c)
 			}

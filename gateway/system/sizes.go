@@ -58,8 +58,11 @@ type tableSize struct {
 	indexes     map[string]int64 // bytes by name
 }
 
-// measure reports false if no replica of some tablet has answered.
+// measure reports false if no replica of some tablet has answered, or if policies hide rows from the role.
 func (s *State) measure(t *catalog.Table) (size tableSize, known bool) {
+	if hidesRows(s, t) {
+		return size, false
+	}
 	size.indexes = map[string]int64{}
 	for i := range t.Tablets {
 		status := s.furthest(&t.Tablets[i])

@@ -26,7 +26,7 @@ func fillTables(s *State, r *rows) {
 			buckets = t.Partitioning.Buckets
 		}
 		r.add(t.Schema, t.Name, t.ID, t.Version, string(t.Partitioning.Kind), columnNames(t, t.Partitioning.Columns),
-			buckets, len(t.Tablets), t.Replicas, columnNames(t, t.PrimaryKey), stats.Rows, stats.Bytes, s.definition(t))
+			buckets, len(t.Tablets), t.Replicas, columnNames(t, t.PrimaryKey), measured(s, t, stats.Rows), measured(s, t, stats.Bytes), s.definition(t))
 	}
 }
 
@@ -61,13 +61,14 @@ var columnsTable = define("columns", fillColumns,
 	text("frequent_values"))
 
 func fillColumns(s *State, r *rows) {
+	access := s.Meta.AccessOf(s.Role)
 	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
 		table := s.Stats(t)
 		stats := table.Columns
 		for i := range t.Columns {
 			c := &t.Columns[i]
 			var distinct, nulls, low, high, frequent, fallback any
-			if i < len(stats) {
+			if i < len(stats) && access.ReadsAllValues(t, i) {
 				distinct, nulls = stats[i].Distinct, stats[i].Nulls
 				low, high = shown(c, stats[i].Min), shown(c, stats[i].Max)
 				frequent = shownFrequent(c, stats[i].Frequent, table.Rows)

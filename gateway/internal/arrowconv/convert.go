@@ -95,6 +95,16 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 	return c, nil
 }
 
+// Sent returns the ordinals of the columns that the client sends.
+func (c *Converter) Sent() (ordinals []int) {
+	for i, column := range c.columns {
+		if column.source >= 0 {
+			ordinals = append(ordinals, i)
+		}
+	}
+	return ordinals
+}
+
 // inOrderOf returns dt with the fields of its structs in the order in which they were sent.
 func inOrderOf(sent, dt arrow.DataType) arrow.DataType {
 	partners, ok := coltype.PairParts(sent, dt)

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"slices"
 	"strings"
 
 	"skein/catalog"
@@ -12,6 +13,30 @@ import (
 // ReadsColumn reports whether the role has SELECT on the column with an ordinal, or on its whole table.
 func (a Access) ReadsColumn(t *catalog.Table, ordinal int) bool {
 	return t.System || a.HeldOnColumn(t.ACL, t.ColumnID(ordinal))&privilege.Select != 0
+}
+
+// SeesColumn reports whether the role owns a table or view, or has a privilege on it or on the column with an ordinal.
+func (a Access) SeesColumn(t *catalog.Table, ordinal int) bool {
+	return t.System || a.Owns(t.ACL) || a.HeldOnColumn(t.ACL, t.ColumnID(ordinal)) != 0
+}
+
+// ReadsAllValues reports whether the role may read a column in all rows, and so may see its statistics.
+func (a Access) ReadsAllValues(t *catalog.Table, ordinal int) bool {
+	return a.ReadsColumn(t, ordinal) && !t.Restricts(a.Actor)
+}
+
+// WithoutHiddenSplits returns a table without the bounds of its tablets, unless the role may read all values of
+// the partition key. A bound is such a value.
+func (a Access) WithoutHiddenSplits(t *catalog.Table) *catalog.Table {
+	if !slices.ContainsFunc(t.Partitioning.Columns, func(at int) bool { return !a.ReadsAllValues(t, at) }) {
+		return t
+	}
+	masked := *t
+	masked.Tablets = slices.Clone(t.Tablets)
+	for i := range masked.Tablets {
+		masked.Tablets[i].KeyLow, masked.Tablets[i].KeyHigh = nil, nil
+	}
+	return &masked
 }
 
 // Columns checks privileges on the columns with some ordinals, or without ordinals on any one column.

@@ -17,7 +17,8 @@ import (
 
 // PrivilegeCatalog is a Catalog that answers questions about privileges.
 type PrivilegeCatalog interface {
-	// Denials lists the pairs of a role and an object for which the answer is no.
+	// Denials lists the pairs of a role and an object for which the answer is no. If that depends
+	// on a computed column, the object is a [2]any of the table and the column.
 	Denials(ctx context.Context, q PrivilegeQuestion) ([][2]any, error)
 }
 
@@ -30,6 +31,11 @@ type PrivilegeQuestion struct {
 	ByOID [2]bool
 	// Privileges is a list of which one must be held, or nil if all must be.
 	Privileges *string
+	// OnColumns says that grants on columns count: on any one with AnyColumn, and else on Column.
+	OnColumns, AnyColumn bool
+	// Column is a name, with ByNumber a place counted from 1, or nil for all.
+	Column   any
+	ByNumber bool
 }
 
 // privilegeFuncs maps the functions that ask about privileges to the kind of their object.
@@ -43,7 +49,9 @@ var privilegeFuncs = map[string]privilege.Kind{
 // for one metadata version.
 func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr, err error) {
 	nodes := slices.Clone(f.Args)
-	if n := len(nodes); name == "has_column_privilege" && n > 1 { // Columns have no privileges of their own.
+	var column *pgquery.Node
+	if n := len(nodes); name == "has_column_privilege" && n > 1 {
+		column = nodes[n-2]
 		nodes = slices.Delete(nodes, n-2, n-1)
 	}
 	if len(nodes) != 2 && len(nodes) != 3 {
@@ -57,19 +65,26 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 	if nodes[len(nodes)-2], err = b.withOID(nodes[len(nodes)-2]); err != nil {
 		return nil, err
 	}
+	implied := len(nodes) == 2 // the role
+	if column != nil {
+		nodes = append(nodes, column)
+	}
 	args, err := b.operands.Exprs(nodes)
 	if err != nil {
 		return nil, err
 	}
-	if len(args) == 2 {
+	if implied {
 		args = slices.Insert(args, 0, planner.Expr(&planner.Literal{Value: cmp.Or(b.env.User, userName), DataType: catalog.Text}))
 	}
-	var constants [3]any
-	q := PrivilegeQuestion{Kind: privilegeFuncs[name]}
+	var constants [4]any // the role, the object, the privileges and the column
+	q := PrivilegeQuestion{Kind: privilegeFuncs[name], AnyColumn: name == "has_any_column_privilege"}
+	q.OnColumns = q.AnyColumn || column != nil
 	for i := range args {
 		dt := catalog.Text
 		if i < 2 && arrow.IsInteger(args[i].Type().ID()) {
 			dt, q.ByOID[i] = catalog.BigInt, true
+		} else if i == 3 && arrow.IsInteger(args[i].Type().ID()) {
+			dt, q.ByNumber = catalog.BigInt, true
 		} else if !typecheck.IsUntyped(args[i]) && args[i].Type().ID() != arrow.STRING {
 			return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s takes names or oids, and then the privileges as text", name)
 		}
@@ -91,28 +106,35 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 	if text, ok := constants[2].(string); ok {
 		q.Privileges = &text
 	}
-	q.Args = [2]any(constants[:2])
+	q.Args, q.Column = [2]any(constants[:2]), constants[3]
 	var denials [][2]any
 	if b.env.Privileges != nil {
-		if denials, err = b.env.Privileges.Denials(b.ctx, q); err != nil {
+		if denials, err = b.env.Privileges.Denials(b.ctx, q); q.ByNumber && sqlstate.CodeOf(err) == sqlstate.UndefinedColumn {
+			return b.At(&planner.Literal{DataType: catalog.Boolean}, f.Location), nil
+		} else if err != nil {
 			return nil, b.WithLocation(err, f.Location)
 		}
 	}
 	switch {
 	case len(denials) > 0 && q.Privileges == nil:
 		return nil, b.Unsupported(f.Location, "%s of a computed privilege", name).WithHint("Write the privilege as a constant.")
-	case len(denials) == 0 || q.Args[0] != nil && q.Args[1] != nil:
+	case len(denials) == 0 || q.Args[0] != nil && q.Args[1] != nil && !isColumn(denials[0][1]):
 		return b.At(planner.BoolLiteral(len(denials) == 0), f.Location), nil
 	}
-	return b.unlessDenied(q, denials, args[:2], f.Location)
+	return b.unlessDenied(q, denials, slices.Delete(args, 2, 3), f.Location)
 }
 
-// unlessDenied returns whether the computed ones of a role and an object match none of the denials.
+func isColumn(object any) bool {
+	_, ok := object.([2]any)
+	return ok
+}
+
+// unlessDenied returns whether the computed ones of a role, an object and a column match none of the denials.
 func (b *Binder) unlessDenied(q PrivilegeQuestion, denials [][2]any, args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
 	shared := b.types.Let()
 	for i := range args {
-		if !q.ByOID[i] {
+		if i < 2 && !q.ByOID[i] {
 			if args[i], err = b.types.Call("replace", []planner.Expr{args[i], text(`"`), text("")}, location); err != nil {
 				return nil, err
 			}
@@ -122,11 +144,15 @@ func (b *Binder) unlessDenied(q PrivilegeQuestion, denials [][2]any, args []plan
 	out := &planner.Case{DataType: catalog.Boolean, Else: planner.BoolLiteral(true)}
 	for _, denial := range denials {
 		var conds []planner.Expr
-		for i, arg := range args {
-			if q.Args[i] != nil {
+		values := denial[:]
+		if column, ok := denial[1].([2]any); ok {
+			values = []any{denial[0], column[0], column[1]}
+		}
+		for i, value := range values {
+			if i < 2 && q.Args[i] != nil {
 				continue
 			}
-			cond, err := b.types.Operators.Compare("=", arg, &planner.Literal{Value: denial[i], DataType: arg.Type()}, location)
+			cond, err := b.types.Operators.Compare("=", args[i], &planner.Literal{Value: value, DataType: args[i].Type()}, location)
 			if err != nil {
 				return nil, err
 			}
