@@ -21,6 +21,7 @@ import (
 	"skein/gateway/internal/engine"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/system"
+	"skein/internal/metastore"
 )
 
 const catalogName = system.Catalog
@@ -188,6 +189,10 @@ func (s *metadataService) DoGetTables(ctx context.Context, cmd flightsql.GetTabl
 	if err != nil {
 		return nil, nil, fail(ctx, s.engine, err)
 	}
+	access, err := s.sessions.Access(cluster.WithoutConfirm(ctx), nil)
+	if err != nil {
+		return nil, nil, fail(ctx, s.engine, err)
+	}
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
 	schemas, names := likePattern(cmd.GetDBSchemaFilterPattern()), likePattern(cmd.GetTableNameFilterPattern())
@@ -202,10 +207,21 @@ func (s *metadataService) DoGetTables(ctx context.Context, cmd flightsql.GetTabl
 		b.Field(2).(*array.StringBuilder).Append(t.Name)
 		b.Field(3).(*array.StringBuilder).Append(typeOfTable(t))
 		if cmd.GetIncludeSchema() {
-			b.Field(4).(*array.BinaryBuilder).Append(flight.SerializeSchema(arrowconv.TableSchema(t), memory.DefaultAllocator))
+			b.Field(4).(*array.BinaryBuilder).Append(flight.SerializeSchema(listedSchema(access, t), memory.DefaultAllocator))
 		}
 	}
 	return oneBatch(b.NewRecordBatch())
+}
+
+// listedSchema has the columns of a table on which a role has a privilege.
+func listedSchema(access metastore.Access, t *catalog.Table) *arrow.Schema {
+	var fields []arrow.Field
+	for i, f := range arrowconv.TableSchema(t).Fields() {
+		if access.SeesColumn(t, i) {
+			fields = append(fields, f)
+		}
+	}
+	return arrow.NewSchema(fields, nil)
 }
 
 // systemTablesFor returns the system tables that a listing may show. A search for one name
