@@ -175,10 +175,14 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 	if target.onConflict == pb.WriteHeader_REPLACE {
 		wanted |= privilege.Update
 	}
-	if err := in.Access(l.cluster.Current()).Table(table, wanted); err != nil {
+	access := in.Access(l.cluster.Current())
+	if err := access.Columns(table, wanted); err != nil {
 		return 0, err
 	}
 	convert, err := arrowconv.NewConverter(ctx, table, sent, in.Session)
+	if err == nil {
+		err = mayWrite(access, table, convert.Sent(), wanted&privilege.Update != 0)
+	}
 	if err != nil {
 		return 0, err
 	}

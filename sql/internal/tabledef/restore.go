@@ -103,7 +103,10 @@ func (p *restorer) columns() {
 		matches[i] = p.table.ColumnByID(p.Past.ColumnID(i))
 	}
 	for i, c := range past {
-		if at := p.table.Column(c.Name); matches[i] < 0 && !slices.Contains(matches, at) {
+		at := p.table.Column(c.Name)
+		// The grants on a later column of the same name must not open the values of a dropped one.
+		granted := p.SameIDs && at >= 0 && p.Now.ACL.OfColumn(p.table.ColumnID(at)) != nil
+		if matches[i] < 0 && !granted && !slices.Contains(matches, at) {
 			matches[i] = at
 		}
 	}
