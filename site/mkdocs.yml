@@ -52,6 +52,7 @@ nav:
           - operations/README.md
           - operations/install.md
           - operations/cluster.md
+          - operations/kubernetes.md
           - operations/security.md
           - operations/sso.md
           - operations/proxy.md
