@@ -100,5 +100,5 @@ func openToken(meta *metastore.MetaSnapshot, text string, now func() time.Time) 
 
 func refusedToken(format string, args ...any) *sqlstate.Error {
 	return sqlstate.New(sqlstate.InvalidAuthorization, "the token %s", fmt.Sprintf(format, args...)).
-		WithHint("Connect again with user and password.")
+		WithHint("Connect again with user and password, or with a new token of single sign-on.")
 }
