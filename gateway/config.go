@@ -190,6 +190,7 @@ func (c *Config) setDefaults() {
 // sessionDefaults are the settings that a session begins with.
 func (c *Config) sessionDefaults() session.Settings {
 	settings := session.NewSettings(c.Version, c.StatementTimeout)
+	settings.TokenLife = c.TokenLife
 	if c.Embedded {
 		settings.IdleInTransaction = 0
 	}
