@@ -2,9 +2,9 @@
 
 import os
 import weakref
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import starmap
 from pathlib import Path
@@ -19,7 +19,7 @@ from adbc_driver_manager import (
     dbapi,
 )
 
-from . import forks
+from . import forks, signon
 from .cursor import Cursor, EmbeddedCursor
 from .embedded import PATH_PREFIXES, Database, Lease, resolve
 from .errors import (
@@ -42,6 +42,8 @@ _ISOLATION_LEVELS = ("REPEATABLE READ", "READ COMMITTED", "READ UNCOMMITTED")
 _DEFAULT_PORT = 8815
 _MAX_MESSAGE_BYTES = 2**31 - 1
 _TIMEOUT_CONNECT = "adbc.flight.sql.rpc.timeout_seconds.connect"
+_AUTHORIZATION = DatabaseOptions.AUTHORIZATION_HEADER.value
+_ROOT_CERTS = DatabaseOptions.TLS_ROOT_CERTS.value
 
 
 class Connection(dbapi.Connection):
@@ -248,8 +250,10 @@ def connect(
     path: str | os.PathLike[str] | Database | None = None,
     user: str | None = None,
     password: str | None = None,
+    token: str | Callable[[], str] | None = None,
     tls: bool = False,
     tls_ca: str | os.PathLike[str] | None = None,
+    insecure: bool = False,
     autocommit: bool = False,
     ddl_commits: bool = False,
     settings: Mapping[str, str] | None = None,
@@ -266,8 +270,12 @@ def connect(
             temporary database. Its private server runs until the last connection ends.
         user: Who logs in. The default is SKEIN_USER.
         password: The default is SKEIN_PASSWORD.
+        token: A token of single sign-on, or a function that returns a current one. The
+            connection calls that again before its login expires. Without user and token,
+            the default is SKEIN_TOKEN, SKEIN_TOKEN_FILE or the login of `skein login`.
         tls: Encrypts the connection to an address without a scheme.
         tls_ca: A PEM file with the CA of the server's certificate. It implies tls.
+        insecure: Lets a token go to another machine without TLS.
         autocommit: Commits each statement by itself.
         ddl_commits: Commits the open transaction before a definition that no transaction
             can undo, such as CREATE INDEX. Otherwise that is an error.
@@ -287,6 +295,7 @@ def connect(
         address, path = None, address
     if path is not None:
         login = {"user": user, "password": password, "tls": tls, "tls_ca": tls_ca}
+        login["token"] = token is not None
         if given := [name for name, value in login.items() if value]:
             raise misuse(
                 f"an embedded server has no login and no TLS. Remove {', '.join(given)}."
@@ -298,18 +307,38 @@ def connect(
         )
         connection.autocommit = autocommit
         return connection
-    if user := user or os.environ.get("SKEIN_USER"):
+    # A URL hides only its password.
+    if token is None and not user and signon.is_token(password):
+        token, password = password, None
+    if token is not None and (user or password):
+        raise misuse("pass a token, or a user and a password, not both")
+    source = None if token is None else signon.source_of(token)
+    by_driver = any(k == "username" or "authorization" in k for k in db_kwargs or ())
+    if source is None and not user and not by_driver:
+        source = signon.from_environment()
+    if source is None and (user := user or os.environ.get("SKEIN_USER")):
         options["username"] = user
         options["password"] = password or os.environ.get("SKEIN_PASSWORD", "")
     if tls_ca is not None:
-        options[DatabaseOptions.TLS_ROOT_CERTS.value] = Path(tls_ca).read_text()
+        options[_ROOT_CERTS] = Path(tls_ca).read_text()
     options.update(db_kwargs or {})
-    session = _Session(options, dict(settings or {}), connect_timeout, ddl_commits)
+    session = _Session(
+        options, dict(settings or {}), connect_timeout, ddl_commits, source
+    )
+    anonymous = not (source or user or by_driver)
+    gateways = _gateways(address, tls or tls_ca is not None, anonymous)
+    for uri, _ in gateways:
+        if source and not insecure and not signon.is_private(uri):
+            raise misuse(
+                f"the token would go to {uri} unencrypted. Pass tls=True, or "
+                "insecure=True where the network is to be trusted."
+            )
     failures = []
     refusal = None
-    for uri in _uris(address, tls or tls_ca is not None):
+    for uri, stored in gateways:
         try:
-            connection = session.open(uri)
+            chosen = session.with_login(stored, uri, tls_ca) if stored else session
+            connection = chosen.open(uri)
         except dbapi.OperationalError as failure:
             # Every gateway would refuse the same password or setting.
             if (failure.sqlstate or "08")[:2] not in GATEWAY_CLASSES:
@@ -342,10 +371,13 @@ def default_address() -> str:
     return os.environ.get("SKEIN_ADDR", "127.0.0.1")
 
 
-def _uris(address: str | Sequence[str] | None, tls: bool) -> list[str]:
+def _gateways(
+    address: str | Sequence[str] | None, tls: bool, anonymous: bool
+) -> list[tuple[str, signon.Stored | None]]:
+    """Return the URIs. If anonymous, each has its login of `skein login`, or None."""
     if address is None:
         address = default_address()
-    uris = []
+    gateways = []
     for one in address.split(",") if isinstance(address, str) else address:
         scheme, _, host = one.strip().removesuffix("/").rpartition("://")
         if scheme not in ("", "skein", "grpc", "grpc+tcp", "grpc+tls") or not host:
@@ -354,8 +386,13 @@ def _uris(address: str | Sequence[str] | None, tls: bool) -> list[str]:
             )
         if ":" not in host.rpartition("]")[2]:
             host = f"{host}:{_DEFAULT_PORT}"
-        uris.append(f"grpc+{'tls' if tls or scheme == 'grpc+tls' else 'tcp'}://{host}")
-    return uris
+        stored = signon.Stored.find(host) if anonymous else None
+        encrypted = tls or scheme == "grpc+tls"
+        if stored and not scheme.startswith("grpc"):
+            encrypted |= stored.tls
+        uri = f"grpc+{'tls' if encrypted else 'tcp'}://{host}"
+        gateways.append((uri, stored if stored and stored.tls == encrypted else None))
+    return gateways
 
 
 @dataclass
@@ -366,6 +403,16 @@ class _Session:
     settings: Mapping[str, str]
     timeout: float
     ddl_commits: bool
+    source: signon.Source | None = field(default=None, repr=False)
+
+    def with_login(
+        self, stored: signon.Stored, uri: str, tls_ca: str | os.PathLike[str] | None
+    ) -> "_Session":
+        """Return the arguments for a gateway that has a login of `skein login`."""
+        options = dict(self.options)
+        if stored.tls_ca and _ROOT_CERTS not in options:
+            options[_ROOT_CERTS] = Path(stored.tls_ca).read_text()
+        return replace(self, options=options, source=stored.source(uri, tls_ca))
 
     def open(self, target: str | Lease) -> Connection:
         """Connect to a URI or a lease, and set the session up within the timeout."""
@@ -376,15 +423,22 @@ class _Session:
             DatabaseOptions.TIMEOUT_UPDATE.value,
         ]
         bounded = dict.fromkeys([*limits, _TIMEOUT_CONNECT], str(self.timeout))
+        token = self.source() if self.source else ""
         with ExitStack() as on_failure, translated():
             if isinstance(target, Lease):
                 on_failure.callback(target.close)
             options = {**self.options, **bounded}
+            if token:
+                options[_AUTHORIZATION] = f"Bearer {token}"
+                options[DatabaseOptions.WITH_COOKIE_MIDDLEWARE.value] = "true"
             db = AdbcDatabase(driver=forks.driver(), uri=uri, **options)
             on_failure.callback(db.close)
             connection = Connection(db, AdbcConnection(db), self, target)
             on_failure.callback(connection.close)
             connection._set_up()
+            if self.source and token:
+                renewal = signon.Renewal(connection.adbc_connection, self.source, token)
+                connection._transaction.guard = renewal.watched
             connection.adbc_connection.set_options(
                 **{k: self.options.get(k, "0") for k in limits}
             )

@@ -18,6 +18,7 @@ _log = logging.getLogger("skein")
 
 # A lost connection, a conflict, a busy or stopping gateway, and an ended session.
 _TRANSIENT = ("08003", "08006", "40", "53300", "53400", "57P")
+_LOGIN_ENDED = "28000"  # With single sign-on, the next connection gets a new token.
 _RETRY_PAUSE = 0.2
 
 
@@ -81,6 +82,8 @@ def follow(
         except Error as failure:
             deadline = deadline or time.monotonic() + retry_for
             transient = (failure.sqlstate or "").startswith(_TRANSIENT)
+            if connection is not None and connection._session.source:
+                transient |= failure.sqlstate == _LOGIN_ENDED
             if not transient or time.monotonic() >= deadline:
                 raise
             _log.info("Following %s again after %s: %s", table, after, failure)

@@ -85,10 +85,11 @@ class Backend(FileBackend):
             "schema": schema,
         }
         given: dict[str, Any] = {name: unquote(v) for name, v in parts.items() if v}
-        if isinstance(tls := options.get("tls"), str):
-            if tls.lower() not in _BOOLEANS:
-                raise IbisInputError(f"tls is true or false, not {tls!r}")
-            options["tls"] = _BOOLEANS[tls.lower()]
+        for name in ("tls", "insecure"):
+            if isinstance(text := options.get(name), str):
+                if text.lower() not in _BOOLEANS:
+                    raise IbisInputError(f"{name} is true or false, not {text!r}")
+                options[name] = _BOOLEANS[text.lower()]
         return self.connect(**{"port": url.port, **given, **options})
 
     @property

@@ -28,7 +28,7 @@ from .cursor import RowCursor
 from .reflection import ReflectingDialect
 from .to_sql import ToSQLDialect
 from .types import COLSPECS, SkeinTypeCompiler
-from .url import DATABASE, connect_arguments, path_of
+from .url import DATABASE, connect_arguments, path_of, with_hidden_token
 from .version import IS_1_4
 
 # The successor of an ended session lacks what the pool's connect events have set.
@@ -114,7 +114,7 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
         event.listen(engine, "engine_disposed", _close_databases)
         if not path_of(engine.url):
             # Tools such as marimo take the name of the database from the URL.
-            engine.url = engine.url.set(database=DATABASE)
+            engine.url = with_hidden_token(engine.url).set(database=DATABASE)
 
     @classmethod
     def import_dbapi(cls) -> ModuleType:

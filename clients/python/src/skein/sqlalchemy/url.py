@@ -11,6 +11,8 @@ DATABASE = "skein"
 _ARGUMENTS: dict[str, Callable[[str], Any]] = {
     "user": str,
     "password": str,
+    "token": str,
+    "insecure": asbool,
     "tls": asbool,
     "tls_ca": str,
     "ddl_commits": asbool,
@@ -29,6 +31,15 @@ def path_of(url: URL) -> str | None:
             "The URL of a data directory has no host, as in skein:///data."
         )
     return url.database
+
+
+def with_hidden_token(url: URL) -> URL:
+    """Move the option token to the password's place, which a URL's text hides."""
+    if (token := url.query.get("token")) is None:
+        return url
+    if url.username or url.password or not isinstance(token, str):
+        raise exc.ArgumentError("the URL has a token, and a user or a second token")
+    return url.difference_update_query(["token"]).set(username="", password=token)
 
 
 def connect_arguments(url: URL) -> dict[str, Any]:

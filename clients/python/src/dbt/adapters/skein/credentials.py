@@ -38,6 +38,8 @@ class SkeinCredentials(Credentials):
     connect_timeout: float = 10
     retries: int = 1
     path: str | None = None
+    token: str | None = field(default=None, repr=False)
+    insecure: bool = False
 
     _ALIASES = {"dbname": "database", "pass": "password", "username": "user"}  # noqa: RUF012
 
@@ -99,6 +101,8 @@ class SkeinCredentials(Credentials):
             path=database,
             user=self.user,
             password=self.password,
+            token=self.token,
+            insecure=self.insecure,
             tls=self.tls,
             tls_ca=self.tls_ca,
             autocommit=True,
