@@ -246,6 +246,34 @@ test-console: ## Test the console in a headless browser; also needs chromium. SC
 	$(if $(SCREENSHOTS),mkdir -p $(SCREENSHOTS))
 	$(GO) test ./e2e -run '^TestBrowser' -count=1 -v -args -console.browser=$(CHROMIUM) -console.screenshots=$(abspath $(SCREENSHOTS))
 
+.cache/node/sso/installed: e2e/sso/provider/package.json
+	mkdir -p $(@D) && cp $< $(@D)
+	npm install --silent --no-fund --no-audit --prefix $(@D)
+	touch $@
+
+# Node looks for packages beside the script.
+.cache/node/sso/provider.js: e2e/sso/provider/provider.js .cache/node/sso/installed
+	cp $< $@
+
+FLIGHT_JDBC_VERSION := 18.3.0
+FLIGHT_JDBC         := .cache/java/flight-sql-jdbc-driver-$(FLIGHT_JDBC_VERSION).jar
+
+$(FLIGHT_JDBC):
+	mvn --batch-mode --no-transfer-progress --quiet dependency:copy -Dartifact=org.apache.arrow:flight-sql-jdbc-driver:$(FLIGHT_JDBC_VERSION) -DoutputDirectory=$(@D)
+
+SSO_NEEDS := build .cache/node/sso/provider.js .cache/venv/clients/python/tests/installed .cache/venv/e2e/postgres/installed
+SSO_ENV    = E2E_BINARY=$(CURDIR)/bin/skein E2E_PROVIDER=$(CURDIR)/.cache/node/sso E2E_CHROMIUM=$$(command -v $(CHROMIUM)) E2E_PSQL=$$(command -v psql) \
+	E2E_PYTHON=$(CURDIR)/$(CLIENT_VENV)/bin/python E2E_PSYCOPG=$(CURDIR)/.cache/venv/e2e/postgres/bin/python E2E_SCREENSHOTS=$(abspath $(SCREENSHOTS))
+
+.PHONY: test-sso
+test-sso: $(SSO_NEEDS) ## Test single sign-on against npm's oidc-provider; also needs Node and python3 with venv, and uses chromium and psql
+	$(if $(SCREENSHOTS),mkdir -p $(SCREENSHOTS))
+	$(SSO_ENV) $(GO) test ./e2e/sso -count=1 $(TEST_FLAGS)
+
+.PHONY: test-sso-all
+test-sso-all: $(SSO_NEEDS) $(FLIGHT_JDBC) ## The same with JDBC, Ibis, dbt and logins that expire; also needs a JDK and Maven
+	$(SSO_ENV) E2E_JDBC=$(CURDIR)/$(FLIGHT_JDBC) E2E_THOROUGH=1 $(GO) test ./e2e/sso -count=1 $(TEST_FLAGS)
+
 PROMTOOL ?= $(or $(shell command -v promtool),$(CURDIR)/.cache/prometheus/usr/bin/promtool)
 
 .PHONY: test-alerts
@@ -279,8 +307,8 @@ ALL_EXTRAS  := sqlalchemy,dbt,ibis
 
 .PHONY: lint-python
 lint-python: .cache/venv/.ci/installed $(CLIENT_VENV)/installed ## Run ruff and mypy; also needs python3 with venv
-	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python e2e/lake e2e/postgres e2e/workbooks
-	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python e2e/lake e2e/postgres e2e/workbooks
+	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python e2e/lake e2e/postgres e2e/sso e2e/workbooks
+	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python e2e/lake e2e/postgres e2e/sso e2e/workbooks
 	$(<D)/bin/mypy --cache-dir .cache/mypy --strict --ignore-missing-imports $(PYTHON)
 	cd clients/python && $(CURDIR)/$(<D)/bin/mypy --cache-dir $(CURDIR)/.cache/mypy-client --python-executable $(CURDIR)/$(CLIENT_VENV)/bin/python src
 
@@ -351,9 +379,9 @@ test-install: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed dist/bin/$(PLATFO
 	cd clients/python && $(call with-server,$(PLATFORM),dist/bin/$(PLATFORM)/skein) $(HATCHLING) -d "$(CURDIR)/.cache/install" -t sdist -t wheel
 	cd clients/python/suites/install && $(PYTEST) -m 'not thorough' --wheels="$(CURDIR)/.cache/install"
 
-# What test-python, test-install, test-adbc, test-lake, test-postgres and test-workbooks install.
+# What test-python, test-install, test-adbc, test-lake, test-postgres, test-sso and test-workbooks install.
 .PHONY: test-environments
-test-environments: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed .cache/venv/clients/python/suites/oldest/installed $(ADBC_LIBRARY) .cache/venv/e2e/lake/installed .cache/venv/e2e/workbooks/installed $(POSTGRES_CLIENTS)
+test-environments: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed .cache/venv/clients/python/suites/oldest/installed $(ADBC_LIBRARY) .cache/venv/e2e/lake/installed .cache/venv/e2e/workbooks/installed $(POSTGRES_CLIENTS) $(if $(shell command -v npm),.cache/node/sso/provider.js)
 
 # One Python environment for each requirements.txt.
 .cache/venv/%/installed: %/requirements.txt
@@ -512,7 +540,7 @@ bench-clients: build $(ADBC_LIBRARY) ## Loading from Python against Go, 5 M rows
 	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein --library $(ADBC_LIBRARY) $(BENCH_FLAGS)
 
 .PHONY: test-clients
-test-clients: test-python test-adbc test-postgres-all $(PYTHON_SUITES) ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy, dbt, Superset, Ibis, dlt and marimo against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
+test-clients: test-python test-adbc test-postgres-all test-sso-all $(PYTHON_SUITES) ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy, dbt, Superset, Ibis, dlt and marimo against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
 	./examples/run.sh
 	cd clients/python/suites/sqlalchemy && $(PYTEST)
 	cd clients/python/suites/dbt && $(PYTEST)
