@@ -126,8 +126,8 @@ func dropTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.D
 	if tx != nil && len(tables) > 0 {
 		return tx.Catalog.Define(ctx, metastore.CatalogChange{Drop: &request})
 	}
-	// A cluster without views, functions, sequences and foreign keys may have workers of a release that lacks this command.
-	depends := func(t *catalog.Table) bool { return t.View != nil || len(t.ForeignKeys) > 0 }
+	// A cluster without views, functions, sequences, foreign keys and policies may have workers of a release that lacks this command.
+	depends := func(t *catalog.Table) bool { return t.View != nil || len(t.ForeignKeys) > 0 || t.RowSecurity != nil }
 	if len(tables) > 0 && (len(e.cluster.Current().Meta.Sequences)+len(e.cluster.Current().Meta.Objects) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), depends)) {
 		return e.cluster.Apply(ctx, request)
 	}
