@@ -120,81 +120,89 @@ func conditionText(t *catalog.Table, v *catalog.View, relation func(catalog.Tabl
 ) string {
 	row := &v.Sources[0]
 	start := row.Offset + nameLength(v.Query[row.Offset:]) + len(conditionWhere)
-	edits, inPlace := rowEdits(t, v, start, relation)
+	refs := rowReferences(t, v)
+	edits, inPlace := presentNames(t, v, v.Query[start:], refs, relation)
+	var aliases []string // of the subqueries that give the row the names that it had, innermost first
+	if !inPlace {
+		edits, aliases = nil, []string{row.Name}
+		// A subquery has no schema, and the table's name alone may be hidden.
+		unused := catalog.DerivedName("policy", "row", func(name string) bool { return mentions(v.Query, name) || name == t.Name })
+		for _, r := range refs {
+			if r.parts > 2 {
+				edits, aliases = append(edits, edit{r.at, r.length, unused + "." + QuoteIdent(r.was)}), []string{row.Name, unused}
+			}
+		}
+	}
 	current := edited(*v, append(edits, objectEdits(v, object, bareObject)...))
 	current.Sources = current.Sources[1:]
 	text := currentQuery(current, relation, bareRelation)
-	if text = text[start : len(text)-1]; inPlace {
-		return text
-	}
-	// A subquery gives the row the names that it had.
+	text = text[start : len(text)-1]
 	var list []string
 	for _, c := range row.Columns {
 		if at := c.Ordinal(t); at >= 0 {
 			list = append(list, QuoteIdent(t.Name)+"."+QuoteIdent(t.Columns[at].Name)+" AS "+QuoteIdent(c.Name))
 		}
 	}
-	return "(SELECT " + text + " FROM (SELECT " + strings.Join(list, ", ") + ") AS " + QuoteIdent(row.Name) + ")"
+	for _, alias := range aliases {
+		text = "(SELECT " + text + " FROM (SELECT " + strings.Join(list, ", ") + ") AS " + QuoteIdent(alias) + ")"
+	}
+	return text
 }
 
-// rowEdits gives the columns of t their present names in a condition that begins at an offset. It reports false
-// if a new name could mean something else there, or if the condition reads a changed row as a whole. The edits then only
-// remove the table's schema.
-func rowEdits(t *catalog.Table, v *catalog.View, start int, relation func(catalog.TableID) *catalog.Table) (edits []edit, inPlace bool) {
-	row, condition := &v.Sources[0], v.Query[start:]
-	hasOwn := func(name string) bool { // A subquery may have a column or a table of that name.
-		return mentions(condition, name) || slices.ContainsFunc(v.Sources[1:], func(s catalog.ViewSource) bool {
-			other := relation(s.Table)
-			return slices.ContainsFunc(s.Columns, func(c catalog.ViewColumn) bool { return strings.EqualFold(c.Name, name) }) || other != nil && other.Column(name) >= 0
-		})
-	}
-	nested := mentions(condition, "select") || mentions(condition, "from") || mentions(condition, "lambda") || strings.Contains(condition, "->") || mentions(condition, "for")
-	var unqualified []edit
-	qualifiers, clash := 0, false
+// rowReference is a name in a condition that means a column of the policy's table.
+type rowReference struct {
+	at, length int
+	parts      int    // 1 without the table's name, and more than 2 with its schema
+	was, now   string // the column's names
+}
+
+func rowReferences(t *catalog.Table, v *catalog.View) (refs []rowReference) {
+	row := &v.Sources[0]
 	for _, at := range v.RowColumns {
 		names, ends := dottedNames(v.Query[at:])
-		isColumn := func(i int) int {
-			if i >= len(names) {
-				return -1
+		// The names may go on with the fields of a struct.
+		for i := min(len(names), 4) - 1; i >= 0; i-- {
+			k := slices.IndexFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Name == names[i] })
+			if k < 0 {
+				k = slices.IndexFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Used() && strings.EqualFold(c.Name, names[i]) })
 			}
-			if k := slices.IndexFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Name == names[i] }); k >= 0 {
-				return k
-			}
-			return slices.IndexFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Used() && strings.EqualFold(c.Name, names[i]) })
-		}
-		last := 0 // the part that names the column
-		for i := min(len(names)-1, 3); i > 0 && last == 0; i-- {
-			if names[i-1] == row.Name && isColumn(i) >= 0 && (i == 1 || names[i-2] == row.Schema) {
-				last = i
+			if k >= 0 && row.Columns[k].Ordinal(t) >= 0 && (i < 1 || names[i-1] == row.Name) && (i < 2 || names[i-2] == row.Schema) {
+				refs = append(refs, rowReference{at, ends[i], i + 1, row.Columns[k].Name, t.Columns[row.Columns[k].Ordinal(t)].Name})
+				break
 			}
 		}
-		k := isColumn(last)
-		if k < 0 || row.Columns[k].Ordinal(t) < 0 {
+	}
+	return refs
+}
+
+// presentNames returns the edits that give the references their present names. It reports false if a new name
+// could mean something else in the condition, or if that reads a changed row as a whole.
+func presentNames(t *catalog.Table, v *catalog.View, condition string, refs []rowReference, relation func(catalog.TableID) *catalog.Table) (edits []edit, ok bool) {
+	row, nested := &v.Sources[0], mentions(condition, "select") || mentions(condition, "from") || mentions(condition, "values")
+	inSubquery := func(column string) bool {
+		return mentions(condition, column) || slices.ContainsFunc(v.Sources[1:], func(s catalog.ViewSource) bool {
+			other := relation(s.Table)
+			return other != nil && other.Column(column) >= 0 || slices.ContainsFunc(s.Columns, func(c catalog.ViewColumn) bool { return strings.EqualFold(c.Name, column) })
+		})
+	}
+	qualified := 0
+	for _, r := range refs {
+		text := QuoteIdent(r.now)
+		switch {
+		case r.parts == 1 && r.now == r.was:
 			continue
+		case nested && (r.parts == 1 && inSubquery(r.now) || r.parts > 1 && t.Name != row.Name && mentions(condition, t.Name)):
+			return nil, false
+		case r.parts > 2 && nested: // The schema may tell the table from another of its name.
+			text, qualified = QuoteIdent(t.Schema)+"."+QuoteIdent(t.Name)+"."+text, qualified+1
+		case r.parts > 1:
+			text, qualified = QuoteIdent(t.Name)+"."+text, qualified+1
 		}
-		was, now := row.Columns[k].Name, t.Columns[row.Columns[k].Ordinal(t)].Name
-		text := QuoteIdent(now)
-		if last > 0 {
-			qualifiers++
-			unqualified = append(unqualified, edit{at, ends[last], QuoteIdent(row.Name) + "." + QuoteIdent(was)})
-			text, clash = QuoteIdent(t.Name)+"."+text, clash || t.Name != row.Name && nested && mentions(condition, t.Name)
-			if last > 1 && t.Name == row.Name && nested { // The schema may tell it from another table of that name.
-				text = QuoteIdent(t.Schema) + "." + text
-			}
-		} else if now == was {
-			continue
-		} else {
-			clash = clash || nested && hasOwn(now)
-		}
-		edits = append(edits, edit{at, ends[last], text})
+		edits = append(edits, edit{r.at, r.length, text})
 	}
 	changed := t.Name != row.Name || !slices.EqualFunc(row.Columns, t.Columns, func(a catalog.ViewColumn, b catalog.Column) bool { return a.Name == b.Name })
-	whole := !slices.ContainsFunc(row.Columns, func(c catalog.ViewColumn) bool { return !c.Used() }) && countMentions(condition, row.Name) > qualifiers &&
-		!slices.ContainsFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Name == row.Name })
-	if clash || changed && whole {
-		return unqualified, false
-	}
-	return edits, true
+	whole := countMentions(condition, row.Name) > qualified && !slices.ContainsFunc(row.Columns, func(c catalog.ViewColumn) bool { return !c.Used() })
+	return edits, !changed || !whole
 }
 
 // dottedNames returns the parts of the qualified name with which text begins, and where each ends.
