@@ -19,6 +19,9 @@ const maxQuestions = 1 << 20
 // Denials answers a function such as has_table_privilege; see bind.AccessCatalog. Path lists the
 // schemas whose relations need no qualifier, and find looks a relation up.
 func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.TableName) (*catalog.Table, error)) (denials [][2]any, err error) {
+	if q.RowSecurity {
+		return restrictedTables(&s), nil
+	}
 	holds, err := privilegeTest(&s, q)
 	if err != nil {
 		return nil, err

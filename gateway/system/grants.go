@@ -11,7 +11,7 @@ import (
 
 // accessTables are the system tables about roles and privileges.
 var accessTables = []table{
-	define("roles", fillOwnRoles, text("role_name"), flag("can_login"), flag("superuser"), flag("predefined")),
+	define("roles", fillOwnRoles, text("role_name"), flag("can_login"), flag("superuser"), flag("predefined"), flag("bypass_rls")),
 	define("grants", fillGrants, append(texts("object_type object_schema object_name grantee privilege grantor"), flag("grantable"))...),
 	define("default_privileges", fillDefaults, append(texts("role_name object_schema object_type grantee privilege"), flag("grantable"))...),
 	defineIn(informationSchema, "table_privileges", fillTablePrivileges(true), tablePrivilegeColumns()...),

@@ -20,7 +20,8 @@ var pgTables = []table{
 	defineIn(ImplicitSchema, "pg_class", fillClass, slices.Concat(numbers("oid"), texts("relname"),
 		numbers("relnamespace reltype reloftype relowner relam relfilenode reltablespace relpages reltuples reltoastrelid"),
 		flags("relhasindex relisshared"), texts("relpersistence relkind"), numbers("relnatts relchecks"),
-		flags("relhasrules relhastriggers relhassubclass relrowsecurity relispopulated relispartition"), texts("relacl reloptions relpartbound"))...),
+		flags("relhasrules relhastriggers relhassubclass relrowsecurity relispopulated relispartition"), texts("relacl reloptions relpartbound"),
+		flags("relforcerowsecurity"))...),
 	defineIn(ImplicitSchema, "pg_attribute", fillAttribute, slices.Concat(numbers("attrelid"), texts("attname"),
 		numbers("atttypid attlen attnum atttypmod attndims"), flags("attbyval attnotnull atthasdef atthasmissing"),
 		texts("attidentity attgenerated"), flags("attisdropped attislocal"), numbers("attinhcount attcollation attstattarget"), texts("attacl attoptions"))...),
@@ -71,7 +72,7 @@ func fillClass(s *State, r *rows) {
 	keyed := s.withForeignKeys()
 	for _, q := range s.Meta.Sequences {
 		r.add(s.sequenceOID(q), q.Name, s.SchemaOID(q.Schema), 0, 0, roleOID(q.ACL.OwnerName()), 0, s.sequenceOID(q), 0, 1, 1, 0,
-			false, false, persistence(q.Temporary), "S", len(SequenceTable(q).Columns), 0, false, false, false, false, true, false, aclOf(privilege.Sequence, q.ACL))
+			false, false, persistence(q.Temporary), "S", len(SequenceTable(q).Columns), 0, false, false, false, false, true, false, aclOf(privilege.Sequence, q.ACL), nil, nil, false)
 		r.set("relreplident", "n")
 	}
 	for _, t := range s.relations() {
@@ -85,14 +86,14 @@ func fillClass(s *State, r *rows) {
 			kind = "m"
 		}
 		r.add(s.RelationOID(t), t.Name, s.SchemaOID(t.Schema), s.rowTypeOID(t), 0, roleOID(t.ACL.OwnerName()), amHeap, s.RelationOID(t), 0, pages, tuples, 0,
-			len(s.indexesOf(t)) > 0, false, persistence(t.Temporary), kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, false, t.View == nil || !t.View.Unpopulated, false,
-			aclOf(privilege.Table, t.ACL), relationOptions(t))
+			len(s.indexesOf(t)) > 0, false, persistence(t.Temporary), kind, len(t.Columns), len(t.Checks), t.ReadOnly(), false, false, t.RowSecurity.OrEmpty().Enabled, t.View == nil || !t.View.Unpopulated, false,
+			aclOf(privilege.Table, t.ACL), relationOptions(t), nil, t.RowSecurity.OrEmpty().Forced)
 		if s.PostgreSQL {
 			s.setRelation(r, t, keyed[t.ID])
 		}
 		for _, x := range s.indexesOf(t) {
 			r.add(x.oid, x.Name, s.SchemaOID(t.Schema), 0, 0, roleOID(t.ACL.OwnerName()), amBtree, x.oid, 0, int64(1), tuples, 0,
-				false, false, persistence(t.Temporary), "i", len(x.ordinals), 0, false, false, false, false, true, false)
+				false, false, persistence(t.Temporary), "i", len(x.ordinals), 0, false, false, false, false, true, false, nil, nil, nil, false)
 			r.set("relreplident", "n")
 		}
 	}
@@ -125,13 +126,16 @@ func persistence(owner *catalog.Temporary) string {
 	return "p"
 }
 
-// relationOptions is reloptions: a text array of name=value, or nil for a view.
+// relationOptions is reloptions: a text array of name=value, or nil for a view without options.
 func relationOptions(t *catalog.Table) any {
-	if t.System || t.Kind() == catalog.KindView {
+	options := bind.ViewOptions(t)
+	if !t.System && t.Kind() != catalog.KindView {
+		options = bind.TableOptions(t)
+	} else if options == nil {
 		return nil
 	}
 	var list []string
-	for _, o := range bind.TableOptions(t) {
+	for _, o := range options {
 		element := o.Name + "=" + o.Value
 		if o.IsText {
 			element = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(element) + `"`
@@ -194,7 +198,7 @@ func fillPgTables(s *State, r *rows) {
 	keyed := s.withForeignKeys()
 	for _, t := range s.relations() {
 		if t.View == nil && !t.System || isCatalogTable(t) {
-			r.add(t.Schema, t.Name, ownerName(t.ACL), nil, len(s.indexesOf(t)) > 0, false, false, false)
+			r.add(t.Schema, t.Name, ownerName(t.ACL), nil, len(s.indexesOf(t)) > 0, false, false, t.RowSecurity.OrEmpty().Enabled)
 			r.set("hastriggers", keyed[t.ID])
 		}
 	}

@@ -56,10 +56,10 @@ func fillUser(s *State, r *rows) {
 
 func fillOwnRoles(s *State, r *rows) {
 	for _, u := range s.Meta.Users {
-		r.add(u.Name, !u.NoLogin, u.Superuser, false)
+		r.add(u.Name, !u.NoLogin, u.Superuser, false, u.BypassRLS)
 	}
 	for _, name := range privilege.Predefined() {
-		r.add(name, false, false, true)
+		r.add(name, false, false, true, false)
 	}
 }
 

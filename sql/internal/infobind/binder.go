@@ -60,6 +60,9 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	if _, ok := privilegeFuncs[name]; ok {
 		return b.privilegeCall(name, f)
 	}
+	if name == rowSecurityActive {
+		return b.rowSecurityCall(f)
+	}
 	if _, ok := sizeFuncs[name]; ok {
 		return b.sizeCall(name, f)
 	}
@@ -81,7 +84,7 @@ func IsFunction(name string) bool {
 	_, asks := privilegeFuncs[name]
 	_, describes := objectFuncs[name]
 	_, defined := formulaOf(name)
-	return server || asks || describes || defined || ReadsDirectory(name)
+	return server || asks || describes || defined || name == rowSecurityActive || ReadsDirectory(name)
 }
 
 // ReadsDirectory reports whether a function looks an object up in each execution.

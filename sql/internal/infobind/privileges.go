@@ -31,6 +31,8 @@ type PrivilegeQuestion struct {
 	ByOID [2]bool
 	// Privileges is a list of which one must be held, or nil if all must be.
 	Privileges *string
+	// RowSecurity asks, in place of all other fields, for the oids of the tables whose policies restrict the session's role.
+	RowSecurity bool
 	// OnColumns says that grants on columns count: on any one with AnyColumn, and else on Column.
 	OnColumns, AnyColumn bool
 	// Column is a name, with ByNumber a place counted from 1, or nil for all.

@@ -59,7 +59,7 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{1, 1, constantly(true)}, true // Only pg_catalog has such objects.
 	case "pg_is_in_recovery":
 		return infoFunc{0, 0, constantly(false)}, true
-	case "pg_relation_is_publishable", "pg_is_other_temp_schema", "row_security_active":
+	case "pg_relation_is_publishable", "pg_is_other_temp_schema":
 		return infoFunc{1, 1, constantly(false)}, true
 	case "getdatabaseencoding":
 		return infoFunc{0, 0, constantly("UTF8")}, true
