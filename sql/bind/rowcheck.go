@@ -9,7 +9,6 @@ import (
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/parse"
-	"skein/sqlstate"
 )
 
 // RowCheck holds the policies that rows must pass, or else their statement fails. A nil RowCheck
@@ -20,28 +19,36 @@ type RowCheck struct {
 	// Rows has the columns of Table, all nullable. It is marked as a system table, because only the
 	// gateway has its rows.
 	Rows *catalog.Table
-	// Verdict is a BIGINT over one of Rows. It is 0 if the row passes, and otherwise the argument for
-	// Violation. It is nil if a policy has a subquery.
-	Verdict planner.Expr
-	// Query replaces a nil Verdict. It scans Rows, and returns the verdicts that are not 0.
-	Query planner.Node
-
-	violations []*sqlstate.Error
+	// Tests are in the order in which they run.
+	Tests []RowTest
 }
 
-// Violation returns the error for a verdict.
-func (c *RowCheck) Violation(verdict int64) error { return c.violations[verdict-1] }
+// RowTest is one condition of a RowCheck. It has either Holds or Passing.
+type RowTest struct {
+	// Holds is the condition over one of the Rows, if it has no subquery.
+	Holds planner.Expr
+	// Passing scans the Rows, and returns one row for each that meets the condition. A query for the
+	// others would read all rows of a subquery, because no key could filter its scans.
+	Passing planner.Node
+	// Violation is the error for a row that fails.
+	Violation error
+}
 
-// Columns returns the ordinals of the columns that the check may read.
-func (c *RowCheck) Columns() []int {
-	switch {
-	case c == nil:
-		return nil
-	case c.Verdict != nil:
-		return planner.ColumnsOf(c.Verdict, len(c.Table.Columns))
+// HasQuery reports whether a test of the check has a subquery.
+func (c *RowCheck) HasQuery() bool {
+	return c != nil && slices.ContainsFunc(c.Tests, func(t RowTest) bool { return t.Passing != nil })
+}
+
+// Columns returns the ordinals of the columns that the check may read, with repetitions.
+func (c *RowCheck) Columns() (ordinals []int) {
+	if c.HasQuery() {
+		_, ordinals = querybind.TableRelation(c.Table, -1)
+	} else if c != nil {
+		for _, t := range c.Tests {
+			ordinals = append(ordinals, planner.ColumnsOf(t.Holds, len(c.Table.Columns))...)
+		}
 	}
-	_, all := querybind.TableRelation(c.Table, -1)
-	return all
+	return ordinals
 }
 
 // ReadsTable reports whether a subquery of the check reads the table of the rows.
@@ -51,7 +58,7 @@ func (c *RowCheck) ReadsTable() bool {
 		scan, ok := n.(*planner.Scan)
 		return ok && scan.Table.ID == c.Table.ID || slices.ContainsFunc(n.Inputs(), reads)
 	}
-	return c != nil && c.Query != nil && reads(c.Query)
+	return c != nil && slices.ContainsFunc(c.Tests, func(t RowTest) bool { return t.Passing != nil && reads(t.Passing) })
 }
 
 // ChecksReadTable reports whether one of the statement's checks ReadsTable.
@@ -77,13 +84,16 @@ func (s *substitution) rowChecks(checks ...**RowCheck) (err error) {
 			continue
 		}
 		c := new(**at)
-		if *at = c; c.Verdict != nil {
-			c.Verdict, err = s.expr(c.Verdict)
-		} else {
-			c.Query, err = s.node(c.Query)
-		}
-		if err != nil {
-			return err
+		*at, c.Tests = c, slices.Clone(c.Tests)
+		for i := range c.Tests {
+			if t := &c.Tests[i]; t.Holds != nil {
+				t.Holds, err = s.expr(t.Holds)
+			} else {
+				t.Passing, err = s.node(t.Passing)
+			}
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -97,7 +107,7 @@ func IngestCheck(ctx context.Context, session Session, tables Catalog, t *catalo
 	}
 	b := newBinder(ctx, statements[0], session, tables, nil)
 	check, err := copiedRows(b, t, -1)
-	if err = cmp.Or(err, b.Denied()); err != nil {
+	if err = cmp.Or(err, b.Denied(), b.RowSecurity.Failure); err != nil {
 		return nil, err
 	}
 	now := &substitution{zone: session.Zone, now: querybind.NewClock(querybind.TransactionTime(ctx), nil)}

@@ -10,7 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/privilege"
 	"skein/planner"
-	"skein/sql/internal/ir"
+	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/querybind"
 	"skein/sqlstate"
 )
@@ -128,8 +128,6 @@ func (p targetPolicies) check(subject, note string, tests ...policyTest) (*RowCh
 		c.Rows.Columns = append(c.Rows.Columns, catalog.Column{Name: column.Name, Type: column.Type, Nullable: true})
 	}
 	row, projection := querybind.TableRelation(c.Rows, -1)
-	number := func(n int) planner.Expr { return &planner.Literal{Value: int64(n), DataType: catalog.BigInt} }
-	verdict := &planner.Case{Else: number(0), DataType: catalog.BigInt}
 	for _, test := range tests {
 		conditions, err := p.policies.Conditions(test.command, test.clause, row.Columns)
 		if err != nil {
@@ -143,23 +141,22 @@ func (p targetPolicies) check(subject, note string, tests ...policyTest) (*RowCh
 			if condition.Policy != "" {
 				name = " " + strconv.Quote(condition.Policy)
 			}
-			c.violations = append(c.violations,
-				sqlstate.New(sqlstate.InsufficientPrivilege, "%s violates row-level security policy%s%s for table %q", subject, name, note, p.table.Name))
-			fails := &planner.Call{Func: "is not true", Args: []planner.Expr{condition.Holds}, DataType: catalog.Boolean}
-			verdict.Whens = append(verdict.Whens, planner.When{Cond: fails, Then: number(len(c.violations))})
+			bound := RowTest{Holds: condition.Holds}
+			bound.Violation = sqlstate.New(sqlstate.InsufficientPrivilege, "%s violates row-level security policy%s%s for table %q", subject, name, note, p.table.Name)
+			if decorrelate.HasSubquery(condition.Holds) {
+				passing, err := p.query.Decorrelator.Filter(&planner.Scan{Table: c.Rows, Alias: p.table.Name, Projection: projection}, condition.Holds)
+				if err != nil {
+					return nil, err
+				}
+				passing = &planner.Project{Input: passing, Exprs: []planner.Expr{planner.BoolLiteral(true)}, Names: []string{"passes"}}
+				bound.Holds, bound.Passing = nil, p.query.Build.WithOwnCTEs(passing)
+			}
+			c.Tests = append(c.Tests, bound)
 		}
 	}
-	if len(verdict.Whens) == 0 {
+	if len(c.Tests) == 0 {
 		return nil, nil
 	}
-	scan := &planner.Scan{Table: c.Rows, Alias: p.table.Name, Projection: projection}
-	joined, value, err := p.query.Decorrelator.Attach(scan, verdict)
-	if err != nil || joined == planner.Node(scan) {
-		c.Verdict = value
-		return c, err
-	}
-	verdicts := &planner.Project{Input: joined, Exprs: []planner.Expr{value}, Names: []string{"verdict"}}
-	c.Query = p.query.Build.WithOwnCTEs(&planner.Filter{Input: verdicts, Predicate: ir.CompareInt(">", planner.ColumnOf(verdicts.Schema(), 0), 0)})
 	return c, nil
 }
 

@@ -131,7 +131,7 @@ func (c *change) firstInvalid(ctx context.Context, in *bind.CopyIn, b *columnar.
 		return 0, nil
 	}
 	policies := in.Check
-	if policies != nil && policies.Query != nil { // A query for each row would take too long.
+	if policies.HasQuery() { // A query for each row would take too long.
 		policies = nil
 	}
 	check := c.checked(ctx, policies, func(ctx context.Context, rows *columnar.Batch) error {

@@ -1,6 +1,7 @@
 package dml
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -12,15 +13,16 @@ import (
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/internal/rowrules"
+	"skein/planner"
 	"skein/sql/bind"
 )
 
 // RowChecker runs a bind.RowCheck. A nil RowChecker passes all rows.
 type RowChecker struct {
-	c       *change
-	check   *bind.RowCheck
-	verdict []*exec.Evaluator // nil if the check is a query
-	rules   *rowrules.Rules   // compiled by the first New
+	c     *change
+	check *bind.RowCheck
+	holds []*exec.Evaluator // by test; nil for a query
+	rules *rowrules.Rules   // compiled by the first New
 }
 
 // checker returns the RowChecker of a check, which may be nil.
@@ -28,16 +30,18 @@ func (c *change) checker(check *bind.RowCheck) (*RowChecker, error) {
 	if check == nil {
 		return nil, nil
 	}
-	k := &RowChecker{c: c, check: check}
+	k := &RowChecker{c: c, check: check, holds: make([]*exec.Evaluator, len(check.Tests))}
 	if check.ReadsTable() {
 		c.w.DisablePresplit() // The tablets that a split makes cannot be read at the snapshot.
 	}
-	if check.Verdict != nil {
-		verdict, err := exec.Compile(check.Verdict, check.Rows.ArrowSchema())
-		if err != nil {
+	for i, test := range check.Tests {
+		if test.Holds == nil {
+			continue
+		}
+		var err error
+		if k.holds[i], err = exec.Compile(test.Holds, check.Rows.ArrowSchema()); err != nil {
 			return nil, fmt.Errorf("compiling the policies of table %s: %w", check.Table.QualifiedName(), err)
 		}
-		k.verdict = append(k.verdict, verdict)
 	}
 	return k, nil
 }
@@ -73,42 +77,58 @@ func (k *RowChecker) Stored(ctx context.Context, rows *columnar.Batch) error {
 		return nil
 	}
 	rows = &columnar.Batch{Cols: rows.Cols[:len(k.check.Table.Columns)], Len: rows.Len, Sel: rows.Sel}
-	if k.verdict != nil {
-		return exec.EvalInPieces(ctx, k.c.executor.budget, k.verdict, rows, k.judge)
+	for i, test := range k.check.Tests {
+		var passed int
+		var err error
+		if test.Passing != nil {
+			passed, err = k.query(ctx, test.Passing, rows)
+		} else {
+			passed, err = k.evaluate(ctx, k.holds[i], rows)
+		}
+		if err != nil {
+			return err
+		}
+		if passed != rows.Rows() {
+			return test.Violation
+		}
 	}
-	return k.query(ctx, rows)
+	return nil
 }
 
-// query runs the policies' subqueries for some rows, at the statement's snapshot.
-func (k *RowChecker) query(ctx context.Context, rows *columnar.Batch) error {
+// evaluate counts the rows for which a condition is true.
+func (k *RowChecker) evaluate(ctx context.Context, holds *exec.Evaluator, rows *columnar.Batch) (passed int, err error) {
+	err = exec.EvalInPieces(ctx, k.c.executor.budget, []*exec.Evaluator{holds}, rows, func(b *columnar.Batch) error {
+		values, err := b.Cols[0].Flatten()
+		if err != nil {
+			return err
+		}
+		return batchutil.EachRow(b, func(row int) error {
+			if !values.IsNull(row) && values.Data[row] != 0 {
+				passed++
+			}
+			return nil
+		})
+	})
+	return passed, err
+}
+
+// query counts the result of a query over some rows, at the statement's snapshot.
+func (k *RowChecker) query(ctx context.Context, passing planner.Node, rows *columnar.Batch) (passed int, err error) {
 	c, e := k.c, k.c.executor
-	root, err := e.compiler.Optimize(ctx, k.check.Query)
+	root, err := e.compiler.Optimize(ctx, passing)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	results := e.coordinator.NewResults(ctx)
 	defer results.Close()
 	if err := results.Add(k.check.Rows)(rows); err != nil {
-		return err
+		return 0, err
 	}
 	c.queries++
+	count := func(b *columnar.Batch) error { passed += b.Rows(); return nil }
 	job := &coordinator.Job{Root: root, Results: results, ForChange: true}
-	return e.coordinator.Run(ctx, c.tx, fmt.Sprintf("%s-q%d", c.id, c.queries), job, coordinator.Sink{Batch: k.judge, Snapshot: c.snapshot, Verify: e.compiler.Verifier(c.st)})
-}
-
-// judge returns the error for the first verdict that is not 0.
-func (k *RowChecker) judge(b *columnar.Batch) error {
-	flat, err := b.Cols[0].Flatten()
-	if err != nil {
-		return err
-	}
-	verdicts := columnar.Values[int64](flat)
-	return batchutil.EachRow(b, func(row int) error {
-		if verdicts[row] != 0 {
-			return k.check.Violation(verdicts[row])
-		}
-		return nil
-	})
+	err = e.coordinator.Run(ctx, c.tx, fmt.Sprintf("%s-q%d", c.id, c.queries), job, coordinator.Sink{Batch: count, Snapshot: c.snapshot, Verify: e.compiler.Verifier(c.st)})
+	return passed, err
 }
 
 // checked returns a function that passes new rows to next if they pass a check.
@@ -133,11 +153,12 @@ type mergeChecker struct {
 
 func (c *change) mergeChecker(checks bind.MergeChecks) (m mergeChecker, err error) {
 	m.storedAt = checks.StoredAt
-	for k, check := range map[**RowChecker]*bind.RowCheck{&m.inserted: checks.Inserted, &m.updated: checks.Updated, &m.replaced: checks.Replaced, &m.deleted: checks.Deleted} {
-		if *k, err = c.checker(check); err != nil {
-			break
-		}
+	checker := func(check *bind.RowCheck) *RowChecker {
+		k, failure := c.checker(check)
+		err = cmp.Or(err, failure)
+		return k
 	}
+	m.inserted, m.updated, m.replaced, m.deleted = checker(checks.Inserted), checker(checks.Updated), checker(checks.Replaced), checker(checks.Deleted)
 	return m, err
 }
 
