@@ -153,7 +153,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	g.expiry = expiry.New(expiry.Config{Cluster: g.cluster, Transactions: txns, Query: rows.Queries(nil), Rows: m.expired, Passes: m.passes, Logger: log})
 	g.history = queryhistory.New(queryhistory.Config{Cluster: g.cluster, Writes: g.writes, Query: rows.Queries(nil), Logger: log})
 	loader := ingest.New(ingest.Config{
-		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, Transactions: txns, Writes: g.writes,
+		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, DML: rows, Transactions: txns, Writes: g.writes,
 		RowsWritten: m.rowsWrote, AuditLogger: cfg.AuditLogger,
 	})
 	g.activity = activity.NewRecorder(time.Now())

@@ -14,11 +14,14 @@ import (
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/dml"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/internal/privilege"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -28,6 +31,7 @@ type Config struct {
 	Sessions     *sessionctx.Manager // finds the session of a call
 	Compiler     *compiler.Compiler  // resolves table names
 	DDL          *ddl.Executor       // creates and publishes tables
+	DML          *dml.Executor       // checks rows against policies
 	Transactions *txn.Manager        // begins writes
 	Writes       *tablewrite.Client  // knows the outcome of named writes
 	RowsWritten  prometheus.Counter  // counts committed rows
@@ -40,6 +44,7 @@ type Loader struct {
 	sessions    *sessionctx.Manager
 	compiler    *compiler.Compiler
 	ddl         *ddl.Executor
+	dml         *dml.Executor
 	txns        *txn.Manager
 	writes      *tablewrite.Client
 	rowsWritten prometheus.Counter
@@ -54,6 +59,7 @@ func New(cfg Config) *Loader {
 		sessions:    cfg.Sessions,
 		compiler:    cfg.Compiler,
 		ddl:         cfg.DDL,
+		dml:         cfg.DML,
 		txns:        cfg.Transactions,
 		writes:      cfg.Writes,
 		rowsWritten: cfg.RowsWritten,
@@ -110,6 +116,9 @@ func (l *Loader) Append(ctx context.Context, tx *txn.Transaction, schema, name s
 // ingest moves the stream's rows into the target and makes them visible.
 func (l *Loader) ingest(ctx context.Context, tx *txn.Transaction, target *ingestTarget, r Reader) (int64, error) {
 	rows, err := l.ingestRows(ctx, tx, target, r)
+	if !target.created {
+		err = l.sessions.Conceal(ctx, tx, err, constraint.Written{Table: target.table, Supplied: target.supplied})
+	}
 	if !target.inDoubt { // That could give 40001, after which a client stores the rows under a new write id.
 		err = l.cluster.ReportDropped(ctx, err, target.table)
 	}
@@ -186,6 +195,11 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 	if err != nil {
 		return 0, err
 	}
+	target.supplied = convert.Sent()
+	check, err := l.policies(ctx, tx, in, access, target)
+	if err != nil {
+		return 0, err
+	}
 	if target.created { // A transaction undoes a hidden table by dropping it, so its rows commit at once.
 		tx = nil
 	}
@@ -220,7 +234,7 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 			return rows, err
 		}
 	}
-	if err := copyRows(ctx, convert, w, r); err != nil {
+	if err := l.copyRows(ctx, tx, convert, check, w, r); err != nil {
 		w.Abort()
 		if errors.Is(err, tablewrite.ErrAttemptCommitted) {
 			target.inDoubt = true
@@ -235,11 +249,18 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 	return rows, err
 }
 
-func copyRows(ctx context.Context, convert *arrowconv.Converter, w *tablewrite.Writer, r Reader) error {
+func (l *Loader) copyRows(ctx context.Context, tx *txn.Transaction, convert *arrowconv.Converter, check *bind.RowCheck, w *tablewrite.Writer, r Reader) error {
+	policies, err := l.dml.IngestChecker(tx, w, check)
+	if err != nil {
+		return err
+	}
 	for r.Next() {
 		b, err := convert.Convert(r.RecordBatch())
 		if err != nil {
 			return fmt.Errorf("row %d and following: %w", w.Written()+1, err)
+		}
+		if err := policies.New(ctx, b); err != nil {
+			return err
 		}
 		if err := w.Write(ctx, b); err != nil {
 			return err

@@ -22,6 +22,8 @@ type ingestTarget struct {
 	owner *session.Session
 	// inDoubt says that the outcome of an earlier attempt of a named write is not known.
 	inDoubt bool
+	// supplied are the ordinals of the columns that the stream has.
+	supplied []int
 	ingestSettings
 }
 

@@ -1,0 +1,15 @@
+package compiler
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
+	"skein/sql/bind"
+)
+
+// IngestCheck binds the policies for the rows that an ingest adds to a table. The result is nil if all rows pass.
+func (c *Compiler) IngestCheck(ctx context.Context, tx *txn.Transaction, in *sessionctx.Scope, t *catalog.Table) (*bind.RowCheck, error) {
+	return bind.IngestCheck(ctx, in.Session, bindCatalog{c, in, &sources{tx: tx}}, t)
+}
