@@ -91,6 +91,7 @@ type Node struct {
 	noted    atomic.Pointer[compat.Cluster] // the cluster's version in the directory
 	behind   atomic.Int64                   // replicas that catchUp waits for
 	caughtUp atomic.Bool
+	settled  atomic.Bool // see Settled
 
 	refusing sync.Once
 	refused  chan struct{} // closed once refusal is set

@@ -176,7 +176,8 @@ func (n *Node) askOthers(ctx context.Context, request metastore.RegisterNode) er
 // beat says that the node is there until ctx ends or the cluster has removed it.
 func (n *Node) beat(ctx context.Context) {
 	missed := 0
-	for syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)) {
+	// A new worker of a set is not ready before the votes are given out, which takes a heartbeat.
+	for first := n.cfg.Slot != 0; first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
 		trying, cancel := context.WithTimeout(ctx, registerPatience)
 		_, err := n.meta.command(trying, metastore.Heartbeat{Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied()})
 		cancel()

@@ -89,8 +89,7 @@ func (f *forming) check(s *metastore.MetaSnapshot) error {
 		want = min(want, s.SetSize)
 	}
 	joined := len(slices.DeleteFunc(s.InUse(), func(n metastore.NodeInfo) bool { return n.State == metastore.NodeJoining }))
-	voted := want < fullQuorum || countVoters(s) >= min(fullQuorum, int(s.SettingInt(metastore.SettingMetaVoters)))
-	if joined >= want && voted || len(s.Tables)+len(s.Users) > 0 {
+	if joined >= want && CheckVoters(s) == nil || len(s.Tables)+len(s.Users) > 0 {
 		f.workers.Store(0)
 		return nil
 	}
@@ -115,31 +114,67 @@ func (n *Node) slot() int {
 	return n.cfg.Slot
 }
 
-// Settled returns nil once a worker of a set has taken its place. The cluster must have formed, and
-// must no longer count on the nodes that the worker has replaced.
+// Settled returns nil once a worker of a set has taken its place. The cluster must have formed, must
+// have its voters, and must no longer count on the nodes that the worker has replaced.
 func (n *Node) Settled() error {
 	snapshot := n.meta.Local()
 	if err := n.meta.forming.check(snapshot); err != nil || n.cfg.Slot == 0 {
 		return err
 	}
+	if own, _ := snapshot.Node(n.identity.Node); own.State == metastore.NodeRemoved {
+		return fmt.Errorf("node %d was removed from the cluster", own.ID)
+	}
+	if n.settled.Load() {
+		return nil
+	}
 	for _, former := range snapshot.Nodes {
-		if former.ID == n.identity.Node && former.State == metastore.NodeRemoved {
-			return fmt.Errorf("node %d was removed from the cluster", former.ID)
-		}
 		if !former.Lost || former.Slot != n.cfg.Slot {
 			continue
 		}
-		if left := visibleReplicas(snapshot, former.ID); left > 0 {
+		if left := toRebuild(snapshot, former.ID); left > 0 {
 			return fmt.Errorf("this worker replaces node %d; replicas that are not rebuilt yet: %d", former.ID, left)
 		}
 		if former.Voter {
 			return fmt.Errorf("this worker replaces node %d, whose vote in the meta group has not moved yet", former.ID)
 		}
 	}
+	err := CheckVoters(snapshot)
+	if err == nil {
+		n.settled.Store(true)
+	}
+	return err
+}
+
+// CheckVoters fails while the meta group is about to get the voters with which it survives the loss of one.
+func CheckVoters(s *metastore.MetaSnapshot) error {
+	active, voters := 0, 0
+	for _, n := range s.InUse() {
+		if n.Status() == metastore.NodeActive {
+			active++
+		}
+		if n.Voter {
+			voters++
+		}
+	}
+	if voters < fullQuorum && min(active, int(s.SettingInt(metastore.SettingMetaVoters))) >= fullQuorum {
+		return fmt.Errorf("the meta group has only %d of %d voters yet", voters, fullQuorum)
+	}
 	return nil
 }
 
-// visibleReplicas counts a node's replicas of the tables that users see.
-func visibleReplicas(s *metastore.MetaSnapshot, node catalog.NodeID) int {
-	return (&metastore.MetaSnapshot{Tables: s.Tables, Moves: s.Moves}).Holds(node)
+// toRebuild counts the replicas of a lost node. It leaves out those that only a recovery can rebuild.
+func toRebuild(s *metastore.MetaSnapshot, node catalog.NodeID) (count int) {
+	removed := func(r catalog.Replica) bool {
+		n, _ := s.Node(r.Node)
+		return n.State == metastore.NodeRemoved
+	}
+	metastore.EachTable(s, func(t *catalog.Table) {
+		for i := range t.Tablets {
+			tablet := &t.Tablets[i]
+			if metastore.HasReplica(s.Running(tablet), node) && len(slices.DeleteFunc(slices.Clone(tablet.Replicas), removed)) > len(tablet.Replicas)/2 {
+				count++
+			}
+		}
+	})
+	return count
 }

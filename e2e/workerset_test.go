@@ -9,10 +9,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
+	"google.golang.org/grpc"
+
 	"skein/e2e/internal/harness"
+	"skein/flightproto"
 	"skein/internal/client"
+	"skein/internal/metastore"
 	"skein/internal/testing/testtier"
 )
 
@@ -301,6 +306,9 @@ func TestSetReplacesEveryWorkerInTurn(t *testing.T) {
 	c := s.dial("")
 	fillSet(t, c) // as soon as the gateway is ready
 	harness.AwaitAnswer(t, c, setReplicas, "9")
+	harness.MustExec(t, c, "CREATE TABLE dropped AS SELECT * FROM t")
+	harness.MustExec(t, c, "DROP TABLE dropped")
+	harness.MustExec(t, c, "CREATE TEMPORARY TABLE scratch AS SELECT * FROM t")
 	check := s.write()
 	for _, ordinal := range []int{1, 0, 2} {
 		s.lose(ordinal)
@@ -316,6 +324,8 @@ func TestSetReplacesEveryWorkerInTurn(t *testing.T) {
 	check()
 	harness.AwaitAnswer(t, c, setStates, "active,3 removed,4")
 	harness.AwaitAnswer(t, c, setReplicas, "9")
+	harness.MustExec(t, c, "UNDROP TABLE dropped")
+	harness.ExpectAnswer(t, c, "SELECT (SELECT count(*) FROM dropped), (SELECT count(*) FROM scratch)", "1000,1000")
 
 	s.bringBack(2)
 	s.start(2)
@@ -324,6 +334,35 @@ func TestSetReplacesEveryWorkerInTurn(t *testing.T) {
 		t.Errorf("the data of a node that was never drained is gone: %v", err)
 	}
 	harness.ExpectAnswer(t, c, setRows, "1000")
+}
+
+// A volume is lost while tablets split and move, and two at once in a set of five.
+func TestSetReplacesWorkersDuringJobs(t *testing.T) {
+	testtier.LongSequential(t)
+	s := planSet(t, 5, false)
+	s.start(0, 1, 2, 3, 4)
+	s.awaitReady(0, 1, 2, 3, 4)
+	c := s.dial("")
+	harness.MustExec(t, c, "CALL skein.set_setting('meta_voters', '5')")
+	harness.MustCreate(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY) WITH (tablets = 2, replicas = 5)")
+	harness.MustExec(t, c, "INSERT INTO t SELECT * FROM generate_series(1, 200000)")
+	harness.AwaitAnswer(t, c, "SELECT count(*) FROM skein.nodes WHERE meta_role <> 'follower'", "5")
+	tablets, err := harness.Query(harness.Context(t), c, "SELECT tablet_id FROM skein.ranges WHERE table_name = 't'")
+	harness.NoError(t, err)
+	check := s.write()
+	split := harness.Start(t, "admin", "split", tablets[0], "--addr", s.gateway)
+	harness.AwaitAnswer(t, c, "SELECT count(*) > 0 FROM skein.jobs WHERE kind = 'split'", "true")
+	s.lose(0, 3)
+	s.start(0, 3)
+	harness.AwaitAnswer(t, c, "SELECT count(*) > 0 FROM skein.jobs WHERE kind = 'move'", "true")
+	s.lose(3)
+	s.start(3)
+	s.awaitReady(0, 3)
+	split.Kill()
+	check()
+	harness.AwaitAnswer(t, c, "SELECT count(*) FROM skein.jobs WHERE state = 'running'", "0")
+	harness.AwaitAnswer(t, c, "SELECT ("+setReplicas+") = 5 * count(*) FROM skein.ranges WHERE table_name = 't'", "true")
+	harness.ExpectAnswer(t, c, "SELECT count(*) FROM t WHERE id <= 200000", "200000")
 }
 
 func TestSetWaitsWhenDataIsAtStake(t *testing.T) {
@@ -397,5 +436,74 @@ func TestSetOfOneGrowsToThree(t *testing.T) {
 	if _, errs, code := harness.Command(t, "", s.scaling(1)...); code != harness.ExitFailure || !strings.Contains(errs, "the meta group needs 3") {
 		t.Fatalf("scaling to 1 ends with %d: %s", code, errs)
 	}
+	harness.ExpectAnswer(t, c, setRows, "1000")
+}
+
+// A name may lead to another worker for a while, when that one has got a former IP address.
+func TestSetEndsMisdirectedConnections(t *testing.T) {
+	testtier.LongSequential(t)
+	s := planSet(t, 2, false)
+	s.start(0, 1)
+	s.awaitReady(0, 1)
+	var dials atomic.Int32
+	conn, err := flightproto.Dial(withOrdinal(s.ports[1], 1), grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		if dials.Add(1) == 1 {
+			address = withOrdinal(s.ports[1], 0)
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}))
+	harness.NoError(t, err)
+	harness.Eventually(t, "reaching the worker", func(ctx context.Context) error {
+		_, err := conn.Meta(ctx, metastore.CallVersion, []byte("{}"), nil)
+		return err
+	})
+	if harness.NoError(t, conn.Close()); dials.Load() < 2 {
+		t.Error("the wrong worker has answered")
+	}
+}
+
+func TestUpgradeFromReleaseToASet(t *testing.T) {
+	testtier.LongSequential(t)
+	old, s := harness.BuildRelease(t, release512b66b.commit), planSet(t, 4, false)
+	var members []string
+	for n := range 3 {
+		members = append(members, fmt.Sprintf("%d=%s/%s", n+1, withOrdinal(s.ports[0], n), withOrdinal(s.ports[1], n)))
+	}
+	startOld := func(n int) {
+		s.workers[n] = harness.StartProgram(t, old, "worker", "--cluster", "set", "--node-id", fmt.Sprint(n+1), "--members", strings.Join(members, ","),
+			"--init-if-empty", "--data", s.data(n), "--http", withOrdinal(s.ports[2], n), "--disk-reserve", "none")
+	}
+	roll := func(start func(int)) {
+		for n := range 3 {
+			s.workers[n].Stop()
+			start(n)
+			s.awaitReady(n)
+		}
+	}
+	startNew := func(n int) { s.start(n) }
+	for n := range 3 {
+		startOld(n)
+	}
+	s.awaitReady(0, 1, 2)
+	c := s.dial("")
+	fillSet(t, c)
+
+	roll(startNew)
+	s.start(3)
+	s.awaitWaiting(3, "upgrade finalize")
+	if _, errs, code := harness.Command(t, "", s.scaling(3)...); code != harness.ExitFailure || !strings.Contains(errs, "upgrade finalize") {
+		t.Fatalf("scaling before the finalization ends with %d: %s", code, errs)
+	}
+	roll(startOld)
+	harness.ExpectAnswer(t, c, setRows, "1000")
+
+	roll(startNew)
+	s.run("admin", "upgrade", "finalize", "--addr", s.gateway)
+	s.awaitReady(3)
+	s.run(s.scaling(3)...)
+	s.lose(1)
+	s.start(1)
+	s.awaitReady(1)
+	harness.AwaitAnswer(t, c, setStates, "active,3 removed,2")
 	harness.ExpectAnswer(t, c, setRows, "1000")
 }

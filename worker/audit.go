@@ -12,6 +12,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/metastore"
+	"skein/internal/metastore/membership"
 	"skein/sqlstate"
 )
 
@@ -22,7 +23,11 @@ const operatorUser = "operator"
 // and the keys of their audit log.
 func (s *Server) auditOperator(ctx context.Context, request *pb.MetaRequest, failure error) {
 	switch request.GetCommand() {
-	case metastore.CmdPutUser, metastore.CmdDropUser, consensus.MetaNewToken:
+	case metastore.CmdPutUser, metastore.CmdDropUser, consensus.MetaNewToken, membership.CmdScaleSet, membership.CmdSetNodeState:
+	case membership.CmdEnrollNode:
+		if failure != nil { // A worker that waits asks every few seconds.
+			return
+		}
 	default:
 		return
 	}

@@ -313,7 +313,7 @@ func settingsOf(t reflect.Type) []string {
 			names = append(names, settingsOf(t.Field(i).Type)...)
 			continue
 		}
-		if tag != "-" && t.Field(i).IsExported() {
+		if tag != "-" {
 			names = append(names, tag)
 		}
 	}

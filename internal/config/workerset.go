@@ -23,18 +23,16 @@ type WorkerSet struct {
 	SetSize        int    `koanf:"set_size"`
 	KubernetesNode string `koanf:"kubernetes_node"` // the node whose label has the zone
 
-	number        int
-	flightPattern string
+	// Number is the ordinal as a number, and FlightPattern is advertise as it was given. They are no settings.
+	Number        int    `koanf:"-"`
+	FlightPattern string `koanf:"-"`
 }
 
 // InSet reports whether the worker is one of a set.
 func (s *WorkerSet) InSet() bool { return s.Ordinal != "" }
 
-// Number is the worker's ordinal.
-func (s *WorkerSet) Number() int { return s.number }
-
 // FlightOf is the Flight address of the worker with an ordinal.
-func (s *WorkerSet) FlightOf(ordinal int) string { return withOrdinal(s.flightPattern, ordinal) }
+func (s *WorkerSet) FlightOf(ordinal int) string { return withOrdinal(s.FlightPattern, ordinal) }
 
 func withOrdinal(pattern string, ordinal int) string {
 	return strings.ReplaceAll(pattern, ordinalMark, strconv.Itoa(ordinal))
@@ -89,9 +87,9 @@ func (w *Worker) takeOrdinal() error {
 	case !strings.Contains(w.Raft, ordinalMark) || !strings.Contains(w.Advertise, ordinalMark):
 		return errors.New("with ordinal, raft and advertise must contain " + ordinalMark + ", as in skein-" + ordinalMark + ".skein:31501")
 	}
-	w.number, w.flightPattern = int(n), w.Advertise
+	w.Number, w.FlightPattern = int(n), w.Advertise
 	for _, setting := range []*string{&w.Raft, &w.Advertise, &w.RaftListen, &w.Flight, &w.HTTP, &w.Data} {
-		*setting = withOrdinal(*setting, w.number)
+		*setting = withOrdinal(*setting, w.Number)
 	}
 	return nil
 }

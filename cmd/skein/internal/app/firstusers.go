@@ -79,9 +79,13 @@ func (p *process) ensureUsers(ctx context.Context, meta *consensus.Meta, c confi
 	if slices.ContainsFunc(snapshot.Policy.OrInitial().Members, func(m privilege.Membership) bool { return m.Role == privilege.Backup && m.Member == c.BackupUser }) {
 		return nil
 	}
-	return submit(ctx, meta, metastore.ChangeAccess{RequestID: uuid.NewString(), Actor: privilege.System, Change: privilege.Change{
+	err = submit(ctx, meta, metastore.ChangeAccess{RequestID: uuid.NewString(), Actor: privilege.System, Change: privilege.Change{
 		Action: privilege.OnRoles, Roles: []string{privilege.Backup}, Grantees: []string{c.BackupUser},
 	}})
+	if err == nil {
+		p.auditSetting(metastore.CmdChangeAccess, "name", c.BackupUser, "role", privilege.Backup)
+	}
+	return err
 }
 
 func (p *process) createUser(ctx context.Context, meta *consensus.Meta, name, passwordFile string, superuser bool) error {
@@ -104,8 +108,13 @@ func (p *process) createUser(ctx context.Context, meta *consensus.Meta, name, pa
 	if err != nil {
 		return fmt.Errorf("creating user %q: %w", name, err)
 	}
-	p.logger.Info("created a user", "user", name, "superuser", superuser)
+	p.auditSetting(metastore.CmdPutUser, "name", name, "superuser", superuser)
 	return nil
+}
+
+// auditSetting records a change that the operator's settings ask for, as a worker records those of skein admin.
+func (p *process) auditSetting(command string, attrs ...any) {
+	p.logger.Warn("audit", append([]any{"event", "operator", "user", operator, "host", "", "sqlstate", "00000", "command", command}, attrs...)...)
 }
 
 func submit(ctx context.Context, meta *consensus.Meta, request metastore.Request) error {

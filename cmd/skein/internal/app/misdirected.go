@@ -12,11 +12,16 @@ import (
 	"skein/sqlstate"
 )
 
-// refuseMisdirected ends a connection whose caller has dialed another worker's name. A cached name
-// may lead to an IP address that this worker has taken over, and gRPC would keep that connection.
-// A shared certificate does not tell the workers apart. The listener must be a hangUpListener.
+// refuseMisdirected refuses the calls that are meant for another node. The listener must be a hangUpListener.
+//
+// Until a new node has the metadata, its callers mean the node that it replaces. And a cached name may
+// lead to an IP address that this worker has taken over. gRPC would keep that connection, and a shared
+// certificate does not tell the workers apart, so the worker closes it.
 func refuseMisdirected(node *consensus.Node, own string) grpc.ServerOption {
 	return grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+		if _, known := node.Meta().Local().Node(node.ID()); !known {
+			return bootstrapping()
+		}
 		dialed := metadata.ValueFromIncomingContext(stream.Context(), ":authority")
 		if len(dialed) != 1 || dialed[0] == own {
 			return handle(server, stream)

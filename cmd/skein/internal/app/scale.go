@@ -108,6 +108,9 @@ func (s *scaler) step(ctx context.Context) error {
 			return waitFor("node %d (ordinal %d) is removed, and its vote in the meta group is moving", n.ID, n.Slot-1)
 		}
 	}
+	if err := consensus.CheckVoters(meta); err != nil && s.removes {
+		return waiting{err}
+	}
 	if len(leaving) == 0 {
 		return nil
 	}

@@ -60,7 +60,7 @@ func newSetMember(c config.Worker, logger *slog.Logger) (*setMember, error) {
 		return nil, err
 	}
 	a, err := newAsker(c.NodeTLS, unassigned, c.ClusterSecret, logger)
-	return &setMember{Worker: c, asker: a, log: logger.With("ordinal", c.Number()), zoneKnown: c.Zone != "" || c.KubernetesNode == ""}, err
+	return &setMember{Worker: c, asker: a, log: logger.With("ordinal", c.Number), zoneKnown: c.Zone != "" || c.KubernetesNode == ""}, err
 }
 
 // waiting is the reason why a worker has no node yet. Other errors end the worker.
@@ -91,7 +91,7 @@ func (m *setMember) provision(ctx context.Context, report func(error)) error {
 
 // await repeats a step for as long as it has to wait, and meanwhile answers callVacancy.
 func (m *setMember) await(ctx context.Context, report func(error), step func(context.Context) error) error {
-	stop, err := (&newcomer{command: callVacancy, answer: vacancy{m.Cluster, m.Number(), !m.removed}}).serve(m.Flight, m.asker.tls)
+	stop, err := (&newcomer{command: callVacancy, answer: vacancy{m.Cluster, m.Number, !m.removed}}).serve(m.Flight, m.asker.tls)
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (m *setMember) survey(ctx context.Context) (s survey) {
 	var all errgroup.Group
 	all.SetLimit(peersAtOnce)
 	for ordinal := range m.SetSize {
-		if ordinal != m.Number() {
+		if ordinal != m.Number {
 			all.Go(func() error {
 				snapshots[ordinal], doubts[ordinal] = m.askPeer(ctx, ordinal)
 				return nil
@@ -200,7 +200,7 @@ func (m *setMember) enter(ctx context.Context) error {
 		return waitFor(empty+"; a new cluster needs all %d workers to say that they are empty: %w", m.SetSize, s.doubt)
 	case m.clusterSeen:
 		return waitFor(empty + " any more; restart this worker to found a new cluster")
-	case m.Number() != 0:
+	case m.Number != 0:
 		return waitFor(empty + "; waiting for ordinal 0 to found it")
 	case !m.InitIfEmpty:
 		return waitFor(empty + "; all workers are empty, and only init_if_empty founds a new cluster")
@@ -215,7 +215,7 @@ func (m *setMember) enter(ctx context.Context) error {
 // enroll has the cluster admit this worker, in place of the node that had its ordinal.
 func (m *setMember) enroll(ctx context.Context, s survey) error {
 	node := metastore.NodeInfo{
-		Slot: m.Number() + 1, RaftAddress: m.Raft, FlightAddress: m.Advertise, Zone: m.Zone, Incarnation: m.incarnation, Compatibility: compat.Version,
+		Slot: m.Number + 1, RaftAddress: m.Raft, FlightAddress: m.Advertise, Zone: m.Zone, Incarnation: m.incarnation, Compatibility: compat.Version,
 	}
 	if len(s.newest.Keys) == 0 {
 		return waitFor("the cluster is being founded")
@@ -275,7 +275,7 @@ func (m *setMember) discard(ctx context.Context) error {
 	case n.Voter:
 		return waitFor("node %d was removed, and its vote in the meta group has not moved yet", n.ID)
 	}
-	if err := membership.CheckSlot(m.Number()+1, s.newest.SetSize); err != nil {
+	if err := membership.CheckSlot(m.Number+1, s.newest.SetSize); err != nil {
 		return waitFor("node %d was removed: %w", n.ID, err)
 	}
 	m.log.Warn("emptying the data directory of a removed node, to join as a new one", "node", uint64(n.ID), "data", m.Data)

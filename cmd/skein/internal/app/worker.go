@@ -100,7 +100,7 @@ func workerNode(ctx context.Context, c config.Worker, version string, logger *sl
 		InitIfEmpty: c.InitIfEmpty, Zone: c.Zone, Version: version, ListenAddress: c.RaftListen, DiskReserve: c.ReserveBytes(),
 	}
 	if c.InSet() {
-		out.Slot, out.SetSize = c.Number()+1, c.SetSize
+		out.Slot, out.SetSize = c.Number+1, c.SetSize
 	}
 	if c.Wall != nil {
 		out.Host.Clock = hlc.NewClock(hlc.WithWall(c.Wall))

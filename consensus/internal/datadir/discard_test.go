@@ -1,0 +1,34 @@
+package datadir
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"skein/catalog"
+)
+
+func TestDiscardIsCompletedAfterACrash(t *testing.T) {
+	id, err := Founder("c", "", 1, map[catalog.NodeID]Peer{1: {"h:1", "h:2"}})
+	dir := t.TempDir()
+	for _, discard := range []func() error{
+		func() error { return Discard(dir) },
+		func() error {
+			return errors.Join(os.WriteFile(filepath.Join(dir, discardedFile), nil, 0o600), os.Remove(filepath.Join(dir, IdentityFile)), Prepare(dir))
+		},
+	} {
+		if err := errors.Join(err, Provision(dir, id), os.MkdirAll(filepath.Join(dir, "store", "part"), 0o700), Prepare(dir)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ReadIdentity(dir); err != nil {
+			t.Fatalf("Prepare has changed a node's directory: %v", err)
+		}
+		if err := discard(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ReadIdentity(dir); !errors.Is(err, ErrNotProvisioned) {
+			t.Fatalf("after the discard: %v", err)
+		}
+	}
+}
