@@ -77,8 +77,8 @@ install: build ## Copy bin/skein to PREFIX/bin; PREFIX is ~/.local
 dist/bin/%/skein: FORCE
 	CGO_ENABLED=0 GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO) build -ldflags "-s -w $(LDFLAGS)" -o $@ ./cmd/skein
 
-dist/$(PACKAGE)-%.tar.gz: dist/bin/%/skein LICENSE README.md
-	rm -rf $(@:.tar.gz=) && mkdir $(@:.tar.gz=) && cp $^ $(@:.tar.gz=)
+dist/$(PACKAGE)-%.tar.gz: dist/bin/%/skein LICENSE README.md deploy/systemd
+	rm -rf $(@:.tar.gz=) && mkdir $(@:.tar.gz=) && cp -R $^ $(@:.tar.gz=)
 	tar -C dist -czf $@ $(PACKAGE)-$*
 	rm -r $(@:.tar.gz=)
 
