@@ -17,6 +17,7 @@ import (
 	"skein/flightproto/internal/arrowipc"
 	"skein/flightproto/internal/wire"
 	"skein/internal/base/coltype"
+	"skein/internal/base/nullslot"
 	"skein/sqlstate"
 )
 
@@ -47,7 +48,9 @@ type BatchWriter struct {
 // NewBatchWriter starts a stream of batches of the given physical schema. The
 // descriptor, if not nil, rides on the first message.
 func NewBatchWriter(to flight.DataStreamWriter, schema *arrow.Schema, descriptor *flight.FlightDescriptor) *BatchWriter {
-	return NewStreamWriter(to, NewStreamSchema(schema), descriptor)
+	encoded := NewStreamSchema(schema)
+	encoded.private = true
+	return NewStreamWriter(to, encoded, descriptor)
 }
 
 // NewStreamWriter is NewBatchWriter with a schema that was encoded before.
@@ -159,6 +162,10 @@ func (w *BatchWriter) write(b *columnar.Batch, metadata []byte) error {
 		return err
 	}
 	defer record.Release()
+	if !w.payloads.schema.private && !w.codes && !w.packs { // Only nodes take dictionaries and packed integers.
+		record = nullslot.Clear(record, w.payloads.lent != nil) // Gathered rows are the writer's own.
+		defer record.Release()
+	}
 	if len(w.payloads.ready) > 0 && recordBytes(record) > targetMessageBytes {
 		return errLong
 	}

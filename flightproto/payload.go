@@ -28,6 +28,8 @@ type StreamSchema struct {
 	schema *arrow.Schema
 	header []byte
 	expect expectation // set for the schema of an exchange
+	// private says that only nodes read the stream. Any other has nothing under its NULLs.
+	private bool
 }
 
 // expectation is the fingerprint that a receiver's plan gives for an exchange.
@@ -58,7 +60,7 @@ func NewExchangeSchema(x *planner.Exchange) *StreamSchema {
 		schema = PhysicalSchema(schema)
 	}
 	s := NewStreamSchema(schema)
-	s.expect = expectation{x.ID, x.Fingerprint}
+	s.expect, s.private = expectation{x.ID, x.Fingerprint}, !x.Public
 	return s
 }
 

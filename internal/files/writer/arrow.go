@@ -9,6 +9,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/nullslot"
 )
 
 // arrowWriter writes an IPC stream or file, with the types that Flight clients get.
@@ -44,6 +45,8 @@ func (w *arrowWriter) Write(b *columnar.Batch) error {
 	if err != nil {
 		return err
 	}
+	defer record.Release()
+	record = nullslot.Clear(record, false)
 	defer record.Release()
 	if err := w.ipc.Write(record); err != nil {
 		return err

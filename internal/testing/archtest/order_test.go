@@ -6,7 +6,7 @@ import "strings"
 // import only the packages before it.
 var order = strings.Fields(`
 	sqlstate merge internal/base/abspath internal/base/wire internal/base/lru internal/base/parallel internal/base/notice internal/base/retention internal/base/batchsize internal/base/threshold internal/base/rules internal/base/raftapi internal/base/memdisk internal/base/reserve internal/base/compat internal/base/certfiles internal/base/signon internal/base/sqllex internal/base/cmpop internal/base/fingerprint
-	internal/base/cpusched internal/base/growstack internal/base/alloc internal/base/bitmap internal/base/simd internal/base/floats internal/base/jsondoc internal/base/coltype internal/base/pgtypes columnar internal/datum internal/privilege catalog internal/staging internal/arrowtype
+	internal/base/cpusched internal/base/growstack internal/base/alloc internal/base/nullslot internal/base/bitmap internal/base/simd internal/base/floats internal/base/jsondoc internal/base/coltype internal/base/pgtypes columnar internal/datum internal/privilege catalog internal/staging internal/arrowtype
 	internal/base/hll internal/base/hlc internal/base/strictjson internal/rowid
 
 	internal/metastore/colocation internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/pastsize internal/metastore/sequences
@@ -64,7 +64,7 @@ var order = strings.Fields(`
 
 	internal/base/pacer internal/config internal/embedded internal/client internal/render
 
-	cmd/skein/internal/sqlwords cmd/skein/internal/console cmd/skein/internal/ops cmd/skein/internal/kube cmd/skein/internal/certs cmd/skein/internal/app
+	cmd/skein/internal/sqlwords cmd/skein/internal/signin cmd/skein/internal/console cmd/skein/internal/ops cmd/skein/internal/kube cmd/skein/internal/certs cmd/skein/internal/app
 	cmd/skein/internal/outfile cmd/skein/internal/progress cmd/skein/internal/load cmd/skein/internal/backup cmd/skein/internal/mirror cmd/skein/internal/demo cmd/skein/internal/shell
 	cmd/skein
 `)
