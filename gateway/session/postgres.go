@@ -111,6 +111,16 @@ var unlisted = slices.Concat([]variable{
 		copy: func(_, _ *Settings) {},
 		show: func(s *Settings) string { return s.User },
 	},
+	{
+		name: "row_security", doc: "off makes a statement fail if row-level security would apply to it", kind: "bool",
+		set: func(s *Settings, v []string) error {
+			on, err := boolean("row_security", v[0])
+			s.NoRowSecurity = !on
+			return err
+		},
+		copy: func(to, from *Settings) { to.NoRowSecurity = from.NoRowSecurity },
+		show: func(s *Settings) string { return onOff(!s.NoRowSecurity) },
+	},
 	choice("session_replication_role", "whether foreign keys are checked, which they always are", "origin", "local"),
 	readOnly("skein.backend_pid", "number of a PostgreSQL client's connection, or 0", func(s *Settings) string { return fmt.Sprint(s.ProcessID) }),
 	{
@@ -145,7 +155,7 @@ var unlisted = slices.Concat([]variable{
 	amount("effective_cache_size", "4GB", "kB", memoryUnits),
 	amount("maintenance_work_mem", "64MB", "kB", memoryUnits),
 	amount("temp_buffers", "8MB", "kB", memoryUnits),
-}, ignored(`check_function_bodies=on default_transaction_deferrable=off escape_string_warning=on geqo=on jit=off row_security=on
+}, ignored(`check_function_bodies=on default_transaction_deferrable=off escape_string_warning=on geqo=on jit=off
 	synchronize_seqscans=on transaction_deferrable=off
 
 	enable_async_append=on enable_bitmapscan=on enable_gathermerge=on enable_hashagg=on enable_hashjoin=on enable_incremental_sort=on

@@ -62,6 +62,8 @@ type Settings struct {
 	PostgreSQLTransactions bool
 	// NoCopyHeader turns the default of HEADER off, for COPY TO a CSV file.
 	NoCopyHeader bool
+	// NoRowSecurity makes a statement fail if policies would apply to it.
+	NoRowSecurity bool
 	// User, Superuser and Declared complete what Show tells. They are the user who has logged in, whether
 	// the current role is a superuser, and Session.Declared.
 	User      string

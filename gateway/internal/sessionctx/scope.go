@@ -127,7 +127,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	}
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules}
 	out.NumericRules, out.NoDivisionNotice = numerics, !settings.DivisionNotice
-	out.PostgreSQL, out.NoCopyHeader = settings.PostgreSQL, settings.NoCopyHeader
+	out.PostgreSQL, out.NoCopyHeader, out.NoRowSecurity = settings.PostgreSQL, settings.NoCopyHeader, settings.NoRowSecurity
 	out.Styled = bind.Styled{Intervals: settings.ISOIntervals(), Bytea: settings.EscapeBytea(), Floats: settings.FloatDigits() < 1}
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
@@ -179,6 +179,9 @@ func (c *Scope) cacheKey() string {
 	}
 	if c.NoCopyHeader {
 		parts = append(parts, "\x12")
+	}
+	if c.NoRowSecurity {
+		parts = append(parts, "\x14")
 	}
 	if c.Styled != (bind.Styled{}) {
 		parts = append(parts, "\x13"+fmt.Sprint(c.Styled))

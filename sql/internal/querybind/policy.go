@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -12,7 +11,6 @@ import (
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
-	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -32,7 +30,7 @@ type RowSecurityCatalog interface {
 type RowSecurity struct {
 	// Applies says that policies restrict a table of the statement.
 	Applies bool
-	// Failure is the error that a policy raises whatever the row, or nil. Each execution must return it at
+	// Failure is the error that a policy or a barrier view raises whatever the row, or nil. Each execution must return it at
 	// once. Otherwise the error would show that a hidden row has met the statement's conditions.
 	Failure error
 
@@ -149,7 +147,6 @@ func (p *RowPolicies) Restrict(scan *planner.Scan, commands privilege.Set) (plan
 			return nil, err
 		}
 		for _, c := range conditions {
-			p.b.RowSecurity.Failure = cmp.Or(p.b.RowSecurity.Failure, p.certainFailure(c.Holds))
 			for _, e := range planner.Conjuncts(c.Holds) {
 				if decorrelate.HasSubquery(e) || planner.IsVolatile(e) {
 					above = append(above, e)
@@ -159,14 +156,18 @@ func (p *RowPolicies) Restrict(scan *planner.Scan, commands privilege.Set) (plan
 			}
 		}
 	}
-	if out.Filter = planner.And(append(inScan, scan.Filter)...); len(above) == 0 {
-		return &out, nil
+	out.Filter = planner.And(append(inScan, scan.Filter)...)
+	rows := planner.Node(&out)
+	if len(above) > 0 {
+		joined, err := p.b.Decorrelator.Filter(rows, planner.And(above...))
+		if err != nil {
+			return nil, p.explain(err)
+		}
+		rows = &planner.Barrier{Input: ir.FirstColumns(joined, len(scan.Projection))}
+		p.b.Decorrelator.DrawOnce(rows)
 	}
-	rows, err := p.b.Decorrelator.Filter(&out, planner.And(above...))
-	if err != nil {
-		return nil, p.explain(err)
-	}
-	return &planner.Barrier{Input: ir.FirstColumns(rows, len(scan.Projection))}, nil
+	p.b.RowSecurity.Failure = cmp.Or(p.b.RowSecurity.Failure, p.explain(certainFailure(p.b, rows)))
+	return rows, nil
 }
 
 // CheckScan refuses a scan of a table with row-level security that does not come from Restrict.
@@ -302,36 +303,4 @@ func (p *RowPolicies) ordinal(c catalog.ViewColumn) int {
 		return -1
 	}
 	return at
-}
-
-// certainFailure returns the error of a part of a folded condition that is the same for all rows: a constant that
-// fails, or a setting without a value.
-func (p *RowPolicies) certainFailure(condition planner.Expr) (failure error) {
-	settings, _ := p.b.Scalar.settings.(infobind.SetConfigCatalog)
-	varies := func(e planner.Expr) bool {
-		switch e := e.(type) {
-		case *planner.Call:
-			return e.Func == planner.LetValueFunc || e.Func == planner.ElementFunc || e.Func == planner.OperandFunc || planner.IsVolatile(e)
-		case *planner.Literal, *planner.Cast, *planner.Case, *planner.InList:
-			return false
-		}
-		return true
-	}
-	planner.ContainsExpr(condition, func(e planner.Expr) bool {
-		call, _ := e.(*planner.Call)
-		switch _, literal := e.(*planner.Literal); {
-		case literal:
-		case call != nil && call.Func == "current_setting" && settings != nil && !settings.SetsConfig():
-			name, _ := call.Args[0].(*planner.Literal)
-			if missingOK, _ := call.Args[1].(*planner.Literal); name != nil && name.Value != nil && missingOK != nil && missingOK.Value == false {
-				_, failure = p.b.Scalar.settings.Setting(p.b.Ctx, name.Value.(string))
-			}
-		case !planner.ContainsExpr(e, varies):
-			if _, err := ir.Evaluate(e); strings.HasPrefix(string(sqlstate.CodeOf(err)), "22") {
-				failure = err
-			}
-		}
-		return failure != nil
-	})
-	return p.explain(failure)
 }

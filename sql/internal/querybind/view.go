@@ -7,7 +7,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/planner"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -97,7 +96,7 @@ func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the query of view %s no longer returns its %d columns", v.QualifiedName(), len(v.Columns))
 	}
 	if v.View.Barrier {
-		out.Node = &planner.Barrier{Input: out.Node}
+		out.Node = barrierOver(b, out.Node)
 	}
 	return out, nil
 }
