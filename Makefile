@@ -455,6 +455,10 @@ bench-backup: .cache/venv/bench/python/installed build ## Back up and restore li
 bench-create: .cache/venv/bench/python/installed build ## New tables and their first write, in single-row INSERTs, on one node and on three workers
 	$(<D)/bin/python bench/python/create.py $(BENCH_FLAGS)
 
+.PHONY: bench-policies
+bench-policies: .cache/venv/bench/python/installed build ## Point reads, aggregates and joins under a row-level policy, against its condition written out
+	$(<D)/bin/python bench/python/policies.py $(BENCH_FLAGS)
+
 .PHONY: bench-concurrency
 bench-concurrency: .cache/venv/bench/python/installed build ## A small report beside two long window queries, against DuckDB, on one node and on three workers
 	$(<D)/bin/python bench/python/concurrency.py $(BENCH_FLAGS)
