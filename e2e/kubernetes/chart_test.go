@@ -119,8 +119,8 @@ func (r rendered) processes(t *testing.T) map[string]process {
 		harness.NoError(t, err)
 		for _, v := range p.Spec.Volumes {
 			for _, mount := range p.VolumeMounts {
-				if mount.Name == v.Name && (v.Secret != nil || v.ConfigMap != nil) {
-					files, _, err := v.files(r.data)
+				if mount.Name == v.Name {
+					files, _, err := p.pod.files(v, r.data)
 					harness.NoError(t, err)
 					for name, text := range files {
 						p.files[path.Join(mount.MountPath, name)] = text
@@ -178,7 +178,7 @@ func checkProcesses(t *testing.T, r rendered, want ...string) (config.Worker, co
 		if code != 0 || !regexp.MustCompile(`Usage:\s+skein (\w+ )*`+name).MatchString(usage) {
 			t.Errorf("%q: %s%s", p.command, usage, problem)
 		}
-		for _, file := range mountedPath.FindAllString(fmt.Sprint(p.command, p.env, p.files["/etc/skein/settings/"+name+".yaml"]), -1) {
+		for _, file := range mountedPath.FindAllString(fmt.Sprint(p.command, p.env, p.files["/etc/skein/settings/skein.yaml"]), -1) {
 			if _, ok := p.files[file]; !ok {
 				t.Errorf("the %s reads %s, which is not mounted", name, file)
 			}
@@ -255,7 +255,7 @@ func TestChartWithEverything(t *testing.T) {
 	for _, m := range r {
 		kinds[m.Kind]++
 	}
-	equal(t, "the objects", kinds, map[string]int{"ConfigMap": 2, "CronJob": 2, "Deployment": 1, "Job": 1, "PodDisruptionBudget": 2,
+	equal(t, "the objects", kinds, map[string]int{"ConfigMap": 1, "CronJob": 2, "Deployment": 1, "Job": 1, "PodDisruptionBudget": 2,
 		"Service": 2, "ServiceAccount": 1, "ServiceMonitor": 2, "StatefulSet": 1})
 	backup, restore := r.processes(t)["backup"], r.processes(t)["restore"]
 	harness.NoError(t, harness.ContainsAll(fmt.Sprint(backup.command, backup.env), "--user=nightly", "db.example.com:443", "SKEIN_S3_ENDPOINT=https://s3.example.com"))

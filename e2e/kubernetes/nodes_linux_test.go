@@ -141,3 +141,17 @@ func (n *nodes) running(name string) *runningPod {
 	defer n.mu.Unlock()
 	return n.pods[p.Metadata.UID]
 }
+
+// output returns the logs of all pods that have had a name.
+func (n *nodes) output(name string) (text string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, r := range n.pods {
+		r.mu.Lock()
+		if r.Metadata.Name == name && r.container != nil {
+			text += r.container.Output.String()
+		}
+		r.mu.Unlock()
+	}
+	return text
+}

@@ -75,10 +75,16 @@ type volume struct {
 	Name                  string
 	EmptyDir, Projected   *struct{}
 	PersistentVolumeClaim *struct{ ClaimName string }
-	Secret, ConfigMap     *struct {
-		Name, SecretName string
-		DefaultMode      int
-		Items            []struct{ Key, Path string }
+	DownwardAPI           *struct {
+		Items []struct {
+			Path     string
+			FieldRef struct{ FieldPath string }
+		}
+	}
+	Secret *struct {
+		SecretName  string
+		DefaultMode int
+		Items       []struct{ Key, Path string }
 	}
 }
 
@@ -106,7 +112,7 @@ type dataSource func(kind, name string) (map[string]string, error)
 
 var (
 	variableReference = regexp.MustCompile(`\$\$|\$\((\w+)\)`)
-	labelField        = regexp.MustCompile(`^metadata\.labels\['(.*)'\]$`)
+	mapField          = regexp.MustCompile(`^metadata\.(labels|annotations)\['(.*)'\]$`)
 )
 
 // resolve returns the environment and the command line of a container, as a kubelet makes them.
@@ -154,8 +160,10 @@ func (p pod) resolve(c container, data dataSource) (env, command []string, err e
 }
 
 func (p pod) field(path string) (string, error) {
-	if m := labelField.FindStringSubmatch(path); m != nil {
-		return p.Metadata.Labels[m[1]], nil
+	if m := mapField.FindStringSubmatch(path); m != nil && m[1] == "labels" {
+		return p.Metadata.Labels[m[2]], nil
+	} else if m != nil {
+		return p.Metadata.Annotations[m[2]], nil
 	}
 	switch path {
 	case "metadata.name":
@@ -174,22 +182,24 @@ func (r keyReference) read(kind string, data dataSource) (value string, found bo
 	return value, found, err
 }
 
-// files returns the files of a volume that shows a Secret or a ConfigMap, and their mode.
-func (v volume) files(data dataSource) (files map[string]string, mode int, err error) {
-	kind, source := "secret", v.Secret
-	if source == nil {
-		kind, source = "configmap", v.ConfigMap
-	}
-	name := source.Name + source.SecretName
-	if len(source.Items) == 0 {
-		files, err = data(kind, name)
-		return files, source.DefaultMode, err
-	}
+// files returns the files of a volume that shows a Secret or the pod's fields, and their mode. Other volumes have none.
+func (p pod) files(v volume, data dataSource) (files map[string]string, mode int, err error) {
 	files = map[string]string{}
-	for _, item := range source.Items {
-		if files[item.Path], _, err = (keyReference{Name: name, Key: item.Key}).read(kind, data); err != nil {
-			return nil, 0, err
+	if v.DownwardAPI != nil {
+		for _, item := range v.DownwardAPI.Items {
+			if files[item.Path], err = p.field(item.FieldRef.FieldPath); err != nil {
+				return nil, 0, err
+			}
 		}
+		mode = 0o644
 	}
-	return files, source.DefaultMode, nil
+	if v.Secret != nil {
+		for _, item := range v.Secret.Items {
+			if files[item.Path], _, err = (keyReference{Name: v.Secret.SecretName, Key: item.Key}).read("secret", data); err != nil {
+				return nil, 0, err
+			}
+		}
+		mode = v.Secret.DefaultMode
+	}
+	return files, mode, nil
 }

@@ -17,6 +17,9 @@ import (
 	"skein/e2e/internal/containers"
 )
 
+// crashes is the annotation of a pod whose container the test expects to end.
+const crashes = "crashes"
+
 // runningPod does for one pod what a kubelet does. It is stricter in that it restarts no container:
 // one that ends by itself or fails its probes fails the test, unless it belongs to a Job.
 type runningPod struct {
@@ -106,11 +109,21 @@ func (r *runningPod) prepare(v volume) (string, error) {
 		var answer struct{ Status struct{ Token string } }
 		err := r.nodes.api.call("POST", inNamespace+"/serviceaccounts/"+r.Spec.ServiceAccountName+"/token", object{}, &answer)
 		return dir, errors.Join(err, project(dir, map[string]string{"token": answer.Status.Token, "ca.crt": r.nodes.api.authority}, 0o600, group))
-	case v.Secret == nil && v.ConfigMap == nil:
+	case v.Secret == nil && v.DownwardAPI == nil:
 		return "", errors.New("the test does not know its kind")
 	}
-	files, mode, err := v.files(r.nodes.api.data)
+	files, mode, err := r.files(v, r.nodes.api.data)
 	return dir, errors.Join(err, project(dir, files, mode, group))
+}
+
+// refreshSecrets updates the mounted Secrets, which a kubelet does every minute or so.
+func (r *runningPod) refreshSecrets() (err error) {
+	for _, v := range r.Spec.Volumes {
+		if v.Secret != nil && err == nil {
+			_, err = r.prepare(v)
+		}
+	}
+	return err
 }
 
 // project writes files that belong to root, behind symbolic links.
@@ -118,7 +131,10 @@ func project(dir string, files map[string]string, mode, group int) error {
 	err := os.MkdirAll(filepath.Join(dir, "..data"), 0o755)
 	for name, text := range files {
 		target := filepath.Join("..data", name)
-		err = errors.Join(err, os.WriteFile(filepath.Join(dir, target), []byte(text), fs.FileMode(mode)), os.Symlink(target, filepath.Join(dir, name)))
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, target), []byte(text), fs.FileMode(mode)))
+		if linked := os.Symlink(target, filepath.Join(dir, name)); !errors.Is(linked, fs.ErrExist) {
+			err = errors.Join(err, linked)
+		}
 	}
 	return errors.Join(err, giveToGroup(dir, group, 0o440))
 }
@@ -165,6 +181,10 @@ func (r *runningPod) watch(ctx context.Context, c container) (phase string, err 
 			err = r.container.Stop(time.Duration(r.Spec.TerminationGracePeriodSeconds)*time.Second - sleep)
 		}
 		return "Succeeded", errors.Join(unhealthy, err)
+	case r.Metadata.Annotations[crashes] != "": // A kubelet would restart it again and again.
+		err = r.report("Running", false)
+		<-r.alive.Done()
+		return "Failed", err
 	case r.Spec.RestartPolicy == "Always":
 		return "Failed", fmt.Errorf("the container has ended with exit code %d", r.container.ExitCode())
 	case r.container.ExitCode() != 0:

@@ -56,7 +56,7 @@ oidc:
   createUsers: false
   caSecret: "" # a Secret with ca.crt, for a provider with a private authority
 
-# Process settings of both workers and gateways. They go into a ConfigMap, so give secrets in `env`.
+# Process settings of both workers and gateways. They are part of the pods' descriptions, so give secrets in `env`.
 settings:
   log_format: json
 # Further variables, volumes and mounts of both, in Kubernetes' own form.

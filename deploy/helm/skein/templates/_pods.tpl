@@ -133,3 +133,14 @@ livenessProbe:
 {{- $secret := get $.Values.nodeTLS (print (last .) "Secret") | default (printf "%s-%s-tls" (include "skein.name" $) (last .)) -}}
 {{ include "skein.secretVolume" (list "node" $secret "ca.crt" "tls.crt" "tls.key") }}
 {{- end }}
+
+{{/*
+The configuration file, which is an annotation of the pod. With a ConfigMap, a pod that restarts during
+a rollout would get the new settings with its old image, and one bad setting could stop all pods.
+*/}}
+{{- define "skein.settingsVolume" -}}
+- name: settings
+  downwardAPI:
+    items:
+      - {path: skein.yaml, fieldRef: {fieldPath: "metadata.annotations['skein/settings']"}}
+{{- end }}

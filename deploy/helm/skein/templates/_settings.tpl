@@ -44,7 +44,7 @@
 {{- range $name, $value := $settings -}}
 {{- $secret := "(cluster_secret|secret_access_key|session_token|client_secret|token)" -}}
 {{- if or (regexMatch (printf "^(s3_)?%s$" $secret) $name) (regexMatch (printf `\b%s\\?["']?\s*:` $secret) (toJson $value)) -}}
-{{- fail (printf "The setting %s holds a secret, which would go into a ConfigMap. Put it into a Secret, and give it in `env` as SKEIN_%s with a secretKeyRef." $name (upper $name)) -}}
+{{- fail (printf "The setting %s holds a secret, which everybody who may list pods could read. Put it into a Secret, and give it in `env` as SKEIN_%s with a secretKeyRef." $name (upper $name)) -}}
 {{- else if has $name $reserved -}}
 {{- fail (printf "The chart sets %s itself. Remove it from the settings, and use the chart's values." $name) -}}
 {{- end -}}

@@ -35,7 +35,7 @@ spec:
       {{- include "skein.selector" (list . "gateway") | nindent 6 }}
   template:
     metadata:
-      {{- include "skein.podMetadata" (list . "gateway" $values (dict "skein/settings" (include "skein.gatewaySettings" . | sha256sum))) | nindent 6 }}
+      {{- include "skein.podMetadata" (list . "gateway" $values (dict "skein/settings" (include "skein.gatewaySettings" .))) | nindent 6 }}
     spec:
       {{- include "skein.pod" (list . $values) | nindent 6 }}
       {{- include "skein.spread" (list . "gateway") | nindent 6 }}
@@ -46,7 +46,7 @@ spec:
         - name: gateway
           {{- include "skein.container" (list . $values) | nindent 10 }}
           {{- include "skein.probes" (ternary "HTTP" "HTTPS" (empty (include "skein.https" .))) | nindent 10 }}
-          args: [gateway, --config, /etc/skein/settings/gateway.yaml]
+          args: [gateway, --config, /etc/skein/settings/skein.yaml]
           lifecycle:
             # The Service stops sending new connections before the gateway refuses them.
             preStop:
@@ -78,7 +78,7 @@ spec:
       volumes:
         - name: tmp
           {{- $values.spillVolume | default (dict "emptyDir" dict) | toYaml | nindent 10 }}
-        - {name: settings, configMap: {name: {{ $name }}-settings}}
+        {{- include "skein.settingsVolume" . | nindent 8 }}
         {{- if .Values.tls.enabled }}
         {{- include "skein.secretVolume" (list "tls" (include "skein.tlsSecret" .) "tls.crt" "tls.key") | nindent 8 }}
         {{- end }}

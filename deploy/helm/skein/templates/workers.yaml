@@ -31,7 +31,7 @@ spec:
       {{- include "skein.selector" (list . "worker") | nindent 6 }}
   template:
     metadata:
-      {{- include "skein.podMetadata" (list . "worker" $values (dict "skein/settings" (include "skein.workerSettings" . | sha256sum))) | nindent 6 }}
+      {{- include "skein.podMetadata" (list . "worker" $values (dict "skein/settings" (include "skein.workerSettings" .))) | nindent 6 }}
     spec:
       {{- include "skein.pod" (list . $values) | nindent 6 }}
       {{- include "skein.spread" (list . "worker") | nindent 6 }}
@@ -42,7 +42,7 @@ spec:
         - name: worker
           {{- include "skein.container" (list . $values) | nindent 10 }}
           {{- include "skein.probes" "HTTP" | nindent 10 }}
-          args: [worker, --config, /etc/skein/settings/worker.yaml]
+          args: [worker, --config, /etc/skein/settings/skein.yaml]
           ports:
             - {name: flight, containerPort: 31401}
             - {name: raft, containerPort: 31501}
@@ -76,7 +76,7 @@ spec:
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
-        - {name: settings, configMap: {name: {{ $name }}-settings}}
+        {{- include "skein.settingsVolume" . | nindent 8 }}
         {{- $passwords := list "auth" (include "skein.authSecret" .) "password" }}
         {{- if include "skein.backsUp" . }}{{ $passwords = append $passwords "backup-password" }}{{ end }}
         {{- include "skein.secretVolume" $passwords | nindent 8 }}

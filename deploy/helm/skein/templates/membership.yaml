@@ -1,18 +1,8 @@
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  {{- include "skein.metadata" (list . "-settings" "settings") | nindent 2 }}
-data:
-  worker.yaml: |
-    {{- include "skein.workerSettings" . | nindent 4 }}
-  gateway.yaml: |
-    {{- include "skein.gatewaySettings" . | nindent 4 }}
----
 # A pod reads these values when it starts. A change restarts no pod.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "skein.metadata" (list . "-membership" "settings") | nindent 2 }}
+  {{- include "skein.metadata" (list . "-membership" "membership") | nindent 2 }}
   annotations:
     helm.sh/resource-policy: keep # It describes the volumes, which an uninstall keeps too.
 data:
