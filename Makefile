@@ -239,6 +239,24 @@ test-seaweedfs: $(WEED) ## Test the S3 client against SeaweedFS; also needs weed
 $(CURDIR)/.cache/seaweedfs/bin/weed:
 	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/seaweedfs --channel conda-forge seaweedfs
 
+# The folders of helm alone, and of helm, kubectl, etcd and Kubernetes' servers.
+HELM_BIN       ?= $(or $(patsubst %/helm,%,$(shell command -v helm)),$(CURDIR)/.cache/helm/bin)
+KUBERNETES_BIN ?= $(CURDIR)/.cache/kubernetes/bin
+
+.PHONY: test-chart
+test-chart: build $(HELM_BIN)/helm ## Lint and render the Helm chart, and check its settings; also needs helm, or micromamba to install it
+	E2E_BINARY=$(CURDIR)/bin/skein $(GO) test ./e2e/kubernetes -run '^TestChart' -count=1 -args -kubernetes.programs $(abspath $(HELM_BIN))
+
+.PHONY: test-kubernetes
+test-kubernetes: build $(KUBERNETES_BIN)/kube-apiserver ## Install, scale, break and upgrade the chart under a real control plane; also needs Linux, root and micromamba
+	E2E_BINARY=$(CURDIR)/bin/skein $(GO) test ./e2e/kubernetes -run '^TestCluster' -count=1 -v -timeout 30m $(TEST_FLAGS) -args -kubernetes.programs $(abspath $(KUBERNETES_BIN))
+
+$(CURDIR)/.cache/helm/bin/helm:
+	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/helm --channel conda-forge kubernetes-helm=4
+
+$(CURDIR)/.cache/kubernetes/bin/kube-apiserver:
+	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/kubernetes --channel conda-forge kubernetes-helm=4 kubernetes-server=1.34 kubernetes-client=1.34 etcd
+
 CHROMIUM ?= chromium
 
 .PHONY: test-console
