@@ -118,7 +118,8 @@ func TestPoliciesHoldForLoads(t *testing.T) {
 // The detail of a violated constraint shows only values that the role may see.
 func TestViolationsHideValues(t *testing.T) {
 	t.Parallel()
-	c := harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
 	harness.MustExec(t, c, `CREATE ROLE bob; REVOKE pg_all_access FROM PUBLIC;
 		CREATE TABLE cols (id INT PRIMARY KEY, a INT CHECK (a > 0), secret INT, CHECK (a < secret), UNIQUE (a, secret));
 		INSERT INTO cols VALUES (1, 1, 7001), (2, 2, 7001); GRANT SELECT (id), INSERT (id), UPDATE (a) ON cols TO bob;
@@ -149,6 +150,25 @@ func TestViolationsHideValues(t *testing.T) {
 			t.Errorf("%s: %v, want %s with %q", test[0], err, test[1], test[2])
 		}
 	}
+
+	// A large write locks no keys, so only its commit meets the other row. The local role has ended after that.
+	for _, statement := range []string{"RESET ROLE", "BEGIN", "SET LOCAL ROLE bob", "INSERT INTO child (id) SELECT i FROM generate_series(10000, 110000) i"} {
+		harness.MustExec(t, c, statement)
+	}
+	harness.MustExec(t, harness.Dial(t, server.Flight), "INSERT INTO child (id) VALUES (70000)")
+	_, err := c.Exec(harness.Context(t), "COMMIT")
+	expectWriteError(t, err, "23505", hidden)
+}
+
+func TestHiddenRowsExpire(t *testing.T) {
+	t.Parallel()
+	c := harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
+	harness.MustExec(t, c, `CREATE ROLE bob; CREATE TABLE t (id INT, at TIMESTAMPTZ); INSERT INTO t VALUES (1, '2020-01-01'), (2, now());
+		ALTER TABLE t OWNER TO bob; ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY`)
+	for _, statement := range []string{"SET ROLE bob", "ALTER TABLE t SET (ttl = '1 day')", "RESET ROLE"} {
+		harness.MustExec(t, c, statement)
+	}
+	harness.Until(t, c, "SELECT id FROM t", "2")
 }
 
 func TestPoliciesHoldForWritesOnCluster(t *testing.T) {

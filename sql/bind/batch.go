@@ -29,8 +29,6 @@ type Batcher struct {
 	bound   *Bound
 	project *planner.Project
 	scan    *planner.Scan
-	// visible is the scan, behind the filter of the policies if they apply.
-	visible planner.Node
 	// keys[i] must equal values[i], which has parameters and no columns.
 	keys, values []planner.Expr
 	// fixed are the other conditions without parameters, and residual those with.
@@ -59,8 +57,8 @@ func (s *Bound) Batcher() *Batcher {
 	if filter == nil || planner.IsVolatile(filter.Predicate) || slices.ContainsFunc(project.Exprs, planner.IsVolatile) {
 		return nil
 	}
-	b := &Batcher{bound: s, project: project, visible: filter.Input}
-	if b.scan = filteredScan(filter.Input); b.scan == nil {
+	b := &Batcher{bound: s, project: project}
+	if b.scan, _ = filter.Input.(*planner.Scan); b.scan == nil {
 		return nil
 	}
 	for _, condition := range planner.Conjuncts(filter.Predicate) {
@@ -70,21 +68,6 @@ func (s *Bound) Batcher() *Batcher {
 		return nil
 	}
 	return b
-}
-
-// filteredScan returns the scan whose rows n chooses by their own values, or nil.
-func filteredScan(n planner.Node) *planner.Scan {
-	switch n := n.(type) {
-	case *planner.Barrier:
-		return filteredScan(n.Input)
-	case *planner.Filter:
-		if !planner.IsVolatile(n.Predicate) {
-			return filteredScan(n.Input)
-		}
-	case *planner.Scan:
-		return n
-	}
-	return nil
 }
 
 func (b *Batcher) addCondition(condition planner.Expr, assigned []int) {
@@ -129,11 +112,11 @@ func (b *Batcher) Next(sets [][]*planner.Literal) (_ Statement, n int) {
 	}
 	rows.Fields = arrow.NewSchema(fields, nil)
 	clock := &substitution{zone: b.bound.zone, now: b.bound.now()} // Policies have no other parameters.
-	visible, err := clock.node(b.visible)
+	scan, err := clock.node(b.scan)
 	if err != nil {
 		return nil, 0
 	}
-	source := b.join(visible, rows)
+	source := b.join(scan, rows)
 	if update, ok := b.bound.Statement.(*Update); ok {
 		out := &Update{Table: update.Table, Columns: update.Columns, Source: source, Check: update.Check}
 		if clock.rowChecks(&out.Check) != nil {
@@ -182,7 +165,7 @@ func literalBytes(l *planner.Literal) int {
 }
 
 // join returns the statement's source for the sets that are rows.
-func (b *Batcher) join(visible planner.Node, rows *planner.Values) planner.Node {
+func (b *Batcher) join(scan planner.Node, rows *planner.Values) planner.Node {
 	conditions := slices.Clone(b.fixed)
 	for i, key := range b.keys { // These let the scan use the table's keys and indexes.
 		list := &planner.InList{Arg: key}
@@ -191,7 +174,7 @@ func (b *Batcher) join(visible planner.Node, rows *planner.Values) planner.Node 
 		}
 		conditions = append(conditions, list)
 	}
-	stored := ir.Identity(&planner.Filter{Input: visible, Predicate: planner.And(conditions...)})
+	stored := ir.Identity(&planner.Filter{Input: scan, Predicate: planner.And(conditions...)})
 	join := &planner.Join{Kind: planner.InnerJoin, Left: stored, Right: rows}
 	for i, key := range b.keys {
 		join.On = append(join.On, planner.JoinKey{Left: len(stored.Exprs), Right: i})
