@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"skein/e2e/internal/containers"
 	"skein/e2e/internal/harness"
 	"skein/internal/client"
 )
@@ -34,14 +35,14 @@ func TestComposeCluster(t *testing.T) {
 	}
 	var cluster composeRunner
 	switch {
-	case os.Getenv(inNamespaces) != "":
+	case containers.Isolated():
 		cluster = newNamespaceRunner(t)
 	case exec.Command("docker", "info").Run() == nil:
 		t.Log("The services run in Docker.")
 		cluster = newDockerRunner(t)
 	default:
 		t.Log("There is no Docker engine. The services run in network namespaces, each in a copy of the image's files.")
-		rerunInNamespaces(t)
+		containers.Rerun(t, "-compose.image", *composeImage)
 		return
 	}
 	const total = "SELECT count(*), sum(id), count(DISTINCT name) FROM birds"
