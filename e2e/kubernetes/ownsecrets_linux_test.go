@@ -58,7 +58,8 @@ func TestClusterWithOwnSecrets(t *testing.T) {
 	c.api.run("kubectl", "create", "secret", "generic", "s3", "--from-literal=access-key-id=skein", "--from-literal=secret-access-key="+rand.Text())
 	provider := c.startMocks(certs)
 
-	c.helm([]string{"install", "skein", chart, "--values=" + c.api.write("values.yaml", fmt.Sprintf(ownValues, mocks, oidctest.ClientID))})
+	install := []string{"install", "skein", chart, "--values=" + c.api.write("values.yaml", fmt.Sprintf(ownValues, mocks, oidctest.ClientID))}
+	c.helm(install)
 	equal(t, "the generated Secrets", c.secrets(), "")
 	c.until("SELECT count(*) FROM skein.nodes", "1")
 	token := client.Access{CA: c.access.CA, User: "bo@example.com", Password: provider.Sign("bo@example.com", oidctest.Claims{"groups": []string{"dba"}})}
@@ -93,6 +94,13 @@ func TestClusterWithOwnSecrets(t *testing.T) {
 
 	c.writers.stop()
 	c.until("SELECT status FROM skein.health WHERE name = 'backup'", "ok") // The CronJob has run by itself.
+
+	// The same volumes, without TLS and with another cluster secret.
+	c.helm([]string{"uninstall", "skein", "--cascade=foreground"})
+	c.api.run("kubectl", "patch", "secret", "auth", fmt.Sprintf(`--patch={"stringData": {"cluster-secret": %q}}`, rand.Text()))
+	c.helm(install, "--set=workers=3,tls.enabled=false,nodeTLS.enabled=false")
+	c.address, c.access.CA, c.access.Insecure = serviceHost+":8815", "", true
+	c.check(c.inBackup)
 	c.exec("DELETE FROM birds")
 	c.runJob("restore")
 	c.check(c.inBackup)

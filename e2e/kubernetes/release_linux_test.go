@@ -35,6 +35,7 @@ type cluster struct {
 	t       *testing.T
 	api     *controlPlane
 	nodes   *nodes
+	address string
 	access  client.Access
 	writers *writers
 	// inBackup has the writes that were acknowledged before the backup began.
@@ -48,7 +49,7 @@ func startCluster(t *testing.T) *cluster {
 	}
 	machine := containers.NewMachine(t)
 	machine.AddImage("skein:current", imageOf(t, harness.Binary))
-	c := &cluster{t: t, api: startControlPlane(t)}
+	c := &cluster{t: t, api: startControlPlane(t), address: flightAddress}
 	c.api.create(setup)
 	c.nodes = startNodes(t, c.api, machine)
 	return c
@@ -94,7 +95,7 @@ func (c *cluster) refused(command []string, values string, texts ...string) {
 func (c *cluster) query(statement string, accept func(rows []string) error) {
 	c.t.Helper()
 	await(c.t, statement, func(ctx context.Context) error {
-		conn, err := client.DialAs(flightAddress, c.access)
+		conn, err := client.DialAs(c.address, c.access)
 		if err != nil {
 			return err
 		}
@@ -120,7 +121,7 @@ func (c *cluster) until(statement, want string) {
 
 func (c *cluster) exec(statement string) {
 	c.t.Helper()
-	harness.MustExec(c.t, harness.DialAs(c.t, flightAddress, c.access), statement)
+	harness.MustExec(c.t, harness.DialAs(c.t, c.address, c.access), statement)
 }
 
 // check compares the first answers with the rows that must exist.
