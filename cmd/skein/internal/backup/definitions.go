@@ -35,7 +35,7 @@ func (r *restore) stagedName(t *catalog.Table) string { return qualified(r.stagi
 // comments are among that, because their sum may exceed a log entry.
 func record(stored *catalog.Table) *catalog.Table {
 	t := *stored
-	t.ACL, t.Comment, t.Tablets = nil, "", nil
+	t.ACL, t.RowSecurity, t.Comment, t.Tablets = nil, nil, "", nil
 	t.Columns, t.Checks, t.Indexes, t.ForeignKeys = slices.Clone(t.Columns), slices.Clone(t.Checks), slices.Clone(t.Indexes), slices.Clone(t.ForeignKeys)
 	for i := range t.Columns {
 		t.Columns[i].Sequence, t.Columns[i].Comment = nil, ""
@@ -98,6 +98,7 @@ func (r *restore) request(placed *catalog.Table) staging.Request {
 	t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, r.leadsOutside)
 	if t.View != nil {
 		t.View = new(r.stagedQuery(*t.View))
+		t.View.Barrier, t.View.Invoker = false, false // See secure.
 		t.View.Unpopulated = t.View.Unpopulated || r.needsRefresh(placed)
 	}
 	request := r.references(t.ID)
@@ -206,6 +207,9 @@ func (r *restore) define(ctx context.Context) error {
 		}
 	}
 	for _, t := range slices.Concat(r.tables, r.views) {
+		if err := r.secure(ctx, t); err != nil {
+			return err
+		}
 		if err := r.run(ctx, r.properties(t)...); err != nil {
 			return blame(ctx, t, err)
 		}
