@@ -87,11 +87,14 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	gatedSQL := []string{
 		"CREATE VIEW members AS SELECT * FROM JSON_TABLE('{}', '$' COLUMNS (a int))",
 		"CREATE INDEX ON all_new_upload0 (twice(id))", "ALTER FUNCTION twice SET search_path = ''",
+		"ALTER TABLE all_new_upload1 ENABLE ROW LEVEL SECURITY", "CREATE POLICY few ON all_new_upload1 USING (id < 3)",
+		"CREATE VIEW guarded WITH (security_barrier) AS SELECT 1 AS n", "CREATE ROLE auditor BYPASSRLS", "ALTER ROLE all_new_reader BYPASSRLS",
 		"SELECT count(DISTINCT CASE WHEN id > 0 THEN timestamp 'infinity' END - timestamp '2024-01-01') FROM all_new_upload0",
 	}
 	for _, statement := range gatedSQL {
 		harness.Refused(t, u.client(), statement, "55000")
 	}
+	harness.MustExec(t, u.client(), "ALTER ROLE all_new_reader NOBYPASSRLS") // The release accepts that too.
 	u.expectFragmentPerTablet("all_new", true)
 	backup := filepath.Join(t.TempDir(), "backup")
 	mustRun(t, harness.Binary, "backup", backup, "--addr", u.Flight)

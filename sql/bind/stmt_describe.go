@@ -90,7 +90,7 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		if err := b.lookup.Require(t, privilege.Select, r.Location); err != nil { // The splits are values of the table.
 			return nil, err
 		}
-		ddl := FormatCreateTableIn(t, b.lookup.RelationByID)
+		ddl := FormatCreateTableIn(t, b.lookup.RelationByID) + FormatRowSecurity(t, b.lookup.RelationByID, b.lookup.ObjectByID)
 		if t.View != nil {
 			ddl = FormatCreateView(WithObjectNames(t, b.lookup.ObjectByID), b.lookup.RelationByID)
 		}
