@@ -83,6 +83,7 @@ func checkShop(t *testing.T, s *server) {
 		(SELECT tableowner FROM pg_tables WHERE tablename = 'customers'), has_table_privilege('the reader', 'customers', 'INSERT WITH GRANT OPTION'),
 		has_table_privilege('the reader', 'log', 'SELECT'), has_function_privilege('keeper', 'plus(integer, integer)', 'EXECUTE'),
 		has_sequence_privilege('the reader', 'shop.ticket', 'USAGE')`, "People|it's unique|Logins|keeper|t|f|f|t")
+	expectRows(t, c, "SELECT has_column_privilege('the reader', 'customers', 'id', 'UPDATE WITH GRANT OPTION'), has_column_privilege('the reader', 'customers', 'email', 'UPDATE')", "t|f")
 	mustExec(t, c, "CREATE TABLE shop.later (a int)")
 	expectRows(t, c, "SELECT has_table_privilege('the reader', 'shop.later', 'SELECT')", "t")
 }

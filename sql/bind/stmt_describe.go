@@ -90,6 +90,14 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		if err := b.lookup.Require(t, privilege.Select, r.Location); err != nil { // The splits are values of the table.
 			return nil, err
 		}
+		policies, err := b.lookup.Policies(t, r.Location)
+		if err != nil {
+			return nil, err
+		}
+		if policies.Apply() && len(t.Tablets) > 1 && len(t.Tablets[1].KeyLow) > 0 { // A split may be the key of a hidden row.
+			t = new(*t)
+			t.Tablets = t.Tablets[:1]
+		}
 		ddl := FormatCreateTableIn(t, b.lookup.RelationByID) + FormatRowSecurity(t, b.lookup.RelationByID, b.lookup.ObjectByID)
 		if t.View != nil {
 			ddl = FormatCreateView(WithObjectNames(t, b.lookup.ObjectByID), b.lookup.RelationByID)

@@ -74,6 +74,7 @@ COMMENT ON VIEW spending IS 'Totals';
 ALTER TABLE customers OWNER TO keeper;
 GRANT SELECT, INSERT ON customers TO "the reader" WITH GRANT OPTION;
 GRANT ALL ON shop."Orders" TO keeper;
+GRANT UPDATE (id), REFERENCES (id) ON customers TO "the reader" WITH GRANT OPTION;
 GRANT USAGE ON SCHEMA shop TO "the reader";
 GRANT SELECT ON spending TO PUBLIC;
 GRANT USAGE ON SEQUENCE shop.ticket TO "the reader";

@@ -46,10 +46,14 @@ func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_Li
 	if err != nil {
 		return fail(ctx, s.cfg.Engine, err)
 	}
+	access, err := s.cfg.Sessions.Access(cluster.WithoutConfirm(ctx), nil)
+	if err != nil {
+		return fail(ctx, s.cfg.Engine, err)
+	}
 	snap := s.cfg.Cluster.Current()
 	for _, t := range tables {
 		rows, bytes := int64(snap.Stats[t.ID].Rows), int64(snap.Stats[t.ID].Bytes)
-		if t.Kind() == catalog.KindView {
+		if t.Kind() == catalog.KindView || t.Restricts(access.Actor) {
 			rows, bytes = -1, -1 // unknown
 		}
 		err := stream.Send(&flight.FlightInfo{
@@ -140,14 +144,12 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 func (s *Service) status(ctx context.Context, access metastore.Access) *clusterStatus {
 	snap, who := s.cfg.Cluster.Current(), s.cfg.Cluster.Signer.Caller(ctx)
 	st := &clusterStatus{MetadataVersion: snap.Version(), Queries: []queryStatus{}, Workers: snap.Status()}
-	for i, shared := range st.Workers { // The statistics of columns hold their values.
+	for i, shared := range st.Workers {
 		w := *shared
 		internal := func(t flightproto.TabletStatus) bool { return metastore.IsInternal(t.Table) }
 		w.Tablets, st.Workers[i] = slices.DeleteFunc(slices.Clone(w.Tablets), internal), &w
-		for k := range w.Tablets {
-			if t, ok := snap.Meta.Table(w.Tablets[k].Table); !access.Superuser && (!ok || !access.Reads(t)) {
-				w.Tablets[k].Columns = nil
-			}
+		for k := 0; !access.Superuser && k < len(w.Tablets); k++ {
+			w.Tablets[k] = shownTablet(access, snap.Meta.Relation(w.Tablets[k].Table), w.Tablets[k])
 		}
 	}
 	for _, q := range s.cfg.Registry.List() {
@@ -155,4 +157,18 @@ func (s *Service) status(ctx context.Context, access metastore.Access) *clusterS
 	}
 	slices.SortFunc(st.Queries, func(a, b queryStatus) int { return int(a.StartedUnixMS - b.StartedUnixMS) })
 	return st
+}
+
+// shownTablet returns the status of a tablet without what it tells of rows and columns that a role may not
+// read. The table is nil if it is dropped or not published yet.
+func shownTablet(access metastore.Access, t *catalog.Table, status flightproto.TabletStatus) flightproto.TabletStatus {
+	if t == nil || t.Restricts(access.Actor) {
+		return flightproto.TabletStatus{
+			Tablet: status.Tablet, Table: status.Table, Name: status.Name, Leader: status.Leader, Applied: status.Applied, Oldest: status.Oldest, Failure: status.Failure,
+		}
+	}
+	if !access.Reads(t) { // The list has no ids, and a worker may still report the columns before an ALTER TABLE.
+		status.Columns = nil
+	}
+	return status
 }

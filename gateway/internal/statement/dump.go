@@ -55,7 +55,12 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 			return q.Temporary != nil || q.OwnerTable != 0 && !slices.ContainsFunc(now.Tables, func(t *catalog.Table) bool { return t.ID == q.OwnerTable })
 		}),
 	}
-	return dump, nil
+	return dump, e.check(ctx, tx, func(a metastore.Access) error {
+		for i, t := range dump.Tables { // The backup of a table fails if this removes anything from it.
+			dump.Tables[i] = a.WithoutHiddenSplits(t)
+		}
+		return nil
+	})
 }
 
 func lasting(relations []*catalog.Table) []*catalog.Table {

@@ -195,9 +195,13 @@ func (r *restoration) plan(ctx context.Context, t, past *catalog.Table) (*bind.A
 	}
 	r.notices = append(r.notices, notices...)
 	return plan, r.check(ctx, r.tx, func(a metastore.Access) (err error) {
-		for _, id := range plan.Parents {
-			if known := func(k catalog.ForeignKey) bool { return k.Parent == id }; err == nil && !slices.ContainsFunc(t.ForeignKeys, known) {
-				err = a.Table(from.Parent(id), privilege.References)
+		for _, key := range plan.Table.ForeignKeys {
+			known := func(k catalog.ForeignKey) bool {
+				return k.Parent == key.Parent && slices.Equal(k.ParentColumns, key.ParentColumns)
+			}
+			if err == nil && slices.Contains(plan.Parents, key.Parent) && !slices.ContainsFunc(t.ForeignKeys, known) {
+				parent := from.Parent(key.Parent)
+				err = a.Columns(parent, privilege.References, parent.Ordinals(key.ParentColumns)...)
 			}
 		}
 		return err

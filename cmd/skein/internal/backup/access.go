@@ -179,12 +179,20 @@ func (r *restore) addACL(s *script, kind privilege.Kind, name, shown string, exi
 	}
 }
 
-func addGrant(s *script, prefix, object string, g privilege.Grant, suffix string) {
+// addGrant adds a grant on an object, or on those of its columns that have some quoted names.
+func addGrant(s *script, prefix, object string, g privilege.Grant, suffix string, columns ...string) {
+	listed := func(set privilege.Set) string {
+		if len(columns) == 0 {
+			return set.String()
+		}
+		list := " (" + strings.Join(columns, ", ") + ")"
+		return strings.ReplaceAll(set.String(), ",", list+",") + list
+	}
 	if plain := g.Privileges &^ g.Options; plain != 0 {
-		s.add("%sGRANT %s ON %s TO %s%s", prefix, plain, object, roleIdent(g.Grantee), suffix)
+		s.add("%sGRANT %s ON %s TO %s%s", prefix, listed(plain), object, roleIdent(g.Grantee), suffix)
 	}
 	if g.Options != 0 {
-		s.add("%sGRANT %s ON %s TO %s WITH GRANT OPTION%s", prefix, g.Options, object, roleIdent(g.Grantee), suffix)
+		s.add("%sGRANT %s ON %s TO %s WITH GRANT OPTION%s", prefix, listed(g.Options), object, roleIdent(g.Grantee), suffix)
 	}
 }
 

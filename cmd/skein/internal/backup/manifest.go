@@ -21,7 +21,7 @@ import (
 // the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention,
 // infinity, ttl, functions, types, computed indexes, indexes of materialized views, SCRAM verifiers and the role pg_backup.
 // A backup that mentions none of them has format 1. Format 3 adds infinite intervals, functions in the
-// definitions of tables, row-level security, and the search paths of functions.
+// definitions of tables, row-level security, grants on columns, and the search paths of functions.
 const format = 3
 
 // manifest describes one complete backup.
@@ -91,7 +91,7 @@ func formatOf(m *manifest, body []byte) int {
 	if slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.Link != nil }) {
 		return format
 	}
-	if usesRowSecurity(m.Catalog) || called(m.Catalog.Tables...) != nil || slices.ContainsFunc(m.files(), func(f file) bool { return f.InfiniteInterval }) ||
+	if usesRowSecurity(m.Catalog) || usesColumnGrants(m.Catalog) || called(m.Catalog.Tables...) != nil || slices.ContainsFunc(m.files(), func(f file) bool { return f.InfiniteInterval }) ||
 		slices.ContainsFunc(m.Catalog.Objects, func(o *catalog.Object) bool { return o.Function != nil && o.Function.SearchPath != nil }) {
 		return format
 	}
