@@ -178,6 +178,6 @@ func TestBackupKeepsColumnGrants(t *testing.T) {
 	}
 	succeeds(t, "1 table", "restore", folder, "--addr", to.Flight)
 	harness.ExpectRows(t, harness.Dial(t, to.Flight), "SELECT object_name, grantee, privilege, grantor, grantable FROM skein.grants WHERE object_type = 'column' ORDER BY 1, 2, 3",
-		`t."B b",cat,SELECT,own,true`, "t.a,ann,SELECT,bob,false", "t.a,bob,SELECT,cat,true", "t.a,cat,INSERT,own,false", "t.a,cat,SELECT,own,true",
+		`"t.""B b""",cat,SELECT,own,true`, "t.a,ann,SELECT,bob,false", "t.a,bob,SELECT,cat,true", "t.a,cat,INSERT,own,false", "t.a,cat,SELECT,own,true",
 		"t.a,cat,UPDATE,own,true", "t.c,ann,UPDATE,bob,false", "v.c,PUBLIC,SELECT,skein,false")
 }

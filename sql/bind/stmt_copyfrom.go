@@ -28,9 +28,6 @@ func (b *binder) copyTarget(stmt *pgquery.CopyStmt) (*insertion, error) {
 		return nil, err
 	}
 	t, err := b.TargetTable(stmt.Relation)
-	if err == nil {
-		err = b.RequireColumns(t, privilege.Insert, stmt.Relation.Location)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +42,8 @@ func (b *binder) copyTarget(stmt *pgquery.CopyStmt) (*insertion, error) {
 	if !into.explicit {
 		into.columns = slices.DeleteFunc(into.columns, func(at int) bool { return t.Columns[at].Generated != "" })
 	}
-	return into, nil
+	into.allowed = true // No file is opened without the privilege.
+	return into, b.RequireColumns(t, privilege.Insert, into.location, into.columns...)
 }
 
 // copyFrom binds COPY FROM as an INSERT of the files' rows.

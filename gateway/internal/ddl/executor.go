@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
 	"skein/internal/metastore"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -49,6 +50,8 @@ func (e *Executor) CreateTable(ctx context.Context, tx *txn.Transaction, t *cata
 	if err := checkSchema(t); err != nil {
 		return nil, err
 	}
+	t = new(*t)
+	t.ACL = privilege.OwnedBy(t.ACL.OwnerName()) // The grants of a rewritten table may not fit into the request.
 	newSchema := false
 	if tx != nil && e.CheckAllKinds(tx) == nil {
 		newSchema = e.txns.Catalog(tx).HasSchema(t.Schema) && !e.cluster.Current().Meta.HasSchema(t.Schema)

@@ -39,6 +39,9 @@ func grantOnColumns(s *Set, actor privilege.Actor, c *privilege.Change, o entry)
 	if c.Revoke {
 		return o.acl.WithoutColumns(c.Cascade, grants...)
 	}
+	if err := s.tables.CheckCapacity(); err != nil {
+		return nil, err
+	}
 	return o.acl.WithColumns(grants...)
 }
 

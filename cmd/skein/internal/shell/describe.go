@@ -155,7 +155,7 @@ WHERE i.`+strings.Replace(this, " AND ", " AND i.", 1)+" ORDER BY i.ordinal_posi
 		}
 	}
 	rows, err := s.texts(ctx, `SELECT coalesce(primary_key, ''), partition_kind, coalesce(partition_columns, ''),
-tablets::text, replicas::text, row_count::text, bytes::text FROM skein.tables WHERE `+this)
+tablets::text, replicas::text, coalesce(row_count::text, 'hidden'), coalesce(bytes::text, 'hidden') FROM skein.tables WHERE `+this)
 	if err != nil {
 		return err
 	}
