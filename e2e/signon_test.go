@@ -154,6 +154,9 @@ func TestSignOn(t *testing.T) {
 		if _, err := s.connect(t, "dora", large); !strings.Contains(fmt.Sprint(err), "the token is that of user") {
 			t.Errorf("under another name: %v", err)
 		}
+		if _, err := s.connect(t, user, large+large); !strings.Contains(fmt.Sprint(err), "0 to 65536 are possible") {
+			t.Errorf("with a token that is too large: %v", err)
+		}
 		_, err = s.connect(t, "admin", "secret")
 		harness.NoError(t, err)
 		if _, err := s.connect(t, user, "secret"); !strings.Contains(fmt.Sprint(err), "28P01") {

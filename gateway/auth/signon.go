@@ -164,6 +164,9 @@ func (a *Authenticator) record(ctx context.Context, s *signedOn) error {
 	case code == sqlstate.InvalidAuthorization:
 		s.refusal = err
 		return nil
+	case !settled && (code == sqlstate.UnknownTxnOutcome || ctx.Err() != nil):
+		return sqlstate.New(sqlstate.CannotConnectNow, "the login changes user %q, and the meta group does not answer: %v", s.account.User, err).
+			WithHint("Retry when a majority of the workers is running.")
 	case !settled:
 		return err
 	default: // Like one with a password, this login needs no quorum.

@@ -61,7 +61,7 @@ func TestSignOnLife(t *testing.T) {
 		t.Errorf("one token was recorded %d times, and there were %d logins", recorded, logins)
 	}
 
-	quorum = sqlstate.New(sqlstate.CannotConnectNow, "no quorum")
+	quorum = sqlstate.New(sqlstate.UnknownTxnOutcome, "no quorum")
 	call(mock.Sign("ann", nil), "")
 	call(mock.Sign("ann", oidctest.Claims{"groups": "admins"}), sqlstate.CannotConnectNow)
 	call(mock.Sign("bob", nil), sqlstate.CannotConnectNow)

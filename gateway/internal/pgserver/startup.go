@@ -190,8 +190,11 @@ func (r *replayed) Read(p []byte) (int, error) {
 func readBody(socket io.Reader, length []byte, least, most int64) ([]byte, error) {
 	n := int64(binary.BigEndian.Uint32(length)) - 4
 	if n < least || n > most {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a message before the login has a length of %d bytes, and %d to %d are possible", n, least, most).
-			WithHint("This port serves PostgreSQL's protocol. Flight SQL and HTTP have other ports.")
+		hint := "This port serves PostgreSQL's protocol. Flight SQL and HTTP have other ports."
+		if most > maxLoginMessage {
+			hint = "If the password is a token, have the provider put fewer groups into it."
+		}
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a message before the login has a length of %d bytes, and %d to %d are possible", n, least, most).WithHint("%s", hint)
 	}
 	body := make([]byte, n)
 	_, err := io.ReadFull(socket, body)
