@@ -75,6 +75,8 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	harness.MustExec(t, u.client(), "CREATE USER ann SUPERUSER PASSWORD 'early'") // The release must read her backup.
 	const gatedPassword = "ALTER USER ann PASSWORD 'SCRAM-SHA-256$4096:c2FsdHNhbHQ=$" + zeroKey + ":" + zeroKey + "'"
 	harness.Refused(t, u.client(), gatedPassword, "55000")
+	const gatedLink = `SECURITY LABEL FOR oidc ON ROLE all_new_reader IS '{"issuer": "https://id.example", "subject": "1"}'`
+	harness.Refused(t, u.client(), gatedLink, "55000")
 	gatedForms := []string{
 		"CREATE VIEW halves AS SELECT 7 // 2 AS n", "CREATE FUNCTION trues() RETURNS bigint RETURN (SELECT sum(true))", "CREATE TABLE odd (n int CHECK (n ** 2 > 0))",
 		"CREATE TABLE products AS SELECT product(2) AS n", "CREATE TABLE pivoted AS PIVOT (SELECT 'a' AS k) ON k",
@@ -124,6 +126,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 		harness.MustExec(t, u.client(), statement)
 	}
 	harness.MustExec(t, u.client(), gatedPassword)
+	harness.MustExec(t, u.client(), gatedLink)
 	harness.MustExec(t, u.client(), gatedDefault)
 	fileQueries{t, u.client()}.expect(gatedScan, "1")
 	for _, statement := range gatedSQL {
