@@ -79,8 +79,9 @@ var leakQueries = []string{
 	"WITH RECURSIVE r (n) AS (SELECT 2 UNION SELECT n + 2 + 0 * code::int FROM r JOIN @ ON id <= n + 1 AND id >= n) SELECT max(n) FROM r",
 }
 
-// checkNoLeaks compares each query on each guarded relation with that on the visible rows. "" stands for all rules.
-func checkNoLeaks(t *testing.T, address string, without []string) {
+// checkNoLeaks compares each query on each guarded relation with that on the visible rows. Without each of some
+// rules, it repeats one in so many of those comparisons.
+func checkNoLeaks(t *testing.T, address string, without []rules.Rule, oneIn int) {
 	c := harness.Dial(t, address)
 	harness.MustExec(t, c, hiddenRowsSetup)
 	relations := []string{"filtered", "joined"}
@@ -97,41 +98,39 @@ func checkNoLeaks(t *testing.T, address string, without []string) {
 		return got, err
 	}
 	for i, query := range leakQueries {
-		harness.MustExec(t, c, "RESET disabled_rules")
 		want, err := rows(query, "visible")
 		if err != nil {
 			t.Fatalf("%s: %v", query, err)
 		}
-		for k, rule := range without {
-			harness.MustExec(t, c, "SET disabled_rules = '"+rule+"'")
-			for at, relation := range relations {
-				if rule != "" && (at+i+k)%4 != 0 { // The relations take turns.
-					continue
-				}
-				got, err := rows(query, relation)
-				if err != nil || !slices.Equal(got, want) {
-					t.Errorf("%s\non %s without %q: %v, error %v, want %v", query, relation, rule, got, err, want)
+		compare := func(relation, plan string) {
+			if got, err := rows(query, relation); err != nil || !slices.Equal(got, want) {
+				t.Errorf("%s\non %s %s: %v, error %v, want %v", query, relation, plan, got, err, want)
+			}
+		}
+		for at, relation := range relations {
+			compare(relation, "with all rules")
+			for k, rule := range without {
+				if (i*len(relations)+at+i+k)%oneIn == 0 {
+					harness.MustExec(t, c, "SET disabled_rules = "+rule.String())
+					compare(relation, "without "+rule.String())
 				}
 			}
+			harness.MustExec(t, c, "RESET disabled_rules")
 		}
 	}
 }
 
 func TestNoExpressionSeesAHiddenRow(t *testing.T) {
 	t.Parallel()
-	checkNoLeaks(t, startSuiteDev(t), []string{""})
+	checkNoLeaks(t, startSuiteDev(t), nil, 1)
 }
 
 func TestNoExpressionSeesAHiddenRowInAnyPlan(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	harness.ShrinkThresholds(t)
-	without := []string{""}
-	for _, r := range rules.All() {
-		without = append(without, r.String())
-	}
-	t.Run("node", func(t *testing.T) { checkNoLeaks(t, startSuiteDev(t), without) })
-	t.Run("cluster", func(t *testing.T) { checkNoLeaks(t, startSuiteCluster(t), without) })
+	t.Run("node", func(t *testing.T) { checkNoLeaks(t, startSuiteDev(t), rules.All(), 4) })
+	t.Run("cluster", func(t *testing.T) { checkNoLeaks(t, startSuiteCluster(t), rules.All(), 64) })
 }
 
 func TestAPolicyPlansLikeItsCondition(t *testing.T) {

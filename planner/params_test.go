@@ -129,6 +129,8 @@ func TestParamsSteer(t *testing.T) {
 		{"equality below a join", join(plantest.WithFilter(s, plantest.Call("=", param(1), plantest.Col(s, "id"))), nil), false},
 		{"range below a join", join(plantest.WithFilter(s, plantest.Call("<", plantest.Col(s, "id"), param(1))), nil), true},
 		{"range in a residual", join(s, plantest.Call("<", plantest.Col(s, "v"), param(1))), true},
+		{"a value that waits at a barrier", &Filter{Input: &Barrier{Input: s}, Predicate: plantest.Call("=", plantest.Col(s, "id"), plantest.TypedCall(catalog.BigInt, "-", param(1)))}, true},
+		{"a column that waits at a barrier", &Filter{Input: &Barrier{Input: s}, Predicate: plantest.Call("=", param(1), plantest.TypedCall(catalog.BigInt, "-", plantest.Col(s, "id")))}, false},
 		{"output", &Project{Input: join(s, nil), Exprs: []Expr{param(1)}, Names: []string{"p"}}, false},
 	} {
 		if got := ParamsSteer(tc.n); got != tc.want {

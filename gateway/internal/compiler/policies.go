@@ -35,9 +35,6 @@ func (c bindCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catalog
 	return found.Table, found.Policies, nil
 }
 
-// Restricted reports whether row-level security applies to a table of the statement.
-func (st *Statement) Restricted() bool { return slices.ContainsFunc(st.Needs(), metastore.HidesRows) }
-
 // PolicyDigests returns one text for each table that policies restrict in the statement. It differs for other policies.
 func (st *Statement) PolicyDigests() (digests []string) {
 	for _, n := range st.Needs() {
