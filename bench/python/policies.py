@@ -22,8 +22,11 @@ INSERT INTO orders SELECT 't' || i % {tenants}, i, i % 997, 1 + i % 89, (i % 500
 CREATE TABLE items AS SELECT i AS item, i % 7 AS kind FROM generate_series(0, 996) i;
 ALTER TABLE orders ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own ON orders USING (tenant = current_user);
-ANALYZE
+ANALYZE;
+SET ROLE t3
 """
+
+JOIN = "SELECT kind, sum(amount) FROM orders JOIN items USING (item)"
 
 # Each query has a place for the condition. The number is how often a round runs it.
 QUERIES = {
@@ -37,16 +40,8 @@ QUERIES = {
         "SELECT count(*) FROM orders WHERE {own} note::int / amount > 50",
         3,
     ),
-    "join": (
-        "SELECT kind, sum(amount) FROM orders JOIN items USING (item)"
-        " WHERE {own} kind < 3 GROUP BY 1",
-        3,
-    ),
-    "join, not leakproof": (
-        "SELECT kind, sum(amount) FROM orders JOIN items USING (item)"
-        " WHERE {own} 1000 / amount > 20 GROUP BY 1",
-        3,
-    ),
+    "join": (JOIN + " WHERE {own} kind < 3 GROUP BY 1", 3),
+    "join, not leakproof": (JOIN + " WHERE {own} 1000 / amount > 20 GROUP BY 1", 3),
 }
 
 
@@ -78,9 +73,7 @@ def compare(uri: str, rows: int, rounds: int) -> None:
         for own in "", "tenant = 't3' AND":
             connection = flightsql.connect(uri, db_kwargs=session, autocommit=True)
             sides[own] = stack.enter_context(stack.enter_context(connection).cursor())
-        for statement in SETUP.format(tenants=TENANTS, rows=rows).split(";") + [
-            "SET ROLE t3"
-        ]:
+        for statement in SETUP.format(tenants=TENANTS, rows=rows).split(";"):
             sides[""].execute(statement)
             sides[""].fetchall()
         for name, (query, runs) in QUERIES.items():
