@@ -15,7 +15,7 @@ func usesColumnGrants(c *metastore.MetaSnapshot) bool {
 }
 
 // addColumnGrants gives a relation the grants on its columns, once it has those on the whole.
-func (r *restore) addColumnGrants(s *script, name string, t *catalog.Table) {
+func addColumnGrants(r *restore, s *script, name string, t *catalog.Table) {
 	if len(t.ACL.ColumnGrants()) == 0 {
 		return
 	}

@@ -243,7 +243,7 @@ func (r *restore) properties(t *catalog.Table) (s script) {
 		}
 	}
 	r.addACL(&s, privilege.Table, name, described(t), nil, t.ACL)
-	r.addColumnGrants(&s, name, t)
+	addColumnGrants(r, &s, name, t)
 	return s
 }
 
