@@ -58,7 +58,7 @@ var objectModifiers = strings.Fields("OR REPLACE GLOBAL LOCAL TEMP TEMPORARY UNL
 var commandNames = map[string]string{
 	"USER": "ROLE", "GROUP": "ROLE", "TEMPORARY": "TEMP", "ANALYSE": "ANALYZE", "END": "COMMIT", "ABORT": "ROLLBACK",
 	"START": "START TRANSACTION", "TRUNCATE": "TRUNCATE TABLE", "LOCK": "LOCK TABLE", "REASSIGN": "REASSIGN OWNED",
-	"DECLARE": "DECLARE CURSOR", "CLOSE": "CLOSE CURSOR",
+	"DECLARE": "DECLARE CURSOR", "CLOSE": "CLOSE CURSOR", "SECURITY": "SECURITY LABEL",
 }
 
 // countedCommand returns the name of a statement whose tag has a row count, or "".
