@@ -18,7 +18,7 @@ func (m machine) pytest(file string) {
 	m.t.Helper()
 	p := m.site.provider
 	m = m.with(pythonPath, "TOKEN_OF_ANN="+p.idToken(ann), "TOKEN_OF_BOB="+p.idToken(bob))
-	m.run(m.command(required(m.t, "E2E_PYTHON"), "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", filepath.Join("python", file)), 0, " passed")
+	m.run(m.command(required(m.t, "E2E_PYTHON"), "-m", "pytest", "-q", "-p", "no:cacheprovider", filepath.Join("python", file)), 0, " passed")
 }
 
 func TestClients(t *testing.T) {
@@ -65,7 +65,7 @@ func TestClientsOutliveTheirTokens(t *testing.T) {
 	harness.MustExec(t, fixed, "SELECT 1")
 
 	var printed harness.LockedBuffer
-	python := m.with(pythonPath).command(required(t, "E2E_PYTHON"), "-B", "-u", "-c", `
+	python := m.with(pythonPath).command(required(t, "E2E_PYTHON"), "-u", "-c", `
 import skein
 c = skein.connect()
 cursor = c.cursor()
@@ -82,7 +82,7 @@ c.commit()`)
 
 	followers := map[*exec.Cmd]*harness.LockedBuffer{
 		m.skein("sql", "--format", "csv", "-c", `\follow geese`): {},
-		m.with(pythonPath).command(python.Path, "-B", "-u", "-c", "import skein\nfor c in skein.follow(None, 'geese'): c.rows and print(c.rows['id'].to_pylist())"): {},
+		m.with(pythonPath).command(python.Path, "-u", "-c", "import skein\nfor c in skein.follow(None, 'geese'): c.rows and print(c.rows['id'].to_pylist())"): {},
 	}
 	for cmd, out := range followers {
 		cmd.Stdout, cmd.Stderr = out, out

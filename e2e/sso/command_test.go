@@ -134,7 +134,7 @@ func TestLoginBelongsToItsGateway(t *testing.T) {
 	m.is(ann, "--addr", "grpc+tls://"+s.Flight)
 	m.run(m.skein("token", "--addr", "grpc://"+s.Flight), 5, "another scheme")
 	if python := os.Getenv("E2E_PYTHON"); python != "" {
-		m.run(m.with(pythonPath).command(python, "-B", "-c", "import skein; print(skein.connect().execute('SELECT current_user').fetchall())"), 0, ann)
+		m.run(m.with(pythonPath).command(python, "-c", "import skein; print(skein.connect().execute('SELECT current_user').fetchall())"), 0, ann)
 	}
 
 	s.Stop()

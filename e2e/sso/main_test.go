@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 		}
 	}
 	if os.Getenv("E2E_PROVIDER") == "" {
-		return // No test would run, so the binary is not built.
+		os.Exit(m.Run()) // Every test skips, so the binary is not built.
 	}
 	os.Exit(harness.Main(m))
 }

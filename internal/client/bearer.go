@@ -25,7 +25,7 @@ import (
 func (c *Client) SignOn(ctx context.Context) (info signon.Info, _ error) {
 	body, err := c.Action(ctx, signon.Action)
 	switch sqlstate.CodeOf(err) {
-	case sqlstate.InvalidAuthorization, sqlstate.FeatureNotSupported: // Release 0.3 lacks the action.
+	case sqlstate.InvalidAuthorization, sqlstate.InvalidParameter: // Release 0.3 lacks the action.
 		return info, nil
 	}
 	if err == nil && json.Unmarshal(body, &info) != nil {
@@ -149,12 +149,15 @@ func handshake(ctx context.Context, conn *grpc.ClientConn, token string) (string
 	return "", nil
 }
 
-// observe makes the next call log in again if the gateway has refused the current token.
+// observe makes the next call log in again if the gateway has refused the current token. An issued token
+// stays in use if that fails, because a statement may have caused the refusal.
 func (b *Bearer) observe(token string, err error) {
 	if status.Code(err) == codes.Unauthenticated {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.current = b.current && b.token != token
+		if b.token == token {
+			b.current, b.renew = b.current && !b.expires.IsZero(), b.now()
+		}
 	}
 }
 

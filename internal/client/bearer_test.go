@@ -73,7 +73,7 @@ func TestBearerRenewsInTime(t *testing.T) {
 	}{
 		{0, "", "down", true}, {0, "a", "a", true}, {3, "b", "a", false}, {4, "b", "b", true},
 		{8, "", "b", true}, {9, "", "b", false}, {10, "", "b", true}, {12, "", "down", true},
-		{13, "c", "c", true}, {13, "d", "refused", false}, {13, "d", "d", true},
+		{13, "c", "c", true}, {13, "d", "refused", false}, {13, "d", "d", true}, {13, "", "refused", false}, {13, "", "d", true},
 	} {
 		now, offered, asked = time.Unix(1e9, 0).Add(time.Duration(step.hour)*time.Hour), step.offered, false
 		gateway.refuse.Store(step.want == "refused")

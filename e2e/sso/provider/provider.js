@@ -12,11 +12,12 @@ import Provider from "oidc-provider";
 const state = {
   groups: {}, // by user
   life: 3600, // of new tokens, in seconds
-  clock: 0, // seconds ahead
+  clock: 0, // seconds that the token endpoint is ahead
   redirects: ["http://127.0.0.1/callback"],
 };
 const now = Date.now;
-Date.now = () => now() + state.clock * 1000;
+let ahead = 0;
+Date.now = () => now() + ahead * 1000;
 
 const newKey = () => ({ ...generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ format: "jwk" }), kid: randomUUID() });
 const keys = [{ ...generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ format: "jwk" }), kid: "first" }];
@@ -76,6 +77,7 @@ async function interact(request, response) {
 }
 
 const server = createServer((request, response) => {
+  ahead = request.url === "/token" ? state.clock : 0;
   if (!request.url.startsWith("/interaction/")) return provider.callback()(request, response);
   interact(request, response).catch((error) => response.writeHead(500).end(String(error)));
 });
