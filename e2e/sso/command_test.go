@@ -45,7 +45,7 @@ func TestLoginCommand(t *testing.T) {
 	s := newSite(t)
 	p, m := s.provider, s.machine(t)
 	query := []string{"sql", "-c", "SELECT 1"}
-	m.run(m.skein(query...), harness.ExitFailure, "28000")
+	m.run(m.skein(query...), harness.ExitFailure, "28000", "Run skein login")
 	m.run(m.skein("token"), 5, "run skein login")
 
 	_, page, end := m.beginLogin()

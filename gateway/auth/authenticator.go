@@ -205,12 +205,17 @@ func (a *Authenticator) header(ctx context.Context, value, host string, atLogin 
 		}
 		return a.Password(ctx, user, password, host)
 	}
-	return Identity{}, "", a.Refuse(ctx, "", host, errNobody)
+	return Identity{}, "", a.Refuse(ctx, "", host, a.noCredentials())
 }
 
-// errNobody is the error for a call without authorization.
-var errNobody = sqlstate.New(sqlstate.InvalidAuthorization, "this gateway wants to know who you are, and the call says nothing").
-	WithHint("Connect with a user and a password.")
+// noCredentials returns the error for a call without authorization.
+func (a *Authenticator) noCredentials() error {
+	err := sqlstate.New(sqlstate.InvalidAuthorization, "this gateway wants to know who you are, and the call says nothing")
+	if a.cfg.SignOn != nil {
+		return err.WithHint("Run skein login, or connect with a token or with a user and a password.")
+	}
+	return err.WithHint("Connect with a user and a password.")
+}
 
 func decodeBasic(text string) (user, password string, ok bool) {
 	raw, err := base64.StdEncoding.DecodeString(text)

@@ -171,7 +171,7 @@ func (a *Authenticator) describeSignOn(stream grpc.ServerStream) error {
 
 // nobody refuses a call without authorization.
 func (a *Authenticator) nobody(ctx context.Context) error {
-	return a.Refuse(ctx, "", audit.Host(ctx), errNobody)
+	return a.Refuse(ctx, "", audit.Host(ctx), a.noCredentials())
 }
 
 func first(ctx context.Context, header string) string {
