@@ -37,9 +37,9 @@ const (
 //   - while fewer nodes vote than the setting meta_voters asks for, nodes that are
 //     there and have caught up get a vote, by twos: an even number of voters bears
 //     no more failures than one less;
-//   - a node that was removed loses its vote and its membership when enough others
-//     are there, after another has got a vote in its stead. A leader that was
-//     removed hands over first.
+//   - a node that was removed loses its vote and its membership when a majority of the
+//     other voters is there, after another has got a vote in its stead. A leader that
+//     was removed hands over first.
 type seats struct {
 	host *Host
 	meta *Meta
@@ -85,7 +85,7 @@ func (s *seats) pass(ctx context.Context) error {
 	if err := s.record(ctx, snapshot, members); err != nil {
 		return err
 	}
-	step := nextSeat(snapshot, members, s.alive(snapshot), uint64(s.host.cfg.NodeID))
+	step := nextSeat(snapshot, members, s.alive(ctx, snapshot), uint64(s.host.cfg.NodeID))
 	return s.take(ctx, step)
 }
 
@@ -103,15 +103,37 @@ func (s *seats) record(ctx context.Context, snapshot *metastore.MetaSnapshot, me
 	return nil
 }
 
-// alive are the nodes that were heard of lately and have caught up.
-func (s *seats) alive(snapshot *metastore.MetaSnapshot) map[uint64]bool {
+// alive are the nodes that were heard of lately and have caught up. While a voter leaves, they
+// must also answer now. That is all that is asked of a removed voter, which gives no heartbeats.
+func (s *seats) alive(ctx context.Context, snapshot *metastore.MetaSnapshot) map[uint64]bool {
 	alive := map[uint64]bool{uint64(s.host.cfg.NodeID): true}
 	for id, beat := range snapshot.Seen {
 		if s.now().Sub(time.UnixMilli(beat.UnixMS)) < aliveFor && beat.Applied+lagForVote >= s.meta.Applied() {
 			alive[uint64(id)] = true
 		}
 	}
+	leaving := slices.DeleteFunc(slices.Clone(snapshot.Nodes), func(n metastore.NodeInfo) bool { return !n.Voter || n.State != metastore.NodeRemoved })
+	if len(leaving) == 0 {
+		return alive
+	}
+	for _, n := range leaving {
+		alive[uint64(n.ID)] = true
+	}
+	for _, id := range s.host.transport.Absent(ctx, append(leaving, snapshot.InUse()...)) {
+		delete(alive, uint64(id))
+	}
 	return alive
+}
+
+// majorityWithout reports whether most voters besides one are alive.
+func majorityWithout(id uint64, members *dragonboat.Membership, alive map[uint64]bool) bool {
+	well := 0
+	for other := range members.Nodes {
+		if other != id && alive[other] {
+			well++
+		}
+	}
+	return well > (len(members.Nodes)-1)/2
 }
 
 // seatAction is a change of the meta group's members.
@@ -133,7 +155,7 @@ type seatStep struct {
 // nextSeat decides on the next change. It depends on its arguments only.
 func nextSeat(snapshot *metastore.MetaSnapshot, members *dragonboat.Membership, alive map[uint64]bool, leader uint64) seatStep {
 	var removed, candidates []uint64
-	voters, well := 0, 0 // of the nodes that stay
+	voters := 0 // of the nodes that stay
 	for _, n := range snapshot.Nodes {
 		id := uint64(n.ID)
 		_, votes := members.Nodes[id]
@@ -146,9 +168,6 @@ func nextSeat(snapshot *metastore.MetaSnapshot, members *dragonboat.Membership, 
 			}
 		case votes:
 			voters++
-			if alive[id] {
-				well++
-			}
 		case follows:
 			if alive[id] && n.State != metastore.NodeDraining && n.State != metastore.NodeJoining {
 				candidates = append(candidates, id)
@@ -167,7 +186,7 @@ func nextSeat(snapshot *metastore.MetaSnapshot, members *dragonboat.Membership, 
 	for _, id := range removed {
 		_, votes := members.Nodes[id]
 		switch {
-		case votes && well <= len(members.Nodes)/2:
+		case votes && !majorityWithout(id, members, alive):
 			continue // the group may need it for its quorum
 		case id == leader:
 			if to := slices.IndexFunc(snapshot.Nodes, func(n metastore.NodeInfo) bool {

@@ -37,11 +37,14 @@ func TestSeatsSettle(t *testing.T) {
 			next := nextSeat(s, m, alive, leader)
 			switch next.action {
 			case seatNone:
-				staying := 0 // besides those that cannot be taken out yet
+				staying, allAlive := 0, true // besides those that cannot be taken out yet
 				for id := range m.Nodes {
-					if s.Nodes[id-1].State != metastore.NodeRemoved {
+					if allAlive = allAlive && alive[id]; s.Nodes[id-1].State != metastore.NodeRemoved {
 						staying++
 					}
+				}
+				if allAlive && staying < len(m.Nodes) {
+					r.Fatalf("a removed node keeps its vote among %v", m.Nodes)
 				}
 				if staying > max(before, 5) {
 					r.Fatalf("%d vote", staying)

@@ -181,7 +181,8 @@ func (n *Node) beat(ctx context.Context) {
 		trying, cancel := context.WithTimeout(ctx, registerPatience)
 		_, err := n.meta.command(trying, metastore.Heartbeat{Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied()})
 		cancel()
-		if err == nil {
+		// A removed node goes on while it votes, because the meta group may need it for its quorum.
+		if own, _ := n.meta.Local().Node(n.identity.Node); err == nil || own.Voter && !own.Lost && sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {
 			missed = 0
 			continue
 		}

@@ -18,6 +18,9 @@ import (
 // placementWait is one long poll while a procedure waits for what it has started.
 const placementWait = 5 * time.Second
 
+// votePatience is how long a removal waits for the node's vote in the meta group to move.
+const votePatience = 30 * time.Second
+
 // callPlacement runs a procedure that changes where replicas are. One that takes
 // time waits for the end; a statement that is cancelled before leaves it going on.
 func (e *Executor) callPlacement(ctx context.Context, c *sql.Call) (int64, error) {
@@ -154,7 +157,25 @@ func (e *Executor) removeNode(ctx context.Context, node catalog.NodeID) error {
 			return err
 		}
 	}
-	return e.setNodeState(ctx, node, metastore.NodeRemoved)
+	if err := e.setNodeState(ctx, node, metastore.NodeRemoved); err != nil {
+		return err
+	}
+	return e.awaitVote(ctx, node)
+}
+
+// awaitVote waits until the meta group does without a removed node, which may then be stopped.
+func (e *Executor) awaitVote(ctx context.Context, node catalog.NodeID) error {
+	waiting, cancel := context.WithTimeout(ctx, votePatience)
+	defer cancel()
+	err := e.awaitMeta(waiting, func(snap *metastore.MetaSnapshot) (bool, error) {
+		n, _ := snap.Node(node)
+		return !n.Voter || n.Lost, nil
+	})
+	if err != nil && ctx.Err() == nil && waiting.Err() != nil {
+		return sqlstate.New(sqlstate.ObjectNotInState, "node %d is removed, but the meta group still needs its vote", node).
+			WithHint("Keep it running. Start, activate or remove the other workers, and repeat the removal.")
+	}
+	return err
 }
 
 func (e *Executor) setNodeState(ctx context.Context, node catalog.NodeID, state metastore.NodeState) error {
