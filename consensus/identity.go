@@ -36,7 +36,7 @@ func Provision(dir string, id Identity) (err error) { return datadir.Provision(d
 func ReadIdentity(dir string) (Identity, error) { return datadir.ReadIdentity(dir) }
 
 // DiscardDirectory empties the directory of a removed node. See [datadir.Discard].
-func DiscardDirectory(dir string) error { return datadir.Discard(dir) }
+func DiscardDirectory(dir string, removed Identity) error { return datadir.Discard(dir, removed) }
 
 // PrepareDirectory checks a directory before a worker of a set uses it. See [datadir.Prepare].
 func PrepareDirectory(dir string) error { return datadir.Prepare(dir) }

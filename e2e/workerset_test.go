@@ -293,7 +293,7 @@ func TestSetGrowsShrinksAndGrowsAgain(t *testing.T) {
 	s.run(s.scaling(5)...)
 	s.start(3, 4)
 	s.awaitReady(3, 4)
-	s.workers[4].AwaitLog("emptying the data directory")
+	s.workers[4].AwaitLog("emptied the data directory")
 	harness.AwaitAnswer(t, c, "SELECT count(*) FROM skein.nodes WHERE state = 'active' AND reachable", "5")
 	check()
 	harness.ExpectAnswer(t, c, setRows, "1000")
@@ -437,6 +437,41 @@ func TestSetOfOneGrowsToThree(t *testing.T) {
 		t.Fatalf("scaling to 1 ends with %d: %s", code, errs)
 	}
 	harness.ExpectAnswer(t, c, setRows, "1000")
+}
+
+// The only voter of the meta group is removed by hand, and then one of two.
+func TestRemovedVotersLeaveAQuorum(t *testing.T) {
+	testtier.LongSequential(t)
+	for _, size := range []int{2, 3} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			s := planSet(t, size, true)
+			all := []int{0, 1, 2}[:size]
+			s.start(all...)
+			s.awaitReady(all...)
+			c := s.dial("ann")
+			harness.MustCreate(t, c, "CREATE TABLE t (id BIGINT PRIMARY KEY) WITH (tablets = 2, replicas = 1)")
+			harness.MustExec(t, c, "INSERT INTO t SELECT * FROM generate_series(1, 1000)")
+			last := size - 1
+			for ordinal := range last {
+				node, err := harness.Query(harness.Context(t), c, "SELECT node_id FROM skein.nodes WHERE flight_address = '"+withOrdinal(s.ports[1], ordinal)+"'")
+				harness.NoError(t, err)
+				harness.MustExec(t, c, fmt.Sprintf("CALL skein.drain_node(%s); CALL skein.remove_node(%[1]s)", node[0]))
+				s.kill(ordinal)
+			}
+			s.kill(last)
+			s.start(last)
+			s.awaitReady(last)
+			harness.MustCreate(t, c, "CREATE TABLE after (id BIGINT)")
+			harness.AwaitAnswer(t, c, setRows, "1000")
+
+			notes := filepath.Join(s.data(0), "notes")
+			harness.NoError(t, os.WriteFile(notes, nil, 0o600))
+			s.start(0)
+			s.awaitWaiting(0, "was removed", "notes", "move that away")
+			harness.NoError(t, os.Remove(notes))
+			s.workers[0].AwaitLog("joined the cluster")
+		})
+	}
 }
 
 // A name may lead to another worker for a while, when that one has got a former IP address.

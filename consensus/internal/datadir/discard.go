@@ -6,16 +6,39 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"skein/consensus/internal/raftdir"
+	"skein/internal/base/reserve"
 )
 
-// discardedFile says that everything in the directory is to be deleted.
+// discardedFile says that the node's files in the directory are to be deleted.
 const discardedFile = "skein-discarded"
 
+// nodeFiles are the entries that a worker makes in its directory.
+var nodeFiles = []string{IdentityFile, startedFile, versionFile, "skein-recovery.json", reserve.FileName, "store", "raft", "spill"}
+
 // Discard empties the directory of a removed node. After a crash, Prepare completes that.
-func Discard(dir string) error {
+// ErrForeignDirectory refuses another node's directory, and one with files that no worker has made.
+func Discard(dir string, removed Identity) error {
 	return locked(dir, func() error {
+		id, err := readIdentity(dir)
+		if err != nil {
+			return err
+		}
+		if !id.same(removed) || id.Incarnation != removed.Incarnation {
+			return fmt.Errorf("%w: it belongs to %s now", ErrForeignDirectory, id)
+		}
+		entries, err := os.ReadDir(dir)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			if name := strings.TrimSuffix(e.Name(), ".tmp"); !slices.Contains(nodeFiles, name) && name != lockFile && name != "lost+found" && name != discardedFile {
+				return fmt.Errorf("%w: it holds %q, which no worker has made; move that away", ErrForeignDirectory, e.Name())
+			}
+		}
 		if err := raftdir.ReplaceFile(filepath.Join(dir, discardedFile), []byte("1\n")); err != nil {
 			return err
 		}
@@ -28,7 +51,7 @@ func Discard(dir string) error {
 func Prepare(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, discardedFile)); !errors.Is(err, fs.ErrNotExist) {
 		return locked(dir, func() error {
-			if err != nil {
+			if _, err := os.Stat(filepath.Join(dir, discardedFile)); err != nil { // Another process may have been first.
 				return err
 			}
 			return empty(dir)
@@ -53,15 +76,10 @@ func locked(dir string, f func() error) error {
 
 // empty deletes discardedFile last.
 func empty(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if name := e.Name(); name != lockFile && name != "lost+found" && name != discardedFile {
-			if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-				return err
-			}
+	for _, name := range nodeFiles {
+		path := filepath.Join(dir, name)
+		if err := errors.Join(os.RemoveAll(path), os.RemoveAll(path+".tmp")); err != nil {
+			return err
 		}
 	}
 	d, err := os.Open(dir)

@@ -13,7 +13,7 @@ func TestDiscardIsCompletedAfterACrash(t *testing.T) {
 	id, err := Founder("c", "", 1, map[catalog.NodeID]Peer{1: {"h:1", "h:2"}})
 	dir := t.TempDir()
 	for _, discard := range []func() error{
-		func() error { return Discard(dir) },
+		func() error { return Discard(dir, id) },
 		func() error {
 			return errors.Join(os.WriteFile(filepath.Join(dir, discardedFile), nil, 0o600), os.Remove(filepath.Join(dir, IdentityFile)), Prepare(dir))
 		},
@@ -30,5 +30,28 @@ func TestDiscardIsCompletedAfterACrash(t *testing.T) {
 		if _, err := ReadIdentity(dir); !errors.Is(err, ErrNotProvisioned) {
 			t.Fatalf("after the discard: %v", err)
 		}
+	}
+}
+
+func TestDiscardSparesWhatIsNotTheRemovedNodes(t *testing.T) {
+	id, err := Founder("c", "", 1, map[catalog.NodeID]Peer{1: {"h:1", "h:2"}})
+	dir, other := t.TempDir(), id
+	other.Incarnation = "another"
+	if err := errors.Join(err, Provision(dir, id)); err != nil {
+		t.Fatal(err)
+	}
+	if err := Discard(dir, other); !errors.Is(err, ErrForeignDirectory) {
+		t.Errorf("another incarnation: %v", err)
+	}
+	backups := filepath.Join(dir, "backups")
+	if err := os.Mkdir(backups, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := Discard(dir, id); !errors.Is(err, ErrForeignDirectory) {
+		t.Errorf("a foreign folder: %v", err)
+	}
+	_, kept := os.Stat(backups)
+	if _, err := ReadIdentity(dir); err != nil || kept != nil {
+		t.Errorf("after the refusals: %v, %v", err, kept)
 	}
 }

@@ -20,12 +20,13 @@ func init() {
 // enrollNode leaves the replicas of a replaced node in their tablets. The balancer rebuilds them, as after a recovery.
 func enrollNode(s *State, r *metastore.EnrollNode) metastore.Answer {
 	moves, replaced := &metastore.MetaSnapshot{Moves: s.jobs.Moves()}, false
+	movesAndRepairs := &metastore.MetaSnapshot{Moves: moves.Moves, Repairs: s.jobs.Repairs()}
 	node, err := s.nodes.Enroll(r, func(former catalog.NodeID) *sqlstate.Error {
 		gone := func(id catalog.NodeID) bool {
 			return id == former || s.nodes.Removed(id) || slices.Contains(r.Absent, id)
 		}
 		for _, t := range s.tables.ActiveList() {
-			if tablet, left := withoutMajority(moves, t, former, gone); tablet != nil {
+			if tablet, left := withoutMajority(movesAndRepairs, t, former, gone); tablet != nil {
 				return sqlstate.New(sqlstate.ObjectNotInState, "node %d cannot be replaced: without it, tablet %d of table %s has no majority (%d of %d replicas answer)",
 					former, tablet.ID, t.QualifiedName(), left, len(tablet.Replicas)).
 					WithHint("Start the other workers, or bring the node's volume back. If the replicas are lost, drop the table or run skein admin recover.")
@@ -52,17 +53,18 @@ func enrollNode(s *State, r *metastore.EnrollNode) metastore.Answer {
 	return answer
 }
 
-// withoutMajority finds a tablet in which a node may vote, and whose voters are mostly gone. It
-// also returns the number of the others.
-func withoutMajority(moves *metastore.MetaSnapshot, t *catalog.Table, node catalog.NodeID, gone func(catalog.NodeID) bool) (*catalog.Tablet, int) {
+// withoutMajority finds a tablet in which a node may vote, and whose voters are mostly gone or
+// under repair. It also returns the number of the others.
+func withoutMajority(jobs *metastore.MetaSnapshot, t *catalog.Table, node catalog.NodeID, gone func(catalog.NodeID) bool) (*catalog.Tablet, int) {
 	for i := range t.Tablets {
 		tablet := &t.Tablets[i]
 		groups := [][]catalog.Replica{tablet.Replicas}
-		if move, ok := moves.Move(tablet.ID); ok && move.Phase != metastore.MoveJoining && move.Phase != metastore.MoveAborting {
-			groups = append(groups, metastore.Involved(moves, tablet)) // Both ends of the move may vote.
+		if move, ok := jobs.Move(tablet.ID); ok && move.Phase != metastore.MoveJoining && move.Phase != metastore.MoveAborting {
+			groups = append(groups, metastore.Involved(jobs, tablet)) // Both ends of the move may vote.
 		}
+		repair, _ := jobs.Repair(tablet.ID)
 		for _, voters := range groups {
-			left := slices.DeleteFunc(slices.Clone(voters), func(r catalog.Replica) bool { return gone(r.Node) })
+			left := slices.DeleteFunc(slices.Clone(voters), func(r catalog.Replica) bool { return gone(r.Node) || r.Node == repair.Node })
 			if len(left) <= len(voters)/2 && slices.ContainsFunc(voters, func(r catalog.Replica) bool { return r.Node == node }) {
 				return tablet, len(left)
 			}

@@ -129,3 +129,29 @@ func TestCommandsOfSetsCannotBypassTheirGate(t *testing.T) {
 		}
 	}
 }
+
+func TestEnrollmentDoesNotCountOnADamagedReplica(t *testing.T) {
+	s := newTestSet(t, 3)
+	tablet := s.create("t").Tablets[0]
+	mustAccept(t, s.do(metastore.RepairReplica{RequestID: s.id(), Tablet: tablet.ID, Replica: tablet.Replicas[0].ID, Cause: "a bad block"}))
+	damaged, sound := tablet.Replicas[0].Node, tablet.Replicas[1].Node
+	mustReject(t, s.enroll(int(sound), "a", sound), sqlstate.ObjectNotInState)
+	mustAccept(t, s.enroll(int(damaged), "a", damaged))
+}
+
+func TestEnrollmentKeepsTheMajorityOfTheMetaGroup(t *testing.T) {
+	s := newTestSet(t, 3)
+	for id := catalog.NodeID(1); id <= 3; id++ {
+		mustAccept(t, s.do(metastore.SetSeat{RequestID: s.id(), Node: id, Voter: true}))
+		mustReject(t, s.enroll(1, "twin", 1, 1, 3), sqlstate.ObjectNotInState)
+	}
+	mustAccept(t, s.enroll(1, "a", 1, 1))
+}
+
+func TestAnOrdinalHasOneNode(t *testing.T) {
+	s, n := newTestSet(t, 3), nodeAt(3)
+	n.Slot = 2
+	mustReject(t, s.do(metastore.RegisterNode{RequestID: s.id(), Node: n}), sqlstate.ObjectNotInState)
+	n.Slot = 4
+	mustAccept(t, s.do(metastore.RegisterNode{RequestID: s.id(), Node: n}))
+}

@@ -128,6 +128,9 @@ func (s *Set) Register(r *RegisterNode) *sqlstate.Error {
 	if taken, by := s.addressOwner(n); taken != "" {
 		return sqlstate.New(sqlstate.ObjectNotInState, "node %d has the address %s, which is that of node %d", n.ID, taken, by)
 	}
+	if err := s.checkOrdinal(n); err != nil {
+		return err
+	}
 	if err := s.admit(fmt.Sprintf("worker %d", n.ID), n); err != nil {
 		return err
 	}

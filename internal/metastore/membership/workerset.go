@@ -10,8 +10,8 @@ import (
 // The workers of a set have slots, which are their ordinals plus one. A slot has at most one node
 // in use. The commands in this file need the gate compat.ManagedWorkers.
 
-// votersToShrink is how many workers must stay when a voter of the meta group leaves. The last but
-// one voter is never relieved of its vote.
+// votersToShrink is how many workers must stay when a voter of the meta group leaves. Fewer do not
+// survive the loss of one.
 const votersToShrink = 3
 
 // EnrollNode admits a worker of a set whose directory is empty. It may be repeated with the same incarnation.
@@ -79,6 +79,9 @@ func (s *Set) Enroll(r *EnrollNode, spare func(former catalog.NodeID) *sqlstate.
 	}
 	n.ID, n.State = s.nextID(), NodeJoining
 	if occupied {
+		if err := s.spareVote(former, r.Absent); err != nil {
+			return nil, err
+		}
 		if err := spare(former.ID); err != nil {
 			return nil, err
 		}
@@ -92,6 +95,36 @@ func (s *Set) Enroll(r *EnrollNode, spare func(former catalog.NodeID) *sqlstate.
 	s.journal.NewVersion()
 	s.put(n)
 	return &n, nil
+}
+
+// spareVote refuses to give up a voter that the meta group needs. Such a node still runs, or the
+// command would not have been committed. Its name may lead to the worker that enrolls.
+func (s *Set) spareVote(former NodeInfo, absent []catalog.NodeID) *sqlstate.Error {
+	voters, left := 0, 0
+	for _, n := range s.byID {
+		if !n.Voter {
+			continue
+		}
+		if voters++; n.ID != former.ID && !n.Lost && !slices.Contains(absent, n.ID) {
+			left++
+		}
+	}
+	if !former.Voter || left > voters/2 {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "node %d cannot be replaced: without it, the meta group has no majority (%d of %d voters answer)", former.ID, left, voters).
+		WithHint("Start the other workers, and give each worker its own ordinal.")
+}
+
+// checkOrdinal refuses a node whose slot belongs to another.
+func (s *Set) checkOrdinal(n NodeInfo) *sqlstate.Error {
+	for _, other := range s.List() {
+		if n.Slot != 0 && other.Slot == n.Slot && other.ID != n.ID && other.State != NodeRemoved {
+			return sqlstate.New(sqlstate.ObjectNotInState, "node %d has the ordinal %d, which is that of node %d", n.ID, n.Slot-1, other.ID).
+				WithHint("Give each worker its own ordinal.")
+		}
+	}
+	return nil
 }
 
 // Scale sets the size of the set, and returns the changes of state that follow from it. The caller

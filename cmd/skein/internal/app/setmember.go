@@ -242,13 +242,17 @@ func (m *setMember) enroll(ctx context.Context, s survey) error {
 	return reply.Provision(m.Data)
 }
 
-// ownRecord returns the record of the directory's node, if the metadata is that of its cluster.
-func (m *setMember) ownRecord(s *metastore.MetaSnapshot) (n metastore.NodeInfo, ok bool) {
+// ownRecord returns the directory's identity, and its record if the metadata has one. A cluster that
+// is founded again with the same members has the same id, so the incarnation must match too.
+func (m *setMember) ownRecord(s *metastore.MetaSnapshot) (id consensus.Identity, n metastore.NodeInfo) {
 	id, err := consensus.ReadIdentity(m.Data)
 	if err != nil || s == nil || s.ClusterID != id.ClusterID {
-		return n, false
+		return id, n
 	}
-	return s.Node(id.Node)
+	if known, _ := s.Node(id.Node); known.Incarnation == id.Incarnation || known.Lost {
+		n = known
+	}
+	return id, n
 }
 
 // wasRemoved asks the other workers whether the node that has just stopped was removed.
@@ -256,7 +260,7 @@ func (m *setMember) wasRemoved(ctx context.Context) bool {
 	if m.removed || ctx.Err() != nil {
 		return false // It has failed while it waited.
 	}
-	n, _ := m.ownRecord(m.survey(ctx).newest)
+	_, n := m.ownRecord(m.survey(ctx).newest)
 	if m.removed = n.State == metastore.NodeRemoved; m.removed {
 		m.log.Warn("this worker's node was removed from the cluster", "node", uint64(n.ID))
 	}
@@ -266,9 +270,9 @@ func (m *setMember) wasRemoved(ctx context.Context) bool {
 // discard empties the directory of a drained and removed node, once the cluster admits its ordinal again.
 func (m *setMember) discard(ctx context.Context) error {
 	s := m.survey(ctx)
-	n, ok := m.ownRecord(s.newest)
+	id, n := m.ownRecord(s.newest)
 	switch {
-	case !ok || n.State != metastore.NodeRemoved:
+	case n.State != metastore.NodeRemoved:
 		return waitFor("this worker's node was removed, and no worker of its cluster confirms that now")
 	case n.Lost: // It was not drained, so it may have rows that the cluster lacks.
 		return waitFor("node %d was removed as lost, and its data is back; empty %s and restart this worker to join as a new node", n.ID, m.Data)
@@ -278,8 +282,14 @@ func (m *setMember) discard(ctx context.Context) error {
 	if err := membership.CheckSlot(m.Number+1, s.newest.SetSize); err != nil {
 		return waitFor("node %d was removed: %w", n.ID, err)
 	}
-	m.log.Warn("emptying the data directory of a removed node, to join as a new one", "node", uint64(n.ID), "data", m.Data)
-	return consensus.DiscardDirectory(m.Data)
+	err := consensus.DiscardDirectory(m.Data, id)
+	if errors.Is(err, consensus.ErrForeignDirectory) {
+		return waitFor("node %d was removed: %w", n.ID, err)
+	}
+	if err == nil {
+		m.log.Warn("emptied the data directory of a removed node, to join as a new one", "node", uint64(n.ID), "data", m.Data)
+	}
+	return err
 }
 
 // unanswered reports whether a request has failed for lack of a worker or of a quorum.
