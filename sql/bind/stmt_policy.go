@@ -116,10 +116,12 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 		FromClause: []*pgquery.Node{{Node: &pgquery.Node_RangeVar{RangeVar: table}}}, WhereClause: n,
 		Op: pgquery.SetOperation_SETOP_NONE, LimitOption: pgquery.LimitOption_LIMIT_OPTION_DEFAULT,
 	}
-	if _, err := checker().SelectStmt(query, nil); err != nil {
+	first := checker()
+	first.TrackConstants()
+	if _, err := first.SelectStmt(query, nil); err != nil {
 		return nil, err
 	}
-	text = ddltext.ConditionQuery(t, text)
+	text = ddltext.ConditionQuery(t, ddltext.WithOffsets(first.Reporter, text, stmt.Start+offset, session.Zone))
 	recorded := &querybind.ViewScope{Defining: true}
 	_, err = checker().ViewQuery(text, recorded)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok {

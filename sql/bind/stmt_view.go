@@ -71,11 +71,12 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := b.defineView(stmt.View, stmt.Aliases, stmt.Query)
+	barrier := slices.Contains(options, AlterAction{Kind: SetBarrier, On: true})
+	v, err := b.defineView(stmt.View, stmt.Aliases, stmt.Query, barrier)
 	if err != nil {
 		return nil, err
 	}
-	v.View.Barrier = slices.Contains(options, AlterAction{Kind: SetBarrier, On: true})
+	v.View.Barrier = barrier
 	v.View.Invoker = slices.Contains(options, AlterAction{Kind: SetInvoker, On: true})
 	out := &CreateView{View: v, Replace: stmt.Replace, Temporary: v.Schema == ""}
 	if out.Replace && !out.Temporary {
@@ -109,8 +110,8 @@ func (b *binder) interimView(v *catalog.Table) *catalog.Table {
 }
 
 // defineView returns the descriptor of a new view. A view that reads a temporary
-// relation is temporary too.
-func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, query *pgquery.Node) (*catalog.Table, error) {
+// relation is temporary too. The constants of a barrier view do not follow the reader's time zone.
+func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, query *pgquery.Node, barrier bool) (*catalog.Table, error) {
 	if name.Relpersistence == "u" {
 		return nil, b.Unsupported(name.Location, "an unlogged view")
 	}
@@ -130,8 +131,13 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	b.Session.NumericRules, b.Types.Decimals.Rules = session.NumericRules, session.NumericRules
 	// The first pass reports errors at their place in the statement. The second records
 	// the sources at their offsets in the stored text.
-	if _, err := b.checker().SelectStmt(query.GetSelectStmt(), nil); err != nil {
+	first := b.checker()
+	first.TrackConstants()
+	if _, err := first.SelectStmt(query.GetSelectStmt(), nil); err != nil {
 		return nil, err
+	}
+	if barrier {
+		text = ddltext.WithOffsets(first.Reporter, text, stmt.Start+offset, session.Zone)
 	}
 	if recursive {
 		text = recursiveViewQuery(name.Relname, names, text)
