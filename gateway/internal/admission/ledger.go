@@ -3,6 +3,7 @@ package admission
 import (
 	"container/list"
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -109,7 +110,8 @@ type Permit struct {
 
 // Reserve admits a plan, waiting if necessary. A plan that needs no worker never
 // waits. Neither does a plan within an admitted statement, which could deadlock.
-// An error is ctx's, or has SQLSTATE 53400 and names the limit.
+// An error is ctx's, or has SQLSTATE 53400 and names the limit. It has no estimate
+// of bytes, which would count the rows that policies hide.
 func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, error) {
 	if err := l.check(n); err != nil {
 		return nil, err
@@ -126,8 +128,8 @@ func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, err
 		held := l.held
 		l.mu.Unlock()
 		return nil, sqlstate.New(sqlstate.TooManyRequests,
-			"the gateway runs %d fragments over an estimated %d bytes, and %d queries are waiting already, which is the limit of %s",
-			held.Fragments, held.Bytes, l.limits.Queue, LimitQueue).WithHint("Retry later, use another gateway, or raise %s.", LimitQueue)
+			"the gateway runs %d fragments, and %d queries are waiting already, which is the limit of %s",
+			held.Fragments, l.limits.Queue, LimitQueue).WithHint("Retry later, use another gateway, or raise %s.", LimitQueue)
 	}
 	w := &waiter{cost: n, admitted: make(chan struct{})}
 	place := l.waiting.PushBack(w)
@@ -137,20 +139,19 @@ func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, err
 
 // check refuses plans that are never admitted.
 func (l *Ledger) check(n Cost) error {
-	var limit string
-	var got, most uint64
+	var limit, needs string
 	switch {
 	case n.Fragments > l.limits.queryFragments():
-		limit, got, most = LimitFragments, uint64(n.Fragments), uint64(l.limits.queryFragments())
+		limit, needs = LimitFragments, fmt.Sprintf("%d where %s allows %d", n.Fragments, LimitFragments, l.limits.queryFragments())
 	case l.limits.QueryBytes > 0 && n.Bytes > l.limits.QueryBytes:
-		limit, got, most = LimitBytes, n.Bytes, l.limits.QueryBytes
+		limit, needs = LimitBytes, fmt.Sprintf("more than the %d bytes that %s allows", l.limits.QueryBytes, LimitBytes)
 	default:
 		return nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.denied[limit]++
-	return sqlstate.New(sqlstate.TooManyRequests, "the query needs %d where %s allows %d", got, limit, most).
+	return sqlstate.New(sqlstate.TooManyRequests, "the query needs %s", needs).
 		WithHint("Restrict the query to fewer tablets or rows, or raise %s.", limit)
 }
 
@@ -181,8 +182,8 @@ func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Pe
 	}
 	l.denied[LimitWait]++
 	return nil, sqlstate.New(sqlstate.TooManyRequests,
-		"the query waited %s for other queries to end, which is the limit of %s: it needs %d fragments over an estimated %d bytes, and %d of %d fragments and %d of %d bytes are taken",
-		l.limits.Wait, LimitWait, w.cost.Fragments, w.cost.Bytes, l.held.Fragments, l.limits.fragments(), l.held.Bytes, l.limits.Bytes).
+		"the query waited %s for other queries to end, which is the limit of %s: it needs %d fragments, and %d of %d fragments are taken",
+		l.limits.Wait, LimitWait, w.cost.Fragments, l.held.Fragments, l.limits.fragments()).
 		WithHint("Retry later, use another gateway, or raise max_fragments, max_bytes or %s.", LimitWait)
 }
 

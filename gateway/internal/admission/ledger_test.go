@@ -49,6 +49,8 @@ func TestLedgerBoundsOneQuery(t *testing.T) {
 		_, err := l.Reserve(t.Context(), n, false)
 		if sqlstate.CodeOf(err) != sqlstate.TooManyRequests || !strings.Contains(err.Error(), limit) || l.Stats().Denied[limit] != 1 {
 			t.Errorf("%s: %v", limit, err)
+		} else if strings.Contains(err.Error(), "1001") {
+			t.Errorf("the error has the estimate: %v", err)
 		}
 	}
 	// Above what all may take, below what one may: it runs alone.
