@@ -2,6 +2,7 @@ package rowrules
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -14,6 +15,22 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/sqlstate"
 )
+
+// The message of a data exception may quote a value of the row. If an expression of the table has raised
+// it, the detail begins with one of these texts and a quoted name.
+const (
+	InGenerated = "The error is in a generated column of table "
+	InCheck     = "The error is in check constraint "
+	InIndex     = "Index " // See indexkey.Key.Blame.
+)
+
+// blame adds its place to a data exception.
+func blame(err error, place, name string) error {
+	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code[:2] == "22" {
+		return cause.WithDetail("%s", strings.TrimSpace(fmt.Sprintf("%s%q. %s", place, name, cause.Detail)))
+	}
+	return err
+}
 
 func (r *Rules) check(ctx context.Context, b *columnar.Batch) (err error) {
 	for i := range r.table.Columns {
@@ -29,7 +46,7 @@ func (r *Rules) check(ctx context.Context, b *columnar.Batch) (err error) {
 	eval.SetQuota(quota, r.violated...)
 	for i, violated := range r.violated {
 		if r.failed, err = quota.Filter(ctx, violated, b, r.failed[:0]); err != nil {
-			return err
+			return blame(err, InCheck, r.table.Checks[i].Name)
 		}
 		if len(r.failed) > 0 {
 			return r.violation(r.table.Checks[i], b, int(r.failed[0]))

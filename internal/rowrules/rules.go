@@ -98,12 +98,18 @@ func (r *Rules) Generate(ctx context.Context, b *columnar.Batch, emit func(*colu
 		return emit(b)
 	}
 	columns := slices.Clone(b.Cols)
-	return exec.EvalInPieces(ctx, r.budget, r.generated, b, func(values *columnar.Batch) error {
+	var emitted error
+	err := exec.EvalInPieces(ctx, r.budget, r.generated, b, func(values *columnar.Batch) error {
 		for i, at := range r.ordinals {
 			columns[at] = values.Cols[i]
 		}
-		return emit(&columnar.Batch{Cols: columns, Len: values.Len, Sel: values.Sel})
+		emitted = emit(&columnar.Batch{Cols: columns, Len: values.Len, Sel: values.Sel})
+		return emitted
 	})
+	if err == nil || emitted != nil {
+		return err
+	}
+	return blame(err, InGenerated, r.table.Name)
 }
 
 // Apply is Generate, but fails at the first row that violates a constraint.

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/rowrules"
 	"skein/sqlstate"
 )
 
@@ -18,7 +19,7 @@ type Written struct {
 	Supplied []int
 }
 
-// QuotesValues reports whether the detail of an error may quote the values of a row.
+// QuotesValues reports whether an error may quote the values of a row.
 func QuotesValues(err error) bool {
 	cause, ok := errors.AsType[*sqlstate.Error](err)
 	if !ok || cause.Detail == "" {
@@ -28,14 +29,28 @@ func QuotesValues(err error) bool {
 	case sqlstate.UniqueViolation, sqlstate.ForeignKeyViolation, sqlstate.CheckViolation:
 		return true
 	}
-	return cause.Code == sqlstate.SerializationFailure && strings.HasPrefix(cause.Detail, "Key (")
+	return inExpression(cause) || cause.Code == sqlstate.SerializationFailure && strings.HasPrefix(cause.Detail, "Key (")
 }
 
-// Conceal replaces the detail of an error that QuotesValues, unless the role may see those values.
+// inExpression reports whether an expression of a table has failed for a row. The message then has the values.
+func inExpression(cause *sqlstate.Error) bool {
+	return strings.HasPrefix(string(cause.Code), "22") &&
+		slices.ContainsFunc([]string{rowrules.InGenerated, rowrules.InCheck, rowrules.InIndex}, func(place string) bool { return strings.HasPrefix(cause.Detail, place+`"`) })
+}
+
+// WithoutValues returns an error that QuotesValues with a reason in place of them.
+func WithoutValues(cause *sqlstate.Error, reason string) error {
+	if inExpression(cause) {
+		cause = sqlstate.New(cause.Code, "a generated column, a check constraint or an index cannot be computed for a row")
+	}
+	return cause.WithDetail("The values are hidden, because %s.", reason)
+}
+
+// Conceal removes the values from an error that QuotesValues, unless the role may see those values.
 // The error is that of a write to some tables, or of a referential action that the write has caused.
 //
 // Workers raise such errors too, and know no role. So the constraint is found by its name in the
-// message. If none has that name, the role must be able to read all the tables.
+// error. If none has that name, the role must be able to read all the tables.
 func Conceal(err error, meta *metastore.MetaSnapshot, access metastore.Access, written ...Written) error {
 	if access.Superuser || !QuotesValues(err) {
 		return err
@@ -55,9 +70,9 @@ func Conceal(err error, meta *metastore.MetaSnapshot, access metastore.Access, w
 		switch t := q.table; {
 		case t.ID == 0: // The statement creates it.
 		case t.Restricts(access.Actor):
-			return cause.WithDetail("The values are hidden, because %s has row-level security.", t.QualifiedName())
+			return WithoutValues(cause, t.QualifiedName()+" has row-level security")
 		case slices.ContainsFunc(q.columns, func(at int) bool { return !access.ReadsColumn(t, at) }):
-			return cause.WithDetail("The values are hidden, because the role lacks SELECT on %s.", t.QualifiedName())
+			return WithoutValues(cause, "the role lacks SELECT on "+t.QualifiedName())
 		}
 	}
 	return err
@@ -77,7 +92,7 @@ func withChildren(meta *metastore.MetaSnapshot, written []Written) []Written {
 	return written
 }
 
-// quoted are columns whose values a detail shows.
+// quoted are columns whose values an error shows.
 type quoted struct {
 	table   *catalog.Table
 	columns []int
@@ -94,10 +109,26 @@ func (w Written) quotedBy(meta *metastore.MetaSnapshot, cause *sqlstate.Error) (
 			list = append(list, quoted{t, columns})
 		}
 	}
+	stored := func(columns []int) []int {
+		return slices.DeleteFunc(columns, func(at int) bool { return slices.Contains(w.Supplied, at) })
+	}
+	blamed := func(place, name string, columns []int) {
+		if strings.HasPrefix(cause.Detail, place+strconv.Quote(name)) {
+			list = append(list, quoted{t, stored(columns)})
+		}
+	}
 	switch {
+	case inExpression(cause):
+		blamed(rowrules.InGenerated, t.Name, firstColumns(len(t.Columns)))
+		for _, check := range t.Checks {
+			blamed(rowrules.InCheck, check.Name, t.Ordinals(check.Columns))
+		}
+		for _, x := range t.Indexes {
+			blamed(rowrules.InIndex, x.Name, t.Ordinals(x.Columns))
+		}
 	case cause.Code == sqlstate.CheckViolation:
 		for _, check := range t.Checks {
-			add(check.Name, slices.DeleteFunc(t.Ordinals(check.Columns), func(at int) bool { return slices.Contains(w.Supplied, at) }))
+			add(check.Name, stored(t.Ordinals(check.Columns)))
 		}
 	case cause.Code != sqlstate.ForeignKeyViolation:
 		if len(t.PrimaryKey) > 0 {

@@ -19,7 +19,7 @@ func (m *Manager) Conceal(ctx context.Context, tx *txn.Transaction, err error, w
 	in, unknown := m.Scope(cluster.WithoutConfirm(ctx), tx)
 	if unknown != nil {
 		cause, _ := errors.AsType[*sqlstate.Error](err)
-		return cause.WithDetail("The values are hidden, because the session has ended.")
+		return constraint.WithoutValues(cause, "the session has ended")
 	}
 	return constraint.Conceal(err, in.Catalog(snap), in.Access(snap), written...)
 }

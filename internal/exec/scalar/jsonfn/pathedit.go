@@ -33,7 +33,7 @@ func (e *pathEdit) apply(dst, document []byte) ([]byte, error) {
 	case err != nil:
 		return dst, err
 	case v.Kind().Scalar():
-		return dst, invalidArgument("cannot change a path in the JSON scalar %.40s", document)
+		return dst, invalidArgument("cannot change a path in a JSON scalar") // An UPDATE may change a column that its role cannot read.
 	case e.action < setValue && !v.First().Exists():
 		return append(dst, document...), nil
 	}
@@ -62,7 +62,7 @@ func (e *pathEdit) check(v jsondoc.Value, level int) error {
 	case element == nil:
 		return sqlstate.New(nullNotAllowed, "path element %d is NULL", level+1)
 	case e.action == assignValue && v.Kind().Scalar():
-		return invalidArgument("cannot assign to subscript %d: its parent is the JSON scalar %.40s", level+1, v.Raw())
+		return invalidArgument("cannot assign to subscript %d: its parent is a JSON scalar", level+1)
 	case v.Kind() == jsondoc.Array:
 		if _, ok := arrayIndex(element); !ok {
 			return sqlstate.New(sqlstate.InvalidText, "path element %d applies to an array, but %.40q is not an integer", level+1, element)
