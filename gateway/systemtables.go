@@ -17,6 +17,7 @@ import (
 	"skein/gateway/system"
 	"skein/internal/metastore"
 	"skein/planner"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -39,7 +40,7 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		fields[i] = arrow.Field{Name: column.Name, Type: catalog.PhysicalType(column.Type), Nullable: column.Nullable}
 	}
 	schema := arrow.NewSchema(fields, nil)
-	if stored, err := s.gw.history.Open(ctx, scan, schema); err != nil {
+	if stored, err := s.gw.history.Open(ctx, s.reader(ctx), scan, schema); err != nil {
 		return nil, err
 	} else if stored != nil {
 		return []exec.Operator{stored}, nil
@@ -63,6 +64,9 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		state.Meta = cmp.Or(s.fixedCatalog(ctx), state.Meta)
 	}
 	state.Role, state.Path = in.Role, in.UsablePath(state.Meta, true)
+	if owner, ok := bind.OwnerIn(ctx); ok {
+		state.Role = owner
+	}
 	rows, err := system.Read(scan.Table, state)
 	if err != nil {
 		return nil, err
@@ -72,6 +76,16 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		columns[i] = rows.Cols[c]
 	}
 	return []exec.Operator{&heldBatch{schema, &columnar.Batch{Len: rows.Len, Cols: columns}}}, nil
+}
+
+// reader returns whose statements and connections the tables list: the caller's, or in a REFRESH the owner's.
+func (s systemTables) reader(ctx context.Context) Identity {
+	owner, ok := bind.OwnerIn(ctx)
+	if !ok {
+		return s.gw.cfg.Identify(ctx)
+	}
+	user, _ := s.snap.Meta.User(owner)
+	return Identity{User: owner, UserID: user.ID, Superuser: user.Superuser}
 }
 
 // fixedCatalog returns the metadata of a read-only transaction under REPEATABLE READ, or nil. It takes the
@@ -91,7 +105,7 @@ func (s systemTables) fixedCatalog(ctx context.Context) *metastore.MetaSnapshot 
 
 func (s systemTables) state(ctx context.Context) *system.State {
 	state := &system.State{Meta: s.gw.sessions.Catalog(ctx, s.tx, s.snap.Meta), Status: s.snap.Status(), Stats: func(t *catalog.Table) planner.TableStats { return s.snap.Stats[t.ID] }}
-	who := s.gw.cfg.Identify(ctx)
+	who := s.reader(ctx)
 	state.Version, state.User = s.gw.cfg.Version, who.User
 	state.Activity = func() []activity.Interval { return s.gw.activity.Intervals(time.Now()) }
 	state.Unconfirmed = s.gw.cluster.Lease.Unconfirmed()

@@ -76,9 +76,17 @@ func (c bindCatalog) need(needs ...privilege.Need) error {
 }
 
 func (c bindCatalog) Denials(ctx context.Context, q bind.PrivilegeQuestion) ([][2]any, error) {
-	return system.Denials(c.state(), q, c.in.Schemas(""), func(name bind.TableName) (*catalog.Table, error) {
+	return system.Denials(asOwner(ctx, c.state()), q, c.in.Schemas(""), func(name bind.TableName) (*catalog.Table, error) {
 		return c.Table(ctx, name.Schema, name.Name)
 	})
+}
+
+// asOwner gives a state the role of bind.AsOwner, if the context has one.
+func asOwner(ctx context.Context, state system.State) system.State {
+	if owner, ok := bind.OwnerIn(ctx); ok {
+		state.User, state.Role = owner, owner
+	}
+	return state
 }
 
 func (c bindCatalog) RoleNames() []bind.ObjectText { return system.RoleNames(c.state()) }

@@ -25,7 +25,7 @@ func (c bindCatalog) Directory(ctx context.Context, class objectfn.Class) (objec
 
 // Sizes asks the workers once for each statement.
 func (c bindCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
-	state := c.state()
+	state := asOwner(ctx, c.state())
 	if state.Status = c.saw.status; state.Status == nil {
 		state.Status = c.compiler.cluster.Monitor.Polled(ctx).Status()
 	}

@@ -13,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/gateway/auth"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/system"
 	"skein/internal/base/cmpop"
@@ -45,10 +46,10 @@ var views = map[string]view{
 	}},
 }
 
-// Open returns the rows of a system table of the history that the caller may see, in a schema.
+// Open returns the rows of a system table of the history that a user may see, in a schema.
 // They include what this gateway has recorded, if that can be written. Open returns nil for
 // another system table, and if nothing is stored.
-func (r *Recorder) Open(ctx context.Context, scan *planner.TabletScan, schema *arrow.Schema) (exec.Operator, error) {
+func (r *Recorder) Open(ctx context.Context, who auth.Identity, scan *planner.TabletScan, schema *arrow.Schema) (exec.Operator, error) {
 	v, ok := views[scan.Table.Name]
 	if !ok || !catalog.ReservedSchema(scan.Table.Schema) || scan.Table.Temporary != nil {
 		return nil, nil
@@ -67,7 +68,7 @@ func (r *Recorder) Open(ctx context.Context, scan *planner.TabletScan, schema *a
 	outputs = append(outputs, "true") // The scan may need no column.
 	oldest := time.Now().Add(-time.Duration(table.TTL.Nanos)).UTC().Format(time.RFC3339Nano)
 	where := fmt.Sprintf("%s >= '%s'", table.Columns[1].Name, oldest)
-	if who := r.Cluster.Signer.Caller(ctx); !who.Superuser {
+	if !who.Superuser {
 		user, _ := meta.User(who.User)
 		where += fmt.Sprintf(" AND user_id = %d AND user_name = %s", user.ID, sqllex.QuoteString(who.User))
 	}

@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
+	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -66,7 +67,7 @@ func createFromQuery(ctx context.Context, tx *txn.Transaction, e *Executor, r dm
 			t, err = e.dml.AddTablets(ctx, t, b.Tablets)
 		}
 		if err == nil && !b.NoData {
-			rows, err = e.dml.Fill(ctx, tx, r, t, b.Source)
+			rows, err = e.dml.Fill(refreshing(ctx, e.txns.Catalog(tx), t), tx, r, t, b.Source)
 		}
 		return err
 	})
@@ -78,6 +79,15 @@ func createFromQuery(ctx context.Context, tx *txn.Transaction, e *Executor, r dm
 			"Drop the view and create it again to make room before the point.")
 	}
 	return rows, err
+}
+
+// refreshing returns the context in which a query fills t. If t replaces a materialized view, the system
+// tables show what its owner may see.
+func refreshing(ctx context.Context, meta *metastore.MetaSnapshot, t *catalog.Table) context.Context {
+	if old, ok := meta.TableNamed(t.Schema, t.Name); ok && old.View != nil && old.ACL.OwnerName() != privilege.System {
+		return bind.AsOwner(ctx, old.ACL.OwnerName())
+	}
+	return ctx
 }
 
 // checkReadsWhole refuses to make t from some rows of the table that it replaces. The rows that

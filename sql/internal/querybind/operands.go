@@ -74,8 +74,9 @@ func (b *ExprBinder) info(c *ExprContext) *infobind.Binder {
 		PostgreSQL: b.session.PostgreSQL, Objects: b.objects, Settings: b.settings, Privileges: b.access,
 		PostgresCatalog: b.postgresCatalog() && !c.stored,
 	}
+	ctx := b.Ctx
 	if v := b.names.refreshed; v != nil && v.ACL.OwnerName() != privilege.System {
-		env = env.As(v.ACL.OwnerName())
+		ctx, env = infobind.AsOwner(ctx, v.ACL.OwnerName()), env.As(v.ACL.OwnerName())
 	}
-	return infobind.New(b.Ctx, b.Reporter, b.types, b.build, operands{b, c}, env)
+	return infobind.New(ctx, b.Reporter, b.types, b.build, operands{b, c}, env)
 }
