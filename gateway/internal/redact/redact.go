@@ -59,9 +59,10 @@ func statement(text string, depth int) string {
 	var out strings.Builder
 	lexer, end := sqllex.New(text), 0
 	var (
-		near                   int  // the tokens that are still within the reach of a secret's name
-		setting, secretSetting bool // within the name of a SET; that name is a secret's
-		value                  bool // within the value of such a SET
+		near                   int      // the tokens that are still within the reach of a secret's name
+		setting, secretSetting bool     // within the name of a SET; that name is a secret's
+		value                  bool     // within the value of such a SET
+		head                   []string // the first two tokens of the statement, in lower case
 	)
 	for {
 		t := lexer.Next()
@@ -72,11 +73,14 @@ func statement(text string, depth int) string {
 		}
 		end, near = t.End(), near-1
 		shown := t.Text
+		if len(head) < 2 {
+			head = append(head, strings.ToLower(t.Text))
+		}
 		switch {
 		case t.Kind == sqllex.EOF:
 			return out.String()
 		case t.Text == ";":
-			near, setting, value = 0, false, false
+			near, setting, value, head = 0, false, false, head[:0]
 		case t.Kind == sqllex.String:
 			if shown = constant(t.Text, value || near > 0, depth); shown == t.Text && t.Text[0] == '\'' && hasSecretWord(t.Text) {
 				near = 3 // It is the name in set_config(name, value).
@@ -85,15 +89,24 @@ func statement(text string, depth int) string {
 			shown = mask
 		case setting && (t.Text == "=" || strings.EqualFold(t.Text, "to")):
 			setting, value = false, secretSetting
-		case strings.EqualFold(t.Text, "set"):
+		case strings.EqualFold(t.Text, "set") && assigns(head):
 			setting, secretSetting = true, false
-		case t.Text == "(" || t.Text == ",": // as in ALTER TABLE
+		case t.Text == "(" || t.Text == ",":
 			setting = false
 		case hasSecretWord(t.Text):
 			near, secretSetting = reach+1, true
 		}
 		out.WriteString(shown)
 	}
+}
+
+// assigns reports whether SET gives a name a value in a statement that begins with some words. Elsewhere the word
+// can be a name itself, as in GRANT ALL ON set.token TO eve, whose grantee must stay.
+func assigns(head []string) bool {
+	if head[0] == "alter" && len(head) > 1 {
+		return slices.Contains([]string{"role", "user", "database"}, head[1])
+	}
+	return head[0] == "set" || head[0] == "update"
 }
 
 // constant masks a string constant, which may be the body of a function.
