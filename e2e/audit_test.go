@@ -3,10 +3,14 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"skein/e2e/internal/harness"
 	"skein/internal/client"
@@ -44,8 +48,13 @@ func (g *guarded) expectAudited(wants ...string) {
 	}
 }
 
+func (g *guarded) connectPostgres(settings string) (*pgconn.PgConn, error) {
+	host, port, _ := net.SplitHostPort(g.server.Postgres)
+	return pgconn.Connect(harness.Context(g.t), fmt.Sprintf("host=%s port=%s dbname=skein sslmode=disable %s", host, port, settings))
+}
+
 func TestAuditLog(t *testing.T) {
-	g := startGuarded(t)
+	g := startGuarded(t, "--postgres", "127.0.0.1:0")
 	harness.MustExec(t, g.ann, "GRANT ALL ON SCHEMA s TO bob")
 	harness.MustExec(t, g.ann, "ALTER USER bob PASSWORD 'hidden word' NOSUPERUSER")
 	harness.Refused(t, g.bob, "SELECT 1", "28P01")
@@ -66,6 +75,53 @@ func TestAuditLog(t *testing.T) {
 		g.expectAudited(
 			"call ann 127.0.0.1 00000 CALL skein.set_setting('history_retention', '2h')", "grant ann 127.0.0.1 00000 ALTER ROLE bob SET statement_timeout = '5s'",
 			"setting ann 127.0.0.1 00000 role bob", "setting ann 127.0.0.1 00000 role", "setting ann 127.0.0.1 00000 row_security on", "setting bob 127.0.0.1 42501 role ann",
+		)
+	})
+	t.Run("other ways to a role", func(t *testing.T) {
+		harness.MustExec(t, g.ann, "CREATE ROLE lent; GRANT lent TO bob; CREATE ROLE withheld")
+		conn, err := g.connectPostgres("user=bob password='hidden word' options='-c role=lent -c row_security=off'")
+		harness.NoError(t, err)
+		defer conn.Close(t.Context())
+		harness.NoError(t, conn.Exec(t.Context(), "SET row_security = on; RESET ALL; SET SESSION AUTHORIZATION DEFAULT").Close())
+		if _, err := g.connectPostgres("user=bob password='hidden word' options='-c role=withheld'"); err == nil {
+			t.Error("bob has a role of which he is no member")
+		}
+		g.expectAudited(
+			"setting bob 127.0.0.1 00000 role lent", "setting bob 127.0.0.1 00000 row_security off", "setting bob 127.0.0.1 00000 row_security",
+			"setting bob 127.0.0.1 00000 session_authorization", "setting bob 127.0.0.1 42501 role withheld", "denial bob 127.0.0.1 42501",
+		)
+	})
+	t.Run("refused credentials", func(t *testing.T) { // Each has another user, because of the bound on their rate.
+		if execWithBearer(t, g.flight, "SELECT 1") == nil {
+			t.Error("a call without credentials has run")
+		}
+		harness.MustExec(t, g.ann, "CREATE USER flight PASSWORD 'f'; CREATE USER connected PASSWORD 'c'")
+		ctx, err := dialFlight(t, g.server.Flight).Client.AuthenticateBasicToken(t.Context(), "flight", "f")
+		harness.NoError(t, err)
+		conn, err := g.connectPostgres("user=connected password=c")
+		harness.NoError(t, err)
+		defer conn.Close(t.Context())
+		harness.MustExec(t, g.ann, "DROP USER flight; ALTER USER connected NOLOGIN")
+		_, void := dialFlight(t, g.server.Flight).ExecuteUpdate(ctx, "SET TimeZone = 'UTC'")
+		_, wrong := g.connectPostgres("user=ann password=hidden")
+		if ended := conn.Exec(t.Context(), "SELECT 1").Close(); void == nil || wrong == nil || ended == nil {
+			t.Errorf("the errors are %v, %v and %v", void, wrong, ended)
+		}
+
+		socket, err := net.Dial("tcp", g.server.Postgres)
+		harness.NoError(t, err)
+		defer socket.Close()
+		raw := pgproto3.NewFrontend(socket, socket)
+		for _, m := range []pgproto3.FrontendMessage{
+			&pgproto3.StartupMessage{ProtocolVersion: pgproto3.ProtocolVersion30, Parameters: map[string]string{"user": "hasty"}}, &pgproto3.Query{String: "SELECT 1"},
+		} {
+			raw.Send(m)
+			harness.NoError(t, raw.Flush())
+			_, err := raw.Receive()
+			harness.NoError(t, err)
+		}
+		g.expectAudited(
+			"login  127.0.0.1 28000", "login flight 127.0.0.1 28000", "login connected 127.0.0.1 28000", "login ann 127.0.0.1 28P01", "login hasty 127.0.0.1 08P01",
 		)
 	})
 	t.Run("secrets", func(t *testing.T) {

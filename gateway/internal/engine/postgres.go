@@ -25,6 +25,7 @@ func (e *Engine) ConnectPostgres(ctx context.Context, id auth.Identity, host str
 		err = e.sessions.StartPostgreSQL(c.ctx, opened, parameters)
 	}
 	if err != nil {
+		e.executor.LogFault(c.ctx, err)
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil

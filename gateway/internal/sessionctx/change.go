@@ -26,11 +26,15 @@ func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Se
 		return nil, err
 	}
 	t := TransactionOf(tx, s)
-	if name == "row_security" || name == "role" && (c.Values != nil || m.SettingsOf(ctx, t, s).Role != "") { // Pools reset the role all the time.
-		defer func() {
-			audit.Record(ctx, m.audit, audit.Setting, m.cluster.Signer.Caller(ctx).User, err,
-				slog.String("name", name), slog.String("value", fmt.Sprintf("%.128s", strings.Join(c.Values, ", "))), slog.Bool("local", c.Local))
-		}()
+	switch name {
+	case "role", session.AuthorizationSetting:
+		if c.Values == nil && m.SettingsOf(ctx, t, s).Role == "" { // Pools reset the role all the time.
+			break
+		}
+		fallthrough
+	case "row_security":
+		c.Name = name
+		defer func() { m.record(ctx, c, err) }()
 	}
 	if t != nil && c.Values != nil && (name == session.IsolationSetting || name == session.ReadOnlySetting) {
 		err := setMode(ctx, t, name, c.Values)
@@ -54,6 +58,12 @@ func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Se
 	return changed, m.keep(ctx, t, s, txn.Setting{Name: name, From: changed.Only(name), Local: c.Local})
 }
 
+// record writes a change to the audit log.
+func (m *Manager) record(ctx context.Context, c Change, err error) {
+	audit.Record(ctx, m.audit, audit.Setting, m.cluster.Signer.Caller(ctx).User, err,
+		slog.String("name", c.Name), slog.String("value", fmt.Sprintf("%.128s", strings.Join(c.Values, ", "))), slog.Bool("local", c.Local))
+}
+
 func setMode(ctx context.Context, t *txn.Transaction, name string, values []string) error {
 	if name == session.ReadOnlySetting {
 		readOnly, err := session.ParseReadOnly(values...)
@@ -71,7 +81,13 @@ func setMode(ctx context.Context, t *txn.Transaction, name string, values []stri
 
 // ResetAll resets the settings of a session, apart from its role.
 func (m *Manager) ResetAll(ctx context.Context, tx *txn.Transaction, s *session.Session) error {
-	return m.keep(ctx, TransactionOf(tx, s), s, txn.Setting{From: m.Defaults(ctx, s)})
+	t, defaults := TransactionOf(tx, s), m.Defaults(ctx, s)
+	changes := m.SettingsOf(ctx, t, s).NoRowSecurity != defaults.NoRowSecurity
+	err := m.keep(ctx, t, s, txn.Setting{From: defaults})
+	if changes {
+		m.record(ctx, Change{Name: "row_security"}, err)
+	}
+	return err
 }
 
 // keep gives a change to the transaction if that can undo it, and otherwise to the session. T may be nil.

@@ -1,6 +1,7 @@
 package sessionctx
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -32,10 +33,19 @@ func (m *Manager) StartPostgreSQL(ctx context.Context, s *session.Session, param
 	if err := s.StartPostgreSQL(user, parameters); err != nil {
 		return err
 	}
-	if role := s.Settings().Role; role != user.Role && role != "" {
-		return m.CheckRole(ctx, role)
+	asked := s.Settings()
+	if asked.NoRowSecurity != user.NoRowSecurity {
+		m.record(ctx, Change{Name: "row_security", Values: []string{map[bool]string{true: "off", false: "on"}[asked.NoRowSecurity]}}, nil)
 	}
-	return nil
+	if asked.Role == user.Role {
+		return nil
+	}
+	var err error
+	if asked.Role != "" {
+		err = m.CheckRole(ctx, asked.Role)
+	}
+	m.record(ctx, Change{Name: "role", Values: []string{cmp.Or(asked.Role, "none")}}, err)
+	return err
 }
 
 // userDefaults lays the defaults of the caller's role over those of a protocol.
