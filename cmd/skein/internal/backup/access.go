@@ -38,14 +38,13 @@ func (r *restore) requireSuperuser(ctx context.Context) error {
 		WithHint("The role %s allows only backups.", privilege.Backup)
 }
 
-// addRoles creates the users and roles of a whole restore. It never changes the user who runs it.
-func (r *restore) addRoles(ctx context.Context, s *script) error {
+// addRoles creates the users and roles of a whole restore. It never changes me, the user who runs it.
+//
+// Any token with its name can claim a user who has neither a password nor a link. So a user may not log in
+// while its link changes, because the restore may end after any statement.
+func (r *restore) addRoles(s *script, me string) {
 	if len(r.Tables) > 0 {
-		return nil
-	}
-	me, err := r.client.Ask(ctx, "SELECT current_user")
-	if err != nil {
-		return err
+		return
 	}
 	// A cluster needs a superuser who can log in before it takes other users.
 	var admins, others, links script
@@ -74,7 +73,8 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 		if limit != connectionLimit(existing) {
 			options += fmt.Sprintf(" CONNECTION LIMIT %d", limit)
 		}
-		if u.NoLogin {
+		awaitsLink := u.Link != nil && !u.Link.SameAccount(existing.Link)
+		if u.NoLogin || awaitsLink {
 			options = "NO" + options
 		}
 		if u.Superuser {
@@ -88,15 +88,18 @@ func (r *restore) addRoles(ctx context.Context, s *script) error {
 			password = sqllex.QuoteString(u.PasswordHash)
 		}
 		if existing.Link != nil && !existing.Link.SameAccount(u.Link) {
+			to.add("ALTER ROLE %s NOLOGIN", sqllex.QuoteName(u.Name))
 			to.link(u.Name, nil)
 		}
 		to.add("%s ROLE %s %s PASSWORD %s", verb, sqllex.QuoteName(u.Name), options+bypass, password)
 		if u.Link != nil {
 			links.link(u.Name, u.Link)
 		}
+		if awaitsLink && !u.NoLogin {
+			links.add("ALTER ROLE %s LOGIN", sqllex.QuoteName(u.Name))
+		}
 	}
 	*s = slices.Concat(*s, admins, others, links)
-	return nil
 }
 
 func connectionLimit(u metastore.User) int {

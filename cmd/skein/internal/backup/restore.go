@@ -207,10 +207,12 @@ func (r *restore) build(ctx context.Context) error {
 	if err := r.reconnect(ctx); err != nil {
 		return err
 	}
-	var s script
-	if err := r.addRoles(ctx, &s); err != nil {
+	me, err := r.client.Ask(ctx, "SELECT current_user")
+	if err != nil {
 		return err
 	}
+	var s script
+	r.addRoles(&s, me)
 	r.addClosing(&s)
 	r.addSchemas(&s)
 	if !r.adopts { // After an interruption, the next run could not tell which roles are new.
