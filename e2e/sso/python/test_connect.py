@@ -62,10 +62,13 @@ def test_refusals_show_no_token(options, message):
     assert "eyJ" not in repr(failure.value) + str(failure.value)
 
 
-def test_a_token_needs_tls_beyond_this_machine(monkeypatch):
+@pytest.mark.parametrize(
+    "options", [{"token": OF_ANN}, {"user": ANN, "password": OF_ANN}]
+)
+def test_a_token_needs_tls_beyond_this_machine(monkeypatch, options):
     monkeypatch.setattr(skein.connection._Session, "open", None)  # Nothing is sent.
     with pytest.raises(skein.InterfaceError, match="unencrypted"):
-        skein.connect("gateway.invalid", token=OF_ANN)
+        skein.connect("gateway.invalid", **options)
 
 
 @pytest.fixture

@@ -327,8 +327,9 @@ def connect(
     )
     anonymous = not (source or user or by_driver)
     gateways = _gateways(address, tls or tls_ca is not None, anonymous)
+    sends_token = source is not None or signon.is_token(options.get("password"))
     for uri, _ in gateways:
-        if source and not insecure and not signon.is_private(uri):
+        if sends_token and not insecure and not signon.is_private(uri):
             raise misuse(
                 f"the token would go to {uri} unencrypted. Pass tls=True, or "
                 "insecure=True where the network is to be trusted."
