@@ -30,7 +30,10 @@ func (p *Provider) Device(ctx context.Context, show func(page, code string)) (To
 	verifier := oauth2.GenerateVerifier() // Some providers demand PKCE of a public client in every flow.
 	grant, err := p.begin(ctx, e, verifier)
 	if err != nil {
-		return Tokens{}, p.explain(ctx, err)
+		if err = p.explain(ctx, err); refused(err, "invalid_client") || refused(err, "unauthorized_client") {
+			err = fmt.Errorf("%w; the gateway's oidc_client_id %.200q must be a public client with the device flow", err, p.info.ClientID)
+		}
+		return Tokens{}, err
 	}
 	page := cmp.Or(grant.VerificationURIComplete, grant.VerificationURI)
 	if signon.CheckURL(page) != nil || !isPlain(page, 2048) || !isPlain(grant.UserCode, 64) {
