@@ -299,6 +299,7 @@ func TestSignOn(t *testing.T) {
 		provider.Set(oidctest.Hanging)
 		defer provider.Set(oidctest.Up)
 		harness.ExpectRows(t, running, "SELECT id FROM t", "1")
+		harness.MustExec(t, s.admin, "GRANT root TO later")
 		s.has(t, 0, user, s.token(user, "ops"), "later", "writers")
 		s.Gateways[1].Stop()
 		s.StartGateway(1)
@@ -321,6 +322,14 @@ func TestSignOn(t *testing.T) {
 		} {
 			if !slices.Contains(records, want) {
 				t.Errorf("the audit log lacks %q", want)
+			}
+		}
+		if !strings.Contains(string(text), `"subject":"her successor"`) {
+			t.Error("the record of a refused login lacks its subject")
+		}
+		for _, warning := range []string{"a token lacks the groups claim", `SET ROLE" role=gateway mapped_role=later`} {
+			if !strings.Contains(s.Gateways[0].Stderr.String(), warning) {
+				t.Errorf("the log lacks %q", warning)
 			}
 		}
 		written := string(text) + s.Gateways[0].Stderr.String() + s.Workers[0].Stderr.String()

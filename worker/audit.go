@@ -46,12 +46,13 @@ func (s *Server) auditOperator(ctx context.Context, request *pb.MetaRequest, fai
 		slog.String("event", "operator"), slog.String("user", operatorUser), slog.String("host", host),
 		slog.String("sqlstate", code), slog.String("command", request.GetCommand()),
 	}
-	var put metastore.PutUser
-	if json.Unmarshal(request.GetBody(), &put) == nil && put.Name != "" {
-		attrs = append(attrs, slog.String("name", put.Name))
-	}
-	if put.Superuser != nil {
-		attrs = append(attrs, slog.Bool("superuser", *put.Superuser))
+	var fields map[string]any
+	_ = json.Unmarshal(request.GetBody(), &fields) // A malformed command is recorded without its fields.
+	// The body also holds hashes of secrets, so only these are shown.
+	for _, key := range []string{"name", "superuser", "workers", "node", "state", "replaces"} {
+		if value := fields[key]; value != nil && value != "" {
+			attrs = append(attrs, slog.Any(key, value))
+		}
 	}
 	s.cfg.Logger.LogAttrs(ctx, slog.LevelWarn, "audit", attrs...)
 }

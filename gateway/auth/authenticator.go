@@ -263,8 +263,8 @@ func (a *Authenticator) conclude(ctx context.Context, who attempt, method string
 }
 
 // report audits and counts a login.
-func (a *Authenticator) report(ctx context.Context, who attempt, method string, err error) {
-	audit.Record(ctx, cmp.Or(a.cfg.AuditLogger, a.cfg.Logger), audit.Login, clip(who.user), err, slog.String("method", method))
+func (a *Authenticator) report(ctx context.Context, who attempt, method string, err error, attrs ...slog.Attr) {
+	audit.Record(ctx, cmp.Or(a.cfg.AuditLogger, a.cfg.Logger), audit.Login, clip(who.user), err, append(attrs, slog.String("method", method))...)
 	switch {
 	case err == nil:
 		a.counted(LoginOK)

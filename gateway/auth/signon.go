@@ -83,7 +83,7 @@ func (a *Authenticator) signOn(ctx context.Context, token string, sum [sha256.Si
 		own, err = issue(meta, u, now, a.cfg.TokenLife)
 	}
 	if atLogin || err != nil {
-		a.report(ctx, attempt{cmp.Or(known.account.User, name), who.host}, byProvider, err)
+		a.report(ctx, attempt{cmp.Or(known.account.User, name), who.host}, byProvider, err, slog.String("subject", known.account.Link.Subject))
 	}
 	if err != nil {
 		return Identity{}, "", err
@@ -194,6 +194,12 @@ func isSettled(meta *metastore.MetaSnapshot, account *provider.Account) bool {
 	return !slices.ContainsFunc(u.Link.Roles, lost) && !slices.ContainsFunc(token.Roles, gained)
 }
 
+// reachesSuperuser reports whether a role is a superuser or a member of one.
+func reachesSuperuser(meta *metastore.MetaSnapshot, role string) bool {
+	member := meta.Policy.OrInitial().Actor(role, false)
+	return slices.ContainsFunc(meta.Users, func(u metastore.User) bool { return u.Superuser && member.Is(u.Name) })
+}
+
 // auditChange records what a login has done to its user.
 func (a *Authenticator) auditChange(ctx context.Context, account *provider.Account, c *metastore.LinkChange) {
 	if len(c.Skipped) > 0 {
@@ -214,6 +220,9 @@ func (a *Authenticator) auditChange(ctx context.Context, account *provider.Accou
 	}
 	for _, role := range c.Granted {
 		record("grant_role", slog.String("role", role))
+		if reachesSuperuser(a.cfg.Directory.Metadata(), role) {
+			a.cfg.Logger.Warn("a role in oidc_roles lets its members become a superuser with SET ROLE", "mapped_role", role, "user", account.User)
+		}
 	}
 	if c.Superuser != nil {
 		record("set_superuser", slog.Bool("superuser", *c.Superuser))

@@ -76,6 +76,9 @@ func (p *Provider) groups(claims map[string]any) (groups []string, _ error) {
 			return nil, refused("leaves the claim %q to another request, which Skein does not make", p.GroupsClaim).
 				WithHint("Have the provider send only the groups that are assigned to Skein.")
 		}
+		p.noGroups.Do(func() {
+			p.keys.log.Warn("a token lacks the groups claim, and so gives no role; if its user has groups, check oidc_groups_claim and oidc_scopes", "claim", p.GroupsClaim)
+		})
 		return nil, nil
 	}
 	list, isList := value.([]any)

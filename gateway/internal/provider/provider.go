@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -50,6 +51,8 @@ type Config struct {
 type Provider struct {
 	Config // never changed
 	keys   *keyring
+	// noGroups warns of the first token without the groups claim.
+	noGroups sync.Once
 }
 
 // New returns a Provider without contacting it.
@@ -59,7 +62,7 @@ func New(cfg Config, log *slog.Logger) (*Provider, error) {
 		return nil, err
 	}
 	cfg.UserClaim, cfg.GroupsClaim = cmp.Or(cfg.UserClaim, "email"), cmp.Or(cfg.GroupsClaim, "groups")
-	return &Provider{cfg, newKeyring(cfg.Issuer, client, cmp.Or(cfg.FetchGap, 2*time.Second), log)}, nil
+	return &Provider{Config: cfg, keys: newKeyring(cfg.Issuer, client, cmp.Or(cfg.FetchGap, 2*time.Second), log)}, nil
 }
 
 // Run keeps the provider's keys up to date until ctx ends.

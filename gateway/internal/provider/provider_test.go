@@ -263,7 +263,7 @@ func FuzzClaims(f *testing.F) {
 		if json.Unmarshal([]byte(text), &claims) != nil {
 			return
 		}
-		p := &Provider{Config: Config{UserClaim: path, GroupsClaim: path, SuperuserGroups: []string{"admins"}}}
+		p := &Provider{Config: Config{UserClaim: path, GroupsClaim: path, SuperuserGroups: []string{"admins"}}, keys: &keyring{log: slog.New(slog.DiscardHandler)}}
 		if name, err := p.user(claims); err == nil && (name == "" || len(name) > maxUser) {
 			t.Errorf("the user is %q", name)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"skein/gateway/internal/audit"
@@ -60,6 +61,9 @@ func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Se
 
 // record writes a change to the audit log.
 func (m *Manager) record(ctx context.Context, c Change, err error) {
+	if c.Name == "role" && slices.Equal(c.Values, []string{"none"}) {
+		c.Values = nil
+	}
 	audit.Record(ctx, m.audit, audit.Setting, m.cluster.Signer.Caller(ctx).User, err,
 		slog.String("name", c.Name), slog.String("value", fmt.Sprintf("%.128s", strings.Join(c.Values, ", "))), slog.Bool("local", c.Local))
 }

@@ -1,7 +1,6 @@
 package sessionctx
 
 import (
-	"cmp"
 	"context"
 	"sync"
 
@@ -44,7 +43,7 @@ func (m *Manager) StartPostgreSQL(ctx context.Context, s *session.Session, param
 	if asked.Role != "" {
 		err = m.CheckRole(ctx, asked.Role)
 	}
-	m.record(ctx, Change{Name: "role", Values: []string{cmp.Or(asked.Role, "none")}}, err)
+	m.record(ctx, Change{Name: "role", Values: []string{asked.Role}}, err)
 	return err
 }
 
