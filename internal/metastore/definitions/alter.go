@@ -96,6 +96,10 @@ func alterTable(s *Set, r *metastore.AlterTable, held holding) metastore.Answer 
 		}
 	}
 	for _, child := range children {
+		// The child's policies may have followed the table, or have been dropped with a column of it.
+		if now := s.tables.Stored(child.Table.ID); now != nil && now.Table.RowSecurity != child.Table.RowSecurity {
+			child.Table.RowSecurity, child.Table.Version = now.Table.RowSecurity, now.Table.Version
+		}
 		// Another transaction's hidden child was not checked against a transaction's copy, and so loses its parent.
 		if !child.Hidden || child.Retired != nil || held.copy == 0 {
 			putChild(s.tables, child)
