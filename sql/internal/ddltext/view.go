@@ -105,6 +105,9 @@ func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string, bare 
 		case t.Columns[at].Name != c.Name:
 			item, changed = QuoteIdent(t.Columns[at].Name)+" AS "+item, true
 		}
+		if !c.Used() && len(t.ACL.ColumnGrants()) > 0 { // A reader may lack SELECT on it.
+			item = "NULL AS " + QuoteIdent(c.Name)
+		}
 		list, changed, star = append(list, item), changed || at != i, star && c.Used()
 	}
 	for _, added := range t.Columns[min(len(list), len(t.Columns)):] {
