@@ -107,3 +107,17 @@ func TestBackupNeedsAllRows(t *testing.T) {
 	failsWith(t, "row-level security", backup...) // All files could be reused.
 	succeeds(t, "1 row", append(backup, "--exclude", "s.t")...)
 }
+
+func TestRestoredViewWithoutItsOwnerLosesItsGrants(t *testing.T) {
+	t.Parallel()
+	from, to, folder := harness.StartDev(t, ":memory:"), harness.StartDev(t, ":memory:"), t.TempDir()
+	source, target := harness.Dial(t, from.Flight), harness.Dial(t, to.Flight)
+	harness.MustExec(t, source, `CREATE ROLE ann; CREATE ROLE maker; CREATE TABLE t AS SELECT 1 AS a; GRANT SELECT ON t TO maker; ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+		CREATE VIEW v AS SELECT a FROM t; ALTER VIEW v OWNER TO maker; GRANT SELECT ON v TO ann; GRANT SELECT (a) ON v TO PUBLIC`)
+	harness.MustExec(t, target, "CREATE ROLE ann; REVOKE pg_all_access FROM PUBLIC")
+	succeeds(t, "1 row", "backup", folder, "--addr", from.Flight)
+	succeeds(t, "the grants on view public.v are left out", "restore", folder, "--addr", to.Flight, "--table", "t", "--table", "v")
+	harness.ExpectRows(t, target, "SELECT a FROM v", "1")
+	harness.MustExec(t, target, "SET ROLE ann")
+	harness.Refused(t, target, "SELECT a FROM v", "42501")
+}

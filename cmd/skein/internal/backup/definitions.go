@@ -242,6 +242,7 @@ func (r *restore) properties(t *catalog.Table) (s script) {
 			constraint(key.Name, key.Comment)
 		}
 	}
+	t = withSafeGrants(r, t)
 	r.addACL(&s, privilege.Table, name, described(t), nil, t.ACL)
 	addColumnGrants(r, &s, name, t)
 	return s

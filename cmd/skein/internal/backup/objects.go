@@ -75,7 +75,10 @@ func memberName(c *metastore.MetaSnapshot, id catalog.TableID) string {
 	if t := c.Relation(id); t != nil {
 		return t.QualifiedName()
 	}
-	return c.Object(catalog.ObjectID(id)).String()
+	if o := c.Object(catalog.ObjectID(id)); o != nil {
+		return o.String()
+	}
+	return fmt.Sprintf("the unknown object %d", id)
 }
 
 // describedMember is described for any member.

@@ -147,13 +147,26 @@ func (r *restore) stagedPolicy(t *catalog.Table, p catalog.Policy) catalog.Polic
 	lost := map[catalog.TableID]bool{}
 	for _, v := range p.Conditions() {
 		for _, read := range v.Sources {
-			lost[read.Table] = lost[read.Table] || r.lacks(read) != ""
+			lost[read.Table] = lost[read.Table] || r.lacks(read) != "" || read.Table != 0 && r.source.Relation(read.Table) == nil
 		}
 	}
 	p = withoutLost(r.source, t, p, func(id catalog.TableID) bool {
 		return lost[id] || r.skipped[id] != "" || r.excluded[id] && r.source.Relation(id) == nil
 	}, r.note)
 	return p.MapConditions(func(v *catalog.View) *catalog.View { return new(r.stagedQuery(*v)) })
+}
+
+// withSafeGrants returns a view without its grants if the cluster lacks its owner. It would otherwise
+// read as the restoring superuser, and show the rows that policies hide. Other relations stay as they are.
+func withSafeGrants(r *restore, t *catalog.Table) *catalog.Table {
+	secured := func(t *catalog.Table) bool { return t.RowSecurity.OrEmpty().Enabled }
+	if t.View == nil || t.View.Invoker || r.hasRole(t.ACL.OwnerName()) || !slices.ContainsFunc(slices.Concat(r.source.Tables, r.target.Tables), secured) {
+		return t
+	}
+	r.note("the grants on %s are left out, because its new owner is not restricted by row-level security", described(t))
+	bare := *t
+	bare.ACL = &privilege.ACL{Owner: t.ACL.Owner}
+	return &bare
 }
 
 // addRestrictedMembers grants the memberships together with the tables, if a restrictive policy may depend
