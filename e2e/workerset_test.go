@@ -241,6 +241,7 @@ func TestSetFoundsItselfAndReplacesItsFounder(t *testing.T) {
 	harness.ExpectAnswer(t, c, setRows, "1000")
 	harness.MustCreate(t, c, "CREATE TABLE after (id BIGINT)")
 	harness.AwaitAnswer(t, c, "SELECT node_id FROM skein.nodes WHERE state = 'removed'", "1")
+	harness.MustExec(t, c, "ALTER TABLE after ENABLE ROW LEVEL SECURITY")
 	s.run("backup", t.TempDir(), "--addr", s.gateway, "--tls-ca", s.dir+"/server/ca.crt", "--user", "saver", "--password-file", harness.PasswordFile(t, setPassword))
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"skein/consensus"
 	"skein/gateway/auth"
+	"skein/internal/base/compat"
 	"skein/internal/config"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -75,6 +76,12 @@ func (p *process) ensureUsers(ctx context.Context, meta *consensus.Meta, c confi
 		if err := p.createUser(ctx, meta, c.BackupUser, c.BackupPasswordFile, false); err != nil {
 			return err
 		}
+	}
+	if u, _ := snapshot.User(c.BackupUser); !u.BypassRLS && snapshot.Compatibility.Open(compat.RowSecurity) { // A backup needs all rows.
+		if err := submit(ctx, meta, metastore.PutUser{RequestID: uuid.NewString(), Name: c.BackupUser, BypassRLS: new(true)}); err != nil {
+			return err
+		}
+		p.auditSetting(metastore.CmdPutUser, "name", c.BackupUser, "bypassrls", true)
 	}
 	if slices.ContainsFunc(snapshot.Policy.OrInitial().Members, func(m privilege.Membership) bool { return m.Role == privilege.Backup && m.Member == c.BackupUser }) {
 		return nil
