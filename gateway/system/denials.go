@@ -22,6 +22,14 @@ func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.Ta
 	if q.RowSecurity {
 		return restrictedTables(&s), nil
 	}
+	if q.Existing {
+		for _, o := range existing(&s, q.Kind) {
+			for _, key := range o.keys(q.ByOID[1], append([]string{ImplicitSchema}, path...)) {
+				denials = append(denials, [2]any{nil, key})
+			}
+		}
+		return denials, nil
+	}
 	holds, err := privilegeTest(&s, q)
 	if err != nil {
 		return nil, err
@@ -59,6 +67,26 @@ func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.Ta
 		}
 	}
 	return denials, nil
+}
+
+// existing returns all objects of a kind, with those that have no ACL: system schemas, system tables and indexes.
+func existing(s *State, kind privilege.Kind) []secured {
+	s.system = TablesOf(s.PostgreSQL)
+	all, _ := s.asked(kind, nil, nil) // Only a name can be unknown.
+	switch kind {
+	case privilege.Schema:
+		for _, name := range s.schemas() {
+			all = append(all, secured{name: name, oid: s.SchemaOID(name)})
+		}
+	case privilege.Table, privilege.Sequence:
+		for _, t := range s.relations() {
+			all = append(all, secured{schema: t.Schema, name: t.Name, oid: s.RelationOID(t)})
+			for _, x := range s.indexesOf(t) {
+				all = append(all, secured{schema: t.Schema, name: x.Name, oid: x.oid})
+			}
+		}
+	}
+	return all
 }
 
 // deniedParts returns the columns of an object for which the answer is no, as the question names them. One nil
@@ -105,6 +133,8 @@ func (o secured) keys(byOID bool, path []string) []any {
 	switch {
 	case byOID:
 		return []any{o.oid}
+	case o.kind == privilege.Role:
+		return []any{o.name}
 	case o.schema == "":
 		return []any{name}
 	case slices.Contains(path, o.schema):

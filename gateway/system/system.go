@@ -77,7 +77,7 @@ type State struct {
 	// Unconfirmed says that the meta group's quorum has not answered the gateway's last request.
 	Unconfirmed bool
 
-	system []*catalog.Table // set by Read
+	system []*catalog.Table // set by the functions that list relations
 	// moved has the identifiers that another object has displaced. The method oid fills it.
 	moved map[oidKey]int64
 	// reported indexes the replicas in Status. The method replica fills it.

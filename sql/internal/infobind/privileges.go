@@ -33,6 +33,8 @@ type PrivilegeQuestion struct {
 	Privileges *string
 	// RowSecurity asks, in place of all other fields, for the oids of the tables whose policies restrict the session's role.
 	RowSecurity bool
+	// Existing asks, in place of the denials, for the names or oids of all objects of the Kind. Each is the second of its pair.
+	Existing bool
 	// OnColumns says that grants on columns count: on any one with AnyColumn, and else on Column.
 	OnColumns, AnyColumn bool
 	// Column is a name, with ByNumber a place counted from 1, or nil for all.
@@ -120,29 +122,51 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 	switch {
 	case len(denials) > 0 && q.Privileges == nil:
 		return nil, b.Unsupported(f.Location, "%s of a computed privilege", name).WithHint("Write the privilege as a constant.")
-	case len(denials) == 0 || q.Args[0] != nil && q.Args[1] != nil && !isColumn(denials[0][1]):
+	case b.env.Privileges == nil || !slices.Contains(constants[:len(args)], nil):
 		return b.At(planner.BoolLiteral(len(denials) == 0), f.Location), nil
 	}
-	return b.unlessDenied(q, denials, slices.Delete(args, 2, 3), f.Location)
+	return b.unlessDenied(q, denials, args, f.Location)
 }
 
-func isColumn(object any) bool {
-	_, ok := object.([2]any)
-	return ok
+// exists returns whether a computed argument names an object of a kind. It is NULL for NULL.
+// PUBLIC counts as a role only if it is the holder of the privileges.
+func (b *Binder) exists(kind privilege.Kind, arg planner.Expr, byOID, holder bool) (planner.Expr, error) {
+	known, err := b.env.Privileges.Denials(b.ctx, PrivilegeQuestion{Kind: kind, ByOID: [2]bool{false, byOID}, Existing: true})
+	in := &planner.InList{Arg: arg}
+	for _, pair := range known {
+		if holder || kind != privilege.Role || pair[1] != privilege.Public {
+			in.List = append(in.List, &planner.Literal{Value: pair[1], DataType: arg.Type()})
+		}
+	}
+	return in, err
 }
 
 // unlessDenied returns whether the computed ones of a role, an object and a column match none of the denials.
+// It returns NULL if one is NULL or names nothing. An error would quote the value, which may be in a hidden row.
 func (b *Binder) unlessDenied(q PrivilegeQuestion, denials [][2]any, args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
 	shared := b.types.Let()
+	kinds := [2]privilege.Kind{privilege.Role, q.Kind}
+	var valid []planner.Expr
 	for i := range args {
-		if i < 2 && !q.ByOID[i] {
+		if _, constant := args[i].(*planner.Literal); constant {
+			continue
+		}
+		if i < 2 && !q.ByOID[i] && kinds[i] != privilege.Role {
 			if args[i], err = b.types.Call("replace", []planner.Expr{args[i], text(`"`), text("")}, location); err != nil {
 				return nil, err
 			}
 		}
-		args[i] = shared.Share(args[i], len(denials))
+		args[i] = shared.Share(args[i], len(denials)+1)
+		var cond planner.Expr = &planner.Call{Func: "is not null", Args: []planner.Expr{args[i]}, DataType: catalog.Boolean}
+		if i < 2 && kinds[i] != privilege.Function { // The catalog does not list the built-in functions.
+			if cond, err = b.exists(kinds[i], args[i], q.ByOID[i], i == 0); err != nil {
+				return nil, err
+			}
+		}
+		valid = append(valid, cond)
 	}
+	args = slices.Delete(args, 2, 3)
 	out := &planner.Case{DataType: catalog.Boolean, Else: planner.BoolLiteral(true)}
 	for _, denial := range denials {
 		var conds []planner.Expr
@@ -160,7 +184,17 @@ func (b *Binder) unlessDenied(q PrivilegeQuestion, denials [][2]any, args []plan
 			}
 			conds = append(conds, cond)
 		}
+		if len(conds) == 0 { // Only a column is computed, and all are denied.
+			conds = append(conds, planner.BoolLiteral(true))
+		}
 		out.Whens = append(out.Whens, planner.When{Cond: b.build.Combine("and", conds, location), Then: planner.BoolLiteral(false)})
 	}
-	return shared.Around(b.At(out, location)), b.operands.Step(len(denials))
+	answer := planner.Expr(out)
+	if len(denials) == 0 {
+		answer = out.Else
+	}
+	known := &planner.Case{
+		DataType: catalog.Boolean, Whens: []planner.When{{Cond: b.build.Combine("and", valid, location), Then: answer}}, Else: &planner.Literal{DataType: catalog.Boolean},
+	}
+	return shared.Around(b.At(known, location)), b.operands.Step(len(denials))
 }
