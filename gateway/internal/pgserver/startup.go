@@ -193,6 +193,9 @@ func readBody(socket io.Reader, length []byte, least, most int64) ([]byte, error
 		hint := "This port serves PostgreSQL's protocol. Flight SQL and HTTP have other ports."
 		if most > maxLoginMessage {
 			hint = "If the password is a token, have the provider put fewer groups into it."
+			if n <= 16*most { // Closing with unread bytes resets the connection, and the client may lose the error.
+				_, _ = io.CopyN(io.Discard, socket, n)
+			}
 		}
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a message before the login has a length of %d bytes, and %d to %d are possible", n, least, most).WithHint("%s", hint)
 	}
