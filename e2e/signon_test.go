@@ -3,7 +3,9 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -81,7 +83,11 @@ func execWithBearer(t *testing.T, c *flightsql.Client, statement string, tokens 
 	for _, token := range tokens {
 		ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+token)
 	}
-	if _, err := c.ExecuteUpdate(ctx, statement); err != nil {
+	_, err := c.ExecuteUpdate(ctx, statement)
+	if errors.Is(err, io.EOF) { // The refusal came before the request was sent, and the library has dropped it. A unary call gets it again.
+		_, err = c.Client.GetSchema(ctx, &flight.FlightDescriptor{})
+	}
+	if err != nil {
 		return flightproto.FromStatus(err)
 	}
 	return nil
