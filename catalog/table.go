@@ -57,6 +57,8 @@ type Table struct {
 	HistoryRetention *time.Duration `json:"history_retention,omitempty"`
 	// TTL is set if old rows expire.
 	TTL *TTL `json:"ttl,omitempty"`
+	// Mirror is the id of the mirror that alone may change the rows and columns, or "". It needs the gate compat.MirroredTables.
+	Mirror string `json:"mirror,omitempty"`
 	// Layout is the metadata version that last changed which tablets there are, 0
 	// while they are those that the table was created with.
 	Layout uint64 `json:"layout,omitempty"`

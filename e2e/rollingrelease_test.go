@@ -87,6 +87,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	fileQueries{t, u.client()}.expect("SELECT sum(n // 2 == 3) FROM VALUES (7) v(n)", "1")
 	harness.MustExec(t, u.client(), "CREATE FUNCTION twice(n bigint) RETURNS bigint IMMUTABLE RETURN n * 2")
 	gatedSQL := []string{
+		"SET skein.mirror = 'm'; CREATE TABLE mirrored (id int) WITH (mirror = 'm'); RESET skein.mirror",
 		"GRANT SELECT (cents) ON all_new.parent TO PUBLIC",
 		"CREATE VIEW members AS SELECT * FROM JSON_TABLE('{}', '$' COLUMNS (a int))",
 		"CREATE INDEX ON all_new_upload0 (twice(id))", "ALTER FUNCTION twice SET search_path = ''",

@@ -70,6 +70,7 @@ const noEffect = "has no effect"
 // unlisted are the settings that only a PostgreSQL client's SHOW ALL lists. Any client may use them. Each takes
 // only the values that Skein follows, or that cannot change a result. The list is never written to.
 var unlisted = slices.Concat([]variable{
+	mirror,
 	fixed("array_nulls", "whether NULL in the text of an array is a null element", "on"),
 	constant("block_size", "size of the unit that relpages counts", "8192"),
 	choice("bytea_output", "form of bytea in a result that is sent as text", "hex", "escape"),

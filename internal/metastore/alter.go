@@ -21,6 +21,8 @@ type AlterTable struct {
 	Definition *Definition `json:"definition,omitempty"`
 	// Restores says that the Definition and its copy are the table's past. Its columns may have other names.
 	Restores bool `json:"restores,omitempty"`
+	// Mirror is that of the table when the gateway checked the session.
+	Mirror string `json:"mirror,omitempty"`
 }
 
 func (AlterTable) Command() string { return CmdAlterTable }
@@ -40,6 +42,7 @@ const (
 
 	AlterHistoryRetention AlterKind = "history_retention"
 	AlterTTL              AlterKind = "ttl"
+	AlterMirror           AlterKind = "mirror" // to NewName; it needs the gate compat.MirroredTables
 )
 
 // The kinds that change row-level security. They need the gate compat.RowSecurity.

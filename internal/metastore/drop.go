@@ -13,6 +13,8 @@ type DropRelations struct {
 	IfExists  bool               `json:"if_exists,omitempty"`
 	// Cascade also drops the views, functions and foreign keys that depend on them.
 	Cascade bool `json:"cascade,omitempty"`
+	// Mirror is the session's catalog.MirrorSetting.
+	Mirror string `json:"mirror,omitempty"`
 }
 
 func (DropRelations) Command() string { return CmdDropRelations }

@@ -26,6 +26,8 @@ const CmdDefineObject = "define_object"
 type DefineObject struct {
 	RequestID string         `json:"request_id"`
 	Object    catalog.Object `json:"object"`
+	// Mirror is the session's catalog.MirrorSetting.
+	Mirror string `json:"mirror,omitempty"`
 }
 
 func (DefineObject) Command() string { return CmdDefineObject }

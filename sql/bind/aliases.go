@@ -190,6 +190,7 @@ const (
 	AddIndex         = tabledef.AddIndex
 
 	SetHistoryRetention = tabledef.SetHistoryRetention
+	SetMirror           = tabledef.SetMirror
 	SetTTL              = tabledef.SetTTL
 
 	SetRowSecurity   = tabledef.SetRowSecurity

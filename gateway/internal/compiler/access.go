@@ -1,6 +1,7 @@
 package compiler
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -16,7 +17,7 @@ var _ bind.AccessCatalog = bindCatalog{}
 // Require checks a privilege, and records it with the statement.
 func (c bindCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catalog.Table) error {
 	if c.in.Role == privilege.System && view == nil {
-		return nil
+		return c.checkMirror(t, wanted)
 	}
 	meta := c.in.Catalog(c.snapshot())
 	need := privilege.Need{Object: privilege.Object{Kind: privilege.Files}, Privileges: wanted, Role: c.in.Role}
@@ -35,13 +36,21 @@ func (c bindCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catal
 			schema = []privilege.Need{{Object: privilege.Object{Kind: privilege.Schema, Name: t.Schema}, Privileges: privilege.Usage, Role: c.in.Role}}
 		}
 	}
-	return c.need(append(schema, need)...)
+	return cmp.Or(c.need(append(schema, need)...), c.checkMirror(t, wanted))
+}
+
+// checkMirror applies Scope.MayChange to a statement that writes or locks rows. T is nil for files.
+func (c bindCatalog) checkMirror(t *catalog.Table, wanted privilege.Set) error {
+	if t == nil || wanted&(privilege.Insert|privilege.Update|privilege.Delete|privilege.Truncate) == 0 {
+		return nil
+	}
+	return c.in.MayChange(c.snapshot(), t)
 }
 
 // RequireColumns is Require for the columns with some ordinals, or for any one column.
 func (c bindCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, view *catalog.Table, ordinals []int) error {
 	if c.in.Role == privilege.System && view == nil {
-		return nil
+		return c.checkMirror(t, wanted)
 	}
 	need := privilege.Need{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Privileges: wanted, Role: c.in.Role, Past: t.AsOf != 0, OnColumns: true}
 	if view != nil {
@@ -63,7 +72,7 @@ func (c bindCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, view
 	if !need.Past { // The past is that of the committed tables.
 		meta = c.in.Catalog(c.snapshot())
 	}
-	return meta.CheckNeeds([]privilege.Need{need})
+	return cmp.Or(meta.CheckNeeds([]privilege.Need{need}), c.checkMirror(t, wanted))
 }
 
 func (c bindCatalog) need(needs ...privilege.Need) error {

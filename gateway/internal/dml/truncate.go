@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
@@ -27,6 +28,9 @@ func (e *Executor) Truncate(ctx context.Context, tx *txn.Transaction, r Request)
 				if now.QualifiedName() != t.QualifiedName() {
 					return false, retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s was renamed to %s before it could be emptied",
 						t.QualifiedName(), now.QualifiedName()).WithHint("Run the statement again."))
+				}
+				if now.Mirror != t.Mirror {
+					return false, cluster.TabletsChanged(t)
 				}
 				t = now // its tablets or its write epoch may have changed
 			}

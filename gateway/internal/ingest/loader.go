@@ -188,6 +188,9 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 	if err := access.Columns(table, wanted); err != nil {
 		return 0, err
 	}
+	if err := in.MayChange(l.cluster.Current(), table); err != nil && !target.created {
+		return 0, err
+	}
 	convert, err := arrowconv.NewConverter(ctx, table, sent, in.Session)
 	if err == nil {
 		err = mayWrite(access, table, convert.Sent(), wanted&privilege.Update != 0)

@@ -54,6 +54,12 @@ func (l *Loader) ingestTarget(ctx context.Context, tx *txn.Transaction, name *in
 	if err := access.Create(definition, replace); err != nil {
 		return nil, err
 	}
+	if replace {
+		if err := name.scope.MayChange(l.cluster.Current(), table); err != nil {
+			return nil, err
+		}
+		definition.Mirror = table.Mirror
+	}
 	definition.ACL = privilege.OwnedBy(access.Name)
 	if err := define(definition, sent, settings); err != nil {
 		return nil, err

@@ -29,6 +29,11 @@ func (m *Manager) Defaults(ctx context.Context, s *session.Session) *session.Set
 // StartPostgreSQL makes the caller's new session that of a PostgreSQL client with startup parameters.
 func (m *Manager) StartPostgreSQL(ctx context.Context, s *session.Session, parameters [][2]string) error {
 	user := m.userDefaults(ctx, true)
+	for _, p := range parameters {
+		if err := m.checkMirrorGate(p[0]); err != nil {
+			return err
+		}
+	}
 	if err := s.StartPostgreSQL(user, parameters); err != nil {
 		return err
 	}

@@ -33,6 +33,8 @@ type Scope struct {
 	Needs []privilege.Need
 	// ArrowTypes and NarrowOffsets are the session's settings.
 	ArrowTypes, NarrowOffsets bool
+	// Mirror is the session's catalog.MirrorSetting.
+	Mirror string
 	// Rules are the switches under which the statement is planned.
 	Rules rules.Switches
 	// path are the schemas, all of which exist, where names without one are looked
@@ -125,7 +127,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 		}
 		return plainScope().of(user, role).with(preview, changes)
 	}
-	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules}
+	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules, Mirror: settings.Mirror()}
 	out.NumericRules, out.NoDivisionNotice = numerics, !settings.DivisionNotice
 	out.PostgreSQL, out.NoCopyHeader, out.NoRowSecurity = settings.PostgreSQL, settings.NoCopyHeader, settings.NoRowSecurity
 	out.Styled = bind.Styled{Intervals: settings.ISOIntervals(), Bytea: settings.EscapeBytea(), Floats: settings.FloatDigits() < 1}
@@ -182,6 +184,9 @@ func (c *Scope) cacheKey() string {
 	}
 	if c.NoRowSecurity {
 		parts = append(parts, "\x14")
+	}
+	if c.Mirror != "" {
+		parts = append(parts, "\x15"+c.Mirror)
 	}
 	if c.Styled != (bind.Styled{}) {
 		parts = append(parts, "\x13"+fmt.Sprint(c.Styled))

@@ -50,7 +50,7 @@ func alteredTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 		return nil, nil
 	}
 	if err == nil {
-		err = cmp.Or(e.mayAlter(ctx, tx, t, b.Actions...), maySecure(ctx, tx, e, t, b.Actions))
+		err = cmp.Or(e.mayAlter(ctx, tx, t, b.Actions...), maySecure(ctx, tx, e, t, b.Actions), mayAlterMirrored(e, in, t, b.Actions))
 	}
 	return t, err
 }
@@ -113,7 +113,7 @@ func failsWriters(plan *bind.AlterPlan, t *catalog.Table) bool {
 
 // alterRequest returns the command that applies a plan to a version of its table.
 func alterRequest(plan *bind.AlterPlan, t *catalog.Table) metastore.AlterTable {
-	request := metastore.AlterTable{ID: t.ID, Restores: plan.Past != nil}
+	request := metastore.AlterTable{ID: t.ID, Restores: plan.Past != nil, Mirror: t.Mirror}
 	for _, a := range plan.Actions {
 		request.Actions = append(request.Actions, metastore.AlterAction{
 			Kind: alterKinds[a.Kind], Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
@@ -140,6 +140,7 @@ var alterKinds = map[bind.AlterKind]metastore.AlterKind{
 
 	bind.SetHistoryRetention: metastore.AlterHistoryRetention,
 	bind.SetTTL:              metastore.AlterTTL,
+	bind.SetMirror:           metastore.AlterMirror,
 
 	bind.SetRowSecurity:   metastore.AlterRowSecurity,
 	bind.ForceRowSecurity: metastore.AlterForceRowSecurity,

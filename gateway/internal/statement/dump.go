@@ -57,7 +57,8 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 	}
 	return dump, e.check(ctx, tx, func(a metastore.Access) error {
 		for i, t := range dump.Tables { // The backup of a table fails if this removes anything from it.
-			dump.Tables[i] = a.WithoutHiddenSplits(t)
+			dump.Tables[i] = new(*a.WithoutHiddenSplits(t))
+			dump.Tables[i].Mirror = "" // A mirror takes its tables again after a restore.
 		}
 		return nil
 	})

@@ -20,8 +20,12 @@ func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 			return err
 		}
 	}
-	request := metastore.DefineObject{Object: b.Object}
-	err := e.check(ctx, tx, func(a metastore.Access) error {
+	in, err := e.sessions.Scope(ctx, tx)
+	if err != nil {
+		return err
+	}
+	request := metastore.DefineObject{Object: b.Object, Mirror: relabelingMirror(e, in, b.Object.ID)}
+	err = e.check(ctx, tx, func(a metastore.Access) error {
 		o := &request.Object
 		o.ACL = privilege.OwnedBy(a.Name)
 		if old := e.txns.Catalog(tx).Object(o.ID); old != nil { // The meta group reports one that is gone.

@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -133,7 +134,7 @@ func (r *restoration) rewrite(ctx context.Context, target bind.RestoredTable) er
 	}
 	t, err := r.compiler.LookupTarget(ctx, r.tx, scope, target.Name.Schema, target.Name.Name)
 	if err == nil {
-		err = r.mayAlter(ctx, r.tx, t)
+		err = cmp.Or(r.mayAlter(ctx, r.tx, t), scope.MayChange(r.cluster.Current(), t))
 	}
 	if err != nil {
 		return err

@@ -64,6 +64,9 @@ func tableDefinition(ctx context.Context, tx *txn.Transaction, e *Executor, b *b
 	if err == nil {
 		err = e.claim(ctx, tx, &definition, b.Replace)
 	}
+	if err == nil {
+		err = assignMirror(ctx, tx, e, &definition, b.Replace)
+	}
 	return &definition, owner, err
 }
 
@@ -106,8 +109,12 @@ func inheritLayout(t, source *catalog.Table) *catalog.Table {
 
 // dropTables runs DROP TABLE and DROP VIEW.
 func dropTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropTable) error {
+	in, err := e.sessions.Scope(ctx, tx)
+	if err != nil {
+		return err
+	}
 	var tables []*catalog.Table
-	request := metastore.DropRelations{IfExists: b.IfExists, Cascade: b.Cascade}
+	request := metastore.DropRelations{IfExists: b.IfExists, Cascade: b.Cascade, Mirror: in.Mirror}
 	for _, name := range b.Names {
 		t, err := e.relation(ctx, tx, name, cmp.Or(b.Views, catalog.KindTable), b.IfExists)
 		if err != nil {
@@ -117,7 +124,7 @@ func dropTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.D
 			continue
 		}
 		if err := e.check(ctx, tx, func(a metastore.Access) error {
-			return e.mayDrop(a, string(t.Kind())+" "+t.QualifiedName(), t.Schema, t.ACL)
+			return cmp.Or(e.mayDrop(a, string(t.Kind())+" "+t.QualifiedName(), t.Schema, t.ACL), in.MayChange(e.cluster.Current(), t))
 		}); err != nil {
 			return err
 		}
@@ -128,7 +135,7 @@ func dropTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.D
 	}
 	// A cluster without views, functions, sequences, foreign keys and policies may have workers of a release that lacks this command.
 	depends := func(t *catalog.Table) bool { return t.View != nil || len(t.ForeignKeys) > 0 || t.RowSecurity != nil }
-	if len(tables) > 0 && (len(e.cluster.Current().Meta.Sequences)+len(e.cluster.Current().Meta.Objects) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), depends)) {
+	if len(tables) > 0 && (in.Mirror != "" || len(e.cluster.Current().Meta.Sequences)+len(e.cluster.Current().Meta.Objects) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), depends)) {
 		return e.cluster.Apply(ctx, request)
 	}
 	for _, t := range tables {

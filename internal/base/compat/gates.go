@@ -86,3 +86,7 @@ const SingleSignOn Gate = 4
 
 // ManagedWorkers gates the commands and messages with which workers join, replace and drain themselves.
 const ManagedWorkers Gate = 4
+
+// MirroredTables gates the setting skein.mirror, and with it the table option mirror and the requests of a
+// mirror's session. An older gateway would let everybody write to such a table.
+const MirroredTables Gate = 4

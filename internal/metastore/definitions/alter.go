@@ -35,7 +35,7 @@ func alterTable(s *Set, r *metastore.AlterTable, held holding) metastore.Answer 
 	t := *record.Table
 	t.Columns = slices.Clone(t.Columns)
 	t.AssignColumnIDs() // of a table from before columns had ids
-	if err := define(s, &t, r, held.copy); err != nil {
+	if err := cmp.Or(checkMirroredActions(&t, r), define(s, &t, r, held.copy)); err != nil {
 		return metastore.Reject(err)
 	}
 	changed := r.Definition != nil
@@ -52,7 +52,7 @@ func alterTable(s *Set, r *metastore.AlterTable, held holding) metastore.Answer 
 	if !changed {
 		return s.Accepted(record.Table)
 	}
-	if err := cmp.Or(tablecheck.Table(&t), checkTTL(s.tables, r.ID, &t), updateCopies(s, &t)); err != nil {
+	if err := cmp.Or(tablecheck.Table(&t), checkTTL(s.tables, r.ID, &t), checkMirrored(s.tables, record.Table, &t), updateCopies(s, &t)); err != nil {
 		return metastore.Reject(err)
 	}
 	children, err := followParent(s.tables, r.ID, &t, r.Definition != nil && r.Definition.Cascade)
@@ -161,6 +161,10 @@ func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.
 	case metastore.AlterTTL:
 		changed := !reflect.DeepEqual(t.TTL, a.TTL)
 		t.TTL = a.TTL
+		return changed, nil
+	case metastore.AlterMirror:
+		changed := t.Mirror != a.NewName
+		t.Mirror = a.NewName
 		return changed, nil
 	case metastore.AlterAutoSplit:
 		changed := t.ManualSplit == a.On

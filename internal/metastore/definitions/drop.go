@@ -13,6 +13,11 @@ func init() {
 }
 
 func dropRelations(s *Set, r *metastore.DropRelations) metastore.Answer {
+	for _, id := range r.IDs {
+		if err := s.tables.Relation(id).CheckMirror(r.Mirror); err != nil {
+			return metastore.Reject(err)
+		}
+	}
 	ids := slices.DeleteFunc(slices.Clone(r.IDs), func(id catalog.TableID) bool { return s.tables.Relation(id) == nil })
 	if len(ids) < len(r.IDs) && !r.IfExists {
 		return metastore.Reject(sqlstate.New(sqlstate.UndefinedTable, "another statement has dropped or replaced the relation"))

@@ -153,6 +153,9 @@ func (s *objectSet) put(o *catalog.Object) {
 }
 
 func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
+	if err := checkMirroredLabels(s, r); err != nil {
+		return metastore.Reject(err)
+	}
 	o, old := r.Object, s.objects.get(r.Object.ID)
 	switch {
 	case o.Name == "" || (o.Function == nil) == (o.Enum == nil):

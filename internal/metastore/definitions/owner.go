@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/metastore/access"
+	"skein/internal/metastore/tableset"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -118,6 +119,11 @@ func dropOwned(s *Set, actor privilege.Actor, roles []string, cascade bool) *sql
 	}
 	if err := mayRevokeAll(s, actor, roles); err != nil {
 		return err
+	}
+	for _, id := range s.tables.Matching(func(r *tableset.Record) bool { return !r.Hidden && r.Table.Mirror != "" }) {
+		if t := s.tables.Relation(id); slices.Contains(roles, t.ACL.OwnerName()) {
+			return t.MirrorRefusal("drop")
+		}
 	}
 	for _, role := range roles {
 		s.history.revoke(role)

@@ -43,7 +43,7 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 	if s.tables.Named(name) != 0 && !r.Hidden {
 		return metastore.Reject(duplicateTable(name))
 	}
-	if err := cmp.Or(s.tables.CheckCapacity(), s.history.checkCapacity(), checkForeignKeys(s.tables, &t, r.Hidden, nil, r.ParentLocks)); err != nil {
+	if err := cmp.Or(s.tables.CheckCapacity(), s.history.checkCapacity(), checkMirrored(s.tables, nil, &t), checkForeignKeys(s.tables, &t, r.Hidden, nil, r.ParentLocks)); err != nil {
 		return metastore.Reject(err)
 	}
 	tables := s.tables.ActiveList()
@@ -105,7 +105,7 @@ func publishTable(s *Set, r *metastore.PublishTable) metastore.Answer {
 	if err := cmp.Or(checkReplace(s, old, &t), checkPublished(s, old, &t, r.Replace), s.sequences.restrictUsers(s.sequences.owned(replaced), replaced)); err != nil {
 		return metastore.Reject(err)
 	}
-	if err := checkForeignKeys(s.tables, &t, false, t.ForeignKeys, nil); err != nil {
+	if err := cmp.Or(old.CheckMirror(t.Mirror), checkMirrored(s.tables, nil, &t), checkForeignKeys(s.tables, &t, false, t.ForeignKeys, nil)); err != nil {
 		return metastore.Reject(err)
 	}
 	if taken {
@@ -148,6 +148,9 @@ func dropTable(s *Set, r *metastore.DropTable) metastore.Answer {
 	record := s.tables.Active(id)
 	if record == nil {
 		return metastore.Reject(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", id))
+	}
+	if err := record.Table.CheckMirror(""); err != nil && !record.Hidden {
+		return metastore.Reject(err)
 	}
 	if err := s.drop([]ref{relationRef(id)}, false); err != nil {
 		return metastore.Reject(err)

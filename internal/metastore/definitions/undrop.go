@@ -27,6 +27,7 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 			WithHint("skein.table_history lists what can be brought back."))
 	}
 	t, name := *old.Table, tableset.Name{Schema: r.Schema, Name: r.Name}
+	t.Mirror = ""
 	var present metastore.MetaSnapshot
 	s.tables.Snapshot(&present)
 	t.Schema, t.Name, t.ACL = r.Schema, r.Name, aclOfEarlier(old.Table, present.Newest(old.Public()))

@@ -73,6 +73,8 @@ func addKey(child, parent *catalog.Table, key catalog.ForeignKey) (refusal strin
 	switch {
 	case !(catalog.Reference{Key: key, Child: child, Parent: parent}).Fits():
 		return "its columns, or the key that it references, are gone or have other types"
+	case parent.Mirror != "" || child.Mirror != "":
+		return "the other table belongs to a mirror"
 	case parent.TTL != nil:
 		return fmt.Sprintf("table %s has a ttl", parent.QualifiedName())
 	case hasConstraint(child, key.Name) || len(child.PrimaryKey) > 0 && child.PrimaryKeyName() == key.Name:

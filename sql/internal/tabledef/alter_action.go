@@ -27,6 +27,7 @@ const (
 
 	SetHistoryRetention AlterKind = "set history_retention"
 	SetTTL              AlterKind = "set ttl"
+	SetMirror           AlterKind = "set mirror"
 
 	AlterColumn      AlterKind = "alter column"
 	AlterConstraint  AlterKind = "alter constraint" // ADD, DROP or VALIDATE
@@ -51,7 +52,7 @@ const (
 type AlterAction struct {
 	Kind    AlterKind
 	Name    string          // the column, constraint or policy
-	NewName string          // of RenameColumn and RenameTable, the schema of SetSchema
+	NewName string          // of RenameColumn and RenameTable, the schema of SetSchema, the id of SetMirror or "" for RESET
 	Column  *catalog.Column // of AddColumn, without an id
 	// Quiet is IF NOT EXISTS or IF EXISTS.
 	Quiet bool
@@ -174,6 +175,9 @@ func (b *Binder) setOption(def *pgquery.DefElem, ttl ttlOptions) (action AlterAc
 	case "auto_split":
 		action.Kind = SetAutoSplit
 		action.On, err = b.BoolOption(def)
+	case catalog.MirrorOption:
+		action.Kind = SetMirror
+		action.NewName, err = b.mirrorOption(def)
 	case "replicas":
 		action.Kind = SetReplicas
 		action.Replicas, err = b.IntOption(def, 1, maxReplicas)
@@ -197,6 +201,8 @@ func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterA
 	switch def.Defname {
 	case "auto_split":
 		return AlterAction{Kind: SetAutoSplit, On: true}, nil
+	case catalog.MirrorOption:
+		return AlterAction{Kind: SetMirror}, nil
 	case catalog.HistoryRetentionSetting:
 		return AlterAction{Kind: SetHistoryRetention}, nil
 	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
@@ -207,7 +213,7 @@ func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterA
 		return AlterAction{Kind: SetTTL}, nil
 	}
 	return AlterAction{}, b.Unsupported(def.Location, "ALTER TABLE ... RESET of the option %s", def.Defname).
-		WithHint("RESET takes auto_split, history_retention and ttl.")
+		WithHint("RESET takes auto_split, history_retention, mirror and ttl.")
 }
 
 // addColumn binds ADD COLUMN as CREATE TABLE binds a column.

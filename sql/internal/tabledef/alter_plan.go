@@ -121,6 +121,10 @@ func (a *alterer) apply(action AlterAction) error {
 		return a.renameConstraint(action.Name, action.NewName)
 	case tuneHeap:
 		return a.tuneHeap(action.cmd)
+	case SetMirror:
+		if action.NewName != a.old.Mirror && a.old.View == nil {
+			a.needs(ByValidation) // Its lock fences the writes that were checked against the former value.
+		}
 	case SetTTL:
 		a.alterTTL(action.ttl)
 		return nil

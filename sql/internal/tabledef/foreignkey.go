@@ -89,6 +89,9 @@ func (c *creation) foreignKey(k *pgquery.Constraint, columns []string) error {
 	if err := c.referencedKey(&r, k); err != nil {
 		return err
 	}
+	if err := r.CheckMirrors(); err != nil {
+		return err
+	}
 	t.ForeignKeys = append(t.ForeignKeys, r.Key)
 	return c.checkReference(r, k.Location)
 }

@@ -63,6 +63,8 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 		var on bool
 		on, err = c.BoolOption(def)
 		c.table.ManualSplit = !on
+	case catalog.MirrorOption:
+		c.table.Mirror, err = c.mirrorOption(def)
 	case "partition_kind":
 		c.options.kind, _ = c.optionText(def) // partitionKind refuses an empty one
 	case catalog.HistoryRetentionSetting:

@@ -1,0 +1,69 @@
+package statement
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
+	"skein/internal/base/sqllex"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// mayAlterMirrored refuses the actions that the table's mirror, or the session's, rules out.
+func mayAlterMirrored(e *Executor, in *sessionctx.Scope, t *catalog.Table, actions []bind.AlterAction) (err error) {
+	for _, a := range actions {
+		marks := a.Kind == bind.SetMirror && a.NewName != ""
+		if free := marks && t.Mirror == "" || in.Mirror == "" && a.SparesMirror(t); !free {
+			err = in.MayChange(e.cluster.Current(), t)
+		}
+		if err == nil && marks {
+			err = mayMark(in, t, a.NewName)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mayMark lets only a mirror's session give it a table.
+func mayMark(in *sessionctx.Scope, t *catalog.Table, id string) error {
+	if id == "" || id == in.Mirror {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "only a session of mirror %q can give it table %s", id, t.QualifiedName()).
+		WithHint("skein mirror sets this option itself, after SET %s = %s.", catalog.MirrorSetting, sqllex.QuoteString(id))
+}
+
+// assignMirror checks the mirror of a new table. A replacement keeps that of the former table.
+func assignMirror(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table, replace bool) error {
+	in, err := e.sessions.Scope(ctx, tx)
+	if err != nil {
+		return err
+	}
+	if err := mayMark(in, t, t.Mirror); err != nil || !replace {
+		return err
+	}
+	old, ok := e.txns.Catalog(tx).TableNamed(t.Schema, t.Name)
+	if !ok {
+		return nil
+	}
+	t.Mirror = old.Mirror
+	return in.MayChange(e.cluster.Current(), old)
+}
+
+// relabelingMirror returns the session's mirror, unless the role does not own one of that mirror's
+// tables with a column of a type.
+func relabelingMirror(e *Executor, in *sessionctx.Scope, id catalog.ObjectID) string {
+	snap := e.cluster.Current()
+	for _, t := range in.Catalog(snap).Tables {
+		for _, c := range t.Columns {
+			if t.Mirror != "" && c.Enum(id) != nil && in.MayChange(snap, t) != nil {
+				return ""
+			}
+		}
+	}
+	return in.Mirror
+}
