@@ -5,6 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -60,23 +61,26 @@ func (s *keySet) each(o *keySet, visit func(key []byte, row, other int) bool) er
 	if first >= last {
 		return nil
 	}
-	if o.meta.Rows >= last-first {
+	if o.meta.Rows >= last-first && (last-first <= fewKeys || !chunks.WorthDecoding(o.meta, last-first)) {
 		return s.probe(o, first, last, visit)
 	}
 	if err := o.load(); err != nil {
 		return err
 	}
-	first, last = o.sorted.Span(lo.Min, lo.Max)
-	return o.probe(s, first, last, func(key []byte, row, other int) bool { return visit(key, other, row) })
+	from, to := o.sorted.Span(lo.Min, lo.Max)
+	if 2*(to-from) > last-first { // s keeps its hashes, so it is the cheaper side of two that are alike.
+		return s.probe(o, first, last, visit)
+	}
+	return o.probe(s, from, to, func(key []byte, row, other int) bool { return visit(key, other, row) })
 }
 
 // probe looks the keys at sorted positions [first, last) of s up in o.
 func (s *keySet) probe(o *keySet, first, last int, visit func(key []byte, row, other int) bool) error {
-	if (last-first)*fewKeys <= o.meta.Rows || o.meta.Rows == 1 {
+	if !chunks.WorthDecoding(o.meta, last-first) {
 		probes := make([]segment.KeyProbe, last-first)
 		for i := range probes {
 			key, _ := s.sorted.At(first + i)
-			probes[i] = segment.KeyProbe{Key: key, Hash: s.hash(first+i, key)}
+			probes[i] = segment.KeyProbe{Key: key, Hash: s.hash(first + i)}
 		}
 		return o.a.chunks().RowsOfKeys(o.id, o.meta, probes, func(i, other int) bool {
 			key, row := s.sorted.At(first + i)
@@ -86,15 +90,16 @@ func (s *keySet) probe(o *keySet, first, last int, visit func(key []byte, row, o
 	if err := o.loadIndex(); err != nil {
 		return err
 	}
-	for i := first; i < last; i++ {
-		key, row := s.sorted.At(i)
-		if !o.index.MayContain(s.hash(i, key)) {
+	for i, at := first, 0; i < last; i++ {
+		if !o.index.MayContain(s.hash(i)) {
 			continue
 		}
 		if err := o.load(); err != nil {
 			return err
 		}
-		for j := o.sorted.Search(key); j < o.meta.Rows; j++ {
+		key, row := s.sorted.At(i)
+		at = o.sorted.SearchFrom(at, key)
+		for j := at; j < o.meta.Rows; j++ {
 			k, other := o.sorted.At(j)
 			if !bytes.Equal(k, key) {
 				break
@@ -109,11 +114,12 @@ func (s *keySet) probe(o *keySet, first, last int, visit func(key []byte, row, o
 
 // hash returns the Bloom hash of the key at a sorted position, computed once
 // however many segments it is looked up in.
-func (s *keySet) hash(i int, key []byte) uint64 {
+func (s *keySet) hash(i int) uint64 {
 	if s.hashes == nil {
 		s.hashes = make([]uint64, s.meta.Rows)
 	}
 	if s.hashes[i] == 0 {
+		key, _ := s.sorted.At(i)
 		s.hashes[i] = xxhash.Sum64(key)
 	}
 	return s.hashes[i]

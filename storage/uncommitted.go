@@ -6,14 +6,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/cespare/xxhash/v2"
-
 	"skein/internal/rowid"
 	"skein/sqlstate"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/scan"
-	"skein/storage/internal/segment"
 )
 
 // Uncommitted is what an open transaction has done to a tablet.
@@ -88,13 +85,7 @@ func (t *Tablet) FindKeys(ts uint64, own *Uncommitted, keys [][]byte, found func
 	database := t.store.db.NewReader()
 	defer database.Close()
 	reader := t.store.reader(t.Table(), s.view).Through(database.Read)
-	for _, key := range keys {
-		row, ok, err := scan.FindKey(scanSource{s}, reader, segment.KeyProbe{Key: key, Hash: xxhash.Sum64(key)})
-		if err != nil || ok && !found(key, row) {
-			return err
-		}
-	}
-	return nil
+	return scan.FindKeys(scanSource{s}, reader, keys, found)
 }
 
 // CheckKeys reports what a commit would now say against the primary keys that the last
@@ -134,7 +125,19 @@ func (v *view) add(entries []*manifest.Entry) {
 
 // hide deletes rows from a snapshot that has a private copy of its view.
 func (s *Snapshot) hide(deleted *rowid.Set) {
-	for ids := range rowid.Chunks(deleted, command.MaxDeleteRows) {
+	missing, rest := manifest.LocateDense(s.view.manifest, deleted, func(i int, rows manifest.Rows) {
+		entry := *s.view.manifest[i]
+		if entry.Deletes.HasAny(rows) {
+			entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, slices.Collect(rows.All()), always)
+		} else {
+			entry.Deletes, _ = entry.Deletes.WithAll(entry.Meta.Rows, rows, always)
+		}
+		s.view.manifest[i] = &entry
+	})
+	if missing > 0 { // They may be in history segments.
+		rest = deleted
+	}
+	for ids := range rowid.Chunks(rest, command.MaxDeleteRows) {
 		if hideRows(s.view.manifest, ids) == 0 {
 			continue
 		}

@@ -26,6 +26,8 @@ type keyCheck struct {
 	e    *effect
 	held []*rowid.Set // rows that prepared transactions delete
 	sets []*keySet    // of the new segments, those checked so far and the current
+	// emptied has the first row ids of large segments in which the transaction leaves no row.
+	emptied rowid.Set
 	// waits is the smallest key whose conflict depends on a prepared
 	// transaction.
 	waits []byte
@@ -40,6 +42,11 @@ func (a *applier) checkKeys(tx *transaction, checked, segments []*stagedSegment)
 			c.held = append(c.held, &other.effect.rows, &other.effect.locked)
 		}
 	}
+	manifest.LocateDense(a.st.manifest, &c.e.rows, func(i int, rows manifest.Rows) {
+		if seg := a.st.manifest[i]; rows.Count() == seg.LiveRows() && !seg.Deletes.HasAny(rows) {
+			c.emptied.Add(seg.FirstRow)
+		}
+	})
 	for _, s := range checked {
 		c.add(s)
 	}
@@ -287,7 +294,7 @@ func (c *keyCheck) overlapping(lo, hi []byte, visit func(*manifest.Entry) error)
 	st := c.a.st
 	st.keys.Overlapping(lo, hi, func(first uint64) bool {
 		old := manifest.Find(st.manifest, first)
-		if old.Dropped != 0 || (old.Deletes != nil && old.Deletes.Count == old.Meta.Rows) {
+		if old.Dropped != 0 || (old.Deletes != nil && old.Deletes.Count == old.Meta.Rows) || c.emptied.Contains(first) {
 			return true
 		}
 		err = visit(old)

@@ -265,6 +265,8 @@ var (
 	CollectedRowIDs = Size{128, 2}
 	// DenseDeleteRows is from how many rows of one segment a commit checks and deletes them as a bitmap.
 	DenseDeleteRows = Size{1024, 2}
+	// KeysBySegment is from how many locked keys a tablet searches them segment by segment, and not key by key.
+	KeysBySegment = Size{16, 2}
 	// UncachedSourceBytes is the size from which the scan of a write's source adds nothing to the cache.
 	UncachedSourceBytes = Size{32 << 20, 0}
 )

@@ -61,9 +61,21 @@ func (r *Reader) KeyRows(id uint64, meta *segment.Meta, probe *segment.KeyProbe)
 	return rows, r.named(id, "the key index", err)
 }
 
-// RowsOfKeys is KeyRows for many keys, for which it fetches the chunks once. It passes the index of each
-// probe with each of its rows to visit, until that returns false.
+// rowsPerProbe is how many keys can be decoded in the time of one search in place.
+const rowsPerProbe = 64
+
+// WorthDecoding reports whether so many keys are found faster among the SortedKeys of a segment than in place.
+func WorthDecoding(meta *segment.Meta, probes int) bool {
+	return probes*rowsPerProbe > meta.Rows && meta.Rows > 1
+}
+
+// RowsOfKeys is KeyRows for many keys in ascending order, for which it fetches the chunks once. It passes
+// the index of each probe with each of its rows to visit, until that returns false.
 func (r *Reader) RowsOfKeys(id uint64, meta *segment.Meta, probes []segment.KeyProbe, visit func(probe, row int) bool) error {
+	_, cached := r.store.Cache().Peek(r.cacheKey(id, cache.SortedKeys))
+	if cached && len(probes) > 1 || WorthDecoding(meta, len(probes)) {
+		return r.rowsOfSortedKeys(id, meta, probes, visit)
+	}
 	each := func(find func(*segment.KeyProbe) ([]int, error)) error {
 		for i := range probes {
 			rows, err := find(&probes[i])
@@ -73,7 +85,7 @@ func (r *Reader) RowsOfKeys(id uint64, meta *segment.Meta, probes []segment.KeyP
 		}
 		return nil
 	}
-	if _, cached := r.store.Cache().Peek(r.cacheKey(id, cache.SortedKeys)); cached || meta.Rows == 1 || len(probes) < 2 {
+	if meta.Rows == 1 || len(probes) < 2 {
 		return each(func(probe *segment.KeyProbe) ([]int, error) { return r.KeyRows(id, meta, probe) })
 	}
 	k, l := meta.Key, &keyLookup{r: r, seg: id, meta: meta, columns: make([]keyColumn, len(r.table.PrimaryKey))}
@@ -96,6 +108,38 @@ func (r *Reader) RowsOfKeys(id uint64, meta *segment.Meta, probes []segment.KeyP
 		})
 	})
 	return r.named(id, "the key index", err)
+}
+
+// rowsOfSortedKeys is RowsOfKeys with decoded keys. It decodes them when the Bloom filter first lets a probe pass.
+func (r *Reader) rowsOfSortedKeys(id uint64, meta *segment.Meta, probes []segment.KeyProbe, visit func(probe, row int) bool) error {
+	index, err := r.KeyIndex(id, meta)
+	if err != nil {
+		return err
+	}
+	var sorted *segment.SortedKeys
+	at := 0
+	for i := range probes {
+		probe := &probes[i]
+		if !index.MayContain(probe.Hash) {
+			continue
+		}
+		if sorted == nil {
+			if sorted, err = r.SortedKeys(id, meta); err != nil {
+				return err
+			}
+		}
+		at = sorted.SearchFrom(at, probe.Key)
+		for j := at; j < meta.Rows; j++ {
+			key, row := sorted.At(j)
+			if !bytes.Equal(key, probe.Key) {
+				break
+			}
+			if !visit(i, row) {
+				return nil
+			}
+		}
+	}
+	return nil
 }
 
 // open prepares the key columns from one on and calls use; calls nest, as the

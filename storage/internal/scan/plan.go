@@ -111,15 +111,6 @@ func lookUp(s Snapshot, r *chunks.Reader, filters []segment.Filter, probes []seg
 	return units, nil
 }
 
-// FindKey returns the id of the row of a snapshot that has a primary key, if there is one.
-func FindKey(s Snapshot, r *chunks.Reader, key segment.KeyProbe) (row uint64, found bool, err error) {
-	units, err := lookUp(s, r, nil, []segment.KeyProbe{key})
-	if len(units) == 0 {
-		return 0, false, err
-	}
-	return units[0].segment.RowID(units[0].from), true, nil
-}
-
 // wantedRows appends the rows of a segment that may satisfy the filters.
 func wantedRows(units []*scanUnit, r *chunks.Reader, seg *manifest.Entry, filters []segment.Filter, index hashindex.Lookup) ([]*scanUnit, error) {
 	if segment.Prune(r.Table(), seg.Meta, filters) {

@@ -221,6 +221,20 @@ func (s *SortedKeys) Search(key []byte) int {
 	})
 }
 
+// SearchFrom is Search for a key that is greater than those before a position. It is an
+// exponential search, so its cost follows the distance.
+func (s *SortedKeys) SearchFrom(from int, key []byte) int {
+	reaches := func(i int) bool {
+		k, _ := s.At(i)
+		return bytes.Compare(k, key) >= 0
+	}
+	to, n := from, s.keys.Len()
+	for step := 1; to < n && !reaches(to); step *= 2 {
+		from, to = to+1, min(to+step, n)
+	}
+	return from + sort.Search(to-from, func(i int) bool { return reaches(from + i) })
+}
+
 // Span returns the positions [first, last) of the keys between lo and hi, inclusive.
 func (s *SortedKeys) Span(lo, hi []byte) (first, last int) {
 	n := s.keys.Len()
