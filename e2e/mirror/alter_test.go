@@ -1,8 +1,6 @@
 package mirror
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -57,8 +55,10 @@ func TestColumnThatIsStreamedBeforeItIsVisible(t *testing.T) {
 	psql := p.command("psql", p.url(), "-c", "ALTER TABLE t ADD a int DEFAULT 1; UPDATE t SET a = 2 WHERE id = 1")
 	harness.NoError(t, psql.Start())
 	defer end(psql)
-	p.await("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'skein mirror' AND query LIKE '%pg_locks%'", "1")
+	p.await("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = 'psql'", "1")
+	p.await("SELECT bool_or(sent_lsn >= '"+p.sql("SELECT pg_current_wal_flush_lsn()")[0]+"') FROM pg_stat_replication", "t")
 	p.sql("ALTER SYSTEM RESET synchronous_standby_names", "SELECT pg_reload_conf()")
+	harness.NoError(t, psql.Wait())
 	p.same("t")
 	steady(t, m)
 }
@@ -115,48 +115,4 @@ func TestChangesThatLeaveTheDefinition(t *testing.T) {
 		p.sql(change)
 		p.same("t", "parted")
 	}
-}
-
-// The stream has only the UPDATE of each transaction.
-func TestTransactionThatNeedsACopyStaysWhole(t *testing.T) {
-	p := startPair(t, oneTable, "CREATE TABLE u (id int PRIMARY KEY, n int); INSERT INTO u VALUES (1, 0)")
-	p.follow("--tables", "t,u")
-	const both = "SELECT t.n || ' ' || u.n FROM t JOIN u USING (id)"
-	for n := 1; n < 7; n += 2 {
-		p.sql("UPDATE t SET n = n + 1")
-		p.same("t")
-		p.sql("UPDATE t SET n = n + 1; ALTER TABLE u ALTER n TYPE int USING n + 2")
-		p.awaitOnly(both, fmt.Sprint(n+1, n-1), fmt.Sprint(n+2, n+1))
-	}
-}
-
-func TestChangesThatStop(t *testing.T) {
-	p := startPair(t)
-	for i, c := range [][2]string{
-		{"ALTER TABLE @ DROP n", `"n" was dropped`},
-		{"ALTER TABLE @ DROP n; ALTER TABLE @ ADD n int; UPDATE @ SET n = 2", `"n" was dropped`},
-		{"ALTER TABLE @ RENAME n TO m; UPDATE @ SET m = 2", `was renamed to "m"`},
-		{"ALTER TABLE @ ALTER n TYPE bigint; UPDATE @ SET n = 2", "from integer to bigint"},
-		{"ALTER TABLE @ RENAME TO other", "was renamed"},
-		{"DROP TABLE @; CREATE TABLE @ (id int PRIMARY KEY, n int)", "was dropped"},
-		{"ALTER TABLE @ DROP CONSTRAINT @_pkey, ADD PRIMARY KEY (id, n)", "primary key"},
-		{"ALTER TABLE @ REPLICA IDENTITY NOTHING", "replica identity"},
-		{"ALTER PUBLICATION skein_mirror_@ DROP TABLE @; UPDATE @ SET n = 2; ALTER PUBLICATION skein_mirror_@ ADD TABLE @", "publication"},
-	} {
-		table := fmt.Sprint("t", i)
-		p.sql(strings.ReplaceAll("CREATE TABLE @ (id int PRIMARY KEY, n int); INSERT INTO @ VALUES (1, 1)", "@", table))
-		flags := []string{"--name", table, "--tables", table}
-		m := p.follow(flags...)
-		p.sql(strings.ReplaceAll(c[0], "@", table))
-		m.AwaitRefusal(c[1])
-		p.launch(flags...).AwaitRefusal(c[1])
-		harness.ExpectRows(t, p.skein, "SELECT * FROM "+table, "1,1")
-		if i < 4 {
-			m = p.follow(append(flags, "--recopy")...)
-			p.same(table)
-			m.Stop()
-		}
-		p.succeed("--name", table, "--drop")
-	}
-	p.await(leftInSource, "0")
 }

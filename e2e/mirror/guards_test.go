@@ -16,6 +16,8 @@ import (
 
 const oneTable = "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1), (2, 2)"
 
+const otherTable = "CREATE TABLE other (id int PRIMARY KEY, n int); INSERT INTO other VALUES (1, 1)"
+
 func TestRefusals(t *testing.T) {
 	p := startPair(t, oneTable, parted, `CREATE TABLE bare (n int); CREATE VIEW v AS SELECT 1; CREATE UNLOGGED TABLE u (id int PRIMARY KEY);
 		CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child () INHERITS (parent); CREATE TABLE taken (id int PRIMARY KEY);
@@ -55,7 +57,9 @@ func TestOnce(t *testing.T) {
 	p.same("t")
 	once("--tables", "hidden").AwaitRefusal("row-level security")
 	p.await(leftInSource, "0")
-	harness.ExpectRows(t, p.skein, "SELECT table_name FROM skein.tables WHERE table_schema = 'public' ORDER BY 1", "bare", "skein_mirrors", "t")
+	p.awaitTables("bare", "t")
+	p.awaitState("t", "copied")
+	harness.MustExec(t, p.skein, "DELETE FROM t")
 }
 
 func TestUsersWithFewPrivileges(t *testing.T) {
@@ -78,14 +82,14 @@ func TestUsersWithFewPrivileges(t *testing.T) {
 }
 
 func TestOneMirrorPerName(t *testing.T) {
-	p, other := startPair(t, oneTable), startPair(t, oneTable)
+	p, other := startPair(t, oneTable), startAnotherPair(t, oneTable)
 	m := p.follow("--tables", "t")
 	p.launch("--tables", "t").AwaitRefusal("another process")
 	p.launch("--drop").AwaitRefusal("another process")
 	other.launch("--tables", "t", "--addr", p.addr).AwaitRefusal("but the source is")
 	m.Stop()
 	p.launch("--tables", "t", "--addr", other.addr).AwaitRefusal("belongs to another mirror")
-	p.launch("--tables", "t,u").AwaitRefusal("other --tables")
+	p.launch("--tables", "t,u").AwaitRefusal("no table")
 	p.launch("--tables", "t", "--once", "--recopy").AwaitRefusal("abandon")
 	p.succeed("--drop")
 	p.await(leftInSource, "0")
@@ -137,18 +141,31 @@ func TestBackupAndRestore(t *testing.T) {
 	p.same("t")
 }
 
-func TestChangesInSkein(t *testing.T) {
+func TestTableReplacedInSkein(t *testing.T) {
 	p := startPair(t, oneTable)
 	m := p.follow("--tables", "t")
-	harness.MustExec(t, p.skein, "DELETE FROM t WHERE id = 1")
-	p.sql("UPDATE t SET n = 3")
-	m.AwaitRefusal("no longer matches")
-	m = p.follow("--tables", "t", "--recopy")
-	harness.MustExec(t, p.skein, "BEGIN; DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, n int); COMMIT")
-	p.sql("INSERT INTO t VALUES (3, 3)")
-	m.AwaitRefusal("replaced in Skein")
+	m.Stop()
+	harness.MustExec(t, p.skein, "ALTER TABLE t RESET (mirror); DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, n int)")
 	p.launch("--tables", "t", "--recopy").AwaitRefusal("does not belong")
 	harness.ExpectRows(t, p.skein, "SELECT count(*) FROM t", "0")
+}
+
+func TestMissingRowIsNoticed(t *testing.T) {
+	p := startPair(t, oneTable, otherTable)
+	m := p.follow("--tables", "t,other")
+	harness.MustExec(t, p.asMirror(), "DELETE FROM t WHERE id = 1")
+	p.sql("DELETE FROM t; UPDATE other SET n = 3")
+	m.AwaitLog("no longer matches")
+	p.same("other")
+}
+
+func TestDroppedPublication(t *testing.T) {
+	p := startPair(t, oneTable)
+	m := p.follow("--tables", "t")
+	p.sql("DROP PUBLICATION skein_mirror_main", "UPDATE t SET n = 3")
+	m.AwaitRefusal("publication", "--recopy")
+	p.follow("--tables", "t", "--recopy")
+	p.same("t")
 }
 
 func TestIdleTablesAndLag(t *testing.T) {
@@ -171,7 +188,7 @@ func TestIdleTablesAndLag(t *testing.T) {
 			return err
 		})
 	}
-	p.run("pg_ctl", "-D", "data", "-m", "fast", "stop") // This waits for the mirror's confirmation.
+	p.stop("fast") // This waits for the mirror's confirmation.
 	awaitLag(func(lag float64) bool { return lag > 3 })
 	p.start()
 	awaitLag(func(lag float64) bool { return lag < 2 })

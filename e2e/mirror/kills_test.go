@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -89,7 +90,7 @@ func (p *pair) underKills(killSkein func(random *rand.Rand)) {
 	stop()
 	p.await("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgbench'", "0")
 	p.same("pgbench_history", "pgbench_accounts", "pgbench_branches", "pgbench_tellers")
-	harness.ExpectRows(p.t, p.skein, "SELECT count(*) FROM skein.tables WHERE table_schema = 'public'", "5")
+	p.awaitTables(strings.Split(pgbenchTables, ",")...)
 }
 
 func TestKillsUnderPgbench(t *testing.T) {
@@ -101,6 +102,7 @@ func TestKillsUnderPgbench(t *testing.T) {
 }
 
 func TestKillsUnderPgbenchOnThreeWorkers(t *testing.T) {
+	t.Parallel()
 	c := harness.StartCluster(t)
 	c.AwaitAll()
 	p := &pair{postgres: startPostgres(t), addr: c.Flight}
@@ -131,7 +133,7 @@ func TestLostAnswers(t *testing.T) {
 		lose(call)
 		p.succeed("--tables", "t", "--once", "--schema", schema, "--addr", address)
 		p.sameRows("SELECT t::text FROM t", "SELECT t::text FROM "+schema+".t")
-		harness.MustExec(t, p.skein, "DROP TABLE "+schema+".t, "+schema+".skein_mirrors; DROP SCHEMA "+schema)
+		harness.MustExec(t, p.skein, "DROP TABLE "+schema+".t, "+schema+".skein_mirrors, "+schema+".skein_mirror_tables; DROP SCHEMA "+schema)
 		if missed++; proxy.Fired() > before {
 			missed = 0
 		}

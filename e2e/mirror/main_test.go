@@ -2,21 +2,16 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
-	"os/user"
-	"path/filepath"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"skein/e2e/internal/harness"
 	"skein/internal/client"
@@ -35,89 +30,23 @@ func TestMain(m *testing.M) {
 	os.Exit(harness.Main(m))
 }
 
-// postgres is a scratch server on the loopback interface.
-type postgres struct {
-	t         *testing.T
-	dir, port string
-	owner     *syscall.Credential // nil unless the test runs as root, which PostgreSQL refuses
-}
-
-func startPostgres(t *testing.T) *postgres {
-	dir, err := os.MkdirTemp("", "skein-mirror-")
-	harness.NoError(t, err)
-	p := &postgres{t: t, dir: dir}
-	t.Cleanup(func() {
-		_ = p.command("pg_ctl", "-D", "data", "-m", "immediate", "stop").Run() // it may be down
-		harness.NoError(t, os.RemoveAll(dir))
-	})
-	if os.Geteuid() == 0 {
-		nobody, err := user.Lookup("nobody")
-		harness.NoError(t, err)
-		uid, _ := strconv.Atoi(nobody.Uid)
-		gid, _ := strconv.Atoi(nobody.Gid)
-		p.owner = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
-		harness.NoError(t, os.Chown(dir, uid, gid))
-	}
-	_, p.port, _ = net.SplitHostPort(harness.FreePorts(t, 1)[0])
-	harness.NoError(t, os.WriteFile(filepath.Join(dir, "password"), []byte(password), 0o644))
-	p.run("initdb", "-U", "postgres", "-A", "scram-sha-256", "--pwfile=password", "--locale=C.UTF-8", "--no-sync", "data")
-	p.start()
-	return p
-}
-
-func (p *postgres) start() {
-	p.run("pg_ctl", "-D", "data", "-l", "log", "-o", "-h 127.0.0.1 -k '' -c wal_level=logical -c fsync=off -p "+p.port, "start")
-}
-
-// crash ends all processes without a checkpoint.
-func (p *postgres) crash() { p.run("pg_ctl", "-D", "data", "-m", "immediate", "stop") }
-
-func (p *postgres) command(program string, args ...string) *exec.Cmd {
-	cmd := exec.Command(filepath.Join(pgBin, program), args...)
-	cmd.Dir, cmd.SysProcAttr = p.dir, &syscall.SysProcAttr{Credential: p.owner}
-	return cmd
-}
-
-func (p *postgres) run(program string, args ...string) {
-	p.t.Helper()
-	if out, err := p.command(program, args...).CombinedOutput(); err != nil {
-		p.t.Fatalf("%s: %v\n%s", program, err, out)
-	}
-}
-
-func (p *postgres) url() string {
-	return "postgres://postgres:" + password + "@127.0.0.1:" + p.port + "/postgres?sslmode=disable"
-}
-
-// sql runs each text as one transaction, and returns the first column of the last result.
-func (p *postgres) sql(texts ...string) (rows []string) {
-	p.t.Helper()
-	ctx := harness.Context(p.t)
-	conn, err := pgconn.Connect(ctx, p.url()+"&timezone=UTC")
-	harness.NoError(p.t, err)
-	defer conn.Close(ctx)
-	for _, text := range texts {
-		results, err := conn.Exec(ctx, text).ReadAll()
-		if err != nil {
-			p.t.Fatalf("%s: %v", text, err)
-		}
-		rows = nil
-		for _, row := range results[len(results)-1].Rows {
-			rows = append(rows, string(row[0]))
-		}
-	}
-	return rows
-}
-
 // pair is a source and a target.
 type pair struct {
 	*postgres
 	data, addr string
 	server     *harness.DevServer
 	skein      *client.Client
+	source     string           // the mirror's URL, if it is not that of the superuser
+	follower   *harness.Process // the latest mirror, if it is expected to go on
 }
 
+// startPair also makes the test parallel.
 func startPair(t *testing.T, setup ...string) *pair {
+	t.Parallel()
+	return startAnotherPair(t, setup...)
+}
+
+func startAnotherPair(t *testing.T, setup ...string) *pair {
 	p := &pair{postgres: startPostgres(t), data: t.TempDir(), addr: harness.FreePorts(t, 1)[0]}
 	p.startSkein()
 	p.sql(setup...)
@@ -130,16 +59,15 @@ func (p *pair) startSkein() {
 }
 
 func (p *pair) arguments(flags []string) []string {
-	return append([]string{"mirror", p.url(), "--addr", p.addr}, flags...)
+	return append([]string{"mirror", cmp.Or(p.source, p.url()), "--addr", p.addr}, flags...)
 }
 
 func (p *pair) launch(flags ...string) *harness.Process {
+	p.follower = nil
 	m := harness.Start(p.t, p.arguments(flags)...)
 	p.t.Cleanup(func() {
 		if log := m.Stderr.String(); strings.Contains(log, password) {
 			p.t.Errorf("the log has the password:\n%s", log)
-		} else if p.t.Failed() {
-			p.t.Logf("mirror %v:\n%s", flags, log)
 		}
 	})
 	return m
@@ -149,15 +77,95 @@ func (p *pair) launch(flags ...string) *harness.Process {
 func (p *pair) follow(flags ...string) *harness.Process {
 	p.t.Helper()
 	m := p.launch(flags...)
-	harness.Eventually(p.t, "the start", func(context.Context) error {
-		select {
-		case <-m.Exited:
-			p.t.Fatal("the mirror has ended")
-		default:
-		}
-		return harness.ContainsAll(m.Stderr.String(), "following ")
-	})
+	p.follower = m
+	p.eventually("the start", func(context.Context) error { return harness.ContainsAll(m.Stderr.String(), streaming) })
 	return m
+}
+
+// streaming is in the log once for each start of the stream.
+const streaming = " from position "
+
+// eventually is harness.Eventually, but gives up when the mirror has failed.
+func (p *pair) eventually(what string, f func(context.Context) error) {
+	p.t.Helper()
+	harness.Eventually(p.t, what, func(ctx context.Context) error {
+		p.t.Helper()
+		err := f(ctx)
+		if err != nil && p.follower != nil {
+			select {
+			case <-p.follower.Exited:
+				p.t.Fatalf("the mirror has ended; %s: %v", what, err)
+			default:
+			}
+		}
+		return err
+	})
+}
+
+// loginAs creates a user of PostgreSQL, with which later mirrors connect.
+func (p *pair) loginAs(name, attributes string) {
+	p.sql("CREATE USER " + name + " " + attributes + " PASSWORD '" + password + "'")
+	p.source = strings.Replace(p.url(), "//postgres", "//"+name, 1)
+}
+
+// settle waits until the mirror of a home schema has passed PostgreSQL's present, with all its tables.
+func (p *pair) settle(home string) {
+	p.t.Helper()
+	for range 2 { // The second round follows a look at the catalog.
+		goal := p.sql("SELECT pg_logical_emit_message(true, 'test', '')")[0]
+		p.eventually("position "+goal, func(ctx context.Context) error {
+			got, err := texts(ctx, p.skein, `SELECT position FROM `+home+`.skein_mirrors WHERE definition LIKE '%"Copied":true%'`)
+			if err == nil && (len(got) == 0 || p.sql("SELECT pg_lsn '" + got[0] + "' >= '" + goal + "'")[0] != "t") {
+				err = fmt.Errorf("complete mirrors are at %v", got)
+			}
+			return err
+		})
+	}
+}
+
+// awaitState waits until skein.mirrors has a state for a table, and some texts in its detail.
+func (p *pair) awaitState(table, state string, details ...string) {
+	p.t.Helper()
+	p.eventually("the state of "+table, func(ctx context.Context) error {
+		got, err := texts(ctx, p.skein, "SELECT '<' || state || '> ' || coalesce(detail, '') FROM skein.mirrors WHERE table_name = '"+table+"'")
+		return cmp.Or(err, harness.ContainsAll(strings.Join(got, "\n"), append(details, "<"+state+">")...))
+	})
+}
+
+// awaitTables waits until Skein has exactly these tables beside the state, and so no staging table.
+func (p *pair) awaitTables(want ...string) {
+	p.t.Helper()
+	slices.Sort(want)
+	harness.Until(p.t, p.skein, `SELECT table_name FROM information_schema.tables
+		WHERE table_schema = 'public' AND table_type = 'BASE TABLE' AND table_name NOT LIKE 'skein_mirror%' ORDER BY 1`, want...)
+}
+
+// asMirror returns a session of Skein that may write to the mirror's tables.
+func (p *pair) asMirror() *client.Client {
+	p.t.Helper()
+	ids, err := texts(harness.Context(p.t), p.skein, "SELECT id FROM skein_mirrors")
+	harness.NoError(p.t, err)
+	c := harness.Dial(p.t, p.addr)
+	harness.MustExec(p.t, c, "SET skein.mirror = '"+ids[0]+"'")
+	return c
+}
+
+// expectCopies checks which tables a part of a log has copied. Their names are sorted, and separated by commas.
+func expectCopies(t *testing.T, log, want string) {
+	t.Helper()
+	var got []string
+	for _, match := range regexp.MustCompile(`copying "\w+"\."(\w+)"`).FindAllStringSubmatch(log, -1) {
+		got = append(got, match[1])
+	}
+	if slices.Sort(got); strings.Join(slices.Compact(got), ",") != want {
+		t.Errorf("the mirror has copied %v, want [%s]", got, want)
+	}
+}
+
+// afterStart returns the log since the first start of the stream.
+func afterStart(m *harness.Process) string {
+	_, log, _ := strings.Cut(m.Stderr.String(), streaming)
+	return log
 }
 
 func (p *pair) succeed(flags ...string) {
@@ -180,7 +188,7 @@ func (p *pair) sameRows(source, target string) {
 	p.t.Helper()
 	want := p.sql(source)
 	slices.Sort(want)
-	harness.Eventually(p.t, target, func(ctx context.Context) error {
+	p.eventually(target, func(ctx context.Context) error {
 		got, err := texts(ctx, p.skein, target)
 		if slices.Sort(got); err != nil || slices.Equal(got, want) {
 			return err
@@ -206,21 +214,10 @@ func texts(ctx context.Context, c *client.Client, query string) (rows []string, 
 // leftInSource counts PostgreSQL's slots and publications.
 const leftInSource = "SELECT (SELECT count(*) FROM pg_replication_slots) + (SELECT count(*) FROM pg_publication)"
 
-// await waits until a query in PostgreSQL has one value.
-func (p *postgres) await(query, want string) {
-	p.t.Helper()
-	harness.Eventually(p.t, query, func(context.Context) error {
-		if got := p.sql(query); !slices.Equal(got, []string{want}) {
-			return fmt.Errorf("got %v, want %s", got, want)
-		}
-		return nil
-	})
-}
-
 // steady fails if a mirror has needed a new copy or attempt.
 func steady(t *testing.T, m *harness.Process) {
 	t.Helper()
-	if log := m.Stderr.String(); strings.Contains(log, "tables again") || strings.Contains(log, "retrying") {
+	if log := m.Stderr.String(); strings.Contains(log, "needs a new copy") || strings.Contains(log, "retrying") {
 		t.Error("the mirror has not just followed the stream")
 	}
 }
@@ -228,7 +225,7 @@ func steady(t *testing.T, m *harness.Process) {
 // awaitOnly waits until a value in Skein has changed from one to another, and allows no value between.
 func (p *pair) awaitOnly(query, before, after string) {
 	p.t.Helper()
-	harness.Eventually(p.t, query, func(ctx context.Context) error {
+	p.eventually(query, func(ctx context.Context) error {
 		got, err := texts(ctx, p.skein, query)
 		if err != nil || got[0] == after {
 			return err
