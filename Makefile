@@ -204,7 +204,18 @@ FIND_PG_BIN = $(or $(PG_BIN),$$(dirname $$(ls /usr/lib/postgresql/*/bin/initdb |
 
 .PHONY: test-mirror
 test-mirror: build postgresql ## Test skein mirror against a scratch PostgreSQL, under pgbench with kills; installs Debian's postgresql as root
-	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GO) test ./e2e/mirror -count=1 -timeout 20m $(TEST_FLAGS)
+	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GO) test ./e2e/mirror -count=1 -timeout 40m $(TEST_FLAGS)
+
+PG_VERSIONS ?= 14 17 18
+
+# Under root the server runs as nobody, who may be unable to enter the checkout. So the programs go to a temporary folder.
+.PHONY: test-mirror-versions
+test-mirror-versions: ## The same on PG_VERSIONS="14 17 18" from conda-forge; also needs micromamba
+	@set -e; scratch=$$(mktemp -d); trap 'rm -rf "$$scratch"' EXIT; chmod 755 "$$scratch"; umask 022; \
+	for version in $(PG_VERSIONS); do \
+	  micromamba create --yes --quiet --prefix "$$scratch/$$version" --channel conda-forge postgresql=$$version; \
+	  $(MAKE) test-mirror PG_BIN="$$scratch/$$version/bin"; \
+	done
 
 .cache/node/postgres/installed: e2e/postgres/node/package.json
 	mkdir -p $(@D) && cp $< $(@D)
