@@ -358,3 +358,23 @@ func TestBrowserCluster(t *testing.T) {
 	p.see("#health .error", "does not answer")
 	p.see("#health .status", "unknown")
 }
+
+func TestBrowserMirrors(t *testing.T) {
+	p := newBrowserTab(t)
+	server := harness.StartDev(t, ":memory:")
+	p.do(chromedp.Navigate("http://" + server.HTTP))
+	p.click("nav a", "Mirrors")
+	p.see("#mirror-list", "No mirrored tables")
+	harness.MustExec(t, harness.Dial(t, server.Flight), `CREATE TABLE skein_mirrors (name text PRIMARY KEY, id text, position text, current_as_of timestamptz, definition text);
+		CREATE TABLE skein_mirror_tables (mirror text, table_schema text, table_name text, source text, state text, current_as_of timestamptz, detail text);
+		INSERT INTO skein_mirrors VALUES ('shop', 'a', '0/10', now() + interval '1 hour', '{}');
+		INSERT INTO skein_mirror_tables VALUES ('shop', 'public', 'customers', 'app.customers', 'following', NULL, NULL),
+			('shop', 'public', 'items', 'app.items', 'copying', NULL, 'its primary key has changed'),
+			('shop', 'public', 'orders', 'app.orders', 'failed', now() - interval '1 hour', repeat('The value <b>NaN</b> does not fit. ', 5))`)
+	p.see("#mirror-list tbody tr:first-child .bad", "failed")
+	p.see("#mirror-list td.number", " min")
+	p.see("#mirror-list td", "<b>NaN</b>")
+	p.see("#mirror-list .good", "following")
+	p.screenshot("mirrors")
+	p.narrowScreenshot("mirrors-narrow")
+}

@@ -12,6 +12,8 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/activity"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/mirrorstate"
+	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
@@ -67,6 +69,11 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if owner, ok := bind.OwnerIn(ctx); ok {
 		state.Role = owner
 	}
+	if system.ShowsMirrors(scan.Table) {
+		if state.Mirrors, err = s.mirrors(ctx, state.Role); err != nil {
+			return nil, err
+		}
+	}
 	rows, err := system.Read(scan.Table, state)
 	if err != nil {
 		return nil, err
@@ -76,6 +83,15 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		columns[i] = rows.Cols[c]
 	}
 	return []exec.Operator{&heldBatch{schema, &columnar.Batch{Len: rows.Len, Cols: columns}}}, nil
+}
+
+// mirrors reads the committed state of the mirrors. It starts again if a state table changes.
+func (s systemTables) mirrors(ctx context.Context, role string) (list []system.MirrorTable, err error) {
+	err = retry.Usual.Do(ctx, s.gw.cluster.Pause(s.tx), func(retry.Attempt) (bool, error) {
+		list, err = mirrorstate.Read(ctx, s.gw.checker.Query, s.gw.cluster.Current().Meta, role)
+		return retry.NeedsReplan(err) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable, err
+	})
+	return list, err
 }
 
 // reader returns whose statements and connections the tables list: the caller's, or in a REFRESH the owner's.

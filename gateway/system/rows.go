@@ -116,6 +116,8 @@ func appendValue(builder array.Builder, v any) bool {
 		return appendIf(b.Append, v)
 	case *array.ListBuilder:
 		return appendList[string](b, v) || appendList[int64](b, v) || appendList[float64](b, v)
+	case *array.Float64Builder:
+		return appendIf(b.Append, v)
 	case *array.Float32Builder:
 		if !whole {
 			return appendIf(func(x float64) { b.Append(float32(x)) }, v)

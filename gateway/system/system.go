@@ -74,6 +74,8 @@ type State struct {
 	Stats func(*catalog.Table) planner.TableStats
 	// Activity lists the gateway's load over time. It may be nil.
 	Activity func() []activity.Interval
+	// Mirrors are the mirrors' tables that the role may see.
+	Mirrors []MirrorTable
 	// Unconfirmed says that the meta group's quorum has not answered the gateway's last request.
 	Unconfirmed bool
 
@@ -105,7 +107,7 @@ type tableName struct{ schema, name string }
 
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
-	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, linkedUsersTable, functionsTable, mirroredTables},
+	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, linkedUsersTable, functionsTable, mirroredTables, mirrorsTable},
 	informationTables, storedTables, viewTables, routineTables, accessTables, roleSettingTables, pgTables, policyTables, statisticsTables, timeZoneTables, []table{pgPreparedStatements, pgSequences},
 ))
 

@@ -4,11 +4,12 @@ import { cluster } from "./cluster.js";
 import { errorBox, modal, visible } from "./dom.js";
 import { forgetDraft } from "./draft.js";
 import { endSession, mayEndSession, restoreText, sql } from "./editor.js";
+import { mirrors } from "./mirrors.js";
 import { collectRecent, queries } from "./queries.js";
 import { beginSignOn, finishSignOn, noteLogout, notePasswordLogin, providerName, signedOut } from "./signon.js";
 import { tables } from "./tables.js";
 
-const views = new Map(Object.entries({ "#cluster": cluster, "#tables": tables, "#queries": queries, "#sql": sql }));
+const views = new Map(Object.entries({ "#cluster": cluster, "#tables": tables, "#mirrors": mirrors, "#queries": queries, "#sql": sql }));
 const $ = (selector) => document.querySelector(selector);
 const form = $("#login");
 let user, timer, collected = 0;
