@@ -1,5 +1,7 @@
 package catalog
 
+import "slices"
+
 // View is the definition of a view. A Table with a View has tablets only if the view
 // is materialized.
 type View struct {
@@ -56,6 +58,24 @@ func (c ViewColumn) Ordinal(t *Table) int {
 		return c.ID - 1
 	}
 	return t.ColumnByID(c.ID)
+}
+
+// Retyped returns a copy of the view that records the types which the used columns have in t. It
+// returns nil if the view does so already.
+func (v View) Retyped(t *Table) (changed *View) {
+	v.Sources = slices.Clone(v.Sources)
+	for i, source := range v.Sources {
+		if source.Table != t.ID {
+			continue
+		}
+		v.Sources[i].Columns = slices.Clone(source.Columns)
+		for k, c := range source.Columns {
+			if at := c.Ordinal(t); at >= 0 && c.Used() && c.Type != TypeName(t.Columns[at].Type) {
+				v.Sources[i].Columns[k].Type, changed = TypeName(t.Columns[at].Type), &v
+			}
+		}
+	}
+	return changed
 }
 
 // RelationKind is the SQL name of what a Table describes.

@@ -19,6 +19,8 @@ func TestMirroredTableRefusesLoads(t *testing.T) {
 		harness.NoError(t, ingestDocs(t, mirror, conflict, 1, 1))
 		expectWriteError(t, ingestDocs(t, other, conflict, 2, 2), "55000", "RESET (mirror)")
 	}
+	harness.MustExec(t, mirror, "CREATE ROLE keeper; ALTER TABLE doc OWNER TO keeper; ALTER TABLE doc ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; SET ROLE keeper")
+	harness.NoError(t, ingestDocs(t, mirror, client.FailOnConflict, 2, 2))
 	for _, mode := range []client.Mode{client.Replace, client.CreateAppend} {
 		_, err := mirror.Ingest(t.Context(), client.Table{Name: "doc"}, mode, idRow(3))
 		harness.NoError(t, err)
@@ -69,4 +71,23 @@ func TestMirrorStopsEarlierTransactions(t *testing.T) {
 			harness.MustExec(t, other, "ALTER TABLE t RESET (mirror)")
 		})
 	}
+}
+
+func TestMirrorRebindsConcurrentViews(t *testing.T) {
+	t.Parallel()
+	server := harness.StartDev(t, ":memory:")
+	mirror, other := harness.Dial(t, server.Flight), harness.Dial(t, server.Flight)
+	harness.MustExec(t, mirror, "SET skein.mirror = 'm'; CREATE TABLE t (id int) WITH (mirror = 'm'); CREATE VIEW v AS SELECT id FROM t")
+	const widen = "ALTER TABLE t ALTER id TYPE bigint"
+	for _, change := range []string{
+		"CREATE VIEW above AS SELECT id + 1 AS id FROM v", "CREATE VIEW beside AS SELECT id FROM t", "CREATE OR REPLACE VIEW v AS SELECT id FROM t WHERE id IS NOT NULL",
+	} {
+		harness.MustExec(t, mirror, "BEGIN; "+widen)
+		harness.MustExec(t, other, change)
+		harness.Refused(t, mirror, "COMMIT", "40001")
+	}
+	harness.MustExec(t, mirror, widen)
+	_, err := mirror.Exec(t.Context(), "ALTER TABLE t ALTER id TYPE uuid USING NULL")
+	expectWriteError(t, err, "2BP01", "view public.above would fail")
+	harness.ExpectRows(t, other, "SELECT data_type, count(*) FROM information_schema.columns WHERE table_schema = 'public' GROUP BY 1", "bigint,4")
 }

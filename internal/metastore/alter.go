@@ -111,11 +111,27 @@ type Definition struct {
 	ParentLocks *ParentLocks `json:"parent_locks,omitempty"`
 	// Cascade drops the foreign keys that reference a key which the table loses.
 	Cascade bool `json:"cascade,omitempty"`
+	// Readers follow the new types of a mirrored table. Only a transaction can have them.
+	Readers []Rebound `json:"readers,omitempty"`
 	// Restarts has the next values of identity sequences.
 	Restarts map[catalog.SequenceID]int64 `json:"restarts,omitempty"`
 	// Unlock releases the write lock. If the lock has a copy, the table takes the copy's
 	// id, columns, keys and tablets.
 	Unlock bool `json:"unlock,omitempty"`
+}
+
+// Rebound is a stored query that a gateway has bound to new column types.
+type Rebound struct {
+	// Relation is the view, or the table of the policy. It is 0 for a function.
+	Relation catalog.TableID  `json:"relation,omitempty"`
+	Function catalog.ObjectID `json:"function,omitempty"`
+	Policy   string           `json:"policy,omitempty"`
+	Check    bool             `json:"check,omitempty"` // the query is the policy's WITH CHECK
+	// New replaces Old, which must be the stored query.
+	Old catalog.View `json:"old"`
+	New catalog.View `json:"new"`
+	// Columns have the new types of a view that is not materialized.
+	Columns []catalog.Column `json:"columns,omitempty"`
 }
 
 // OnlyRenames reports whether the request changes nothing but the name or the schema.

@@ -12,7 +12,6 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar"
-	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -159,14 +158,9 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	}
 	slices.SortFunc(recorded.Sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
 	v := &catalog.Table{Schema: schema, Name: name.Relname, View: &catalog.View{Query: text, Sources: recorded.Sources, Objects: recorded.Objects, NumericRules: b.Session.NumericRules}}
-	origins := planner.Origins(second.Build.WithCTEs(out.Node))
-	for i, f := range out.Fields {
-		c := catalog.Column{Name: f.Name, Type: f.Type, Nullable: true}
+	for i, c := range querybind.ViewColumns(second.Binder, out) {
 		if i < len(names) {
 			c.Name = names[i]
-		}
-		if from := origins[i]; from.Table != nil {
-			c.MaxLength = from.Table.Columns[from.Column].MaxLength
 		}
 		if v.Column(c.Name) >= 0 {
 			return nil, b.ErrorAt(sqlstate.DuplicateColumn, name.Location, "column %q of view %q is specified more than once", c.Name, v.Name).
@@ -175,7 +169,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 		if i == MaxColumns {
 			return nil, b.ErrorAt(sqlstate.ProgramLimitExceeded, name.Location, "view %q has more than %d columns", v.Name, MaxColumns)
 		}
-		v.Columns, v.View.Outputs = append(v.Columns, c), append(v.View.Outputs, f.Name)
+		v.Columns, v.View.Outputs = append(v.Columns, c), append(v.View.Outputs, out.Fields[i].Name)
 	}
 	return v, nil
 }

@@ -17,6 +17,9 @@ func (c bindCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catalog
 	if c.in.Role == privilege.System && view == nil {
 		return nil, nil, nil
 	}
+	if t.Mirror != "" && t.AsOf == 0 && view == nil && c.in.MayChange(c.snapshot(), t) == nil { // A forced policy would make the mirror skip rows.
+		return nil, nil, nil
+	}
 	need := privilege.Need{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Role: c.in.Role, Past: t.AsOf != 0}
 	if view != nil {
 		need.View = uint64(view.ID)

@@ -14,7 +14,7 @@ import (
 // policies returns the check of an ingest's rows, or nil if all pass.
 func (l *Loader) policies(ctx context.Context, tx *txn.Transaction, in *sessionctx.Scope, access metastore.Access, target *ingestTarget) (*bind.RowCheck, error) {
 	t := target.table
-	if !t.Restricts(access.Actor) {
+	if !t.Restricts(access.Actor) || t.Mirror != "" { // Only its mirror gets here, to which no policy applies.
 		return nil, nil
 	}
 	if target.onConflict == pb.WriteHeader_REPLACE && len(t.PrimaryKey) > 0 { // A tablet replaces a row without reading it.

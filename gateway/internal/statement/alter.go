@@ -77,6 +77,9 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if tx != nil {
 		return alterInTransaction(ctx, e, tx, plan, t)
 	}
+	if rebindsReaders(plan) {
+		return e.txns.Implicit(ctx, false, func(ctx context.Context, tx *txn.Transaction) error { return alterInTransaction(ctx, e, tx, plan, t) })
+	}
 	if failsWriters(plan, t) {
 		reopen, err := e.txns.AwaitWriters(ctx, tx, append([]catalog.TableID{t.ID}, plan.Parents...)...)
 		if err != nil {

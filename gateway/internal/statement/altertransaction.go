@@ -45,6 +45,13 @@ func alterInTransaction(ctx context.Context, e *Executor, tx *txn.Transaction, p
 				return err
 			}
 		}
+		if rebindsReaders(plan) {
+			readers, err := e.compiler.RebindReaders(ctx, tx, plan.Table)
+			if err != nil {
+				return err
+			}
+			request.Definition.Readers = readers
+		}
 		sequence.ShowChanges(ctx, tx)
 		rewritten, err := prepareRows(ctx, tx, e, plan, locked)
 		if err != nil {

@@ -67,3 +67,8 @@ func relabelingMirror(e *Executor, in *sessionctx.Scope, id catalog.ObjectID) st
 	}
 	return in.Mirror
 }
+
+// rebindsReaders reports whether the views and policies of a table follow the types of a plan.
+func rebindsReaders(plan *bind.AlterPlan) bool {
+	return plan.Table.Mirror != "" && plan.Method == bind.ByRewrite
+}

@@ -127,6 +127,9 @@ func alterHeld(s *Set, r metastore.AlterTable, rewritten catalog.TableID, all []
 		return alterAlone(s, &r)
 	}
 	d := *r.Definition
+	if err := storeRebound(s, t, &d); err != nil {
+		return metastore.Reject(err)
+	}
 	d.Version, r.Definition = t.Version, &d
 	return alterTable(s, &r, holding{locks: true, copy: rewritten})
 }

@@ -63,22 +63,7 @@ func sameQuery(old, v *catalog.View) bool {
 // retypeReaders records the column types of view v in the views that read it.
 func retypeReaders(s *Set, v *catalog.Table) {
 	for _, reader := range readersOf(s, v.ID) {
-		definition, changed := *reader.View, false
-		reader.View = &definition
-		definition.Sources = slices.Clone(definition.Sources)
-		for i, source := range definition.Sources {
-			if source.Table != v.ID {
-				continue
-			}
-			columns := slices.Clone(source.Columns)
-			for k, c := range columns {
-				if at := c.Ordinal(v); at >= 0 && !provides(v, c) {
-					columns[k].Type, changed = catalog.TypeName(v.Columns[at].Type), true
-				}
-			}
-			definition.Sources[i].Columns = columns
-		}
-		if changed {
+		if reader.View = reader.View.Retyped(v); reader.View != nil {
 			updateReaders(s, reader)
 		}
 	}

@@ -47,11 +47,7 @@ func (b *inliner) callScope(call inline.Call) *ViewScope {
 
 // DefineBody checks the body of a new function, and records in it what its names mean.
 func (b *Binder) DefineBody(o *catalog.Object) error {
-	call, body := inline.Call{Object: o}, &o.Function.Body
-	for i, p := range o.Function.Params {
-		call.Args = append(call.Args, &planner.Param{Ordinal: i + 1, DataType: p.Type})
-	}
-	scope := &ViewScope{Defining: true, call: &call}
+	scope, body := &ViewScope{Defining: true, call: trialCall(o)}, &o.Function.Body
 	if _, err := b.Scalar.inliner.rows(scope, -1); err != nil {
 		return err
 	}

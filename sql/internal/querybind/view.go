@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/planner"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -39,6 +40,19 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	return b.SelectStmt(stmt.Tree.GetSelectStmt(), nil)
 }
 
+// ViewColumns returns the columns of a view with a bound query.
+func ViewColumns(b *Binder, out *Output) (columns []catalog.Column) {
+	origins := planner.Origins(b.Build.WithCTEs(out.Node))
+	for i, f := range out.Fields {
+		c := catalog.Column{Name: f.Name, Type: f.Type, Nullable: true}
+		if from := origins[i]; from.Table != nil {
+			c.MaxLength = from.Table.Columns[from.Column].MaxLength
+		}
+		columns = append(columns, c)
+	}
+	return columns
+}
+
 func parseQuery(text string) (*parse.Statement, error) {
 	statements, err := parse.Parse(text)
 	if err != nil {
@@ -58,7 +72,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 	if scope.View != nil && scope.View.View.Materialized {
 		b.refreshed = scope.View
 	}
-	if scope.Defining {
+	if scope.Defining || scope.rebinding {
 		b.TrackConstants()
 	}
 	tables := b.Tables
@@ -67,7 +81,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 	}
 	return func() {
 		b.useCatalog(tables)
-		if scope.Defining {
+		if scope.Defining || scope.rebinding {
 			b.useEnumConstants()
 		}
 		b.CTEs.visible, s.Columns.frame, b.view, b.Types.Decimals.Rules, b.refreshed = ctes, frame, outer, ownRules, refreshed

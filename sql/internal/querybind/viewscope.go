@@ -20,7 +20,8 @@ type ViewScope struct {
 	// RowColumns are the offsets of the names that mean columns of the first recorded source.
 	RowColumns []int
 
-	call *inline.Call // whose body the query is, or nil
+	rebinding bool         // the constants of enum types are recorded again
+	call      *inline.Call // whose body the query is, or nil
 }
 
 func (v *ViewScope) kind() string {

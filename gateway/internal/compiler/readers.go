@@ -1,0 +1,161 @@
+package compiler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"skein/catalog"
+	"skein/gateway/internal/fileset"
+	"skein/gateway/internal/txn"
+	"skein/internal/metastore"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// RebindReaders binds the views, policies and functions again that use a column whose type differs in an altered
+// table, also through views. Materialized views and functions keep the types of their results.
+func (c *Compiler) RebindReaders(ctx context.Context, tx *txn.Transaction, altered *catalog.Table) (rebound []metastore.Rebound, _ error) {
+	scope, err := c.sessions.Scope(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	in, snap := *scope, c.cluster.Current()
+	in.PostgreSQL = false // Stored SQL sees the system tables of a Flight session.
+	tables := alteredCatalog{bindCatalog{c, &in, &sources{tx: tx}}, withFormerKey(snap.Meta, altered)}
+	ctx = fileset.ForStatement(c.sessions.WithClock(ctx, tx))
+	readers := readersIn(in.Catalog(snap))
+	for queue := []*catalog.Table{altered}; len(queue) > 0; queue = queue[1:] {
+		for _, r := range readers {
+			query := r.New.Retyped(queue[0])
+			if query == nil {
+				continue
+			}
+			if r.New = *query; r.bound { // Binding expands views, so it has seen all new types.
+				continue
+			}
+			if err := r.bind(ctx, tables); err != nil {
+				return nil, r.explain(altered, err)
+			}
+			if r.Columns != nil {
+				queue = append(queue, &catalog.Table{ID: r.Relation, Columns: r.Columns})
+			}
+		}
+	}
+	for _, r := range readers {
+		if r.bound {
+			rebound = append(rebound, r.Rebound)
+		}
+	}
+	return rebound, nil
+}
+
+// withFormerKey gives a table without a primary key its committed one. A mirror drops the key while it
+// changes types, and the GROUP BY of a view may rely on it.
+func withFormerKey(committed *metastore.MetaSnapshot, t *catalog.Table) *catalog.Table {
+	if old, ok := committed.TableNamed(t.Schema, t.Name); ok && len(t.PrimaryKey) == 0 {
+		if key := t.SameColumns(old, old.PrimaryKey); !slices.Contains(key, -1) {
+			t = new(*t)
+			t.PrimaryKey = key
+		}
+	}
+	return t
+}
+
+// reader is a stored query of a relation or a function.
+type reader struct {
+	metastore.Rebound
+	relation *catalog.Table
+	function *catalog.Object
+	bound    bool
+}
+
+func readersIn(meta *metastore.MetaSnapshot) (all []*reader) {
+	add := func(query *catalog.View, r metastore.Rebound, t *catalog.Table, o *catalog.Object) {
+		if query != nil {
+			r.Old, r.New = *query, *query
+			all = append(all, &reader{Rebound: r, relation: t, function: o})
+		}
+	}
+	for _, t := range slices.Concat(meta.Views, meta.Tables) {
+		add(t.View, metastore.Rebound{Relation: t.ID}, t, nil)
+		for _, p := range t.RowSecurity.OrEmpty().Policies {
+			add(p.Using, metastore.Rebound{Relation: t.ID, Policy: p.Name}, t, nil)
+			add(p.Check, metastore.Rebound{Relation: t.ID, Policy: p.Name, Check: true}, t, nil)
+		}
+	}
+	for _, o := range meta.Objects {
+		if o.Function != nil {
+			add(&o.Function.Body, metastore.Rebound{Function: o.ID}, nil, o)
+		}
+	}
+	return all
+}
+
+func (r *reader) bind(ctx context.Context, tables bind.Catalog) error {
+	r.bound = true
+	columns, err := bind.Rebind(ctx, tables, &r.New, r.relation, r.function)
+	if err != nil || r.function != nil || r.relation.Kind() != catalog.KindView {
+		return err
+	}
+	if len(columns) != len(r.relation.Columns) {
+		return sqlstate.New(sqlstate.InvalidObjectDefinition, "its query would return %d columns", len(columns))
+	}
+	for i := range columns {
+		columns[i].ID = r.relation.ColumnID(i)
+	}
+	r.Columns = columns
+	return nil
+}
+
+// explain names the reader in an error of its query.
+func (r *reader) explain(altered *catalog.Table, err error) error {
+	cause, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok {
+		return err
+	}
+	var name string
+	switch {
+	case r.function != nil:
+		name = r.function.String()
+	case r.Policy != "":
+		name = fmt.Sprintf("policy %q on table %s", r.Policy, r.relation.QualifiedName())
+	default:
+		name = fmt.Sprintf("%s %s", r.relation.Kind(), r.relation.QualifiedName())
+	}
+	code := cause.Code
+	if blamesStatement(err) {
+		code = sqlstate.DependentObjects
+	}
+	return sqlstate.New(code, "cannot change the column types of table %s, because %s would fail: %s", altered.QualifiedName(), name, cause.Message).
+		WithHint("Change or drop %s in Skein.", name)
+}
+
+// alteredCatalog has the new definition of one table. Its queries do not run, so it checks only the privilege
+// on files, which binding reads.
+type alteredCatalog struct {
+	bindCatalog
+	altered *catalog.Table
+}
+
+func (c alteredCatalog) Relation(id catalog.TableID) *catalog.Table {
+	if id == c.altered.ID {
+		return c.altered
+	}
+	return c.bindCatalog.Relation(id)
+}
+
+func (c alteredCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catalog.Table) error {
+	if t != nil {
+		return nil
+	}
+	return c.bindCatalog.Require(nil, wanted, view)
+}
+
+func (alteredCatalog) RequireColumns(*catalog.Table, privilege.Set, *catalog.Table, []int) error {
+	return nil
+}
+
+func (alteredCatalog) RequireObject(*catalog.Object, privilege.Set, *catalog.Table) error { return nil }

@@ -1,0 +1,42 @@
+package querybind
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/base/sqllex"
+	"skein/planner"
+	"skein/sql/internal/inline"
+)
+
+// Rebind binds a stored query to the present types of its sources, and updates its Objects. The query is
+// the body of function, or else belongs to relation. Rebind returns the result columns of the latter kind.
+func Rebind(b *Binder, query *catalog.View, relation *catalog.Table, function *catalog.Object) (columns []catalog.Column, err error) {
+	scope := &ViewScope{Sources: query.Sources, rebinding: true}
+	scope.Objects = slices.DeleteFunc(slices.Clone(query.Objects), func(use catalog.ObjectUse) bool {
+		lexer := sqllex.New(query.Query[use.Offset:])
+		return lexer.Next().Kind == sqllex.String
+	})
+	defer func() { query.Objects = scope.Objects }()
+	if function != nil {
+		scope.call = trialCall(function)
+		_, err := b.Scalar.inliner.rows(scope, -1)
+		return nil, err
+	}
+	scope.View = new(*relation)
+	scope.View.View = query
+	out, err := b.ViewQuery(query.Query, scope)
+	if err != nil {
+		return nil, err
+	}
+	return ViewColumns(b, out), nil
+}
+
+// trialCall returns a call whose arguments are parameters.
+func trialCall(o *catalog.Object) *inline.Call {
+	call := &inline.Call{Object: o}
+	for i, p := range o.Function.Params {
+		call.Args = append(call.Args, &planner.Param{Ordinal: i + 1, DataType: p.Type})
+	}
+	return call
+}
