@@ -96,6 +96,7 @@ nav:
           - sql/indexes.md
           - sql/foreign-keys.md
           - sql/expiry.md
+          - sql/mirrored-tables.md
           - sql/views.md
           - sql/create-function.md
       - Files:
