@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 func newMirror() *cobra.Command {
 	var o mirror.Options
 	var addr string
-	var drop bool
+	var drop, verify bool
 	cmd := &cobra.Command{
 		Use:   "mirror postgres://USER@HOST/DATABASE --tables NAME,...",
 		Short: "Copy tables from PostgreSQL, and follow their changes",
@@ -35,16 +36,23 @@ func newMirror() *cobra.Command {
 			if drop {
 				return mirror.Drop(cmd.Context(), o)
 			}
+			if verify {
+				return mirror.Verify(cmd.Context(), o, func(line string) { fmt.Fprintln(cmd.OutOrStdout(), printable(line)) })
+			}
 			return mirror.Run(cmd.Context(), o)
 		},
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringArrayVar(&o.Tables, "tables", nil, "tables to mirror, as name or schema.name, separated by commas")
+	f.StringArrayVar(&o.Tables, "tables", nil, "tables to mirror, as name, schema.name or schema.*, separated by commas")
 	f.StringVar(&o.Name, "name", "main", "name of the mirror; its slot and publication are skein_mirror_NAME")
 	f.StringVar(&o.Schema, "schema", "", "schema in Skein for all tables; by default each keeps the name of its schema")
 	f.IntVar(&o.NumericScale, "numeric-scale", 19, "places of the DECIMAL(38,s) that holds a numeric without a precision")
 	f.StringArrayVar(&o.Text, "text", nil, "columns to store as text, as table.column or schema.table.column, separated by commas")
+	f.StringArrayVar(&o.Exclude, "exclude-columns", nil, "columns that must not leave PostgreSQL, named as for --text")
+	f.StringVar(&o.Publication, "publication", "", "existing publication to use instead of the mirror's own; without --tables, all its tables")
+	f.IntVar(&o.Parallel, "parallel", 4, "connections that copy a large table")
+	f.BoolVar(&verify, "verify", false, "compare the tables with PostgreSQL by checksums, and name the keys that differ")
 	f.BoolVar(&o.Once, "once", false, "only copy; needs no replication and leaves nothing in PostgreSQL")
 	f.BoolVar(&o.Recopy, "recopy", false, "copy again, and replace the rows of the mirror's tables")
 	f.BoolVar(&drop, "drop", false, "remove the slot, the publication and the position; the tables stay")
@@ -56,6 +64,6 @@ func newMirror() *cobra.Command {
 		return errors.New(regexp.MustCompile(`://[^"]*`).ReplaceAllString(err.Error(), "://..."))
 	})
 	cmd.MarkFlagsMutuallyExclusive("drop", "once")
-	cmd.MarkFlagsMutuallyExclusive("drop", "recopy")
+	cmd.MarkFlagsMutuallyExclusive("drop", "recopy", "verify")
 	return cmd
 }

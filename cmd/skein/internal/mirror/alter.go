@@ -2,97 +2,82 @@ package mirror
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"skein/internal/base/sqllex"
-	"skein/sqlstate"
 )
 
-// reconcile compares the stored tables with PostgreSQL's current ones, and returns their new definitions.
-// It fails with errRecopy if rows may have changed outside the stream, unless another change stops the mirror.
-func reconcile(stored, current []*table, want selection, version int) ([]*table, error) {
-	next := make([]*table, len(stored))
-	for i, old := range stored {
-		at := slices.IndexFunc(current, func(t *table) bool { return t.OID == old.OID })
-		if at < 0 {
-			return nil, altered("table %s was dropped", old)
-		}
-		next[i] = current[at]
-		if err := next[i].checkDefinition(old, version); err != nil {
-			return nil, err
-		}
+// reconcile completes a table's current definition from the stored one, whose rows are at a position. The catalog was read
+// before the WAL ended at flushed. It fails if the stream cannot bring the rows up to date.
+func (t *table) reconcile(old *table, position, flushed pglogrepl.LSN) error {
+	if problem := t.publicationProblem(); problem != "" {
+		return needsCopy("the publication %s", problem)
 	}
-	for i, t := range next {
-		old := stored[i]
-		if reason := t.changedOutsideStream(old); reason != "" {
-			return nil, fmt.Errorf("%w: %s", errRecopy, reason)
-		}
-		t.TargetID = old.TargetID
-		for j := range t.Columns {
-			c := &t.Columns[j]
-			if j < len(old.Columns) {
-				c.Target, c.Added, c.Fill = old.Columns[j].Target, old.Columns[j].Added, old.Columns[j].Fill
-				continue
-			}
+	if reason := t.partsChanged(old); reason != "" {
+		return outdatedError(reason)
+	}
+	if !slices.Equal(t.numbers(t.key()), old.numbers(old.key())) || !slices.Equal(t.numbers(t.identity()), old.numbers(old.identity())) {
+		return needsCopy("its primary key or replica identity was changed")
+	}
+	if t.KeyIDs != old.KeyIDs {
+		return needsCopy("its key was created again, so its values may have repeated")
+	}
+	t.TargetID = old.TargetID
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		was := old.numbered(c.Number)
+		if was == nil {
 			var known bool
 			if c.Fill, known = t.fillOf(c, old); !known {
-				return nil, fmt.Errorf("%w: the stream lacks the values of the new column %s.%s", errRecopy, t, sqllex.QuoteName(c.Name))
+				return needsCopy("the stream lacks the values of the new column %s", sqllex.QuoteName(c.Name))
 			}
-			c.Target, c.Added = want.typeOf(t, c), true
+			c.Added = true
+			continue
+		}
+		if reason := c.valuesChanged(was); reason != "" {
+			return outdatedError(reason)
+		}
+		if c.Added, c.Fill = was.Added, was.Fill; c.Target.Enum {
+			c.Target = was.Target
 		}
 	}
-	return next, nil
+	return t.recordAlterations(old, position, flushed)
 }
 
-func altered(format string, args ...any) error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "the mirror cannot follow a change in PostgreSQL: %s", fmt.Sprintf(format, args...)).WithHint(recopyHint)
-}
-
-func (t *table) checkDefinition(old *table, version int) error {
-	if t.String() != old.String() {
-		return altered("table %s was renamed to %s", old, t)
-	}
-	for i, was := range old.Columns {
-		name := t.String() + "." + sqllex.QuoteName(was.Name)
-		if i >= len(t.Columns) || t.Columns[i].Number != was.Number {
-			return altered("column %s was dropped", name)
-		}
-		switch c := t.Columns[i]; {
-		case c.Name != was.Name:
-			return altered("column %s was renamed to %s", name, sqllex.QuoteName(c.Name))
-		case c.Type != was.Type || c.Modifier != was.Modifier:
-			return altered("the type of column %s was changed from %s to %s", name, was.TypeName, c.TypeName)
-		case c.Expression != was.Expression:
-			return altered("the expression of the generated column %s was changed", name)
-		}
-	}
-	if err := t.checkSupported(false, version); err != nil {
-		return err
-	}
-	if !slices.Equal(t.key(), old.key()) || !slices.Equal(t.identity(), old.identity()) {
-		return altered("the primary key or the replica identity of %s was changed", t)
-	}
-	return nil
-}
-
-// changedOutsideStream returns why rows may have changed without messages in the stream, or "".
-func (t *table) changedOutsideStream(old *table) string {
+// partsChanged returns why rows may have come, gone or changed without messages in the stream, or "".
+func (t *table) partsChanged(old *table) string {
 	for _, was := range old.Parts {
 		p := t.part(was.OID)
 		if p == nil || p.OID != t.OID && p.Attached != was.Attached {
 			return "the partition " + was.Name + " was detached or dropped"
 		}
+		rewritten := p.Storage != was.Storage
+		switch {
+		case old.Fingerprints != nil && p.Published != was.Published:
+			return "the publication of " + p.Name + " was altered"
+		case len(p.Layout) < len(was.Layout):
+			return "a change of " + p.Name + " was undone"
 		// ALTER COLUMN ... TYPE ... USING can change all values and keep the type.
-		if p.Storage != was.Storage && !slices.Equal(p.Revisions[:len(was.Revisions)], was.Revisions) {
+		case rewritten && !slices.Equal(p.Revisions[:len(was.Revisions)], was.Revisions):
 			return p.Name + " was altered and rewritten"
+		// PostgreSQL refuses SET UNLOGGED only for a table that the publication names.
+		case rewritten && !p.Member && (p.Toast == 0 || p.Toast != was.Toast):
+			return p.Name + " was rewritten, and may have been unlogged"
+		case rewritten && t.ViaRoot && p.OID != t.OID:
+			return "the partition " + p.Name + " may have been truncated"
 		}
-		// PostgreSQL refuses SET UNLOGGED for a published table, but not for its partitions.
-		if p.OID != t.OID && p.Storage != was.Storage && (p.Toast == 0 || p.Toast != was.Toast) {
-			return "the partition " + p.Name + " was rewritten, and may have been unlogged"
-		}
-		// The stream has only the names of columns, and a later column can take the name.
-		if slices.Contains(p.Layout[len(was.Layout):], "") {
-			return "a column of " + p.Name + " was added and dropped"
+		for i, name := range was.Layout {
+			at := t.column(p.Layout[i])
+			if at < 0 || p.Revisions[i] == was.Revisions[i] {
+				continue
+			}
+			if t.Columns[at].Generated == "v" || p.Missing[p.Layout[i]] != was.Missing[name] || old.Fingerprints != nil && p.sends(p.Layout[i]) != was.sends(name) {
+				return "the expression of column " + sqllex.QuoteName(p.Layout[i]) + " may have changed"
+			}
 		}
 	}
 	for _, p := range t.Parts {
@@ -100,22 +85,43 @@ func (t *table) changedOutsideStream(old *table) string {
 		case old.part(p.OID) != nil:
 		case !p.Born:
 			return "the partition " + p.Name + " was attached"
+		case !p.Inherited:
+			return "the partition " + p.Name + " was published after its creation"
 		case p.Kind != "p" && p.Storage != p.OID: // A table's first storage has its OID.
 			return "the new partition " + p.Name + " was rewritten"
 		}
 	}
-	if t.KeyIDs != old.KeyIDs {
-		return "the key of " + t.String() + " was created again, so its values may have repeated"
+	return ""
+}
+
+// sameText reports whether a change between two types that rewrites no row keeps the text of all values.
+func sameText(a, b uint32) bool {
+	plain := []uint32{pgtype.TextOID, pgtype.VarcharOID}
+	return a == b || slices.Contains(plain, a) && slices.Contains(plain, b)
+}
+
+// valuesChanged returns why the stored values of a column no longer stand for those in PostgreSQL, or "".
+func (c *column) valuesChanged(was *column) string {
+	name := sqllex.QuoteName(c.Name)
+	switch {
+	case !sameText(c.Type, was.Type) || !c.Target.widens(was.Target):
+		return fmt.Sprintf("the type of column %s was changed from %s to %s", name, was.TypeName, c.TypeName)
+	case (c.Generated == "") != (was.Generated == ""):
+		return "the expression of column " + name + " was changed"
+	case c.Shape != was.Shape:
+		return "the type " + was.TypeName + " was altered"
 	}
-	for i, was := range old.Columns {
-		if t.Columns[i].Shape != was.Shape {
-			return "the type " + was.TypeName + " was altered"
+	rewritten := 0
+	for oid, label := range was.Labels {
+		if c.Labels[oid] != label {
+			return fmt.Sprintf("the label %s of the enum %s was renamed", sqllex.QuoteString(label), was.TypeName)
 		}
-		for oid, label := range was.Labels {
-			if t.Columns[i].Labels[oid] != label {
-				return fmt.Sprintf("the label %s of the enum %s was renamed", sqllex.QuoteString(label), was.TypeName)
-			}
+		if was.LabelRevisions != nil && c.LabelRevisions[oid] != was.LabelRevisions[oid] {
+			rewritten++
 		}
+	}
+	if rewritten > 0 { // Labels can swap their names for a while.
+		return "labels of the enum " + was.TypeName + " were altered"
 	}
 	return ""
 }
@@ -123,20 +129,77 @@ func (t *table) changedOutsideStream(old *table) string {
 // fillOf returns the value that an added column has in all older rows, if the catalog proves that there is one.
 func (t *table) fillOf(c *column, old *table) (fill *string, known bool) {
 	var first string
-	var present bool
+	var has bool
 	for i, p := range t.leaves() {
 		value, ok := p.Missing[c.Name]
 		// A rewrite stores the values in the rows, and clears the catalog's.
 		if was := old.part(p.OID); !ok && (was == nil || was.Storage != p.Storage) {
 			return nil, false
 		}
-		if i > 0 && (value != first || ok != present) {
+		if i > 0 && (value != first || ok != has) {
 			return nil, false
 		}
-		first, present = value, ok
+		first, has = value, ok
 	}
-	if present {
+	if has {
+		first = c.convert(cell{first, present}).text
 		fill = &first
 	}
-	return fill, c.Expression == ""
+	return fill, c.Generated == "" && c.Number > len(old.root().Layout)
+}
+
+// recordAlterations notes how the tuples that are still to come may differ from the definition.
+func (t *table) recordAlterations(old *table, position, flushed pglogrepl.LSN) error {
+	t.Settled = old.Settled
+	for i := range t.Parts {
+		p := &t.Parts[i]
+		was := old.part(p.OID)
+		if was == nil {
+			continue
+		}
+		if p.Altered = map[int]alteration{}; position < old.Settled {
+			maps.Copy(p.Altered, was.Altered)
+		}
+		for j, name := range p.Layout {
+			switch at := t.column(name); {
+			// Release 0.3 may have added a column ahead of the stream.
+			case j >= len(was.Layout) || old.Fingerprints == nil && at >= 0 && t.Columns[at].Added:
+				p.Altered[j] |= added
+			case name == "" && was.Layout[j] != "" && was.sends(was.Layout[j]):
+				p.Altered[j] |= removed
+			case name != "" && p.Revisions[j] != was.Revisions[j]:
+				p.Altered[j] |= renamed
+			default:
+				continue
+			}
+			t.Settled = flushed
+		}
+	}
+	for _, p := range t.Parts {
+		if old.part(p.OID) == nil && (len(t.root().Altered) > 0 || slices.Contains(p.Layout, "")) {
+			return needsCopy("the partition %s was created while the columns changed", p.Name)
+		}
+	}
+	return nil
+}
+
+// sameColumns reports whether two definitions have the same tuples, and the same table in Skein.
+func (t *table) sameColumns(old *table) bool {
+	return slices.Equal(t.root().Layout, old.root().Layout) && slices.EqualFunc(t.Columns, old.Columns, func(a, b column) bool {
+		return a.Name == b.Name && a.Target.Name == b.Target.Name && (!a.Target.Enum || slices.Equal(a.LabelOrder, b.LabelOrder))
+	})
+}
+
+// mapsDifferently reports whether the options give an unchanged column another type, or no longer agree on leaving it out.
+func (t *table) mapsDifferently(old *table) bool {
+	for _, c := range t.Columns {
+		was := old.numbered(c.Number)
+		if was == nil || c.Type != was.Type || c.Modifier != was.Modifier {
+			continue
+		}
+		if c.Target.Enum != was.Target.Enum || !c.Target.Enum && c.Target.Name != was.Target.Name || c.Target.Trimmed != was.Target.Trimmed {
+			return true
+		}
+	}
+	return !slices.EqualFunc(t.Omitted, old.Omitted, func(a, b column) bool { return a.Number == b.Number })
 }

@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/jackc/pglogrepl"
-	"github.com/jackc/pgx/v5"
 
 	"skein/internal/base/sqllex"
 	"skein/sqlstate"
@@ -30,23 +28,23 @@ type largeRows struct {
 }
 
 // apply writes a table's changes in the open transaction, and resets them.
-func (m *mirror) apply(ctx context.Context, c *changes) error {
+func (s *session) apply(ctx context.Context, c *changes) error {
 	defer c.reset()
 	if c.truncated {
-		if err := m.target.exec(ctx, "TRUNCATE %s", m.target.nameOf(c.table)); err != nil {
+		if err := s.target.exec(ctx, "TRUNCATE %s", s.target.nameOf(c.table)); err != nil {
 			return fmt.Errorf("truncating the mirror of %s: %w", c.table, err)
 		}
 	}
 	var err error
 	if !c.keyed {
-		err = m.deleteRows(ctx, c)
-	} else if err = m.readUnchanged(ctx, c); err == nil {
-		err = m.deleteKeys(ctx, c)
+		err = s.deleteRows(ctx, c)
+	} else if err = s.readUnchanged(ctx, c); err == nil {
+		err = s.deleteKeys(ctx, c)
 	}
 	if err != nil {
 		return err
 	}
-	return m.insertRows(ctx, c)
+	return s.insertRows(ctx, c)
 }
 
 // pending returns the rows for which a condition holds.
@@ -78,7 +76,7 @@ func (c *changes) hasListedKey() string {
 }
 
 // readUnchanged completes the rows whose large values the stream has omitted.
-func (m *mirror) readUnchanged(ctx context.Context, c *changes) error {
+func (s *session) readUnchanged(ctx context.Context, c *changes) error {
 	rows := c.pending(func(p *pendingRow) bool { return p.origin != nil })
 	if len(rows) == 0 {
 		return nil
@@ -96,8 +94,8 @@ func (m *mirror) readUnchanged(ctx context.Context, c *changes) error {
 	var found, total int
 	c.readBackBytes = leastReadBackBytes
 	tooLarge := func() bool { return total > mostReadBackBytes && len(rows) > 1 }
-	err := m.target.eachRow(ctx, fmt.Sprintf("SELECT s.n, %s FROM %s t, %s WHERE %s",
-		join(columns, ", ", func(_, i int) string { return "t." + sqllex.QuoteName(c.table.Columns[i].Name) + "::text" }), m.target.nameOf(c.table),
+	err := s.target.eachRow(ctx, fmt.Sprintf("SELECT s.n, %s FROM %s t, %s WHERE %s",
+		join(columns, ", ", func(_, i int) string { return "t." + sqllex.QuoteName(c.table.Columns[i].Name) + "::text" }), s.target.nameOf(c.table),
 		c.listed(), c.hasListedKey()), parameterLists(keys), func(stored row) {
 		n, _ := strconv.Atoi(stored[0].text) // a BIGINT
 		values, size := rows[n-1].values, 0
@@ -122,11 +120,11 @@ func (m *mirror) readUnchanged(ctx context.Context, c *changes) error {
 	return nil
 }
 
-func (m *mirror) deleteKeys(ctx context.Context, c *changes) error {
+func (s *session) deleteKeys(ctx context.Context, c *changes) error {
 	if len(c.deleted) == 0 {
 		return nil
 	}
-	n, err := m.target.ExecWith(ctx, fmt.Sprintf("DELETE FROM %s t USING %s WHERE %s", m.target.nameOf(c.table), c.listed(), c.hasListedKey()), parameterLists(c.deleted))
+	n, err := s.target.ExecWith(ctx, fmt.Sprintf("DELETE FROM %s t USING %s WHERE %s", s.target.nameOf(c.table), c.listed(), c.hasListedKey()), parameterLists(c.deleted))
 	if err != nil {
 		return fmt.Errorf("deleting rows of %s: %w", c.table, err)
 	}
@@ -139,8 +137,8 @@ func (m *mirror) deleteKeys(ctx context.Context, c *changes) error {
 // deleteRows deletes from a table without a key. SQL cannot tell equal rows apart, so it deletes
 // all copies and leaves the surplus to be inserted again. Text is compared, because JSON has no
 // equality, and that of other types joins values such as 0 and -0.
-func (m *mirror) deleteRows(ctx context.Context, c *changes) error {
-	rows := c.pending(func(p *pendingRow) bool { return p.count < 0 })
+func (s *session) deleteRows(ctx context.Context, c *changes) error {
+	rows := c.pending(func(p *pendingRow) bool { return p.count < 0 || c.rereads })
 	if len(rows) == 0 {
 		return nil
 	}
@@ -148,11 +146,11 @@ func (m *mirror) deleteRows(ctx context.Context, c *changes) error {
 	for i, p := range rows {
 		values[i] = p.values.pick(c.match)
 	}
-	counts, err := m.target.query(ctx, fmt.Sprintf(
+	counts, err := s.target.query(ctx, fmt.Sprintf(
 		"WITH d AS (DELETE FROM %s t USING %s WHERE ROW(%s)::text = ROW(%s)::text RETURNING s.n) SELECT n, count(*) FROM d GROUP BY n",
-		m.target.nameOf(c.table), c.listed(), c.eachMatch("t.%[1]s", ", "), c.eachMatch("s.c%[3]d::%[2]s", ", ")), parameterLists(values))
+		s.target.nameOf(c.table), c.listed(), c.eachMatch("t.%[1]s", ", "), c.eachMatch("s.c%[3]d::%[2]s", ", ")), parameterLists(values))
 	if sqlstate.CodeOf(err) == sqlstate.ProgramLimitExceeded {
-		return fmt.Errorf("a row of %s is too large to be found without a primary key: %w\n%s", c.table, err, recopyHint)
+		return needsCopy("a row is too large to be found without a primary key: %v", err)
 	}
 	if err != nil {
 		return fmt.Errorf("deleting rows of %s: %w", c.table, err)
@@ -168,15 +166,19 @@ func (m *mirror) deleteRows(ctx context.Context, c *changes) error {
 	return nil
 }
 
-func (m *mirror) insertRows(ctx context.Context, c *changes) error {
+func (s *session) insertRows(ctx context.Context, c *changes) error {
 	rows := c.pending(func(p *pendingRow) bool { return p.count > 0 })
 	if len(rows) == 0 {
 		return nil
 	}
-	if err := m.source.generate(ctx, c.table, rows); err != nil {
-		return fmt.Errorf("computing the generated columns of %s in PostgreSQL: %w", c.table, err)
+	values := make([]row, len(rows))
+	for i, p := range rows {
+		values[i] = p.values
 	}
-	return m.target.ingest(ctx, m.targetOf(c.table), newRowReader(c.table, func() (row, error) {
+	if err := s.source.generate(ctx, c.table, values); err != nil {
+		return err
+	}
+	return s.target.ingest(ctx, s.target.tableOf(c.table), newRowReader(c.table, func() (row, error) {
 		if len(rows) == 0 {
 			return nil, nil
 		}
@@ -186,54 +188,4 @@ func (m *mirror) insertRows(ctx context.Context, c *changes) error {
 		}
 		return p.values, nil
 	}))
-}
-
-// generate computes the generated columns, which the stream omits. PostgreSQL evaluates them,
-// because Skein may lack a function or round differently.
-func (s *source) generate(ctx context.Context, t *table, rows []*pendingRow) error {
-	var generated []int
-	var outputs []string
-	for i, c := range t.Columns {
-		if c.Expression != "" {
-			generated, outputs = append(generated, i), append(outputs, fmt.Sprintf("(%s)::%s", c.Expression, c.TypeName))
-		}
-	}
-	if len(generated) == 0 {
-		return nil
-	}
-	selected := strings.Join(outputs, ", ")
-	arguments := []any{pgx.QueryResultFormats{pgx.TextFormatCode}, len(rows)}
-	lists, inputs := []string{"generate_series(1, $1::int)"}, []string{}
-	aliases := "n"
-	for i, c := range t.Columns {
-		// An expression spells the name with or without its outer quotes.
-		if quoted := sqllex.QuoteName(c.Name); c.Expression != "" || !strings.Contains(selected, quoted[1:len(quoted)-1]) {
-			continue
-		}
-		values := make([]*string, len(rows))
-		for j, p := range rows {
-			if p.values[i].kind == present {
-				values[j] = &p.values[i].text
-			}
-		}
-		arguments = append(arguments, values)
-		lists, aliases = append(lists, fmt.Sprintf("unnest($%d::text[])", len(lists)+1)), fmt.Sprintf("%s, c%d", aliases, i)
-		input := fmt.Sprintf("s.c%d::%s", i, c.TypeName)
-		if c.Collation != "" {
-			input += " COLLATE " + c.Collation
-		}
-		inputs = append(inputs, input+" AS "+sqllex.QuoteName(c.Name))
-	}
-	result, err := s.Query(ctx, fmt.Sprintf("SELECT g.* FROM ROWS FROM (%s) s (%s), LATERAL (SELECT %s FROM (SELECT %s) i) g ORDER BY s.n",
-		strings.Join(lists, ", "), aliases, selected, strings.Join(inputs, ", ")), arguments...)
-	if err != nil {
-		return err
-	}
-	defer result.Close()
-	for n := 0; result.Next(); n++ {
-		for j, text := range result.RawValues() {
-			rows[n].values[generated[j]] = cellOf(text)
-		}
-	}
-	return result.Err()
 }

@@ -3,110 +3,89 @@ package mirror
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
-	"github.com/jackc/pgx/v5"
-
-	"skein/internal/base/sqllex"
-	"skein/sqlstate"
+	"skein/cmd/skein/internal/pgsource"
+	"skein/internal/client"
 )
 
-// table is a source table as PostgreSQL's catalog describes it. The state stores it as JSON.
-type table struct {
-	OID          uint32
-	Schema, Name string
-	Kind         string // relkind
-	Columns      []column
-	// Parts are the table itself and its partitions at all levels.
-	Parts []part
-	// PrimaryKey is empty for a deferrable key, whose values may repeat within a transaction.
-	PrimaryKey    []string
-	IdentityIndex []string // the columns of REPLICA IDENTITY USING INDEX
-	// KeyIDs changes when one of these keys is dropped and created again.
-	KeyIDs string
+// The queries of this file lock no table. Each takes the name of the publication as $1.
 
-	TargetID string // Skein's id of the table that the mirror owns
-}
+// describeTables bounds the tables of one query, and so its time.
+const describeTables = 20
 
-type column struct {
-	Name       string
-	Number     int
-	Type       uint32
-	Modifier   int32
-	TypeName   string
-	Collation  string            `json:",omitempty"`
-	Expression string            `json:",omitempty"` // of a generated column
-	Labels     map[string]string `json:",omitempty"` // of an enum, by their OIDs
-	// Shape changes with the composite types and the enums within the type, which determine the text of its values.
-	Shape string `json:",omitempty"`
-	// Base is the type that remains without domains and arrays. Arrays counts the latter.
-	Base               uint32
-	BaseModifier       int32
-	Arrays, Dimensions int
+// fingerprints has a digest of the catalog's rows about each of some relations and enums.
+type fingerprints map[uint32]string
 
-	Target sqlType
-	// Added marks a column that is newer than the copy. Rows from before it have the value Fill.
-	Added bool    `json:",omitempty"`
-	Fill  *string `json:",omitempty"`
-}
+// fingerprintOf is the digest for the OID f.oid. It uses only index lookups.
+const fingerprintOf = `hashtextextended(concat_ws(';',
+	(SELECT concat_ws(' ', xmin, relfilenode, (SELECT nspname FROM pg_namespace WHERE oid = relnamespace),
+		(SELECT string_agg(oid::text, ' ' ORDER BY oid) FROM {schemas} s WHERE pnnspid = relnamespace AND pnpubid = pub.oid),
+		CASE WHEN relispartition THEN (SELECT sum((SELECT oid::int8 FROM pg_publication_rel WHERE prrelid = relid AND prpubid = pub.oid))
+			FROM pg_partition_ancestors(f.oid)) END) FROM pg_class WHERE oid = f.oid),
+	(SELECT sum(hashtext(xmin::text)::int8 * attnum) FROM pg_attribute WHERE attrelid = f.oid AND attnum > 0),
+	(SELECT sum(hashtext(xmin::text)) FROM pg_inherits WHERE inhparent = f.oid),
+	(SELECT sum(hashtext(xmin::text)) FROM pg_index WHERE indrelid = f.oid AND (indisprimary OR indisreplident)),
+	(SELECT sum(hashtext(xmin::text)) FROM pg_enum WHERE enumtypid = f.oid),
+	(SELECT oid FROM pg_publication_rel WHERE prrelid = f.oid AND prpubid = pub.oid), pub.xmin), 0)::text`
 
-type part struct {
-	OID                         uint32
-	Name                        string // qualified and quoted
-	Kind, Persistence, Identity string // relkind, relpersistence and relreplident
-	// Attached is the transaction that has made it a partition. Born means that it was created as one.
-	Attached string
-	Born     bool
-	// Storage changes when the rows are rewritten or truncated.
-	Storage uint32
-	// Toast is the OID of the TOAST table, or 0. A rewrite by ALTER TABLE replaces it, but TRUNCATE, VACUUM and CLUSTER do not.
-	Toast uint32
-	// Layout has the names of the columns in their stored order, with "" for a dropped one.
-	Layout []string
-	// Revisions are the transactions that last altered each column.
-	Revisions []string
-	// Missing has the values of added columns in the rows that are stored without them.
-	Missing map[string]string `json:",omitempty"`
-}
-
-// describeQuery takes the tables' OIDs. A partition was created as one if an inherited column's
-// catalog row is as old as that of ctid, because ATTACH PARTITION updates the rows of all user columns.
-// The OIDs of users' types begin at 16384.
+// describeQuery takes the tables' OIDs, and whether to print expressions, which can wait for a lock.
+// A partition was created as one if an inherited column's catalog row is as old as that of ctid, because
+// ATTACH PARTITION updates the rows of all user columns. The OIDs of users' objects begin at 16384.
 const describeQuery = `
 WITH RECURSIVE tree (root, oid, attached) AS (
-	SELECT o, o, '' FROM unnest($1::oid[]) o
+	SELECT o, o, '' FROM unnest($2::oid[]) o
 	UNION ALL SELECT root, inhrelid, i.xmin::text FROM tree JOIN pg_inherits i ON inhparent = tree.oid
+), lineage (oid, ancestor) AS (
+	SELECT oid, oid FROM tree
+	UNION SELECT l.oid, inhparent FROM lineage l JOIN pg_inherits ON inhrelid = ancestor WHERE (SELECT relispartition FROM pg_class WHERE oid = ancestor)
 ), keys AS (
 	SELECT coalesce((SELECT min(oid) FROM pg_constraint WHERE conrelid = indrelid AND conindid = indexrelid AND contype IN ('p', 'u')), indexrelid) AS id,
 		indrelid, indisprimary, indisreplident, (SELECT json_agg(attname ORDER BY n) FROM unnest(indkey) WITH ORDINALITY k (number, n)
 		JOIN pg_attribute ON attrelid = indrelid AND attnum = number WHERE n <= indnkeyatts) AS names
-	FROM pg_index WHERE indrelid = ANY ($1) AND (indisprimary OR indisreplident) AND indimmediate AND indisvalid AND indisunique AND NOT indisexclusion
+	FROM pg_index WHERE indrelid = ANY ($2) AND (indisprimary OR indisreplident) AND indimmediate AND indisvalid AND indisunique AND NOT indisexclusion
+), inside (root, type, oid) AS (
+	SELECT attrelid, atttypid, atttypid FROM pg_attribute WHERE attrelid = ANY ($2) AND attnum > 0 AND atttypid >= 16384
+	UNION SELECT root, type, used FROM inside JOIN pg_type t USING (oid), LATERAL (
+		SELECT refobjid FROM pg_depend WHERE classid = 'pg_type'::regclass AND objid = t.oid AND refclassid = classid
+		UNION ALL SELECT f.atttypid FROM pg_attribute f WHERE f.attrelid = t.typrelid AND f.attnum > 0) u (used)
+), byte_orders AS MATERIALIZED (
+	SELECT l.oid FROM pg_collation l, pg_database d WHERE datname = current_database()
+		AND CASE CASE collprovider WHEN 'd' THEN coalesce(to_json(d) ->> 'datlocprovider', 'c') ELSE collprovider::text END
+			WHEN 'b' THEN true WHEN 'c' THEN CASE collprovider WHEN 'd' THEN datcollate ELSE collcollate END ~ '^(C|POSIX)($|\.)' END
 )
-SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname, 'Kind', relkind,
+SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname, 'Kind', relkind, 'ViaRoot', pubviaroot,
 	'PrimaryKey', (SELECT names FROM keys WHERE indrelid = c.oid AND indisprimary),
 	'IdentityIndex', (SELECT names FROM keys WHERE indrelid = c.oid AND indisreplident AND relreplident = 'i' AND relkind = 'r'),
 	'KeyIDs', (SELECT string_agg(id::text, ' ' ORDER BY id) FROM keys WHERE indrelid = c.oid),
+	'Fingerprints', (SELECT json_object_agg(f.oid, ` + fingerprintOf + `) FROM (SELECT oid FROM tree WHERE root = c.oid
+		UNION SELECT CASE typtype WHEN 'e' THEN oid ELSE typrelid END FROM inside JOIN pg_type USING (oid) WHERE root = c.oid AND typtype IN ('e', 'c')) f),
 	'Columns', (SELECT json_agg(json_build_object('Name', attname, 'Number', attnum, 'Type', atttypid::int8, 'Modifier', atttypmod,
 			'TypeName', format_type(atttypid, atttypmod), 'Collation', nullif(attcollation, 0)::regcollation::text,
-			'Expression', (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = attrelid AND adnum = attnum AND attgenerated <> ''),
-			'Labels', (SELECT json_object_agg(e.oid, enumlabel) FROM pg_enum e WHERE enumtypid = base.oid),
+			'Linguistic', attcollation <> 0 AND attcollation NOT IN (SELECT oid FROM byte_orders),
+			'Generated', attgenerated::text, 'Expression', CASE WHEN $3 THEN pg_get_expr(adbin, adrelid) END,
+			'Inputs', (SELECT json_agg(DISTINCT m[1]::int) FROM regexp_matches(adbin::text, ':varattno (\d+)', 'g') m),
+			'Reproducible', adbin::text !~ '(funcid|type) \d{5}|COERCEVIAIO|consttype 3734',
+			'Labels', enum.labels, 'LabelOrder', enum.sorted, 'LabelRevisions', enum.revisions,
 			'Shape', CASE WHEN base.oid >= 16384 THEN (
-				WITH RECURSIVE inside (oid) AS (
-					SELECT base.oid
-					UNION SELECT used FROM inside JOIN pg_type t USING (oid), LATERAL (
-						SELECT refobjid FROM pg_depend WHERE classid = 'pg_type'::regclass AND objid = t.oid AND refclassid = classid
-						UNION ALL SELECT f.atttypid FROM pg_attribute f WHERE f.attrelid = t.typrelid AND f.attnum > 0) u (used))
 				SELECT md5(string_agg(item, ' ' ORDER BY item)) FROM inside JOIN pg_type t USING (oid), LATERAL (
 					SELECT concat_ws(':', f.attrelid, f.attnum, f.atttypid) FROM pg_attribute f WHERE f.attrelid = t.typrelid AND f.attnum > 0
-					UNION ALL SELECT concat_ws(':', e.oid, e.xmin) FROM pg_enum e WHERE enumtypid = t.oid AND t.oid <> base.oid) i (item)) END,
+					UNION ALL SELECT concat_ws(':', e.oid, e.xmin) FROM pg_enum e WHERE enumtypid = t.oid AND t.oid <> base.oid) i (item)
+				WHERE root = c.oid AND type = a.atttypid) END,
+			'BaseSchema', CASE WHEN base.oid >= 16384 THEN (SELECT s.nspname FROM pg_type t JOIN pg_namespace s ON s.oid = typnamespace WHERE t.oid = base.oid) END,
+			'BaseName', CASE WHEN base.oid >= 16384 THEN (SELECT typname FROM pg_type WHERE oid = base.oid) END,
 			'Base', base.oid::int8, 'BaseModifier', base.modifier, 'Arrays', base.arrays, 'Dimensions', attndims) ORDER BY attnum)
-		FROM pg_attribute, LATERAL (
+		FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum AND attgenerated <> '', LATERAL (
 			WITH RECURSIVE w (oid, modifier, arrays, depth) AS (
 				SELECT atttypid, atttypmod, 0, 0
 				UNION ALL SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, CASE typtype WHEN 'd' THEN typtypmod ELSE modifier END,
 					arrays + (typtype <> 'd')::int, depth + 1
-				FROM w JOIN pg_type t USING (oid) WHERE typtype = 'd' OR typinput = 'array_in'::regproc AND typdelim = ',')
-			SELECT * FROM w ORDER BY depth DESC LIMIT 1) base
+				FROM w, LATERAL (SELECT * FROM pg_type WHERE oid = w.oid OFFSET 0) t WHERE typtype = 'd' OR typinput = 'array_in'::regproc AND typdelim = ',')
+			SELECT * FROM w ORDER BY depth DESC LIMIT 1) base, LATERAL (
+			SELECT json_object_agg(e.oid, enumlabel), json_agg(enumlabel ORDER BY enumsortorder), json_object_agg(e.oid, e.xmin::text)
+			FROM pg_enum e WHERE enumtypid = base.oid) enum (labels, sorted, revisions)
 		WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped),
 	'Parts', (SELECT json_agg(json_build_object('OID', p.oid::int8, 'Name', format('%I.%I', pn.nspname, p.relname), 'Kind', p.relkind,
 			'Persistence', p.relpersistence, 'Identity', p.relreplident, 'Attached', attached, 'Storage', p.relfilenode::int8,
@@ -116,128 +95,119 @@ SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname,
 				WHERE attrelid = p.oid AND a.attinhcount > 0 AND s.attnum = -1 AND a.xmin = s.xmin AND a.cmin = s.cmin),
 			'Revisions', (SELECT json_agg(xmin::text ORDER BY attnum) FROM pg_attribute WHERE attrelid = p.oid AND attnum > 0),
 			'Missing', (SELECT json_object_agg(attname, array_to_string(attmissingval, '')) FROM pg_attribute
-				WHERE attrelid = p.oid AND atthasmissing AND NOT attisdropped)) ORDER BY p.oid)
-		FROM tree JOIN pg_class p USING (oid) JOIN pg_namespace pn ON pn.oid = p.relnamespace WHERE root = c.oid))
-FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY ($1) ORDER BY nspname, relname`
+				WHERE attrelid = p.oid AND atthasmissing AND NOT attisdropped),
+			'Published', CASE WHEN pubinsert AND pubupdate AND pubdelete AND pubtruncate THEN pub.xmin::text || ' ' || cover.ids END,
+			'Member', member.oid IS NOT NULL, 'Inherited', cover.inherited, 'Listed', prattrs IS NOT NULL,
+			'Filtered', prqual IS NOT NULL AND NOT EXISTS (SELECT FROM {schemas} s WHERE pnpubid = pub.oid AND pnnspid = p.relnamespace),
+			'Unsent', (SELECT json_agg(attname ORDER BY attnum) FROM pg_attribute WHERE attrelid = p.oid AND attnum > 0 AND NOT attisdropped
+				AND NOT coalesce(attnum = ANY (prattrs), attgenerated = '' OR attgenerated = {generated}, false))) ORDER BY p.oid)
+		FROM tree JOIN pg_class p USING (oid) JOIN pg_namespace pn ON pn.oid = p.relnamespace
+		LEFT JOIN {members} member ON prrelid = p.oid AND prpubid = pub.oid, LATERAL (
+			SELECT string_agg(id, ' ' ORDER BY id), bool_or(ancestor <> p.oid) FROM lineage l, LATERAL (
+				SELECT 'all' WHERE puballtables
+				UNION ALL SELECT r.oid::text FROM pg_publication_rel r WHERE r.prrelid = ancestor AND r.prpubid = pub.oid
+				UNION ALL SELECT concat(s.oid, ':', d.xmin) FROM {schemas} s JOIN pg_depend d ON refobjid = pnnspid AND refclassid = 'pg_namespace'::regclass
+				WHERE pnpubid = pub.oid AND classid = 'pg_class'::regclass AND objid = ancestor) m (id)
+			WHERE l.oid = p.oid) cover (ids, inherited)
+		WHERE root = c.oid))
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_publication pub ON pubname = $1 WHERE c.oid = ANY ($2)`
 
-// describe returns those of the tables that exist.
-func (s *source) describe(ctx context.Context, oids []uint32) ([]*table, error) {
-	rows, _ := s.Query(ctx, describeQuery, oids) // CollectRows returns the error
-	tables, err := pgx.CollectRows(rows, pgx.RowTo[*table])
+// listQuery takes OIDs, names of tables, names of schemas, and whether to list the publication's tables.
+const listQuery = `
+SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname, 'Wild', wild) FROM (
+	SELECT oid, bool_or(wild) AS wild FROM (
+		SELECT unnest($2::oid[]), false
+		UNION ALL SELECT oid, false FROM pg_class WHERE relname = ANY ($3::name[])
+		UNION ALL SELECT oid, true FROM pg_class WHERE (cardinality($4::name[]) > 0 OR $5) AND relkind IN ('r', 'p') AND NOT relispartition
+			AND relpersistence <> 't' AND oid >= 16384 AND relnamespace IN (
+			SELECT n.oid FROM pg_namespace n LEFT JOIN pg_publication pub ON pubname = $1 AND $5
+			WHERE nspname = ANY ($4) OR puballtables OR EXISTS (SELECT FROM {schemas} s WHERE pnpubid = pub.oid AND pnnspid = n.oid))
+		UNION ALL SELECT r.prrelid, true FROM pg_publication_rel r JOIN pg_publication pub ON pub.oid = prpubid WHERE pubname = $1 AND $5 AND NOT EXISTS (
+			SELECT FROM pg_partition_ancestors(r.prrelid) JOIN pg_publication_rel a ON a.prrelid = relid WHERE a.prpubid = pub.oid AND relid <> r.prrelid)
+	) l (oid, wild) GROUP BY oid) l JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = relnamespace ORDER BY nspname, relname`
+
+// catalogQuery runs a query with one column. It stands in for the parts of the catalog that an older server lacks.
+func catalogQuery[T any](ctx context.Context, s *source, query string, args ...any) ([]T, error) {
+	schemas, members, generated := "pg_publication_namespace", "pg_publication_rel", "pubgencols"
+	if s.Version < 15_00_00 {
+		schemas = "(SELECT 0::oid AS oid, 0::oid AS pnpubid, 0::oid AS pnnspid WHERE false)"
+		members = "(SELECT *, NULL::int2[] AS prattrs, NULL AS prqual FROM pg_publication_rel)"
+	}
+	if s.Version < 18_00_00 {
+		generated = "''"
+	}
+	query = strings.NewReplacer("{schemas}", schemas, "{members}", members, "{generated}", generated).Replace(query)
+	values, err := pgsource.Values[T](ctx, s.Conn, query, append([]any{s.publication}, args...)...)
 	if err != nil {
 		return nil, fmt.Errorf("reading PostgreSQL's catalog: %w", err)
 	}
-	return tables, nil
+	return values, nil
 }
 
-// resolve describes the selected tables, checks that they can be mirrored, and chooses their types.
-func (s *source) resolve(ctx context.Context, want selection) ([]*table, error) {
-	oids := make([]uint32, len(want.Tables))
-	for i, name := range want.Tables {
-		if err := s.QueryRow(ctx, "SELECT coalesce(to_regclass($1)::oid, 0)", name).Scan(&oids[i]); err != nil {
-			return nil, fmt.Errorf("looking for table %s in PostgreSQL: %w", name, err)
-		}
-		if oids[i] == 0 {
-			return nil, sqlstate.New(sqlstate.UndefinedTable, "PostgreSQL has no table %s", name).WithHint("Check --tables and the database in the URL.")
-		}
-	}
-	tables, err := s.describe(ctx, oids)
-	if err != nil {
-		return nil, err
-	}
-	if len(tables) != len(oids) {
-		return nil, fmt.Errorf("a table was created or dropped just now: %w", errAgain)
-	}
-	unknown := slices.Clone(want.Text)
-	for _, t := range tables {
-		if err := t.checkSupported(want.Once, s.version); err != nil {
+// describe returns the tables of those entries whose sources exist.
+func (s *source) describe(ctx context.Context, entries []*entry) (map[uint32]*table, error) {
+	found := map[uint32]*table{}
+	for some := range slices.Chunk(oidsOf(entries), describeTables) {
+		tables, err := catalogQuery[*table](ctx, s, describeQuery, some, s.expressions)
+		if err != nil {
 			return nil, err
 		}
-		for _, p := range t.Parts {
-			if p.OID != t.OID && slices.Contains(oids, p.OID) {
-				return nil, sqlstate.New(sqlstate.InvalidParameter, "--tables names both %s and its partition %s", t, p.Name)
-			}
-		}
-		for i := range t.Columns {
-			c := &t.Columns[i]
-			c.Target = want.typeOf(t, c)
-			unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == sqllex.QuoteName(t.Schema, t.Name, c.Name) })
+		for _, t := range tables {
+			found[t.OID] = t
 		}
 	}
-	if len(unknown) > 0 {
-		return nil, sqlstate.New(sqlstate.UndefinedColumn, "--text names %s, which is no column of the mirrored tables", unknown[0])
-	}
-	return tables, nil
+	return found, nil
 }
 
-// String returns the table's quoted name in PostgreSQL.
-func (t *table) String() string { return sqllex.QuoteName(t.Schema, t.Name) }
-
-// key returns the primary key in Skein.
-func (t *table) key() []string {
-	if len(t.PrimaryKey) > 0 {
-		return t.PrimaryKey
-	}
-	return t.IdentityIndex
-}
-
-// identity returns the columns by which the stream names a row. It is empty if only the whole row does.
-func (t *table) identity() []string {
-	if len(t.IdentityIndex) > 0 {
-		return t.IdentityIndex
-	}
-	return t.PrimaryKey
-}
-
-func (t *table) column(name string) int {
-	return slices.IndexFunc(t.Columns, func(c column) bool { return c.Name == name })
-}
-
-func (t *table) part(oid uint32) *part {
-	if i := slices.IndexFunc(t.Parts, func(p part) bool { return p.OID == oid }); i >= 0 {
-		return &t.Parts[i]
-	}
-	return nil
-}
-
-// leaves returns the parts that hold rows.
-func (t *table) leaves() []part {
-	return slices.DeleteFunc(slices.Clone(t.Parts), func(p part) bool { return p.Kind == "p" })
-}
-
-// checkSupported refuses a table whose changes the stream would omit, and one whose publication
-// would make PostgreSQL refuse UPDATE and DELETE.
-func (t *table) checkSupported(once bool, version int) error {
-	refuse := func(why string, args ...any) *sqlstate.Error {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot mirror %s: %s", t, fmt.Sprintf(why, args...))
-	}
-	switch {
-	case t.Kind != "r" && t.Kind != "p":
-		return refuse("it is not a table")
-	case t.Kind == "r" && len(t.Parts) > 1:
-		return refuse("other tables inherit from it")
-	case len(t.Columns) == 0:
-		return refuse("it has no columns")
-	case once:
-		return nil
-	case t.Kind == "p" && len(t.PrimaryKey) == 0:
-		return refuse("it is partitioned and has no immediate primary key, so a new partition would have no replica identity").
-			WithHint("Add a primary key, or mirror its partitions.")
-	}
-	for _, p := range t.leaves() {
-		if p.Kind != "r" || p.Persistence != "p" {
-			return refuse("%s is unlogged, temporary or foreign, so its changes are not in the WAL", p.Name)
-		}
-		if p.Identity != "f" && (p.Identity != "d" || len(t.PrimaryKey) == 0) && (p.Identity != "i" || len(t.IdentityIndex) == 0) {
-			return refuse("%s has no usable replica identity, and PostgreSQL refuses UPDATE and DELETE on such a table while it is published", p.Name).
-				WithHint("Add a primary key, or run in PostgreSQL: ALTER TABLE %s REPLICA IDENTITY FULL.", p.Name)
-		}
-		for _, c := range t.Columns {
-			// From version 18, PostgreSQL counts generated columns in a full identity.
-			if c.Expression != "" && (slices.Contains(t.identity(), c.Name) || p.Identity == "f" && version >= 18_00_00) {
-				return refuse("the generated column %s is part of its replica identity", sqllex.QuoteName(c.Name))
-			}
+// outdated returns the OIDs whose fingerprints are no longer the given ones.
+func (s *source) outdated(ctx context.Context, known ...fingerprints) (map[uint32]bool, error) {
+	var oids []uint32
+	var digests []string
+	for _, f := range known {
+		for _, oid := range slices.Sorted(maps.Keys(f)) {
+			oids, digests = append(oids, oid), append(digests, f[oid])
 		}
 	}
-	return nil
+	if len(oids) == 0 {
+		return nil, nil
+	}
+	oids, err := catalogQuery[uint32](ctx, s, `SELECT f.oid FROM unnest($2::oid[], $3::text[]) f (oid, digest)
+		LEFT JOIN pg_publication pub ON pubname = $1 WHERE digest <> `+fingerprintOf, oids, digests)
+	changed := map[uint32]bool{}
+	for _, oid := range oids {
+		changed[oid] = true
+	}
+	return changed, err
+}
+
+func (f fingerprints) among(oids map[uint32]bool) bool {
+	for oid := range f {
+		if oids[oid] {
+			return true
+		}
+	}
+	return false
+}
+
+// listed is a relation that the selection or an entry may mean.
+type listed struct {
+	client.Table
+	OID  uint32
+	Wild bool // a wildcard or the publication selects it
+}
+
+// list returns the relations that have the OIDs or the names of entries, and the selected ones, in the order of their names.
+func (s *source) list(ctx context.Context, want selection, entries []*entry) ([]listed, error) {
+	var names, schemas []string
+	for _, pattern := range want.Tables {
+		if name, wild := parsePattern(pattern); wild {
+			schemas = append(schemas, name.Schema)
+		} else {
+			names = append(names, name.Name)
+		}
+	}
+	for _, e := range entries {
+		names = append(names, e.Source.Name)
+	}
+	return catalogQuery[listed](ctx, s, listQuery, oidsOf(entries), names, schemas, len(want.Tables) == 0)
 }

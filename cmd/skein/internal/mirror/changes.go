@@ -9,9 +9,11 @@ import (
 // then to delete, and then to insert.
 type changes struct {
 	table *table
-	// match lists the columns that identify a row. Without a key, these are all but the generated ones.
+	// match lists the columns that identify a row. Without a key, these are all that the stream has.
 	match []int
 	keyed bool
+	// rereads means that all stored copies of a changed row are replaced, because their generated values can change alone.
+	rereads bool
 	// readBackBytes is the expected size of a row's unchanged values.
 	readBackBytes int
 
@@ -37,10 +39,11 @@ func newChanges(t *table) *changes {
 		c.match = append(c.match, t.column(name))
 	}
 	for i, column := range t.Columns {
-		if !c.keyed && column.Expression == "" {
+		if !c.keyed && t.root().sends(column.Name) {
 			c.match = append(c.match, i)
 		}
 	}
+	c.rereads = !c.keyed && !t.reproducible()
 	c.reset()
 	return c
 }
@@ -70,7 +73,7 @@ func (c *changes) add(r row, count int) *pendingRow {
 		p = &pendingRow{values: r}
 		c.rows[string(index)] = p
 	}
-	if p.count += count; p.count == 0 {
+	if p.count += count; p.count == 0 && !c.rereads {
 		delete(c.rows, string(index))
 	}
 	return p

@@ -1,13 +1,10 @@
 package mirror
 
 import (
-	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/jackc/pglogrepl"
-
-	"skein/internal/base/sqllex"
-	"skein/sqlstate"
 )
 
 const (
@@ -16,73 +13,122 @@ const (
 	cellBytes   = 24
 )
 
-// decoder turns the messages of pgoutput into the changes of tables.
+// decoder turns the messages of pgoutput into the changes of some tables. It ignores those of others.
 type decoder struct {
-	tables    []*changes
-	relations map[uint32]*relation
-	// bytes is the estimated size of the changes since the last flush.
+	layouts map[uint32]*pglogrepl.RelationMessage
+	// relations is indexed by the OIDs of parts. A partition can belong to several mirrored tables.
+	relations map[uint32][]*relation
+	// changed has the tables with changes since the last flush.
+	changed []*followed
+	// bytes is the estimated size of those changes.
 	bytes int
 	// count is the number of changes since the last commit.
 	count int
 }
 
+// followed is a table with its collected changes.
+type followed struct {
+	*entry
+	changes *changes
+	listed  bool // in the decoder's changed
+}
+
 // relation maps the tuples of a table or partition to the rows of its mirrored table.
 type relation struct {
-	*changes
-	columns []int // the index in the row of each value of a tuple
+	*followed
+	columns []int // the index in the row of each value of a tuple; nil until the first tuple of a layout
 	blank   row   // the values of the columns that a tuple lacks
 }
 
-func newDecoder(tables []*table) *decoder {
-	d := &decoder{relations: map[uint32]*relation{}}
-	for _, t := range tables {
-		d.tables = append(d.tables, newChanges(t))
+func newDecoder(entries []*entry) *decoder {
+	d := &decoder{layouts: map[uint32]*pglogrepl.RelationMessage{}, relations: map[uint32][]*relation{}}
+	for _, e := range entries {
+		d.addParts(&followed{entry: e, changes: newChanges(e.Table)})
 	}
 	return d
 }
 
-// describe records the layout of the tuples that follow. It fails with errRecopy if the known definitions do not explain it.
-func (d *decoder) describe(message *pglogrepl.RelationMessage) error {
-	unexplained := fmt.Errorf("%w: the stream has rows of %s from a definition that no longer exists", errRecopy, sqllex.QuoteName(message.Namespace, message.RelationName))
-	at := slices.IndexFunc(d.tables, func(c *changes) bool { return c.table.part(message.RelationID) != nil })
-	if at < 0 {
-		return unexplained
-	}
-	t := d.tables[at].table
-	r := &relation{changes: d.tables[at], blank: make(row, len(t.Columns))}
-	// Columns that have swapped their names for a while are in another order.
-	layout := slices.DeleteFunc(slices.Clone(t.part(message.RelationID).Layout), func(name string) bool {
-		i := t.column(name)
-		return i < 0 || t.Columns[i].Expression != ""
-	})
-	for n, sent := range message.Columns {
-		if n >= len(layout) || layout[n] != sent.Name {
-			return unexplained
-		}
-		i := t.column(sent.Name)
-		if t.Columns[i].Type != sent.DataType || t.Columns[i].Modifier != sent.TypeModifier || sent.Flags&1 == 0 && slices.Contains(r.match, i) {
-			return unexplained
-		}
-		r.columns = append(r.columns, i)
-	}
-	for i, c := range t.Columns {
-		if !c.Added && c.Expression == "" && !slices.Contains(r.columns, i) {
-			return unexplained
-		}
-		if c.Fill != nil {
-			r.blank[i] = cell{*c.Fill, present}
+// addParts makes a table's partitions known.
+func (d *decoder) addParts(f *followed) {
+	for _, p := range f.Table.Parts {
+		if !slices.ContainsFunc(d.relations[p.OID], func(r *relation) bool { return r.followed == f }) {
+			d.relations[p.OID] = append(d.relations[p.OID], &relation{followed: f})
 		}
 	}
-	d.relations[message.RelationID] = r
+}
+
+// decode records a message of the transaction that commits at a position. It calls explain for a table that cannot
+// take the message, and tries once more if that returns nil. It fails with tableErrors, or with the error of explain.
+func (d *decoder) decode(message pglogrepl.Message, position pglogrepl.LSN, explain func(*entry) error) error {
+	var oid uint32
+	var before, after *pglogrepl.TupleData
+	switch m := message.(type) {
+	case *pglogrepl.RelationMessage:
+		if d.layouts[m.RelationID] = m; d.relations[m.RelationID] == nil {
+			delete(d.layouts, m.RelationID)
+		}
+		for _, r := range d.relations[m.RelationID] {
+			r.columns = nil
+		}
+	case *pglogrepl.TruncateMessage:
+		return d.truncate(m.RelationIDs)
+	case *pglogrepl.InsertMessage:
+		oid, after = m.RelationID, m.Tuple
+	case *pglogrepl.UpdateMessage:
+		oid, before, after = m.RelationID, m.OldTuple, m.NewTuple
+	case *pglogrepl.DeleteMessage:
+		oid, before = m.RelationID, m.OldTuple
+	}
+	for _, r := range d.relations[oid] {
+		for explained := false; ; explained = true {
+			var err error
+			if r.columns == nil {
+				err = r.bind(d.layouts[oid], position)
+			}
+			if err == nil {
+				err = d.change(r, message.Type(), before, after)
+			}
+			if err == nil {
+				break
+			}
+			if explained {
+				return blame(r.entry, err)
+			}
+			if err := explain(r.entry); err != nil {
+				return err
+			}
+		}
+	}
 	return nil
 }
 
-// change records an INSERT, UPDATE or DELETE.
-func (d *decoder) change(kind pglogrepl.MessageType, oid uint32, before, after *pglogrepl.TupleData) error {
-	r := d.relations[oid]
-	if r == nil {
-		return badStream("a change of the undescribed relation %d", oid)
+// bind prepares for the tuples of a layout.
+func (r *relation) bind(layout *pglogrepl.RelationMessage, position pglogrepl.LSN) error {
+	t := r.Table
+	unexplained := needsCopy("the stream has rows from a definition that no longer exists")
+	if layout == nil {
+		return unexplained
 	}
+	columns, ok := t.align(layout, position)
+	for i, at := range columns {
+		ok = ok && (layout.Columns[i].Flags&1 != 0 || !slices.Contains(r.changes.match, at))
+	}
+	if !ok {
+		return unexplained
+	}
+	r.columns, r.blank = columns, make(row, len(t.Columns))
+	for i, c := range t.Columns {
+		if !t.part(layout.RelationID).sends(c.Name) {
+			r.blank[i] = cell{strconv.FormatUint(uint64(layout.RelationID), 10), generated}
+		} else if c.Fill != nil {
+			r.blank[i] = cell{*c.Fill, present}
+		}
+	}
+	return nil
+}
+
+// change records an INSERT, UPDATE or DELETE, or nothing if it fails.
+func (d *decoder) change(r *relation, kind pglogrepl.MessageType, before, after *pglogrepl.TupleData) error {
 	old, err := d.row(r, before)
 	if err != nil {
 		return err
@@ -91,19 +137,26 @@ func (d *decoder) change(kind pglogrepl.MessageType, oid uint32, before, after *
 	if err != nil {
 		return err
 	}
+	switch c := r.changes; {
+	case kind == pglogrepl.MessageTypeInsert && !now.incomplete():
+		c.insert(now)
+	case kind == pglogrepl.MessageTypeInsert || !c.keyed && (old == nil || old.incomplete()):
+		return needsCopy("the stream has an incomplete row")
+	case kind == pglogrepl.MessageTypeDelete:
+		c.delete(old)
+	case c.update(old, now):
+		d.bytes += c.readBackBytes
+	}
+	d.note(r.followed)
+	return nil
+}
+
+func (d *decoder) note(f *followed) {
 	d.count++
 	d.bytes += changeBytes
-	switch {
-	case kind == pglogrepl.MessageTypeInsert && !now.incomplete():
-		r.insert(now)
-	case kind == pglogrepl.MessageTypeInsert || !r.keyed && (old == nil || old.incomplete()):
-		return badStream("an incomplete row of %s", r.table)
-	case kind == pglogrepl.MessageTypeDelete:
-		r.delete(old)
-	case r.update(old, now):
-		d.bytes += r.readBackBytes
+	if !f.listed {
+		f.listed, d.changed = true, append(d.changed, f)
 	}
-	return nil
 }
 
 func (d *decoder) row(r *relation, tuple *pglogrepl.TupleData) (row, error) {
@@ -111,16 +164,19 @@ func (d *decoder) row(r *relation, tuple *pglogrepl.TupleData) (row, error) {
 		return nil, nil
 	}
 	if len(tuple.Columns) != len(r.columns) {
-		return nil, badStream("a row of %s with %d columns instead of %d", r.table, len(tuple.Columns), len(r.columns))
+		return nil, needsCopy("the stream has a row with %d columns instead of %d", len(tuple.Columns), len(r.columns))
 	}
 	values := slices.Clone(r.blank)
 	for i, sent := range tuple.Columns {
+		if r.columns[i] == ignored {
+			continue
+		}
 		var c cell
 		switch sent.DataType {
 		case pglogrepl.TupleDataTypeText:
-			c = cell{string(sent.Data), present}
-			if column := &r.table.Columns[r.columns[i]]; column.lacksLabel(c.text) {
-				return nil, fmt.Errorf("%w: a label of the enum %s was renamed", errRecopy, column.TypeName)
+			column := &r.Table.Columns[r.columns[i]]
+			if c = column.convert(cell{string(sent.Data), present}); column.lacksLabel(c.text) {
+				return nil, needsCopy("a label of the enum %s was renamed", column.TypeName)
 			}
 		case pglogrepl.TupleDataTypeToast:
 			c.kind = unchanged
@@ -131,23 +187,24 @@ func (d *decoder) row(r *relation, tuple *pglogrepl.TupleData) (row, error) {
 	return values, nil
 }
 
-// truncate fails with errRecopy if only some partitions of a table are truncated.
+// truncate fails for the tables of which only some partitions are truncated.
 func (d *decoder) truncate(oids []uint32) error {
-	for _, c := range d.tables {
-		leaves := c.table.leaves()
-		kept := slices.DeleteFunc(slices.Clone(leaves), func(p part) bool { return slices.Contains(oids, p.OID) })
-		if len(kept) == len(leaves) {
-			continue
+	seen, partly := map[*followed]bool{}, tableErrors{}
+	for _, oid := range oids {
+		for _, r := range d.relations[oid] {
+			if seen[r.followed] {
+				continue
+			}
+			seen[r.followed] = true
+			if slices.ContainsFunc(r.Table.senders(), func(p part) bool { return !slices.Contains(oids, p.OID) }) {
+				partly[r.ID] = needsCopy("some of its partitions were truncated")
+			}
+			r.changes.truncate()
+			d.note(r.followed)
 		}
-		if len(kept) > 0 {
-			return fmt.Errorf("%w: some partitions of %s were truncated", errRecopy, c.table)
-		}
-		c.truncate()
-		d.count++
+	}
+	if len(partly) > 0 {
+		return partly
 	}
 	return nil
-}
-
-func badStream(format string, args ...any) error {
-	return sqlstate.New(sqlstate.ProtocolViolation, "PostgreSQL has sent %s", fmt.Sprintf(format, args...)).WithHint(recopyHint)
 }

@@ -1,10 +1,12 @@
 // Package mirror copies tables from PostgreSQL to Skein, and follows them by logical replication.
+// docs/internals/mirror.md describes the design. These invariants hold:
 //
-// The table skein_mirrors holds each mirror's state. Every transaction that changes a mirrored
-// table first locks that row and checks its revision, and then stores the new position in it.
-// PostgreSQL learns of a position only after that commit. After a failure the mirror closes all
-// connections and reads the state again, which also resolves a commit with an unknown outcome.
+//   - A table in the state following has exactly the source transactions before the mirror's position.
+//   - Every transaction that changes such a table locks the mirror's row in skein_mirrors, checks its
+//     revision, and stores the new position in it. PostgreSQL learns of a position only after that commit.
+//   - A background copy changes only the tables that it has claimed, and checks the claim in each transaction.
+//   - A tuple is committed only if its table's definition was compared with PostgreSQL's catalog after its layout arrived.
+//   - After a failure the state is read again, which also resolves a commit with an unknown outcome.
 //
-// Values travel in PostgreSQL's text form, which Skein parses. The stream carries no definitions,
-// so the mirror compares PostgreSQL's catalog with the state before it commits.
+// Values travel in PostgreSQL's text form, which Skein parses.
 package mirror

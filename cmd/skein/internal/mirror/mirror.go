@@ -3,60 +3,86 @@ package mirror
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"reflect"
-	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"skein/cmd/skein/internal/pgsource"
 	"skein/internal/client"
 	"skein/sqlstate"
 )
 
-// recopyHint ends the errors after which only a new copy can help.
-const recopyHint = "Run the command once with --recopy to copy the tables again, or with --drop to remove the mirror. Until then PostgreSQL keeps its WAL for the slot."
-
-var (
-	// errAgain asks for a new attempt from the stored state.
-	errAgain = errors.New("starting again")
-	// errRecopy means that rows have changed outside the stream.
-	errRecopy = errors.New("copying the tables again")
-	// errReplay asks to roll back, and to read the stream again from the stored position.
-	errReplay = errors.New("reading the stream again")
-)
-
-// mirror is one run of the command.
+// mirror is what the goroutines of one command share.
 type mirror struct {
 	Options
-	want    selection
 	config  *pgx.ConnConfig
 	metrics *metrics
 
-	connected  bool      // some attempt has reached both servers and held the lock
-	installing bool      // the last copy has reached its commit, whose outcome may be unknown
-	failing    time.Time // the first failure since the last progress
+	enums  sync.Mutex // held while enum types are changed
+	logs   sync.Mutex
+	warned map[string]bool
+}
 
+// session is the connections of one goroutine.
+type session struct {
+	*mirror
+	source    *source
+	target    *store
 	largeRows map[uint32]largeRows // by the OID of the table
-
-	// These belong to the current attempt.
-	source *source
-	target *target
 }
 
 func newMirror(o Options) (*mirror, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	config, err := parseURL(o.URL)
-	return &mirror{Options: o, config: config, metrics: newMetrics(o.Name), largeRows: map[uint32]largeRows{}}, err
+	config, err := pgsource.ParseURL(o.URL)
+	if err == nil && config.ValidateConnect == nil && !o.Once {
+		config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
+	}
+	return &mirror{Options: o, config: config, metrics: newMetrics(o.Name), warned: map[string]bool{}}, err
+}
+
+// connect runs f with new connections. Its context ends with the connection to PostgreSQL.
+func (m *mirror) connect(ctx context.Context, f func(context.Context, *session) error) error {
+	conn, err := pgsource.Open(ctx, m.config)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return conn.Watch(ctx, func(ctx context.Context) error {
+		target, err := openTarget(ctx, &m.Options, "")
+		if err != nil {
+			return err
+		}
+		defer target.close()
+		source := &source{Conn: conn, slot: "skein_mirror_" + m.Name, expressions: !target.finalized}
+		return f(ctx, &session{m, source, &store{target: target}, map[uint32]largeRows{}})
+	})
+}
+
+// own excludes the mirror's other processes, and reads its state.
+func (s *session) own(ctx context.Context) error {
+	if err := s.source.lock(ctx); err != nil {
+		return err
+	}
+	return s.target.reload(ctx)
+}
+
+// usePublication chooses the publication of a selection, and describes it and the slot.
+func (s *session) usePublication(ctx context.Context, of selection) (objects, error) {
+	if s.source.publication = of.Publication; !of.Once {
+		s.source.publication = cmp.Or(of.Publication, s.source.slot)
+	}
+	found, err := s.source.objects(ctx)
+	s.source.sendsGenerated = found.generated || !found.publication && s.source.Version >= 18_00_00 && s.target.finalized
+	return found, err
 }
 
 // Run copies the tables unless an earlier run has, and follows them until ctx ends.
@@ -65,7 +91,8 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	if m.want, err = m.selection(); err != nil {
+	c := &coordinator{recopy: o.Recopy, retries: map[string]retry{}}
+	if c.want, err = m.selection(); err != nil {
 		return err
 	}
 	if o.Metrics != "" {
@@ -78,26 +105,24 @@ func Run(ctx context.Context, o Options) error {
 	pauses := backoff.NewExponentialBackOff()
 	pauses.InitialInterval, pauses.MaxInterval = 50*time.Millisecond, 3*time.Second
 	for {
-		err := m.attempt(ctx, m.run)
+		err := m.connect(ctx, c.run)
 		if err == nil {
 			return nil
 		}
-		if m.failing.IsZero() {
-			m.failing = time.Now()
+		if c.failing.IsZero() {
+			c.failing = time.Now()
 			pauses.Reset()
 		}
 		if ctx.Err() == nil {
 			// A planned restart is no failure, so it takes place with --retry 0 too.
-			planned := errors.Is(err, errAgain) && time.Since(m.failing) < time.Minute
-			if !planned && (!m.mayRepeat(err) || time.Since(m.failing) >= o.Retry) {
+			planned := errors.Is(err, errAgain) && time.Since(c.failing) < time.Minute
+			if !planned && (!mayRepeat(err, c.session != nil) || time.Since(c.failing) >= o.Retry) {
 				return err
 			}
 			m.logf("retrying: %v", err)
 		}
-		select {
-		case <-time.After(pauses.NextBackOff()):
-		case <-ctx.Done():
-			if !m.Once && !m.Recopy && m.target != nil && m.target.state.Copied {
+		if pgsource.Sleep(ctx, pauses.NextBackOff()) != nil {
+			if c.streaming {
 				return nil
 			}
 			return ctx.Err()
@@ -105,98 +130,58 @@ func Run(ctx context.Context, o Options) error {
 	}
 }
 
-// attempt runs f with new connections and the stored state.
-func (m *mirror) attempt(ctx context.Context, f func(context.Context) error) (err error) {
-	if m.source, err = openSource(ctx, m.config, m.Name); err != nil {
-		return err
+// mayRepeat is transient, except that an error without a SQLSTATE is taken for a wrong option until both servers were reached.
+func mayRepeat(err error, reached bool) bool {
+	if reached {
+		// The holder of the lock may be this process's previous connection.
+		return transient(err) || sqlstate.CodeOf(err) == sqlstate.ObjectInUse
 	}
-	defer m.source.close()
-	if err := m.source.lock(ctx); err != nil {
-		return err
-	}
-	if m.target, err = openTarget(ctx, &m.Options); err != nil {
-		return err
-	}
-	defer m.target.close()
-	m.connected = true
-	return f(ctx)
+	_, network := errors.AsType[*net.OpError](err)
+	_, skein := errors.AsType[*sqlstate.Error](err)
+	return transient(err) && (network || skein || client.MayRepeat(err) || pgsource.Code(err) != "" || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF))
 }
 
-func (m *mirror) run(ctx context.Context) error {
-	s := &m.target.state
-	if s.ID == "" {
-		s.ID = strings.ToLower(rand.Text())
-	}
-	switch {
-	case !s.Copied || m.Recopy:
-	case m.Once && m.installing: // The commit of the last attempt has succeeded.
-		return nil
-	case s.Selection.Once:
-		for _, name := range m.want.Tables {
-			if slices.Contains(s.Selection.Tables, name) {
-				return sqlstate.New(sqlstate.DuplicateTable, "mirror %s has copied %s with --once already", m.Name, name).WithHint("Add --recopy to replace its rows.")
-			}
-		}
-		s.Copied, s.Tables = false, nil
-	case !reflect.DeepEqual(s.Selection, m.want):
-		return sqlstate.New(sqlstate.ObjectNotInState, "mirror %s was created with other --tables, --text, --numeric-scale or --once; its tables are %s",
-			m.Name, strings.Join(s.Selection.Tables, ", ")).WithHint("Add --recopy to change it, or choose another --name.")
-	}
-	for needsCopy := !s.Copied || m.Recopy; ; {
-		if needsCopy {
-			if err := m.copy(ctx); err != nil || m.Once {
-				return err
-			}
-		}
-		err := m.follow(ctx)
-		if needsCopy = errors.Is(err, errRecopy); needsCopy {
-			m.logf("%v", err)
-		} else if !errors.Is(err, errReplay) {
-			return err
-		}
-		if err := cmp.Or(m.target.rollback(ctx), m.source.awaitRelease(ctx)); err != nil {
-			return err
-		}
-		// The rollback may have undone new columns.
-		*s = state{}
-		if err := m.target.load(ctx); err != nil {
-			return err
-		}
-		if !s.Copied {
-			return fmt.Errorf("another session has changed the mirror's row in %s: %w", m.target.home, errAgain)
-		}
-	}
-}
-
-// Drop removes a mirror's slot, publication and state. Its tables become ordinary tables.
+// Drop removes a mirror's slot, its own publication and its state. Its tables become ordinary tables.
 func Drop(ctx context.Context, o Options) error {
 	m, err := newMirror(o)
 	if err != nil {
 		return err
 	}
-	return m.attempt(ctx, func(ctx context.Context) error {
-		s := m.target.state
-		found, err := m.source.objects(ctx)
+	m.primaryAmongSeveral()
+	return m.connect(ctx, func(ctx context.Context, s *session) error {
+		if err := s.own(ctx); err != nil {
+			return err
+		}
+		state := s.target.state
+		found, err := s.usePublication(ctx, selection{})
 		switch {
 		case err != nil:
 			return err
-		case s.ID == "" && !found.slot && !found.publication:
-			return sqlstate.New(sqlstate.UndefinedObject, "there is no mirror %s", m.Name).WithHint("Give the --name and --schema of the mirror.")
-		case s.ID != "" && found.publication && found.owner != s.ID:
-			m.logf("the slot and the publication %s stay, because they belong to another mirror", m.source.name)
+		case state.ID == "" && !found.slot && !found.publication:
+			return m.unknown()
+		case state.ID != "" && found.publication && found.owner != state.ID || state.Selection.Once && found.slot:
+			m.logf("the slot and the publication %s stay, because they belong to another mirror", s.source.slot)
 		case found.slot || found.publication:
-			if err := m.source.dropObjects(ctx); err != nil {
+			if err := s.source.dropSlot(ctx); err != nil {
 				return err
 			}
-			m.logf("removed the slot and the publication %s", m.source.name)
-		case !s.Selection.Once:
-			m.logf("this database has no slot or publication %s", m.source.name)
+			if err := s.source.dropPublication(ctx); err != nil {
+				return err
+			}
+			m.logf("removed %s from PostgreSQL", s.source.slot)
+		case !state.Selection.Once:
+			m.logf("this database has no slot or publication %s", s.source.slot)
 		}
-		if s.ID == "" {
-			m.logf("%s has no mirror %s", m.target.home, m.Name)
+		if state.ID == "" {
+			m.logf("%s has no mirror %s", s.target.home(), m.Name)
 			return nil
 		}
-		if err := m.target.forget(ctx); err != nil {
+		if !state.Selection.Once {
+			if err := s.target.actAs(ctx, state.ID); err != nil {
+				return err
+			}
+		}
+		if err := s.target.forget(ctx); err != nil {
 			return err
 		}
 		m.logf("dropped mirror %s; its tables stay in Skein", m.Name)
@@ -204,31 +189,84 @@ func Drop(ctx context.Context, o Options) error {
 	})
 }
 
-// mayRepeat reports whether another attempt may do better.
-func (m *mirror) mayRepeat(err error) bool {
-	if errors.Is(err, errAgain) || client.MayRepeat(err) {
-		return true
-	}
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
-		switch e.Code {
-		case "57P01", "57P02", "57P03", "53300", "55006", "40001", "40P01":
-			return true
+// primaryAmongSeveral accepts a standby if the URL names no other host, because --once can copy from one.
+func (m *mirror) primaryAmongSeveral() {
+	for _, other := range m.config.Fallbacks {
+		if other.Host != m.config.Host || other.Port != m.config.Port {
+			return
 		}
-		return strings.HasPrefix(e.Code, "08")
 	}
-	if e, ok := errors.AsType[*sqlstate.Error](err); ok {
-		switch e.Code {
-		case sqlstate.Deadlock, sqlstate.SessionExpired, sqlstate.IdleTransaction, sqlstate.FailedTransaction, sqlstate.DiskFull:
-			return true
-		}
-		// The holder of the lock may be this process's previous connection.
-		return e.Code == sqlstate.ObjectInUse && m.connected
-	}
-	_, network := errors.AsType[*net.OpError](err)
-	return m.connected || network || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	m.config.ValidateConnect = nil
 }
 
-func (m *mirror) logf(format string, args ...any) { m.Log(fmt.Sprintf(format, args...)) }
+func (m *mirror) unknown() error {
+	return sqlstate.New(sqlstate.UndefinedObject, "there is no mirror %s", m.Name).WithHint("Give the --name and --schema of the mirror.")
+}
 
-// progressed restarts the time for retries.
-func (m *mirror) progressed() { m.failing = time.Time{} }
+func (m *mirror) logf(format string, args ...any) {
+	m.logs.Lock()
+	defer m.logs.Unlock()
+	m.Log(fmt.Sprintf(format, args...))
+}
+
+// mostWarnings bounds the warnings that are remembered. Beyond it they can repeat.
+const mostWarnings = 10_000
+
+// warnf logs a warning once.
+func (m *mirror) warnf(format string, args ...any) {
+	m.logs.Lock()
+	defer m.logs.Unlock()
+	if len(m.warned) >= mostWarnings {
+		clear(m.warned)
+	}
+	if line := "warning: " + fmt.Sprintf(format, args...); !m.warned[line] {
+		m.warned[line] = true
+		m.Log(line)
+	}
+}
+
+// setState changes an entry's state. A table that stops following keeps the time of its rows.
+func (s *session) setState(e *entry, state tableState, detail string) {
+	if e.State == following {
+		e.AsOf = s.target.state.current
+	}
+	e.State, e.Detail = state, detail
+}
+
+// suspend records why a table cannot go on.
+func (s *session) suspend(e *entry, err error) {
+	if isOutdated(err) || postponed(err) {
+		s.logf("%s needs a new copy: %v", e, err)
+		s.setState(e, copying, err.Error())
+		return
+	}
+	s.logf("%s has failed, and keeps its old rows: %v", e, err)
+	s.setState(e, failed, err.Error())
+}
+
+// recover reads the state again after errReplay or tableErrors, and suspends the tables of the latter. It returns other errors.
+func (s *session) recover(ctx context.Context, err error) error {
+	tables, _ := errors.AsType[tableErrors](err)
+	if ctx.Err() != nil || tables == nil && !errors.Is(err, errReplay) {
+		return cmp.Or(ctx.Err(), err)
+	}
+	id := s.target.state.ID
+	if err := s.target.reload(ctx); err != nil {
+		return err
+	}
+	if s.target.state.ID != id {
+		return fmt.Errorf("another session has changed the mirror's row in %s: %w", s.target.home(), errAgain)
+	}
+	if tables == nil {
+		return nil
+	}
+	for _, e := range s.target.state.entries {
+		if err := tables[e.ID]; err != nil {
+			if !s.target.finalized && !isOutdated(err) {
+				return err // State format 1 has no failed tables.
+			}
+			s.suspend(e, err)
+		}
+	}
+	return s.target.save(ctx)
+}

@@ -15,14 +15,16 @@ import (
 
 // Options are the flags of `skein mirror`.
 type Options struct {
-	URL          string
-	Name         string
-	Schema       string   // in Skein; "" keeps the source's schemas
-	Tables, Text []string // lists with commas
-	NumericScale int
-	Once, Recopy bool
-	Metrics      string // an address to listen on; "" for none
-	Retry        time.Duration
+	URL                   string
+	Name                  string
+	Schema                string   // in Skein; "" keeps the source's schemas
+	Tables, Text, Exclude []string // lists with commas
+	Publication           string   // "" for the mirror's own
+	Parallel              int
+	NumericScale          int
+	Once, Recopy          bool
+	Metrics               string // an address to listen on; "" for none
+	Retry                 time.Duration
 
 	Dial     func() (*client.Client, error)
 	Log      func(line string)
@@ -31,15 +33,48 @@ type Options struct {
 
 // selection is the part of the options that determines the tables in Skein.
 type selection struct {
-	Tables       []string // qualified, quoted and sorted
+	Tables       []string // qualified, quoted and sorted; none for the tables of Publication
 	Text         []string // likewise
+	Exclude      []string `json:",omitempty"`
+	Publication  string   `json:",omitempty"`
 	NumericScale int
 	Once         bool
 }
 
+// mostParallel bounds --parallel.
+const mostParallel = 64
+
+func wildcardOf(schema string) string { return sqllex.QuoteName(schema) + ".*" }
+
+// parsePattern reads an item of a selection's Tables. A wildcard has only a schema.
+func parsePattern(pattern string) (_ client.Table, wild bool) {
+	text, wild := strings.CutSuffix(pattern, ".*")
+	name, _ := client.ParseTable(text) // parseNames has quoted it
+	if wild {
+		return client.Table{Schema: name.Name}, true
+	}
+	return name, false
+}
+
+// patternOf returns the item of Tables that selects a table, which is "" for a table of the publication.
+func (s selection) patternOf(l listed) (pattern string, ok bool) {
+	if len(s.Tables) == 0 {
+		return "", l.Wild
+	}
+	if _, ok := slices.BinarySearch(s.Tables, quoted(l.Table)); ok {
+		return quoted(l.Table), true
+	}
+	return wildcardOf(l.Schema), l.Wild
+}
+
+// needsFormat2 reports whether release 0.3 would misread the selection.
+func (s selection) needsFormat2() bool {
+	return s.Publication != "" || len(s.Exclude) > 0 || slices.ContainsFunc(s.Tables, func(pattern string) bool { return strings.HasSuffix(pattern, "*") })
+}
+
 var mirrorName = regexp.MustCompile(`^[a-z0-9_]{1,40}$`)
 
-// check validates the options that Run and Drop share, and folds the schema as SQL does.
+// check validates the options that all commands share, and folds the schema as SQL does.
 func (o *Options) check() error {
 	if !mirrorName.MatchString(o.Name) {
 		return sqlstate.New(sqlstate.InvalidName, "--name must be up to 40 lower-case letters, digits and underscores")
@@ -56,7 +91,17 @@ func (o *Options) check() error {
 
 func (o *Options) selection() (selection, error) {
 	s := selection{NumericScale: o.NumericScale, Once: o.Once}
-	if len(o.Tables) == 0 {
+	if o.Publication != "" {
+		name, err := client.ParseTable(o.Publication)
+		if err != nil || name.Schema != "" || strings.HasPrefix(name.Name, "skein_mirror_") {
+			return s, sqlstate.New(sqlstate.InvalidName, "--publication %q must be a plain name that does not begin with skein_mirror_", o.Publication)
+		}
+		s.Publication = name.Name
+	}
+	if o.Parallel < 1 || o.Parallel > mostParallel {
+		return s, sqlstate.New(sqlstate.InvalidParameter, "--parallel must be from 1 to %d", mostParallel)
+	}
+	if len(o.Tables) == 0 && s.Publication == "" {
 		return s, sqlstate.New(sqlstate.InvalidParameter, "name the tables to mirror with --tables")
 	}
 	if s.NumericScale < 0 || s.NumericScale > maxDigits {
@@ -66,16 +111,24 @@ func (o *Options) selection() (selection, error) {
 	if s.Tables, err = parseNames("--tables", o.Tables, 2); err != nil {
 		return s, err
 	}
+	if s.Exclude, err = parseNames("--exclude-columns", o.Exclude, 3); err != nil {
+		return s, err
+	}
 	s.Text, err = parseNames("--text", o.Text, 3)
 	return s, err
 }
 
-// parseNames reads lists of names that have a number of parts. The first part defaults to public.
+// parseNames reads lists of names that have a number of parts. The first part defaults to public. A table's name can be *.
 func parseNames(flag string, lists []string, parts int) (names []string, _ error) {
 	for _, list := range lists {
 		for _, text := range splitUnquoted(list, ',') {
 			var name []string
-			for _, part := range splitUnquoted(strings.TrimSpace(text), '.') {
+			texts := splitUnquoted(strings.TrimSpace(text), '.')
+			wild := parts == 2 && texts[len(texts)-1] == "*"
+			if wild {
+				texts[len(texts)-1] = "any"
+			}
+			for _, part := range texts {
 				parsed, err := client.ParseTable(part)
 				if err != nil {
 					return nil, sqlstate.New(sqlstate.InvalidName, "%s has the malformed name %q", flag, text)
@@ -88,7 +141,11 @@ func parseNames(flag string, lists []string, parts int) (names []string, _ error
 			if len(name) != parts {
 				return nil, sqlstate.New(sqlstate.InvalidName, "the name %q of %s must have %d or %d parts", text, flag, parts-1, parts)
 			}
-			names = append(names, sqllex.QuoteName(name...))
+			if wild {
+				names = append(names, wildcardOf(name[0]))
+			} else {
+				names = append(names, sqllex.QuoteName(name...))
+			}
 		}
 	}
 	slices.Sort(names)
@@ -108,7 +165,7 @@ func splitUnquoted(s string, separator byte) (parts []string) {
 }
 
 // targetOf returns the name that a table has in Skein.
-func (o *Options) targetOf(t *table) client.Table {
+func (o *Options) targetOf(t client.Table) client.Table {
 	return client.Table{Schema: cmp.Or(o.Schema, t.Schema), Name: t.Name}
 }
 

@@ -1,7 +1,7 @@
 package mirror
 
 import (
-	"strings"
+	"strconv"
 	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -22,7 +22,14 @@ const (
 	present
 	// unchanged stands for a large value that an UPDATE has kept, which the stream omits.
 	unchanged
+	// generated stands for a generated value that the stream omits. The text is the OID of the row's part.
+	generated
 )
+
+func (c cell) integer() int64 {
+	n, _ := strconv.ParseInt(c.text, 10, 64) // NULL counts as 0
+	return n
+}
 
 type row []cell
 
@@ -35,13 +42,7 @@ func (r row) pick(columns []int) row {
 	return picked
 }
 
-func cellOf(text []byte) cell {
-	c := borrowedCell(text)
-	c.text = strings.Clone(c.text)
-	return c
-}
-
-// borrowedCell is cellOf without the copy. The cell is valid while text is unchanged.
+// borrowedCell returns a cell that is valid while text is unchanged.
 func borrowedCell(text []byte) cell {
 	if text == nil {
 		return cell{}
@@ -104,12 +105,9 @@ type rowReader struct {
 	next func() (row, error)
 	// packed is told of each record; it may be nil.
 	packed func(rows, bytes int64)
-	// limit ends the reader early once it has packed that many bytes; 0 for none.
-	limit int64
 
 	builder *array.RecordBuilder
 	record  arrow.RecordBatch
-	bytes   int64
 	done    bool // next has returned nil
 	err     error
 }
@@ -119,11 +117,17 @@ func newRowReader(t *table, next func() (row, error)) *rowReader {
 	return &rowReader{table: t, next: next, builder: newBuilder(len(t.Columns), arrow.BinaryTypes.String, name)}
 }
 
+func readerOf(t *table, rows []row) *rowReader {
+	return newRowReader(t, func() (next row, _ error) {
+		if len(rows) > 0 {
+			next, rows = rows[0], rows[1:]
+		}
+		return next, nil
+	})
+}
+
 // Next implements array.RecordReader, as do the methods after it.
 func (r *rowReader) Next() bool {
-	if r.limit > 0 && r.bytes >= r.limit {
-		return false
-	}
 	var rows, bytes int64
 	for !r.done && bytes < recordBytes {
 		var values row
@@ -144,7 +148,7 @@ func (r *rowReader) Next() bool {
 	if r.err != nil || rows == 0 && r.record != nil {
 		return false
 	}
-	r.record, r.bytes = r.builder.NewRecordBatch(), r.bytes+bytes
+	r.record = r.builder.NewRecordBatch()
 	if r.packed != nil {
 		r.packed(rows, bytes)
 	}

@@ -4,219 +4,151 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pglogrepl"
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
+	"skein/cmd/skein/internal/pgsource"
 	"skein/internal/base/sqllex"
 	"skein/sqlstate"
 )
 
-const (
-	oldestVersion = 13_00_00
-	// patience bounds short waits, and the steps that clean up after a failure.
-	patience = 5 * time.Second
-)
+// patience bounds short waits, and the steps that clean up after a failure.
+const patience = 5 * time.Second
 
-// sourceSettings fix the text forms of values, and override the defaults of the role. The server
-// ends the session of an unreachable mirror within a minute, which frees its lock.
-const sourceSettings = `SELECT pg_catalog.set_config(name, value, false) FROM (VALUES
-	('search_path', 'pg_catalog'), ('DateStyle', 'ISO, MDY'), ('IntervalStyle', 'postgres'), ('TimeZone', 'UTC'),
-	('extra_float_digits', '3'), ('bytea_output', 'hex'), ('standard_conforming_strings', 'on'), ('array_nulls', 'on'),
-	('quote_all_identifiers', 'off'), ('row_security', 'off'), ('jit', 'off'), ('default_transaction_read_only', 'off'),
-	('default_transaction_isolation', 'read committed'), ('statement_timeout', '0'), ('lock_timeout', '0'),
-	('transaction_timeout', '0'), ('idle_session_timeout', '0'), ('idle_in_transaction_session_timeout', '0'),
-	('wal_sender_timeout', '1min'), ('tcp_keepalives_idle', '30'), ('tcp_keepalives_interval', '10'), ('tcp_keepalives_count', '3')
-	) s (name, value) JOIN pg_catalog.pg_settings USING (name)`
-
-// parseURL returns errors that repeat no part of the URL, because any part may be a misplaced password.
-func parseURL(url string) (*pgx.ConnConfig, error) {
-	malformed := sqlstate.New(sqlstate.InvalidParameter, "the source is not a valid URL of the form postgres://USER@HOST:PORT/DATABASE").
-		WithHint("Check its options, and percent-encode characters such as @, / and #. PGPASSWORD can hold the password.")
-	scheme, rest, _ := strings.Cut(url, "://")
-	if scheme != "postgres" && scheme != "postgresql" {
-		return nil, malformed
-	}
-	if end := strings.IndexAny(rest, "/?#"); end >= 0 && strings.Contains(rest[end:], "@") {
-		return nil, malformed
-	}
-	config, err := pgx.ParseConfig(url)
-	if file, ok := errors.AsType[*fs.PathError](err); ok {
-		return nil, fmt.Errorf("reading a file that the source's options name: %w", file)
-	} else if err != nil {
-		return nil, malformed
-	}
-	if config.ConnectTimeout == 0 {
-		config.ConnectTimeout = 15 * time.Second
-	}
-	delete(config.RuntimeParams, "replication")
-	config.RuntimeParams["client_encoding"] = "UTF8"
-	if config.RuntimeParams["application_name"] == "" {
-		config.RuntimeParams["application_name"] = "skein mirror"
-	}
-	return config, nil
-}
-
-// source is the ordinary connection to PostgreSQL.
+// source is a connection to PostgreSQL, with the names of the mirror's objects there.
 type source struct {
-	*pgx.Conn
-	name    string // of the slot and the publication
-	version int
+	*pgsource.Conn
+	slot        string // also the name of the mirror's own publication
+	publication string
+	// sendsGenerated means that the publication has, or will be created with, publish_generated_columns.
+	sendsGenerated bool
+	// expressions means that descriptions need the text of generated columns, for state format 1.
+	expressions bool
 }
 
-func openSource(ctx context.Context, config *pgx.ConnConfig, mirror string) (*source, error) {
-	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return nil, fmt.Errorf("connecting to PostgreSQL: %w", err)
-	}
-	s := &source{Conn: conn, name: "skein_mirror_" + mirror}
-	if _, err = s.Exec(ctx, sourceSettings); err == nil {
-		err = s.QueryRow(ctx, "SELECT current_setting('server_version_num')::int").Scan(&s.version)
-	}
-	if err == nil && s.version < oldestVersion {
-		err = sqlstate.New(sqlstate.FeatureNotSupported, "a source older than PostgreSQL 13 is not supported")
-	}
-	if err != nil {
-		s.close()
-		return nil, err
-	}
-	return s, nil
-}
-
-func (s *source) close() { disconnect(s.PgConn()) }
-
-func disconnect(conn *pgconn.PgConn) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	_ = conn.Close(ctx) // it closes the socket in any case
+// on returns the same source on another connection.
+func (s *source) on(conn *pgsource.Conn) *source {
+	other := *s
+	other.Conn = conn
+	return &other
 }
 
 // lock excludes other processes with the same mirror name until the connection closes.
 func (s *source) lock(ctx context.Context) error {
-	_, err := s.Exec(ctx, "SET LOCAL lock_timeout = '3s'; SELECT pg_advisory_lock(hashtextextended("+sqllex.QuoteString(s.name)+", 0))")
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == string(sqlstate.LockNotAvailable) {
-		return sqlstate.New(sqlstate.ObjectInUse, "another process is running %s on this database", s.name).WithHint("Stop it, or choose another --name.")
+	err := s.Exec(ctx, "SET LOCAL lock_timeout = '3s'; SELECT pg_advisory_lock(hashtextextended("+sqllex.QuoteString(s.slot)+", 0))")
+	if pgsource.Locked(err) {
+		return sqlstate.New(sqlstate.ObjectInUse, "another process is running %s on this database", s.slot).WithHint("Stop it, or choose another --name.")
 	}
 	return err
 }
 
-// replicate opens a replication connection, and returns the identity of its database.
-func (s *source) replicate(ctx context.Context) (_ *pgconn.PgConn, system string, _ error) {
-	config := s.Config().Config.Copy()
-	config.RuntimeParams["replication"] = "database"
-	conn, err := pgconn.ConnectConfig(ctx, config)
+// checkSettings fails unless the server can be followed without harm.
+func (s *source) checkSettings(ctx context.Context) error {
+	var level, standbys, name string
+	err := s.Scan(ctx, "SELECT current_setting('wal_level'), current_setting('synchronous_standby_names'), current_setting('application_name')", nil, &level, &standbys, &name)
 	if err != nil {
-		return nil, "", fmt.Errorf("opening a replication connection to PostgreSQL: %w", err)
+		return err
 	}
-	var id pglogrepl.IdentifySystemResult
-	if err = conn.Exec(ctx, sourceSettings).Close(); err == nil {
-		id, err = pglogrepl.IdentifySystem(ctx, conn)
+	if level != "logical" {
+		return sqlstate.New(sqlstate.ObjectNotInState, "PostgreSQL has wal_level = %s", level).WithHint("Set wal_level = logical and restart it, or only copy with --once.")
 	}
-	if err != nil {
-		disconnect(conn)
-		return nil, "", err
+	for standby := range strings.FieldsFuncSeq(standbys, func(r rune) bool { return strings.ContainsRune("(),", r) }) {
+		if standby = strings.Trim(standby, ` "`); standby == "*" || strings.EqualFold(standby, name) {
+			return sqlstate.New(sqlstate.ObjectNotInState, "synchronous_standby_names matches %q, so PostgreSQL's commits would wait for the mirror", name).
+				WithHint("List the standbys by name.")
+		}
 	}
-	return conn, fmt.Sprintf("database %s of cluster %s on timeline %d", id.DBName, id.SystemID, id.Timeline), nil
+	return nil
 }
 
-// objects describes what PostgreSQL has under the mirror's name.
+// objects describes the mirror's slot and publication.
 type objects struct {
 	slot, lost  bool
 	foreignSlot bool // in another database
 	confirmed   pglogrepl.LSN
 	publication bool
+	complete    bool   // it publishes all operations
+	generated   bool   // it publishes stored generated columns
 	owner       string // the id of the mirror that has created the publication
-	revision    string // changes with every ALTER PUBLICATION
-	flushed     pglogrepl.LSN
+	revision    string // begins with its OID, and changes with every ALTER PUBLICATION
 }
 
 func (s *source) objects(ctx context.Context) (o objects, _ error) {
-	err := s.QueryRow(ctx, `
+	err := s.Scan(ctx, `
 		SELECT (s.database = current_database()) IS TRUE, (s.wal_status = 'lost') IS TRUE,
 			s.slot_name IS NOT NULL AND s.database IS DISTINCT FROM current_database(), coalesce(s.confirmed_flush_lsn, '0/0')::text,
-			p.oid IS NOT NULL, coalesce(obj_description(p.oid, 'pg_publication'), ''),
-			concat_ws(' ', p.oid, p.xmin, (SELECT md5(string_agg(r.oid::text, ' ' ORDER BY r.oid)) FROM pg_publication_rel r WHERE r.prpubid = p.oid)),
-			CASE WHEN pg_is_in_recovery() THEN '0/0' ELSE pg_current_wal_flush_lsn()::text END
-		FROM (SELECT $1::name) n (name) LEFT JOIN pg_replication_slots s ON s.slot_name = n.name LEFT JOIN pg_publication p ON p.pubname = n.name`,
-		s.name).Scan(&o.slot, &o.lost, &o.foreignSlot, &o.confirmed, &o.publication, &o.owner, &o.revision, &o.flushed)
+			p.oid IS NOT NULL, (pubinsert AND pubupdate AND pubdelete AND pubtruncate) IS TRUE, (to_json(p) ->> 'pubgencols' = 's') IS TRUE,
+			coalesce(obj_description(p.oid, 'pg_publication'), ''),
+			concat_ws(' ', p.oid, p.xmin, (SELECT md5(string_agg(r.oid::text, ' ' ORDER BY r.oid)) FROM pg_publication_rel r WHERE r.prpubid = p.oid))
+		FROM (SELECT) n LEFT JOIN pg_replication_slots s ON s.slot_name = $1 LEFT JOIN pg_publication p ON p.pubname = $2`,
+		[]any{s.slot, s.publication}, &o.slot, &o.lost, &o.foreignSlot, &o.confirmed, &o.publication, &o.complete, &o.generated, &o.owner, &o.revision)
 	return o, err
 }
 
-// await gives a condition some time to become true, and returns late if it does not.
-func (s *source) await(ctx context.Context, late error, condition string, argument any) error {
-	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		var holds bool
-		err := s.QueryRow(ctx, "SELECT "+condition, argument).Scan(&holds)
-		if err != nil || holds {
+// errLate means that a condition has not become true in time.
+var errLate = errors.New("PostgreSQL is not ready")
+
+// await gives a condition some time to become true.
+func await(ctx context.Context, condition func() (bool, error)) error {
+	for began, pause := time.Now(), time.Millisecond; time.Since(began) < patience; pause = min(2*pause, 50*time.Millisecond) {
+		if holds, err := condition(); err != nil || holds {
 			return err
 		}
-		if time.Since(began) > patience {
-			return late
+		if err := pgsource.Sleep(ctx, pause); err != nil {
+			return err
 		}
 	}
+	return errLate
 }
 
 // awaitRelease waits for the sender of a closed connection to release the slot.
 func (s *source) awaitRelease(ctx context.Context) error {
-	return s.await(ctx, nil, "NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", s.name)
-}
-
-// awaitVisible waits until queries see those of some transactions that may have changed a definition.
-// The stream can have a commit before they do.
-func (s *source) awaitVisible(ctx context.Context, xids []uint32) error {
-	if len(xids) == 0 {
-		return nil
+	err := await(ctx, func() (bool, error) {
+		return pgsource.Value[bool](ctx, s.Conn, "SELECT NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", s.slot)
+	})
+	if errors.Is(err, errLate) {
+		return nil // The next use of the slot names its holder.
 	}
-	late := fmt.Errorf("a commit in PostgreSQL is not visible yet, and may wait for a synchronous standby: %w", errAgain)
-	return s.await(ctx, late, `NOT EXISTS (SELECT FROM pg_locks WHERE mode IN ('ExclusiveLock', 'AccessExclusiveLock') GROUP BY virtualtransaction
-		HAVING bool_or(locktype IN ('relation', 'object')) AND bool_or(granted AND transactionid::text::oid IN (SELECT unnest($1::oid[]))))`, xids)
+	return err
 }
 
-func (s *source) dropObjects(ctx context.Context) error {
-	if err := s.awaitRelease(ctx); err != nil {
+// awaitVisible waits until queries see some transactions of the stream.
+func (s *source) awaitVisible(ctx context.Context, xids []uint32) (now pgsource.Visibility, _ error) {
+	err := await(ctx, func() (_ bool, err error) {
+		now, err = s.Visibility(ctx)
+		return !slices.ContainsFunc(xids, func(xid uint32) bool { return !now.Sees(xid) }), err
+	})
+	if errors.Is(err, errLate) {
+		err = fmt.Errorf("a commit in PostgreSQL is not visible yet, and may wait for a synchronous standby: %w", errAgain)
+	}
+	return now, err
+}
+
+func (s *source) freeSlots(ctx context.Context) (int, error) {
+	return pgsource.Value[int](ctx, s.Conn, "SELECT current_setting('max_replication_slots')::int - count(*) FROM pg_replication_slots")
+}
+
+func (s *source) dropSlot(ctx context.Context) error {
+	err := s.awaitRelease(ctx)
+	if err == nil {
+		err = s.Exec(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()", s.slot)
+	}
+	if err != nil {
+		return fmt.Errorf("removing the slot %s: %w", s.slot, err)
+	}
+	return nil
+}
+
+// replaceSlot gives the mirror's slot the position of a temporary one.
+func (s *source) replaceSlot(ctx context.Context, temporary string) error {
+	if err := s.dropSlot(ctx); err != nil {
 		return err
 	}
-	_, err := s.Exec(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()", s.name)
-	if err == nil {
-		_, err = s.Exec(ctx, "DROP PUBLICATION IF EXISTS "+s.name)
-	}
-	if err != nil {
-		return fmt.Errorf("removing the slot and the publication %s: %w", s.name, err)
+	if err := s.Exec(ctx, "SELECT pg_copy_logical_replication_slot($1, $2, false)", temporary, s.slot); err != nil {
+		return fmt.Errorf("creating the replication slot: %w", err)
 	}
 	return nil
-}
-
-// publish creates the publication. Changes of a partitioned table arrive under the names of its
-// partitions, because PostgreSQL would otherwise omit the TRUNCATE of one partition.
-func (s *source) publish(ctx context.Context, tables []*table, owner string) error {
-	_, err := s.Exec(ctx, fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s; COMMENT ON PUBLICATION %[1]s IS %[3]s",
-		s.name, join(tables, ", ", func(_ int, t *table) string { return "ONLY " + t.String() }), sqllex.QuoteString(owner)))
-	if err != nil {
-		return fmt.Errorf("creating a publication, which needs the CREATE privilege on the database and the ownership of the tables: %w", err)
-	}
-	return nil
-}
-
-// checkSlot fails unless the slot can deliver every change after the stored position.
-func (o objects) checkSlot(name string, s *state) error {
-	var problem string
-	switch {
-	case !o.slot:
-		problem = "the replication slot " + name + " no longer exists"
-	case o.lost:
-		problem = "PostgreSQL has invalidated the replication slot " + name + ", usually because of max_slot_wal_keep_size"
-	case o.revision != s.Publication:
-		problem = "the publication " + name + " was altered, dropped or replaced"
-	case o.confirmed > s.position:
-		problem = fmt.Sprintf("the slot %s is at %s but Skein only at %s; Skein was restored from an older backup, or another client has read the slot", name, o.confirmed, s.position)
-	case o.flushed < s.position:
-		problem = fmt.Sprintf("Skein is at %s but PostgreSQL only at %s; PostgreSQL was restored from an older backup", s.position, o.flushed)
-	default:
-		return nil
-	}
-	return sqlstate.New(sqlstate.ObjectNotInState, "the mirror would miss changes: %s", problem).WithHint(recopyHint)
 }

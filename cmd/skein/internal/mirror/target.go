@@ -1,78 +1,68 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/jackc/pglogrepl"
 
 	"skein/internal/base/sqllex"
 	"skein/internal/client"
 	"skein/sqlstate"
 )
 
-const (
-	stateTable   = "skein_mirrors"
-	stateVersion = 1
-	// idleTimeout bounds how long the transaction of a killed mirror delays its successor.
-	idleTimeout = 10 * time.Second
-)
+// idleTimeout bounds how long the transaction of a killed mirror delays its successor.
+const idleTimeout = 10 * time.Second
 
-// state is a mirror's row in the state table. Its exported fields are the JSON column definition.
-type state struct {
-	Version   int
-	ID        string // "" for a mirror that does not exist yet
-	Selection selection
-	// Copied is false from the start of a copy until its commit.
-	Copied      bool
-	System      string
-	Publication string // its revision
-	// HomeID is Skein's id of the state table. A restore changes it together with the ids of the other tables.
-	HomeID string
-	Tables []*table
-
-	revision int64 // counts the commits; 0 before the first
-	// position is the end of the WAL whose changes Skein has.
-	position pglogrepl.LSN
-	// current is the time up to which Skein has the source's commits.
-	current time.Time
-}
-
-// target is a session in Skein, with the state that it has read or written.
+// target is a session in Skein.
 type target struct {
 	*client.Client
-	options    *Options
-	homeSchema string
-	home       string // the quoted name of the state table
-	state      state
-	definition string // as stored
-	open       bool   // in a transaction
+	options *Options
+	// finalized is false for a server of release 0.3, and until the upgrade from it is finalized.
+	finalized bool
+	// marker is the option mirror of the tables that the session can write, or "" for ordinary tables.
+	marker string
+	open   bool // in a transaction
 }
 
-func openTarget(ctx context.Context, o *Options) (*target, error) {
+func openTarget(ctx context.Context, o *Options, marker string) (*target, error) {
 	c, err := o.Dial()
 	if err != nil {
 		return nil, err
 	}
-	t := &target{Client: c, options: o, homeSchema: cmp.Or(o.Schema, "public")}
-	t.home = sqllex.QuoteName(t.homeSchema, stateTable)
+	t := &target{Client: c, options: o}
 	if err = c.OverrideDefaults(ctx); err == nil {
 		err = t.exec(ctx, "SET idle_in_transaction_session_timeout = %d", idleTimeout.Milliseconds())
 	}
 	if err == nil {
-		err = t.load(ctx)
+		err = t.exec(ctx, "SET skein.mirror = 'probe'; SELECT 1 FROM skein.mirrored_tables LIMIT 0")
+		t.finalized = err == nil
+		if code := sqlstate.CodeOf(err); t.finalized || undefined(err) || code == sqlstate.ObjectNotInState || code == sqlstate.UndefinedObject {
+			err = t.actAs(ctx, marker)
+		}
 	}
 	if err != nil {
 		t.close()
 		return nil, fmt.Errorf("connecting to Skein: %w", err)
 	}
 	return t, nil
+}
+
+// actAs sets the marker, if the server has read-only tables.
+func (t *target) actAs(ctx context.Context, marker string) error {
+	if !t.finalized {
+		return nil
+	}
+	t.marker = marker
+	return t.exec(ctx, "SET skein.mirror = %s", sqllex.QuoteString(marker))
+}
+
+// undefined reports whether Skein lacks a statement's table.
+func undefined(err error) bool {
+	code := sqlstate.CodeOf(err)
+	return code == sqlstate.UndefinedTable || code == sqlstate.InvalidSchemaName
 }
 
 func (t *target) close() {
@@ -108,113 +98,6 @@ func (t *target) eachRow(ctx context.Context, query string, values arrow.RecordB
 	})
 }
 
-// tableIDs returns the ids of Skein's tables.
-func (t *target) tableIDs(ctx context.Context) (map[client.Table]string, error) {
-	rows, err := t.query(ctx, "SELECT table_schema, table_name, table_id FROM skein.tables", nil)
-	ids := make(map[client.Table]string, len(rows))
-	for _, r := range rows {
-		ids[client.Table{Schema: r[0].text, Name: r[1].text}] = r[2].text
-	}
-	return ids, err
-}
-
-// load reads the state. Its lock waits for a transaction of an earlier attempt.
-func (t *target) load(ctx context.Context) error {
-	ids, err := t.tableIDs(ctx)
-	homeID := ids[client.Table{Schema: t.homeSchema, Name: stateTable}]
-	if err != nil || homeID == "" {
-		return err
-	}
-	rows, err := t.query(ctx, "SELECT revision, position, (extract(epoch FROM current_as_of) * 1000)::bigint, definition FROM "+t.home+
-		" WHERE name = "+sqllex.QuoteString(t.options.Name)+" FOR UPDATE", nil)
-	if err != nil || len(rows) == 0 {
-		return err
-	}
-	s, r := &t.state, rows[0]
-	var millis int64
-	_, err = fmt.Sscan(r[0].text+" "+r[2].text, &s.revision, &millis)
-	if err = cmp.Or(err, s.position.Scan(r[1].text), json.Unmarshal([]byte(r[3].text), s)); err != nil || s.Version != stateVersion {
-		return sqlstate.New(sqlstate.DataCorrupted, "the row of mirror %s in %s is damaged, or from a newer release", t.options.Name, t.home)
-	}
-	s.current, t.definition = time.UnixMilli(millis), r[3].text
-	if s.HomeID != homeID {
-		return t.adopt(ctx)
-	}
-	return nil
-}
-
-// adopt records the ids that the state table and the mirrored tables have now.
-func (t *target) adopt(ctx context.Context) error {
-	ids, err := t.tableIDs(ctx)
-	t.state.HomeID = ids[client.Table{Schema: t.homeSchema, Name: stateTable}]
-	for _, table := range t.state.Tables {
-		table.TargetID = ids[t.options.targetOf(table)]
-	}
-	return err
-}
-
-// checkOwned fails unless all mirrored tables are still those that the mirror has created.
-func (t *target) checkOwned(ctx context.Context) error {
-	ids, err := t.tableIDs(ctx)
-	if err != nil {
-		return err
-	}
-	if ids[client.Table{Schema: t.homeSchema, Name: stateTable}] != t.state.HomeID {
-		return fmt.Errorf("%s was replaced: %w", t.home, errAgain)
-	}
-	for _, table := range t.state.Tables {
-		if id := ids[t.options.targetOf(table)]; id == "" || id != table.TargetID {
-			return sqlstate.New(sqlstate.ObjectNotInState, "the mirrored table %s was dropped, renamed, rewritten or replaced in Skein", t.nameOf(table)).
-				WithHint("Remove any table of that name. %s", recopyHint)
-		}
-	}
-	return nil
-}
-
-func (t *target) nameOf(table *table) string {
-	name := t.options.targetOf(table)
-	return sqllex.QuoteName(name.Schema, name.Name)
-}
-
-// begin starts a transaction in which nobody else can change the state.
-func (t *target) begin(ctx context.Context) error {
-	t.open = true
-	if err := t.exec(ctx, "BEGIN"); err != nil || t.state.revision == 0 {
-		return err
-	}
-	rows, err := t.query(ctx, "SELECT revision FROM "+t.home+" WHERE name = $1 AND id = $2 FOR UPDATE", parameters(t.options.Name, t.state.ID))
-	if err == nil && (len(rows) != 1 || rows[0][0].text != strconv.FormatInt(t.state.revision, 10)) {
-		return fmt.Errorf("another session has changed the mirror's row in %s: %w", t.home, errAgain)
-	}
-	return err
-}
-
-// commit stores the state, and ends the transaction.
-func (t *target) commit(ctx context.Context) error {
-	s := &t.state
-	s.Version = stateVersion
-	encoded, err := json.Marshal(s)
-	if err != nil {
-		return err
-	}
-	values := []string{t.options.Name, s.ID, strconv.FormatInt(s.revision+1, 10), s.position.String(), s.current.UTC().Format(time.RFC3339Nano), string(encoded)}
-	statement := "UPDATE %s SET revision = $3, position = $4, current_as_of = $5, definition = $6 WHERE name = $1 AND id = $2"
-	if s.revision == 0 {
-		statement = "INSERT INTO %s (name, id, revision, position, current_as_of, definition) VALUES ($1, $2, $3, $4, $5, $6)"
-	} else if string(encoded) == t.definition {
-		statement, values = strings.Replace(statement, ", definition = $6", "", 1), values[:5]
-	}
-	if _, err := t.ExecWith(ctx, strings.Replace(statement, "%s", t.home, 1), parameters(values...)); err != nil {
-		return fmt.Errorf("storing the position in %s: %w", t.home, err)
-	}
-	if err := t.exec(ctx, "COMMIT"); err != nil {
-		return err
-	}
-	s.revision++
-	t.definition, t.open = string(encoded), false
-	return nil
-}
-
 func (t *target) rollback(ctx context.Context) error {
 	if !t.open {
 		return nil
@@ -232,55 +115,64 @@ func (t *target) createSchema(ctx context.Context, name string) error {
 	return t.exec(ctx, "CREATE SCHEMA IF NOT EXISTS %s", sqllex.QuoteName(name))
 }
 
-func (t *target) createHome(ctx context.Context) error {
-	if err := t.createSchema(ctx, t.homeSchema); err != nil {
-		return err
-	}
-	err := t.exec(ctx, `CREATE TABLE IF NOT EXISTS %s (name text PRIMARY KEY, id text NOT NULL, revision bigint NOT NULL,
-		position text NOT NULL, current_as_of timestamptz NOT NULL, definition text NOT NULL)`, t.home)
-	if err != nil {
-		return err
-	}
-	return t.adopt(ctx)
+// tableIDs returns the ids of Skein's tables.
+func (t *target) tableIDs(ctx context.Context) (map[client.Table]string, error) {
+	return t.idsFrom(ctx, "skein.tables")
 }
 
-// stagingPrefix begins the names of the tables that a copy fills.
-func (t *target) stagingPrefix() string { return "_mirror_" + t.state.ID + "_" }
-
-func (t *target) dropStaging(ctx context.Context) error {
-	ids, err := t.tableIDs(ctx)
-	for name := range ids {
-		if err == nil && strings.HasPrefix(name.Name, t.stagingPrefix()) {
-			err = t.exec(ctx, "DROP TABLE %s", sqllex.QuoteName(name.Schema, name.Name))
-		}
-	}
-	return err
+func (t *target) tableID(ctx context.Context, name client.Table) (string, error) {
+	ids, err := t.idsFrom(ctx, "skein.tables WHERE table_name = "+sqllex.QuoteString(name.Name))
+	return ids[name], err
 }
 
-// forget removes the state, and what an unfinished copy has left.
-func (t *target) forget(ctx context.Context) error {
-	if err := t.dropStaging(ctx); err != nil {
-		return err
+// markedTables returns the ids of the tables that have the session's marker.
+func (t *target) markedTables(ctx context.Context) (map[client.Table]string, error) {
+	if t.marker == "" {
+		return nil, nil
 	}
-	return t.exec(ctx, "DELETE FROM %s WHERE name = %s", t.home, sqllex.QuoteString(t.options.Name))
+	return t.idsFrom(ctx, "skein.mirrored_tables WHERE mirror_id = "+sqllex.QuoteString(t.marker))
 }
 
-// addColumns adds the columns that a table has beyond those of its old definition.
-func (t *target) addColumns(ctx context.Context, old, now *table) error {
-	for _, c := range now.Columns[len(old.Columns):] {
-		name := sqllex.QuoteName(c.Name)
-		action := fmt.Sprintf("ADD COLUMN %s %s", name, c.Target.Name)
-		if c.Fill != nil {
-			if err := c.check(now, *c.Fill); err != nil {
-				return err
-			}
-			action += fmt.Sprintf(" DEFAULT %s; ALTER TABLE %s ALTER %s DROP DEFAULT", sqllex.QuoteString(*c.Fill), t.nameOf(now), name)
-		}
-		if err := t.exec(ctx, "ALTER TABLE %s %s", t.nameOf(now), action); err != nil {
-			return fmt.Errorf("adding column %s to %s in Skein: %w", name, t.nameOf(now), err)
-		}
+func (t *target) idsFrom(ctx context.Context, from string) (map[client.Table]string, error) {
+	rows, err := t.query(ctx, "SELECT table_schema, table_name, table_id FROM "+from, nil)
+	ids := make(map[client.Table]string, len(rows))
+	for _, r := range rows {
+		ids[client.Table{Schema: r[0].text, Name: r[1].text}] = r[2].text
 	}
-	return nil
+	return ids, err
+}
+
+func quoted(name client.Table) string { return sqllex.QuoteName(name.Schema, name.Name) }
+
+// tableOf returns the name that a source table has in Skein.
+func (t *target) tableOf(source *table) client.Table {
+	return t.options.targetOf(client.Table{Schema: source.Schema, Name: source.Name})
+}
+
+func (t *target) nameOf(source *table) string { return quoted(t.tableOf(source)) }
+
+// create creates a table that the session can write.
+func (t *target) create(ctx context.Context, name client.Table, columns []column, key []string) error {
+	definition, options := columnDefinitions(columns), ""
+	if len(key) > 0 {
+		definition += ", PRIMARY KEY (" + nameList(key) + ")"
+	}
+	if t.marker != "" {
+		options = " WITH (mirror = " + sqllex.QuoteString(t.marker) + ")"
+	}
+	return t.exec(ctx, "CREATE TABLE %s (%s)%s", quoted(name), definition, options)
+}
+
+// protect gives a table the session's marker.
+func (t *target) protect(ctx context.Context, name client.Table) error {
+	if t.marker == "" {
+		return nil
+	}
+	return t.exec(ctx, "ALTER TABLE %s SET (mirror = %s)", quoted(name), sqllex.QuoteString(t.marker))
+}
+
+func (t *target) release(ctx context.Context, name client.Table) error {
+	return t.exec(ctx, "ALTER TABLE %s RESET (mirror)", quoted(name))
 }
 
 // ingest appends rows to a table.
@@ -299,5 +191,5 @@ func (t *target) ingest(ctx context.Context, name client.Table, rows *rowReader)
 }
 
 func diverged(t *table, how string) error {
-	return sqlstate.New(sqlstate.ObjectNotInState, "the mirror of %s no longer matches its source, probably after a change in Skein: %s", t, how).WithHint(recopyHint)
+	return needsCopy("the mirror of %s no longer matches its source: %s", t, how)
 }

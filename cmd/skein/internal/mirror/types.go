@@ -3,7 +3,6 @@ package mirror
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -16,7 +15,7 @@ const (
 	maxDigits = 38
 	// modifierOffset is what PostgreSQL adds to the modifiers of varchar and numeric.
 	modifierOffset = 4
-	textHint       = "Store the column as text with --text TABLE.COLUMN, or choose another --numeric-scale for a plain numeric. A mirror that has copied its tables also needs --recopy."
+	textHint       = "Store the column as text with --text TABLE.COLUMN, or choose another --numeric-scale for a plain numeric."
 )
 
 // sqlType is a column's type in Skein.
@@ -24,6 +23,18 @@ type sqlType struct {
 	Name string
 	// Precision is 0 unless the type, or its element, is a decimal.
 	Precision, Scale int `json:",omitempty"`
+	// Rounded means that the source can have more places. Trimmed means that the padding of char(n) is removed.
+	Rounded, Trimmed bool `json:",omitempty"`
+	// Enum means that createEnums chooses the name.
+	Enum                 bool   `json:",omitempty"`
+	EnumSchema, EnumName string `json:",omitempty"`
+}
+
+// widens reports whether ALTER COLUMN from an old type gives the values that a new copy would.
+// PostgreSQL has changed the source's type without a rewrite, so no value becomes too long.
+func (t sqlType) widens(old sqlType) bool {
+	return t.Enum == old.Enum && t.Trimmed == old.Trimmed && (t.Precision == 0) == (old.Precision == 0) &&
+		(t.Scale == old.Scale || t.Scale > old.Scale && !old.Rounded)
 }
 
 // sameTypes lists the types that Skein has too. Any other is stored as text.
@@ -34,11 +45,12 @@ var sameTypes = map[uint32]string{
 	pgtype.IntervalOID: "interval", pgtype.JSONOID: "json", pgtype.JSONBOID: "jsonb",
 }
 
-func (s selection) typeOf(t *table, c *column) sqlType {
+// typeOf chooses a column's type. Without native, enums and char(n) are stored as release 0.3 does.
+func typeOf(t *table, c *column, numericScale int, native bool) sqlType {
 	result := sqlType{Name: "text"}
 	// Skein allows no arrays or documents in a key, and cannot look an array up in a list.
-	badKey := slices.Contains(slices.Concat(t.key(), t.identity()), c.Name) && (c.Arrays > 0 || c.Base == pgtype.JSONBOID)
-	if badKey || c.Arrays > 1 || slices.Contains(s.Text, sqllex.QuoteName(t.Schema, t.Name, c.Name)) {
+	badKey := t.inKey(c.Name) && (c.Arrays > 0 || c.Base == pgtype.JSONBOID)
+	if badKey || c.Arrays > 1 {
 		return result
 	}
 	modifier := int(c.BaseModifier) - modifierOffset
@@ -46,23 +58,32 @@ func (s selection) typeOf(t *table, c *column) sqlType {
 	case same:
 		result.Name = name
 	case c.Base == pgtype.NumericOID:
-		result.Precision, result.Scale = decimalOf(modifier, s.NumericScale)
+		result.Precision, result.Scale = decimalOf(modifier, numericScale)
+		// Rounded keys could collide.
+		result.Rounded = (modifier < 0 || scaleOf(modifier) > result.Scale) && !t.inKey(c.Name)
 		result.Name = fmt.Sprintf("decimal(%d,%d)", result.Precision, result.Scale)
 	case (c.Base == pgtype.VarcharOID || c.Base == pgtype.BPCharOID) && modifier > 0 && c.Arrays == 0:
 		result.Name = fmt.Sprintf("varchar(%d)", modifier)
 	}
-	if c.Arrays > 0 {
-		result.Name += strings.Repeat("[]", max(c.Dimensions, 1))
-	}
+	result.Name += c.brackets()
+	result.Enum, result.Trimmed = native && c.Labels != nil, native && c.Base == pgtype.BPCharOID
 	return result
 }
+
+// brackets ends the name of an array type.
+func (c *column) brackets() string {
+	return strings.Repeat("[]", min(c.Arrays, 1)*max(c.Dimensions, 1))
+}
+
+// scaleOf returns the scale in a numeric's modifier, which is an 11-bit signed number.
+func scaleOf(modifier int) int { return (modifier&0x7ff ^ 0x400) - 0x400 }
 
 // decimalOf chooses the decimal for a numeric. A negative modifier means that it has no precision.
 func decimalOf(modifier, defaultScale int) (precision, scale int) {
 	if modifier < 0 {
 		return maxDigits, defaultScale
 	}
-	precision, scale = modifier>>16, (modifier&0x7ff^0x400)-0x400 // The scale is an 11-bit signed number.
+	precision, scale = modifier>>16, scaleOf(modifier)
 	precision, scale = max(precision, scale, precision-scale), max(scale, 0)
 	if precision > maxDigits {
 		return maxDigits, min(scale, defaultScale)

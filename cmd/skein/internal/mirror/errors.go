@@ -1,0 +1,69 @@
+package mirror
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"skein/cmd/skein/internal/pgsource"
+	"skein/internal/client"
+	"skein/sqlstate"
+)
+
+// recopyHint ends the errors after which only a new copy of all tables can help.
+const recopyHint = "Run the command once with --recopy to copy the tables again, or with --drop to remove the mirror. Until then PostgreSQL keeps its WAL for the slot."
+
+var (
+	// errAgain asks for a new attempt from the stored state.
+	errAgain = errors.New("starting again")
+	// errReplay asks to roll back, and to read the stream again from the stored position.
+	errReplay = errors.New("reading the stream again")
+	// errChanged means that a table's definition has changed since it was read.
+	errChanged = errors.New("the table was altered, truncated or dropped just now")
+)
+
+// outdatedError means that the stream cannot bring a table up to date.
+type outdatedError string
+
+func (e outdatedError) Error() string { return string(e) }
+
+func needsCopy(format string, args ...any) error { return outdatedError(fmt.Sprintf(format, args...)) }
+
+func isOutdated(err error) bool {
+	_, ok := errors.AsType[outdatedError](err)
+	return ok
+}
+
+// tableErrors has the errors of single tables, by the ids of their entries. The other tables can go on.
+type tableErrors map[string]error
+
+func (e tableErrors) Error() string { return errors.Join(slices.Collect(maps.Values(e))...).Error() }
+
+// blame returns an error as that of one table, unless it concerns a server or the stream.
+func blame(e *entry, err error) error {
+	if err == nil || transient(err) {
+		return err
+	}
+	return tableErrors{e.ID: err}
+}
+
+// postponed reports whether a table has to be read later, because of what the application is doing to it.
+func postponed(err error) bool { return errors.Is(err, errChanged) || pgsource.Locked(err) }
+
+// transient reports whether another attempt may do better.
+func transient(err error) bool {
+	if errors.Is(err, errAgain) || client.MayRepeat(err) {
+		return true
+	}
+	if code := pgsource.Code(err); code != "" {
+		return strings.HasPrefix(string(code), "08") || slices.Contains([]sqlstate.Code{"57P01", "57P02", "57P03", "53300", "55006", "40001", "40P01", "25P03"}, code)
+	}
+	if e, ok := errors.AsType[*sqlstate.Error](err); ok {
+		return slices.Contains([]sqlstate.Code{sqlstate.Deadlock, sqlstate.SessionExpired, sqlstate.IdleTransaction, sqlstate.FailedTransaction,
+			sqlstate.DiskFull, sqlstate.AdminShutdown}, e.Code)
+	}
+	_, tables := errors.AsType[tableErrors](err)
+	return !tables && !isOutdated(err) && !errors.Is(err, errChanged)
+}

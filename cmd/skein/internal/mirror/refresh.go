@@ -1,0 +1,146 @@
+package mirror
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/jackc/pglogrepl"
+
+	"skein/cmd/skein/internal/pgsource"
+)
+
+// heldBytes bounds the WAL that is applied in one transaction with changes of columns.
+const heldBytes = 1 << 30
+
+// redefine returns the definitions that have changed in a source's catalog, and the end of the WAL after that.
+// Those of the tables that need a copy are replaced by errors.
+func (s *session) redefine(ctx context.Context, from *source, entries []*entry) (map[*entry]*table, tableErrors, pglogrepl.LSN, error) {
+	known := make([]fingerprints, len(entries))
+	for i, e := range entries {
+		known[i] = e.Table.Fingerprints
+	}
+	changed, err := from.outdated(ctx, known...)
+	entries = slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return e.Table.Fingerprints != nil && !e.Table.Fingerprints.among(changed) })
+	if err != nil || len(entries) == 0 {
+		return nil, nil, 0, err
+	}
+	tables, err := from.describe(ctx, entries)
+	if err != nil {
+		return nil, nil, 0, err
+	}
+	// The message flushes the WAL, which may lack an asynchronous commit that the catalog shows.
+	flushed, err := s.source.writeMessage(ctx)
+	next, problems := map[*entry]*table{}, tableErrors{}
+	for _, e := range entries {
+		if t := tables[e.OID]; t == nil {
+			problems[e.ID] = errChanged
+		} else if err := s.prepare(e, t); err != nil {
+			problems[e.ID] = needsCopy("%v", err)
+		} else if err := t.reconcile(e.Table, s.target.state.position, flushed); err != nil {
+			problems[e.ID] = err
+		} else {
+			next[e] = t
+		}
+	}
+	return next, problems, flushed, err
+}
+
+// alterTables gives the tables their current columns, ahead of the stream. Older tuples are mapped to those.
+// The changes commit together with the source transactions that have made them, unless the WAL until then is too long.
+func (f *follower) alterTables(ctx context.Context) error {
+	next, problems, flushed, err := f.redefine(ctx, f.source, f.entries)
+	if err != nil {
+		return err
+	}
+	if len(problems) > 0 {
+		return problems
+	}
+	for e, t := range next {
+		if err := f.createEnums(ctx, t); err != nil {
+			return blame(e, err)
+		}
+	}
+	for e, t := range next {
+		if !t.sameColumns(e.Table) {
+			f.logf("following a change of the columns of %s", e)
+			if err := f.begin(ctx); err != nil {
+				return err
+			}
+			if err := f.target.alter(ctx, e.Table, t, false); err != nil {
+				return blame(e, err)
+			}
+		}
+		f.adopt(e, t)
+	}
+	for _, e := range f.entries {
+		f.warnOfColumns(e)
+	}
+	if !f.target.open {
+		return nil
+	}
+	if err := f.target.recordIDs(ctx, f.entries); err != nil {
+		return err
+	}
+	if f.end != endless || flushed > f.state.position+heldBytes {
+		return f.target.commit(ctx)
+	}
+	f.held = flushed
+	return nil
+}
+
+func (f *follower) adopt(e *entry, t *table) {
+	*e.Table = *t
+	f.target.touched = append(f.target.touched, e)
+}
+
+// refresh compares tables with the catalog while the stream runs. It fails with errReplay if their columns have changed.
+func (f *follower) refresh(ctx context.Context, entries ...*entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	if _, err := f.observe(ctx); err != nil {
+		return err
+	}
+	next, problems, _, err := f.redefine(ctx, f.source, entries)
+	if err != nil {
+		return err
+	}
+	if len(problems) > 0 {
+		return errReplay
+	}
+	for e, t := range next {
+		if !t.sameColumns(e.Table) {
+			return errReplay
+		}
+		f.adopt(e, t)
+		for _, r := range f.relations[e.OID] {
+			f.addParts(r.followed)
+		}
+	}
+	return nil
+}
+
+func (f *follower) refreshSuspects(ctx context.Context) error {
+	defer clear(f.suspects)
+	return f.refresh(ctx, slices.Collect(maps.Keys(f.suspects))...)
+}
+
+// suspectOwners handles the announcement of a layout, which precedes a relation's first tuple after any change of its definition.
+func (f *follower) suspectOwners(ctx context.Context, oid uint32) error {
+	for _, r := range f.relations[oid] {
+		f.suspects[r.entry] = true
+	}
+	if slices.ContainsFunc(f.relations[oid], func(r *relation) bool { return r.OID != oid || !r.Table.root().Inherited }) {
+		return nil
+	}
+	// The relation may be a new partition.
+	if _, err := f.observe(ctx); err != nil {
+		return err
+	}
+	ancestors, err := pgsource.Values[uint32](ctx, f.source.Conn, "SELECT relid::oid FROM pg_partition_ancestors($1::oid)", oid)
+	if err != nil {
+		return err
+	}
+	return f.refresh(ctx, slices.DeleteFunc(slices.Clone(f.entries), func(e *entry) bool { return !slices.Contains(ancestors, e.OID) })...)
+}

@@ -1,0 +1,187 @@
+package mirror
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+
+	"skein/internal/base/sqllex"
+	"skein/internal/client"
+)
+
+// stateVersion is the format of the state. Format 1, of release 0.3, has the selection and the tables in the mirror's row.
+// It is written until Skein's upgrade from that release is finalized.
+const stateVersion = 2
+
+// header is the column definition of a mirror's row in skein_mirrors. Its size does not depend on the tables.
+type header struct {
+	Version int
+	ID      string // "" for a mirror that does not exist yet
+	// Copied means that no table needs a copy.
+	Copied bool
+	// Copying is set from the start of a copy of all tables until its commit.
+	Copying     bool `json:",omitempty"`
+	System      string
+	Publication string // its revision
+	// HomeID is Skein's id of the state table. A restore changes it together with the ids of the other tables.
+	HomeID string
+	// NativeTypes means that enums are stored as enums, and char(n) without its padding.
+	NativeTypes bool `json:",omitempty"`
+	// Origin is the position at which the slot was created. Release 0.3 stores none.
+	Origin pglogrepl.LSN `json:",omitempty"`
+	// Last is the last transaction of the stream before the position.
+	Last commit `json:",omitzero"`
+}
+
+// state is what Skein stores about a mirror.
+type state struct {
+	header
+	Selection selection
+	entries   []*entry
+
+	revision int64 // counts the commits; 0 before the first
+	// position is the end of the WAL whose changes Skein has, or 0 without a stream to follow.
+	position pglogrepl.LSN
+	// current is the time up to which Skein has the source's commits.
+	current time.Time
+}
+
+// tableState is the column state of skein.mirrors.
+type tableState string
+
+const (
+	following  tableState = "following"
+	copying    tableState = "copying" // or waiting for a copy
+	catchingUp tableState = "catching up"
+	failed     tableState = "failed"
+	skipped    tableState = "skipped"  // unsupported, and never copied
+	released   tableState = "released" // by a user in Skein
+	dropped    tableState = "dropped"  // in PostgreSQL, but needed by a view in Skein
+	copied     tableState = "copied"   // by --once
+)
+
+// entry is a selected table: a row of skein_mirror_tables.
+type entry struct {
+	ID     string
+	OID    uint32 // 0 if only the name identifies the source
+	Source client.Table
+	// Pattern is the item of --tables that has selected it, perhaps under a former name.
+	Pattern     string
+	FormerNames []string `json:",omitempty"`
+	Marks       []mark   `json:",omitempty"`
+
+	State  tableState
+	Detail string    `json:",omitempty"`
+	AsOf   time.Time `json:",omitzero"` // of the rows, unless it is following
+	// Unsupported has the fingerprints of a definition that cannot be mirrored.
+	Unsupported fingerprints `json:",omitempty"`
+	// Claim identifies the background copy that may change the entry and its table.
+	Claim string `json:",omitempty"`
+
+	// Table is the definition of the rows in Skein, or nil before the first copy.
+	Table *table
+	// ReadOnly means that the table was given the option mirror.
+	ReadOnly bool `json:",omitempty"`
+}
+
+func newID() string { return strings.ToLower(rand.Text()) }
+
+func (e *entry) String() string { return sqllex.QuoteName(e.Source.Schema, e.Source.Name) }
+
+// replaceSource makes the entry stand for another table of the same name.
+func (e *entry) replaceSource(oid uint32) {
+	e.OID, e.Unsupported, e.Marks = oid, nil, slices.Clone(e.Marks)
+	for i := range e.Marks {
+		e.Marks[i].Number = 0
+	}
+	if e.Table != nil {
+		e.Table.OID = 0
+	}
+}
+
+// active reports whether the mirror follows the table, or works on that.
+func (e *entry) active() bool {
+	return e.State != released && e.State != dropped && e.Unsupported == nil
+}
+
+func oidsOf(entries []*entry) []uint32 {
+	oids := make([]uint32, len(entries))
+	for i, e := range entries {
+		oids[i] = e.OID
+	}
+	return oids
+}
+
+func (s *state) where(wanted func(*entry) bool) (entries []*entry) {
+	for _, e := range s.entries {
+		if wanted(e) {
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
+
+func (s *state) in(states ...tableState) []*entry {
+	return s.where(func(e *entry) bool { return slices.Contains(states, e.State) })
+}
+
+// behind returns the tables that should be following and are not.
+func (s *state) behind() []*entry { return s.in(copying, catchingUp, failed) }
+
+// format1 is the definition that release 0.3 reads and writes.
+type format1 struct {
+	header
+	Selection selection
+	Tables    []*table
+}
+
+// encode returns the definition of the mirror's row.
+func (s *state) encode(version int) ([]byte, error) {
+	s.Version, s.Copied = version, !s.Copying && len(s.behind()) == 0
+	if version == stateVersion {
+		return json.Marshal(s.header)
+	}
+	old := format1{header: s.header, Selection: s.Selection}
+	for _, e := range s.entries {
+		if e.Table != nil {
+			old.Tables = append(old.Tables, e.Table)
+		}
+	}
+	return json.Marshal(old)
+}
+
+// decode reads the definition of the mirror's row.
+func (s *state) decode(definition []byte) error {
+	var stored format1
+	if err := json.Unmarshal(definition, &stored); err != nil {
+		return err
+	}
+	switch s.header, s.Selection = stored.header, stored.Selection; {
+	case s.Version == stateVersion:
+		return nil
+	case s.Version != 1 || slices.Contains(stored.Tables, nil):
+		return errors.New("unknown format")
+	}
+	all := following
+	if !s.Copied {
+		all, s.Copying, s.position = copying, true, 0
+	} else if s.Selection.Once {
+		all = copied
+	}
+	for _, t := range stored.Tables {
+		for i, c := range t.Columns {
+			if c.Expression != "" {
+				t.Columns[i].Generated = cmp.Or(c.Generated, "s")
+			}
+		}
+		s.entries = append(s.entries, &entry{ID: t.String(), OID: t.OID, Source: client.Table{Schema: t.Schema, Name: t.Name},
+			Pattern: t.String(), State: all, AsOf: s.current, Table: t})
+	}
+	return nil
+}
