@@ -473,7 +473,7 @@ bench-changes: ## Read the changes of 10 to 100,000 updates from tablets of 100,
 	$(GO) test ./storage -run '^$$' -bench 'BenchmarkChanges' $(BENCH_FLAGS)
 
 .PHONY: bench-mirror
-bench-mirror: build postgresql ## The lag and memory of skein mirror under pgbench, and in large transactions
+bench-mirror: build postgresql ## skein mirror under pgbench, in large transactions, with 500 tables, and in its first copy
 	cd bench && $(GO) build -o bin/mirror ./cmd/mirror && ./bin/mirror --skein ../bin/skein --pg-bin $(FIND_PG_BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-backup

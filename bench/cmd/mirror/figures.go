@@ -1,0 +1,48 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"text/tabwriter"
+)
+
+type figure struct {
+	name  string // with the unit
+	value float64
+	goal  float64 // the greatest value that is good, or 0 for any
+}
+
+func (f figure) missed() bool { return f.goal > 0 && f.value > f.goal }
+
+type figures []figure
+
+func (l *figures) add(value float64, format string, args ...any) {
+	l.addWithGoal(value, 0, format, args...)
+}
+
+func (l *figures) addWithGoal(value, goal float64, format string, args ...any) {
+	*l = append(*l, figure{fmt.Sprintf(format, args...), value, goal})
+}
+
+// print writes a table, with the ratios to the older figures of the same names.
+func (l figures) print(out io.Writer, title string, older figures) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(w, "\n%s\tnow\tbefore\tnow/before\tgoal\n", title)
+	for _, f := range l {
+		before, ratio, goal := "-", "-", ""
+		if i := slices.IndexFunc(older, func(o figure) bool { return o.name == f.name }); i >= 0 {
+			if before = fmt.Sprintf("%.2f", older[i].value); older[i].value > 0 {
+				ratio = fmt.Sprintf("%.3f", f.value/older[i].value)
+			}
+		}
+		if f.goal > 0 {
+			goal = fmt.Sprintf("at most %g", f.goal)
+		}
+		if f.missed() {
+			goal += ": MISSED"
+		}
+		fmt.Fprintf(w, "%s\t%.2f\t%s\t%s\t%s\n", f.name, f.value, before, ratio, goal)
+	}
+	return w.Flush()
+}
