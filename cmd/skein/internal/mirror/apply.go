@@ -47,10 +47,10 @@ func (s *session) apply(ctx context.Context, c *changes) error {
 	return s.insertRows(ctx, c)
 }
 
-// pending returns the rows for which a condition holds.
+// pending returns the rows for which a condition holds, in the order of their arrival.
 func (c *changes) pending(wanted func(*pendingRow) bool) (rows []*pendingRow) {
-	for _, p := range c.rows {
-		if wanted(p) {
+	for _, p := range c.arrived {
+		if (p.count != 0 || c.rereads) && wanted(p) {
 			rows = append(rows, p)
 		}
 	}

@@ -23,6 +23,8 @@ type changes struct {
 	// rows is indexed by the encoded match columns.
 	rows    map[string]*pendingRow
 	encoded []byte
+	// arrived has the rows in the source's order, which is often that of the key. It keeps those that have left rows.
+	arrived []*pendingRow
 }
 
 type pendingRow struct {
@@ -48,7 +50,9 @@ func newChanges(t *table) *changes {
 	return c
 }
 
-func (c *changes) reset() { c.truncated, c.deleted, c.rows = false, nil, map[string]*pendingRow{} }
+func (c *changes) reset() {
+	c.truncated, c.deleted, c.arrived, c.rows = false, nil, nil, map[string]*pendingRow{}
+}
 
 func (c *changes) truncate() {
 	c.reset()
@@ -71,7 +75,7 @@ func (c *changes) add(r row, count int) *pendingRow {
 	p := c.rows[string(index)]
 	if p == nil {
 		p = &pendingRow{values: r}
-		c.rows[string(index)] = p
+		c.rows[string(index)], c.arrived = p, append(c.arrived, p)
 	}
 	if p.count += count; p.count == 0 && !c.rereads {
 		delete(c.rows, string(index))
