@@ -111,17 +111,13 @@ func (c *column) valuesChanged(was *column) string {
 	case c.Shape != was.Shape:
 		return "the type " + was.TypeName + " was altered"
 	}
-	rewritten := 0
 	for oid, label := range was.Labels {
 		if c.Labels[oid] != label {
 			return fmt.Sprintf("the label %s of the enum %s was renamed", sqllex.QuoteString(label), was.TypeName)
 		}
 		if was.LabelRevisions != nil && c.LabelRevisions[oid] != was.LabelRevisions[oid] {
-			rewritten++
+			return "labels of the enum " + was.TypeName + " were altered" // They can swap their names for a while.
 		}
-	}
-	if rewritten > 0 { // Labels can swap their names for a while.
-		return "labels of the enum " + was.TypeName + " were altered"
 	}
 	return ""
 }

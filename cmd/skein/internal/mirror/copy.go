@@ -60,6 +60,9 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 	}
 	if !s.Once {
 		err := each(ctx, s.source, func(_ *entry, t *table) error { return s.source.publish(ctx, t) })
+		if err == nil && len(entries) == 0 && s.target.claim != "" {
+			return nil, nil, nil
+		}
 		if err == nil {
 			stream, err = s.source.Replicate(ctx, "")
 		}

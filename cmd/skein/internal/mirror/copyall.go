@@ -41,11 +41,12 @@ func (c *coordinator) copyAndInstall(ctx context.Context) error {
 			return err
 		}
 	}
+	left := len(entries)
 	stop := c.pruneMeanwhile(ctx, oidsOf(entries))
 	copies, stream, err := c.copyTables(ctx, entries, func(e *entry, err error) error {
 		_, wild := parsePattern(e.Pattern)
-		optional := (wild || e.Pattern == "") && e.Table == nil && !transient(err)
-		if c.Once || !c.target.finalized || !postponed(err) && !optional {
+		optional := (wild || e.Pattern == "") && e.Table == nil && !transient(err) && left > 1
+		if left--; c.Once || !c.target.finalized || !postponed(err) && !optional {
 			return err
 		}
 		c.suspend(e, err) // A job copies it later.

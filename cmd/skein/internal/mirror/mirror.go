@@ -168,7 +168,11 @@ func Drop(ctx context.Context, o Options) error {
 			if err := s.source.dropPublication(ctx); err != nil {
 				return err
 			}
-			m.logf("removed %s from PostgreSQL", s.source.slot)
+			if found.publication {
+				m.logf("removed the slot and the publication %s", s.source.slot)
+			} else {
+				m.logf("removed the slot %s", s.source.slot)
+			}
 		case !state.Selection.Once:
 			m.logf("this database has no slot or publication %s", s.source.slot)
 		}

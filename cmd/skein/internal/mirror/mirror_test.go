@@ -15,6 +15,7 @@ import (
 func FuzzNames(f *testing.F) {
 	f.Add(`A, s.b,"x,"".y"`)
 	f.Add(`a..b,"`)
+	f.Add(`*, s.*,"*",*.a`)
 	f.Fuzz(func(t *testing.T, list string) {
 		names, err := parseNames("--tables", []string{list}, 2)
 		if err != nil {

@@ -46,7 +46,7 @@ func (s *source) dropPublication(ctx context.Context) error {
 func (s *source) alterPublication(ctx context.Context, wait time.Duration, action string) error {
 	err := s.Exec(ctx, fmt.Sprintf("SET LOCAL lock_timeout = %d; ALTER PUBLICATION %s %s", wait.Milliseconds(), s.slot, action))
 	switch pgsource.Code(err) {
-	case sqlstate.UndefinedTable, sqlstate.UndefinedColumn, sqlstate.UndefinedObject, sqlstate.DuplicateObject, sqlstate.InvalidSchemaName:
+	case sqlstate.UndefinedTable, sqlstate.UndefinedColumn, sqlstate.UndefinedObject, sqlstate.DuplicateObject, sqlstate.InvalidSchemaName, sqlstate.DivisionByZero:
 		return fmt.Errorf("%w: %v", errChanged, err)
 	case sqlstate.InsufficientPrivilege:
 		return fmt.Errorf("publishing a table needs its ownership (--publication uses an existing publication): %w", err)
@@ -73,7 +73,8 @@ func (s *source) publish(ctx context.Context, t *table) error {
 		}
 	}
 	for _, p := range members {
-		actions = append(actions, "ADD TABLE ONLY "+p.Name+list)
+		// The division fails if another table has taken the name.
+		actions = append(actions, fmt.Sprintf("ADD TABLE ONLY %s%s; SELECT 1 / (%s::regclass::oid = %d)::int", p.Name, list, sqllex.QuoteString(p.Name), p.OID))
 	}
 	for _, action := range actions {
 		if err := s.alterPublication(ctx, longLockWait, action); err != nil {

@@ -35,6 +35,9 @@ func (e *entry) flagged(names []string, t *table, c *column) (found bool) {
 // It fails if the table cannot be mirrored.
 func (s *session) prepare(e *entry, t *table) error {
 	want := s.target.state.Selection
+	t.Restricted = s.source.Version >= 15_00_00 && want.Publication == "" && slices.ContainsFunc(e.Marks, func(m mark) bool {
+		return slices.Contains(want.Exclude, m.Flag) && t.numbered(m.Number) == nil && t.column(m.Name) < 0
+	})
 	var kept []column
 	for _, c := range t.Columns {
 		unlisted := func(p part) bool { return p.Listed && !p.sends(c.Name) }
@@ -133,7 +136,7 @@ func (c *column) sendable(sendsGenerated bool) bool {
 }
 
 func (t *table) needsColumnList(sendsGenerated bool) bool {
-	return slices.ContainsFunc(t.Omitted, func(c column) bool { return c.sendable(sendsGenerated) })
+	return t.Restricted || slices.ContainsFunc(t.Omitted, func(c column) bool { return c.sendable(sendsGenerated) })
 }
 
 // publicationProblem says why the stream does not have exactly the table's columns, or returns "".

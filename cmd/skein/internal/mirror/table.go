@@ -17,6 +17,8 @@ type table struct {
 	Columns      []column
 	// Omitted has the columns that the mirror leaves out.
 	Omitted []column `json:",omitempty"`
+	// Restricted means that an excluded column was dropped. A new one of its name must not be sent either.
+	Restricted bool `json:",omitempty"`
 	// Parts are the table itself and its partitions at all levels.
 	Parts []part
 	// PrimaryKey is empty for a deferrable key, whose values may repeat within a transaction.

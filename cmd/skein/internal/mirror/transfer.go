@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"iter"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -69,7 +68,7 @@ func (t *transfer) run(ctx context.Context, l load, pieces []piece) (int64, erro
 				}
 			}
 		}
-		for i, reader := range slices.Clone(readers) {
+		for i, reader := range readers {
 			group.Go(func() error {
 				next, stop := iter.Pull2(l.rows(ctx, reader, share))
 				defer stop()

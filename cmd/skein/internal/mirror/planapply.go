@@ -1,0 +1,109 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+
+	"skein/internal/base/sqllex"
+	"skein/sqlstate"
+)
+
+// apply changes Skein's tables and the state in one transaction.
+func (p *planner) apply(ctx context.Context) error {
+	t := p.target
+	if p.state.Version != stateVersion {
+		if err := t.createHome(ctx); err != nil {
+			return err
+		}
+	}
+	for e := range p.renamed {
+		if err := t.createSchema(ctx, p.targetOf(e.Source).Schema); err != nil {
+			return err
+		}
+	}
+	if err := t.begin(ctx); err != nil {
+		return err
+	}
+	for _, e := range p.protect {
+		name, renamed := p.renamed[e]
+		if !renamed {
+			name = e.Source
+		}
+		if err := t.protect(ctx, p.targetOf(name)); err != nil {
+			return fmt.Errorf("making the mirror of %s read-only: %w", e, err)
+		}
+	}
+	for _, e := range p.unselected {
+		if e.ReadOnly {
+			p.logf("%s is no longer mirrored; its table stays in Skein", e)
+			if err := t.release(ctx, p.targetOf(e.Source)); err != nil {
+				return err
+			}
+		}
+	}
+	for _, e := range p.gone {
+		if err := p.drop(ctx, e); err != nil {
+			return err
+		}
+	}
+	if err := p.rename(ctx); err != nil {
+		return err
+	}
+	if err := t.save(ctx); err != nil {
+		return err
+	}
+	return t.dropStaging(ctx, p.state.where(func(e *entry) bool { return e.active() && (e.State != following || p.state.Copying) }))
+}
+
+// drop drops the table of a dropped source, unless something in Skein depends on it.
+func (p *planner) drop(ctx context.Context, e *entry) error {
+	err := p.target.exec(ctx, "DROP TABLE %s", quoted(p.targetOf(e.Source)))
+	if err == nil {
+		p.logf("dropping %s, which PostgreSQL no longer has", e)
+		p.remove(e)
+	}
+	if sqlstate.CodeOf(err) != sqlstate.DependentObjects {
+		return err
+	}
+	for heir, from := range p.renamed {
+		if heir.Source == e.Source { // The views go on with the rows of the table that has taken the name.
+			e.OID, e.Marks = heir.OID, heir.Marks
+			p.suspend(e, needsCopy("another table has taken its name"))
+			delete(p.renamed, heir)
+			heir.moveTo(from)
+			heir.replaceSource(0)
+			if p.setState(heir, dropped, ""); heir.Table == nil {
+				p.remove(heir)
+				return nil
+			}
+			return p.drop(ctx, heir)
+		}
+	}
+	e.Detail = err.Error()
+	p.warnf("%s was dropped in PostgreSQL, and keeps its last rows in Skein: %v", e, err)
+	return nil
+}
+
+// rename goes through temporary names, because tables can swap theirs.
+func (p *planner) rename(ctx context.Context) error {
+	var first, second []string
+	for e, from := range p.renamed {
+		old, now := p.targetOf(from), p.targetOf(e.Source)
+		if e.Table == nil || old == now {
+			continue
+		}
+		p.logf("renaming %s to %s", quoted(from), e)
+		temporary := "_mirror_" + newID()
+		first = append(first, quoted(old)+" RENAME TO "+temporary)
+		if old.Schema != now.Schema {
+			first = append(first, sqllex.QuoteName(old.Schema, temporary)+" SET SCHEMA "+sqllex.QuoteName(now.Schema))
+		}
+		second = append(second, sqllex.QuoteName(now.Schema, temporary)+" RENAME TO "+sqllex.QuoteName(now.Name))
+	}
+	for _, action := range append(first, second...) {
+		if err := p.target.exec(ctx, "ALTER TABLE %s", action); err != nil {
+			return fmt.Errorf("renaming a table in Skein: %w", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"skein/sqlstate"
+)
+
+// vet checks the tables that wait for a copy, and all tables if the options have changed.
+func (p *planner) vet(ctx context.Context) error {
+	changed := !reflect.DeepEqual(p.before, p.want)
+	entries := p.state.where(func(e *entry) bool {
+		return e.Claim == "" && e.State != released && e.State != dropped && (e.State != following || changed || p.state.Copying)
+	})
+	tables, err := p.source.describe(ctx, entries)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		t := tables[e.OID]
+		if t == nil {
+			return fmt.Errorf("%s was dropped just now: %w", e, errAgain)
+		}
+		problem := p.prepare(e, t)
+		if err := p.checkExclusions(e, t); err != nil {
+			return err
+		}
+		if problem == nil {
+			problem = p.checkConflicts(e, t)
+		}
+		switch {
+		case problem != nil && p.demanded(e.Pattern):
+			return problem
+		case problem != nil:
+			p.warnf("%v", problem)
+			p.setState(e, failed, problem.Error())
+			if e.Unsupported = t.Fingerprints; e.Table == nil {
+				e.State = skipped
+			}
+		case e.Unsupported != nil:
+			e.Unsupported = nil
+			p.setState(e, copying, "")
+		case e.State == following && t.mapsDifferently(e.Table):
+			p.suspend(e, needsCopy("--text, --numeric-scale or --exclude-columns has changed"))
+		}
+	}
+	for flag, names := range map[string][2][]string{"--text": {p.want.Text, p.before.Text}, "--exclude-columns": {p.want.Exclude, p.before.Exclude}} {
+		for _, name := range names[0] {
+			marked := func(e *entry) bool { return slices.ContainsFunc(e.Marks, func(m mark) bool { return m.Flag == name }) }
+			if !slices.Contains(names[1], name) && !slices.ContainsFunc(p.state.entries, marked) {
+				return sqlstate.New(sqlstate.UndefinedColumn, "%s names %s, which is no column of the mirrored tables", flag, name)
+			}
+		}
+	}
+	return nil
+}
+
+// checkExclusions keeps a forgotten flag from disclosing a column.
+func (p *planner) checkExclusions(e *entry, t *table) error {
+	for _, m := range e.Marks {
+		disclosed := t.numbered(m.Number) != nil || m.Number == 0 && t.column(m.Name) >= 0
+		if disclosed && slices.Contains(p.before.Exclude, m.Flag) && !p.recopy && e.State != skipped {
+			return sqlstate.New(sqlstate.ObjectNotInState, "--exclude-columns no longer names %s", m.Flag).WithHint("Name it again, or add --recopy to mirror the column.")
+		}
+	}
+	e.Marks = slices.DeleteFunc(e.Marks, func(m mark) bool {
+		return !slices.Contains(p.want.Exclude, m.Flag) && !slices.Contains(p.want.Text, m.Flag)
+	})
+	return nil
+}
+
+// checkConflicts fails if a new table's name is taken in Skein, or if the options name a partition beside its table.
+func (p *planner) checkConflicts(e *entry, t *table) error {
+	if e.Table != nil {
+		return nil
+	}
+	name := p.targetOf(e.Source)
+	twice := name.Schema == p.target.homeSchema() && (name.Name == stateTable || name.Name == entryTable)
+	vacated := false
+	for _, other := range p.state.entries {
+		if other == e {
+			continue
+		}
+		if t.part(other.OID) != nil && p.demanded(other.Pattern) {
+			return sqlstate.New(sqlstate.InvalidParameter, "--tables names both %s and its partition %s", t, other)
+		}
+		twice = twice || p.targetOf(other.Source) == name && other.State != skipped
+		vacated = vacated || other.Table != nil && p.targetOf(p.renamed[other]) == name
+	}
+	switch {
+	case twice:
+		return sqlstate.New(sqlstate.DuplicateTable, "two tables would be named %s in Skein", quoted(name)).WithHint("Use a mirror with its own --name and --schema for each.")
+	case p.ids[name] != "" && !vacated:
+		return sqlstate.New(sqlstate.DuplicateTable, "Skein has a table %s that does not belong to mirror %s", quoted(name), p.Name).WithHint("Drop or rename it, or choose another --schema.")
+	}
+	return nil
+}
