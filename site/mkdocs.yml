@@ -133,6 +133,7 @@ nav:
           - internals/scheduling.md
           - internals/sessions.md
           - internals/embedded.md
+          - internals/mirror.md
       - Writes and storage:
           - internals/transactions.md
           - internals/indexes.md
