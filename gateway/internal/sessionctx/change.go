@@ -26,7 +26,7 @@ func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Se
 	if err != nil {
 		return nil, err
 	}
-	if err := m.checkMirrorGate(name); err != nil && c.Values != nil {
+	if err := m.checkMirrorGate(ctx, name); err != nil && c.Values != nil {
 		return nil, err
 	}
 	t := TransactionOf(tx, s)

@@ -30,7 +30,7 @@ func (m *Manager) Defaults(ctx context.Context, s *session.Session) *session.Set
 func (m *Manager) StartPostgreSQL(ctx context.Context, s *session.Session, parameters [][2]string) error {
 	user := m.userDefaults(ctx, true)
 	for _, p := range parameters {
-		if err := m.checkMirrorGate(p[0]); err != nil {
+		if err := m.checkMirrorGate(ctx, p[0]); err != nil {
 			return err
 		}
 	}

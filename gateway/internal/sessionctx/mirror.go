@@ -1,6 +1,7 @@
 package sessionctx
 
 import (
+	"context"
 	"strings"
 
 	"skein/catalog"
@@ -11,9 +12,13 @@ import (
 
 // checkMirrorGate refuses catalog.MirrorSetting while its gate is closed. Only a session with that
 // setting can give a table to a mirror.
-func (m *Manager) checkMirrorGate(setting string) error {
+func (m *Manager) checkMirrorGate(ctx context.Context, setting string) error {
 	if strings.ToLower(setting) != catalog.MirrorSetting || m.cluster.Current().Meta.Compatibility.Open(compat.MirroredTables) {
 		return nil
+	}
+	// A gateway that has just started has no metadata yet.
+	if snap, err := m.cluster.Fresh(ctx); err != nil || snap.Meta.Compatibility.Open(compat.MirroredTables) {
+		return err
 	}
 	return sqlstate.New(sqlstate.ObjectNotInState, "%s is not available while the cluster's upgrade is not finalized", catalog.MirrorSetting).
 		WithHint("Run skein admin upgrade finalize.")
