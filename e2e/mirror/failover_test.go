@@ -5,10 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-
-	"github.com/jackc/pgx/v5/pgconn"
-
-	"skein/e2e/internal/harness"
 )
 
 // startStandby starts a physical standby. Later mirrors get the addresses of both servers, the standby's first.
@@ -26,18 +22,14 @@ func (p *pair) startStandby() *postgres {
 func (p *pair) syncSlot(s *postgres) {
 	p.t.Helper()
 	p.await("SELECT failover FROM pg_replication_slots WHERE slot_name = 'skein_mirror_main'", "t")
-	// The copy is temporary until the slot has passed it, so all attempts share a session.
-	conn, err := pgconn.Connect(harness.Context(p.t), s.url())
-	harness.NoError(p.t, err)
-	defer conn.Close(context.Background())
-	p.eventually("the standby's slot", func(ctx context.Context) error {
-		p.sql("SELECT pg_log_standby_snapshot()", "UPDATE t SET n = n + 1")
+	// The standby keeps its copy only if the slot is as far as the standby, so nothing writes meanwhile.
+	p.eventually("the standby's slot", func(context.Context) error {
+		p.sql("SELECT pg_log_standby_snapshot()")
 		p.awaitReplay(s)
-		err := conn.Exec(ctx, "SELECT pg_sync_replication_slots()").Close()
-		if err == nil && len(s.sql("SELECT 1 FROM pg_replication_slots WHERE synced AND NOT temporary")) == 0 {
-			err = errors.New("it is not ready")
+		if len(s.sql("SELECT pg_sync_replication_slots()", "SELECT 1 FROM pg_replication_slots WHERE synced AND NOT temporary")) == 0 {
+			return errors.New("it is not ready")
 		}
-		return err
+		return nil
 	})
 }
 

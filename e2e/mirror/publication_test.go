@@ -55,6 +55,10 @@ func TestAlteredOwnPublication(t *testing.T) {
 		p.sql(change)
 		p.same("t", "other")
 	}
+	p.sql("ALTER PUBLICATION dba DROP TABLE t")
+	p.awaitState("t", "skipped")
+	p.sql("UPDATE t SET n = 8; ALTER PUBLICATION dba ADD TABLE t")
+	p.same("t")
 }
 
 func TestUnusablePublications(t *testing.T) {

@@ -119,3 +119,26 @@ func TestOnceNeedsOnlySelect(t *testing.T) {
 	harness.ExpectRows(t, p.skein, "SELECT * FROM users", "1,harmless")
 	p.await(leftInSource, "0")
 }
+
+func TestWorkTablesDoNotHoldUpOthers(t *testing.T) {
+	p := startPair(t, oneTable, "CREATE UNLOGGED TABLE scratch (n int)")
+	p.follow("--tables", "public.*")
+	stop := p.keepWriting(func() string { return "TRUNCATE scratch; DROP TABLE IF EXISTS work; CREATE TABLE work (id int PRIMARY KEY)" })
+	defer stop()
+	for range 5 {
+		p.sql("UPDATE t SET n = n + 1")
+		p.same("t")
+	}
+}
+
+func TestRenamesAndViews(t *testing.T) {
+	p := startPair(t, oneTable, otherTable)
+	m := p.follow("--tables", "t,other")
+	harness.MustExec(t, p.skein, "CREATE VIEW taken AS SELECT 1")
+	p.sql("ALTER TABLE t RENAME TO u; CREATE VIEW t AS TABLE u; ALTER TABLE other RENAME TO taken")
+	p.awaitTables("other", "u")
+	p.sql("UPDATE t SET n = 7; UPDATE taken SET n = 7")
+	p.same("u")
+	p.sameRows("SELECT t::text FROM taken t", "SELECT t::text FROM other t")
+	expectCopies(t, afterStart(m), "")
+}

@@ -59,6 +59,11 @@ WITH RECURSIVE tree (root, oid, attached) AS (
 SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname, 'Kind', relkind, 'ViaRoot', pubviaroot,
 	'PrimaryKey', (SELECT names FROM keys WHERE indrelid = c.oid AND indisprimary),
 	'IdentityIndex', (SELECT names FROM keys WHERE indrelid = c.oid AND indisreplident AND relreplident = 'i' AND relkind = 'r'),
+	'Untrusted', current_setting('is_superuser')::bool AND NOT pg_has_role(relowner, current_user, 'MEMBER') AND EXISTS (SELECT FROM (
+		SELECT adbin FROM tree JOIN pg_attrdef ON adrelid = tree.oid JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum WHERE root = c.oid AND attgenerated <> ''
+		UNION ALL SELECT conbin FROM inside JOIN pg_constraint ON contypid = inside.oid WHERE root = c.oid) e (code)
+		WHERE code::text ~ 'COERCETODOMAIN ' OR EXISTS (SELECT FROM regexp_matches(code::text, 'funcid (\d{5,})', 'g') m
+			JOIN pg_proc p ON p.oid = m[1]::oid JOIN pg_language l ON l.oid = prolang WHERE lanpltrusted)),
 	'KeyIDs', (SELECT string_agg(id::text, ' ' ORDER BY id) FROM keys WHERE indrelid = c.oid),
 	'Fingerprints', (SELECT json_object_agg(f.oid, ` + fingerprintOf + `) FROM (SELECT oid FROM tree WHERE root = c.oid
 		UNION SELECT CASE typtype WHEN 'e' THEN oid ELSE typrelid END FROM inside JOIN pg_type USING (oid) WHERE root = c.oid AND typtype IN ('e', 'c')) f),
@@ -114,7 +119,8 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_publica
 
 // listQuery takes OIDs, names of tables, names of schemas, and whether to list the publication's tables.
 const listQuery = `
-SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname, 'Wild', wild) FROM (
+SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname, 'Wild', wild, 'Stored', relkind IN ('r', 'p'),
+	'Root', CASE WHEN relispartition THEN pg_partition_root(c.oid)::oid::int8 END) FROM (
 	SELECT oid, bool_or(wild) AS wild FROM (
 		SELECT unnest($2::oid[]), false
 		UNION ALL SELECT oid, false FROM pg_class WHERE relname = ANY ($3::name[])
@@ -192,8 +198,10 @@ func (f fingerprints) among(oids map[uint32]bool) bool {
 // listed is a relation that the selection or an entry may mean.
 type listed struct {
 	client.Table
-	OID  uint32
-	Wild bool // a wildcard or the publication selects it
+	OID    uint32
+	Wild   bool   // a wildcard or the publication selects it
+	Stored bool   // it is a table
+	Root   uint32 // the table of which it is a partition, or 0
 }
 
 // list returns the relations that have the OIDs or the names of entries, and the selected ones, in the order of their names.

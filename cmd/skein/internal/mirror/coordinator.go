@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/internal/base/sqllex"
+	"skein/internal/client"
 	"skein/sqlstate"
 )
 
@@ -27,8 +28,9 @@ type coordinator struct {
 	jobs    []*job
 	retries map[string]retry // by the ids of the entries
 
-	listing       []listed // on which the entries are based
-	prunes        int      // counts the attempts to prune the publication, or is 0 if none is needed
+	listing       []listed               // on which the entries are based
+	refused       map[client.Table]error // the names to which Skein has not renamed a table
+	prunes        int                    // counts the attempts to prune the publication, or is 0 if none is needed
 	ownershipTime time.Time
 }
 
@@ -136,6 +138,7 @@ func (c *coordinator) forgetStream() {
 // followAll follows the current tables, and has the others copied, until the plan has to change.
 func (c *coordinator) followAll(ctx context.Context) error {
 	state := &c.target.state
+	c.metrics.applied(state.position, state.current)
 	if err := c.source.awaitRelease(ctx); err != nil {
 		return err
 	}
@@ -230,7 +233,7 @@ func (c *coordinator) prune(ctx context.Context) error {
 		wait = longLockWait
 	}
 	done, err := c.source.prune(ctx, oidsOf(c.target.state.where((*entry).active)), wait)
-	if done && len(c.jobs) == 0 { // No sweep watches the tables of a job.
+	if done && !slices.ContainsFunc(c.target.state.behind(), (*entry).active) { // No sweep watches those.
 		c.prunes = 0
 	}
 	return err

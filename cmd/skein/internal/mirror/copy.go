@@ -86,7 +86,7 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 			if !s.Once && t.publicationProblem() != "" {
 				return errChanged
 			}
-			staging, err := c.stage(ctx, t)
+			staging, err := c.stage(ctx, t, e.Table != nil && s.target.finalized)
 			if err == nil {
 				copies = append(copies, &stagedCopy{e.ID, t, staging, asOf})
 			} else if changed, _ := s.source.outdated(ctx, t.Fingerprints); len(changed) > 0 && !transient(err) && lostSnapshot(err) == nil {
@@ -107,7 +107,8 @@ func lostSnapshot(err error) error {
 }
 
 // stage returns a staging table with the snapshot's rows. It keeps those that an interrupted copy has stored.
-func (c *copier) stage(ctx context.Context, t *table) (client.Table, error) {
+// Other users see no rows of a private one, which lacks the policies of the table that it will fill.
+func (c *copier) stage(ctx context.Context, t *table, private bool) (client.Table, error) {
 	scans, err := planScans(ctx, c.snapshot, c.source.publication, t)
 	if err == nil {
 		err = c.target.createSchema(ctx, c.target.tableOf(t).Schema)
@@ -126,7 +127,7 @@ func (c *copier) stage(ctx context.Context, t *table) (client.Table, error) {
 	if whole {
 		c.warnf("%s is read in one statement, and its copy cannot resume: it has a foreign partition, or the user may not select ctid and xmin", t)
 	}
-	staging, resumed, err := c.openStaging(ctx, t, !whole)
+	staging, resumed, err := c.openStaging(ctx, t, !whole, private)
 	if err != nil {
 		return staging, fmt.Errorf("creating the table for %s: %w", t, err)
 	}

@@ -44,8 +44,7 @@ func (c *coordinator) copyAndInstall(ctx context.Context) error {
 	left := len(entries)
 	stop := c.pruneMeanwhile(ctx, oidsOf(entries))
 	copies, stream, err := c.copyTables(ctx, entries, func(e *entry, err error) error {
-		_, wild := parsePattern(e.Pattern)
-		optional := (wild || e.Pattern == "") && e.Table == nil && !transient(err) && left > 1
+		optional := e.found() && e.Table == nil && !transient(err) && left > 1
 		if left--; c.Once || !c.target.finalized || !postponed(err) && !optional {
 			return err
 		}

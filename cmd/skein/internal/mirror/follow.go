@@ -166,8 +166,8 @@ func (f *follower) advance(ctx context.Context) error {
 	}
 	err = f.sweep.step(ctx, f, now)
 	switch idle := time.Since(f.committed); {
-	case errors.Is(err, errReplay) && f.target.open:
-		// Migrations of other tables must not undo a large transaction again and again.
+	case errors.Is(err, errReplay) && (f.last != f.state.Last || f.target.open):
+		// Migrations of other tables must not undo the batch again and again.
 		return cmp.Or(f.commit(ctx, f.received), err)
 	case err != nil:
 		return err

@@ -134,7 +134,7 @@ func (t *target) alter(ctx context.Context, old, now *table, empty bool) error {
 
 // columnActions returns the actions of ALTER TABLE for the columns. Renames go through temporary names, because columns can swap theirs.
 func columnActions(old, now *table, next map[string]*column, empty bool) ([]string, error) {
-	var first, second, last []string
+	var first, second, retyped, last []string
 	if len(next) == 0 { // A table's only column cannot be dropped.
 		first, last = []string{"ADD COLUMN _mirror_spare integer"}, []string{"DROP COLUMN _mirror_spare"}
 	}
@@ -155,8 +155,11 @@ func columnActions(old, now *table, next map[string]*column, empty bool) ([]stri
 			if empty {
 				action += fmt.Sprintf(" USING %s::text::%s", name, c.Target.Name)
 			}
-			second = append(second, action)
+			retyped = append(retyped, action)
 		}
+	}
+	if retyped != nil { // One statement rewrites the table, and binds its views, once.
+		second = append(second, strings.Join(retyped, ", "))
 	}
 	for _, c := range now.Columns {
 		name := sqllex.QuoteName(c.Name)

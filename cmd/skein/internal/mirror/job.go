@@ -98,7 +98,6 @@ func (c *coordinator) startJobs(ctx context.Context) error {
 	if err := c.target.save(ctx); err != nil {
 		return err
 	}
-	c.metrics.applied(c.target.state.position, c.target.state.current)
 	ctx, j.cancel = context.WithCancel(ctx)
 	c.jobs = append(c.jobs, j)
 	m, source, state := c.mirror, *c.source, c.target.state

@@ -91,7 +91,7 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	c := &coordinator{recopy: o.Recopy, retries: map[string]retry{}}
+	c := &coordinator{recopy: o.Recopy, retries: map[string]retry{}, refused: map[client.Table]error{}}
 	if c.want, err = m.selection(); err != nil {
 		return err
 	}

@@ -121,7 +121,7 @@ func (p *planner) match() error {
 		taken[e.OID] = true
 	}
 	for _, e := range p.unclaimed() {
-		if heir, ok := p.byName[e.Source]; ok && !taken[heir.OID] {
+		if heir, ok := p.byName[e.Source]; ok && heir.Stored && !taken[heir.OID] && !(e.found() && heir.Root != 0 && !heir.Wild) {
 			former[e.OID], taken[e.OID], taken[heir.OID] = *e, false, true
 			if e.replaceSource(heir.OID); e.State != released && e.State != copied && e.State != copying {
 				p.suspend(e, needsCopy("another table has taken its name"))
@@ -130,7 +130,10 @@ func (p *planner) match() error {
 	}
 	for _, e := range p.unclaimed() {
 		l, exists := p.byOID[e.OID]
-		selected := slices.Contains(p.want.Tables, e.Pattern) || !exists && len(p.want.Tables) == 0
+		if e.found() && l.Root != 0 && taken[l.Root] { // Its rows are now those of another mirrored table.
+			exists = false
+		}
+		selected := slices.Contains(p.want.Tables, e.Pattern) || len(p.want.Tables) == 0 && e.Pattern == "" && e.Table != nil
 		if pattern, ok := p.want.patternOf(l); ok && !selected {
 			e.Pattern, selected = pattern, true
 		}
@@ -154,7 +157,7 @@ func (p *planner) match() error {
 	}
 	p.chooseNames()
 	for _, l := range p.listing {
-		if pattern, ok := p.want.patternOf(l); ok && !taken[l.OID] {
+		if pattern, ok := p.want.patternOf(l); ok && !taken[l.OID] && (l.Stored || p.demanded(pattern)) {
 			p.state.entries = append(p.state.entries, &entry{ID: newID(), OID: l.OID, Source: l.Table, Pattern: pattern, State: copying, Marks: former[l.OID].Marks})
 		}
 	}
@@ -190,13 +193,13 @@ func (p *planner) chooseNames() {
 			}
 			free = free || other.Table != nil && p.targetOf(from) == name
 		}
-		return !free
+		return !free || p.refused[name] != nil
 	}
 	for again := true; again; {
 		again = false
 		for e := range p.renamed {
 			if e.Table != nil && blocked(e) {
-				p.warnf("%s is now %s in PostgreSQL, but keeps its name in Skein, where the new one is taken", e, quoted(p.byOID[e.OID].Table))
+				p.warnf("%s is now %s in PostgreSQL, but keeps its name in Skein, where the new one is not available", e, quoted(p.byOID[e.OID].Table))
 				delete(p.renamed, e)
 				again = true
 			}

@@ -17,8 +17,8 @@ func (p *planner) apply(ctx context.Context) error {
 		}
 	}
 	for e := range p.renamed {
-		if err := t.createSchema(ctx, p.targetOf(e.Source).Schema); err != nil {
-			return err
+		if err := t.createSchema(ctx, p.targetOf(e.Source).Schema); err != nil && e.Table != nil {
+			return p.keepName(e, err)
 		}
 	}
 	if err := t.begin(ctx); err != nil {
@@ -59,15 +59,16 @@ func (p *planner) apply(ctx context.Context) error {
 func (p *planner) drop(ctx context.Context, e *entry) error {
 	err := p.target.exec(ctx, "DROP TABLE %s", quoted(p.targetOf(e.Source)))
 	if err == nil {
-		p.logf("dropping %s, which PostgreSQL no longer has", e)
+		p.logf("dropping %s, which is no longer a table of its own in PostgreSQL", e)
 		p.remove(e)
 	}
 	if sqlstate.CodeOf(err) != sqlstate.DependentObjects {
 		return err
 	}
 	for heir, from := range p.renamed {
-		if heir.Source == e.Source { // The views go on with the rows of the table that has taken the name.
-			e.OID, e.Marks = heir.OID, heir.Marks
+		if p.targetOf(heir.Source) == p.targetOf(e.Source) { // The views go on with the rows of the table that has taken the name.
+			e.OID, e.Pattern, e.Marks = heir.OID, heir.Pattern, append(e.Marks, heir.Marks...)
+			e.moveTo(heir.Source)
 			p.suspend(e, needsCopy("another table has taken its name"))
 			delete(p.renamed, heir)
 			heir.moveTo(from)
@@ -84,9 +85,22 @@ func (p *planner) drop(ctx context.Context, e *entry) error {
 	return nil
 }
 
+// keepName makes the next attempt do without a rename that Skein has refused.
+func (p *planner) keepName(e *entry, err error) error {
+	if transient(err) {
+		return err
+	}
+	p.refused[p.targetOf(e.Source)] = err
+	return fmt.Errorf("renaming a table in Skein: %v: %w", err, errAgain)
+}
+
 // rename goes through temporary names, because tables can swap theirs.
 func (p *planner) rename(ctx context.Context) error {
-	var first, second []string
+	type step struct {
+		*entry
+		action string
+	}
+	var first, second []step
 	for e, from := range p.renamed {
 		old, now := p.targetOf(from), p.targetOf(e.Source)
 		if e.Table == nil || old == now {
@@ -94,15 +108,15 @@ func (p *planner) rename(ctx context.Context) error {
 		}
 		p.logf("renaming %s to %s", quoted(from), e)
 		temporary := "_mirror_" + newID()
-		first = append(first, quoted(old)+" RENAME TO "+temporary)
+		first = append(first, step{e, quoted(old) + " RENAME TO " + temporary})
 		if old.Schema != now.Schema {
-			first = append(first, sqllex.QuoteName(old.Schema, temporary)+" SET SCHEMA "+sqllex.QuoteName(now.Schema))
+			first = append(first, step{e, sqllex.QuoteName(old.Schema, temporary) + " SET SCHEMA " + sqllex.QuoteName(now.Schema)})
 		}
-		second = append(second, sqllex.QuoteName(now.Schema, temporary)+" RENAME TO "+sqllex.QuoteName(now.Name))
+		second = append(second, step{e, sqllex.QuoteName(now.Schema, temporary) + " RENAME TO " + sqllex.QuoteName(now.Name)})
 	}
-	for _, action := range append(first, second...) {
-		if err := p.target.exec(ctx, "ALTER TABLE %s", action); err != nil {
-			return fmt.Errorf("renaming a table in Skein: %w", err)
+	for _, s := range append(first, second...) {
+		if err := p.target.exec(ctx, "ALTER TABLE %s", s.action); err != nil {
+			return p.keepName(s.entry, err)
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"fmt"
 	"reflect"
 	"slices"
 
@@ -22,8 +21,9 @@ func (p *planner) vet(ctx context.Context) error {
 	for _, e := range entries {
 		t := tables[e.OID]
 		if t == nil {
-			return fmt.Errorf("%s was dropped just now: %w", e, errAgain)
+			continue // The next plan finds that it was dropped.
 		}
+		p.inheritExclusions(e, t)
 		problem := p.prepare(e, t)
 		if err := p.checkExclusions(e, t); err != nil {
 			return err
@@ -32,12 +32,12 @@ func (p *planner) vet(ctx context.Context) error {
 			problem = p.checkConflicts(e, t)
 		}
 		switch {
-		case problem != nil && p.demanded(e.Pattern):
+		case problem != nil && (p.demanded(e.Pattern) || p.want.Publication != "" && t.disclosed() != ""):
 			return problem
 		case problem != nil:
 			p.warnf("%v", problem)
 			p.setState(e, failed, problem.Error())
-			if e.Unsupported = t.Fingerprints; e.Table == nil {
+			if e.Unsupported = t.Fingerprints; e.Table == nil || e.Pattern == "" && !p.byOID[e.OID].Wild {
 				e.State = skipped
 			}
 		case e.Unsupported != nil:
@@ -47,33 +47,14 @@ func (p *planner) vet(ctx context.Context) error {
 			p.suspend(e, needsCopy("--text, --numeric-scale or --exclude-columns has changed"))
 		}
 	}
-	for flag, names := range map[string][2][]string{"--text": {p.want.Text, p.before.Text}, "--exclude-columns": {p.want.Exclude, p.before.Exclude}} {
-		for _, name := range names[0] {
-			marked := func(e *entry) bool { return slices.ContainsFunc(e.Marks, func(m mark) bool { return m.Flag == name }) }
-			if !slices.Contains(names[1], name) && !slices.ContainsFunc(p.state.entries, marked) {
-				return sqlstate.New(sqlstate.UndefinedColumn, "%s names %s, which is no column of the mirrored tables", flag, name)
-			}
-		}
-	}
-	return nil
-}
-
-// checkExclusions keeps a forgotten flag from disclosing a column.
-func (p *planner) checkExclusions(e *entry, t *table) error {
-	for _, m := range e.Marks {
-		disclosed := t.numbered(m.Number) != nil || m.Number == 0 && t.column(m.Name) >= 0
-		if disclosed && slices.Contains(p.before.Exclude, m.Flag) && !p.recopy && e.State != skipped {
-			return sqlstate.New(sqlstate.ObjectNotInState, "--exclude-columns no longer names %s", m.Flag).WithHint("Name it again, or add --recopy to mirror the column.")
-		}
-	}
-	e.Marks = slices.DeleteFunc(e.Marks, func(m mark) bool {
-		return !slices.Contains(p.want.Exclude, m.Flag) && !slices.Contains(p.want.Text, m.Flag)
-	})
-	return nil
+	return p.checkFlags()
 }
 
 // checkConflicts fails if a new table's name is taken in Skein, or if the options name a partition beside its table.
 func (p *planner) checkConflicts(e *entry, t *table) error {
+	if root := p.byOID[e.OID].Root; root != 0 && len(p.want.Exclude) > 0 && slices.Contains(oidsOf(p.state.entries), root) {
+		return t.refuse("it is a partition of a mirrored table, and cannot have a column list of its own")
+	}
 	if e.Table != nil {
 		return nil
 	}

@@ -51,8 +51,8 @@ func (t *store) discard(ctx context.Context, name client.Table) error {
 }
 
 // openStaging returns the staging table of an interrupted copy of the same definition, or else a new one.
-func (c *copier) openStaging(ctx context.Context, t *table, resumable bool) (name client.Table, resumed bool, err error) {
-	meaning := []any{c.started, t.Columns, t.key()}
+func (c *copier) openStaging(ctx context.Context, t *table, resumable, private bool) (name client.Table, resumed bool, err error) {
+	meaning := []any{c.started, t.Columns, t.key(), private}
 	if slices.ContainsFunc(t.Columns, func(c column) bool { return c.Generated == "v" }) {
 		meaning = append(meaning, t.Fingerprints) // A new expression changes the values, but not the rows' versions.
 	}
@@ -74,6 +74,9 @@ func (c *copier) openStaging(ctx context.Context, t *table, resumable bool) (nam
 	}
 	if err == nil && !resumed {
 		err = c.target.create(ctx, name, slices.Concat(t.Columns, versionColumns), t.key())
+	}
+	if err == nil && private {
+		err = c.target.exec(ctx, "ALTER TABLE %s ENABLE ROW LEVEL SECURITY", quoted(name))
 	}
 	return name, resumed, err
 }

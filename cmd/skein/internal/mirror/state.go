@@ -60,7 +60,7 @@ const (
 	copying    tableState = "copying" // or waiting for a copy
 	catchingUp tableState = "catching up"
 	failed     tableState = "failed"
-	skipped    tableState = "skipped"  // unsupported, and never copied
+	skipped    tableState = "skipped"  // unsupported and never copied, or no longer in the publication
 	released   tableState = "released" // by a user in Skein
 	dropped    tableState = "dropped"  // in PostgreSQL, but needed by a view in Skein
 	copied     tableState = "copied"   // by --once
@@ -104,6 +104,9 @@ func (e *entry) replaceSource(oid uint32) {
 		e.Table.OID = 0
 	}
 }
+
+// found reports whether a wildcard or the publication has selected the table.
+func (e *entry) found() bool { return e.Pattern == "" || strings.HasSuffix(e.Pattern, "*") }
 
 // active reports whether the mirror follows the table, or works on that.
 func (e *entry) active() bool {

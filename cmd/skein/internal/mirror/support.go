@@ -8,29 +8,6 @@ import (
 	"skein/sqlstate"
 )
 
-// mark ties a name in --text or --exclude-columns to a column, so that it holds after a rename.
-type mark struct {
-	Flag   string
-	Name   string
-	Number int // 0 after the table was replaced
-}
-
-// flagged reports whether one of a flag's names means a column, and records that in the entry.
-func (e *entry) flagged(names []string, t *table, c *column) (found bool) {
-	for _, name := range names {
-		at := slices.IndexFunc(e.Marks, func(m mark) bool {
-			return m.Flag == name && (m.Number == c.Number || m.Number == 0 && m.Name == c.Name)
-		})
-		switch {
-		case at >= 0:
-			e.Marks[at], found = mark{name, c.Name, c.Number}, true
-		case slices.ContainsFunc(append([]string{t.String(), e.String()}, e.FormerNames...), func(table string) bool { return name == table+"."+sqllex.QuoteName(c.Name) }):
-			e.Marks, found = append(e.Marks, mark{name, c.Name, c.Number}), true
-		}
-	}
-	return found
-}
-
 // prepare leaves out the excluded columns of a described table, and chooses the types of the others.
 // It fails if the table cannot be mirrored.
 func (s *session) prepare(e *entry, t *table) error {
@@ -60,6 +37,10 @@ func (s *session) prepare(e *entry, t *table) error {
 			t.PrimaryKey, t.IdentityIndex = nil, nil
 		}
 		return nil
+	}
+	computed := slices.ContainsFunc(t.Columns, func(c column) bool { return !c.sendable(s.source.sendsGenerated) })
+	if t.Untrusted && computed && e.found() && !slices.Contains(want.Tables, e.String()) {
+		return t.refuse("its generated columns would make the mirror run its owner's functions as a superuser").WithHint("Use another user, or name the table in --tables.")
 	}
 	if err := t.checkFollowable(s.source.Version, s.source.sendsGenerated); err != nil || want.Publication == "" {
 		return err
@@ -139,19 +120,27 @@ func (t *table) needsColumnList(sendsGenerated bool) bool {
 	return t.Restricted || slices.ContainsFunc(t.Omitted, func(c column) bool { return c.sendable(sendsGenerated) })
 }
 
+// disclosed returns an excluded column that the publication sends, or "".
+func (t *table) disclosed() string {
+	for _, c := range t.Omitted {
+		if slices.ContainsFunc(t.senders(), func(p part) bool { return p.Published != "" && p.sends(c.Name) }) {
+			return c.Name
+		}
+	}
+	return ""
+}
+
 // publicationProblem says why the stream does not have exactly the table's columns, or returns "".
 func (t *table) publicationProblem() string {
+	if name := t.disclosed(); name != "" {
+		return "sends the excluded column " + sqllex.QuoteName(name)
+	}
 	if t.ViaRoot && t.root().Inherited {
 		return "sends its changes as those of its parent"
 	}
 	for _, p := range t.senders() {
 		if p.Published == "" {
 			return "does not publish all changes of " + p.Name
-		}
-		for _, c := range t.Omitted {
-			if p.sends(c.Name) {
-				return "sends the excluded column " + sqllex.QuoteName(c.Name)
-			}
 		}
 		for _, c := range t.Columns {
 			if p.Listed && c.Generated == "" && !p.sends(c.Name) {

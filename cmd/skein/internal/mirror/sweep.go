@@ -34,7 +34,7 @@ type watched struct {
 }
 
 func newSweep(entries []*entry, finish func(context.Context) error) *sweep {
-	return &sweep{entries: entries, finish: finish}
+	return &sweep{entries: entries, finish: finish, finished: time.Now()}
 }
 
 func (e *entry) fingerprints() fingerprints {
@@ -69,8 +69,10 @@ func (s *sweep) step(ctx context.Context, f *follower, now pgsource.Visibility) 
 		if err != nil || !changed[w.oid] {
 			continue
 		}
-		if err = errReplay; w.Unsupported == nil {
+		if w.Unsupported == nil {
 			err = f.refresh(ctx, w.entry)
+		} else {
+			s.finish = func(context.Context) error { return errReplay } // The table may be supported now.
 		}
 	}
 	if err != nil || len(s.queue) > 0 || time.Since(s.finished) < idleInterval {

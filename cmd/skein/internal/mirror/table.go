@@ -28,6 +28,8 @@ type table struct {
 	KeyIDs string
 	// ViaRoot means that the publication sends a partition's changes as those of its topmost published ancestor.
 	ViaRoot bool `json:",omitempty"`
+	// Untrusted means that the mirror is a superuser, and that generated columns or domains call the functions of an owner who is not.
+	Untrusted bool `json:",omitempty"`
 	// Fingerprints has those of the parts, and of the enums and composite types in the columns. Release 0.3 stores none.
 	Fingerprints fingerprints `json:",omitempty"`
 	// Settled is a position from which no transaction has tuples of an earlier definition.
