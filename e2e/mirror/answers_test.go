@@ -77,3 +77,24 @@ func TestNumericKeyIsNotRounded(t *testing.T) {
 	p.launch("--tables", "t").AwaitRefusal("does not fit")
 	p.await("SELECT count(*) FROM pg_replication_slots", "0")
 }
+
+func TestViewsFollowEnums(t *testing.T) {
+	const view = "CREATE VIEW v AS SELECT id FROM t WHERE m = 'a'"
+	p := startPair(t, "CREATE TYPE mood AS ENUM ('a', 'b', 'c'); CREATE TABLE t (id int PRIMARY KEY, m mood); INSERT INTO t VALUES (1, 'a'), (2, 'b')", view)
+	m := p.follow("--tables", "t")
+	harness.MustExec(t, p.skein, view)
+	for _, change := range []string{
+		"ALTER TYPE mood RENAME VALUE 'a' TO 'z'",
+		"ALTER TYPE mood RENAME VALUE 'b' TO 'x'; ALTER TYPE mood RENAME VALUE 'z' TO 'b'; ALTER TYPE mood RENAME VALUE 'x' TO 'z'",
+		`DROP VIEW v; ALTER TYPE mood RENAME TO old; CREATE TYPE mood AS ENUM ('b', 'z'); ALTER TABLE t ALTER m TYPE mood USING m::text::mood; DROP TYPE old;
+			CREATE VIEW v AS SELECT id FROM t WHERE m = 'b'`,
+		"ALTER TYPE mood RENAME VALUE 'b' TO 'y'",
+	} {
+		p.sql(change, "INSERT INTO t SELECT max(id) + 1, min(m) FROM t")
+		p.same("t", "v")
+	}
+	harness.ExpectRows(t, p.skein, "SELECT count(*) FROM t WHERE m = 'y'::mood", "5")
+	m.Stop()
+	p.launch("--drop", "--schema", "elsewhere").AwaitRefusal("--schema")
+	p.await(leftInSource, "2")
+}

@@ -100,7 +100,8 @@ SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname,
 				WHERE attrelid = p.oid AND a.attinhcount > 0 AND s.attnum = -1 AND a.xmin = s.xmin AND a.cmin = s.cmin),
 			'Revisions', (SELECT json_agg(xmin::text ORDER BY attnum) FROM pg_attribute WHERE attrelid = p.oid AND attnum > 0),
 			'Missing', (SELECT json_object_agg(attname, array_to_string(attmissingval, '')) FROM pg_attribute
-				WHERE attrelid = p.oid AND atthasmissing AND NOT attisdropped),
+				WHERE attrelid = p.oid AND atthasmissing AND NOT attisdropped AND cover.ids IS NOT NULL AND NOT EXISTS (
+					SELECT FROM {members} r WHERE r.prrelid IN (p.oid, c.oid) AND r.prpubid = pub.oid AND r.prattrs IS NOT NULL)),
 			'Published', CASE WHEN pubinsert AND pubupdate AND pubdelete AND pubtruncate THEN pub.xmin::text || ' ' || cover.ids END,
 			'Member', member.oid IS NOT NULL, 'Inherited', cover.inherited, 'Listed', prattrs IS NOT NULL,
 			'Filtered', prqual IS NOT NULL AND NOT EXISTS (SELECT FROM {schemas} s WHERE pnpubid = pub.oid AND pnnspid = p.relnamespace),

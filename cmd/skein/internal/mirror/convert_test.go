@@ -36,11 +36,11 @@ func TestConvertArrays(t *testing.T) {
 }
 
 func TestAddedLabels(t *testing.T) {
-	got, ok := addedLabels([]string{"b", "gone", "d"}, []string{"a", "b", "c", "d", "e"})
-	if want := []string{"'a' BEFORE 'b'", "'c' AFTER 'b'", "'e' AFTER 'd'"}; !ok || !slices.Equal(got, want) {
+	got, labels := addedLabels([]string{"b", "gone", "d"}, []string{"a", "b", "c", "d", "e"})
+	if want := []string{"ADD VALUE 'a' BEFORE 'b'", "ADD VALUE 'c' AFTER 'b'", "ADD VALUE 'e' AFTER 'd'"}; slices.Index(labels, "gone") != 3 || !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	if _, ok := addedLabels([]string{"a", "b"}, []string{"b", "a"}); ok {
+	if _, labels := addedLabels([]string{"a", "b"}, []string{"b", "a"}); labels != nil {
 		t.Error("another order is accepted")
 	}
 }

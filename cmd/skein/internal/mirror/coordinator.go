@@ -1,12 +1,14 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"reflect"
 	"slices"
 	"time"
 
+	"skein/cmd/skein/internal/pgsource"
 	"skein/internal/base/sqllex"
 	"skein/internal/client"
 	"skein/sqlstate"
@@ -171,11 +173,16 @@ func (c *coordinator) followAll(ctx context.Context) error {
 	c.metrics.setTables(state.entries)
 	c.metrics.connected.Set(1)
 	defer c.metrics.connected.Set(0)
-	return f.run(ctx, func() error {
+	err = f.run(ctx, func() error {
 		c.failing = time.Time{}
 		c.metrics.applied(state.position, f.receivedTime)
 		return c.betweenBatches(ctx)
 	})
+	if pgsource.Code(err) != "" && !transient(err) {
+		_, cause := c.checkSlot(ctx) // It has the better message.
+		return cmp.Or(cause, err)
+	}
+	return err
 }
 
 // checkAnyLeft fails if each table has failed in this process, other than for its definition.

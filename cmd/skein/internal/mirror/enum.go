@@ -3,109 +3,178 @@ package mirror
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
+	"skein/cmd/skein/internal/pgsource"
 	"skein/internal/base/sqllex"
 	"skein/sqlstate"
 )
 
 const (
-	// enumComment marks the enum types to which mirrors may add labels.
-	enumComment = "Created by skein mirror"
+	// enumComment precedes the enumOrigin in the comment of an enum type.
+	enumComment = "Created by skein mirror: "
 	// mostEnumNames bounds the names that are tried for an enum type.
 	mostEnumNames = 100
 )
 
+// enumOrigin says what an enum type in Skein stands for. It commits together with the type's labels.
+type enumOrigin struct {
+	Mirror string
+	Type   uint32
+	Labels []uint32 // the OID of each label in order, or 0 for one that the source lacks
+}
+
 // createEnums gives each enum column a type in Skein that has its labels in their order. It runs outside a transaction.
-// Labels are only ever added, so the rows of other tables keep their meaning.
 func (s *session) createEnums(ctx context.Context, t *table) error {
 	s.enums.Lock()
 	defer s.enums.Unlock()
 	for i := range t.Columns {
-		c := &t.Columns[i]
-		if !c.Target.Enum {
-			continue
-		}
-		schema := cmp.Or(s.Schema, c.BaseSchema)
-		var fits bool
-		var err error
-		if c.Target.EnumName != "" { // The column has rows of this type.
-			if fits, err = s.target.fitEnum(ctx, c.Target.EnumSchema, c.Target.EnumName, c.LabelOrder); err == nil && !fits {
-				err = needsCopy("the labels of %s have another order in Skein", c.TypeName)
+		if c := &t.Columns[i]; c.Target.Enum {
+			if err := s.createEnum(ctx, t, c); err != nil {
+				return fmt.Errorf("mirroring the enum %s: %w", c.TypeName, err)
 			}
-		}
-		for n := 1; err == nil && !fits; n++ {
-			name := c.BaseName
-			if n > mostEnumNames {
-				return sqlstate.New(sqlstate.DuplicateObject, "Skein has no free name for the enum %s", c.TypeName).WithHint("Drop unused types, or store the column with --text.")
-			} else if n > 1 {
-				name = fmt.Sprintf("%s_%d", strings.ToValidUTF8(name[:min(len(name), 58)], ""), n)
-			}
-			fits, err = s.target.fitEnum(ctx, schema, name, c.LabelOrder)
-			c.Target.EnumSchema, c.Target.EnumName, c.Target.Name = schema, name, sqllex.QuoteName(schema, name)+c.brackets()
-		}
-		if err != nil {
-			return fmt.Errorf("creating the enum %s in Skein: %w", c.TypeName, err)
 		}
 	}
 	return nil
 }
 
-// fitEnum creates or extends the type of a name. It returns false if that name cannot have the labels.
-func (t *target) fitEnum(ctx context.Context, schema, name string, labels []string) (bool, error) {
-	rows, err := t.query(ctx, `SELECT enumlabel, description FROM pg_catalog.pg_enum JOIN pg_catalog.pg_type t ON t.oid = enumtypid
-		JOIN pg_catalog.pg_namespace n ON n.oid = typnamespace LEFT JOIN pg_catalog.pg_description ON objoid = t.oid
-		WHERE nspname = $1 AND typname = $2 ORDER BY enumsortorder`, parameters(schema, name))
-	if err != nil {
-		return false, err
+func (s *session) createEnum(ctx context.Context, t *table, c *column) error {
+	if c.Target.EnumName != "" { // The column has rows of this type.
+		if fits, err := s.fitEnum(ctx, t, c); err != nil || fits {
+			return err
+		}
+		return needsCopy("its labels have another order in Skein")
 	}
-	qualified := sqllex.QuoteName(schema, name)
-	var statements []string
-	if len(rows) == 0 {
-		if err := t.createSchema(ctx, schema); err != nil {
+	c.Target.EnumSchema, c.Target.EnumName = cmp.Or(s.Schema, c.BaseSchema), c.BaseName
+	for n := 1; n <= mostEnumNames; n++ {
+		c.Target.Name = sqllex.QuoteName(c.Target.EnumSchema, c.Target.EnumName) + c.brackets()
+		fits, err := s.fitEnum(ctx, t, c)
+		if fits && n > 1 {
+			s.warnf("the enum %s is %s in Skein, where another type has its name", c.TypeName, c.Target.Name)
+		}
+		if err != nil || fits {
+			return err
+		}
+		c.Target.EnumName = fmt.Sprintf("%s_%d", strings.ToValidUTF8(c.BaseName[:min(len(c.BaseName), 58)], ""), n+1)
+	}
+	return sqlstate.New(sqlstate.DuplicateObject, "Skein has no free name for it").WithHint("Drop unused types, or store the column with --text.")
+}
+
+// readEnum returns the labels of a type in Skein, or none. The origin is zero for a user's type.
+func (t *target) readEnum(ctx context.Context, of sqlType) (labels []string, origin enumOrigin, _ error) {
+	err := t.eachRow(ctx, `SELECT enumlabel, CASE WHEN enumsortorder = 1 THEN description END FROM pg_catalog.pg_enum JOIN pg_catalog.pg_type t ON t.oid = enumtypid
+		JOIN pg_catalog.pg_namespace n ON n.oid = typnamespace LEFT JOIN pg_catalog.pg_description ON objoid = t.oid
+		WHERE nspname = $1 AND typname = $2 ORDER BY enumsortorder`, parameters(of.EnumSchema, of.EnumName), func(r row) {
+		labels = append(labels, r[0].text)
+		if text, ok := strings.CutPrefix(r[1].text, enumComment); ok && json.Unmarshal([]byte(text), &origin) != nil {
+			origin = enumOrigin{}
+		}
+	})
+	if len(origin.Labels) != len(labels) { // A user has added one.
+		origin = enumOrigin{}
+	}
+	return labels, origin, err
+}
+
+// fitEnum creates or alters the type that a column's target names. It returns false if that name cannot have the labels.
+func (s *session) fitEnum(ctx context.Context, t *table, c *column) (bool, error) {
+	labels, origin, err := s.target.readEnum(ctx, c.Target)
+	ours := origin.Mirror == s.target.state.ID
+	if err == nil && ours && origin.Type != c.Base { // A type that has replaced another takes its place.
+		if ours, err = pgsource.Value[bool](ctx, s.source.Conn, "SELECT NOT EXISTS (SELECT FROM pg_enum WHERE enumtypid = $1)", origin.Type); !ours {
 			return false, err
 		}
-		statements = []string{"CREATE TYPE " + qualified + " AS ENUM (" + join(labels, ", ", func(_ int, l string) string { return sqllex.QuoteString(l) }) + ")",
-			"COMMENT ON TYPE " + qualified + " IS " + sqllex.QuoteString(enumComment)}
-	} else {
-		var existing []string
-		for _, r := range rows {
-			existing = append(existing, r[0].text)
+		clear(origin.Labels)
+	}
+	if err != nil || len(labels) > 0 && origin.Mirror == "" {
+		return false, err
+	}
+	name, oids := sqllex.QuoteName(c.Target.EnumSchema, c.Target.EnumName), map[string]uint32{}
+	var statements []string
+	if ours {
+		renames := renamedLabels(labels, origin.Labels, c.Labels)
+		if len(renames) > 0 { // An old snapshot must not undo a rename.
+			if changed, err := s.source.outdated(ctx, fingerprints{c.Base: t.Fingerprints[c.Base]}); err != nil || len(changed) > 0 {
+				return false, cmp.Or(err, errChanged)
+			}
 		}
-		additions, ok := addedLabels(existing, labels)
-		if !ok || len(additions) == 0 || rows[0][1].text != enumComment {
-			return ok && len(additions) == 0, nil
+		for i, label := range labels {
+			oids[label] = origin.Labels[i]
 		}
-		for _, addition := range additions {
-			statements = append(statements, "ALTER TYPE "+qualified+" ADD VALUE "+addition)
+		var additions []string
+		additions, labels = addedLabels(labels, c.LabelOrder)
+		for _, action := range append(renames, additions...) {
+			statements = append(statements, "ALTER TYPE "+name+" "+action)
+		}
+		if ours = labels != nil; ours && len(statements) == 0 && origin.Type == c.Base {
+			return true, nil
 		}
 	}
+	if !ours {
+		if statements, labels = nil, c.LabelOrder; origin.Mirror != "" {
+			statements = []string{"DROP TYPE " + name} // It fails while the type is in use.
+		}
+		statements = append(statements, "CREATE TYPE "+name+" AS ENUM ("+join(labels, ", ", func(_ int, l string) string { return sqllex.QuoteString(l) })+")")
+	}
+	for oid, label := range c.Labels {
+		oids[label] = uint32(cell{text: oid}.integer())
+	}
+	origin = enumOrigin{Mirror: s.target.state.ID, Type: c.Base}
+	for _, label := range labels {
+		origin.Labels = append(origin.Labels, oids[label])
+	}
+	comment, _ := json.Marshal(origin) // this type has no value that fails
+	return s.target.defineType(ctx, c.Target.EnumSchema, append(statements, "COMMENT ON TYPE "+name+" IS "+sqllex.QuoteString(enumComment+string(comment))))
+}
+
+// defineType runs statements as one transaction. It returns false if the type's name is not available.
+func (t *target) defineType(ctx context.Context, schema string, statements []string) (bool, error) {
+	if err := t.createSchema(ctx, schema); err != nil {
+		return false, err
+	}
 	t.open = true
-	err = t.exec(ctx, "BEGIN; %s; COMMIT", strings.Join(statements, "; "))
+	err := t.exec(ctx, "BEGIN; %s; COMMIT", strings.Join(statements, "; "))
 	if t.open = err != nil; !t.open {
 		return true, nil
 	}
-	if code := sqlstate.CodeOf(err); code == sqlstate.DuplicateObject || code == sqlstate.DuplicateTable || code == sqlstate.ReservedName {
+	if code := sqlstate.CodeOf(err); slices.Contains([]sqlstate.Code{sqlstate.DuplicateObject, sqlstate.DuplicateTable, sqlstate.ReservedName, sqlstate.DependentObjects}, code) ||
+		code == sqlstate.InsufficientPrivilege && strings.HasPrefix(statements[0], "DROP") {
 		err = nil
 	}
 	return false, cmp.Or(err, t.rollback(ctx))
 }
 
-// addedLabels returns the clauses of ADD VALUE that give a type the wanted labels. It returns false if their orders conflict.
-func addedLabels(existing, wanted []string) (clauses []string, ok bool) {
-	last, place := -1, " BEFORE "+sqllex.QuoteString(existing[0])
+// renamedLabels gives labels their wanted names, and returns the actions of ALTER TYPE for that, which views and policies follow.
+// They go through temporary names, because labels can swap theirs.
+func renamedLabels(labels []string, oids []uint32, wanted map[string]string) []string {
+	var first, second []string
+	for i, oid := range oids {
+		if label, ok := wanted[fmt.Sprint(oid)]; ok && label != labels[i] {
+			temporary := sqllex.QuoteString(fmt.Sprint("_mirror_", oid))
+			first = append(first, "RENAME VALUE "+sqllex.QuoteString(labels[i])+" TO "+temporary)
+			second, labels[i] = append(second, "RENAME VALUE "+temporary+" TO "+sqllex.QuoteString(label)), label
+		}
+	}
+	return append(first, second...)
+}
+
+// addedLabels returns the actions of ALTER TYPE that add the wanted labels, and the result. That is nil if the orders conflict.
+func addedLabels(labels, wanted []string) (actions, result []string) {
+	last, place := -1, " BEFORE "+sqllex.QuoteString(labels[0])
 	for _, label := range wanted {
-		switch at := slices.Index(existing, label); {
+		switch at := slices.Index(labels, label); {
 		case at < 0:
-			clauses = append(clauses, sqllex.QuoteString(label)+place)
+			last++
+			actions, labels = append(actions, "ADD VALUE "+sqllex.QuoteString(label)+place), slices.Insert(labels, last, label)
 		case at < last:
-			return nil, false
+			return nil, nil
 		default:
 			last = at
 		}
 		place = " AFTER " + sqllex.QuoteString(label)
 	}
-	return clauses, true
+	return actions, labels
 }

@@ -49,6 +49,14 @@ func blame(e *entry, err error) error {
 	return tableErrors{e.ID: err}
 }
 
+// withReaderHint replaces Skein's advice to use CASCADE, which nobody can follow on a mirrored table.
+func withReaderHint(err error) error {
+	if e, ok := errors.AsType[*sqlstate.Error](err); ok && e.Code == sqlstate.DependentObjects {
+		return sqlstate.New(e.Code, "%s", e.Message).WithHint("Drop or replace that object in Skein.")
+	}
+	return err
+}
+
 // postponed reports whether a table has to be read later, because of what the application is doing to it.
 func postponed(err error) bool { return errors.Is(err, errChanged) || pgsource.Locked(err) }
 

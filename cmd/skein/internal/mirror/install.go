@@ -126,7 +126,7 @@ func (t *target) alter(ctx context.Context, old, now *table, empty bool) error {
 	}
 	for _, action := range actions {
 		if err := t.exec(ctx, "ALTER TABLE %s %s", t.nameOf(now), action); err != nil {
-			return fmt.Errorf("altering %s in Skein: %w", t.nameOf(now), err)
+			return fmt.Errorf("altering %s in Skein: %w", t.nameOf(now), withReaderHint(err))
 		}
 	}
 	return nil

@@ -141,58 +141,6 @@ func mayRepeat(err error, reached bool) bool {
 	return transient(err) && (network || skein || client.MayRepeat(err) || pgsource.Code(err) != "" || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF))
 }
 
-// Drop removes a mirror's slot, its own publication and its state. Its tables become ordinary tables.
-func Drop(ctx context.Context, o Options) error {
-	m, err := newMirror(o)
-	if err != nil {
-		return err
-	}
-	m.primaryAmongSeveral()
-	return m.connect(ctx, func(ctx context.Context, s *session) error {
-		if err := s.own(ctx); err != nil {
-			return err
-		}
-		state := s.target.state
-		found, err := s.usePublication(ctx, selection{})
-		switch {
-		case err != nil:
-			return err
-		case state.ID == "" && !found.slot && !found.publication:
-			return m.unknown()
-		case state.ID != "" && found.publication && found.owner != state.ID || state.Selection.Once && found.slot:
-			m.logf("the slot and the publication %s stay, because they belong to another mirror", s.source.slot)
-		case found.slot || found.publication:
-			if err := s.source.dropSlot(ctx); err != nil {
-				return err
-			}
-			if err := s.source.dropPublication(ctx); err != nil {
-				return err
-			}
-			if found.publication {
-				m.logf("removed the slot and the publication %s", s.source.slot)
-			} else {
-				m.logf("removed the slot %s", s.source.slot)
-			}
-		case !state.Selection.Once:
-			m.logf("this database has no slot or publication %s", s.source.slot)
-		}
-		if state.ID == "" {
-			m.logf("%s has no mirror %s", s.target.home(), m.Name)
-			return nil
-		}
-		if !state.Selection.Once {
-			if err := s.target.actAs(ctx, state.ID); err != nil {
-				return err
-			}
-		}
-		if err := s.target.forget(ctx); err != nil {
-			return err
-		}
-		m.logf("dropped mirror %s; its tables stay in Skein", m.Name)
-		return nil
-	})
-}
-
 // primaryAmongSeveral accepts a standby if the URL names no other host, because --once can copy from one.
 func (m *mirror) primaryAmongSeveral() {
 	for _, other := range m.config.Fallbacks {
@@ -244,7 +192,7 @@ func (s *session) suspend(e *entry, err error) {
 		s.setState(e, copying, err.Error())
 		return
 	}
-	s.logf("%s has failed, and keeps its old rows: %v", e, err)
+	s.logf("%s has failed, and stays as it is in Skein: %v", e, err)
 	s.setState(e, failed, err.Error())
 }
 

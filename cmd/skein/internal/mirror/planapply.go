@@ -57,7 +57,7 @@ func (p *planner) apply(ctx context.Context) error {
 
 // drop drops the table of a dropped source, unless something in Skein depends on it.
 func (p *planner) drop(ctx context.Context, e *entry) error {
-	err := p.target.exec(ctx, "DROP TABLE %s", quoted(p.targetOf(e.Source)))
+	err := withReaderHint(p.target.exec(ctx, "DROP TABLE %s", quoted(p.targetOf(e.Source))))
 	if err == nil {
 		p.logf("dropping %s, which is no longer a table of its own in PostgreSQL", e)
 		p.remove(e)

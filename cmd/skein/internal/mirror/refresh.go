@@ -10,8 +10,12 @@ import (
 	"skein/cmd/skein/internal/pgsource"
 )
 
-// heldBytes bounds the WAL that is applied in one transaction with changes of columns.
-const heldBytes = 1 << 30
+// These bound the WAL, and the altered tables, of a transaction that changes columns.
+// Each statement of a transaction takes longer with every table that it has altered.
+const (
+	heldBytes  = 1 << 30
+	heldTables = 16
+)
 
 // redefine returns the definitions that have changed in a source's catalog, and the end of the WAL after that.
 // Those of the tables that need a copy are replaced by errors.
@@ -47,7 +51,7 @@ func (s *session) redefine(ctx context.Context, from *source, entries []*entry) 
 }
 
 // alterTables gives the tables their current columns, ahead of the stream. Older tuples are mapped to those.
-// The changes commit together with the source transactions that have made them, unless the WAL until then is too long.
+// The changes commit together with the source transactions that have made them, within the bounds above.
 func (f *follower) alterTables(ctx context.Context) error {
 	next, problems, flushed, err := f.redefine(ctx, f.source, f.entries)
 	if err != nil {
@@ -61,8 +65,14 @@ func (f *follower) alterTables(ctx context.Context) error {
 			return blame(e, err)
 		}
 	}
+	altered := 0
 	for e, t := range next {
 		if !t.sameColumns(e.Table) {
+			if altered++; altered > heldTables {
+				if err := f.commitColumns(ctx); err != nil {
+					return err
+				}
+			}
 			f.logf("following a change of the columns of %s", e)
 			if err := f.begin(ctx); err != nil {
 				return err
@@ -79,14 +89,18 @@ func (f *follower) alterTables(ctx context.Context) error {
 	if !f.target.open {
 		return nil
 	}
+	if f.end != endless || flushed > f.state.position+heldBytes {
+		return f.commitColumns(ctx)
+	}
+	f.held = flushed
+	return f.target.recordIDs(ctx, f.entries)
+}
+
+func (f *follower) commitColumns(ctx context.Context) error {
 	if err := f.target.recordIDs(ctx, f.entries); err != nil {
 		return err
 	}
-	if f.end != endless || flushed > f.state.position+heldBytes {
-		return f.target.commit(ctx)
-	}
-	f.held = flushed
-	return nil
+	return f.target.commit(ctx)
 }
 
 func (f *follower) adopt(e *entry, t *table) {

@@ -87,6 +87,7 @@ type part struct {
 	// Revisions are the transactions that last altered each column.
 	Revisions []string
 	// Missing has the values of added columns in the rows that are stored without them.
+	// They can be secrets, so they are read only if the publication sends all columns.
 	Missing map[string]string `json:",omitempty"`
 	// Altered says, by index in Layout, how columns may differ in the tuples before the table's Settled.
 	Altered map[int]alteration `json:",omitempty"`
