@@ -55,10 +55,10 @@ func TestOnce(t *testing.T) {
 	once("--tables", "t").AwaitRefusal("--recopy")
 	harness.NoError(t, once("--tables", "t", "--recopy").Err)
 	p.same("t")
+	p.awaitState("t", "copied")
 	once("--tables", "hidden").AwaitRefusal("row-level security")
 	p.await(leftInSource, "0")
 	p.awaitTables("bare", "t")
-	p.awaitState("t", "copied")
 	harness.MustExec(t, p.skein, "DELETE FROM t")
 }
 

@@ -145,6 +145,9 @@ func (p *planner) match() error {
 			p.gone = append(p.gone, e)
 			p.setState(e, dropped, e.Detail)
 			e.replaceSource(0)
+		case e.State == released && p.recopy && !e.found():
+			return sqlstate.New(sqlstate.DuplicateTable, "the table %s was released or replaced in Skein, and does not belong to mirror %s", quoted(p.targetOf(e.Source)), p.Name).
+				WithHint("Drop or rename it, or remove it from --tables.")
 		case e.State == copied:
 			return sqlstate.New(sqlstate.DuplicateTable, "mirror %s has copied %s with --once already", p.Name, e).WithHint("Add --recopy to replace its rows.")
 		case l.Table != e.Source && e.State != released:
