@@ -2,6 +2,7 @@ package eval
 
 import (
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar"
@@ -94,7 +95,17 @@ func constantOr(e planner.Expr, args ...planner.Expr) planner.Expr {
 		}
 	}
 	// A larger value is left to the operator, which computes it once within its budget.
-	if l, err := evalWithin(e, vec.BatchBytes); err == nil {
+	limit := vec.BatchBytes
+	if cast, ok := e.(*planner.Cast); ok && coltype.IsNested(cast.DataType) {
+		// The plan has the argument anyway, and "= ANY" uses a hash table only for a literal.
+		switch value := cast.Arg.(*planner.Literal).Value.(type) {
+		case []byte:
+			limit += len(value)
+		case string:
+			limit += len(value)
+		}
+	}
+	if l, err := evalWithin(e, limit); err == nil {
 		return l
 	}
 	return e
