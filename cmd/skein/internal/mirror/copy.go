@@ -22,7 +22,9 @@ type stagedCopy struct {
 	entry   string // its id
 	table   *table
 	staging client.Table
-	asOf    time.Time
+	// versions means that the staging table has versionColumns. A small table is cheaper to read again.
+	versions bool
+	asOf     time.Time
 }
 
 // copier fills staging tables from one snapshot.
@@ -86,9 +88,10 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 			if !s.Once && t.publicationProblem() != "" {
 				return errChanged
 			}
-			staging, err := c.stage(ctx, t, e.Table != nil && s.target.finalized)
+			staged := &stagedCopy{entry: e.ID, table: t, asOf: asOf}
+			err := c.stage(ctx, staged, e.Table != nil && s.target.finalized)
 			if err == nil {
-				copies = append(copies, &stagedCopy{e.ID, t, staging, asOf})
+				copies = append(copies, staged)
 			} else if changed, _ := s.source.outdated(ctx, t.Fingerprints); len(changed) > 0 && !transient(err) && lostSnapshot(err) == nil {
 				return errChanged // That explains errors such as an unknown column or label.
 			}
@@ -106,9 +109,10 @@ func lostSnapshot(err error) error {
 	return nil
 }
 
-// stage returns a staging table with the snapshot's rows. It keeps those that an interrupted copy has stored.
+// stage fills a staging table with the snapshot's rows. It keeps those that an interrupted copy has stored.
 // Other users see no rows of a private one, which lacks the policies of the table that it will fill.
-func (c *copier) stage(ctx context.Context, t *table, private bool) (client.Table, error) {
+func (c *copier) stage(ctx context.Context, staged *stagedCopy, private bool) error {
+	t := staged.table
 	scans, err := planScans(ctx, c.snapshot, c.source.publication, t)
 	if err == nil {
 		err = c.target.createSchema(ctx, c.target.tableOf(t).Schema)
@@ -117,7 +121,7 @@ func (c *copier) stage(ctx context.Context, t *table, private bool) (client.Tabl
 		err = c.createEnums(ctx, t)
 	}
 	if err != nil {
-		return client.Table{}, err
+		return err
 	}
 	var size int64
 	for _, s := range scans {
@@ -127,9 +131,13 @@ func (c *copier) stage(ctx context.Context, t *table, private bool) (client.Tabl
 	if whole {
 		c.warnf("%s is read in one statement, and its copy cannot resume: it has a foreign partition, or the user may not select ctid and xmin", t)
 	}
-	staging, resumed, err := c.openStaging(ctx, t, !whole, private)
+	shape := *t
+	if staged.versions = !whole && size > pieceBytes; staged.versions {
+		shape.Columns = slices.Concat(t.Columns, versionColumns)
+	}
+	staging, resumed, err := c.openStaging(ctx, &shape, staged.versions, private)
 	if err != nil {
-		return staging, fmt.Errorf("creating the table for %s: %w", t, err)
+		return fmt.Errorf("creating the table for %s: %w", t, err)
 	}
 	c.logf("copying %s, which has %s in PostgreSQL", t, progress.Size(float64(size)))
 	var rows, bytes atomic.Int64
@@ -138,9 +146,8 @@ func (c *copier) stage(ctx context.Context, t *table, private bool) (client.Tabl
 	bar := progress.Start(c.Terminal, strconv.Quote(t.Name), func() progress.State {
 		return progress.State{Rows: rows.Load(), Bytes: bytes.Load(), Total: max(size, bytes.Load())}
 	})
-	shape := *t
-	shape.Columns = slices.Concat(t.Columns, versionColumns)
-	rowsOf := load{into: staging, shape: &shape, selected: columnList(t.Columns), versions: true, packed: func(moreRows, moreBytes int64) {
+	staged.staging = staging
+	rowsOf := load{into: staging, shape: &shape, selected: columnList(t.Columns), versions: staged.versions, packed: func(moreRows, moreBytes int64) {
 		rows.Add(moreRows)
 		bytes.Add(moreBytes)
 		c.metrics.copied.Add(float64(moreRows))
@@ -158,5 +165,5 @@ func (c *copier) stage(ctx context.Context, t *table, private bool) (client.Tabl
 	if err == nil {
 		c.logf("copied %d rows of %s", rows.Load(), t)
 	}
-	return staging, err
+	return err
 }

@@ -20,7 +20,9 @@ func (s *session) install(ctx context.Context, e *entry, staged *stagedCopy, sta
 		}
 	}
 	if e.Table == nil {
-		run("ALTER TABLE %s %s", staging, join(versionColumns, ", ", func(_ int, c column) string { return "DROP COLUMN " + c.Name }))
+		if staged.versions {
+			run("ALTER TABLE %s %s", staging, join(versionColumns, ", ", func(_ int, c column) string { return "DROP COLUMN " + c.Name }))
+		}
 		run("ALTER TABLE %s RENAME TO %s", staging, sqllex.QuoteName(t.Name))
 	} else {
 		if err == nil {

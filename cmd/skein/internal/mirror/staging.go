@@ -73,7 +73,7 @@ func (c *copier) openStaging(ctx context.Context, t *table, resumable, private b
 		}
 	}
 	if err == nil && !resumed {
-		err = c.target.create(ctx, name, slices.Concat(t.Columns, versionColumns), t.key())
+		err = c.target.create(ctx, name, t.Columns, t.key())
 	}
 	if err == nil && private {
 		err = c.target.exec(ctx, "ALTER TABLE %s ENABLE ROW LEVEL SECURITY", quoted(name))

@@ -96,17 +96,16 @@ func (l load) rows(ctx context.Context, reader *pgsource.Conn, pieces iter.Seq[p
 	return func(yield func(row, error) bool) {
 		values, more := make(row, len(l.shape.Columns)), true
 		var address []byte
+		selected := l.selected
+		if l.versions {
+			selected = strings.TrimPrefix(selected+", NULL, ctid, xmin", ", ")
+		}
 		for p := range pieces {
-			selected, versions := l.selected, l.versions && p.Ranges
-			if versions {
-				selected = strings.TrimPrefix(selected+", NULL, ctid, xmin", ", ")
-			}
-			clear(values)
 			err := p.read(ctx, reader, selected, func(texts [][]byte) bool {
 				for i, text := range texts {
 					values[i] = l.shape.Columns[i].convert(borrowedCell(text))
 				}
-				if at := len(values) - len(versionColumns); versions {
+				if at := len(values) - len(versionColumns); l.versions {
 					address = strconv.AppendInt(address[:0], addressOf(texts[at+1]), 10)
 					values[at], values[at+1] = cell{p.file, present}, borrowedCell(address)
 				}
