@@ -267,6 +267,8 @@ var (
 	DenseDeleteRows = Size{1024, 2}
 	// KeysBySegment is from how many locked keys a tablet searches them segment by segment, and not key by key.
 	KeysBySegment = Size{16, 2}
+	// SpooledRows is from how many changed rows of a table in one transaction a mirror collects them in a temporary table.
+	SpooledRows = Size{48 << 10, 1}
 	// UncachedSourceBytes is the size from which the scan of a write's source adds nothing to the cache.
 	UncachedSourceBytes = Size{32 << 20, 0}
 )

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"skein/internal/base/sqllex"
+	"skein/internal/base/threshold"
 	"skein/sqlstate"
 )
 
@@ -27,9 +28,34 @@ type largeRows struct {
 	until pglogrepl.LSN // the end of its last whole transaction
 }
 
-// apply writes a table's changes in the open transaction, and resets them.
-func (s *session) apply(ctx context.Context, c *changes) error {
+// apply writes a table's changes in the open transaction, and resets them. If more may follow
+// before the commit, it may leave them in a spool.
+func (s *session) apply(ctx context.Context, c *changes, more bool) (err error) {
 	defer c.reset()
+	if !s.target.finalized || !c.spoolable() {
+		if err := s.endSpool(ctx, c); err != nil {
+			return err
+		}
+		return s.applyBatch(ctx, c)
+	}
+	if c.sent += max(len(c.rows), len(c.deleted)); c.spool == nil && c.sent >= threshold.SpooledRows.Int() {
+		if err := s.beginSpool(ctx, c); err != nil {
+			return err
+		}
+	}
+	if c.spool == nil {
+		err = s.applyBatch(ctx, c)
+	} else {
+		err = s.spoolBatch(ctx, c)
+	}
+	if err != nil || more {
+		return err
+	}
+	return s.endSpool(ctx, c)
+}
+
+// applyBatch writes the changes in memory directly to the table.
+func (s *session) applyBatch(ctx context.Context, c *changes) error {
 	if c.truncated {
 		if err := s.target.exec(ctx, "TRUNCATE %s", s.target.nameOf(c.table)); err != nil {
 			return fmt.Errorf("truncating the mirror of %s: %w", c.table, err)
@@ -167,25 +193,37 @@ func (s *session) deleteRows(ctx context.Context, c *changes) error {
 }
 
 func (s *session) insertRows(ctx context.Context, c *changes) error {
+	rows, err := s.newRows(ctx, c)
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	return s.target.ingest(ctx, s.target.tableOf(c.table), newRowReader(c.table, func() (row, error) { return rows.next(), nil }))
+}
+
+// newRows returns the rows to insert, with their generated values.
+func (s *session) newRows(ctx context.Context, c *changes) (rowQueue, error) {
 	rows := c.pending(func(p *pendingRow) bool { return p.count > 0 })
 	if len(rows) == 0 {
-		return nil
+		return nil, nil
 	}
 	values := make([]row, len(rows))
 	for i, p := range rows {
 		values[i] = p.values
 	}
-	if err := s.source.generate(ctx, c.table, values); err != nil {
-		return err
+	return rows, s.source.generate(ctx, c.table, values)
+}
+
+// rowQueue has rows with positive counts.
+type rowQueue []*pendingRow
+
+// next takes one copy of the first row, or returns nil.
+func (q *rowQueue) next() row {
+	if len(*q) == 0 {
+		return nil
 	}
-	return s.target.ingest(ctx, s.target.tableOf(c.table), newRowReader(c.table, func() (row, error) {
-		if len(rows) == 0 {
-			return nil, nil
-		}
-		p := rows[0]
-		if p.count--; p.count == 0 {
-			rows = rows[1:]
-		}
-		return p.values, nil
-	}))
+	p := (*q)[0]
+	if p.count--; p.count == 0 {
+		*q = (*q)[1:]
+	}
+	return p.values
 }

@@ -25,6 +25,13 @@ type changes struct {
 	encoded []byte
 	// arrived has the rows in the source's order, which is often that of the key. It keeps those that have left rows.
 	arrived []*pendingRow
+
+	// sent counts the rows of the consecutive batches that could have been spooled. While it is
+	// not 0, apply must run again before the commit.
+	sent  int
+	spool *spool // has earlier changes, or is nil
+	// spoolDenied means that the user may not create a spool.
+	spoolDenied bool
 }
 
 type pendingRow struct {

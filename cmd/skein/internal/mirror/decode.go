@@ -18,7 +18,7 @@ type decoder struct {
 	layouts map[uint32]*pglogrepl.RelationMessage
 	// relations is indexed by the OIDs of parts. A partition can belong to several mirrored tables.
 	relations map[uint32][]*relation
-	// changed has the tables with changes since the last flush.
+	// changed has the tables with changes since the last flush, and those that the last flush before the commit must visit.
 	changed []*followed
 	// bytes is the estimated size of those changes.
 	bytes int

@@ -202,7 +202,7 @@ func (f *follower) flush(ctx context.Context) error {
 	}
 	for _, t := range f.changed {
 		c := t.changes
-		err := f.apply(ctx, c)
+		err := f.apply(ctx, c, f.partial())
 		if errors.Is(err, errReplay) {
 			f.largeRows[t.OID] = largeRows{c.readBackBytes, f.received}
 		}
@@ -215,10 +215,10 @@ func (f *follower) flush(ctx context.Context) error {
 		if slices.ContainsFunc(t.Table.Columns, func(c column) bool { return c.Generated != "" }) {
 			f.suspects[t.entry] = true // Their values were read by name.
 		}
-		t.listed = false
+		t.listed = c.sent > 0
 		f.expectLargeRows(c)
 	}
-	f.bytes, f.changed = 0, nil
+	f.bytes, f.changed = 0, slices.DeleteFunc(f.changed, func(t *followed) bool { return !t.listed })
 	return f.refreshSuspects(ctx)
 }
 

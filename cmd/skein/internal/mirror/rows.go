@@ -128,6 +128,13 @@ func readerOf(t *table, rows []row) *rowReader {
 
 // Next implements array.RecordReader, as do the methods after it.
 func (r *rowReader) Next() bool {
+	if r.record != nil && !r.done { // This record is likely to be as large as the last.
+		for i, last := range r.record.Columns() {
+			b := r.builder.Field(i).(*array.StringBuilder)
+			b.Reserve(last.Len())
+			b.ReserveData(len(last.(*array.String).ValueBytes()))
+		}
+	}
 	var rows, bytes int64
 	for !r.done && bytes < recordBytes {
 		var values row
