@@ -12,6 +12,7 @@ import (
 )
 
 // The queries of this file lock no table. Each takes the name of the publication as $1.
+// They compare prpubid as int8, because stale statistics would make PostgreSQL prefer its index to that of prrelid.
 
 // describeTables bounds the tables of one query, and so its time.
 const describeTables = 20
@@ -23,13 +24,13 @@ type fingerprints map[uint32]string
 const fingerprintOf = `hashtextextended(concat_ws(';',
 	(SELECT concat_ws(' ', xmin, relfilenode, (SELECT nspname FROM pg_namespace WHERE oid = relnamespace),
 		(SELECT string_agg(oid::text, ' ' ORDER BY oid) FROM {schemas} s WHERE pnnspid = relnamespace AND pnpubid = pub.oid),
-		CASE WHEN relispartition THEN (SELECT sum((SELECT oid::int8 FROM pg_publication_rel WHERE prrelid = relid AND prpubid = pub.oid))
+		CASE WHEN relispartition THEN (SELECT sum((SELECT oid::int8 FROM pg_publication_rel WHERE prrelid = relid AND prpubid::int8 = pub.oid::int8))
 			FROM pg_partition_ancestors(f.oid)) END) FROM pg_class WHERE oid = f.oid),
 	(SELECT sum(hashtext(xmin::text)::int8 * attnum) FROM pg_attribute WHERE attrelid = f.oid AND attnum > 0),
 	(SELECT sum(hashtext(xmin::text)) FROM pg_inherits WHERE inhparent = f.oid),
 	(SELECT sum(hashtext(xmin::text)) FROM pg_index WHERE indrelid = f.oid AND (indisprimary OR indisreplident)),
 	(SELECT sum(hashtext(xmin::text)) FROM pg_enum WHERE enumtypid = f.oid),
-	(SELECT oid FROM pg_publication_rel WHERE prrelid = f.oid AND prpubid = pub.oid), pub.xmin), 0)::text`
+	(SELECT oid FROM pg_publication_rel WHERE prrelid = f.oid AND prpubid::int8 = pub.oid::int8), pub.xmin), 0)::text`
 
 // describeQuery takes the tables' OIDs, and whether to print expressions, which can wait for a lock.
 // A partition was created as one if an inherited column's catalog row is as old as that of ctid, because
@@ -101,17 +102,17 @@ SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname,
 			'Revisions', (SELECT json_agg(xmin::text ORDER BY attnum) FROM pg_attribute WHERE attrelid = p.oid AND attnum > 0),
 			'Missing', (SELECT json_object_agg(attname, array_to_string(attmissingval, '')) FROM pg_attribute
 				WHERE attrelid = p.oid AND atthasmissing AND NOT attisdropped AND cover.ids IS NOT NULL AND NOT EXISTS (
-					SELECT FROM {members} r WHERE r.prrelid IN (p.oid, c.oid) AND r.prpubid = pub.oid AND r.prattrs IS NOT NULL)),
+					SELECT FROM {members} r WHERE r.prrelid IN (p.oid, c.oid) AND r.prpubid::int8 = pub.oid::int8 AND r.prattrs IS NOT NULL)),
 			'Published', CASE WHEN pubinsert AND pubupdate AND pubdelete AND pubtruncate THEN pub.xmin::text || ' ' || cover.ids END,
 			'Member', member.oid IS NOT NULL, 'Inherited', cover.inherited, 'Listed', prattrs IS NOT NULL,
 			'Filtered', prqual IS NOT NULL AND NOT EXISTS (SELECT FROM {schemas} s WHERE pnpubid = pub.oid AND pnnspid = p.relnamespace),
 			'Unsent', (SELECT json_agg(attname ORDER BY attnum) FROM pg_attribute WHERE attrelid = p.oid AND attnum > 0 AND NOT attisdropped
 				AND NOT coalesce(attnum = ANY (prattrs), attgenerated = '' OR attgenerated = {generated}, false))) ORDER BY p.oid)
 		FROM tree JOIN pg_class p USING (oid) JOIN pg_namespace pn ON pn.oid = p.relnamespace
-		LEFT JOIN {members} member ON prrelid = p.oid AND prpubid = pub.oid, LATERAL (
+		LEFT JOIN {members} member ON prrelid = p.oid AND prpubid::int8 = pub.oid::int8, LATERAL (
 			SELECT string_agg(id, ' ' ORDER BY id), bool_or(ancestor <> p.oid) FROM lineage l, LATERAL (
 				SELECT 'all' WHERE puballtables
-				UNION ALL SELECT r.oid::text FROM pg_publication_rel r WHERE r.prrelid = ancestor AND r.prpubid = pub.oid
+				UNION ALL SELECT r.oid::text FROM pg_publication_rel r WHERE r.prrelid = ancestor AND r.prpubid::int8 = pub.oid::int8
 				UNION ALL SELECT concat(s.oid, ':', d.xmin) FROM {schemas} s JOIN pg_depend d ON refobjid = pnnspid AND refclassid = 'pg_namespace'::regclass
 				WHERE pnpubid = pub.oid AND classid = 'pg_class'::regclass AND objid = ancestor) m (id)
 			WHERE l.oid = p.oid) cover (ids, inherited)
@@ -125,13 +126,13 @@ SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname,
 	SELECT oid, bool_or(wild) AS wild FROM (
 		SELECT unnest($2::oid[]), false
 		UNION ALL SELECT oid, false FROM pg_class WHERE relname = ANY ($3::name[])
-		UNION ALL SELECT oid, true FROM pg_class WHERE (cardinality($4::name[]) > 0 OR $5) AND relkind IN ('r', 'p') AND NOT relispartition
-			AND relpersistence <> 't' AND oid >= 16384 AND relnamespace IN (
+		UNION ALL SELECT objid, true FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass AND refobjid = ANY (ARRAY(
 			SELECT n.oid FROM pg_namespace n LEFT JOIN pg_publication pub ON pubname = $1 AND $5
-			WHERE nspname = ANY ($4) OR puballtables OR EXISTS (SELECT FROM {schemas} s WHERE pnpubid = pub.oid AND pnnspid = n.oid))
+			WHERE nspname = ANY ($4::name[]) OR puballtables OR EXISTS (SELECT FROM {schemas} s WHERE pnpubid = pub.oid AND pnnspid = n.oid)))
+			AND (SELECT classid = tableoid AND oid >= 16384 AND relkind IN ('r', 'p') AND NOT relispartition AND relpersistence <> 't' FROM pg_class WHERE oid = objid)
 		UNION ALL SELECT r.prrelid, true FROM pg_publication_rel r JOIN pg_publication pub ON pub.oid = prpubid WHERE pubname = $1 AND $5 AND NOT EXISTS (
-			SELECT FROM pg_partition_ancestors(r.prrelid) JOIN pg_publication_rel a ON a.prrelid = relid WHERE a.prpubid = pub.oid AND relid <> r.prrelid)
-	) l (oid, wild) GROUP BY oid) l JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = relnamespace ORDER BY nspname, relname`
+			SELECT FROM pg_partition_ancestors(r.prrelid) JOIN pg_publication_rel a ON a.prrelid = relid WHERE a.prpubid::int8 = pub.oid::int8 AND relid <> r.prrelid)
+	) l (oid, wild) GROUP BY oid) l, LATERAL (SELECT * FROM pg_class WHERE oid = l.oid OFFSET 0) c JOIN pg_namespace n ON n.oid = relnamespace ORDER BY nspname, relname`
 
 // catalogQuery runs a query with one column. It stands in for the parts of the catalog that an older server lacks.
 func catalogQuery[T any](ctx context.Context, s *source, query string, args ...any) ([]T, error) {
@@ -218,5 +219,6 @@ func (s *source) list(ctx context.Context, want selection, entries []*entry) ([]
 	for _, e := range entries {
 		names = append(names, e.Source.Name)
 	}
-	return catalogQuery[listed](ctx, s, listQuery, oidsOf(entries), names, schemas, len(want.Tables) == 0)
+	slices.Sort(names)
+	return catalogQuery[listed](ctx, s, listQuery, oidsOf(entries), slices.Compact(names), schemas, len(want.Tables) == 0)
 }

@@ -24,6 +24,7 @@ const (
 
 // settings fix the text forms of values, and override the defaults of the role. The server ends the
 // session of an unreachable client within a minute, and the transaction of a silent one within 1.5 s.
+// Plans are kept, so they use indexes even while the catalog is small.
 const settings = `SELECT pg_catalog.set_config(name, value, false) FROM (VALUES
 	('search_path', 'pg_catalog'), ('DateStyle', 'ISO, MDY'), ('IntervalStyle', 'postgres'), ('TimeZone', 'UTC'),
 	('extra_float_digits', '3'), ('bytea_output', 'hex'), ('standard_conforming_strings', 'on'), ('array_nulls', 'on'),
@@ -31,7 +32,7 @@ const settings = `SELECT pg_catalog.set_config(name, value, false) FROM (VALUES
 	('default_transaction_isolation', 'read committed'), ('statement_timeout', '0'), ('lock_timeout', '0'),
 	('transaction_timeout', '0'), ('idle_session_timeout', '0'), ('idle_in_transaction_session_timeout', '1500'),
 	('synchronous_commit', 'local'), ('max_parallel_workers_per_gather', '0'), ('work_mem', '16MB'), ('enable_tidscan', 'on'),
-	('plan_cache_mode', 'force_generic_plan'),
+	('plan_cache_mode', 'force_generic_plan'), ('enable_seqscan', 'off'),
 	('wal_sender_timeout', '1min'), ('tcp_keepalives_idle', '30'), ('tcp_keepalives_interval', '10'), ('tcp_keepalives_count', '3')
 	) s (name, value) JOIN pg_catalog.pg_settings USING (name)`
 

@@ -21,7 +21,7 @@ type Query struct {
 // Read visits a query's rows in text form, until visit returns false. A row is valid during its visit.
 // It must not run beside other calls. It closes the connection unless it has read all rows.
 func (c *Conn) Read(ctx context.Context, q Query, visit func([][]byte) bool) error {
-	declare := []Statement{{SQL: "SET LOCAL enable_seqscan = off"}, {SQL: "DECLARE c NO SCROLL CURSOR WITH HOLD FOR " + q.SQL}, {SQL: "COMMIT"}}
+	declare := []Statement{{SQL: "DECLARE c NO SCROLL CURSOR WITH HOLD FOR " + q.SQL}, {SQL: "COMMIT"}}
 	end := "CLOSE c"
 	if q.Unbounded {
 		declare, end = []Statement{{SQL: "DECLARE c NO SCROLL CURSOR FOR " + q.SQL}}, "COMMIT"
