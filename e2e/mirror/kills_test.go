@@ -89,7 +89,9 @@ func (p *pair) underKills(killSkein func(random *rand.Rand)) {
 	p.awaitProgress(m, 2)
 	stop()
 	p.await("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgbench'", "0")
-	p.same("pgbench_history", "pgbench_accounts", "pgbench_branches", "pgbench_tellers")
+	p.same("pgbench_history", "pgbench_branches", "pgbench_tellers")
+	const accounts = "SELECT (aid, bid, abalance, filler::text)::text FROM pgbench_accounts" // The cast removes the padding.
+	p.sameRows(accounts, accounts)
 	p.awaitTables(strings.Split(pgbenchTables, ",")...)
 }
 
