@@ -126,6 +126,7 @@ func TestBackupAndRestore(t *testing.T) {
 		p.data = t.TempDir()
 		p.startSkein()
 		skein("restore", backup)
+		harness.ExpectRows(t, p.skein, "SELECT cluster_id <> '', strpos(definition, cluster_id) FROM skein.cluster, skein_mirrors", "true,0")
 	}
 	p.follow("--tables", "t").Stop()
 	skein("backup", backup)

@@ -107,7 +107,7 @@ type tableName struct{ schema, name string }
 
 // tables are all system tables; the map is never changed.
 var tables = byName(slices.Concat(
-	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, linkedUsersTable, functionsTable, mirroredTables, mirrorsTable},
+	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, linkedUsersTable, functionsTable, mirroredTables, clusterTable, mirrorsTable},
 	informationTables, storedTables, viewTables, routineTables, accessTables, roleSettingTables, pgTables, policyTables, statisticsTables, timeZoneTables, []table{pgPreparedStatements, pgSequences},
 ))
 

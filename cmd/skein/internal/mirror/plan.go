@@ -89,6 +89,14 @@ func (p *planner) checkOwnership(ctx context.Context) (err error) {
 	homeID := p.ids[client.Table{Schema: p.target.homeSchema(), Name: stateTable}]
 	restored := homeID != p.state.HomeID
 	p.state.HomeID = homeID
+	if p.target.finalized {
+		cluster, err := p.target.Ask(ctx, "SELECT cluster_id FROM skein.cluster")
+		if err != nil {
+			return err
+		}
+		restored = restored || p.state.Version == stateVersion && cluster != p.state.Cluster
+		p.state.Cluster = cluster
+	}
 	for _, e := range p.unclaimed() {
 		name := p.targetOf(e.Source)
 		switch id := p.ids[name]; {

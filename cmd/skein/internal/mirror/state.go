@@ -31,6 +31,8 @@ type header struct {
 	Publication string // its revision
 	// HomeID is Skein's id of the state table. A restore changes it together with the ids of the other tables.
 	HomeID string
+	// Cluster is Skein's id. A restore into a new cluster can give a table its former id.
+	Cluster string `json:",omitempty"`
 	// NativeTypes means that enums are stored as enums, and char(n) without its padding.
 	NativeTypes bool `json:",omitempty"`
 	// Origin is the position at which the slot was created. Release 0.3 stores none.
