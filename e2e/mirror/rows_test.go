@@ -17,8 +17,12 @@ func TestTypes(t *testing.T) {
 			'{1,NULL}', '{{1,2},{3,4}}', '{"a,b","",NULL,"NULL","\\"}', '{1.50,NULL}', '{"\\x00"}', '{"{\"a\": 1}"}', 'sad', '{ok,sad}', 1.25, '{2.50}', '10.0.0.1/8', '[1,5)', '12:00+02', 12.5, '{(1,1),(0,0);(2,2),(0,0)}', '(1,"x y")'),
 		(false, 0, 0, 'NaN', '-Infinity', 0, 0, '', '', '', '', 'infinity', '00:00', '-infinity', 'infinity', '0', NULL, 'null', '""', '{}', '{}', '{}', '{}', '{}', '{}', NULL, '{}', NULL, '{}', NULL, 'empty', NULL, 0, '{}', '(,)'),
 		(NULL, NULL, NULL, 1.4e-45, 5e-324, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, '-178000000 years', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)`
+	hundreds := "numeric(3,-2)"
+	if version(t) < 15 {
+		hundreds = "numeric(5)"
+	}
 	p := startPair(t, `CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE DOMAIN price AS numeric(6,2) CHECK (VALUE > 0); CREATE TYPE two AS (a int, b text);
-		CREATE TABLE bare (a bool, b int2, c int8, d real, e float8, f numeric(10,2), g numeric(3,-2), h text, i varchar(3), j char(4), k bytea, l date, m time,
+		CREATE TABLE bare (a bool, b int2, c int8, d real, e float8, f numeric(10,2), g `+hundreds+`, h text, i varchar(3), j char(4), k bytea, l date, m time,
 			n timestamp(3), o timestamptz, p interval, q uuid, r json, s jsonb, t int[], u int[][], v text[], w numeric(4,2)[], x bytea[], y jsonb[],
 			z mood, aa mood[], ab price, ac price[], ad inet, ae int4range, af timetz, ag money, ah box[], ai two);
 		ALTER TABLE bare REPLICA IDENTITY FULL; CREATE TABLE keyed (LIKE bare, id serial PRIMARY KEY); ALTER TABLE keyed ALTER u TYPE int[][];
@@ -58,7 +62,7 @@ func TestValuesThatDoNotFit(t *testing.T) {
 	p := startPair(t)
 	for i, c := range [][2]string{
 		{"numeric", "1e19"}, {"numeric(5,2)", "'NaN'"}, {"numeric[]", "'{1,Infinity}'"},
-		{"int[]", "'{{1}}'"}, {"int[]", "'[0:0]={1}'"}, {"interval", "'2562047788 hours'"}, {"timestamp", "'294276-01-01'"},
+		{"int[]", "'{{1}}'"}, {"int[]", "'[0:0]={1}'"}, {"interval", "'2000000000 hours'"}, {"timestamp", "'294276-01-01'"},
 	} {
 		table := fmt.Sprint("t", i)
 		p.sql(fmt.Sprintf("CREATE TABLE %s (id int PRIMARY KEY, v %s)", table, c[0]))
