@@ -104,6 +104,8 @@ nav:
           - files.md
           - workbooks.md
           - sql/lake.md
+          - sql/iceberg-catalogs.md
+          - sql/iceberg-write.md
       - Administration:
           - sql/sessions.md
           - sql/users.md
