@@ -41,7 +41,8 @@ type Server struct {
 
 // Fault is what goes wrong with a request. The zero value is nothing.
 type Fault struct {
-	Status int // answer with this status instead
+	Status     int    // answer with this status instead
+	RetryAfter string // a header of that answer
 	// Break closes the connection after After bytes of the response body. Stall sends
 	// nothing more from there on, until the client gives up.
 	Break, Stall bool
@@ -159,6 +160,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case fault.Status != 0:
 		io.Copy(io.Discard, r.Body)
+		if fault.RetryAfter != "" {
+			w.Header().Set("Retry-After", fault.RetryAfter)
+		}
 		w.WriteHeader(fault.Status)
 	case fault.Break || fault.Stall:
 		s.handler.ServeHTTP(&faultyWriter{w, r, fault}, r)

@@ -31,6 +31,7 @@ type bucket struct {
 	blobs *blob.Bucket
 	url   string // s3://name/
 	pause func(attempt int) time.Duration
+	onAWS bool // no endpoint is set
 }
 
 func (b *bucket) key(url string) string { return url[len(b.url):] }
@@ -261,6 +262,8 @@ func s3Error(ctx context.Context, verb, url string, err error) error {
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		failure.Code = sqlstate.InsufficientPrivilege
 		return failure.WithHint("Check the server's settings s3_access_key_id, s3_secret_access_key and s3_credentials, or the root's entry in s3_roots, and the bucket's policy.")
+	case status == http.StatusTooManyRequests:
+		return failure.WithHint("The store limits the rate of requests. Try again later, or run fewer statements at once.")
 	case status/100 == 3 || status == http.StatusBadRequest:
 		return failure.WithHint("Check the server's settings s3_region, s3_endpoint and s3_url_style.")
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"testing"
@@ -32,6 +33,8 @@ func TestS3PathsOutsideSendNoRequest(t *testing.T) {
 	for _, name := range []string{
 		"s3://bucket/data2/a", "s3://bucket/a", "s3://bucket", "s3://bucket2/data/a", "s3://bucket/dat*/a", "s3://*/data/a", "/data/a",
 		"../a", s3Root + "../a", s3Root + "..", s3Root + "%2e%2E/a", s3Root + "..%2fa", s3Root + "%252e%252e/a", s3Root + `..\a`,
+		s3Root + "k=a%2F..%2F..%2Fb/f", s3Root + "a%5Cb%2F..%2F..%2Ff", s3Root + "%2e/%2e%2e/f", s3Root + "/%2F..%2Ff", s3Root + "a/../f",
+		"gs://bucket/a", "gs://bucket2/data/a", "gs://bucket/data/../a", "gs://id:hunter2@bucket/data/a",
 		"s3://id:hunter2@bucket/data/a", "s3://bucket?endpoint=" + server.URL + "/data/a", server.URL + "/bucket/data/a",
 	} {
 		_, err := read(t.Context(), s, name)
@@ -186,5 +189,43 @@ func TestS3CommitOutlastsACancellation(t *testing.T) {
 	})
 	if err := write(ctx, s, "a", "new"); err != nil || string(server.Get("data/a")) != "new" {
 		t.Errorf("the object is %q, error %v", server.Get("data/a"), err)
+	}
+}
+
+func TestS3PathsWithinTheRoot(t *testing.T) {
+	s, server := s3Store(t)
+	for _, key := range []string{"data/f", "data/k=a%2F..%2Fb/f", "data/k=a%2F.%2Fb/f", "data/t/k=..%2F..%2F..%2Fb/f"} {
+		server.Put(key, []byte(key))
+		for _, bucket := range []string{"s3://bucket/", "gs://bucket/"} {
+			if got, err := read(t.Context(), s, bucket+key); got != key {
+				t.Errorf("%s%s has %q, %v", bucket, key, got, err)
+			}
+		}
+	}
+	_, err := must(store.New(store.Config{Roots: []string{s3Root}, S3: store.S3{Region: "r"}})).Resolve("gs://bucket/data/f")
+	wantCode(t, err, sqlstate.InsufficientPrivilege, "file_roots")
+}
+
+func TestS3TooManyRequests(t *testing.T) {
+	s, server := s3Store(t)
+	n := 0
+	server.Inject(func(*http.Request) s3test.Fault { n++; return s3test.Fault{Status: n % 2 * http.StatusTooManyRequests} })
+	check(write(t.Context(), s, "a", "abc"))
+	if got, err := readEntry(t.Context(), s, must(s.Stat(t.Context(), "a"))); got != "abc" {
+		t.Errorf("read %q, %v", got, err)
+	}
+	server.Inject(func(*http.Request) s3test.Fault { return s3test.Fault{Status: http.StatusTooManyRequests} })
+	_, err := s.Stat(t.Context(), "a")
+	wantCode(t, err, sqlstate.IOError, "status 429")
+
+	s, server = s3Store(t, func(c *store.S3) { c.Timeout = time.Hour })
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	server.Inject(func(*http.Request) s3test.Fault {
+		return s3test.Fault{Status: http.StatusTooManyRequests, RetryAfter: "3600"}
+	})
+	answered := &httptrace.ClientTrace{PutIdleConn: func(error) { go cancel() }}
+	if _, err := s.Stat(httptrace.WithClientTrace(ctx, answered), "a"); !errors.Is(err, context.Canceled) {
+		t.Errorf("a cancelled wait returned %v", err)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -14,8 +13,6 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
-	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/middleware"
 	"gocloud.dev/blob/s3blob"
@@ -78,7 +75,7 @@ func (c S3) validate() error {
 // root opens the bucket of a root.
 func (c S3) root(text string, client *http.Client) (root, error) {
 	name, prefix, _ := strings.Cut(strings.TrimPrefix(text, s3Scheme), "/")
-	if !bucketName.MatchString(name) || hasDotSegment(prefix) || strings.ContainsAny(prefix, "?*") {
+	if !bucketName.MatchString(name) || hasDotSegment(decodeKey(prefix)) || strings.ContainsAny(prefix, "?*") {
 		return root{}, errors.New("an S3 root must have the form s3://bucket or s3://bucket/prefix, without credentials, query or glob")
 	}
 	if err := c.validate(); err != nil {
@@ -92,20 +89,11 @@ func (c S3) root(text string, client *http.Client) (root, error) {
 		return root{}, errors.New("an s3:// root needs s3_region for AWS, or s3_endpoint for another store")
 	}
 	options := s3.Options{
-		Region:       cmp.Or(region, defaultRegion),
-		UsePathStyle: c.URLStyle == "path" || c.URLStyle == "" && c.Endpoint != "",
-		Credentials:  identity,
-		HTTPClient:   client,
-		Retryer: retry.NewStandard(func(o *retry.StandardOptions) {
-			o.MaxAttempts, o.RateLimiter = attempts, ratelimit.None
-			o.Retryables = append(o.Retryables, retry.IsErrorRetryableFunc(func(err error) aws.Ternary {
-				if errors.Is(err, io.ErrUnexpectedEOF) { // a page of a listing broke off
-					return aws.TrueTernary
-				}
-				return aws.UnknownTernary
-			}))
-			o.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) { return c.pause(attempt), nil })
-		}),
+		Region:                     cmp.Or(region, defaultRegion),
+		UsePathStyle:               c.URLStyle == "path" || c.URLStyle == "" && c.Endpoint != "",
+		Credentials:                identity,
+		HTTPClient:                 client,
+		Retryer:                    c.retryer(),
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
 		APIOptions:                 []func(*middleware.Stack) error{c.adjustRequests(name)},
@@ -117,12 +105,7 @@ func (c S3) root(text string, client *http.Client) (root, error) {
 	if err != nil {
 		return root{}, fmt.Errorf("%s: %w", text, err)
 	}
-	return root{asFolder(text), &bucket{b, s3Scheme + name + "/", c.pause}}, nil
-}
-
-// pause is the wait after a failed attempt. By default it is 0.2, 0.8 and 3.2 seconds.
-func (c S3) pause(attempt int) time.Duration {
-	return min(c.timeout(), 30*time.Second) / 600 << (2 * attempt)
+	return root{asFolder(text), &bucket{b, s3Scheme + name + "/", c.pause, c.Endpoint == ""}}, nil
 }
 
 // httpClient returns a client that follows no redirect and gives up on a silent peer.
@@ -164,16 +147,4 @@ func (c *deadlineConn) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return c.Conn.Write(p)
-}
-
-var encodedSeparators = strings.NewReplacer("%25", "%", "%2e", ".", "%2f", "/", "%5c", "/", `\`, "/")
-
-// hasDotSegment reports whether a store or a proxy that decodes and cleans paths could
-// find "." or ".." in a key.
-func hasDotSegment(key string) bool {
-	key = "/" + strings.ToLower(key) + "/"
-	for decoded := ""; decoded != key; key = encodedSeparators.Replace(key) {
-		decoded = key
-	}
-	return strings.Contains(key, "/../") || strings.Contains(key, "/./")
 }

@@ -154,7 +154,7 @@ func (s *Store) resolve(name string) (string, root, error) {
 	if name == "" || strings.Contains(name, "\x00") {
 		return "", root{}, sqlstate.New(sqlstate.InvalidParameter, "the path %q is empty or has a NUL character", name)
 	}
-	url := name
+	url, google := name, false
 	switch scheme, rest, isURL := strings.Cut(name, "://"); {
 	case !isURL || strings.Contains(scheme, "/"):
 		if s.personal && !path.IsAbs(name) {
@@ -175,6 +175,8 @@ func (s *Store) resolve(name string) (string, root, error) {
 	case s.buckets != nil:
 		return "", root{}, sqlstate.New(sqlstate.FeatureNotSupported, "a URL that starts with %s:// is not supported", scheme).
 			WithHint("Download the file, or use s3://bucket/key.")
+	case strings.EqualFold(scheme, "gs"):
+		url, google = s3Scheme+rest, true
 	default:
 		return "", root{}, sqlstate.New(sqlstate.InsufficientPrivilege, "a URL that starts with %s:// is not beneath a root in file_roots", scheme).
 			WithHint("Use a path on the server, or s3://bucket/key.")
@@ -213,6 +215,12 @@ func (s *Store) resolve(name string) (string, root, error) {
 	}
 	if len(url) < len(found.prefix) {
 		url = found.prefix
+	}
+	switch b, remote := found.backend.(*bucket); {
+	case remote && google && b.onAWS:
+		return "", root{}, outside(name).WithDetail("The root %s is on AWS, because it has no endpoint.", found.prefix)
+	case remote && mayLeave(url[len(found.prefix):]):
+		return "", root{}, outside(name).WithDetail(`The key has an encoded ".." that could lead out of its root.`)
 	}
 	return url, found, nil
 }
