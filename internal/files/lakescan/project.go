@@ -23,6 +23,7 @@ import (
 type parquetFile struct {
 	*parquetread.File
 	url     string
+	size    int64
 	fields  []field
 	columns []*match // by field
 	starts  []int64  // the position of each row group's first row, and then the number of rows
@@ -40,7 +41,8 @@ type match struct {
 	parts   []*match // of a stored list or struct
 }
 
-// stat finds the current version of a file that the metadata names.
+// stat finds the current version of a file that the metadata names. It ignores the stated size,
+// which is stale for the delete files of a table that Spark has moved.
 func stat(ctx context.Context, s *store.Store, f lake.File) (source.File, error) {
 	e, err := s.Stat(ctx, f.URL)
 	switch {
@@ -49,8 +51,6 @@ func stat(ctx context.Context, s *store.Store, f lake.File) (source.File, error)
 			WithHint("The files of an old snapshot may have been vacuumed or expired.")
 	case err != nil:
 		return nil, err
-	case f.Size > 0 && f.Size != e.Size:
-		return nil, sqlstate.New(sqlstate.DataCorrupted, "%s has %d bytes, but the table's metadata says %d", e.URL, e.Size, f.Size)
 	}
 	return s.File(e)
 }
@@ -58,6 +58,9 @@ func stat(ctx context.Context, s *store.Store, f lake.File) (source.File, error)
 // openData opens a data file, and checks it against its layout.
 func openData(ctx context.Context, s *store.Store, f lake.File, h *header, l *layout) (*parquetFile, error) {
 	file, err := openParquet(ctx, s, f, h.Fields, h.ByID, l.Constants)
+	if err == nil && f.Size > 0 && f.Size != file.size {
+		return nil, sqlstate.New(sqlstate.DataCorrupted, "%s has %d bytes, but the table's metadata says %d", f.URL, file.size, f.Size)
+	}
 	if err == nil && l.Rows >= 0 && l.Rows != file.rows() {
 		return nil, sqlstate.New(sqlstate.DataCorrupted, "%s has %d rows, but the table's metadata says %d", f.URL, file.rows(), l.Rows)
 	}
@@ -78,7 +81,7 @@ func openParquet(ctx context.Context, s *store.Store, f lake.File, fields []fiel
 		!slices.ContainsFunc(fields, func(f field) bool { return len(f.Stored) > 0 }) {
 		return nil, sqlstate.New(sqlstate.DataCorrupted, "%s has no field ids, and the table has no name mapping", f.URL)
 	}
-	p := &parquetFile{File: file, url: f.URL, fields: fields, starts: []int64{0}}
+	p := &parquetFile{File: file, url: f.URL, size: bytes.Size(), fields: fields, starts: []int64{0}}
 	for _, g := range file.RowGroups() {
 		p.starts = append(p.starts, p.rows()+g.Rows)
 	}
@@ -97,7 +100,9 @@ func (p *parquetFile) rowGroups() []source.Part {
 		for c, m := range p.columns {
 			if m.at < 0 {
 				bounds[c] = constantBounds(&p.fields[c], m.value)
-			} else if bounds[c] = g.Bounds[m.at]; m.changes || !arrow.TypeEqual(m.typ, p.fields[c].typ) {
+			} else if bounds[c] = g.Bounds[m.at]; m.changes && m.typ.ID() == arrow.TIMESTAMP && bounds[c].Range != nil {
+				bounds[c].Range = floorToMicros(bounds[c].Range, m.typ)
+			} else if m.changes || !arrow.TypeEqual(m.typ, p.fields[c].typ) {
 				bounds[c].Range = nil
 			}
 		}
@@ -164,6 +169,8 @@ func (m matcher) field(f *field, at int, stored arrow.DataType, id parquetread.I
 			match = m.entry
 		}
 		out.parts[0], err = match(&f.Children[0], 0, coltype.Parts(stored)[0], id.Parts[0])
+	case hasUnit(stored, arrow.Nanosecond) && hasUnit(f.typ, arrow.Microsecond):
+		out.typ, out.changes = f.typ, true
 	case arrow.TypeEqual(stored, f.typ), promotes(from, to):
 	case (to == arrow.BINARY || to == arrow.STRING) && (coltype.LayoutOf(stored) == coltype.Bytes || from == arrow.FIXED_SIZE_BINARY && to == arrow.BINARY):
 		out.typ, out.changes = f.typ, true
@@ -227,6 +234,9 @@ func (m *match) reshape(v *columnar.Vector) (*columnar.Vector, error) {
 	v, err := v.Flatten()
 	if err != nil {
 		return nil, err
+	}
+	if m.typ.ID() == arrow.TIMESTAMP {
+		return floorToMicros(v, m.typ), nil
 	}
 	out := *v
 	if out.Type, out.Children = m.typ, nil; m.parts == nil {
