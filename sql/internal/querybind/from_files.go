@@ -237,7 +237,9 @@ func (b *FileBinder) ScanFiles(r FileRequest, location int32) (*planner.Scan, er
 			f.Type = DigitsText
 		}
 		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
-		scan.Projection = append(scan.Projection, i)
+		if view := b.names.view; view == nil || view.lake.admit(r, f.Name) {
+			scan.Projection = append(scan.Projection, i)
+		}
 	}
 	return scan, nil
 }

@@ -25,7 +25,7 @@ func Rebind(b *Binder, query *catalog.View, relation *catalog.Table, function *c
 	}
 	scope.View = new(*relation)
 	scope.View.View = query
-	out, err := b.ViewQuery(query.Query, scope)
+	out, err := storedViewQuery(b, scope)
 	if err != nil {
 		return nil, err
 	}

@@ -2,9 +2,6 @@ package querybind
 
 import (
 	"errors"
-	"slices"
-
-	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/planner"
@@ -92,7 +89,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 // ExpandView binds the query of a view that the statement names at a location.
 func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	before := b.Files.Scans
-	out, err := b.ViewQuery(v.View.Query, &ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, View: v})
+	out, err := storedViewQuery(b, &ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, View: v})
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
 		if cause.Detail == "" {
 			cause = cause.WithDetail("The error is in the query of view %s.", v.QualifiedName())
@@ -102,7 +99,7 @@ func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b.Files.Scans > before && !slices.EqualFunc(out.Fields, v.View.Outputs, func(f arrow.Field, name string) bool { return f.Name == name }) {
+	if b.Files.Scans > before && !hasNames(out, v.View.Outputs) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the files of view %s no longer have the columns that it was created with", v.QualifiedName()).
 			WithHint("Drop the view and create it again.")
 	}

@@ -22,6 +22,7 @@ type ViewScope struct {
 
 	rebinding bool         // the constants of enum types are recorded again
 	call      *inline.Call // whose body the query is, or nil
+	lake      lakeColumns
 }
 
 func (v *ViewScope) kind() string {
