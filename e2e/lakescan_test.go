@@ -82,3 +82,33 @@ func TestLakeViewsKeepTheirColumns(t *testing.T) {
 	d.setColumns("added", "k")
 	d.fails("TABLE plain", "42P17", "no longer have the columns")
 }
+
+// costs checks the result of a query, and how many requests of a method it makes for data files.
+func (d *deltaOnS3) costs(query, want, method string, most int) {
+	d.Helper()
+	d.s3.Requests()
+	d.expect(query, want)
+	n := 0
+	for _, r := range d.s3.Requests() {
+		if strings.HasPrefix(r, method) && strings.Contains(r, ".parquet") {
+			n++
+		}
+	}
+	if n > most {
+		d.Errorf("%s made %d %s requests for data files, want at most %d", query, n, method, most)
+	}
+}
+
+func TestLakeScansSpareRequests(t *testing.T) {
+	t.Parallel()
+	d := startDeltaOnS3(t)
+	d.addFiles(300, "SELECT generate_series(1::bigint, 2) n")
+	harness.MustExec(t, d.c, "CREATE TABLE wanted AS FROM (VALUES (3, 's7'), (250, 's99'), (NULL, NULL)) v(k, s)")
+	d.costs("SELECT count(*) FROM read_delta('t')", "600", "HEAD", 0)
+	d.costs("SELECT count(*), sum(k), max(s) FROM read_delta('t') WHERE k > 0", "598,89700,s99", "HEAD", 0)
+	d.costs("SELECT sum(n), sum(k) FROM read_delta('t') JOIN wanted USING (k)", "6,506", "HEAD", 2)
+	d.costs("SELECT sum(n), sum(t.k) FROM read_delta('t') t JOIN wanted USING (s)", "6,212", "HEAD", 2)
+	d.expect("SELECT sum(n), count(w.k) FROM read_delta('t') LEFT JOIN wanted w USING (k)", "900,4")
+	d.expect("SELECT sum(n) FROM read_delta('t') t WHERE NOT EXISTS (FROM wanted w WHERE w.s = t.s)", "894")
+	d.expect("SELECT count(*) FROM read_delta('t') JOIN wanted w ON n = w.k - 1", "300")
+}

@@ -1,7 +1,10 @@
 package exec
 
 import (
+	"slices"
+
 	"skein/internal/exec/execerr"
+	"skein/internal/exec/operator"
 	"skein/planner"
 )
 
@@ -10,6 +13,13 @@ func (b *builder) fileScan(op *planner.FileScan) error {
 		return execerr.Malformed("files cannot be read here")
 	}
 	b.push(&stream{parts: b.env.Files(op, b.scans.Acquire(filePartBytes(op), b.parallelism))})
+	if read := b.columnsRead(op.Output()); op.Filter == nil && read != nil && !slices.Contains(read, true) {
+		for _, part := range b.top().parts {
+			if scan, ok := part.(operator.CountingScan); ok {
+				scan.OnlyCounts()
+			}
+		}
+	}
 	return b.filterScan(op.Filter)
 }
 

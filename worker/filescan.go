@@ -98,12 +98,15 @@ func fileTasks(files []planner.File, table *lakescan.Scanner, n int) (tasks []fi
 }
 
 // open starts a task. The store checks the file against this worker's roots.
-func (s *fileScan) open(ctx context.Context, t fileTask) (source.Batches, error) {
+func (s *fileScan) open(ctx context.Context, t fileTask, hints fileHints) (source.Batches, error) {
 	if s.malformed != nil {
 		return nil, s.malformed
 	}
+	if hints.counts {
+		return t.shared.data.Read(ctx, lakescan.ReadOptions{Parts: t.parts})
+	}
 	if s.table != nil {
-		return t.shared.data.Read(ctx, lakescan.ReadOptions{Parts: t.parts, Columns: s.plan.Projection, Parallelism: s.decoders, Keep: func(groups []source.Part) []bool {
+		return t.shared.data.Read(ctx, lakescan.ReadOptions{Parts: t.parts, Columns: s.plan.Projection, Parallelism: s.decoders, Tests: hints.tests, Keep: func(groups []source.Part) []bool {
 			return zonemap.New(s.plan.Schema, groups).MayMatch(s.plan.Projection, s.plan.Filter)
 		}})
 	}
@@ -151,6 +154,7 @@ func (s *fileScan) Schema() *arrow.Schema { return s.schema }
 type fileScanOp struct {
 	*fileScan
 	batches source.Batches // nil between tasks
+	hints   fileHints
 	closed  bool
 }
 
@@ -159,6 +163,12 @@ func (o *fileScanOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	batch, err := o.next(ctx)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
+	}
+	if batch != nil && o.hints.counts {
+		batch = &columnar.Batch{Len: batch.Len}
+		for _, f := range o.schema.Fields() {
+			batch.Cols = append(batch.Cols, columnar.NewNull(f.Type, batch.Len))
+		}
 	}
 	return batch, o.explain(err)
 }
@@ -170,7 +180,7 @@ func (o *fileScanOp) next(ctx context.Context) (*columnar.Batch, error) {
 			if task >= len(o.tasks) {
 				break
 			}
-			batches, err := o.open(ctx, o.tasks[task])
+			batches, err := o.open(ctx, o.tasks[task], o.hints)
 			o.tasks[task].shared = nil // It is freed with the last task of its file.
 			if err != nil {
 				return nil, err

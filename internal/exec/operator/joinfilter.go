@@ -77,7 +77,7 @@ func PushFilter(op Operator, col int, f *DynamicFilter) Operator {
 		}
 		return op
 	}
-	if scan, column := ScanBelow(op, col); scan != nil && planner.HasKeySets(op.Schema().Field(col).Type) {
+	if scan, column := scanBelow[SkippingScan](op, col); scan != nil && planner.HasKeySets(op.Schema().Field(col).Type) {
 		scan.SkipUnless(column, f.mayHold)
 	} else if scan != nil {
 		scan.SkipUnlessAmong(column, f.sought)

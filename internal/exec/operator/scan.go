@@ -7,9 +7,9 @@ import (
 	"skein/planner"
 )
 
-// Scan is one part of a tablet scan that can use its segments' metadata. Its methods are
+// SkippingScan is one part of a scan that can skip blocks of rows by their bounds. Its methods are
 // called before the first Next of any part. Columns are ordinals of its output.
-type Scan interface {
+type SkippingScan interface {
 	Operator
 	// SkipUnless lets the part skip a block if mayHold is false for the bounds of an integer
 	// column, or if the column is all NULL there.
@@ -17,6 +17,11 @@ type Scan interface {
 	// SkipUnlessAmong lets the part skip a block in which a column has none of some values. keys
 	// returns their key encodings, or nil while any value is wanted.
 	SkipUnlessAmong(column int, keys func() [][]byte)
+}
+
+// Scan is one part of a tablet scan that can use its segments' metadata in further ways.
+type Scan interface {
+	SkippingScan
 	// ReadInOrder makes all parts begin with the blocks that sort first by a column. If
 	// bound is not nil, they may skip a block that sorts wholly after its key encoding.
 	ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byte])
@@ -32,6 +37,12 @@ type FilterOnlyScan interface {
 	OnlyFilters(*planner.TabletScan) error
 }
 
+// CountingScan is a part of a file scan that can count rows without reading them.
+type CountingScan interface {
+	// OnlyCounts says that nothing reads the part's columns, which may then be NULL. It is called before the first Next.
+	OnlyCounts()
+}
+
 // Statistic is the count, min or max of a column. Column -1 counts rows.
 type Statistic struct {
 	Func   planner.AggFunc
@@ -40,22 +51,24 @@ type Statistic struct {
 
 // ScanBelow returns the scan from which op only filters and projects rows, and the
 // scan's column that becomes col. It returns nil if there is none.
-func ScanBelow(op Operator, col int) (Scan, int) {
+func ScanBelow(op Operator, col int) (Scan, int) { return scanBelow[Scan](op, col) }
+
+func scanBelow[S SkippingScan](op Operator, col int) (none S, _ int) {
 	switch op := op.(type) {
-	case Scan:
+	case S:
 		return op, col
 	case *filterOp:
-		return ScanBelow(op.input, col)
+		return scanBelow[S](op.input, col)
 	case *splitOp:
-		return ScanBelow(op.input, col)
+		return scanBelow[S](op.input, col)
 	case *meterOp:
-		return ScanBelow(op.input, col)
+		return scanBelow[S](op.input, col)
 	case *joinFilterOp:
-		return ScanBelow(op.input, col)
+		return scanBelow[S](op.input, col)
 	case *projectOp:
 		if op.exprs[col] == nil {
-			return ScanBelow(op.input, op.direct[col])
+			return scanBelow[S](op.input, op.direct[col])
 		}
 	}
-	return nil, 0
+	return none, 0
 }

@@ -40,9 +40,9 @@ type positionFile struct {
 }
 
 // deletedPositions returns the rows of a data file that are deleted by their positions.
-func (s *Scanner) deletedPositions(ctx context.Context, file *parquetFile, l *layout, account *mem.Account) (deleted *roaring64.Bitmap, err error) {
+func (s *Scanner) deletedPositions(ctx context.Context, url string, rows int64, l *layout, account *mem.Account) (deleted *roaring64.Bitmap, err error) {
 	if deleted = roaring64.New(); l.Vector != nil {
-		if deleted, err = s.readVector(ctx, file.url, l.Vector, account); err != nil {
+		if deleted, err = s.readVector(ctx, url, l.Vector, account); err != nil {
 			return nil, err
 		}
 	}
@@ -56,8 +56,8 @@ func (s *Scanner) deletedPositions(ctx context.Context, file *parquetFile, l *la
 		}
 		deleted.Or(all[l.Path])
 	}
-	if !deleted.IsEmpty() && deleted.Maximum() >= uint64(file.rows()) {
-		return nil, sqlstate.New(sqlstate.DataCorrupted, "the table deletes position %d of %s, which has %d rows", int64(deleted.Maximum()), file.url, file.rows())
+	if !deleted.IsEmpty() && deleted.Maximum() >= uint64(rows) {
+		return nil, sqlstate.New(sqlstate.DataCorrupted, "the table deletes position %d of %s, which has %d rows", int64(deleted.Maximum()), url, rows)
 	}
 	return deleted, nil
 }

@@ -113,6 +113,15 @@ type ReadOptions struct {
 	Parallelism int
 	// Keep reports which row groups of a file that is one part are read. It may be nil.
 	Keep func([]source.Part) []bool
+	// Tests, each on one of Columns, let the scan skip files and row groups.
+	Tests []Test
+}
+
+// Test is a condition on a column of Plan.Schema.
+type Test struct {
+	Column int
+	// MayPass reports false only if no row within the bounds is wanted.
+	MayPass func(source.Bounds) bool
 }
 
 func (f *File) open(ctx context.Context) (_ *parquetFile, err error) {
@@ -131,6 +140,12 @@ func (f *File) open(ctx context.Context) (_ *parquetFile, err error) {
 // Read returns the rows of the file that are not deleted.
 func (f *File) Read(ctx context.Context, o ReadOptions) (source.Batches, error) {
 	s, l := f.scanner, f.layout
+	if !within(o.Columns, min(s.Width, len(s.Fields))) {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the layout of %s does not match its columns", f.file.URL)
+	}
+	if rows, err := f.fromMetadata(ctx, o); rows != nil || err != nil {
+		return rows, err
+	}
 	file, err := f.open(ctx)
 	if err != nil {
 		return nil, err
@@ -142,15 +157,21 @@ func (f *File) Read(ctx context.Context, o ReadOptions) (source.Batches, error) 
 			groups = slices.DeleteFunc(groups, func(g int) bool { return !keep[g] })
 		}
 	}
-	if !within(groups, len(file.starts)-1) || !within(o.Columns, min(s.Width, len(s.Fields))) {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the layout of %s does not match its row groups or columns", f.file.URL)
+	if !within(groups, len(file.starts)-1) {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the layout of %s does not match its row groups", f.file.URL)
+	}
+	if len(o.Tests) > 0 {
+		all := file.rowGroups()
+		groups = slices.DeleteFunc(slices.Clone(groups), func(g int) bool {
+			return slices.ContainsFunc(o.Tests, func(t Test) bool { return !t.MayPass(all[g].Bounds[t.Column]) })
+		})
 	}
 	if l.Vector == nil && len(l.Positions)+len(l.Equalities) == 0 || len(groups) == 0 {
 		return file.read(ctx, groups, o.Columns, o.Parallelism)
 	}
 	rows := &liveRows{starts: file.starts, groups: groups, width: len(o.Columns), account: s.budget.Account(memoryUser)}
 	columns := slices.Clone(o.Columns)
-	if rows.deleted, err = s.deletedPositions(ctx, file, l, rows.account); err == nil {
+	if rows.deleted, err = s.deletedPositions(ctx, file.url, file.rows(), l, rows.account); err == nil {
 		rows.probes, err = s.probes(ctx, l, &columns)
 	}
 	if err == nil {
