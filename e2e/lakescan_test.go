@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -111,4 +112,18 @@ func TestLakeScansSpareRequests(t *testing.T) {
 	d.expect("SELECT sum(n), count(w.k) FROM read_delta('t') LEFT JOIN wanted w USING (k)", "900,4")
 	d.expect("SELECT sum(n) FROM read_delta('t') t WHERE NOT EXISTS (FROM wanted w WHERE w.s = t.s)", "894")
 	d.expect("SELECT count(*) FROM read_delta('t') JOIN wanted w ON n = w.k - 1", "300")
+
+	const total = "SELECT sum(n) FROM read_delta('t')"
+	d.expect(total, "900")
+	d.costs(total, "900", "GET", 0)
+	harness.MustExec(t, d.c, "COPY (SELECT generate_series(3::bigint, 4) n) TO 'other.parquet'")
+	d.s3.Put("t/5.parquet", d.s3.Get("other.parquet"))
+	d.costs(total, "904", "GET", 1)
+	d.s3.Inject(func(r *http.Request) (f s3test.Fault) {
+		if strings.HasSuffix(r.URL.Path, "/5.parquet") {
+			f.Status = http.StatusForbidden
+		}
+		return f
+	})
+	d.fails(total, "42501", "status 403")
 }

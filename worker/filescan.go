@@ -59,7 +59,7 @@ const tasksPerCore = 8
 func (s *fragmentService) openFiles(q *query, plan *planner.FileScan, parallelism int) []exec.Operator {
 	scan := &fileScan{service: s, plan: plan, schema: flightproto.PhysicalSchema(plan.Output())}
 	if len(plan.Files) > 0 && lakescan.HasHeader(plan.Files[0].Layout) {
-		scan.table, scan.malformed = lakescan.NewScanner(s.cfg.files, plan.Files, q.budget)
+		scan.table, scan.malformed = lakescan.NewScanner(s.cfg.files.Cached(s.fileCache), plan.Files, q.budget)
 	}
 	scan.tasks = fileTasks(plan.Files, scan.table, parallelism*tasksPerCore)
 	scan.notices = s.registry.noticesOf(q.id)

@@ -38,11 +38,13 @@ type fragmentService struct {
 	registry    *registry
 	plans       *plans
 	budget      *exec.Budget // memory of all queries
+	fileCache   *store.Cache // of lake tables, in the memory that queries leave
 	spilled     atomic.Int64 // bytes that operators have spilled
 	givenRanges atomic.Int64 // ranges of rows that scans have left to other replicas
 }
 
 func newFragmentService(env serviceEnv, cfg *Config, resolver *resolver) *fragmentService {
+	budget := exec.NewBudget("node", cfg.MemoryBytes, cfg.ProcessMemory)
 	return &fragmentService{
 		serviceEnv: env,
 		cfg: fragmentConfig{
@@ -58,10 +60,11 @@ func newFragmentService(env serviceEnv, cfg *Config, resolver *resolver) *fragme
 			joinKeyWait:      cfg.JoinKeyWait,
 			files:            cfg.Files,
 		},
-		resolver: resolver,
-		registry: newRegistry(cfg.MaxFragments, cfg.Now),
-		plans:    newPlans(cfg.MaxPlans, cfg.PlanBytes),
-		budget:   exec.NewBudget("node", cfg.MemoryBytes, cfg.ProcessMemory),
+		resolver:  resolver,
+		registry:  newRegistry(cfg.MaxFragments, cfg.Now),
+		plans:     newPlans(cfg.MaxPlans, cfg.PlanBytes),
+		budget:    budget,
+		fileCache: store.NewCache(budget),
 	}
 }
 

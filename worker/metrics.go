@@ -24,6 +24,7 @@ func registerMetrics(to prometheus.Registerer, fragments *fragmentService, write
 			return float64(n)
 		}),
 		gauge("skein_worker_memory_bytes", "Bytes reserved by operators.", func() float64 { return float64(fragments.budget.Used()) }),
+		gauge("skein_worker_file_cache_bytes", "Bytes of lake tables' files in the cache.", func() float64 { return float64(fragments.fileCache.Bytes()) }),
 		gauge("skein_worker_writes", "Streams of rows being written.", func() float64 { return float64(writes.openStreams()) }),
 		gauge("skein_worker_commit_records", "Commit records of groups led here that wait for their participants.", func() float64 {
 			return float64(releaser{writes}.waiting())

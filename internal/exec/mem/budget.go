@@ -22,6 +22,7 @@ type Budget struct {
 	peak   atomic.Int64
 	ended  func() error // why nothing more is to be had, nil while there is
 	spill  spillQuota
+	grown  atomic.Pointer[func()] // see OnGrowth
 	sharing
 }
 
@@ -73,7 +74,7 @@ func (b *Budget) Reserve(operator string, bytes int64) error {
 		return at.exhausted(operator, bytes)
 	}
 	for at := b; at != nil; at = at.parent { // what was undone is no peak
-		at.raisePeak(at.used.Load())
+		at.grewTo(at.used.Load())
 	}
 	return nil
 }
@@ -90,7 +91,11 @@ func (b *Budget) take(bytes int64) bool {
 	}
 }
 
-func (b *Budget) raisePeak(used int64) {
+// grewTo calls the functions of OnGrowth, and raises the peak.
+func (b *Budget) grewTo(used int64) {
+	if f := b.grown.Load(); f != nil {
+		(*f)()
+	}
 	for {
 		peak := b.peak.Load()
 		if used <= peak || b.peak.CompareAndSwap(peak, used) {
@@ -104,7 +109,7 @@ func (b *Budget) raisePeak(used int64) {
 // operator could not go on to put rows aside.
 func (b *Budget) charge(bytes int64) {
 	for at := b; at != nil; at = at.parent {
-		at.raisePeak(at.used.Add(bytes))
+		at.grewTo(at.used.Add(bytes))
 	}
 }
 

@@ -12,3 +12,17 @@ func Headroom(b *Budget) int64 {
 	}
 	return room
 }
+
+// OnGrowth has f called after each reservation that may have lowered the Headroom of b. A cache
+// can thus occupy the headroom, and give it back. f must be quick, and must not reserve memory.
+func OnGrowth(b *Budget, f func()) {
+	for root := b.root(); root != nil; {
+		earlier, all := root.grown.Load(), f
+		if earlier != nil {
+			all = func() { (*earlier)(); f() }
+		}
+		if root.grown.CompareAndSwap(earlier, &all) {
+			return
+		}
+	}
+}

@@ -43,6 +43,7 @@ type Config struct {
 type Store struct {
 	roots   []root
 	clients []*http.Client
+	cache   *Cache // may be nil
 
 	personal        bool
 	directory, home string     // They end in a slash, and are "" if unknown.
@@ -242,6 +243,9 @@ func (s *Store) File(e Entry) (source.File, error) {
 		return nil, err
 	}
 	e.URL = url
+	if s.cache != nil && e.Version != "" && strings.HasPrefix(url, s3Scheme) {
+		r.backend = cachedBucket{r.backend, s.cache}
+	}
 	return &file{e, r.backend}, nil
 }
 
