@@ -3,9 +3,11 @@
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
+import fastavro
 import pyarrow as pa
 import pytest
 from pyiceberg.catalog.sql import SqlCatalog
+from pyiceberg.conversions import to_bytes
 from pyiceberg.expressions import EqualTo, IsNaN, IsNull
 from pyiceberg.table import StaticTable
 from pyiceberg.types import LongType
@@ -84,6 +86,57 @@ def test_types(lake, path, kind, options):
         scan = table.scan(IsNull("1 v") if value is None else EqualTo("1 v", value))
         assert rows(scan) == [row]
         assert len(list(scan.plan_files())) == 1
+
+
+def summaries(path):
+    table = opened(path)
+    with open(table.current_snapshot().manifest_list, "rb") as file:
+        return [entry["partitions"] for entry in fastavro.reader(file)]
+
+
+def drop_summaries(path):
+    """Give the table a manifest list as release 0.3 writes it."""
+    name = opened(path).current_snapshot().manifest_list
+    with open(name, "rb") as file:
+        reader = fastavro.reader(file)
+        entries = [entry | {"partitions": None} for entry in reader]
+    with open(name, "wb") as file:
+        fastavro.writer(file, reader.writer_schema, entries)
+
+
+@pytest.mark.parametrize("kind", PARTITIONABLE)
+def test_partition_summaries(lake, path, kind):
+    a, b = PARTITIONABLE[kind]
+    query = f"SELECT * FROM (VALUES ('{a}'::{kind}), ('{b}')) t(v)"
+    lake.execute(copy(query, path, ", PARTITION_BY v"))
+    written = summaries(path)
+    field = opened(path).schema().find_type("v")
+    low, high = (to_bytes(field, v) for (v,) in lake.rows(f"{query} ORDER BY v"))
+    want = [(low, low), (high, high)] if kind == "uuid" else [(low, high)]
+    assert sorted(tuple(s.values()) for (s,) in written) == [
+        (False, False, *bounds) for bounds in want
+    ]
+    drop_summaries(path)
+    lake.execute(copy(f"SELECT NULL::{kind} AS v", path))
+    (nulls,), *earlier = summaries(path)
+    assert tuple(nulls.values()) == (True, False, None, None)
+    assert earlier == written
+
+
+def test_summaries_without_partitions(lake, path):
+    lake.execute(copy("SELECT 1 AS id", path))
+    drop_summaries(path)
+    lake.execute(copy("SELECT 2 AS id", path))
+    lake.execute(copy("SELECT 3 AS id", path))
+    assert summaries(path) == [[], [], []]
+
+
+def test_summaries_let_readers_skip_manifests(lake, path):
+    lake.execute(copy("SELECT 1 AS id", path, ", PARTITION_BY id"))
+    (first,) = path.glob("metadata/*-m0.avro")
+    lake.execute(copy("SELECT 2 AS id", path))
+    first.unlink()
+    assert rows(opened(path).scan("id = 2")) == [{"id": 2}]
 
 
 def test_nested_types(lake, path):

@@ -33,11 +33,11 @@ const (
 // commit is one snapshot on its way into a table.
 type commit struct {
 	*Append
-	id       int64
-	manifest manifestFile // has no path if there are no files
-	bytes    int64
-	written  []string // the manifest and the manifest lists
-	list     string   // of the last attempt
+	id                 int64
+	manifests          []manifestFile // that the snapshot adds
+	files, rows, bytes int64
+	written            []string // the manifests and the manifest lists
+	list               string   // of the last attempt
 	// inDoubt says that a metadata file with the snapshot may exist or may yet appear.
 	inDoubt bool
 }
@@ -52,7 +52,7 @@ func (a *Append) Commit(ctx context.Context, files []NewFile) error {
 		return nil
 	}
 	c := &commit{Append: a, id: 1 + rand.Int64N(math.MaxInt64)}
-	err := c.writeManifest(ctx, files)
+	err := c.addFiles(ctx, files)
 	if err == nil {
 		err = c.run(ctx)
 	}
@@ -63,17 +63,15 @@ func (a *Append) Commit(ctx context.Context, files []NewFile) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
 	defer cancel()
 	for _, url := range c.written {
-		if err != nil || url != c.list && url != c.manifest.Path {
+		if err != nil || url != c.list && !slices.ContainsFunc(c.manifests, func(m manifestFile) bool { return m.Path == url }) {
 			_ = a.store.Remove(ctx, url) // A file that no snapshot names does no harm.
 		}
 	}
 	return err
 }
 
-func (c *commit) writeManifest(ctx context.Context, files []NewFile) error {
-	if len(files) == 0 {
-		return nil
-	}
+// addFiles writes the manifests of the new files.
+func (c *commit) addFiles(ctx context.Context, files []NewFile) error {
 	entries := make([]manifestEntry, len(files))
 	group, reading := errgroup.WithContext(ctx)
 	group.SetLimit(parallelReads)
@@ -89,10 +87,32 @@ func (c *commit) writeManifest(ctx context.Context, files []NewFile) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
+	bySigns := map[string][]manifestEntry{} // so that each manifest has bounds
+	for _, e := range entries {
+		var signs []byte
+		for _, p := range c.spec.Fields {
+			if id, ok := e.File.Partition[partitionAvroName(p)].([]byte); ok && c.holdsUUIDs(p) {
+				signs = append(signs, uuidSigns(id))
+			} else {
+				signs = append(signs, 0)
+			}
+		}
+		bySigns[string(signs)] = append(bySigns[string(signs)], e)
+	}
+	for _, entries := range bySigns {
+		if err := c.writeManifest(ctx, entries); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *commit) writeManifest(ctx context.Context, entries []manifestEntry) error {
 	var rows int64
 	for _, e := range entries {
 		rows, c.bytes = rows+e.File.Rows, c.bytes+e.File.Size
 	}
+	c.files, c.rows = c.files+int64(len(entries)), c.rows+rows
 	var partition []object
 	for _, p := range c.spec.Fields {
 		partition = append(partition, optional(p.ID, partitionAvroName(p), partitionAvroType(&c.schema.Fields[c.sourceOf(p)])))
@@ -104,13 +124,20 @@ func (c *commit) writeManifest(ctx context.Context, files []NewFile) error {
 	if err != nil {
 		return fmt.Errorf("encoding a manifest: %w", err)
 	}
-	c.manifest = manifestFile{
+	m := manifestFile{
 		Path: c.folder + metadataFolder + uuid.NewString() + "-m0.avro", Length: int64(len(data)), SpecID: c.spec.ID, SnapshotID: c.id,
-		AddedFiles: new(int32(len(files))), ExistingFiles: new(int32), DeletedFiles: new(int32),
+		AddedFiles: new(int32(len(entries))), ExistingFiles: new(int32), DeletedFiles: new(int32),
 		AddedRows: &rows, ExistingRows: new(int64), DeletedRows: new(int64),
 	}
-	c.written = append(c.written, c.manifest.Path)
-	return c.replace(ctx, c.manifest.Path, data)
+	f, err := parseAvro(m.Path, data)
+	if err != nil {
+		return err
+	}
+	if m.Partitions, err = c.summarize(ctx, f, c.spec); err != nil {
+		return err
+	}
+	c.manifests, c.written = append(c.manifests, m), append(c.written, m.Path)
+	return c.replace(ctx, m.Path, data)
 }
 
 func (c *commit) replace(ctx context.Context, url string, data []byte) error {
@@ -225,11 +252,10 @@ func (c *commit) updateHint(ctx context.Context, number int64) {
 }
 
 // writeList writes the manifest list of the snapshot.
-func (c *commit) writeList(ctx context.Context, parent *snapshot, sequence int64) error {
-	var list []manifestFile
-	if c.manifest.Path != "" {
-		c.manifest.Sequence, c.manifest.MinSequence = sequence, sequence
-		list = append(list, c.manifest)
+func (c *commit) writeList(ctx context.Context, m *metadata, parent *snapshot, sequence int64) error {
+	list := slices.Clone(c.manifests)
+	for i := range list {
+		list[i].Sequence, list[i].MinSequence = sequence, sequence
 	}
 	header := object{"snapshot-id": c.id, "parent-snapshot-id": nil, "sequence-number": sequence, "format-version": writtenVersion}
 	if parent != nil {
@@ -241,12 +267,15 @@ func (c *commit) writeList(ctx context.Context, parent *snapshot, sequence int64
 		switch {
 		case err != nil:
 			return err
-		case len(earlier) == maxManifests:
-			return tooMany(c.folder, maxManifests-1, "manifests")
+		case len(earlier)+len(list) > maxManifests:
+			return tooMany(c.folder, maxManifests, "manifests")
 		case slices.ContainsFunc(earlier, func(m manifestFile) bool { return m.AddedFiles == nil || m.AddedRows == nil }):
 			return old
 		}
 		list, header["parent-snapshot-id"] = append(list, earlier...), parent.ID
+	}
+	if err := c.fillSummaries(ctx, m, list); err != nil {
+		return err
 	}
 	data, err := encodeAvro(manifestListSchema, header, list)
 	if err != nil {
@@ -260,10 +289,7 @@ func (c *commit) writeList(ctx context.Context, parent *snapshot, sequence int64
 // summary returns the snapshot's summary. It has only the totals that the parent has.
 func (c *commit) summary(parent *snapshot) map[string]string {
 	summary := map[string]string{"operation": "append", "engine-name": "skein"}
-	added := map[string]int64{"data-files": 0, "records": 0, "files-size": c.bytes, "delete-files": 0, "position-deletes": 0, "equality-deletes": 0}
-	if c.manifest.Path != "" {
-		added["data-files"], added["records"] = int64(*c.manifest.AddedFiles), *c.manifest.AddedRows
-	}
+	added := map[string]int64{"data-files": c.files, "records": c.rows, "files-size": c.bytes, "delete-files": 0, "position-deletes": 0, "equality-deletes": 0}
 	for name, n := range added {
 		if n > 0 {
 			summary["added-"+name] = strconv.FormatInt(n, 10)
@@ -287,7 +313,7 @@ func (c *commit) nextMetadata(ctx context.Context, m *metadata, number int64) ([
 		return nil, err
 	}
 	s := snapshot{ID: c.id, Sequence: m.LastSequence + 1, SchemaID: &c.schema.ID, Summary: c.summary(parent)}
-	if err := c.writeList(ctx, parent, s.Sequence); err != nil {
+	if err := c.writeList(ctx, m, parent, s.Sequence); err != nil {
 		return nil, err
 	}
 	s.ManifestList, s.Timestamp = c.list, max(time.Now().UnixMilli(), m.LastUpdated)
