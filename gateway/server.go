@@ -174,6 +174,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	g.service, err = flightserver.New(flightserver.Config{
 		Engine: g.engine, Feeds: feeds, Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries, Background: &g.background,
+		Catalogs: cfg.Catalogs, Logger: log,
 		Version: cfg.Version, SignOn: g.auth.SignOnInfo(), StatementTimeout: cfg.StatementTimeout, QueryMemory: cfg.QueryMemory,
 		MaxStatements: cfg.MaxStatements, MaxHandles: cfg.MaxHandles, MaxPrepared: cfg.MaxPrepared, HandleTTL: cfg.HandleTTL,
 	})

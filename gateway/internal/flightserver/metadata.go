@@ -2,6 +2,7 @@ package flightserver
 
 import (
 	"context"
+	"log/slog"
 	"regexp"
 	"slices"
 	"sort"
@@ -21,6 +22,7 @@ import (
 	"skein/gateway/internal/engine"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/system"
+	"skein/internal/files/icebergrest"
 	"skein/internal/metastore"
 )
 
@@ -31,6 +33,8 @@ type metadataService struct {
 	engine   *engine.Engine
 	cluster  *cluster.Client
 	sessions *sessionctx.Manager
+	catalogs *icebergrest.Catalogs
+	log      *slog.Logger
 	// The SqlInfo for clients that are not told of transactions, and for those that are.
 	plain, announcing flightsql.BaseServer
 }
@@ -141,10 +145,15 @@ func (s *metadataService) GetFlightInfoCatalogs(_ context.Context, d *flight.Fli
 	return infoFor(d, schema_ref.Catalogs), nil
 }
 
-func (s *metadataService) DoGetCatalogs(context.Context) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *metadataService) DoGetCatalogs(ctx context.Context) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+	others, err := s.icebergCatalogs(ctx)
+	if err != nil {
+		return nil, nil, fail(ctx, s.engine, err)
+	}
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema_ref.Catalogs)
 	defer b.Release()
-	b.Field(0).(*array.StringBuilder).Append(catalogName)
+	b.Field(0).(*array.StringBuilder).Append(catalogName) // Programs take the first one for the database.
+	b.Field(0).(*array.StringBuilder).AppendValues(others, nil)
 	return oneBatch(b.NewRecordBatch())
 }
 
@@ -166,8 +175,16 @@ func (s *metadataService) DoGetDBSchemas(ctx context.Context, cmd flightsql.GetD
 	pattern := likePattern(cmd.GetDBSchemaFilterPattern())
 	for _, name := range schemaNames(snap, in) {
 		if inCatalog(cmd.GetCatalog()) && matches(pattern, name) {
-			b.Field(0).(*array.StringBuilder).Append(catalogName)
-			b.Field(1).(*array.StringBuilder).Append(name)
+			appendTexts(b, catalogName, name)
+		}
+	}
+	others, err := s.listIceberg(ctx, cmd, icebergrest.Filter{})
+	if err != nil {
+		return nil, nil, fail(ctx, s.engine, err)
+	}
+	for _, other := range others {
+		for _, n := range other.namespaces {
+			appendTexts(b, other.catalog, n.Name)
 		}
 	}
 	return oneBatch(b.NewRecordBatch())
@@ -197,20 +214,41 @@ func (s *metadataService) DoGetTables(ctx context.Context, cmd flightsql.GetTabl
 	defer b.Release()
 	schemas, names := likePattern(cmd.GetDBSchemaFilterPattern()), likePattern(cmd.GetTableNameFilterPattern())
 	for _, t := range append(tables, systemTablesFor(cmd)...) {
-		isOne := func(name string) bool { return strings.EqualFold(name, typeOfTable(t)) } // Grafana asks for "table"
-		wanted := len(cmd.GetTableTypes()) == 0 || slices.ContainsFunc(cmd.GetTableTypes(), isOne)
-		if !wanted || !inCatalog(cmd.GetCatalog()) || !matches(schemas, t.Schema) || !matches(names, t.Name) {
+		if !wantsType(cmd, typeOfTable(t)) || !inCatalog(cmd.GetCatalog()) || !matches(schemas, t.Schema) || !matches(names, t.Name) {
 			continue
 		}
-		b.Field(0).(*array.StringBuilder).Append(catalogName)
-		b.Field(1).(*array.StringBuilder).Append(t.Schema)
-		b.Field(2).(*array.StringBuilder).Append(t.Name)
-		b.Field(3).(*array.StringBuilder).Append(typeOfTable(t))
+		appendTexts(b, catalogName, t.Schema, t.Name, typeOfTable(t))
 		if cmd.GetIncludeSchema() {
 			b.Field(4).(*array.BinaryBuilder).Append(flight.SerializeSchema(listedSchema(access, t), memory.DefaultAllocator))
 		}
 	}
+	others, err := s.icebergTables(ctx, cmd)
+	if err != nil {
+		return nil, nil, fail(ctx, s.engine, err)
+	}
+	for _, other := range others {
+		for _, n := range other.namespaces {
+			for _, t := range n.Tables {
+				appendTexts(b, other.catalog, n.Name, t.Name, tableType)
+				if cmd.GetIncludeSchema() {
+					b.Field(4).(*array.BinaryBuilder).Append(flight.SerializeSchema(icebergSchema(t), memory.DefaultAllocator))
+				}
+			}
+		}
+	}
 	return oneBatch(b.NewRecordBatch())
+}
+
+// appendTexts appends a value to each of the first columns.
+func appendTexts(b *array.RecordBuilder, texts ...string) {
+	for i, text := range texts {
+		b.Field(i).(*array.StringBuilder).Append(text)
+	}
+}
+
+func wantsType(cmd flightsql.GetTables, kind string) bool {
+	isOne := func(name string) bool { return strings.EqualFold(name, kind) } // Grafana asks for "table"
+	return len(cmd.GetTableTypes()) == 0 || slices.ContainsFunc(cmd.GetTableTypes(), isOne)
 }
 
 // listedSchema has the columns of a table on which a role has a privilege.
@@ -228,8 +266,7 @@ func listedSchema(access metastore.Access, t *catalog.Table) *arrow.Schema {
 // without a schema or a type asks whether a statement could use that name, as pandas does
 // before it creates "users". It therefore finds only those that need no schema.
 func systemTablesFor(cmd flightsql.GetTables) []*catalog.Table {
-	name := cmd.GetTableNameFilterPattern()
-	if name == nil || strings.Contains(*name, "%") || cmd.GetDBSchemaFilterPattern() != nil || len(cmd.GetTableTypes()) > 0 {
+	if !isOneName(cmd.GetTableNameFilterPattern()) || cmd.GetDBSchemaFilterPattern() != nil || len(cmd.GetTableTypes()) > 0 {
 		return system.Tables()
 	}
 	return slices.DeleteFunc(system.Tables(), func(t *catalog.Table) bool { return t.Schema != system.ImplicitSchema })

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -27,6 +28,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/session"
 	"skein/internal/base/signon"
+	"skein/internal/files/icebergrest"
 	"skein/sqlstate"
 )
 
@@ -39,6 +41,8 @@ type Config struct {
 	Coordinator *coordinator.Coordinator // cancels the queries of tickets, reports progress and renews direct endpoints
 	Registry    *coordinator.Registry    // lists the running statements
 	Background  *sync.WaitGroup          // tracks polled queries
+	Catalogs    *icebergrest.Catalogs    // are listed after the database; nil for none
+	Logger      *slog.Logger             // is told of those that fail
 
 	Version          string        // reported to clients
 	SignOn           signon.Info   // reported to clients

@@ -28,7 +28,7 @@ func newSQLService(cfg *Config) (*sqlService, error) {
 	signer := newSigner(cfg.Cluster)
 	results := newResults(cfg, signer)
 	prepared := newPreparedService(cfg, signer, results)
-	metadata := &metadataService{engine: cfg.Engine, cluster: cfg.Cluster, sessions: cfg.Sessions}
+	metadata := &metadataService{engine: cfg.Engine, cluster: cfg.Cluster, sessions: cfg.Sessions, catalogs: cfg.Catalogs, log: cfg.Logger}
 	return &sqlService{
 		statementService:   &statementService{engine: cfg.Engine, results: results},
 		preparedService:    prepared,

@@ -27,6 +27,7 @@ type Config struct {
 	Name      string `yaml:"name"`
 	URI       string `yaml:"uri"`
 	Warehouse string `yaml:"warehouse"`
+	SigV4     *SigV4 `yaml:"sigv4"`
 	// Token is a bearer token. The other fields below are for OAuth2's client credentials.
 	Token        string `yaml:"token"`
 	ClientID     string `yaml:"client_id"`
@@ -56,10 +57,12 @@ func (c *Config) validate() error {
 		return errors.New("the name skein belongs to the database")
 	case !valid(c.URI) || c.OAuth2URI != "" && !valid(c.OAuth2URI):
 		return errors.New("uri and oauth2_uri must have the form https://host[:port][/path], without credentials or query")
-	case (c.ClientID == "") != (c.ClientSecret == "") || c.ClientID == "" && (c.OAuth2URI != "" || c.Scope != ""):
-		return errors.New("client_id and client_secret must be given together, and oauth2_uri and scope need both")
-	case c.Token != "" && c.ClientID != "":
-		return errors.New("token contradicts client_id")
+	case c.ClientSecret == "" && c.ClientID+c.OAuth2URI+c.Scope != "":
+		return errors.New("client_id, oauth2_uri and scope need client_secret")
+	case c.Token != "" && c.ClientSecret != "" || c.SigV4 != nil && c.Token+c.ClientSecret != "":
+		return errors.New("give only one of token, client_secret and sigv4")
+	case c.SigV4 != nil:
+		return c.SigV4.validate()
 	}
 	return nil
 }
@@ -74,7 +77,7 @@ type Catalogs struct {
 func New(configs []Config) (*Catalogs, error) {
 	c := &Catalogs{byName: map[string]*client{}, http: &http.Client{
 		Timeout:       timeout,
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: timeout},
+		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: timeout, MaxIdleConnsPerHost: parallelRequests},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	for i, config := range configs {
@@ -87,7 +90,10 @@ func New(configs []Config) (*Catalogs, error) {
 		}
 		config.URI = strings.TrimSuffix(config.URI, "/") + "/v1/"
 		config.OAuth2URI, config.Scope = cmp.Or(config.OAuth2URI, config.URI+"oauth/tokens"), cmp.Or(config.Scope, "catalog")
-		c.byName[config.Name] = &client{Config: config, http: c.http}
+		c.byName[config.Name] = &client{Config: config, http: c.http, after: time.After}
+		if config.SigV4 != nil {
+			c.byName[config.Name].identity = config.SigV4.identity()
+		}
 	}
 	return c, nil
 }
@@ -98,27 +104,37 @@ func (c *Catalogs) Close() { c.http.CloseIdleConnections() }
 // Open is the lake.Opener for iceberg://catalog/namespace/table. It leaves other paths to
 // iceberg.Open. It fails with InvalidCatalogName if no catalog has the name.
 func (c *Catalogs) Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, error) {
-	rest, ok := strings.CutPrefix(r.Path, scheme)
-	if !ok {
+	if !strings.HasPrefix(r.Path, scheme) {
 		return iceberg.Open(ctx, s, r)
 	}
-	parts := strings.Split(rest, "/")
+	t, err := c.table(r.Path)
+	if err != nil {
+		return nil, err
+	}
+	metadata, err := t.Load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return iceberg.FromMetadata(s, t.String(), metadata, r.At), nil
+}
+
+func (c *Catalogs) table(path string) (*table, error) {
+	parts := strings.Split(strings.TrimPrefix(path, scheme), "/")
 	if c == nil || c.byName[parts[0]] == nil {
 		return nil, sqlstate.New(sqlstate.InvalidCatalogName, "the Iceberg catalog %q does not exist", parts[0]).
 			WithHint("The gateway's setting iceberg_catalogs lists the catalogs.")
 	}
 	for i, part := range parts {
 		name, err := url.PathUnescape(part)
-		// A server or a proxy could take such a name for another endpoint.
-		if parts[i] = name; err != nil || len(parts) < 3 || name == "" || name == "." || name == ".." || strings.ContainsAny(name, "/\\\x1f") {
-			return nil, sqlstate.New(sqlstate.InvalidName, "%s does not name a table of an Iceberg catalog", r.Path).
+		if parts[i] = name; err != nil || len(parts) < 3 || !validName(name) {
+			return nil, sqlstate.New(sqlstate.InvalidName, "%s does not name a table of an Iceberg catalog", path).
 				WithHint("Write iceberg://catalog/namespace/table. No name may be empty or have a slash.")
 		}
 	}
-	name := strings.Join(parts, ".")
-	metadata, err := c.byName[parts[0]].loadTable(ctx, name, parts[1:len(parts)-1], parts[len(parts)-1])
-	if err != nil {
-		return nil, err
-	}
-	return iceberg.FromMetadata(s, name, metadata, r.At), nil
+	return &table{c.byName[parts[0]], parts[1 : len(parts)-1], parts[len(parts)-1]}, nil
+}
+
+// validName refuses a name that a server or a proxy could take for another endpoint.
+func validName(name string) bool {
+	return name != "" && name != "." && name != ".." && !strings.ContainsAny(name, "/\\\x1f")
 }

@@ -95,7 +95,9 @@ func TestBadConfigs(t *testing.T) {
 	const uri = "http://127.0.0.1"
 	for _, configs := range [][]Config{
 		{{Name: "skein", URI: uri}}, {{Name: secret, URI: uri}}, {{Name: "a", URI: "http://u:" + secret + "@127.0.0.1"}}, {{Name: "a"}},
-		{{Name: "a", URI: uri, ClientSecret: secret}}, {{Name: "a", URI: uri, ClientID: "i", ClientSecret: secret, Token: secret}},
+		{{Name: "a", URI: uri, SigV4: &SigV4{Service: "glue", Region: "r", SecretAccessKey: secret}}},
+		{{Name: "a", URI: uri, Token: secret, SigV4: &SigV4{Service: "glue", Region: "r", Credentials: "chain"}}},
+		{{Name: "a", URI: uri, ClientID: secret}}, {{Name: "a", URI: uri, ClientID: "i", ClientSecret: secret, Token: secret}},
 		{{Name: "a", URI: uri}, {Name: "a", URI: uri}},
 	} {
 		if _, err := New(configs); err == nil || strings.Contains(err.Error(), secret) {
