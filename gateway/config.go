@@ -55,7 +55,7 @@ type Config struct {
 	Embedded bool
 	// Files are those that SQL may read and write; nil for none.
 	Files *store.Store
-	// Catalogs are the Iceberg catalogs whose tables SQL may read; nil for none.
+	// Catalogs are the Iceberg catalogs whose tables SQL may read and write; nil for none.
 	Catalogs *icebergrest.Catalogs
 	// Address names the gateway in skein.versions. It must be unique in the cluster. The default is random.
 	Address string

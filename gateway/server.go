@@ -160,8 +160,8 @@ func (g *Server) assemble(life context.Context) (err error) {
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries,
 		History: g.history, Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
-		Metrics:   statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
-		SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
+		Metrics:  statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
+		Catalogs: cfg.Catalogs, SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
 	g.compiler.Searcher = executor.Search
 	g.engine = engine.New(engine.Config{

@@ -121,6 +121,8 @@ def test_partition_summaries(lake, path, kind):
     (nulls,), *earlier = summaries(path)
     assert tuple(nulls.values()) == (True, False, None, None)
     assert earlier == written
+    lake.execute(copy(f"{query} LIMIT 1", path, ", OVERWRITE"))
+    assert len(opened(path).scan().to_arrow()) == 1
 
 
 def test_summaries_without_partitions(lake, path):
@@ -137,6 +139,54 @@ def test_summaries_let_readers_skip_manifests(lake, path):
     lake.execute(copy("SELECT 2 AS id", path))
     first.unlink()
     assert rows(opened(path).scan("id = 2")) == [{"id": 2}]
+
+
+TRANSFORMS = [
+    *((k, "bucket(1000,") for k in [*PARTITIONABLE, "bytea"] if k != "boolean"),
+    *((k, "TRUNCATE(4,") for k in ("integer", "bigint", "text")),
+    *(
+        (k, f"{unit}(")
+        for k in ("date", "timestamp", "timestamptz(3)")
+        for unit in ("year", "months", "days", "hours")
+        if (k, unit) != ("date", "hours")
+    ),
+]
+
+
+@pytest.mark.parametrize(("kind", "call"), TRANSFORMS)
+def test_transforms(lake, path, kind, call):
+    a, b = VALUES[kind]
+    query = f"""FROM (VALUES (0, '{a}'::{kind}), (1, '{b}'), (2, NULL)) t(id, "1 V")"""
+    for more in ("", ", OVERWRITE"):
+        options = f', PARTITION_BY ({call} "1 V"), id){more}'
+        lake.execute(copy(f"SELECT * {query}", path, options))
+    table = opened(path)
+    transform = (
+        table.spec().fields[0].transform.transform(table.schema().find_type("1 V"))
+    )
+    partitions = [task.file.partition for task in table.scan().plan_files()]
+    assert sorted((p[1], p[0]) for p in partitions) == [
+        (n, transform(v)) for n, v in lake.rows(f"SELECT * {query} ORDER BY id")
+    ]
+    for n, test in enumerate([f"= '{a}'", f"= '{b}'", "IS NULL"]):
+        sql = f"""SELECT id FROM read_iceberg('{path}') WHERE "1 V" {test}"""
+        assert lake.rows(sql) == [(n,)]
+
+
+@pytest.mark.parametrize(
+    ("value", "call", "code"),
+    [
+        ("'infinity'::date", "days(v)", "22008"),
+        ("'-2147483648'::int", "truncate(10, v)", "22003"),
+        ("'-9223372036854775808'::bigint", "truncate(10, v)", "22003"),
+        ("current_date", "hours(v)", "0A000"),
+        ("true", "bucket(2, v)", "0A000"),
+    ],
+)
+def test_values_without_a_partition(lake, path, value, call, code):
+    sql = copy(f"SELECT {value} AS v", path, f", PARTITION_BY {call}")
+    assert code in lake.cli("sql", "-c", sql).stderr
+    assert not files(path)
 
 
 def test_nested_types(lake, path):
@@ -224,7 +274,8 @@ def test_refused_statements_leave_nothing(lake, path):
             "",
             "zero",
         ),
-        ("SELECT 1 AS id", ", OVERWRITE", "overwrite is not supported"),
+        ("SELECT 1 AS id", ", PARTITION_BY bucket(0, id)", "not a partition transform"),
+        ("SELECT 1 AS id", ", PARTITION_BY days(other)", "not a column"),
         ("SELECT 1 AS id", ", PARTITION_BY id", "is partitioned by"),
         ("SELECT 1 AS id", ", DELIMITER ';'", "apply to CSV"),
     ]:

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,6 +24,8 @@ type CopyTo struct {
 	// Append keeps the files that a folder has, and Overwrite replaces them. Without either,
 	// the folder must be empty.
 	Append, Overwrite bool
+	// Transforms has Iceberg's partition transform for each of Target.PartitionBy, such as bucket[16].
+	Transforms []string
 }
 
 func (c *CopyTo) substitute(s *substitution) (Statement, error) {
@@ -46,7 +49,7 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	}
 	c := &CopyTo{Source: rows.Node, Target: planner.FileWrite{URL: stmt.Filename, Schema: rows.Schema}}
 	format, _ := writer.OptionsFor(strings.TrimSuffix(stmt.Filename, "/"))
-	iceberg := slices.ContainsFunc(options, isIceberg)
+	iceberg := slices.ContainsFunc(options, isIceberg) || strings.HasPrefix(stmt.Filename, "iceberg://")
 	if iceberg {
 		c.Target.URL, format = strings.TrimSuffix(stmt.Filename, "/")+"/", writer.Options{Format: writer.Parquet}
 	}
@@ -63,8 +66,8 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	}
 	folder := strings.HasSuffix(c.Target.URL, "/")
 	switch {
-	case iceberg && c.Overwrite:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "option overwrite is not supported for format iceberg").WithHint("Write to a new folder.")
+	case iceberg && format.Format != writer.Parquet:
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "the Iceberg table %s cannot have the format %s", stmt.Filename, format.Format).WithHint("Omit the option format.")
 	case c.Append && c.Overwrite:
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "options append and overwrite contradict each other")
 	case c.Append && !folder:
@@ -171,11 +174,36 @@ func (c *CopyTo) set(o copyOption, format *writer.Options, iceberg bool) error {
 	return nil
 }
 
+var transformCall = regexp.MustCompile(`(?i)^(?:(year|month|day|hour)s? *\(|(bucket|truncate) *\( *([1-9]\d{0,8}) *,) *(?:"((?:[^"]|"")+)"|([^ ",()]+)) *\)$`)
+
+// partitionTransform reads a call such as days(ts) or bucket(16, id).
+func partitionTransform(call string) (transform, column string, err error) {
+	m := transformCall.FindStringSubmatch(call)
+	if m == nil {
+		return "", "", sqlstate.New(sqlstate.InvalidParameter, "%s of partition_by is not a partition transform", call).
+			WithHint("Write years(c), months(c), days(c), hours(c), bucket(n, c) or truncate(n, c), with a positive n.")
+	}
+	if transform = m[1]; transform == "" {
+		transform = m[2] + "[" + m[3] + "]"
+	}
+	return strings.ToLower(transform), strings.ReplaceAll(m[4], `""`, `"`) + strings.ToLower(m[5]), nil
+}
+
 // partitionBy sets the columns of the Hive folders. The target is then always a folder.
 func (c *CopyTo) partitionBy(names []string, iceberg bool) error {
 	t := &c.Target
 	t.URL = strings.TrimSuffix(t.URL, "/") + "/"
 	for _, name := range names {
+		if iceberg {
+			transform := "identity"
+			if !t.Schema.HasField(name) && strings.HasSuffix(name, ")") {
+				var err error
+				if transform, name, err = partitionTransform(name); err != nil {
+					return err
+				}
+			}
+			c.Transforms = append(c.Transforms, transform)
+		}
 		switch at := t.Schema.FieldIndices(name); {
 		case len(at) == 0:
 			return sqlstate.New(sqlstate.UndefinedColumn, "column %q of partition_by is not a column of the result", name)

@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/internal/files/export"
+	"skein/internal/files/iceberg"
 	"skein/internal/files/writer"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -65,7 +66,13 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 	var job *export.Job
 	source, files := b.Source, e.files.From(caller.LocalOf(ctx).Directory)
 	if b.Target.Format.Name == string(writer.Iceberg) {
-		job, source, err = export.BeginIceberg(ctx, files, b.Target, source)
+		var table iceberg.Target
+		if table, err = e.catalogs.Target(b.Target.URL); err != nil {
+			return 0, err
+		}
+		table.PartitionBy, table.Transforms, table.Overwrite = b.Target.PartitionBy, b.Transforms, b.Overwrite
+		table.Cluster = e.cluster.Current().Meta.Compatibility
+		job, source, err = export.BeginIceberg(ctx, files, table, b.Target, source)
 	} else {
 		job, err = export.Begin(ctx, files, b.Target, existing)
 	}

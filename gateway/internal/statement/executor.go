@@ -17,6 +17,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
+	"skein/internal/files/icebergrest"
 	"skein/internal/files/store"
 	"skein/planner"
 )
@@ -35,6 +36,7 @@ type Config struct {
 	Procedures   *procedure.Executor      // runs CALL
 	Auth         *auth.Authenticator      // hashes passwords
 	Files        *store.Store             // receives the files of COPY TO
+	Catalogs     *icebergrest.Catalogs    // receive its commits; nil for none
 	Metrics      Metrics                  // counts statements and rows
 	SlowAfter    time.Duration            // from which a statement is logged as slow; 0 is never
 	Logger       *slog.Logger             // must not be nil
@@ -57,6 +59,7 @@ type Executor struct {
 	procedures  *procedure.Executor
 	auth        *auth.Authenticator
 	files       *store.Store
+	catalogs    *icebergrest.Catalogs
 	metrics     Metrics
 	slowAfter   time.Duration
 	log         *slog.Logger
@@ -79,6 +82,7 @@ func New(cfg Config) *Executor {
 		procedures:  cfg.Procedures,
 		auth:        cfg.Auth,
 		files:       cfg.Files,
+		catalogs:    cfg.Catalogs,
 		metrics:     cfg.Metrics,
 		slowAfter:   cfg.SlowAfter,
 		log:         cfg.Logger,

@@ -20,8 +20,8 @@ func isIceberg(plan *planner.FileWrite) bool { return plan.Format.Name == string
 
 // BeginIceberg is Begin for a plan whose target is an Iceberg table. It also returns the query
 // to run in place of rows.
-func BeginIceberg(ctx context.Context, files *store.Store, plan planner.FileWrite, rows planner.Node) (*Job, planner.Node, error) {
-	table, err := iceberg.BeginAppend(ctx, files, plan.URL, rows, plan.Schema, plan.PartitionBy)
+func BeginIceberg(ctx context.Context, files *store.Store, to iceberg.Target, plan planner.FileWrite, rows planner.Node) (*Job, planner.Node, error) {
+	table, err := iceberg.BeginAppend(ctx, files, to, rows, plan.Schema)
 	if err != nil {
 		return nil, nil, err
 	}

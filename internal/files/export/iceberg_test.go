@@ -46,7 +46,7 @@ func onS3(t *testing.T) (icebergTable, *s3test.Server) {
 // add appends the numbers 1 to n as a column of a name. meanwhile runs before the commit.
 func (t icebergTable) add(ctx context.Context, name string, n int64, meanwhile func()) error {
 	rows := &planner.Scan{Table: &catalog.Table{Columns: []catalog.Column{{Name: name, Type: catalog.BigInt}}}, Projection: []int{0}}
-	job, _, err := BeginIceberg(ctx, t.files, planner.FileWrite{URL: "t/", Schema: rows.Schema(), Format: planner.FileFormat{Name: "iceberg"}}, rows)
+	job, _, err := BeginIceberg(ctx, t.files, iceberg.Target{Folder: "t/"}, planner.FileWrite{Schema: rows.Schema(), Format: planner.FileFormat{Name: "iceberg"}}, rows)
 	if err != nil {
 		return err
 	}
@@ -201,7 +201,7 @@ func TestIcebergRefusesTables(t *testing.T) {
 		"format version 3":      {"v2", `"format-version":2`, `"format-version":3`},
 		"moved":                 {"v2", `"s3://bucket/t"`, `"s3://bucket/u"`},
 		"write.data.path":       {"v2", `"properties":{}`, `"properties":{"write.data.path":"x"}`},
-		"transform bucket[2]":   {"v2", `"spec-id":0,"fields":[]`, `"spec-id":0,"fields":[{"source-id":1,"transform":"bucket[2]"}]`},
+		"zorder partitions":     {"v2", `"spec-id":0,"fields":[]`, `"spec-id":0,"fields":[{"source-id":1,"transform":"zorder"}]`},
 		"Iceberg type fixed[8]": {"v2", `"long"`, `"fixed[8]"`},
 	} {
 		key := "t/metadata/" + c.name + ".metadata.json"
@@ -212,4 +212,8 @@ func TestIcebergRefusesTables(t *testing.T) {
 		table.files.Remove(t.Context(), key)
 	}
 	table.has("1")
+
+	// The zero Target has a cluster whose workers may lack the transforms.
+	server.Put("t/metadata/v2.metadata.json", bytes.Replace(first, []byte(`"spec-id":0,"fields":[]`), []byte(`"spec-id":0,"fields":[{"source-id":1,"transform":"bucket[2]"}]`), 1))
+	table.adds(1, nil, sqlstate.ObjectNotInState)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/google/uuid"
 
+	"skein/internal/base/compat"
 	"skein/internal/files/store"
 	"skein/internal/files/writer"
 	"skein/planner"
@@ -26,6 +27,19 @@ const (
 	firstPartitionID = 1000
 )
 
+// Target names the table of an Append, and says how to write it.
+type Target struct {
+	Folder  string
+	Catalog CatalogTable // if not nil, in place of Folder
+	// PartitionBy are ordinals of the query's columns. Transforms has the transform of each.
+	PartitionBy []int
+	Transforms  []string
+	// Overwrite removes the table's rows in the same snapshot.
+	Overwrite bool
+	// Cluster is the version of the workers that compute the rows.
+	Cluster compat.Cluster
+}
+
 // Append adds the rows of a query to a table, which it creates if there is none.
 type Append struct {
 	// Rows yields the table's columns, and then the value of each partition field.
@@ -36,36 +50,31 @@ type Append struct {
 	Fields []writer.Field
 
 	store  *store.Store
+	to     Target
+	name   string // for errors
 	folder string
 	// base is the table for which the rows are shaped. Unless exists, it is new and in no file.
-	base   *metadata
-	exists bool
-	schema *schema
-	spec   *spec
+	base            *metadata
+	exists          bool
+	schema          *schema
+	spec            *spec
+	partitionSchema []object // the Avro fields of the spec
 }
 
-// BeginAppend checks that rows with the columns of a schema can be added to the table in a
-// folder. partitionBy are ordinals of those columns. It writes nothing.
-func BeginAppend(ctx context.Context, s *store.Store, folder string, rows planner.Node, columns *arrow.Schema, partitionBy []int) (_ *Append, err error) {
-	if folder, err = s.Resolve(asFolder(folder)); err != nil {
-		return nil, err
-	}
+// BeginAppend checks that rows with the columns of a schema can be added to a table. It writes no file.
+func BeginAppend(ctx context.Context, s *store.Store, to Target, rows planner.Node, columns *arrow.Schema) (_ *Append, err error) {
 	for _, f := range columns.Fields() {
 		if len(columns.FieldIndices(f.Name)) > 1 {
 			return nil, sqlstate.New(sqlstate.DuplicateColumn, "the result has two columns named %q", f.Name).WithHint("Give one of them an alias.")
 		}
 	}
-	a := &Append{store: s, folder: folder}
-	a.base, _, err = a.latest(ctx)
-	if a.exists = a.base != nil; err == nil && !a.exists {
-		if err = a.checkEmpty(ctx); err == nil {
-			a.base, err = newTable(folder, columns, partitionBy)
-		}
+	a := &Append{store: s, to: to}
+	if to.Catalog != nil {
+		err = a.beginInCatalog(ctx, rows, columns)
+	} else {
+		err = a.beginInFolder(ctx, columns)
 	}
 	if err != nil {
-		return nil, err
-	}
-	if a.schema, a.spec, err = a.base.defaults(); err != nil {
 		return nil, err
 	}
 	if err := a.shape(rows, columns); err != nil {
@@ -73,16 +82,30 @@ func BeginAppend(ctx context.Context, s *store.Store, folder string, rows planne
 	}
 	var have, want []string
 	for _, f := range a.spec.Fields {
-		have = append(have, a.schema.Fields[a.sourceOf(f)].Name)
+		have = append(have, f.Transform+"("+a.schema.Fields[a.sourceOf(f)].Name+")")
 	}
-	for _, column := range partitionBy {
-		want = append(want, columns.Field(column).Name)
+	for i, column := range to.PartitionBy {
+		want = append(want, to.Transforms[i]+"("+columns.Field(column).Name+")")
 	}
 	if len(want) > 0 && !slices.Equal(have, want) {
-		return nil, sqlstate.New(sqlstate.InvalidParameter, "partition_by is %q, but the Iceberg table %s is partitioned by %q", want, folder, have).
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "partition_by is %q, but the Iceberg table %s is partitioned by %q", want, a.name, have).
 			WithHint("Omit partition_by. The table's own partitions are used.")
 	}
 	return a, nil
+}
+
+func (a *Append) beginInFolder(ctx context.Context, columns *arrow.Schema) (err error) {
+	if a.folder, err = a.store.Resolve(asFolder(a.to.Folder)); err != nil {
+		return err
+	}
+	a.name = a.folder
+	a.base, _, err = a.latest(ctx)
+	if a.exists = a.base != nil; err == nil && !a.exists {
+		if err = a.checkEmpty(ctx); err == nil {
+			a.base, err = a.newTable(columns)
+		}
+	}
+	return err
 }
 
 // DataFolder is the folder for the data files.
@@ -122,7 +145,7 @@ func (a *Append) latest(ctx context.Context) (*metadata, int64, error) {
 	}
 	if i := slices.IndexFunc(versions, func(v version) bool { return !v.byRename }); i >= 0 {
 		return nil, 0, refuse("that a catalog owns").WithDetail("A catalog has written %s, and would not see the commit.", path.Base(versions[i].URL)).
-			WithHint("Write to another folder, or use a tool that commits through the catalog.")
+			WithHint("Write to another folder, or to iceberg://catalog/namespace/table.")
 	}
 	file, err := currentFile(ctx, a.store, a.folder)
 	if err != nil {
@@ -139,17 +162,23 @@ func (a *Append) latest(ctx context.Context) (*metadata, int64, error) {
 	case file.URL != a.versionURL(number) || codec != "" && !strings.EqualFold(codec, "none"):
 		// Two writers could commit one version under different names.
 		return nil, 0, refuse("with compressed or renamed metadata files")
-	case m.FormatVersion != writtenVersion:
-		return nil, 0, refuse("of format version %d", m.FormatVersion)
 	case location != a.folder:
 		return nil, 0, refuse("that was moved or copied").WithDetail("Its location is %s.", m.Location).WithHint("Copy its rows to a new table.")
 	}
+	return m, number, a.checkWritable(m)
+}
+
+// checkWritable refuses a table that needs other files than an Append writes.
+func (a *Append) checkWritable(m *metadata) error {
+	if m.FormatVersion != writtenVersion {
+		return unsupported(a.name, "appending to an Iceberg table of format version %d", m.FormatVersion)
+	}
 	for _, name := range []string{"write.data.path", "write.metadata.path", "write.folder-storage.path", "write.object-storage.path"} {
 		if m.Properties[name] != "" {
-			return nil, 0, refuse("with the property %s", name)
+			return unsupported(a.name, "appending to an Iceberg table with the property %s", name)
 		}
 	}
-	return m, number, nil
+	return nil
 }
 
 func (a *Append) versionURL(number int64) string {
@@ -167,19 +196,25 @@ func (m *metadata) defaults() (*schema, *spec, error) {
 }
 
 // newTable returns the metadata of a table without snapshots.
-func newTable(folder string, columns *arrow.Schema, partitionBy []int) (*metadata, error) {
+func (a *Append) newTable(columns *arrow.Schema) (*metadata, error) {
 	var lastID int32
 	fields, err := newFields("", columns.Fields(), &lastID)
 	if err != nil {
 		return nil, err
 	}
 	p := spec{Fields: []partitionField{}}
-	for i, column := range partitionBy {
-		f := fields[column]
-		p.Fields = append(p.Fields, partitionField{f.ID, firstPartitionID + int32(i), f.Name, identity})
+	for i, column := range a.to.PartitionBy {
+		f, transform := fields[column], a.to.Transforms[i]
+		if kind, _, _ := strings.Cut(transform, "["); kind != identity {
+			f.Name += "_" + kind
+			for columns.HasField(f.Name) { // Only an identity partition may have a column's name.
+				f.Name += "_"
+			}
+		}
+		p.Fields = append(p.Fields, partitionField{f.ID, firstPartitionID + int32(i), f.Name, transform})
 	}
 	text, err := json.Marshal(map[string]any{
-		"format-version": writtenVersion, "table-uuid": uuid.NewString(), "location": strings.TrimSuffix(folder, "/"),
+		"format-version": writtenVersion, "table-uuid": uuid.NewString(), "location": strings.TrimSuffix(a.folder, "/"),
 		"last-sequence-number": 0, "last-updated-ms": time.Now().UnixMilli(), "last-column-id": lastID,
 		"schemas": []schema{{Type: "struct", Fields: fields}}, "current-schema-id": 0,
 		"partition-specs": []spec{p}, "default-spec-id": 0, "last-partition-id": firstPartitionID + len(p.Fields) - 1,
@@ -189,5 +224,5 @@ func newTable(folder string, columns *arrow.Schema, partitionBy []int) (*metadat
 	if err != nil {
 		return nil, err
 	}
-	return parseMetadata(folder, text)
+	return parseMetadata(a.name, text)
 }

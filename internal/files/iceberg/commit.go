@@ -1,17 +1,15 @@
 package iceberg
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -42,22 +40,25 @@ type commit struct {
 	inDoubt bool
 }
 
-// Commit adds files to the table as one snapshot. It creates the next metadata file, and
-// starts again from that file if another writer was faster.
+// Commit adds files to the table as one snapshot. It starts again from the newest metadata
+// if another writer was faster.
 //
 // An error with the code UnknownTxnOutcome means that the table may have the files. After any
 // other error it does not, and the caller removes them.
 func (a *Append) Commit(ctx context.Context, files []NewFile) error {
-	if a.exists && len(files) == 0 {
+	if a.exists && len(files) == 0 && !a.to.Overwrite {
 		return nil
 	}
 	c := &commit{Append: a, id: 1 + rand.Int64N(math.MaxInt64)}
 	err := c.addFiles(ctx, files)
+	if err == nil && a.to.Overwrite {
+		err = c.removeFiles(ctx)
+	}
 	if err == nil {
 		err = c.run(ctx)
 	}
 	if err != nil && c.inDoubt {
-		return sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether the Iceberg table %s has received the rows: %w", a.folder, err).
+		return sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether the Iceberg table %s has received the rows: %w", a.name, err).
 			WithHint("Before you run the statement again, check whether the table has snapshot %d.", c.id)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
@@ -113,11 +114,7 @@ func (c *commit) writeManifest(ctx context.Context, entries []manifestEntry) err
 		rows, c.bytes = rows+e.File.Rows, c.bytes+e.File.Size
 	}
 	c.files, c.rows = c.files+int64(len(entries)), c.rows+rows
-	var partition []object
-	for _, p := range c.spec.Fields {
-		partition = append(partition, optional(p.ID, partitionAvroName(p), partitionAvroType(&c.schema.Fields[c.sourceOf(p)])))
-	}
-	data, err := encodeAvro(manifestSchema(partition), object{
+	data, err := encodeAvro(manifestSchema(c.partitionSchema), object{
 		"schema": c.schema, "schema-id": c.schema.ID, "partition-spec": c.spec.Fields, "partition-spec-id": c.spec.ID,
 		"format-version": writtenVersion, "content": "data",
 	}, entries)
@@ -125,7 +122,7 @@ func (c *commit) writeManifest(ctx context.Context, entries []manifestEntry) err
 		return fmt.Errorf("encoding a manifest: %w", err)
 	}
 	m := manifestFile{
-		Path: c.folder + metadataFolder + uuid.NewString() + "-m0.avro", Length: int64(len(data)), SpecID: c.spec.ID, SnapshotID: c.id,
+		Path: c.newManifestURL(), Length: int64(len(data)), SpecID: c.spec.ID, SnapshotID: c.id,
 		AddedFiles: new(int32(len(entries))), ExistingFiles: new(int32), DeletedFiles: new(int32),
 		AddedRows: &rows, ExistingRows: new(int64), DeletedRows: new(int64),
 	}
@@ -136,8 +133,14 @@ func (c *commit) writeManifest(ctx context.Context, entries []manifestEntry) err
 	if m.Partitions, err = c.summarize(ctx, f, c.spec); err != nil {
 		return err
 	}
-	c.manifests, c.written = append(c.manifests, m), append(c.written, m.Path)
+	c.manifests = append(c.manifests, m)
 	return c.replace(ctx, m.Path, data)
+}
+
+func (c *commit) newManifestURL() string {
+	url := c.folder + metadataFolder + uuid.NewString() + "-m0.avro"
+	c.written = append(c.written, url)
+	return url
 }
 
 func (c *commit) replace(ctx context.Context, url string, data []byte) error {
@@ -153,26 +156,13 @@ func (c *commit) replace(ctx context.Context, url string, data []byte) error {
 }
 
 func (c *commit) run(ctx context.Context) error {
+	try := c.tryFolder
+	if c.to.Catalog != nil {
+		try = c.tryCatalog
+	}
 	for attempt := 1; attempt <= commitAttempts; attempt++ {
-		m, number, err := c.latest(ctx)
-		if err != nil {
+		if won, err := try(ctx); won || err != nil {
 			return err
-		}
-		if m, err = c.checkUnchanged(m); err != nil {
-			return err
-		}
-		next, err := c.nextMetadata(ctx, m, number)
-		if err == nil && attempt == 1 {
-			err = c.checkExclusive(ctx)
-		}
-		if err != nil {
-			return err
-		}
-		if won, err := c.publish(ctx, c.versionURL(number+1), next); err != nil {
-			return err
-		} else if won {
-			c.updateHint(ctx, number+1)
-			return nil
 		}
 		select {
 		case <-time.After(rand.N(time.Duration(attempt) * 10 * time.Millisecond)):
@@ -180,7 +170,7 @@ func (c *commit) run(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
-	return sqlstate.New(sqlstate.SerializationFailure, "other writers have committed to the Iceberg table %s first, %d times", c.folder, commitAttempts).
+	return sqlstate.New(sqlstate.SerializationFailure, "other writers have committed to the Iceberg table %s first, %d times", c.name, commitAttempts).
 		WithHint("Run the statement again.")
 }
 
@@ -189,66 +179,38 @@ func (c *commit) checkUnchanged(m *metadata) (*metadata, error) {
 	if m == nil && !c.exists {
 		return c.base, nil
 	}
-	if m != nil && (!c.exists || m.UUID == c.base.UUID) {
+	if m != nil && (m.UUID == c.base.UUID || !c.exists && (c.to.Catalog == nil || m.Location == c.base.Location)) {
+		if c.to.Overwrite && !reflect.DeepEqual(m.CurrentSnapshot, c.base.CurrentSnapshot) {
+			return nil, sqlstate.New(sqlstate.SerializationFailure, "another writer has changed the rows of the Iceberg table %s during the overwrite", c.name).
+				WithHint("Run the statement again.")
+		}
 		if s, p, err := m.defaults(); err != nil || reflect.DeepEqual(s, c.schema) && reflect.DeepEqual(p, c.spec) {
-			return m, err
+			return m, cmp.Or(err, c.checkWritable(m))
 		}
 	}
-	return nil, sqlstate.New(sqlstate.SerializationFailure, "another writer has created, altered or dropped the Iceberg table %s during the statement", c.folder).
+	return nil, sqlstate.New(sqlstate.SerializationFailure, "another writer has created, altered or dropped the Iceberg table %s during the statement", c.name).
 		WithHint("Run the statement again.")
 }
 
-// checkExclusive fails if the store overwrites a file that must be new. Concurrent commits would
-// then replace each other.
-func (c *commit) checkExclusive(ctx context.Context) error {
-	err := c.store.WriteNew(ctx, c.list, []byte("\n"))
-	if err == nil {
-		return unsupported(c.folder, "committing to an object store that ignores the header If-None-Match")
-	} else if sqlstate.CodeOf(err) == sqlstate.DuplicateFile {
-		return nil
+// liveManifests returns the manifests that have files of a snapshot.
+func (c *commit) liveManifests(ctx context.Context, s *snapshot) ([]manifestFile, error) {
+	old := unsupported(c.name, "appending to a snapshot of format version 1 without a manifest list or its counts")
+	if s.ManifestList == "" {
+		return nil, old
 	}
-	return err
-}
-
-// publish creates a metadata file, and reports whether the file is this commit's.
-func (c *commit) publish(ctx context.Context, url string, data []byte) (won bool, err error) {
-	if ctx.Err() != nil {
-		return false, context.Cause(ctx)
+	list, err := readManifestList(ctx, c.store, s, storePath(s.ManifestList))
+	if err != nil {
+		return nil, err
 	}
-	// A request that has started runs to its end, so that its outcome is known.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
-	defer cancel()
-	for attempt := 1; ; attempt++ {
-		if err = c.store.WriteNew(ctx, url, data); err == nil {
-			return true, nil
-		}
-		found, readErr := readFile(ctx, c.store, url)
-		if readErr == nil {
-			c.inDoubt = false
-			return bytes.Equal(found, data), nil
-		}
-		code, missing := sqlstate.CodeOf(err), sqlstate.CodeOf(readErr) == sqlstate.UndefinedFile
-		refused := code == sqlstate.InsufficientPrivilege || code == sqlstate.DiskFull
-		c.inDoubt = c.inDoubt || !missing || !refused
-		if !missing || code != sqlstate.DuplicateFile || attempt == 10 {
-			return false, err
-		}
-		time.Sleep(time.Duration(attempt) * 20 * time.Millisecond) // Another request for the name is in progress.
+	if slices.ContainsFunc(list, func(m manifestFile) bool {
+		return m.AddedFiles == nil || m.AddedRows == nil || m.ExistingFiles == nil || m.ExistingRows == nil
+	}) {
+		return nil, old
 	}
-}
-
-// updateHint writes the newest version to the hint, for readers that do not look further. The
-// commit stands without it.
-func (c *commit) updateHint(ctx context.Context, number int64) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
-	defer cancel()
-	// The hint of a later commit may have been overwritten just now.
-	for newer := true; newer; number++ {
-		if c.replace(ctx, c.folder+metadataFolder+hintName, strconv.AppendInt(nil, number, 10)) != nil {
-			return
-		}
-		newer, _ = c.store.Exists(ctx, c.versionURL(number+1))
-	}
+	// A writer that counts nothing leaves all three at 0.
+	return slices.DeleteFunc(list, func(m manifestFile) bool {
+		return *m.AddedFiles == 0 && *m.ExistingFiles == 0 && m.DeletedFiles != nil && *m.DeletedFiles > 0
+	}), nil
 }
 
 // writeList writes the manifest list of the snapshot.
@@ -259,20 +221,17 @@ func (c *commit) writeList(ctx context.Context, m *metadata, parent *snapshot, s
 	}
 	header := object{"snapshot-id": c.id, "parent-snapshot-id": nil, "sequence-number": sequence, "format-version": writtenVersion}
 	if parent != nil {
-		old := unsupported(c.folder, "appending to a snapshot of format version 1 without a manifest list or its counts")
-		if parent.ManifestList == "" {
-			return old
-		}
-		earlier, err := readManifestList(ctx, c.store, parent, storePath(parent.ManifestList))
-		switch {
-		case err != nil:
+		header["parent-snapshot-id"] = parent.ID
+	}
+	if parent != nil && !c.to.Overwrite {
+		earlier, err := c.liveManifests(ctx, parent)
+		if err != nil {
 			return err
-		case len(earlier)+len(list) > maxManifests:
-			return tooMany(c.folder, maxManifests, "manifests")
-		case slices.ContainsFunc(earlier, func(m manifestFile) bool { return m.AddedFiles == nil || m.AddedRows == nil }):
-			return old
 		}
-		list, header["parent-snapshot-id"] = append(list, earlier...), parent.ID
+		list = append(list, earlier...)
+	}
+	if len(list) > maxManifests {
+		return tooMany(c.name, maxManifests, "manifests")
 	}
 	if err := c.fillSummaries(ctx, m, list); err != nil {
 		return err
@@ -289,6 +248,14 @@ func (c *commit) writeList(ctx context.Context, m *metadata, parent *snapshot, s
 // summary returns the snapshot's summary. It has only the totals that the parent has.
 func (c *commit) summary(parent *snapshot) map[string]string {
 	summary := map[string]string{"operation": "append", "engine-name": "skein"}
+	if c.to.Overwrite && parent != nil {
+		for _, name := range []string{"deleted-data-files", "deleted-records", "removed-files-size", "removed-delete-files"} {
+			if _, what, _ := strings.Cut(name, "-"); parent.Summary["total-"+what] != "" {
+				summary[name] = parent.Summary["total-"+what]
+			}
+		}
+		summary["operation"], parent = "overwrite", nil
+	}
 	added := map[string]int64{"data-files": c.files, "records": c.rows, "files-size": c.bytes, "delete-files": 0, "position-deletes": 0, "equality-deletes": 0}
 	for name, n := range added {
 		if n > 0 {
@@ -305,9 +272,8 @@ func (c *commit) summary(parent *snapshot) map[string]string {
 	return summary
 }
 
-// nextMetadata writes a manifest list, and returns the metadata that follows version number.
-// It keeps all that it does not know of.
-func (c *commit) nextMetadata(ctx context.Context, m *metadata, number int64) ([]byte, error) {
+// nextSnapshot writes a manifest list, and returns the snapshot that follows the current one.
+func (c *commit) nextSnapshot(ctx context.Context, m *metadata) (*snapshot, error) {
 	parent, err := m.snapshot(nil)
 	if err != nil {
 		return nil, err
@@ -324,38 +290,5 @@ func (c *commit) nextMetadata(ctx context.Context, m *metadata, number int64) ([
 			return nil, tooMany(c.folder, lake.MaxFiles, "data files")
 		}
 	}
-	var all map[string]json.RawMessage
-	var lists struct {
-		Snapshots   []json.RawMessage                     `json:"snapshots"`
-		SnapshotLog []json.RawMessage                     `json:"snapshot-log"`
-		MetadataLog []json.RawMessage                     `json:"metadata-log"`
-		Refs        map[string]map[string]json.RawMessage `json:"refs"`
-	}
-	if err := errors.Join(json.Unmarshal(m.text, &all), json.Unmarshal(m.text, &lists)); err != nil {
-		return nil, damaged(m.name, "%v", err)
-	}
-	encode := func(value any) json.RawMessage {
-		text, failure := json.Marshal(value)
-		err = errors.Join(err, failure)
-		return text
-	}
-	refs := map[string]map[string]json.RawMessage{}
-	maps.Copy(refs, lists.Refs)
-	if refs["main"] == nil {
-		refs["main"] = map[string]json.RawMessage{"type": encode("branch")}
-	}
-	refs["main"]["snapshot-id"] = encode(s.ID)
-	all["refs"], all["current-snapshot-id"] = encode(refs), encode(s.ID)
-	all["last-sequence-number"], all["last-updated-ms"] = encode(s.Sequence), encode(s.Timestamp)
-	all["snapshots"] = encode(append(lists.Snapshots, encode(s)))
-	all["snapshot-log"] = encode(append(lists.SnapshotLog, encode(object{"snapshot-id": s.ID, "timestamp-ms": s.Timestamp})))
-	if number > 0 {
-		log := append(lists.MetadataLog, encode(object{"metadata-file": m.name, "timestamp-ms": m.LastUpdated}))
-		all["metadata-log"] = encode(log[max(0, len(log)-loggedVersions):])
-	}
-	text := encode(all)
-	if len(text) > MaxMetadataBytes {
-		return nil, tooLarge(c.folder)
-	}
-	return text, err
+	return &s, nil
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/parquet"
@@ -18,8 +19,8 @@ import (
 // NewFile is a Parquet file that package writer has written from Append.Rows.
 type NewFile struct {
 	URL string
-	// Partition has the text of each partition value. Only those of text columns are used,
-	// because a footer omits long bounds.
+	// Partition has the text of each partition value. The footer tells those of identity
+	// partitions, except for text columns, because it omits long bounds.
 	Partition []string
 }
 
@@ -57,7 +58,19 @@ func (a *Append) describe(ctx context.Context, f NewFile) (*contentFile, error) 
 		}
 	}
 	for i, p := range a.spec.Fields {
-		c.Partition[partitionAvroName(p)] = c.partitionValue(&a.schema.Fields[a.sourceOf(p)], f.Partition[i])
+		column, name := &a.schema.Fields[a.sourceOf(p)], partitionAvroName(p)
+		switch nulls, _ := c.Nulls.get(column.ID); {
+		case nulls == c.Rows:
+			c.Partition[name] = nil
+		case a.Rows.Schema().Field(a.PartitionBy[i]).Type.ID() == arrow.STRING:
+			c.Partition[name] = f.Partition[i]
+		case p.Transform == identity:
+			c.Partition[name] = c.partitionValue(column)
+		default:
+			if c.Partition[name], err = strconv.ParseInt(f.Partition[i], 10, 64); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return c, nil
 }
@@ -111,15 +124,10 @@ func (c *contentFile) addStatistics(footer *parquetmeta.FileMetaData, column int
 }
 
 // partitionValue returns the Avro form of the only value that a column has in the file.
-func (c *contentFile) partitionValue(column *field, text string) any {
+func (c *contentFile) partitionValue(column *field) any {
 	bound, _ := c.Lower.get(column.ID)
 	dt := column.Type.sqlType()
-	if nulls, _ := c.Nulls.get(column.ID); nulls == c.Rows {
-		return nil
-	}
 	switch t := dt.(type) {
-	case *arrow.StringType:
-		return text
 	case *arrow.FixedSizeBinaryType:
 		return bound
 	case *arrow.Decimal128Type:

@@ -1,7 +1,7 @@
 // Package iceberg reads the metadata of Apache Iceberg tables, and commits appends to them.
 //
 // Open and FromMetadata describe a snapshot in the terms of package lake. They read format
-// versions 1 to 3. An Append adds Parquet files to a table of version 2 that no catalog owns.
+// versions 1 to 3. An Append adds Parquet files to a table of version 2, in a folder or a catalog.
 // Every file is reached through a store, so a table cannot name files outside the roots.
 package iceberg
 

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/exec/scalar"
 	"skein/internal/files/writer"
 	"skein/planner"
@@ -121,10 +122,13 @@ func (a *Append) sourceOf(p partitionField) int {
 }
 
 // shape matches the columns of rows with those of the table by name.
-func (a *Append) shape(rows planner.Node, columns *arrow.Schema) error {
+func (a *Append) shape(rows planner.Node, columns *arrow.Schema) (err error) {
+	if a.schema, a.spec, err = a.base.defaults(); err != nil {
+		return err
+	}
 	for _, c := range columns.Fields() {
 		if !slices.ContainsFunc(a.schema.Fields, func(f field) bool { return f.Name == c.Name }) {
-			return sqlstate.New(sqlstate.UndefinedColumn, "the Iceberg table %s has no column %q", a.folder, c.Name).
+			return sqlstate.New(sqlstate.UndefinedColumn, "the Iceberg table %s has no column %q", a.name, c.Name).
 				WithHint("Columns are matched by name. Give the column an alias, or omit it.")
 		}
 	}
@@ -134,13 +138,13 @@ func (a *Append) shape(rows planner.Node, columns *arrow.Schema) error {
 		value := planner.Expr(&planner.Literal{DataType: to})
 		switch {
 		case to == nil:
-			return unsupported(a.folder, "appending to column %q of the Iceberg type %s", f.Name, f.Type)
+			return unsupported(a.name, "appending to column %q of the Iceberg type %s", f.Name, f.Type)
 		case len(at) == 0 && (f.Required || isSet(f.WriteDefault)):
-			return sqlstate.New(sqlstate.NotNullViolation, "the result lacks column %q, which the Iceberg table %s requires", f.Name, a.folder)
+			return sqlstate.New(sqlstate.NotNullViolation, "the result lacks column %q, which the Iceberg table %s requires", f.Name, a.name)
 		case len(at) > 0:
 			from := rows.Schema().Field(at[0])
 			if !fits(from.Type, to) {
-				return sqlstate.New(sqlstate.DatatypeMismatch, "column %q has type %s, but %s in the Iceberg table %s", f.Name, catalog.TypeName(from.Type), catalog.TypeName(to), a.folder).
+				return sqlstate.New(sqlstate.DatatypeMismatch, "column %q has type %s, but %s in the Iceberg table %s", f.Name, catalog.TypeName(from.Type), catalog.TypeName(to), a.name).
 					WithHint("Cast the column.")
 			}
 			if value = (&planner.Column{Index: at[0], Name: f.Name, DataType: from.Type, Null: from.Nullable}); !arrow.TypeEqual(from.Type, to) {
@@ -149,18 +153,24 @@ func (a *Append) shape(rows planner.Node, columns *arrow.Schema) error {
 		}
 		out.Exprs, out.Names = append(out.Exprs, value), append(out.Names, f.Name)
 	}
+	a.PartitionBy, a.partitionSchema = nil, nil
 	for _, p := range a.spec.Fields {
 		at := a.sourceOf(p)
-		switch {
-		case p.Transform != identity:
-			return unsupported(a.folder, "appending to a table with the partition transform %s", p.Transform)
-		case at < 0:
-			return unsupported(a.folder, "appending to a table that is partitioned by the nested field %q", p.Name)
-		case partitionAvroType(&a.schema.Fields[at]) == nil:
-			return unsupported(a.folder, "writing partitions of column %q of the Iceberg type %s", a.schema.Fields[at].Name, a.schema.Fields[at].Type)
+		if at < 0 {
+			return unsupported(a.name, "appending to a table that is partitioned by the nested field %q", p.Name)
 		}
+		column := &a.schema.Fields[at]
+		value, avroType := transformed(p.Transform, column, out.Exprs[at])
+		switch {
+		case avroType == nil:
+			return unsupported(a.name, "writing %s partitions of column %q of the Iceberg type %s", p.Transform, column.Name, column.Type)
+		case p.Transform != identity && !a.to.Cluster.Open(compat.FileFormats):
+			return sqlstate.New(sqlstate.ObjectNotInState, "workers cannot compute %s partitions while the cluster's upgrade is not finalized", p.Transform).
+				WithHint("Run skein admin upgrade finalize.")
+		}
+		a.partitionSchema = append(a.partitionSchema, optional(p.ID, partitionAvroName(p), avroType))
 		a.PartitionBy = append(a.PartitionBy, len(out.Exprs))
-		out.Exprs, out.Names = append(out.Exprs, out.Exprs[at]), append(out.Names, p.Name)
+		out.Exprs, out.Names = append(out.Exprs, value), append(out.Names, p.Name)
 	}
 	a.Rows, a.Fields = out, parquetFields(a.schema.Fields)
 	return nil

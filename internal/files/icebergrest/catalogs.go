@@ -1,4 +1,4 @@
-// Package icebergrest finds Iceberg tables in the REST catalogs that an operator has configured.
+// Package icebergrest finds, lists and commits to Iceberg tables in the REST catalogs that an operator has configured.
 //
 // A catalog supplies only a table's metadata. Files are read through the server's own store,
 // so that its roots and credentials apply.
@@ -28,6 +28,8 @@ type Config struct {
 	URI       string `yaml:"uri"`
 	Warehouse string `yaml:"warehouse"`
 	SigV4     *SigV4 `yaml:"sigv4"`
+	// StageCreate is false for a catalog that cannot create a table with its first commit.
+	StageCreate *bool `yaml:"stage_create"`
 	// Token is a bearer token. The other fields below are for OAuth2's client credentials.
 	Token        string `yaml:"token"`
 	ClientID     string `yaml:"client_id"`
@@ -67,7 +69,7 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Catalogs are the catalogs of a server. They are safe for concurrent use. Open accepts nil for none.
+// Catalogs are the catalogs of a server. They are safe for concurrent use. Open and Target accept nil for none.
 type Catalogs struct {
 	byName map[string]*client
 	http   *http.Client
@@ -116,6 +118,15 @@ func (c *Catalogs) Open(ctx context.Context, s *store.Store, r lake.Request) (*l
 		return nil, err
 	}
 	return iceberg.FromMetadata(s, t.String(), metadata, r.At), nil
+}
+
+// Target returns the table that COPY TO writes for a path, which ends in a slash.
+func (c *Catalogs) Target(path string) (iceberg.Target, error) {
+	if !strings.HasPrefix(path, scheme) {
+		return iceberg.Target{Folder: path}, nil
+	}
+	t, err := c.table(strings.TrimSuffix(path, "/"))
+	return iceberg.Target{Catalog: t}, err
 }
 
 func (c *Catalogs) table(path string) (*table, error) {

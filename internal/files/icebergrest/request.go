@@ -27,10 +27,10 @@ const (
 type request struct {
 	address, token, contentType string
 	body                        []byte
-	answer                      any // receives the JSON of status 200, unless it is nil
+	answer                      any // receives the JSON of status 200
 	// changes says that the request is repeated only if the catalog asks for that.
 	changes bool
-	// inDoubt is set once an attempt has failed that the catalog may have carried out.
+	// inDoubt is set once the catalog may have carried out an attempt.
 	inDoubt bool
 }
 
@@ -44,7 +44,7 @@ func (c *client) do(ctx context.Context, r *request) (int, error) {
 		}
 		status, header, body, err := c.send(message)
 		failed := err != nil || status >= 500 || status == http.StatusRequestTimeout
-		r.inDoubt = r.inDoubt || failed
+		r.inDoubt = r.inDoubt || failed || status < 400
 		pause, asked := retryAfter(header, time.Now())
 		throttled := status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable && asked
 		pause = max(pause, 50*time.Millisecond<<attempt)
@@ -63,7 +63,7 @@ func (c *client) do(ctx context.Context, r *request) (int, error) {
 			return 0, c.unreachable(err)
 		case len(body) > iceberg.MaxMetadataBytes:
 			return 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "an answer of the Iceberg catalog %q has more than %d bytes", c.Name, iceberg.MaxMetadataBytes)
-		case status == http.StatusOK && r.answer != nil && json.Unmarshal(body, r.answer) != nil:
+		case status == http.StatusOK && json.Unmarshal(body, r.answer) != nil:
 			return 0, sqlstate.New(sqlstate.IOError, "an answer of the Iceberg catalog %q is not the expected JSON", c.Name).
 				WithHint("Check its uri in the gateway's setting iceberg_catalogs.")
 		}

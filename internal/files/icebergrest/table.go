@@ -47,3 +47,55 @@ func (t *table) Load(ctx context.Context) ([]byte, error) {
 	}
 	return answer.Metadata, nil
 }
+
+// post sends a change to the tables of the namespace, or to a path beneath them.
+func (t *table) post(ctx context.Context, path string, message, answer any) (status int, inDoubt bool, err error) {
+	s, err := t.catalog.configuration(ctx)
+	if err != nil {
+		return 0, false, err
+	}
+	r := &request{address: s.tables(t.namespace) + path, contentType: "application/json", answer: answer, changes: true}
+	if r.body, err = json.Marshal(message); err == nil {
+		status, err = t.catalog.call(ctx, r)
+	}
+	return status, r.inDoubt, err
+}
+
+func (t *table) conflict() error {
+	return sqlstate.New(sqlstate.SerializationFailure, "the Iceberg catalog reports a conflict for table %q", t).
+		WithHint("Run the statement again, unless a view has that name.")
+}
+
+// Create implements iceberg.CatalogTable.
+func (t *table) Create(ctx context.Context, definition map[string]any) (metadata []byte, staged bool, err error) {
+	staged = t.catalog.StageCreate == nil || *t.catalog.StageCreate
+	definition["name"], definition["stage-create"] = t.name, staged
+	var answer struct{ Metadata json.RawMessage }
+	status, _, err := t.post(ctx, "", definition, &answer)
+	switch {
+	case err != nil || status == http.StatusOK:
+	case status == http.StatusNotFound:
+		err = sqlstate.New(sqlstate.InvalidSchemaName, "the namespace of table %q does not exist", t).WithHint("Create it with the catalog's own tools.")
+	case status == http.StatusConflict:
+		err = t.conflict()
+	default:
+		err = t.catalog.refusal("the creation of table "+t.String(), status)
+	}
+	return answer.Metadata, staged, err
+}
+
+// Commit implements iceberg.CatalogTable.
+func (t *table) Commit(ctx context.Context, requirements, updates []map[string]any) error {
+	status, inDoubt, err := t.post(ctx, "/"+escape(t.name), map[string]any{
+		"identifier": map[string]any{"namespace": t.namespace, "name": t.name}, "requirements": requirements, "updates": updates,
+	}, new(struct{}))
+	switch err = cmp.Or(err, t.catalog.refusal("a commit to table "+t.String(), status)); {
+	case status == http.StatusOK:
+		return nil
+	case inDoubt:
+		return sqlstate.New(sqlstate.UnknownTxnOutcome, "%w", err)
+	case status == http.StatusConflict:
+		return t.conflict()
+	}
+	return err
+}

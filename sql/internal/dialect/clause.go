@@ -13,7 +13,7 @@ var clauses = []func(*text){
 	isNew(summarize), isNew(pivotStatement), isNew(usingSample),
 	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, filePath, pivot,
 	isNew(bareValues), isNew(columnsOfStar), isNew(prefixAlias), isNew(qualifiedReplace), starModifiers, isNew(semiJoin),
-	isNew(notNull), isNew(chainedCall),
+	isNew(notNull), isNew(chainedCall), isNew(copyPartition),
 	asOf, byAll, copyFormat, fileArguments, bareFilter, nullTreatment, qualify, tryCast, listLiteral, subscript, inList,
 }
 

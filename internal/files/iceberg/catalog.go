@@ -1,0 +1,150 @@
+package iceberg
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// CatalogTable is a table's name in a REST catalog. The maps are messages of that protocol.
+type CatalogTable interface {
+	String() string
+	// Load returns the metadata, or fails with UndefinedTable.
+	Load(ctx context.Context) ([]byte, error)
+	// Create returns the metadata of a new table. A staged one exists only after Commit.
+	Create(ctx context.Context, definition map[string]any) (metadata []byte, staged bool, err error)
+	// Commit fails with SerializationFailure after a conflict, and with UnknownTxnOutcome if the
+	// catalog may have applied the updates.
+	Commit(ctx context.Context, requirements, updates []map[string]any) error
+}
+
+// beginInCatalog finds or stages the table, and checks its location against the roots.
+func (a *Append) beginInCatalog(ctx context.Context, rows planner.Node, columns *arrow.Schema) (err error) {
+	a.name = a.to.Catalog.String()
+	a.base, err = a.fromCatalog(ctx)
+	if a.exists = a.base != nil; err == nil && !a.exists {
+		err = a.createInCatalog(ctx, rows, columns)
+	}
+	if err != nil {
+		return err
+	}
+	// Manifests record the store's paths, which the table's other readers must understand.
+	location := asFolder(storePath(a.base.Location))
+	if a.base.Location == "" || !strings.HasPrefix(location, "/") && !strings.HasPrefix(location, "s3://") {
+		return unsupported(a.name, "writing to a location that is neither a local folder nor in S3")
+	}
+	if a.folder, err = a.store.Resolve(location); err != nil {
+		return err
+	}
+	return a.checkWritable(a.base)
+}
+
+func (a *Append) createInCatalog(ctx context.Context, rows planner.Node, columns *arrow.Schema) (err error) {
+	if a.base, err = a.newTable(columns); err != nil {
+		return err
+	}
+	if err := a.shape(rows, columns); err != nil { // A refused statement must create nothing.
+		return err
+	}
+	text, staged, err := a.to.Catalog.Create(ctx, object{"schema": a.schema, "partition-spec": a.spec, "properties": object{"format-version": "2"}})
+	if a.exists = !staged; err == nil {
+		a.base, err = parseMetadata(a.name, text) // The catalog assigns the ids.
+	}
+	return err
+}
+
+// fromCatalog returns the current metadata, or nil if there is no table.
+func (a *Append) fromCatalog(ctx context.Context) (*metadata, error) {
+	text, err := a.to.Catalog.Load(ctx)
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return parseMetadata(a.name, text)
+}
+
+// tryCatalog makes one attempt to commit through the catalog.
+func (c *commit) tryCatalog(ctx context.Context) (won bool, err error) {
+	current, err := c.fromCatalog(ctx)
+	if err != nil {
+		return false, err
+	}
+	m, err := c.checkUnchanged(current)
+	if err != nil {
+		return false, err
+	}
+	s, err := c.nextSnapshot(ctx, m)
+	if err != nil {
+		return false, err
+	}
+	requirements, updates, err := catalogChanges(m, s, current == nil)
+	if err != nil {
+		return false, err
+	} else if ctx.Err() != nil {
+		return false, context.Cause(ctx)
+	}
+	// A request that has started runs to its end, so that its outcome is known.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
+	defer cancel()
+	err = c.to.Catalog.Commit(ctx, requirements, updates)
+	code := sqlstate.CodeOf(err)
+	if code != sqlstate.SerializationFailure && code != sqlstate.UnknownTxnOutcome {
+		return err == nil, err
+	}
+	// Even a conflict may be with this commit, if a proxy has sent it twice.
+	after, loadErr := c.fromCatalog(ctx)
+	if after != nil && slices.ContainsFunc(after.Snapshots, func(s snapshot) bool { return s.ID == c.id }) {
+		return true, nil
+	}
+	if c.inDoubt = code == sqlstate.UnknownTxnOutcome || loadErr != nil; c.inDoubt || after == nil {
+		return false, err
+	}
+	return false, nil
+}
+
+// catalogChanges returns the commit that adds a snapshot to a table, which may be staged.
+func catalogChanges(m *metadata, s *snapshot, staged bool) (requirements, updates []object, err error) {
+	var raw struct {
+		Schemas []json.RawMessage
+		Orders  []json.RawMessage `json:"sort-orders"`
+		Refs    map[string]map[string]json.RawMessage
+	}
+	if err := json.Unmarshal(m.text, &raw); err != nil {
+		return nil, nil, damaged(m.name, "%v", err)
+	}
+	ref := object{}
+	for name, value := range raw.Refs["main"] { // its retention
+		ref[name] = value
+	}
+	ref["action"], ref["ref-name"], ref["type"], ref["snapshot-id"] = "set-snapshot-ref", "main", "branch", s.ID
+	updates = []object{{"action": "add-snapshot", "snapshot": s}, ref}
+	if !staged {
+		return []object{
+			{"type": "assert-table-uuid", "uuid": m.UUID},
+			{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": s.Parent},
+			{"type": "assert-current-schema-id", "current-schema-id": m.CurrentSchema},
+			{"type": "assert-default-spec-id", "default-spec-id": m.DefaultSpec},
+		}, updates, nil
+	}
+	if len(raw.Schemas) != 1 || len(m.Specs) != 1 || len(raw.Orders) != 1 {
+		return nil, nil, damaged(m.name, "a staged table must have one schema, one partition spec and one sort order")
+	}
+	if len(m.Properties) > 0 {
+		updates = append(updates, object{"action": "set-properties", "updates": m.Properties})
+	}
+	const lastAdded = -1
+	return []object{{"type": "assert-create"}}, append([]object{
+		{"action": "assign-uuid", "uuid": m.UUID}, {"action": "upgrade-format-version", "format-version": m.FormatVersion},
+		{"action": "add-schema", "schema": raw.Schemas[0]}, {"action": "set-current-schema", "schema-id": lastAdded},
+		{"action": "add-spec", "spec": m.Specs[0]}, {"action": "set-default-spec", "spec-id": lastAdded},
+		{"action": "add-sort-order", "sort-order": raw.Orders[0]}, {"action": "set-default-sort-order", "sort-order-id": lastAdded},
+		{"action": "set-location", "location": m.Location},
+	}, updates...), nil
+}
