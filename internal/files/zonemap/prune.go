@@ -2,6 +2,7 @@ package zonemap
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -49,6 +50,8 @@ func (p *pruner) test(e planner.Expr) []bool {
 			return keep
 		case "or":
 			keep = p.any(e.Args, p.test)
+		case "like", "starts_with":
+			p.testPrefix(e, keep)
 		default:
 			keep = p.testRange(e)
 		}
@@ -99,14 +102,15 @@ func (p *pruner) testRange(e *planner.Call) []bool {
 	if _, ok := operand.(*planner.Literal); ok {
 		op, operand, constant = cmpop.Mirror(op), constant, operand
 	}
-	column, monotonic := monotonicColumn(operand)
-	if _, ok := constant.(*planner.Literal); !ok || !monotonic {
+	column, ordered := monotonicColumn(operand)
+	if _, ok := constant.(*planner.Literal); !ok || ordered == nil {
 		return keep
 	}
-	bounded := func(b bounds, _ arrow.DataType) bool { return b.bounded }
 	check := func(op string, bound int) {
 		test := &planner.Call{Func: op, Args: []planner.Expr{operand, constant}, DataType: catalog.Boolean, Null: true}
-		p.evaluate(test, []int{column}, bound, bounded, keep)
+		// A field of an infinite bound is NULL, and says nothing about the other values.
+		unknown := &planner.Call{Func: "is null", Args: []planner.Expr{operand}, DataType: catalog.Boolean}
+		p.evaluate(planner.Or(test, unknown), []int{column}, bound, ordered, keep)
 	}
 	switch op {
 	case "<", "<=":
@@ -139,24 +143,23 @@ func (p *pruner) testHolds(operand planner.Expr, value *planner.Literal, keep []
 	}
 }
 
-// monotonicColumn returns the column that e reads through casts that keep the order.
-func monotonicColumn(e planner.Expr) (int, bool) {
-	switch e := e.(type) {
-	case *planner.Column:
-		return e.Index, true
-	case *planner.Cast:
-		from, to := e.Arg.Type().ID(), e.DataType.ID()
-		if isNumber(from) && isNumber(to) || isInstant(from) && isInstant(to) {
-			return monotonicColumn(e.Arg)
+// testPrefix tests a column against the text that all matches of a pattern start with.
+func (p *pruner) testPrefix(e *planner.Call, keep []bool) {
+	c, ok := e.Args[0].(*planner.Column)
+	if !ok || len(e.Args) != 2 || c.Type().ID() != arrow.STRING {
+		return
+	}
+	prefix := textOf(e.Args[1])
+	if end := strings.IndexAny(prefix, `%_\`); e.Func == "like" && end >= 0 {
+		prefix = prefix[:end]
+	}
+	for i := range keep {
+		if b := p.bounds(i, p.projection[c.Index]); b.bounded {
+			low, high := b.ranges.BytesAt(b.first+minimum), b.ranges.BytesAt(b.first+maximum)
+			keep[i] = string(low[:min(len(low), len(prefix))]) <= prefix && prefix <= string(high)
 		}
 	}
-	return 0, false
 }
-
-func isNumber(t arrow.Type) bool {
-	return arrow.IsInteger(t) || arrow.IsFloating(t) || arrow.IsDecimal(t)
-}
-func isInstant(t arrow.Type) bool { return t == arrow.DATE32 || t == arrow.TIMESTAMP }
 
 // testConstant evaluates e for the parts in which all its columns are constant, as Hive
 // partition columns are.
