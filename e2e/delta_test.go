@@ -73,5 +73,6 @@ func TestDelta(t *testing.T) {
 	harness.MustExec(t, q.c, "RESET ROLE")
 
 	commit(fmt.Sprintf(add, "../../outside.parquet", 3, "null"))
+	q.expect("SELECT n FROM v WHERE k = 2", "100")
 	q.fails("SELECT count(*) FROM v", "42501", "file_roots")
 }

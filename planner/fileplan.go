@@ -39,7 +39,14 @@ func FileRows(n Node) (rows uint64) {
 }
 
 // planFileScan prunes the parts of a file set and divides the rest among the workers.
-func (p *distributor) planFileScan(n *logical.Scan) *stage {
+func (p *distributor) planFileScan(n *logical.Scan) (_ *stage, err error) {
+	if n.Files.Select != nil {
+		listed := *n
+		if listed.Files, err = n.Files.Select(p.ctx, n.Projection, n.Filter); err != nil {
+			return nil, err
+		}
+		n = &listed
+	}
 	workers := 1
 	if counter, ok := p.locator.(WorkerCounter); ok {
 		workers = max(counter.WorkerCount(), 1)
@@ -68,7 +75,7 @@ func (p *distributor) planFileScan(n *logical.Scan) *stage {
 		s.places = append(s.places, slot)
 	}
 	s.share()
-	return s
+	return s, nil
 }
 
 // pruneFiles returns the files and parts that may hold rows for a scan.

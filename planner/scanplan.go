@@ -51,7 +51,7 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	}
 	if n.Files != nil {
 		p.readsFiles = true
-		return p.planFileScan(n), nil
+		return p.planFileScan(n)
 	}
 	pruned := n
 	if !p.on(rules.PruneTablets) {

@@ -42,16 +42,19 @@ type Resolver struct {
 	store   *store.Store
 	cache   *lru.Cache[[sha256.Size]byte, *inspection]
 	loading turns // by the cache's keys
+	// metadata has what the scans and snapshots of tables share.
+	metadata *lake.Cache
 }
 
 type inspection struct {
 	set    *planner.FileSet
 	schema *arrow.Schema
+	filter planner.Expr // by which the files of a table were selected
 }
 
 // NewResolver returns a Resolver of the files in s, which may be nil.
 func NewResolver(s *store.Store) *Resolver {
-	return &Resolver{Formats: map[string]lake.Opener{"delta": delta.Open}, store: s, cache: lru.New[[sha256.Size]byte, *inspection](cacheEntries, cacheBytes)}
+	return &Resolver{Formats: map[string]lake.Opener{"delta": delta.Open}, store: s, metadata: lake.NewCache(), cache: lru.New[[sha256.Size]byte, *inspection](cacheEntries, cacheBytes)}
 }
 
 // Files implements bind.FileCatalog.
@@ -116,7 +119,7 @@ func (r *Resolver) Files(ctx context.Context, request bind.FileRequest) (*planne
 		return nil, nil, err
 	}
 	schema := markedSchema(data)
-	r.cache.Put(key, &inspection{set, schema}, bytes)
+	r.cache.Put(key, &inspection{set: set, schema: schema}, bytes)
 	return set, schema, nil
 }
 

@@ -21,9 +21,15 @@ import (
 // snapshotOptions has the only option of each table format.
 var snapshotOptions = map[string]string{"delta": "version", "iceberg": "snapshot"}
 
-// maxFooters is the most files of a table whose footers the gateway reads. It prunes a larger
-// table by the metadata alone, and leaves the row groups to the workers.
-const maxFooters = 256
+const (
+	// maxFooters is the most files of a scan whose footers the gateway reads. It prunes a larger
+	// scan by the metadata alone, and leaves the row groups to the workers.
+	maxFooters = 256
+	// maxMeasured is the most files of a table whose statistics are read to order joins.
+	maxMeasured = 20_000
+	// columnBytes is the assumed memory of a column's description.
+	columnBytes = 512
+)
 
 // table is Files for read_delta and read_iceberg.
 func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
@@ -34,39 +40,107 @@ func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planne
 	if err != nil {
 		return nil, nil, err
 	}
+	wanted.Cache = r.metadata
 	table, err := r.find(ctx, request.Format, wanted)
 	if err != nil {
 		return nil, nil, err
 	}
 	key := sha256.Sum256(fmt.Appendf(nil, "%x %q %s", cacheKey(request, nil), caller.LocalOf(ctx).Directory, table.Key))
-	// Statements that need the same snapshot take turns, so that its memory is needed once.
+	found, err := r.once(ctx, key, nil, func() (*inspection, int, error) {
+		snapshot, err := table.Load(ctx)
+		if err != nil {
+			return nil, 0, err
+		}
+		t := &lakeTable{resolver: r, key: key, bytes: snapshot.Bytes + columnBytes*len(snapshot.Fields)}
+		if t.Table, err = lakescan.NewTable(snapshot, r.metadata); err != nil {
+			return nil, 0, err
+		}
+		t.set = planner.FileSet{
+			Source: strings.TrimSpace(describe(request) + " " + snapshot.Label), Notices: snapshot.Notices,
+			Stats: planner.TableStats{Rows: uint64(max(snapshot.Estimate.Rows, 0))}, Select: t.selectFiles,
+		}
+		if snapshot.Estimate.Files <= maxMeasured {
+			t.set.Measure = t.measure
+		}
+		for c, f := range snapshot.Fields {
+			if f.Refusal != nil {
+				t.set.Unreadable = append(t.set.Unreadable, c)
+			}
+		}
+		return &inspection{set: &t.set, schema: t.Schema}, t.bytes, nil
+	})
+	return found.set, found.schema, err
+}
+
+// lakeTable is a snapshot whose files are not listed yet.
+type lakeTable struct {
+	*lakescan.Table
+	resolver *Resolver
+	key      [sha256.Size]byte
+	set      planner.FileSet
+	bytes    int
+}
+
+// measure implements planner.FileSet.Measure.
+func (t *lakeTable) measure(ctx context.Context) (*planner.FileSet, error) {
+	found, err := t.resolver.once(ctx, sha256.Sum256(t.key[:]), nil, func() (*inspection, int, error) {
+		set := t.set
+		set.Measure = nil
+		// A limit of the whole table need not concern the scan, which keeps the first estimate.
+		if stats, err := t.Stats(ctx); err == nil {
+			set.Stats = stats
+		} else if sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
+			return nil, 0, err
+		}
+		return &inspection{set: &set}, t.bytes, nil
+	})
+	return found.set, err
+}
+
+// selectFiles implements planner.FileSet.Select.
+func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter planner.Expr) (*planner.FileSet, error) {
+	name := fmt.Appendf(nil, "%x %v %v", t.key, projection, filter)
+	found, err := t.resolver.once(ctx, sha256.Sum256(name), filter, func() (*inspection, int, error) {
+		selected, err := t.Select(ctx, projection, filter)
+		if err != nil {
+			return nil, 0, err
+		}
+		footers := len(selected.Files) <= maxFooters
+		plan, err := t.Plan(ctx, t.resolver.store, selected, footers)
+		if err != nil {
+			return nil, 0, err
+		}
+		set := &planner.FileSet{
+			Source: t.set.Source, Header: plan.Header, Files: plan.Files, Skipped: selected.Skipped, RowGroups: footers,
+			Notices: t.set.Notices, Stats: plan.Zones.Stats(), MayMatch: plan.Zones.MayMatch,
+		}
+		const filterFactor = 16 // estimates the memory of a filter from its text
+		bytes := filterFactor*len(name) + len(plan.Header) + plan.Zones.Bytes()
+		for _, f := range plan.Files {
+			bytes += fileBytes + len(f.Layout) + len(f.Parts)*partBytes
+		}
+		return &inspection{set: set, filter: filter}, bytes, nil
+	})
+	return found.set, err
+}
+
+// once returns the cached inspection of a key and a filter, or builds it. Statements that need
+// the same one take turns, so that its memory is needed once.
+func (r *Resolver) once(ctx context.Context, key [sha256.Size]byte, filter planner.Expr, build func() (_ *inspection, bytes int, _ error)) (inspection, error) {
 	done, err := r.loading.enter(ctx, key)
 	if err != nil {
-		return nil, nil, err
+		return inspection{}, err
 	}
 	defer done()
-	if known, ok := r.cache.Get(key); ok {
-		return known.set, known.schema, nil
+	if known, ok := r.cache.Get(key); ok && planner.EqualExpr(known.filter, filter) { // Different filters can print alike.
+		return *known, nil
 	}
-	snapshot, err := table.Load(ctx)
+	built, bytes, err := build()
 	if err != nil {
-		return nil, nil, err
+		return inspection{}, err
 	}
-	footers := len(snapshot.Files) <= maxFooters
-	plan, err := lakescan.NewPlan(ctx, r.store, snapshot, footers)
-	if err != nil {
-		return nil, nil, err
-	}
-	set := &planner.FileSet{
-		Source: strings.TrimSpace(describe(request) + " " + snapshot.Label), Header: plan.Header, Files: plan.Files, RowGroups: footers,
-		Notices: snapshot.Notices, Stats: plan.Zones.Stats(), MayMatch: plan.Zones.MayMatch,
-	}
-	bytes := len(plan.Header) + plan.Zones.Bytes()
-	for _, f := range plan.Files {
-		bytes += fileBytes + len(f.Layout) + len(f.Parts)*partBytes
-	}
-	r.cache.Put(key, &inspection{set, plan.Schema}, int64(bytes))
-	return set, plan.Schema, nil
+	r.cache.Put(key, built, int64(bytes))
+	return *built, nil
 }
 
 // turns admits one caller per key at a time. The zero value is ready for use.

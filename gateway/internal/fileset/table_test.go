@@ -77,6 +77,9 @@ func TestAWideSnapshotIsLoadedOnce(t *testing.T) {
 	for range 4 {
 		statements.Go(func() {
 			set, _, err := r.Files(t.Context(), bind.FileRequest{Format: "delta", Paths: []string{"t"}})
+			if err == nil {
+				set, err = set.Measure(t.Context())
+			}
 			if err != nil || set.Stats.Columns[7].Max != int64(1999) {
 				t.Errorf("the bounds of the last file are missing: %v", err)
 			}

@@ -183,7 +183,7 @@ func TestRefusals(t *testing.T) {
 	for action, text := range map[string]string{
 		`{"protocol": {"minReaderVersion": 4}}`:                                       "reader version 4",
 		`{"protocol": {"minReaderVersion": 3, "readerFeatures": ["catalogManaged"]}}`: "catalogManaged",
-		metaData("variant"): `type "variant" for "n"`, metaData("decimal(50,1)"): "decimal(50,1)", mapped("hash"): `mode "hash"`,
+		metaData("variant"): `type "variant" of column "n"`, metaData("decimal(50,1)"): "decimal(50,1)", mapped("hash"): `mode "hash"`,
 		strings.Replace(metaData("long"), "parquet", "orc", 1):           `format "orc"`,
 		`{"add": {"path": "2", "deletionVector": {"storageType": "x"}}}`: `storage type "x"`,
 	} {
@@ -192,7 +192,7 @@ func TestRefusals(t *testing.T) {
 	}
 	for action, text := range map[string]string{
 		"": "is empty", `{"add": {"path": "2"`: "malformed", add("%zz"): "valid URI", mapped("name"): "no column mapping",
-		`{"add": {"path": "1", "deletionVector": {"storageType": "i"}}}`:                                                                                         "twice",
+		`{"add": {"path": "1", "deletionVector": {"storageType": "p", "pathOrInlineDv": "v"}}}`:                                                                  "twice",
 		`{"add": {"path": "2", "deletionVector": {"storageType": "u"}}}`:                                                                                         "malformed",
 		strings.Replace(metaData("long"), `"format"`, `"partitionColumns": ["n"], "format"`, 1) + "\n" + `{"add": {"path": "2", "partitionValues": {"n": "x"}}}`: "partition column",
 	} {

@@ -51,6 +51,7 @@ type checkpointID struct {
 // segment is the files of a log that give one version of the table.
 type segment struct {
 	store      *store.Store
+	cache      *lake.Cache
 	table      string // ends in a slash
 	version    int64
 	checkpoint []store.Entry // may be empty
@@ -63,9 +64,9 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 	if err != nil {
 		return nil, err
 	}
-	seg := &segment{store: s, table: strings.TrimSuffix(url, "/") + "/"}
+	seg := &segment{store: s, cache: r.Cache, table: strings.TrimSuffix(url, "/") + "/"}
 	hinted := seg.lastCheckpoint(ctx) // before the listing, which must then reach it
-	l, err := seg.list(ctx)
+	l, err := seg.listFor(ctx, hinted, r.At)
 	if err != nil {
 		return nil, err
 	}
@@ -117,9 +118,30 @@ func (s *segment) open(ctx context.Context, e store.Entry) (io.ReadCloser, error
 	return f.OpenRange(ctx, 0, e.Size)
 }
 
-func (s *segment) list(ctx context.Context) (*listing, error) {
+// listFor lists the log from the hinted checkpoint on, if that gives the wanted version.
+// Otherwise it lists the whole log, as it does on a store that cannot start at a name.
+func (s *segment) listFor(ctx context.Context, hinted int64, at *int64) (*listing, error) {
+	if hinted > 0 && (at == nil || *at >= hinted) {
+		l, err := s.list(ctx, fmt.Sprintf("%020d", hinted))
+		for id := range l.checkpoints {
+			if err == nil && id.version == hinted && l.complete(id) {
+				return l, nil
+			}
+		}
+	}
+	return s.list(ctx, "")
+}
+
+// complete reports whether a checkpoint has all its parts. Writers do not create it atomically
+// on all stores.
+func (l *listing) complete(id checkpointID) bool {
+	files := l.checkpoints[id]
+	return len(files) == id.parts && !slices.ContainsFunc(files, func(e store.Entry) bool { return e.Size == 0 })
+}
+
+func (s *segment) list(ctx context.Context, after string) (*listing, error) {
 	l, files := &listing{commits: map[int64]store.Entry{}, checkpoints: map[checkpointID][]store.Entry{}, latest: -1}, 0
-	return l, s.store.Walk(ctx, s.table+logFolder, "*.{json,parquet}", func(e store.Entry) error {
+	return l, s.store.WalkAfter(ctx, s.table+logFolder, after, func(e store.Entry) error {
 		m := logName.FindStringSubmatch(path.Base(e.URL))
 		if m == nil {
 			return nil
@@ -156,10 +178,8 @@ func (s *segment) choose(ctx context.Context, l *listing) error {
 	for _, id := range slices.SortedFunc(maps.Keys(l.checkpoints), func(a, b checkpointID) int {
 		return cmp.Or(cmp.Compare(a.version, b.version), cmp.Compare(a.parts, b.parts), cmp.Compare(a.name, b.name))
 	}) {
-		// Writers do not create a checkpoint atomically on all stores.
-		files := l.checkpoints[id]
-		if id.version <= s.version && len(files) == id.parts && !slices.ContainsFunc(files, func(e store.Entry) bool { return e.Size == 0 }) {
-			base, s.checkpoint = id.version, files
+		if id.version <= s.version && l.complete(id) {
+			base, s.checkpoint = id.version, l.checkpoints[id]
 		}
 	}
 	slices.SortFunc(s.checkpoint, func(a, b store.Entry) int { return cmp.Compare(a.URL, b.URL) })

@@ -4,168 +4,151 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"skein/internal/files/lake"
-	"skein/internal/files/store"
 	"skein/sqlstate"
 )
 
 const (
-	// concurrentCommits hides the latency of a store. Only commits of up to smallCommit bytes
-	// are read ahead.
-	concurrentCommits = 16
-	smallCommit       = 1 << 20
-	// maxRemoved bounds the files that are removed after a checkpoint.
-	maxRemoved = 10 * lake.MaxFiles
-	// maxStatsBytes bounds the statistics that a replay holds. Older files go without theirs.
-	maxStatsBytes = 256 << 20
+	// maxChanged bounds the files that are added or removed after a checkpoint.
+	maxChanged = 20 * lake.MaxFiles
+	// maxVerdicts bounds the partitions whose test a replay remembers.
+	maxVerdicts = 1 << 16
+	// entryBytes is the assumed memory of a log file's entry.
+	entryBytes = 256
 )
-
-// fileID identifies a logical file: a data file with one deletion vector.
-type fileID struct{ url, vector string }
-
-// replay applies the actions of a segment from the newest to the oldest. The first action on
-// a logical file decides.
-type replay struct {
-	*segment
-	protocol *protocol
-	metadata *metadata
-	live     map[string]*fileAction // by URL
-	// removed has the index in commits of the newest removal of a file.
-	removed    map[fileID]int
-	sidecars   []string
-	statsBytes int
-}
 
 // load implements lake.Table.Load.
 func (s *segment) load(ctx context.Context) (*lake.Snapshot, error) {
-	r := &replay{segment: s, live: map[string]*fileAction{}, removed: map[fileID]int{}}
-	for from := 0; from < len(s.commits); from += concurrentCommits {
-		if err := r.applyCommits(ctx, from, min(from+concurrentCommits, len(s.commits))); err != nil {
-			return nil, err
+	var p *protocol
+	var m *metadata
+	var added, removed, rows int64
+	err := s.stream(ctx, func(b *block, age int) error {
+		if added, rows = added+int64(len(b.added)), rows+b.rows; age < len(s.commits) {
+			removed += int64(len(b.removed))
 		}
-	}
-	if err := r.applyCheckpoint(ctx); err != nil {
-		return nil, err
-	}
-	if r.protocol == nil || r.metadata == nil {
-		return nil, s.damaged("it has no protocol or no metaData action")
-	}
-	schema, err := s.schemaOf(r.protocol, r.metadata)
+		if m = cmp.Or(m, b.metadata); p == nil && b.protocol != nil {
+			p = b.protocol
+			return s.checkProtocol(p)
+		}
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
-	snapshot := &lake.Snapshot{Label: fmt.Sprintf("version %d", s.version), Fields: schema.fields, ByID: schema.mapping == "id"}
-	for _, url := range slices.Sorted(maps.Keys(r.live)) {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		file, err := s.dataFile(url, r.live[url], schema)
-		if err != nil {
-			return nil, err
-		}
-		delete(r.live, url)
-		snapshot.Files = append(snapshot.Files, file)
+	if p == nil || m == nil {
+		return nil, s.damaged("it has no protocol or no metaData action")
 	}
-	return snapshot, nil
+	schema, err := s.schemaOf(p, m)
+	if err != nil {
+		return nil, err
+	}
+	files := max(added-removed, 0)
+	return &lake.Snapshot{
+		Label: fmt.Sprintf("version %d", s.version), Fields: schema.fields, ByID: schema.mapping == "id",
+		Estimate: lake.Totals{Files: files, Rows: int64(float64(rows) * float64(files) / float64(max(added, 1)))},
+		Bytes:    entryBytes * (len(s.commits) + len(s.checkpoint)),
+		List: func(ctx context.Context, by lake.Selection, into *lake.Snapshot) error {
+			r := &replay{segment: s, schema: schema, by: by, out: into, newest: map[fileID]int32{}, selected: map[string]fileID{}, verdicts: map[string]bool{}}
+			err := s.stream(ctx, r.apply)
+			slices.SortFunc(into.Files, func(a, b lake.DataFile) int { return cmp.Compare(a.URL, b.URL) })
+			return err
+		},
+	}, nil
 }
 
-func (r *replay) applyCommits(ctx context.Context, from, to int) error {
-	ahead := make([][]action, to-from)
-	group, reading := errgroup.WithContext(ctx)
-	for i, e := range r.commits[from:to] {
-		if e.Size <= smallCommit {
-			group.Go(func() error {
-				return r.read(reading, e, func(a action) error { ahead[i] = append(ahead[i], a); return nil })
-			})
+// replay collects the live files of a selection. The newest action on a logical file decides.
+type replay struct {
+	*segment
+	schema *schema
+	by     lake.Selection
+	out    *lake.Snapshot
+	quota  lake.Quota
+
+	newest   map[fileID]int32  // the age of the newest commit that names a file
+	selected map[string]fileID // by URL
+	verdicts map[string]bool   // whether the selection may need a partition
+}
+
+func (r *replay) apply(b *block, age int) error {
+	needed := r.needs(b.partitions)
+	var candidates []int
+	for i, id := range b.added {
+		switch newest, named := r.newest[id]; {
+		case named && int(newest) < age:
+		case needed[b.partitionOf[i]]:
+			candidates = append(candidates, i)
+		default:
+			r.out.Skipped++
 		}
 	}
-	err := group.Wait()
-	for i := from; i < to && err == nil; i++ {
-		apply := func(a action) error { return r.apply(a, i) }
-		if e := r.commits[i]; e.Size > smallCommit {
-			err = r.read(ctx, e, apply)
-		}
-		for _, a := range ahead[i-from] {
-			if err == nil {
-				err = apply(a)
+	if oldest := len(r.commits) + min(len(r.checkpoint), 1) - 1; age < oldest {
+		for _, id := range slices.Concat(b.added, b.removed) {
+			if _, named := r.newest[id]; !named {
+				r.newest[id] = int32(age)
 			}
 		}
 	}
-	return err
-}
-
-func (r *replay) applyCheckpoint(ctx context.Context) error {
-	read := func(e store.Entry) error {
-		return r.read(ctx, e, func(a action) error {
-			if a.Remove = nil; a.Sidecar == nil {
-				return r.apply(a, len(r.commits))
-			}
-			url, err := r.locate(r.table+logFolder+"_sidecars/", a.Sidecar.Path)
-			if r.sidecars = append(r.sidecars, url); err == nil && len(r.sidecars) > lake.MaxFiles {
-				err = r.damaged("a checkpoint has more than %d sidecars", lake.MaxFiles)
-			}
-			return err
-		})
+	if len(r.newest) > maxChanged {
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the Delta table %s has added or removed more than %d files since its checkpoint", r.table, maxChanged).
+			WithHint("Write a checkpoint.")
 	}
-	for _, e := range r.checkpoint {
-		if err := read(e); err != nil {
-			return err
-		}
-	}
-	for _, url := range r.sidecars {
-		e, err := r.store.Stat(ctx, url)
-		if err == nil {
-			err = read(e)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// apply applies an action of the commit with an index. The checkpoint has the highest index.
-func (r *replay) apply(a action, commit int) error {
-	if a.Protocol != nil && r.protocol == nil {
-		r.protocol = a.Protocol
-		if err := r.checkProtocol(a.Protocol); err != nil {
-			return err
-		}
-	}
-	r.metadata = cmp.Or(r.metadata, a.MetaData)
-	file := cmp.Or(a.Add, a.Remove)
-	if file == nil {
+	if len(candidates) == 0 {
 		return nil
 	}
-	url, err := r.locate(r.table, file.Path)
+	return r.collect(b, candidates)
+}
+
+// needs reports for each partition whether the selection may need its files.
+func (r *replay) needs(partitions []string) []bool {
+	if len(r.verdicts) > maxVerdicts {
+		clear(r.verdicts)
+	}
+	needed := make([]bool, len(partitions))
+	var unknown []int
+	var files []lake.DataFile
+	for i, p := range partitions {
+		var known bool
+		if needed[i], known = r.verdicts[p]; !known {
+			// A removed file may have values of an earlier type. collect reports those of live files.
+			constants, _ := r.constants("", partitionValues(p), r.schema)
+			unknown, files = append(unknown, i), append(files, lake.DataFile{Constants: constants})
+		}
+	}
+	for i, keep := range r.by.Keeps(files) {
+		needed[unknown[i]], r.verdicts[partitions[unknown[i]]] = keep, keep
+	}
+	return needed
+}
+
+// collect tests some live files of a block by their statistics.
+func (r *replay) collect(b *block, positions []int) error {
+	adds, err := b.adds(positions)
+	files := make([]lake.DataFile, len(adds))
+	for i := 0; i < len(adds) && err == nil; i++ {
+		files[i], err = r.dataFile(adds[i].Path, &adds[i], r.schema)
+	}
 	if err != nil {
 		return err
 	}
-	id := fileID{url, file.DeletionVector.id()}
-	newest, removed := r.removed[id]
-	switch other := r.live[url]; {
-	case removed && newest < commit:
-	case a.Add == nil:
-		r.removed[id] = commit
-	case other == nil:
-		if r.statsBytes += len(file.Stats); r.statsBytes > maxStatsBytes {
-			file.Stats = ""
+	for i, keep := range r.by.Keeps(files) {
+		f, id := files[i], b.added[positions[i]]
+		switch other, twice := r.selected[f.URL]; {
+		case twice && other != id:
+			return r.damaged("%s is in the table twice, with different deletion vectors", f.URL)
+		case twice:
+		case !keep:
+			r.out.Skipped++
+		default:
+			if err := r.quota.Admit(r.table, &f); err != nil {
+				return err
+			}
+			r.selected[f.URL], r.out.Files = id, append(r.out.Files, f)
 		}
-		r.live[url] = file
-	case other.DeletionVector.id() != id.vector:
-		return r.damaged("%s is in the table twice, with different deletion vectors", url)
-	}
-	if len(r.live) > lake.MaxFiles || len(r.removed) > maxRemoved {
-		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the Delta table %s has more than %d data files, or %d removed ones since its checkpoint", r.table, lake.MaxFiles, maxRemoved).
-			WithHint("Compact the table with OPTIMIZE, and write a checkpoint.")
 	}
 	return nil
 }
@@ -178,7 +161,11 @@ func (s *segment) locate(folder, uri string) (string, error) {
 	if err != nil || name == "" {
 		return "", s.damaged("the path %q is not a valid URI", uri)
 	}
-	if m := uriScheme.FindStringSubmatch(uri); m != nil {
+	var m []string
+	if strings.Contains(uri, ":/") { // Most paths are relative, and the expression is slow.
+		m = uriScheme.FindStringSubmatch(uri)
+	}
+	if m != nil {
 		switch rest := name[len(m[1])+1:]; strings.ToLower(m[1]) {
 		case "s3a", "s3n":
 			name = "s3:" + rest

@@ -15,7 +15,7 @@ import (
 )
 
 // readerFeatures are the features that a table may require. Those of variants concern only
-// columns of that type, which are refused.
+// columns of that type, which no scan may read.
 var readerFeatures = []string{
 	"columnMapping", "deletionVectors", "timestampNtz", "typeWidening", "typeWidening-preview", "v2Checkpoint", "vacuumProtocolCheck",
 	"variantType", "variantType-preview", "variantShredding", "variantShredding-preview",
@@ -50,6 +50,7 @@ type schema struct {
 	physical   []string // the name of each column in partition values and statistics
 	partitions []int    // columns
 	lastID     int32
+	variant    bool // the column that is being converted has one
 }
 
 // dataType is a type of the log: the name of a primitive type, or an object.
@@ -119,6 +120,9 @@ func (s *segment) field(of *schema, name string, text json.RawMessage, depth int
 		f.Kind, parts = lake.List, []json.RawMessage{t.ElementType}
 	case t.Type == "map":
 		f.Kind, parts = lake.Map, []json.RawMessage{t.KeyType, t.ValueType}
+	case t.Type == "variant":
+		of.variant = true
+		return f, nil
 	case decimalType.MatchString(t.Type):
 		f.Type, _ = catalog.ParseType(strings.Join(strings.Fields(t.Type), ""))
 	default:
@@ -151,6 +155,9 @@ func (s *segment) field(of *schema, name string, text json.RawMessage, depth int
 			child.ID = *member.Metadata.ID
 		} else {
 			child.Stored = []string{physical}
+		}
+		if depth == 0 && of.variant {
+			child, of.variant = lake.VariantColumn(s.table, member.Name, len(f.Children)), false
 		}
 		if f.Children = append(f.Children, child); depth == 0 {
 			of.physical = append(of.physical, physical)

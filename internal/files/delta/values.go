@@ -19,11 +19,21 @@ import (
 
 // dataFile converts an add action.
 func (s *segment) dataFile(url string, add *fileAction, of *schema) (f lake.DataFile, err error) {
-	f = lake.DataFile{File: lake.File{URL: url, Size: add.Size}, Constants: make(map[int32]lake.Value, len(of.partitions))}
+	f.File = lake.File{URL: url, Size: add.Size}
+	f.Rows, f.Bounds = parseStats(add.Stats, of)
+	if f.Constants, err = s.constants(url, add.PartitionValues, of); err == nil && add.DeletionVector != nil {
+		f.Vector, err = s.vector(add.DeletionVector)
+	}
+	return f, err
+}
+
+// constants converts the partition values of a file.
+func (s *segment) constants(url string, values map[string]string, of *schema) (map[int32]lake.Value, error) {
+	constants := make(map[int32]lake.Value, len(of.partitions))
 	for _, c := range of.partitions {
 		column := &of.fields[c]
-		text, found := add.PartitionValues[of.physical[c]]
-		for name, other := range add.PartitionValues {
+		text, found := values[of.physical[c]]
+		for name, other := range values {
 			if !found && strings.EqualFold(name, of.physical[c]) {
 				text = other
 			}
@@ -31,16 +41,12 @@ func (s *segment) dataFile(url string, add *fileAction, of *schema) (f lake.Data
 		var value lake.Value
 		if text != "" {
 			if value = parseValue(column.Type, text); value == nil {
-				return f, s.damaged("%s has the value %.100q for the partition column %q, which is of type %s", url, text, column.Name, catalog.TypeName(column.Type))
+				return nil, s.damaged("%s has the value %.100q for the partition column %q, which is of type %s", url, text, column.Name, catalog.TypeName(column.Type))
 			}
 		}
-		f.Constants[column.ID] = value
+		constants[column.ID] = value
 	}
-	f.Rows, f.Bounds = parseStats(add.Stats, of)
-	if add.DeletionVector != nil {
-		f.Vector, err = s.vector(add.DeletionVector)
-	}
-	return f, err
+	return constants, nil
 }
 
 var (
@@ -116,7 +122,7 @@ func parseStats(text string, of *schema) (rows int64, bounds []lake.Bounds) {
 	}
 	for c, f := range of.fields {
 		name := of.physical[c]
-		if f.Kind != lake.Leaf {
+		if f.Kind != lake.Leaf || f.Refusal != nil {
 			continue
 		}
 		b := lake.Bounds{ID: f.ID, Min: parseBound(f.Type, stats.MinValues[name], -1), Max: parseBound(f.Type, stats.MaxValues[name], 1)}

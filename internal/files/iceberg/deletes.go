@@ -1,9 +1,12 @@
 package iceberg
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/internal/files/lake"
 )
@@ -12,7 +15,7 @@ const (
 	// filePathID is the field id of the column file_path in a position delete file.
 	filePathID = 2147483546
 	// maxPairs bounds the pairs of a data file and a delete file that applies to it.
-	maxPairs = 10 * lake.MaxFiles
+	maxPairs = 20 * lake.MaxFiles
 )
 
 // deleteFile is a position delete file, unless it has vector or equalityIDs.
@@ -21,6 +24,7 @@ type deleteFile struct {
 	scope
 	vector      *lake.Vector
 	equalityIDs []int32
+	keys        []lake.Bounds // of the columns among equalityIDs
 	// The paths of the data files that it names lie between first and last, unless last is empty.
 	first, last string
 }
@@ -43,6 +47,11 @@ func (w *walk) deleteFile(c *contentFile, at scope, p *spec) (deleteFile, error)
 	case c.Content == contentEqualities:
 		if d.equalityIDs = c.EqualityIDs; len(d.equalityIDs) == 0 {
 			return d, damaged(w.name, "the equality delete file %s names no field", c.Path)
+		}
+		for _, f := range w.fields {
+			if f.Kind == lake.Leaf && slices.Contains(d.equalityIDs, f.ID) {
+				d.keys = append(d.keys, boundsOf(c, f.ID, f.Type))
+			}
 		}
 		if p.unpartitioned() {
 			d.partition = everywhere
@@ -120,11 +129,60 @@ func (x *deleteIndex) of(f *dataFile) (out lake.Deletes, err error) {
 	}
 	for _, partition := range []string{everywhere, f.partition} {
 		for _, d := range since(x.equalities[partition], f.sequence+1) {
-			out.Equalities = append(out.Equalities, lake.Equality{File: d.File, IDs: d.equalityIDs})
+			if d.mayMatch(f) {
+				out.Equalities = append(out.Equalities, lake.Equality{File: d.File, IDs: d.equalityIDs})
+			}
 		}
 	}
 	if x.pairs += len(out.Positions) + len(out.Equalities); x.pairs > maxPairs {
 		return out, tooMany(x.table, maxPairs, "pairs of a data file and a delete file")
 	}
 	return out, nil
+}
+
+// mayMatch reports whether a row of an equality delete file may equal one of a data file.
+func (d *deleteFile) mayMatch(f *dataFile) bool {
+	for _, key := range d.keys {
+		if value, constant := f.Constants[key.ID]; constant {
+			if disjoint(key, lake.Bounds{Min: value, Max: value, NoNulls: value != nil, AllNull: value == nil}) {
+				return false
+			}
+		} else if slices.ContainsFunc(f.Bounds, func(b lake.Bounds) bool { return b.ID == key.ID && disjoint(key, b) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// disjoint reports whether two columns share no value. NULL equals NULL, and NaN equals NaN.
+func disjoint(a, b lake.Bounds) bool {
+	switch _, float := a.Min.(float64); {
+	case !a.NoNulls && !b.NoNulls:
+		return false
+	case a.AllNull || b.AllNull:
+		return true
+	case float && !a.NoNaNs && !b.NoNaNs, !hasRange(a), !hasRange(b):
+		return false
+	}
+	return below(a.Max, b.Min) || below(b.Max, a.Min)
+}
+
+func hasRange(b lake.Bounds) bool { return b.Min != nil && b.Max != nil && !below(b.Max, b.Min) }
+
+// below reports whether an upper bound is less than a value of its type. The bound may be a
+// prefix that its writer has not rounded up.
+func below(bound, value lake.Value) bool {
+	switch v := value.(type) {
+	case int64:
+		return bound.(int64) < v
+	case float64:
+		return bound.(float64) < v
+	case decimal128.Num:
+		return bound.(decimal128.Num).Less(v)
+	case string:
+		return bound.(string) < v && !strings.HasPrefix(v, bound.(string))
+	case []byte:
+		return bytes.Compare(bound.([]byte), v) < 0 && !bytes.HasPrefix(v, bound.([]byte))
+	}
+	return false
 }

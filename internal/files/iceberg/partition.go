@@ -59,17 +59,23 @@ func partitionKey(p *spec, values []any, isDecimal []bool) string {
 	return string(key)
 }
 
+// splitTransform returns the name of a transform, and its argument or 0.
+func splitTransform(transform string) (string, int64) {
+	name, argument, _ := strings.Cut(strings.TrimSuffix(transform, "]"), "[")
+	n, _ := strconv.ParseInt(argument, 10, 32)
+	return name, n
+}
+
 // narrow adds to the bounds of a column what a value of a partition field proves. A transform
 // that it does not know proves nothing.
 func narrow(b *lake.Bounds, dt arrow.DataType, transform string, value any) {
-	name, argument, _ := strings.Cut(strings.TrimSuffix(transform, "]"), "[")
-	n, _ := strconv.ParseInt(argument, 10, 32)
+	name, n := splitTransform(transform)
 	number, isNumber := value.(int32)
 	var low, high lake.Value
 	switch {
 	case name == "bucket" && n > 0:
 		if isNumber {
-			b.Holds = inBucket(b.Holds, dt, uint32(n), uint32(number))
+			b.Holds = inBuckets(b.Holds, dt, uint32(n), uint32(number), uint32(number))
 		}
 	case name == "truncate" && n > 0:
 		low, high = truncated(dt, value, n)
@@ -136,11 +142,12 @@ func truncated(dt arrow.DataType, value any, width int64) (low, high lake.Value)
 	return nil, nil
 }
 
-// inBucket returns a lake.Bounds.Holds that also asks an earlier one, which may be nil.
-func inBucket(earlier func(lake.Value) bool, dt arrow.DataType, buckets, bucket uint32) func(lake.Value) bool {
+// inBuckets returns a lake.Bounds.Holds that also asks an earlier one, which may be nil.
+func inBuckets(earlier func(lake.Value) bool, dt arrow.DataType, buckets, first, last uint32) func(lake.Value) bool {
 	return func(value lake.Value) bool {
 		hash, ok := bucketHash(dt, value)
-		return (!ok || hash&math.MaxInt32%buckets == bucket) && (earlier == nil || earlier(value))
+		bucket := hash & math.MaxInt32 % buckets
+		return (!ok || first <= bucket && bucket <= last) && (earlier == nil || earlier(value))
 	}
 }
 

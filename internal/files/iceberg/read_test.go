@@ -89,6 +89,8 @@ func TestPartitionValuesOfAbsentFields(test *testing.T) {
 	t.commit()
 	s, err := t.snapshot(nil)
 	t.check(err)
+	s, err = s.Select(t.Context(), lake.Selection{})
+	t.check(err)
 	if got := s.Files[0].Constants[2]; got != int64(7) {
 		t.Errorf("got %v for the field of a struct", got)
 	}

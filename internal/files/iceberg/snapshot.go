@@ -20,6 +20,8 @@ const (
 	maxManifests = lake.MaxFiles
 	// parallelReads is how many manifests or footers are read at a time.
 	parallelReads = 8
+	// itemBytes is the assumed memory of a snapshot in the metadata, and of an entry of a manifest list.
+	itemBytes = 1024
 )
 
 // walk reads the manifests of one snapshot.
@@ -27,6 +29,7 @@ type walk struct {
 	*metadata
 	store  *store.Store
 	fields []lake.Field
+	by     lake.Selection
 	// A moved table has the files of the folder from in the folder to.
 	from, to               string
 	dataFiles, deleteFiles atomic.Int64
@@ -46,13 +49,14 @@ type dataFile struct {
 	identities byField[any]
 }
 
-// manifest holds the live files of a manifest.
+// manifest holds the selected files of a manifest.
 type manifest struct {
 	data    []dataFile
 	deletes []deleteFile
+	skipped int // data files
 }
 
-// describe reads a snapshot. movable says that m.name is a file, whose folder may have been moved.
+// describe reads a snapshot up to its manifest list. movable says that m.name is a file, whose folder may have been moved.
 func (m *metadata) describe(ctx context.Context, s *store.Store, at *int64, movable bool) (*lake.Snapshot, error) {
 	current, err := m.snapshot(at)
 	if err != nil {
@@ -70,7 +74,7 @@ func (m *metadata) describe(ctx context.Context, s *store.Store, at *int64, mova
 		return nil, unsupported(m.name, "a table without columns")
 	}
 	out := &lake.Snapshot{Label: "no snapshot", ByID: true}
-	if out.Fields, err = m.convert(schema.Fields); err != nil || current == nil {
+	if out.Fields, err = m.columns(schema.Fields); err != nil || current == nil {
 		return out, err
 	}
 	out.Label = fmt.Sprintf("snapshot %d", current.ID)
@@ -78,34 +82,70 @@ func (m *metadata) describe(ctx context.Context, s *store.Store, at *int64, mova
 	if movable {
 		w.findMove(current)
 	}
-	manifests, err := w.manifests(ctx, current)
+	list, err := w.manifestList(ctx, current)
 	if err != nil {
 		return nil, err
 	}
-	deletes, err := newDeleteIndex(m.name, manifests)
-	if err != nil {
-		return nil, err
+	for i := range list {
+		size := list[i].totals()
+		out.Estimate.Files += size.Files
+		out.Estimate.Rows += size.Rows
 	}
-	if out.Dropped, err = m.dropped(schema.Fields, deletes.equalityIDs); err != nil {
-		return nil, err
+	out.Bytes = itemBytes * (len(m.Snapshots) + len(list))
+	out.List = func(ctx context.Context, by lake.Selection, into *lake.Snapshot) error {
+		scan := &walk{metadata: m, store: s, fields: w.fields, by: by, from: w.from, to: w.to}
+		return scan.list(ctx, list, schema.Fields, into)
+	}
+	return out, nil
+}
+
+// columns is convert for the columns of a table, which may hold variants.
+func (m *metadata) columns(fields []field) ([]lake.Field, error) {
+	out, err := m.convert(slices.DeleteFunc(slices.Clone(fields), hasVariant))
+	for i, f := range fields {
+		if err == nil && hasVariant(f) {
+			out = slices.Insert(out, i, lake.VariantColumn(m.name, f.Name, i))
+		}
+	}
+	return out, err
+}
+
+func hasVariant(f field) bool {
+	return f.Type.name == "variant" || slices.ContainsFunc(f.Type.children, hasVariant)
+}
+
+// list implements lake.Snapshot.List.
+func (w *walk) list(ctx context.Context, list []manifestFile, columns []field, out *lake.Snapshot) error {
+	list, out.Skipped = w.selectManifests(list)
+	manifests, err := w.manifests(ctx, list)
+	if err != nil {
+		return err
+	}
+	deletes, err := newDeleteIndex(w.name, manifests)
+	if err != nil {
+		return err
+	}
+	if out.Dropped, err = w.dropped(slices.DeleteFunc(slices.Clone(columns), hasVariant), deletes.equalityIDs); err != nil {
+		return err
 	}
 	leaves := map[int32]lake.Field{}
 	addLeaves(leaves, slices.Concat(out.Fields, out.Dropped))
 	for _, manifest := range manifests {
+		out.Skipped += manifest.skipped
 		for _, f := range manifest.data {
 			if ctx.Err() != nil {
-				return nil, context.Cause(ctx)
+				return context.Cause(ctx)
+			}
+			if f.Constants, err = w.constants(&f, leaves); err != nil {
+				return err
 			}
 			if f.Deletes, err = deletes.of(&f); err != nil {
-				return nil, err
-			}
-			if f.Constants, err = m.constants(&f, leaves); err != nil {
-				return nil, err
+				return err
 			}
 			out.Files = append(out.Files, f.DataFile)
 		}
 	}
-	return out, nil
+	return nil
 }
 
 // addLeaves adds the primitive fields that are in no list or map.
@@ -165,8 +205,7 @@ func (w *walk) url(location string) string {
 // specInHeader stands for the spec id of a manifest that is in no list.
 const specInHeader = -1
 
-func (w *walk) manifests(ctx context.Context, s *snapshot) (_ []manifest, err error) {
-	var list []manifestFile
+func (w *walk) manifestList(ctx context.Context, s *snapshot) (list []manifestFile, err error) {
 	switch {
 	case s.ManifestList != "":
 		if list, err = readManifestList(ctx, w.store, s, w.url(s.ManifestList)); err != nil {
@@ -180,22 +219,59 @@ func (w *walk) manifests(ctx context.Context, s *snapshot) (_ []manifest, err er
 		}
 	}
 	slices.Reverse(list) // Writers put the newest first.
-	manifests := make([]manifest, len(list))
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(parallelReads)
-	for i := range list {
-		group.Go(func() error {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
+	return list, nil
+}
+
+// manifests reads the selected files of manifests. It applies the quota in the order of the
+// list, so that the result does not depend on timing.
+func (w *walk) manifests(ctx context.Context, list []manifestFile) (all []manifest, _ error) {
+	var quota lake.Quota
+	for some := range slices.Chunk(list, parallelReads) {
+		read := make([]manifest, len(some))
+		group, ctx := errgroup.WithContext(ctx)
+		for i, m := range some {
+			group.Go(func() (err error) {
+				read[i], err = w.readManifest(ctx, &m)
+				return err
+			})
+		}
+		if err := group.Wait(); err != nil {
+			return nil, err
+		}
+		for _, m := range read {
+			for i := range m.data {
+				if err := quota.Admit(w.name, &m.data[i].DataFile); err != nil {
+					return nil, err
+				}
 			}
-			f, err := readAvro(ctx, w.store, w.url(list[i].Path))
-			if err == nil {
-				manifests[i], err = w.manifest(ctx, &list[i], f)
-			}
-			return err
-		})
+		}
+		all = append(all, read...)
 	}
-	return manifests, group.Wait()
+	return all, nil
+}
+
+// manifestKey names the bytes of a manifest in a lake.Cache. A table never rewrites a manifest.
+type manifestKey struct {
+	table, url       string
+	length, snapshot int64
+}
+
+func (w *walk) readManifest(ctx context.Context, m *manifestFile) (out manifest, err error) {
+	key := manifestKey{w.UUID, w.url(m.Path), m.Length, m.SnapshotID}
+	data, cached := w.by.Cache.Get(key).([]byte)
+	if !cached {
+		if data, err = readFile(ctx, w.store, key.url); err != nil {
+			return out, err
+		}
+	}
+	f, err := parseAvro(key.url, data)
+	if err != nil {
+		return out, err
+	}
+	if out, err = w.manifest(ctx, m, f); err == nil && !cached {
+		w.by.Cache.Put(key, data, len(data))
+	}
+	return out, err
 }
 
 func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile) (out manifest, err error) {
@@ -212,7 +288,8 @@ func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile) (out m
 	if err != nil {
 		return out, err
 	}
-	values := make([]any, len(names))
+	values, live := make([]any, len(names)), 0
+	var pending candidates
 	err = each(ctx, f, func(e *manifestEntry) error {
 		c := &e.File
 		for i, name := range names {
@@ -233,31 +310,35 @@ func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile) (out m
 		case e.Status == statusExisting && m.Sequence != 0:
 			return damaged(f.url, "the existing file %s has no sequence number", c.Path)
 		}
-		if c.Content != contentData {
-			if w.deleteFiles.Add(1) > lake.MaxFiles {
-				return tooMany(w.name, lake.MaxFiles, "delete files")
+		if live++; live%lake.BatchFiles == 0 {
+			if err := w.selectFiles(&pending, &out); err != nil {
+				return err
 			}
-			d, err := w.deleteFile(c, at, p)
-			out.deletes = append(out.deletes, d)
-			return err
 		}
-		if w.dataFiles.Add(1) > lake.MaxFiles {
-			return tooMany(w.name, lake.MaxFiles, "data files")
+		if c.Content != contentData {
+			d, err := w.deleteFile(c, at, p)
+			pending.deletes = append(pending.deletes, d)
+			pending.partitions = append(pending.partitions, w.contents(&contentFile{}, p, values))
+			return err
 		}
 		d, err := w.dataFile(c, p, values)
 		d.scope = at
-		out.data = append(out.data, d)
+		pending.data = append(pending.data, d)
 		return err
 	})
+	if err == nil {
+		err = w.selectFiles(&pending, &out)
+	}
 	// An Avro file that was cut between two blocks looks complete.
-	if live := len(out.data) + len(out.deletes); err == nil && m.AddedFiles != nil && m.ExistingFiles != nil && live < int(*m.AddedFiles+*m.ExistingFiles) {
+	if err == nil && m.AddedFiles != nil && m.ExistingFiles != nil && live < int(*m.AddedFiles+*m.ExistingFiles) {
 		err = damaged(f.url, "it has %d files instead of %d", live, *m.AddedFiles+*m.ExistingFiles)
 	}
 	return out, err
 }
 
 func (w *walk) dataFile(c *contentFile, p *spec, partition []any) (dataFile, error) {
-	d := dataFile{DataFile: lake.DataFile{File: lake.File{URL: w.url(c.Path), Size: c.Size}, Rows: c.Rows}, path: c.Path}
+	d := dataFile{DataFile: w.contents(c, p, partition), path: c.Path}
+	d.File, d.Rows = lake.File{URL: w.url(c.Path), Size: c.Size}, c.Rows
 	if !strings.EqualFold(c.Format, "parquet") {
 		return d, unsupported(c.Path, "a data file in the format %s", strings.ToUpper(c.Format)).WithHint("Rewrite the table's data files as Parquet.")
 	}
@@ -266,21 +347,34 @@ func (w *walk) dataFile(c *contentFile, p *spec, partition []any) (dataFile, err
 			d.identities = append(d.identities, pair[any]{pf.Source, partition[i]})
 		}
 	}
+	return d, nil
+}
+
+// contents returns the Constants and Bounds of the columns in a file.
+func (w *walk) contents(c *contentFile, p *spec, partition []any) (d lake.DataFile) {
 	for _, f := range w.fields {
 		if f.Kind != lake.Leaf {
 			continue
 		}
 		b := boundsOf(c, f.ID, f.Type)
 		for i, pf := range p.Fields {
-			if pf.Source == f.ID {
+			if pf.Source != f.ID {
+				continue
+			}
+			if pf.Transform != identity {
 				narrow(&b, f.Type, pf.Transform, partition[i])
+			} else if value := fromAvro(f.Type, partition[i]); value != nil || partition[i] == nil {
+				if d.Constants == nil {
+					d.Constants = map[int32]lake.Value{}
+				}
+				d.Constants[f.ID] = value
 			}
 		}
 		if b.Min != nil || b.NoNulls || b.AllNull || b.Holds != nil {
 			d.Bounds = append(d.Bounds, b)
 		}
 	}
-	return d, nil
+	return d
 }
 
 // boundsOf returns what the statistics of a file tell about a column.

@@ -9,14 +9,16 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/internal/files/store"
+	"skein/sqlstate"
 )
 
-// MaxFiles bounds the data files of a snapshot.
+// MaxFiles bounds the data files that one scan reads.
 const MaxFiles = store.MaxFiles
 
 // Opener finds a snapshot of a table. It runs for every statement, so it leaves the reading
-// of logs and manifests to Table.Load. It reaches files only through s.
+// of logs and manifests for later. It reaches files only through s.
 type Opener func(ctx context.Context, s *store.Store, r Request) (*Table, error)
 
 // Request names a snapshot.
@@ -25,6 +27,8 @@ type Request struct {
 	Path string
 	// At is a Delta version or the id of an Iceberg snapshot. It is nil for the current one.
 	At *int64
+	// Cache may be nil.
+	Cache *Cache
 }
 
 // Table is a snapshot that has been found but not read.
@@ -48,6 +52,28 @@ type Snapshot struct {
 	ByID    bool
 	Files   []DataFile
 	Notices []string
+
+	// List is set until the files are listed. It fills in Files, Dropped and Skipped of a copy
+	// of the snapshot. See Select.
+	List func(ctx context.Context, by Selection, into *Snapshot) error
+	// Skipped counts the data files that the selection has left out.
+	Skipped int
+	// Estimate is known before the files are listed.
+	Estimate Totals
+	// Bytes estimates the memory that List holds on to.
+	Bytes int
+}
+
+// Totals is the size of a table.
+type Totals struct{ Files, Rows int64 }
+
+// EstimatedRows returns the rows of a file, or a guess if the metadata lacks them.
+func (f *DataFile) EstimatedRows() int64 {
+	const usualRowBytes = 50
+	if f.Rows < 0 {
+		return 1 + max(f.Size, 0)/usualRowBytes
+	}
+	return f.Rows
 }
 
 // Kind is the structure of a field.
@@ -75,6 +101,15 @@ type Field struct {
 	Children []Field
 	// Default is the value of a Leaf in the files that lack it.
 	Default Value
+	// Refusal is the error of a scan that reads this column.
+	Refusal error
+}
+
+// VariantColumn stands in for the column at a position that is or holds a variant. No file has it.
+func VariantColumn(table, name string, position int) Field {
+	return Field{ID: int32(-1 - position), Name: name, Type: catalog.JSON,
+		Refusal: sqlstate.New(sqlstate.FeatureNotSupported, `%s: the type "variant" of column %q is not supported`, table, name).
+			WithHint("Select only the other columns.")}
 }
 
 // Value is a value of a Leaf's type: nil for NULL, bool, float64, string, []byte (BYTEA and

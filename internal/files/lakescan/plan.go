@@ -17,8 +17,6 @@ import (
 	"skein/internal/files/store"
 	"skein/internal/files/zonemap"
 	"skein/planner"
-	"skein/sql"
-	"skein/sqlstate"
 )
 
 const (
@@ -26,8 +24,8 @@ const (
 	concurrentFooters = 16
 	// filesPerRound bounds the files whose bounds are held outside the zone map.
 	filesPerRound = 256
-	// usualRowBytes estimates the rows of a file whose metadata lacks them.
-	usualRowBytes = 50
+	// boundsBytes is the assumed memory of a column's bounds in a part, without their values.
+	boundsBytes = 256
 )
 
 // Plan describes the scan of a snapshot. It is immutable.
@@ -40,26 +38,27 @@ type Plan struct {
 	Zones *zonemap.Map
 }
 
-// NewPlan checks all paths of a snapshot against the roots, and plans its scan. With footers,
-// it opens each data file, and the parts are row groups. Otherwise each file is one part.
+// NewPlan plans the scan of all files and columns of a snapshot. See Table.Plan.
 func NewPlan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, footers bool) (*Plan, error) {
-	switch n := len(snapshot.Fields); {
-	case n == 0:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a table without columns is not supported")
-	case n > sql.MaxColumns:
-		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the table has %d columns, but the limit is %d", n, sql.MaxColumns)
-	case len(snapshot.Files) > lake.MaxFiles:
-		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the table has more than %d data files", lake.MaxFiles).WithHint("Compact the table.")
+	t, err := NewTable(snapshot, nil)
+	if err != nil {
+		return nil, err
 	}
-	p := &planning{store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, positions: map[lake.File]int{}, equalities: map[lake.File]int{}}
+	if snapshot, err = t.Select(ctx, upTo(len(snapshot.Fields)), nil); err != nil {
+		return nil, err
+	}
+	return t.Plan(ctx, s, snapshot, footers)
+}
+
+// Plan checks the paths in a result of Select against the roots, and plans its scan. With footers,
+// it opens each data file, and the parts are row groups. Otherwise each file is one part.
+func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, footers bool) (*Plan, error) {
+	p := &planning{table: t, store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, positions: map[lake.File]int{}, equalities: map[lake.File]int{}}
 	var err error
-	if p.Fields, err = fieldsOf(slices.Concat(snapshot.Fields, snapshot.Dropped)); err != nil {
+	if p.Fields, err = resolvedFields(slices.Concat(snapshot.Fields, snapshot.Dropped)); err != nil {
 		return nil, err
 	}
-	if err := resolveTypes(p.Fields); err != nil {
-		return nil, err
-	}
-	plan := &Plan{Schema: arrow.NewSchema(arrowFields(p.Fields[:p.Width]), nil), Files: make([]planner.File, len(snapshot.Files))}
+	plan := &Plan{Schema: t.Schema, Files: make([]planner.File, len(snapshot.Files))}
 	zones := zonemap.NewBuilder(plan.Schema)
 	for from := 0; from < len(plan.Files); from += filesPerRound {
 		to := min(from+filesPerRound, len(plan.Files))
@@ -74,9 +73,10 @@ func NewPlan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, foote
 	return plan, err
 }
 
-// planning is one call of NewPlan.
+// planning is one call of Table.Plan.
 type planning struct {
 	header
+	table                 *Table
 	store                 *store.Store
 	positions, equalities map[lake.File]int // in the header's lists
 }
@@ -159,29 +159,20 @@ func (p *planning) parts(ctx context.Context, f *lake.DataFile, l *layout) ([]so
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	parts := []source.Part{{Rows: f.Rows, Bytes: max(f.Size, 0), Bounds: make([]source.Bounds, p.Width)}}
-	if f.Rows < 0 {
-		parts[0].Rows = 1 + parts[0].Bytes/usualRowBytes
+	whole := p.table.wholeFile(f, upTo(p.Width))
+	if l.Whole {
+		return withoutDeleted(f, []source.Part{whole}), nil
 	}
-	if !l.Whole {
-		file, err := openData(ctx, p.store, f.File, &p.header, l)
-		if err != nil {
-			return nil, err
-		}
-		parts = file.rowGroups()
+	key := footerKey{p.table.id, f.File, fmt.Sprint(l.Constants)}
+	if parts, ok := p.table.cache.Get(key).([]source.Part); ok {
+		return parts, nil
 	}
-	stated := make(map[int32]lake.Bounds, len(f.Bounds))
-	for _, b := range f.Bounds {
-		stated[b.ID] = b
+	file, err := openData(ctx, p.store, f.File, &p.header, l)
+	if err != nil {
+		return nil, err
 	}
-	for c := range p.Width {
-		column := &p.Fields[c]
-		var known source.Bounds
-		if value, ok := l.Constants[column.ID]; ok {
-			known = constantBounds(column, value)
-		} else if b, ok := stated[column.ID]; ok {
-			known = statedBounds(column, b)
-		}
+	parts, bytes := withoutDeleted(f, file.rowGroups()), 0
+	for c, known := range whole.Bounds {
 		for _, part := range parts {
 			b := &part.Bounds[c]
 			if b.Holds = known.Holds; b.Range == nil {
@@ -190,15 +181,31 @@ func (p *planning) parts(ctx context.Context, f *lake.DataFile, l *layout) ([]so
 			if !b.NoNulls && !b.AllNull {
 				b.NoNulls, b.AllNull = known.NoNulls, known.AllNull
 			}
+			if bytes += boundsBytes; b.Range != nil {
+				bytes += len(b.Range.Data)
+			}
 		}
 	}
+	p.table.cache.Put(key, parts, bytes)
+	return parts, nil
+}
+
+// footerKey names the row groups of a data file in a lake.Cache.
+type footerKey struct {
+	table     uint64
+	file      lake.File
+	constants string
+}
+
+// withoutDeleted takes the rows of a file's deletion vector out of the estimates of its parts.
+func withoutDeleted(f *lake.DataFile, parts []source.Part) []source.Part {
 	if f.Vector != nil && f.Rows > 0 {
 		live := 1 - float64(min(max(f.Vector.Rows, 0), f.Rows))/float64(f.Rows)
 		for i := range parts {
 			parts[i].Rows = int64(math.Ceil(float64(parts[i].Rows) * live))
 		}
 	}
-	return parts, nil
+	return parts
 }
 
 // statedBounds converts the bounds of the metadata. It omits a range that is not valid.

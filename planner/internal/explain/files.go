@@ -22,7 +22,8 @@ func explainedFiles(s *physical.FileScanSummary) *ExplainedFiles {
 	if s == nil {
 		return nil
 	}
-	out := &ExplainedFiles{Files: len(s.Set.Files), FilesPruned: len(s.Set.Files) - s.FilesRead, Notices: s.Set.Notices}
+	files := len(s.Set.Files) + s.Set.Skipped
+	out := &ExplainedFiles{Files: files, FilesPruned: files - s.FilesRead, Notices: s.Set.Notices}
 	if s.Set.RowGroups {
 		out.RowGroups, out.RowGroupsPruned = s.Parts, s.Parts-s.PartsRead
 	}

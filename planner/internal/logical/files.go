@@ -1,5 +1,7 @@
 package logical
 
+import "context"
+
 // FileSet is the files behind one call of a function such as read_parquet, or behind
 // one COPY FROM, as they were listed when the statement was bound. It is immutable.
 type FileSet struct {
@@ -17,6 +19,17 @@ type FileSet struct {
 	// MayMatch reports for each part, in the order of Files, whether a scan's filter may
 	// accept one of its rows.
 	MayMatch func(projection []int, filter Expr) []bool
+
+	// Select is set for a table whose files are listed only when a scan's filter is known. It
+	// returns the set that the scan reads. Until then there are no Files and no MayMatch, and
+	// Stats may lack the columns.
+	Select func(ctx context.Context, projection []int, filter Expr) (*FileSet, error)
+	// Measure, if set, returns the same set with the statistics of its columns.
+	Measure func(ctx context.Context) (*FileSet, error)
+	// Unreadable has the columns that Select refuses.
+	Unreadable []int
+	// Skipped counts the files that Select has left out.
+	Skipped int
 }
 
 // File is one version of a file, with some or all of its parts.

@@ -111,7 +111,7 @@ func pruneScan(n *logical.Scan, need []bool) (logical.Node, []int) {
 	keep := append([]bool(nil), need...)
 	logical.MarkColumns(n.Filter, keep)
 	if !anyOf(keep) && len(keep) > 0 {
-		keep[narrowest(logical.OutputFields(n))] = true // rows cannot be counted without a column
+		keep[narrowestReadable(n)] = true // rows cannot be counted without a column
 	}
 	mapping := densely(keep)
 	out := &logical.Scan{Table: n.Table, Alias: n.Alias, Files: n.Files, Projection: make([]int, 0, len(n.Projection)), Filter: logical.Remap(n.Filter, mapping)}

@@ -40,6 +40,9 @@ func OptimizeContext(ctx context.Context, root logical.Node, metadata logical.Me
 	if err != nil {
 		return nil, err
 	}
+	if root, err = measureFiles(ctx, root); err != nil {
+		return nil, err
+	}
 	estimator, on := cost.NewEstimator(metadata), rules.From(ctx).On
 	sizes := &estimates{ctx: ctx, estimator: estimator, cluster: newCluster(metadata, root), on: on}
 	n, err := sizes.apply(inlineCommons(root, sizes.inlinesFreely), beforePushdown)

@@ -1,0 +1,74 @@
+package iceberg
+
+import (
+	"encoding/binary"
+	"os"
+	"slices"
+	"testing"
+
+	"skein/catalog"
+	"skein/internal/files/lake"
+	"skein/internal/files/lake/laketest"
+	"skein/internal/files/lakescan"
+	"skein/planner"
+)
+
+func longBound(n int) []byte { return binary.LittleEndian.AppendUint64(nil, uint64(n)) }
+
+func TestOnlyNeededManifestsAreReadOnce(test *testing.T) {
+	t := newTestTable(test)
+	for part := range 3 {
+		t.add(1, 1, int64(part), t.data(1, 2, 3))
+		t.list[part].Partitions = &[]fieldSummary{{Lower: new(longBound(part)), Upper: new(longBound(part))}}
+	}
+	t.add(2, 0, nil, t.equality(2))
+	t.add(2, 1, int64(1), t.equality(3))
+	t.check(os.Remove(storePath(t.list[0].Path)))
+	cache := lake.NewCache()
+	for _, gone := range []int{1, 2} {
+		t.commit()
+		s, err := t.snapshot(nil)
+		t.check(err)
+		table, err := lakescan.NewTable(s, cache)
+		t.check(err)
+		s, err = table.Select(t.Context(), []int{0, 1}, planner.Equal(planner.ColumnOf(table.Schema, 1), &planner.Literal{Value: int64(1), DataType: catalog.BigInt}))
+		t.check(err)
+		if rows := laketest.Rows(t, t.store, s); !slices.Equal(rows, []string{"1|1"}) || s.Skipped != 2 {
+			t.Errorf("got %v, and %d skipped files", rows, s.Skipped)
+		}
+		t.check(os.Remove(storePath(t.list[gone].Path)))
+	}
+}
+
+func TestDistantDeletesAreNotRead(test *testing.T) {
+	t := newTestTable(test)
+	bounded := func(f contentFile, low, high int, nulls int64) contentFile {
+		f.Lower, f.Upper, f.Nulls = byField[[]byte]{{1, longBound(low)}}, byField[[]byte]{{1, longBound(high)}}, byField[int64]{{1, nulls}}
+		return f
+	}
+	distant := bounded(t.equality(3), 3, 3, 0)
+	t.check(os.Remove(storePath(distant.Path)))
+	t.add(1, 0, nil, bounded(t.data(1, 2, nil), 1, 2, 1))
+	t.add(2, 0, nil, distant, bounded(t.equality(2, 9), 2, 9, 0), bounded(t.equality(9, nil), 9, 9, 1))
+	t.commit()
+	t.has(nil, "1|NULL")
+}
+
+func TestDisjoint(t *testing.T) {
+	between := func(low, high any) lake.Bounds { return lake.Bounds{Min: low, Max: high, NoNulls: true} }
+	numbers, nulls := lake.Bounds{Min: 0.0, Max: 1.0, NoNaNs: true}, lake.Bounds{AllNull: true}
+	for want, pairs := range map[bool][][2]lake.Bounds{
+		true: {{numbers, between(2.0, 3.0)}, {nulls, between(nil, nil)}, {between("a", "ab"), between("ac", "b")}},
+		false: {
+			{numbers, nulls}, {nulls, nulls}, {numbers, between(1.0, 3.0)}, {numbers, between(2.0, nil)}, {numbers, between(3.0, 2.0)},
+			{between(0.0, 1.0), between(2.0, 3.0)}, // Both may have NaN.
+			{between("a", "ab"), between("abc", "b")}, {between([]byte{1}, []byte{1}), between([]byte{1, 2}, []byte{3})},
+		},
+	} {
+		for _, p := range pairs {
+			if disjoint(p[0], p[1]) != want || disjoint(p[1], p[0]) != want {
+				t.Errorf("%+v: want %t", p, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,31 @@
+package lake
+
+import "skein/internal/base/lru"
+
+// CacheBytes bounds a Cache.
+const CacheBytes = 128 << 20
+
+// entryBytes is the assumed memory of an entry's key and bookkeeping.
+const entryBytes = 512
+
+// Cache keeps what was read from immutable files, for other scans and snapshots. Each user has
+// its own type of key. A nil Cache keeps nothing. It is safe for concurrent use.
+type Cache struct{ entries *lru.Cache[any, any] }
+
+// NewCache returns an empty Cache.
+func NewCache() *Cache { return &Cache{lru.New[any, any](CacheBytes/entryBytes, CacheBytes)} }
+
+// Get returns the value of a key, or nil.
+func (c *Cache) Get(key any) (value any) {
+	if c != nil {
+		value, _ = c.entries.Get(key)
+	}
+	return value
+}
+
+// Put stores a value, which must not change afterwards.
+func (c *Cache) Put(key, value any, bytes int) {
+	if c != nil {
+		c.entries.Put(key, value, int64(entryBytes+bytes))
+	}
+}

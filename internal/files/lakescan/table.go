@@ -1,0 +1,103 @@
+package lakescan
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/files/lake"
+	"skein/internal/files/source"
+	"skein/internal/files/zonemap"
+	"skein/planner"
+	"skein/sql"
+	"skein/sqlstate"
+)
+
+// Table selects the files of a snapshot for scans. It is immutable.
+type Table struct {
+	Schema *arrow.Schema // in public types
+
+	id       uint64 // unique in the process
+	snapshot *lake.Snapshot
+	columns  []field
+	cache    *lake.Cache
+}
+
+var lastTableID atomic.Uint64
+
+// NewTable checks the columns of a snapshot. It reads no file. The cache may be nil.
+func NewTable(snapshot *lake.Snapshot, cache *lake.Cache) (*Table, error) {
+	switch n := len(snapshot.Fields); {
+	case n == 0:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a table without columns is not supported")
+	case n > sql.MaxColumns:
+		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the table has %d columns, but the limit is %d", n, sql.MaxColumns)
+	}
+	columns, err := resolvedFields(snapshot.Fields)
+	if err != nil {
+		return nil, err
+	}
+	return &Table{arrow.NewSchema(arrowFields(columns), nil), lastTableID.Add(1), snapshot, columns, cache}, nil
+}
+
+func resolvedFields(all []lake.Field) ([]field, error) {
+	fields, err := fieldsOf(all)
+	if err != nil {
+		return nil, err
+	}
+	return fields, resolveTypes(fields)
+}
+
+// Select lists the files that may have rows for a filter, which is nil or over the projection.
+func (t *Table) Select(ctx context.Context, projection []int, filter planner.Expr) (*lake.Snapshot, error) {
+	for _, c := range projection {
+		if err := t.snapshot.Fields[c].Refusal; err != nil {
+			return nil, err
+		}
+	}
+	by := lake.Selection{Cache: t.cache}
+	if filter != nil {
+		var columns []int
+		for _, c := range planner.ColumnsOf(filter, len(projection)) {
+			columns = append(columns, projection[c])
+		}
+		by.Filter = func(files []lake.DataFile) []bool { return t.zones(files, columns).MayMatch(projection, filter) }
+	}
+	return t.snapshot.Select(ctx, by)
+}
+
+// Stats estimates the table's statistics from the metadata of all its files.
+func (t *Table) Stats(ctx context.Context) (planner.TableStats, error) {
+	all, err := t.Select(ctx, nil, nil)
+	if err != nil {
+		return planner.TableStats{}, err
+	}
+	return t.zones(all.Files, upTo(len(t.columns))).Stats(), nil
+}
+
+// zones returns the bounds of some columns, with one part per file.
+func (t *Table) zones(files []lake.DataFile, columns []int) *zonemap.Map {
+	zones := zonemap.NewBuilder(t.Schema)
+	for i := range files {
+		zones.Add(withoutDeleted(&files[i], []source.Part{t.wholeFile(&files[i], columns)}))
+	}
+	return zones.Finish()
+}
+
+// wholeFile returns a file as one part, with what the metadata tells of some columns.
+func (t *Table) wholeFile(f *lake.DataFile, columns []int) source.Part {
+	part := source.Part{Rows: f.EstimatedRows(), Bytes: max(f.Size, 0), Bounds: make([]source.Bounds, len(t.columns))}
+	for _, c := range columns {
+		column := &t.columns[c]
+		if value, ok := f.Constants[column.ID]; ok {
+			if constant, err := imageOf(column.Name, column.typ, value); err == nil { // Plan reports a bad value.
+				part.Bounds[c] = constantBounds(column, constant)
+			}
+		} else if at := slices.IndexFunc(f.Bounds, func(b lake.Bounds) bool { return b.ID == column.ID }); at >= 0 {
+			part.Bounds[c] = statedBounds(column, f.Bounds[at])
+		}
+	}
+	return part
+}
