@@ -60,7 +60,10 @@ class Handler(BaseHTTPRequestHandler):
         if len(path) == 4:
             return self.create(name, json.loads(body))
         if not body:
-            return loaded(catalog.load_table(name).metadata)
+            answer = loaded(catalog.load_table(name).metadata)
+            if self.server.after_loads:
+                self.server.after_loads.pop(0)()
+            return answer
         r = CommitTableRequest.model_validate_json(body)
         table = SimpleNamespace(name=lambda: name)
 
@@ -94,6 +97,7 @@ def loaded(metadata):
 def rest(tmp_path_factory):
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
         server.root, server.faults = tmp_path_factory.mktemp("warehouse"), []
+        server.after_loads = []
         server.catalog = SqlCatalog(
             "test", uri=f"sqlite:///{server.root}/db", warehouse=f"file://{server.root}"
         )
@@ -199,6 +203,24 @@ def test_conflicts(db, rest, t):
         assert "40001" in db.error(t.copy(3, options))
     assert t.ids() == [1, 2, 9, 9]
     assert sum(f.suffix == ".parquet" for f in t.files()) == 4
+
+
+@pytest.mark.parametrize("loads", range(5))
+def test_overwrite_from_itself_keeps_other_writes(db, rest, t, loads):
+    db.execute(t.copy(1))
+    rest.after_loads += [lambda: None] * loads
+    rest.after_loads.append(lambda: t.load().append(pa.table({"id": [9]})))
+    copy = f"COPY (TABLE cat.n.{t.name}) TO 'iceberg://cat/n/{t.name}' (OVERWRITE)"
+    done = db.cli("sql", "-c", copy)
+    assert done.returncode == 0 or "40001" in done.stderr
+    assert t.ids() == [1, 9]
+
+
+def test_commit_that_lands_after_its_conflict(db, rest, t):
+    db.execute(t.copy(1))
+    rest.faults.append(lambda commit: rest.after_loads.append(commit) or 409)
+    db.execute(t.copy(2, "(OVERWRITE)"))
+    assert t.ids() == [2]
 
 
 @pytest.mark.parametrize("status", [409, 502, None])

@@ -72,6 +72,19 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 		}
 		table.PartitionBy, table.Transforms, table.Overwrite = b.Target.PartitionBy, b.Transforms, b.Overwrite
 		table.Cluster = e.cluster.Current().Meta.Compatibility
+		if b.Overwrite { // The query must not read an older snapshot than the one that it replaces.
+			if err = table.Pin(ctx, files); err != nil {
+				return 0, err
+			}
+			if r.Statement, err = e.compiler.BindAgain(ctx, tx, r.Statement); err != nil {
+				return 0, err
+			}
+			if bound, err = r.Statement.Substitute(ctx, r.Sets[0]); err != nil {
+				return 0, err
+			}
+			b = bound.(*bind.CopyTo)
+			source, table.PartitionBy = b.Source, b.Target.PartitionBy
+		}
 		job, source, err = export.BeginIceberg(ctx, files, table, b.Target, source)
 	} else {
 		job, err = export.Begin(ctx, files, b.Target, existing)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -38,6 +39,22 @@ type Target struct {
 	Overwrite bool
 	// Cluster is the version of the workers that compute the rows.
 	Cluster compat.Cluster
+
+	pinned *metadata // empty for no table
+}
+
+// Pin makes the write fail if the table's rows change from now on. Call it before binding a query that may read the table.
+func (to *Target) Pin(ctx context.Context, s *store.Store) (err error) {
+	a := &Append{store: s, to: *to, name: to.Folder}
+	if to.Catalog != nil {
+		to.pinned, err = a.fromCatalog(ctx)
+	} else if a.folder, err = s.Resolve(asFolder(to.Folder)); err == nil {
+		to.pinned, _, err = a.latest(ctx)
+	}
+	if to.pinned == nil {
+		to.pinned = &metadata{}
+	}
+	return err
 }
 
 // Append adds the rows of a query to a table, which it creates if there is none.
@@ -76,6 +93,9 @@ func BeginAppend(ctx context.Context, s *store.Store, to Target, rows planner.No
 	}
 	if err != nil {
 		return nil, err
+	}
+	if to.pinned != nil && len(a.base.Snapshots) > 0 && !reflect.DeepEqual(to.pinned.CurrentSnapshot, a.base.CurrentSnapshot) {
+		return nil, a.overtaken()
 	}
 	if err := a.shape(rows, columns); err != nil {
 		return nil, err

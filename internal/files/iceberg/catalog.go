@@ -73,8 +73,8 @@ func (a *Append) fromCatalog(ctx context.Context) (*metadata, error) {
 // tryCatalog makes one attempt to commit through the catalog.
 func (c *commit) tryCatalog(ctx context.Context) (won bool, err error) {
 	current, err := c.fromCatalog(ctx)
-	if err != nil {
-		return false, err
+	if err != nil || c.landedIn(current) {
+		return err == nil, err
 	}
 	m, err := c.checkUnchanged(current)
 	if err != nil {
@@ -100,13 +100,25 @@ func (c *commit) tryCatalog(ctx context.Context) (won bool, err error) {
 	}
 	// Even a conflict may be with this commit, if a proxy has sent it twice.
 	after, loadErr := c.fromCatalog(ctx)
-	if after != nil && slices.ContainsFunc(after.Snapshots, func(s snapshot) bool { return s.ID == c.id }) {
+	if c.landedIn(after) {
 		return true, nil
 	}
 	if c.inDoubt = code == sqlstate.UnknownTxnOutcome || loadErr != nil; c.inDoubt || after == nil {
 		return false, err
 	}
 	return false, nil
+}
+
+// landedIn reports whether a table has the snapshot of this or an earlier attempt, and then keeps that attempt's manifest list.
+func (c *commit) landedIn(m *metadata) bool {
+	if m == nil {
+		return false
+	}
+	at := slices.IndexFunc(m.Snapshots, func(s snapshot) bool { return s.ID == c.id })
+	if at >= 0 {
+		c.list = m.Snapshots[at].ManifestList
+	}
+	return at >= 0
 }
 
 // catalogChanges returns the commit that adds a snapshot to a table, which may be staged.

@@ -181,14 +181,18 @@ func (c *commit) checkUnchanged(m *metadata) (*metadata, error) {
 	}
 	if m != nil && (m.UUID == c.base.UUID || !c.exists && (c.to.Catalog == nil || m.Location == c.base.Location)) {
 		if c.to.Overwrite && !reflect.DeepEqual(m.CurrentSnapshot, c.base.CurrentSnapshot) {
-			return nil, sqlstate.New(sqlstate.SerializationFailure, "another writer has changed the rows of the Iceberg table %s during the overwrite", c.name).
-				WithHint("Run the statement again.")
+			return nil, c.overtaken()
 		}
 		if s, p, err := m.defaults(); err != nil || reflect.DeepEqual(s, c.schema) && reflect.DeepEqual(p, c.spec) {
 			return m, cmp.Or(err, c.checkWritable(m))
 		}
 	}
 	return nil, sqlstate.New(sqlstate.SerializationFailure, "another writer has created, altered or dropped the Iceberg table %s during the statement", c.name).
+		WithHint("Run the statement again.")
+}
+
+func (a *Append) overtaken() error {
+	return sqlstate.New(sqlstate.SerializationFailure, "another writer has changed the rows of the Iceberg table %s during the overwrite", a.name).
 		WithHint("Run the statement again.")
 }
 
