@@ -123,7 +123,9 @@ func TestOnceNeedsOnlySelect(t *testing.T) {
 func TestWorkTablesDoNotHoldUpOthers(t *testing.T) {
 	p := startPair(t, oneTable, "CREATE UNLOGGED TABLE scratch (n int)")
 	p.follow("--tables", "public.*")
-	stop := p.keepWriting(func() string { return "TRUNCATE scratch; DROP TABLE IF EXISTS work; CREATE TABLE work (id int PRIMARY KEY)" })
+	stop := p.keepWriting(func() string {
+		return "TRUNCATE scratch; DROP TABLE IF EXISTS work; CREATE TABLE work (id int PRIMARY KEY)"
+	})
 	defer stop()
 	for range 5 {
 		p.sql("UPDATE t SET n = n + 1")
