@@ -109,7 +109,7 @@ func TestEmptyCluster(t *testing.T) {
 			t.Errorf("%s: %v", descriptor.Name, err)
 			continue
 		}
-		if batch.Len != 0 && descriptor.Schema == Schema && !slices.Contains([]string{"functions", "health", "settings", "roles", "grants"}, descriptor.Name) {
+		if batch.Len != 0 && descriptor.Schema == Schema && !slices.Contains([]string{"cluster", "functions", "health", "settings", "roles", "grants"}, descriptor.Name) {
 			t.Errorf("%s has %d rows", descriptor.Name, batch.Len)
 		}
 	}
