@@ -90,3 +90,9 @@ const ManagedWorkers Gate = 4
 // MirroredTables gates the setting skein.mirror, and with it the table option mirror and the requests of a
 // mirror's session. An older gateway would let everybody write to such a table.
 const MirroredTables Gate = 4
+
+// LentKeys gates the storage keys of a catalog in the plan of a scan or a write.
+const LentKeys Gate = 4
+
+// LakeHistory gates the views and functions that name a lake table's past in a form that release 0.3 cannot bind.
+const LakeHistory Gate = 4
