@@ -4,22 +4,17 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/gateway/internal/caller"
-	"skein/internal/files/lake"
 	"skein/internal/files/lakescan"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
-
-// snapshotOptions has the only option of each table format.
-var snapshotOptions = map[string]string{"delta": "version", "iceberg": "snapshot"}
 
 const (
 	// maxFooters is the most files of a scan whose footers the gateway reads. It prunes a larger
@@ -160,27 +155,4 @@ func (t *turns) enter(ctx context.Context, key any) (done func(), _ error) {
 			return nil, context.Cause(ctx)
 		}
 	}
-}
-
-func snapshotRequest(r bind.FileRequest) (lake.Request, error) {
-	out, name := lake.Request{Path: r.Paths[0]}, snapshotOptions[r.Format]
-	if len(r.Paths) > 1 {
-		return out, sqlstate.New(sqlstate.InvalidParameter, "%s reads one table, but has %d paths", r.Function, len(r.Paths)).
-			WithHint("Combine several tables with UNION ALL.")
-	}
-	for _, option := range r.Options {
-		if option.Name != name {
-			return out, sqlstate.New(sqlstate.FeatureNotSupported, "%s has no option %q", r.Function, option.Name).WithHint("Its only option is %s.", name)
-		}
-		if out.At != nil {
-			return out, sqlstate.New(sqlstate.SyntaxError, "option %s is given twice", name)
-		}
-		value := strings.Join(option.Values, ",")
-		at, err := strconv.ParseInt(value, 10, 64)
-		if err != nil {
-			return out, sqlstate.New(sqlstate.InvalidParameter, "option %s is %q, but must be an integer", name, value)
-		}
-		out.At = &at
-	}
-	return out, nil
 }
