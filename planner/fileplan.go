@@ -1,7 +1,7 @@
 package planner
 
 import (
-	"hash/crc32"
+	"cmp"
 	"slices"
 
 	"skein/planner/internal/cost"
@@ -62,12 +62,14 @@ func (p *distributor) planFileScan(n *logical.Scan) (_ *stage, err error) {
 	if rows < s.est.Rows {
 		s.est = s.est.Limit(int64(rows), 0)
 	}
-	// Scans of single files start at different slots, so that they do not all use one worker.
-	first := int(crc32.ChecksumIEEE([]byte(n.Files.Source)) % uint32(workers))
 	schema := n.Table.ArrowSchema()
-	for i, share := range divideFiles(files, workers) {
+	shares, first := fileShares(n.Files, files, workers)
+	for i, share := range shares {
 		if len(share) > 0 {
 			share[0].Layout = slices.Concat(n.Files.Header, share[0].Layout)
+			share[0].Version = cmp.Or(n.Files.Snapshot, share[0].Version)
+		} else if len(files) > 0 {
+			continue
 		}
 		slot := physical.Assignment{Tablet: physical.Slot((first + i) % workers)}
 		scan := &physical.FileScan{Schema: schema, Projection: n.Projection, Filter: n.Filter, Files: share, Summary: summary}
@@ -99,37 +101,4 @@ func pruneFiles(n *logical.Scan) ([]File, *physical.FileScanSummary) {
 	}
 	summary.FilesRead = len(files)
 	return files, summary
-}
-
-// divideFiles cuts the sequence of all parts into at least one and at most n shares of
-// about equal size. A share is a run of parts, so that few workers open each file.
-func divideFiles(files []File, n int) [][]File {
-	weight := func(p FilePart) float64 { return float64(max(p.Bytes, 1)) }
-	var total, before float64
-	for _, f := range files {
-		for _, part := range f.Parts {
-			total += weight(part)
-		}
-	}
-	var shares [][]File
-	current := -1
-	for _, f := range files {
-		for i, part := range f.Parts {
-			at := min(int((before+weight(part)/2)/total*float64(n)), n-1)
-			before += weight(part)
-			if at != current {
-				shares = append(shares, nil)
-			}
-			share := &shares[len(shares)-1]
-			if at != current || i == 0 {
-				*share = append(*share, File{URL: f.URL, Size: f.Size, Version: f.Version, Layout: f.Layout})
-			}
-			last := &(*share)[len(*share)-1]
-			last.Parts, current = append(last.Parts, part), at
-		}
-	}
-	if len(shares) == 0 {
-		return [][]File{nil}
-	}
-	return shares
 }

@@ -55,7 +55,7 @@ func TestDivideFilesKeepsEveryPartAndBalancesBytes(t *testing.T) {
 		}
 		return parts, bytes, largest
 	}
-	for range 2000 {
+	for round := range 4000 {
 		files, workers := make([]File, random.IntN(8)), 1+random.IntN(5)
 		for i := range files {
 			files[i].URL = fmt.Sprint(i)
@@ -64,14 +64,50 @@ func TestDivideFilesKeepsEveryPartAndBalancesBytes(t *testing.T) {
 			}
 		}
 		want, total, largest := list(files)
-		shares := divideFiles(files, workers)
-		if got, _, _ := list(slices.Concat(shares...)); !slices.Equal(got, want) || len(shares) < 1 || len(shares) > workers {
+		set, load := &FileSet{}, total/int64(workers)
+		if round%2 == 0 {
+			set.Snapshot, load = "a table", int64(maxLoad*float64(load))
+		}
+		shares, _ := fileShares(set, files, workers)
+		got, _, _ := list(slices.Concat(shares...))
+		if set.Snapshot != "" {
+			slices.Sort(got)
+		}
+		if !slices.Equal(got, want) || len(shares) < 1 || len(shares) > workers {
 			t.Fatalf("%d workers get %v of %v", workers, shares, files)
 		}
 		for _, share := range shares {
-			if _, bytes, _ := list(share); bytes > total/int64(workers)+largest+1 {
+			if _, bytes, _ := list(share); bytes > load+largest+1 {
 				t.Fatalf("one of %d workers gets %d of %d bytes", workers, bytes, total)
 			}
+		}
+	}
+}
+
+func TestFilesOfTablesKeepTheirSlots(t *testing.T) {
+	var files []File
+	for i := range 1200 {
+		files = append(files, File{URL: fmt.Sprintf("s3://b/t/%d.parquet", i), Parts: []FilePart{{Bytes: 100}}})
+	}
+	slots := func(files []File, workers int) map[string]int {
+		of := map[string]int{}
+		for slot, share := range assignFiles(files, workers) {
+			for _, f := range share {
+				of[f.URL] = slot
+			}
+		}
+		return of
+	}
+	before := slots(files[:1000], 4)
+	for change, after := range map[string]map[string]int{"a commit": slots(files, 4), "a filter": slots(files[700:1000], 4), "a new worker": slots(files[:1000], 5)} {
+		moved := 0
+		for url, slot := range after {
+			if old, ok := before[url]; ok && slot != old && slot != 4 {
+				moved++
+			}
+		}
+		if moved > len(after)/20 {
+			t.Errorf("%s moves %d of %d files among the old slots", change, moved, len(after))
 		}
 	}
 }

@@ -107,7 +107,7 @@ func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter pl
 		}
 		set := &planner.FileSet{
 			Source: t.set.Source, Header: plan.Header, Files: plan.Files, Skipped: selected.Skipped, RowGroups: footers,
-			Notices: t.set.Notices, Stats: plan.Zones.Stats(), MayMatch: plan.Zones.MayMatch,
+			Notices: t.set.Notices, Stats: plan.Zones.Stats(), MayMatch: plan.Zones.MayMatch, Snapshot: fmt.Sprintf("%x", t.key),
 		}
 		const filterFactor = 16 // estimates the memory of a filter from its text
 		bytes := filterFactor*len(name) + len(plan.Header) + plan.Zones.Bytes()

@@ -11,7 +11,10 @@ type FileSet struct {
 	// Header is the reader's description of all files. It precedes the layout of the first
 	// file in each fragment.
 	Header []byte
-	Stats  TableStats
+	// Snapshot identifies the state of a table, whose files the workers cache. It travels as
+	// the version of the first file in each fragment. It is empty for plain files.
+	Snapshot string
+	Stats    TableStats
 	// RowGroups says that the parts are Parquet row groups. Otherwise each file is one part.
 	RowGroups bool
 	// Notices are the reader's remarks on what it inferred.
