@@ -115,10 +115,14 @@ func TestLakeScansSpareRequests(t *testing.T) {
 
 	const total = "SELECT sum(n) FROM read_delta('t')"
 	d.expect(total, "900")
-	d.costs(total, "900", "GET", 0)
+	d.costs(total, "900", "", 0)
 	harness.MustExec(t, d.c, "COPY (SELECT generate_series(3::bigint, 4) n) TO 'other.parquet'")
 	d.s3.Put("t/5.parquet", d.s3.Get("other.parquet"))
+	const emptyCommit = `{"commitInfo": {}}` // A new snapshot checks the versions of its files.
+	d.commit(emptyCommit)
 	d.costs(total, "904", "GET", 1)
+	d.costs(total+" WHERE k >= 20", "840", "", 20) // Few files change their workers.
+	d.commit(emptyCommit)
 	d.s3.Inject(func(r *http.Request) (f s3test.Fault) {
 		if strings.HasSuffix(r.URL.Path, "/5.parquet") {
 			f.Status = http.StatusForbidden

@@ -37,6 +37,8 @@ type fileScan struct {
 	table     *lakescan.Scanner // nil unless the files belong to an Iceberg or Delta table
 	malformed error             // of the table's layouts
 	operators atomic.Int64      // that are not closed
+
+	prefetcher taskPrefetcher
 }
 
 // fileTask is consecutive parts of one file.
@@ -59,7 +61,7 @@ const tasksPerCore = 8
 func (s *fragmentService) openFiles(q *query, plan *planner.FileScan, parallelism int) []exec.Operator {
 	scan := &fileScan{service: s, plan: plan, schema: flightproto.PhysicalSchema(plan.Output())}
 	if len(plan.Files) > 0 && lakescan.HasHeader(plan.Files[0].Layout) {
-		scan.table, scan.malformed = lakescan.NewScanner(s.cfg.files.Cached(s.fileCache), plan.Files, q.budget)
+		scan.table, scan.malformed = lakescan.NewScanner(s.cfg.files.Cached(s.fileCache, plan.Files[0].Version), plan.Files, q.budget)
 	}
 	scan.tasks = fileTasks(plan.Files, scan.table, parallelism*tasksPerCore)
 	scan.notices = s.registry.noticesOf(q.id)
@@ -97,18 +99,23 @@ func fileTasks(files []planner.File, table *lakescan.Scanner, n int) (tasks []fi
 	return tasks
 }
 
+// readOptions describes a task of a table.
+func (s *fileScan) readOptions(t fileTask, hints fileHints) lakescan.ReadOptions {
+	if hints.counts {
+		return lakescan.ReadOptions{Parts: t.parts}
+	}
+	return lakescan.ReadOptions{Parts: t.parts, Columns: s.plan.Projection, Parallelism: s.decoders, Tests: hints.tests, Keep: func(groups []source.Part) []bool {
+		return zonemap.New(s.plan.Schema, groups).MayMatch(s.plan.Projection, s.plan.Filter)
+	}}
+}
+
 // open starts a task. The store checks the file against this worker's roots.
 func (s *fileScan) open(ctx context.Context, t fileTask, hints fileHints) (source.Batches, error) {
 	if s.malformed != nil {
 		return nil, s.malformed
 	}
-	if hints.counts {
-		return t.shared.data.Read(ctx, lakescan.ReadOptions{Parts: t.parts})
-	}
 	if s.table != nil {
-		return t.shared.data.Read(ctx, lakescan.ReadOptions{Parts: t.parts, Columns: s.plan.Projection, Parallelism: s.decoders, Tests: hints.tests, Keep: func(groups []source.Part) []bool {
-			return zonemap.New(s.plan.Schema, groups).MayMatch(s.plan.Projection, s.plan.Filter)
-		}})
+		return t.shared.data.Read(ctx, s.readOptions(t, hints))
 	}
 	file, err := s.service.cfg.files.File(store.Entry{URL: t.file.URL, Size: t.file.Size, Version: t.file.Version})
 	if err != nil {
@@ -180,8 +187,7 @@ func (o *fileScanOp) next(ctx context.Context) (*columnar.Batch, error) {
 			if task >= len(o.tasks) {
 				break
 			}
-			batches, err := o.open(ctx, o.tasks[task], o.hints)
-			o.tasks[task].shared = nil // It is freed with the last task of its file.
+			batches, err := o.open(ctx, o.take(ctx, task, o.hints), o.hints)
 			if err != nil {
 				return nil, err
 			}
@@ -202,6 +208,7 @@ func (o *fileScanOp) next(ctx context.Context) (*columnar.Batch, error) {
 func (o *fileScanOp) Close() error {
 	err := o.endTask()
 	if !o.closed && o.operators.Add(-1) == 0 && o.table != nil {
+		o.prefetcher.stop()
 		o.table.Close()
 	}
 	o.closed = true

@@ -44,15 +44,12 @@ type match struct {
 // stat finds the current version of a file that the metadata names. It ignores the stated size,
 // which is stale for the delete files of a table that Spark has moved.
 func stat(ctx context.Context, s *store.Store, f lake.File) (source.File, error) {
-	e, err := s.Stat(ctx, f.URL)
-	switch {
-	case sqlstate.CodeOf(err) == sqlstate.UndefinedFile:
+	file, err := s.OpenFile(ctx, f.URL)
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedFile {
 		return nil, sqlstate.New(sqlstate.UndefinedFile, "the table's metadata names %s, which does not exist", f.URL).
 			WithHint("The files of an old snapshot may have been vacuumed or expired.")
-	case err != nil:
-		return nil, err
 	}
-	return s.File(e)
+	return file, err
 }
 
 // openData opens a data file, and checks it against its layout.

@@ -150,21 +150,9 @@ func (f *File) Read(ctx context.Context, o ReadOptions) (source.Batches, error) 
 	if err != nil {
 		return nil, err
 	}
-	groups := o.Parts
-	if l.Whole {
-		if groups = upTo(len(file.starts) - 1); o.Keep != nil {
-			keep := o.Keep(file.rowGroups())
-			groups = slices.DeleteFunc(groups, func(g int) bool { return !keep[g] })
-		}
-	}
-	if !within(groups, len(file.starts)-1) {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the layout of %s does not match its row groups", f.file.URL)
-	}
-	if len(o.Tests) > 0 {
-		all := file.rowGroups()
-		groups = slices.DeleteFunc(slices.Clone(groups), func(g int) bool {
-			return slices.ContainsFunc(o.Tests, func(t Test) bool { return !t.MayPass(all[g].Bounds[t.Column]) })
-		})
+	groups, err := f.selectGroups(file, o)
+	if err != nil {
+		return nil, err
 	}
 	if l.Vector == nil && len(l.Positions)+len(l.Equalities) == 0 || len(groups) == 0 {
 		return file.read(ctx, groups, o.Columns, o.Parallelism)

@@ -2,6 +2,7 @@ package lakescan
 
 import (
 	"context"
+	"slices"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -9,28 +10,39 @@ import (
 	"skein/sqlstate"
 )
 
+// excluded reports whether the file's partition values fail a test.
+func (f *File) excluded(tests []Test) bool {
+	return slices.ContainsFunc(tests, func(t Test) bool {
+		field := &f.scanner.Fields[t.Column]
+		value, ok := f.layout.Constants[field.ID]
+		return ok && !t.MayPass(constantBounds(field, value))
+	})
+}
+
+// inMetadata reports whether the metadata and the position deletes tell the rows of some columns.
+func (f *File) inMetadata(columns []int) bool {
+	l := f.layout
+	return l.Whole && l.Rows > 0 && len(l.Equalities) == 0 && !slices.ContainsFunc(columns, func(c int) bool {
+		_, ok := l.Constants[f.scanner.Fields[c].ID]
+		return !ok
+	})
+}
+
 // fromMetadata returns the rows of a data file without opening it, or nil if the metadata does not tell them.
 func (f *File) fromMetadata(ctx context.Context, o ReadOptions) (source.Batches, error) {
 	s, l, rows := f.scanner, f.layout, &constantRows{ctx: ctx}
 	if _, err := s.store.Resolve(f.file.URL); err != nil {
 		return nil, err
 	}
-	for _, t := range o.Tests {
-		field := &s.Fields[t.Column]
-		if value, ok := l.Constants[field.ID]; ok && !t.MayPass(constantBounds(field, value)) {
-			return rows, nil
-		}
+	if f.excluded(o.Tests) {
+		return rows, nil
 	}
-	if !l.Whole || l.Rows <= 0 || len(l.Equalities) > 0 {
+	if !f.inMetadata(o.Columns) {
 		return nil, nil
 	}
 	for _, c := range o.Columns {
 		field := &s.Fields[c]
-		value, ok := l.Constants[field.ID]
-		if !ok {
-			return nil, nil
-		}
-		v, err := value.constant(catalog.PhysicalType(field.typ))
+		v, err := l.Constants[field.ID].constant(catalog.PhysicalType(field.typ))
 		if err != nil {
 			return nil, sqlstate.New(sqlstate.CodeOf(err), "%s, column %q: %w", f.file.URL, field.Name, err)
 		}

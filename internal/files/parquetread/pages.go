@@ -55,10 +55,10 @@ type pages struct {
 	stored, plain []byte
 }
 
-// prefetch fetches the chunks that fit their share of readAhead, with one request for
+// fetchChunks fetches the chunks that fit their share of readAhead, with one request for
 // neighbouring chunks. It returns the buffer, for reuse. Other chunks are fetched in
 // windows when they are read.
-func prefetch(ctx context.Context, f source.File, chunks []*pages, buffer []byte) ([]byte, error) {
+func fetchChunks(ctx context.Context, f source.File, chunks []*pages, buffer []byte) ([]byte, error) {
 	var total int64
 	for _, c := range chunks {
 		total += c.end - c.offset

@@ -46,6 +46,7 @@ func (f *File) Read(ctx context.Context, groups, columns []int, parallelism int)
 	}
 	s.taken, s.errs = make([]entries, len(s.columns)), make([]error, len(s.columns))
 	s.takeBuffers()
+	s.prefetcher = newPrefetcher(ctx, f, columns)
 	return s, nil
 }
 
@@ -57,6 +58,7 @@ type stream struct {
 	maxRows     int
 	assemblers  []*assembler // one for each column of the result
 	columns     []*column    // their leaves, in order
+	prefetcher  *prefetcher
 
 	group int
 	// left counts the rows of the group that Next has not returned. The columns decode
@@ -90,14 +92,16 @@ func (s *stream) Next() (*columnar.Batch, error) {
 	return &s.batch, nil
 }
 
-// Close releases the buffers. No goroutine outlives a call of Next.
+// Close ends the prefetches, and releases the buffers.
 func (s *stream) Close() error {
+	s.prefetcher.stop()
 	s.leaveBuffers()
 	*s = stream{ctx: s.ctx}
 	return nil
 }
 
 func (s *stream) startGroup() (err error) {
+	s.prefetcher.advance(s.groups)
 	s.group, s.groups = s.groups[0], s.groups[1:]
 	g := &s.file.groups[s.group]
 	if s.left = g.rows; g.rows == 0 {
@@ -110,7 +114,7 @@ func (s *stream) startGroup() (err error) {
 		}
 		chunks[i] = &c.pages
 	}
-	s.fetched, err = prefetch(s.ctx, s.file.source, chunks, s.fetched)
+	s.fetched, err = fetchChunks(s.ctx, s.file.source, chunks, s.fetched)
 	return s.file.failure("", err)
 }
 

@@ -21,6 +21,14 @@ type File interface {
 	OpenRange(ctx context.Context, offset, length int64) (io.ReadCloser, error)
 }
 
+// Prefetcher is a remote File with a cache.
+type Prefetcher interface {
+	// Prefetch downloads a range into the cache. A concurrent OpenRange waits for that download.
+	Prefetch(ctx context.Context, offset, length int64) error
+	// PrefetchBytes is how much one reader may have prefetched and not yet read.
+	PrefetchBytes() int64
+}
+
 // Part is a piece of a file that can be read alone: a Parquet row group, or all of a
 // file in another format.
 type Part struct {

@@ -1,12 +1,10 @@
 package store
 
 import (
-	"bytes"
-	"context"
-	"io"
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
@@ -14,48 +12,60 @@ import (
 )
 
 const (
-	// rangeOverhead is the assumed memory of a cached range besides its content and its names.
-	rangeOverhead = 256
-	// One range may take one in rangeShare of the cache.
-	rangeShare = 4
+	// blockBytes is the unit in which objects are cached, so that overlapping ranges share their bytes.
+	blockBytes = 64 << 10
+	// entryOverhead is the assumed memory of a cache entry besides its content and its names.
+	entryOverhead = 384
+	// versionLifetime bounds how long a cache outlasts the right to read an object.
+	versionLifetime = 5 * time.Minute
+	// concurrentPrefetches bounds the requests of all users of a cache that no reader waits for yet.
+	concurrentPrefetches = 32
 )
 
-// Cache keeps the ranges of objects that were read last. It takes at most half of the memory that
-// a budget has left, and shrinks when the budget's users grow. It is safe for concurrent use.
+// Cache keeps the blocks of objects that were read last, and the objects' versions. It takes at most half of
+// the memory that a budget has left, and shrinks when the budget's users grow. It is safe for concurrent use.
 type Cache struct {
-	budget *mem.Budget
-	bytes  atomic.Int64
+	budget     *mem.Budget
+	bytes      atomic.Int64
+	prefetches mem.Semaphore
 
-	mu     sync.Mutex
-	ranges *simplelru.LRU[fileRange, []byte]
+	mu      sync.Mutex
+	entries *simplelru.LRU[cacheKey, any]
 }
 
-// fileRange is a range of one version of an object.
-type fileRange struct {
+// cacheKey is a blockKey with a *block, or a versionKey with a knownVersion.
+type cacheKey interface{ bytes() int64 }
+
+type blockKey struct {
 	Entry
-	offset, length int64
+	index int64
 }
 
-func (r fileRange) bytes() int64 { return r.length + int64(rangeOverhead+len(r.URL)+len(r.Version)) }
+func (k blockKey) length() int64 { return min(blockBytes, k.Size-k.index*blockBytes) }
+func (k blockKey) bytes() int64  { return k.length() + int64(entryOverhead+len(k.URL)+len(k.Version)) }
+
+// block enters the cache when its download starts, so that other readers wait for it.
+type block struct {
+	key   blockKey
+	ready chan struct{} // closed when the download has ended
+	data  []byte        // nil if the download has failed
+}
+
+type versionKey struct{ snapshot, url string }
+
+func (k versionKey) bytes() int64 { return int64(entryOverhead + 2*len(k.url)) }
+
+type knownVersion struct {
+	Entry
+	seen time.Time
+}
 
 // NewCache returns an empty Cache within a budget, which must have a limit.
 func NewCache(budget *mem.Budget) *Cache {
-	c := &Cache{budget: budget}
-	c.ranges, _ = simplelru.NewLRU(math.MaxInt, func(r fileRange, _ []byte) { c.bytes.Add(-r.bytes()) }) // The size is valid.
+	c := &Cache{budget: budget, prefetches: make(mem.Semaphore, concurrentPrefetches)}
+	c.entries, _ = simplelru.NewLRU(math.MaxInt, func(k cacheKey, _ any) { c.bytes.Add(-k.bytes()) }) // The size is valid.
 	mem.OnGrowth(budget, c.trim)
 	return c
-}
-
-// Cached returns the store with a cache of the objects that have an ETag. A cached range is read
-// without a request. So an entry for File must come from a fresh Stat, which proves the object's
-// version and the right to read it.
-func (s *Store) Cached(c *Cache) *Store {
-	if s == nil {
-		return nil
-	}
-	cached := *s
-	cached.cache = c
-	return &cached
 }
 
 // Bytes returns the memory that the cache holds.
@@ -66,51 +76,62 @@ func (c *Cache) capacity() int64 { return max(mem.Headroom(c.budget), 0) / 2 }
 func (c *Cache) trim() {
 	for c.Bytes() > 0 && c.Bytes() > c.capacity() {
 		c.mu.Lock()
-		c.ranges.RemoveOldest()
+		c.entries.RemoveOldest()
 		c.mu.Unlock()
 	}
 }
 
-func (c *Cache) get(r fileRange) ([]byte, bool) {
+func (c *Cache) addLocked(key cacheKey, value any) {
+	c.entries.Remove(key)
+	c.entries.Add(key, value)
+	c.bytes.Add(key.bytes())
+}
+
+func (c *Cache) remove(key cacheKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// The request for the footer of a small file covers all of it.
-	if whole, ok := c.ranges.Get(fileRange{r.Entry, 0, r.Size}); ok {
-		return whole[r.offset:][:r.length], true
-	}
-	return c.ranges.Get(r)
+	c.entries.Remove(key)
 }
 
-func (c *Cache) put(r fileRange, data []byte) {
+// claim returns the blocks of an object from first to last. It stops after the first run of blocks
+// that the cache lacks, which it also returns as missing. The caller must call finish for each of those.
+func (c *Cache) claim(e Entry, first, last int64) (blocks, missing []*block) {
+	defer c.trim()
 	c.mu.Lock()
-	if !c.ranges.Contains(r) {
-		c.ranges.Add(r, data)
-		c.bytes.Add(r.bytes())
+	defer c.mu.Unlock()
+	for key := (blockKey{e, first}); key.index <= last; key.index++ {
+		b, cached := c.entries.Get(key)
+		if !cached {
+			b = &block{key: key, ready: make(chan struct{})}
+			c.addLocked(key, b)
+			missing = append(missing, b.(*block))
+		} else if missing != nil {
+			break
+		}
+		blocks = append(blocks, b.(*block))
 	}
-	c.mu.Unlock()
-	c.trim()
+	return blocks, missing
 }
 
-// cachedBucket is a backend that reads through a Cache.
-type cachedBucket struct {
-	backend
-	cache *Cache
+// finish ends the download of a block, with or without its data.
+func (c *Cache) finish(b *block) {
+	if b.data == nil {
+		c.remove(b.key)
+	}
+	close(b.ready)
 }
 
-func (b cachedBucket) open(ctx context.Context, e Entry, offset, length int64) (io.ReadCloser, error) {
-	r := fileRange{e, offset, length}
-	data, ok := b.cache.get(r)
-	if !ok {
-		body, err := b.backend.open(ctx, e, offset, length)
-		if err != nil || r.bytes() > b.cache.capacity()/rangeShare {
-			return body, err
-		}
-		defer body.Close()
-		data = make([]byte, length)
-		if _, err := io.ReadFull(body, data); err != nil {
-			return nil, err
-		}
-		b.cache.put(r, data)
-	}
-	return io.NopCloser(bytes.NewReader(data)), nil
+func (c *Cache) version(key versionKey, now time.Time) (Entry, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	value, _ := c.entries.Get(key)
+	known, ok := value.(knownVersion)
+	return known.Entry, ok && now.Sub(known.seen) < versionLifetime
+}
+
+func (c *Cache) putVersion(key versionKey, e Entry, now time.Time) {
+	defer c.trim()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.addLocked(key, knownVersion{e, now})
 }

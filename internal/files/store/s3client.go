@@ -123,7 +123,7 @@ func (c S3) httpClient() *http.Client {
 				return &deadlineConn{conn, c.timeout()}, nil
 			},
 			DisableCompression:  true, // ranges count stored bytes
-			MaxIdleConnsPerHost: 32,
+			MaxIdleConnsPerHost: 64,
 			IdleConnTimeout:     c.timeout() / 2,
 		},
 	}

@@ -43,7 +43,7 @@ type Config struct {
 type Store struct {
 	roots   []root
 	clients []*http.Client
-	cache   *Cache // may be nil
+	cache   *snapshotCache // may be nil
 
 	personal        bool
 	directory, home string     // They end in a slash, and are "" if unknown.
@@ -243,9 +243,6 @@ func (s *Store) File(e Entry) (source.File, error) {
 		return nil, err
 	}
 	e.URL = url
-	if s.cache != nil && e.Version != "" && strings.HasPrefix(url, s3Scheme) {
-		r.backend = cachedBucket{r.backend, s.cache}
-	}
 	return &file{e, r.backend}, nil
 }
 
