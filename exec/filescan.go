@@ -13,6 +13,9 @@ func (b *builder) fileScan(op *planner.FileScan) error {
 		return execerr.Malformed("files cannot be read here")
 	}
 	b.push(&stream{parts: b.env.Files(op, b.scans.Acquire(filePartBytes(op), b.parallelism))})
+	if scan, ok := b.top().parts[0].(operator.SpillingScan); ok {
+		scan.SpillWith(b.env)
+	}
 	if read := b.columnsRead(op.Output()); op.Filter == nil && read != nil && !slices.Contains(read, true) {
 		for _, part := range b.top().parts {
 			if scan, ok := part.(operator.CountingScan); ok {

@@ -75,6 +75,13 @@ func (s *fragmentService) openFiles(q *query, plan *planner.FileScan, parallelis
 	return operators
 }
 
+// SpillWith implements operator.SpillingScan.
+func (s *fileScan) SpillWith(env *exec.Env) {
+	if s.table != nil {
+		s.table.SpillWith(env)
+	}
+}
+
 // fileTasks cuts files into tasks of about one nth of all bytes, or of one whole file.
 func fileTasks(files []planner.File, table *lakescan.Scanner, n int) (tasks []fileTask) {
 	var total int64

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/gateway/internal/caller"
+	"skein/internal/base/compat"
 	"skein/internal/files/lakescan"
 	"skein/planner"
 	"skein/sql/bind"
@@ -101,7 +102,7 @@ func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter pl
 			return nil, 0, err
 		}
 		footers := len(selected.Files) <= maxFooters
-		plan, err := t.Plan(ctx, t.resolver.store, selected, footers)
+		plan, err := t.Plan(ctx, t.resolver.store, selected, footers, t.resolver.Compatibility().Open(compat.DeleteRuns))
 		if err != nil {
 			return nil, 0, err
 		}

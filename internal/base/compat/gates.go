@@ -96,3 +96,6 @@ const LentKeys Gate = 4
 
 // LakeHistory gates the views and functions that name a lake table's past in a form that release 0.3 cannot bind.
 const LakeHistory Gate = 4
+
+// DeleteRuns gates the runs of delete files in the layouts of a lake table's scan.
+const DeleteRuns Gate = 4

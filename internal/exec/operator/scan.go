@@ -37,6 +37,12 @@ type FilterOnlyScan interface {
 	OnlyFilters(*planner.TabletScan) error
 }
 
+// SpillingScan is a part of a file scan whose parts share state that may spill.
+type SpillingScan interface {
+	// SpillWith gives all parts their budget and spill space. It is called on one of them, before the first Next.
+	SpillWith(*Env)
+}
+
 // CountingScan is a part of a file scan that can count rows without reading them.
 type CountingScan interface {
 	// OnlyCounts says that nothing reads the part's columns, which may then be NULL. It is called before the first Next.

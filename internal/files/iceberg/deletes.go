@@ -3,7 +3,9 @@ package iceberg
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -14,8 +16,11 @@ import (
 const (
 	// filePathID is the field id of the column file_path in a position delete file.
 	filePathID = 2147483546
-	// maxPairs bounds the pairs of a data file and a delete file that applies to it.
-	maxPairs = 20 * lake.MaxFiles
+	// maxEffort bounds the comparisons of a delete file's bounds with a data file's in one scan.
+	// Further data files get all later delete files of their partition, which removes the same rows.
+	maxEffort = 64 << 20
+	// matchEffort is the weight of a comparison that excludes nothing. It bounds the runs.
+	matchEffort = 256
 )
 
 // deleteFile is a position delete file, unless it has vector or equalityIDs.
@@ -27,6 +32,7 @@ type deleteFile struct {
 	keys        []lake.Bounds // of the columns among equalityIDs
 	// The paths of the data files that it names lie between first and last, unless last is empty.
 	first, last string
+	index       int32 // in the snapshot's Positions or Equalities
 }
 
 // everywhere is the partition of an equality delete file that applies to all partitions.
@@ -66,19 +72,19 @@ func (w *walk) deleteFile(c *contentFile, at scope, p *spec) (deleteFile, error)
 
 // deleteIndex finds the deletes of data files. Its lists have the newest file first.
 type deleteIndex struct {
-	table       string
 	vectors     map[string]*deleteFile   // by the data file's path
 	ofFile      map[string][]*deleteFile // position deletes for one path
 	positions   map[string][]*deleteFile // the others, by partition
 	equalities  map[string][]*deleteFile // by partition
 	equalityIDs []int32                  // all that occur
-	pairs       int
+	effort      int
 }
 
-func newDeleteIndex(table string, manifests []manifest) (*deleteIndex, error) {
+// newDeleteIndex also lists the delete files in out.
+func newDeleteIndex(table string, manifests []manifest, out *lake.Snapshot) (*deleteIndex, error) {
 	x := &deleteIndex{
-		table: table, vectors: map[string]*deleteFile{},
-		ofFile: map[string][]*deleteFile{}, positions: map[string][]*deleteFile{}, equalities: map[string][]*deleteFile{},
+		vectors: map[string]*deleteFile{},
+		ofFile:  map[string][]*deleteFile{}, positions: map[string][]*deleteFile{}, equalities: map[string][]*deleteFile{},
 	}
 	var all []*deleteFile
 	for _, m := range manifests {
@@ -104,44 +110,67 @@ func newDeleteIndex(table string, manifests []manifest) (*deleteIndex, error) {
 	}
 	slices.Sort(x.equalityIDs)
 	x.equalityIDs = slices.Compact(x.equalityIDs)
+	out.Positions, out.Equalities = nil, nil
+	for _, d := range numbered(x.positions, x.ofFile) {
+		out.Positions = append(out.Positions, d.File)
+	}
+	for _, d := range numbered(x.equalities) {
+		out.Equalities = append(out.Equalities, lake.Equality{File: d.File, IDs: d.equalityIDs})
+	}
 	return x, nil
 }
 
-// since returns the files of a list that have at least a sequence number.
-func since(files []*deleteFile, sequence int64) []*deleteFile {
-	if end := slices.IndexFunc(files, func(d *deleteFile) bool { return d.sequence < sequence }); end >= 0 {
-		return files[:end]
+// numbered joins lists in the order of their partitions, and sets the index of each file.
+func numbered(sets ...map[string][]*deleteFile) []*deleteFile {
+	var lists [][]*deleteFile
+	for _, set := range sets {
+		for _, key := range slices.Sorted(maps.Keys(set)) {
+			lists = append(lists, set[key])
+		}
 	}
-	return files
+	slices.SortStableFunc(lists, func(a, b []*deleteFile) int { return cmp.Compare(a[0].partition, b[0].partition) })
+	all := slices.Concat(lists...)
+	for i, d := range all {
+		d.index = int32(i)
+	}
+	return all
+}
+
+// matching returns the files of some lists that have at least a sequence number, and may delete a row of f.
+func (x *deleteIndex) matching(f *dataFile, sequence int64, lists ...[]*deleteFile) lake.Runs {
+	var runs []lake.Run
+	for _, files := range lists {
+		files = files[:sort.Search(len(files), func(i int) bool { return files[i].sequence < sequence })]
+		if len(files) > 0 && x.effort > maxEffort {
+			runs = append(runs, lake.Run{From: files[0].index, To: files[len(files)-1].index + 1})
+			continue
+		}
+		for _, d := range files {
+			if x.effort++; d.mayMatch(f) {
+				runs, x.effort = append(runs, lake.Run{From: d.index, To: d.index + 1}), x.effort+matchEffort
+			}
+		}
+	}
+	return lake.Union(runs)
 }
 
 // of returns the deletes that apply to a data file. Positions also apply to the rows of their
 // own commit, and equalities only to older rows. A vector replaces the position delete files.
-func (x *deleteIndex) of(f *dataFile) (out lake.Deletes, err error) {
+func (x *deleteIndex) of(f *dataFile) (out lake.Deletes) {
 	if d := x.vectors[f.path]; d != nil && d.sequence >= f.sequence {
 		out.Vector = d.vector
-	} else {
-		for _, d := range slices.Concat(since(x.ofFile[f.path], f.sequence), since(x.positions[f.partition], f.sequence)) {
-			if d.last == "" || d.first <= f.path && f.path <= d.last {
-				out.Positions, out.Path = append(out.Positions, d.File), f.path
-			}
-		}
+	} else if out.Positions = x.matching(f, f.sequence, x.ofFile[f.path], x.positions[f.partition]); out.Positions != nil {
+		out.Path = f.path
 	}
-	for _, partition := range []string{everywhere, f.partition} {
-		for _, d := range since(x.equalities[partition], f.sequence+1) {
-			if d.mayMatch(f) {
-				out.Equalities = append(out.Equalities, lake.Equality{File: d.File, IDs: d.equalityIDs})
-			}
-		}
-	}
-	if x.pairs += len(out.Positions) + len(out.Equalities); x.pairs > maxPairs {
-		return out, tooMany(x.table, maxPairs, "pairs of a data file and a delete file")
-	}
-	return out, nil
+	out.Equalities = x.matching(f, f.sequence+1, x.equalities[everywhere], x.equalities[f.partition])
+	return out
 }
 
-// mayMatch reports whether a row of an equality delete file may equal one of a data file.
+// mayMatch reports whether the bounds of a delete file allow it to delete a row of a data file.
 func (d *deleteFile) mayMatch(f *dataFile) bool {
+	if d.equalityIDs == nil {
+		return d.last == "" || d.first <= f.path && f.path <= d.last
+	}
 	for _, key := range d.keys {
 		if value, constant := f.Constants[key.ID]; constant {
 			if disjoint(key, lake.Bounds{Min: value, Max: value, NoNulls: value != nil, AllNull: value == nil}) {

@@ -121,7 +121,7 @@ func (w *walk) list(ctx context.Context, list []manifestFile, columns []field, o
 	if err != nil {
 		return err
 	}
-	deletes, err := newDeleteIndex(w.name, manifests)
+	deletes, err := newDeleteIndex(w.name, manifests, out)
 	if err != nil {
 		return err
 	}
@@ -139,9 +139,7 @@ func (w *walk) list(ctx context.Context, list []manifestFile, columns []field, o
 			if f.Constants, err = w.constants(&f, leaves); err != nil {
 				return err
 			}
-			if f.Deletes, err = deletes.of(&f); err != nil {
-				return err
-			}
+			f.Deletes = deletes.of(&f)
 			out.Files = append(out.Files, f.DataFile)
 		}
 	}

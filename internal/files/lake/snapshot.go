@@ -30,8 +30,12 @@ type Snapshot struct {
 	ByID    bool
 	Files   []DataFile
 	Notices []string
+	// Positions are Parquet files with the columns file_path and pos. In both lists, the files
+	// that apply to a data file should be adjacent.
+	Positions  []File
+	Equalities []Equality
 
-	// List is set until the files are listed. It fills in Files, Dropped and Skipped of a copy
+	// List is set until the files are listed. It fills in the files, Dropped and Skipped of a copy
 	// of the snapshot. See Select.
 	List func(ctx context.Context, by Selection, into *Snapshot) error
 	// Skipped counts the data files that the selection has left out.
@@ -130,12 +134,10 @@ type Bounds struct {
 // Deletes lists all that removes rows from one data file.
 type Deletes struct {
 	Vector *Vector `json:",omitempty"`
-	// Positions are Parquet files with the columns file_path and pos. Their rows apply if
-	// file_path equals Path.
-	Positions []File `json:",omitempty"`
-	Path      string `json:",omitempty"`
-	// Equalities has only the files that apply, by partition and sequence number.
-	Equalities []Equality `json:",omitempty"`
+	// These have the snapshot's delete files that apply, by partition and sequence number.
+	Positions, Equalities Runs `json:",omitempty"`
+	// Path is the file_path of the data file in its position delete files.
+	Path string `json:",omitempty"`
 }
 
 // Vector is a deletion vector. Its content is the bytes D1 D3 39 64, followed by a 64-bit

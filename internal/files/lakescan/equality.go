@@ -2,18 +2,16 @@ package lakescan
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
-	"sync"
 
+	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/datum"
 	"skein/internal/files/lake"
 	"skein/sqlstate"
 )
-
-// keyBytes is the assumed memory of a key besides its content.
-const keyBytes = 64
 
 // key locates the fields of an equality delete. Each path has the position of a column, and
 // then those of the fields of nested structs.
@@ -59,120 +57,100 @@ func (k key) pack(dst []byte, b *columnar.Batch, row int) []byte {
 	return dst
 }
 
-// keySet has the rows of all equality delete files with the same fields, so that a data row
-// is looked up once.
+// keySet is the equality delete files of a group that compare the same fields.
 type keySet struct {
 	key
-	last  map[string]int32 // in links, from 1
-	links []link
+	prefix []byte  // sets its keys apart from those of the other sets
+	files  []int32 // in ascending order
 }
 
-// link says that a delete file has a key.
-type link struct {
-	file     int32 // in header.Equalities
-	previous int32 // the link of another file with the key, or 0
+// packer turns the keys of a set into byte strings.
+type packer struct {
+	key
+	prefix []byte
+	out    columnar.Vector
 }
 
-// equalityIndex has the equality deletes of a Scanner's files. It is immutable once it is loaded.
-type equalityIndex struct {
-	mu   sync.Mutex
-	sets []*keySet // by header.Equalities; nil until it is loaded
+// newPacker adds the columns that the packer needs.
+func (set *keySet) newPacker(columns *[]int) *packer {
+	return &packer{key: set.among(columns), prefix: set.prefix}
 }
 
-func (s *Scanner) loadEqualities(ctx context.Context) ([]*keySet, error) {
-	s.keys.mu.Lock()
-	defer s.keys.mu.Unlock()
-	if s.keys.sets != nil {
-		return s.keys.sets, nil
-	}
-	sets, byFields := make([]*keySet, len(s.Equalities)), map[string]*keySet{}
-	for _, l := range s.layouts {
-		for _, at := range l.Equalities {
-			if sets[at] != nil {
-				continue
-			}
-			k, err := s.keyOf(s.Equalities[at])
-			if err != nil {
-				return nil, err
-			}
-			name := fmt.Sprint(k)
-			if byFields[name] == nil {
-				byFields[name] = &keySet{key: k, last: map[string]int32{}}
-			}
-			sets[at] = byFields[name]
-			if err := s.readEquality(ctx, at, sets[at]); err != nil {
-				return nil, err
-			}
+// packersOf returns a packer for each set that applies to a data file.
+func packersOf(m *member, sets []*keySet, columns *[]int) (all []*packer) {
+	for _, set := range sets {
+		if m.applies.HasAny(set.files...) {
+			all = append(all, set.newPacker(columns))
 		}
 	}
-	s.keys.sets = sets
-	return sets, nil
+	return all
 }
 
-// readEquality adds the rows of a delete file to a set.
-func (s *Scanner) readEquality(ctx context.Context, at int, set *keySet) error {
+// keys returns the key of each row. They are valid until the next call.
+func (p *packer) keys(b *columnar.Batch) *columnar.Vector {
+	data, offsets := p.out.Data[:0], append(p.out.Offsets[:0], 0)
+	for row := range b.Len {
+		data = p.pack(append(data, p.prefix...), b, row)
+		offsets = append(offsets, int32(len(data)))
+	}
+	p.out = columnar.Vector{Type: catalog.Bytea, Len: b.Len, Data: data, Offsets: offsets}
+	return &p.out
+}
+
+// loadEqualities gives a group an index of its keys, or its members their deleted positions.
+func (s *Scanner) loadEqualities(ctx context.Context, g *deleteGroup) (err error) {
+	var sets []*keySet
+	byFields := map[string]*keySet{}
+	for _, at := range g.deleteFiles() {
+		k, err := s.keyOf(s.Equalities[at])
+		if err != nil {
+			return err
+		}
+		name := fmt.Sprint(k)
+		if byFields[name] == nil {
+			byFields[name] = &keySet{key: k, prefix: binary.AppendUvarint(nil, uint64(len(sets)))}
+			sets = append(sets, byFields[name])
+		}
+		byFields[name].files = append(byFields[name].files, at)
+	}
+	if g.keys, err = s.indexKeys(ctx, sets); s.memory.spillsAfter(err) {
+		return s.sortKeys(ctx, g, sets)
+	}
+	return err
+}
+
+// readKeys calls visit concurrently with the keys in the delete files of some sets.
+func (s *Scanner) readKeys(ctx context.Context, sets []*keySet, visit func(file int32, keys *columnar.Vector) error) error {
+	for _, set := range sets {
+		size := func(i int) int64 { return s.Equalities[set.files[i]].Size }
+		if err := s.readAll(ctx, len(set.files), size, func(ctx context.Context, i int) error {
+			file, err := s.openEquality(ctx, set.files[i], set.key)
+			if err != nil {
+				return err
+			}
+			var columns []int
+			p := set.newPacker(&columns)
+			return file.each(ctx, columns, func(b *columnar.Batch) error { return visit(set.files[i], p.keys(b)) })
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Scanner) openEquality(ctx context.Context, at int32, k key) (*parquetFile, error) {
 	file, err := openParquet(ctx, s.store, s.Equalities[at].File, s.Fields, s.ByID, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, path := range set.key {
+	for _, path := range k {
 		matches, fields := file.columns, s.Fields
 		for _, i := range path {
 			if matches[i].at < 0 {
-				return sqlstate.New(sqlstate.DataCorrupted, "the equality delete file %s lacks its field %q", file.url, fields[i].Name)
+				return nil, sqlstate.New(sqlstate.DataCorrupted, "the equality delete file %s lacks its field %q", file.url, fields[i].Name)
 			}
 			matches, fields = matches[i].parts, fields[i].Children
 		}
 	}
-	var columns []int
-	var packed []byte
-	k := set.among(&columns)
-	return file.each(ctx, columns, func(b *columnar.Batch) error {
-		bytes := 0
-		for row := range b.Len {
-			packed = k.pack(packed[:0], b, row)
-			set.links = append(set.links, link{int32(at), set.last[string(packed)]})
-			set.last[string(packed)] = int32(len(set.links))
-			bytes += keyBytes + len(packed)
-		}
-		return s.reserve(bytes)
-	})
-}
-
-// probe tests the rows of one data file against a keySet.
-type probe struct {
-	set     *keySet
-	key     key
-	applies []int // the delete files, in ascending order
-	packed  []byte
-}
-
-// probes returns the probes of a data file. It adds the columns that they need.
-func (s *Scanner) probes(ctx context.Context, l *layout, columns *[]int) (all []probe, _ error) {
-	if len(l.Equalities) == 0 {
-		return nil, nil
-	}
-	sets, err := s.loadEqualities(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, at := range l.Equalities {
-		if !slices.ContainsFunc(all, func(p probe) bool { return p.set == sets[at] }) {
-			all = append(all, probe{set: sets[at], key: sets[at].among(columns), applies: l.Equalities})
-		}
-	}
-	return all, nil
-}
-
-// filter removes the deleted rows from sel.
-func (p *probe) filter(b *columnar.Batch, sel []int32) []int32 {
-	return slices.DeleteFunc(sel, func(row int32) bool {
-		p.packed = p.key.pack(p.packed[:0], b, int(row))
-		for at := p.set.last[string(p.packed)]; at > 0; at = p.set.links[at-1].previous {
-			if _, applies := slices.BinarySearch(p.applies, int(p.set.links[at-1].file)); applies {
-				return true
-			}
-		}
-		return false
-	})
+	return file, nil
 }

@@ -44,8 +44,9 @@ type layout struct {
 	Constants map[int32]image `json:",omitempty"`
 	Vector    *lake.Vector    `json:",omitempty"`
 	Path      string          `json:",omitempty"`
-	// These are positions in the header's lists, in ascending order.
-	Positions, Equalities []int `json:",omitempty"`
+
+	Positions, Equalities deleteList `json:",omitempty"`
+	positions, equalities member     // set by a Scanner
 }
 
 // field is a lake.Field that survives encoding/json.

@@ -47,15 +47,19 @@ func NewPlan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, foote
 	if snapshot, err = t.Select(ctx, upTo(len(snapshot.Fields)), nil); err != nil {
 		return nil, err
 	}
-	return t.Plan(ctx, s, snapshot, footers)
+	return t.Plan(ctx, s, snapshot, footers, true)
 }
 
 // Plan checks the paths in a result of Select against the roots, and plans its scan. With footers,
 // it opens each data file, and the parts are row groups. Otherwise each file is one part.
-func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, footers bool) (*Plan, error) {
-	p := &planning{table: t, store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, positions: map[lake.File]int{}, equalities: map[lake.File]int{}}
+// deleteRuns says that compat.DeleteRuns is open.
+func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, footers, deleteRuns bool) (*Plan, error) {
+	p := &planning{table: t, store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, lister: deleteLister{withRuns: deleteRuns}}
 	var err error
 	if p.Fields, err = resolvedFields(slices.Concat(snapshot.Fields, snapshot.Dropped)); err != nil {
+		return nil, err
+	}
+	if err := p.addDeleteFiles(snapshot); err != nil {
 		return nil, err
 	}
 	plan := &Plan{Schema: t.Schema, Files: make([]planner.File, len(snapshot.Files))}
@@ -76,9 +80,9 @@ func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapsho
 // planning is one call of Table.Plan.
 type planning struct {
 	header
-	table                 *Table
-	store                 *store.Store
-	positions, equalities map[lake.File]int // in the header's lists
+	table  *Table
+	store  *store.Store
+	lister deleteLister
 }
 
 // planFiles describes files in planned, and returns their parts.
@@ -112,7 +116,7 @@ func (p *planning) planFiles(ctx context.Context, files []lake.DataFile, planned
 	return slices.Concat(parts...), nil
 }
 
-// layOut returns the layout of a data file, and adds its delete files to the header.
+// layOut returns the layout of a data file.
 func (p *planning) layOut(ctx context.Context, f *lake.DataFile) (_ *layout, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -129,29 +133,10 @@ func (p *planning) layOut(ctx context.Context, f *lake.DataFile) (_ *layout, err
 	if f.Vector != nil && f.Vector.Inline == nil {
 		named = append(named, f.Vector.File.URL)
 	}
-	for _, d := range f.Positions {
-		if _, known := p.positions[d]; !known {
-			p.positions[d], p.Positions, named = len(p.Positions), append(p.Positions, d), append(named, d.URL)
-		}
-		l.Path, l.Positions = f.Path, append(l.Positions, p.positions[d])
+	if err := p.lister.fill(l, f); err != nil {
+		return nil, err
 	}
-	for _, d := range f.Equalities {
-		if _, known := p.equalities[d.File]; !known {
-			if _, err := p.keyOf(d); err != nil {
-				return nil, err
-			}
-			p.equalities[d.File], p.Equalities, named = len(p.Equalities), append(p.Equalities, d), append(named, d.URL)
-		}
-		l.Equalities = append(l.Equalities, p.equalities[d.File])
-	}
-	slices.Sort(l.Positions)
-	slices.Sort(l.Equalities)
-	for _, url := range named {
-		if _, err := p.store.Resolve(url); err != nil {
-			return nil, fmt.Errorf("a file in the table's metadata: %w", err)
-		}
-	}
-	return l, nil
+	return l, p.checkPaths(named)
 }
 
 // parts returns the parts of a data file, with the bounds of the metadata where the footer has none.

@@ -105,23 +105,24 @@ func TestEqualityDeletes(t *testing.T) {
 	s, dir := laketest.Store(t)
 	const rows = `[{"n": 1, "s": "a", "p": {"x": 1}}, {"n": 2, "p": {"x": 1}}, {"n": 3, "s": ""}, {"n": 4, "s": "a", "p": {}}, {"n": 5, "s": "b", "p": {"x": 2}, "dropped": 9}]`
 	data := laketest.WriteParquet(t, dir+"/data", rows, 2, stored...)
-	equality := func(name, rows string, ids []int32, fields ...arrow.Field) lake.Equality {
-		return lake.Equality{File: laketest.WriteParquet(t, dir+"/"+name, rows, 2, fields...), IDs: ids}
+	snapshot := &lake.Snapshot{ByID: true, Fields: fields, Dropped: []lake.Field{leaf(5, "dropped", catalog.Integer)}}
+	equality := func(name, rows string, ids []int32, fields ...arrow.Field) int32 {
+		snapshot.Equalities = append(snapshot.Equalities, lake.Equality{File: laketest.WriteParquet(t, dir+"/"+name, rows, 2, fields...), IDs: ids})
+		return int32(len(snapshot.Equalities) - 1)
 	}
 	one := equality("one", `[{"n": 1}, {"n": 3}]`, []int32{1}, column(1, "n", catalog.BigInt))
 	two := equality("two", `[{"n": 2}, {"n": 3}]`, []int32{1}, stored[0])
 	null := equality("null", `[{"s": null}]`, []int32{2}, stored[1])
 	pair := equality("pair", `[{"s": "a", "p": null}, {"s": "", "p": {"x": null}}, {"s": "b", "p": {"x": 1}}]`, []int32{4, 2}, stored[1:3]...)
 	dropped := equality("dropped", `[{"dropped": 9}]`, []int32{5}, stored[3])
-	snapshot := &lake.Snapshot{ByID: true, Fields: fields, Dropped: []lake.Field{leaf(5, "dropped", catalog.Integer)}}
 	var want []int64
 	for _, c := range []struct {
-		deletes []lake.Equality
+		deletes lake.Runs
 		left    []int64
 	}{
-		{[]lake.Equality{one}, []int64{2, 4, 5}}, {[]lake.Equality{two}, []int64{1, 4, 5}}, {[]lake.Equality{two, one}, []int64{4, 5}},
-		{nil, []int64{1, 2, 3, 4, 5}}, {[]lake.Equality{null}, []int64{1, 3, 4, 5}}, {[]lake.Equality{pair}, []int64{1, 2, 5}},
-		{[]lake.Equality{dropped, pair, one}, []int64{2}},
+		{lake.RunsOf(one), []int64{2, 4, 5}}, {lake.RunsOf(two), []int64{1, 4, 5}}, {lake.RunsOf(two, one), []int64{4, 5}},
+		{nil, []int64{1, 2, 3, 4, 5}}, {lake.RunsOf(null), []int64{1, 3, 4, 5}}, {lake.RunsOf(pair), []int64{1, 2, 5}},
+		{lake.RunsOf(dropped, pair, one), []int64{2}},
 	} {
 		snapshot.Files, want = append(snapshot.Files, lake.DataFile{File: data, Rows: 5, Deletes: lake.Deletes{Equalities: c.deletes}}), append(want, c.left...)
 	}
@@ -135,9 +136,9 @@ func TestEqualityDeletes(t *testing.T) {
 	if _, _, err := scan(t, s, snapshot, mem.NewBudget("query", 100, nil), nil); !mem.IsOutOfMemory(err) {
 		t.Errorf("got %v, want a lack of memory", err)
 	}
-	snapshot.Files = []lake.DataFile{{File: data, Rows: 5, Deletes: lake.Deletes{Equalities: []lake.Equality{{File: one.File, IDs: []int32{2}}}}}}
+	snapshot.Equalities[one].IDs[0] = 2
 	fails(t, s, snapshot, sqlstate.DataCorrupted, `lacks its field "s"`)
-	snapshot.Files[0].Equalities[0].IDs[0] = 77
+	snapshot.Equalities[one].IDs[0] = 77
 	fails(t, s, snapshot, sqlstate.FeatureNotSupported, "field 77")
 }
 
@@ -212,9 +213,9 @@ func TestPositionDeletes(t *testing.T) {
 	}
 	framed := laketest.Frame(laketest.Vector(vector...))
 	snapshot := &lake.Snapshot{ByID: true, Fields: fields, Files: []lake.DataFile{{File: write("data", content, stored), Rows: rows, Deletes: lake.Deletes{
-		Path: "mine", Positions: []lake.File{write("p1", listed[:600], positions), write("p2", listed[500:], positions)},
+		Path: "mine", Positions: lake.RunsOf(0, 1),
 		Vector: &lake.Vector{File: laketest.WriteFile(t, dir+"/v", append([]byte("PFA1"), framed...)), Offset: 4, Length: int64(len(framed)), Rows: int64(len(vector))},
-	}}}}
+	}}}, Positions: []lake.File{write("p1", listed[:600], positions), write("p2", listed[500:], positions)}}
 	for _, groups := range [][]int{{0, 1, 2, 3}, {1}, {0, 3}} {
 		want := slices.DeleteFunc(slices.Clone(live), func(n int64) bool { return !slices.Contains(groups, int(n/groupRows)) })
 		budget := mem.NewBudget("query", 1<<20, nil)
@@ -237,8 +238,8 @@ func TestMetadataThatDoesNotFit(t *testing.T) {
 		text   string
 	}{
 		{func(f *lake.DataFile) { f.File = outside }, sqlstate.InsufficientPrivilege, "file_roots"},
-		{func(f *lake.DataFile) { f.Positions = []lake.File{outside} }, sqlstate.InsufficientPrivilege, "file_roots"},
-		{func(f *lake.DataFile) { f.Equalities = []lake.Equality{{File: outside, IDs: []int32{1}}} }, sqlstate.InsufficientPrivilege, "file_roots"},
+		{func(f *lake.DataFile) { f.Positions = lake.RunsOf(0) }, sqlstate.InsufficientPrivilege, "file_roots"},
+		{func(f *lake.DataFile) { f.Equalities = lake.RunsOf(0) }, sqlstate.InsufficientPrivilege, "file_roots"},
 		{func(f *lake.DataFile) { f.Vector = &lake.Vector{File: outside} }, sqlstate.InsufficientPrivilege, "file_roots"},
 		{func(f *lake.DataFile) { f.URL += "x" }, sqlstate.UndefinedFile, "does not exist"},
 		{func(f *lake.DataFile) { f.Size++ }, sqlstate.DataCorrupted, "bytes, but"},
@@ -246,7 +247,7 @@ func TestMetadataThatDoesNotFit(t *testing.T) {
 		{func(f *lake.DataFile) { f.Vector = damaged }, sqlstate.DataCorrupted, "checksum"},
 		{func(f *lake.DataFile) { f.Vector = &lake.Vector{Inline: laketest.Vector(0), Rows: 2} }, sqlstate.DataCorrupted, "has 1 rows"},
 		{func(f *lake.DataFile) { f.Vector = &lake.Vector{Inline: laketest.Vector(1 << 32), Rows: 1} }, sqlstate.DataCorrupted, "position 4294967296"},
-		{func(f *lake.DataFile) { f.Positions = []lake.File{data} }, sqlstate.DataCorrupted, "without file_path"},
+		{func(f *lake.DataFile) { f.Positions = lake.RunsOf(1) }, sqlstate.DataCorrupted, "without file_path"},
 		{func(f *lake.DataFile) { f.Constants = map[int32]lake.Value{1: "x"} }, sqlstate.DataCorrupted, "of type bigint"},
 		{func(f *lake.DataFile) {
 			f.File = laketest.WriteParquet(t, dir+"/text", `[{}, {}]`, 10, column(1, "n", catalog.Text))
@@ -256,6 +257,7 @@ func TestMetadataThatDoesNotFit(t *testing.T) {
 		}, sqlstate.DataCorrupted, "no field ids"},
 	} {
 		snapshot := &lake.Snapshot{ByID: true, Fields: fields, Files: []lake.DataFile{{File: data, Rows: 2}}}
+		snapshot.Positions, snapshot.Equalities = []lake.File{outside, data}, []lake.Equality{{File: outside, IDs: []int32{1}}}
 		c.change(&snapshot.Files[0])
 		fails(t, s, snapshot, c.code, c.text)
 	}

@@ -4,14 +4,15 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 	"sync"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
+	"golang.org/x/sync/semaphore"
 
 	"skein/columnar"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/operator"
 	"skein/internal/files/lake"
 	"skein/internal/files/source"
 	"skein/internal/files/store"
@@ -19,40 +20,40 @@ import (
 	"skein/sqlstate"
 )
 
-// memoryUser names the deletes in the errors of a budget.
-const memoryUser = "the deletes of a table's files"
-
-// Scanner reads some files of a Plan. It reads each delete file once, and holds its content
-// until Close. It is safe for concurrent use.
+// Scanner reads some files of a Plan. It keeps the deletes that it has read until Close, in
+// memory or on disk. It is safe for concurrent use.
 type Scanner struct {
 	header
 	store   *store.Store
 	files   []planner.File
 	layouts []layout
 	budget  *mem.Budget
-
-	positions []positionFile // by the header's list
-	keys      equalityIndex
-
-	mu      sync.Mutex
-	account *mem.Account
+	memory  *deleteMemory
+	readers *semaphore.Weighted // see readAll
 }
 
 // NewScanner returns a Scanner of files, of which the first has the header. The store checks
 // each path against its roots. The deletes count against budget, which may be nil.
 func NewScanner(s *store.Store, files []planner.File, budget *mem.Budget) (*Scanner, error) {
-	scanner := &Scanner{store: s, files: files, layouts: make([]layout, len(files)), budget: budget}
+	scanner := &Scanner{store: s, files: files, layouts: make([]layout, len(files)), readers: semaphore.NewWeighted(concurrentReads)}
+	var positions, equalities []*member
 	for i, f := range files {
 		if err := scanner.decode(i); err != nil {
 			return nil, sqlstate.New(sqlstate.ProtocolViolation, "the layout of %s is malformed: %w", f.URL, err)
 		}
+		positions, equalities = append(positions, &scanner.layouts[i].positions), append(equalities, &scanner.layouts[i].equalities)
 	}
-	scanner.account = budget.Account(memoryUser)
+	formGroups(positions)
+	formGroups(equalities)
+	scanner.SpillWith(&operator.Env{Budget: budget})
 	return scanner, nil
 }
 
+// SpillWith lets the deletes use the budget and the spill space of env. Call it before the first read.
+func (s *Scanner) SpillWith(env *operator.Env) { s.budget, s.memory = env.Budget, newDeleteMemory(env) }
+
 // decode reads the layout of a file. It refuses unknown fields, which may describe deletes.
-func (s *Scanner) decode(file int) error {
+func (s *Scanner) decode(file int) (err error) {
 	d := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(s.files[file].Layout, []byte(headerMark))))
 	d.DisallowUnknownFields()
 	if file == 0 {
@@ -62,34 +63,24 @@ func (s *Scanner) decode(file int) error {
 		if err := resolveTypes(s.Fields); err != nil {
 			return err
 		}
-		s.positions = make([]positionFile, len(s.Positions))
 	}
 	l := &s.layouts[file]
 	if err := d.Decode(l); err != nil {
 		return err
 	}
-	if !within(l.Positions, len(s.Positions)) || !within(l.Equalities, len(s.Equalities)) {
-		return errors.New("it names an unknown delete file")
+	l.positions.file, l.equalities.file = file, file
+	if l.positions.applies, err = l.Positions.runs(len(s.Positions)); err == nil {
+		l.equalities.applies, err = l.Equalities.runs(len(s.Equalities))
 	}
-	for _, at := range l.Positions {
-		s.positions[at].paths = append(s.positions[at].paths, l.Path)
-	}
-	return nil
+	return err
 }
 
 func within(positions []int, n int) bool {
 	return !slices.ContainsFunc(positions, func(at int) bool { return at < 0 || at >= n })
 }
 
-// reserve accounts for memory that is held until Close.
-func (s *Scanner) reserve(bytes int) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.account.Reserve(int64(bytes))
-}
-
-// Close releases the memory of the deletes. All streams must be closed.
-func (s *Scanner) Close() { s.account.Close() }
+// Close releases the memory and the files of the deletes. All streams must be closed.
+func (s *Scanner) Close() { s.memory.close() }
 
 // File is a data file. Its streams share the footer. It is safe for concurrent use.
 type File struct {
@@ -157,10 +148,10 @@ func (f *File) Read(ctx context.Context, o ReadOptions) (source.Batches, error) 
 	if l.Vector == nil && len(l.Positions)+len(l.Equalities) == 0 || len(groups) == 0 {
 		return file.read(ctx, groups, o.Columns, o.Parallelism)
 	}
-	rows := &liveRows{starts: file.starts, groups: groups, width: len(o.Columns), account: s.budget.Account(memoryUser)}
+	rows := &liveRows{counter: rowCounter{starts: file.starts, groups: groups}, width: len(o.Columns), account: s.budget.Account(memoryUser)}
 	columns := slices.Clone(o.Columns)
 	if rows.deleted, err = s.deletedPositions(ctx, file.url, file.rows(), l, rows.account); err == nil {
-		rows.probes, err = s.probes(ctx, l, &columns)
+		rows.probe, err = newProbe(&l.equalities, &columns)
 	}
 	if err == nil {
 		rows.in, err = file.read(ctx, groups, columns, o.Parallelism)
@@ -172,18 +163,31 @@ func (f *File) Read(ctx context.Context, o ReadOptions) (source.Batches, error) 
 	return rows, nil
 }
 
-// liveRows leaves the deleted rows out of the batches of a file.
-type liveRows struct {
-	in      source.Batches // a batch lies within one row group
-	width   int            // the further columns of in serve the probes
-	deleted *roaring64.Bitmap
-	probes  []probe
-	account *mem.Account
-
+// rowCounter follows the batches of some row groups. A batch lies within one row group.
+type rowCounter struct {
 	starts    []int64
 	groups    []int // not yet begun
 	next, end int64 // positions in the current row group
-	ahead     roaring64.IntPeekable64
+}
+
+// advance returns the position in the file of the first of the next n rows.
+func (c *rowCounter) advance(n int) int64 {
+	for c.next == c.end {
+		g := c.groups[0]
+		c.next, c.end, c.groups = c.starts[g], c.starts[g+1], c.groups[1:]
+	}
+	c.next += int64(n)
+	return c.next - int64(n)
+}
+
+// liveRows leaves the deleted rows out of the batches of a file.
+type liveRows struct {
+	in      source.Batches
+	width   int // the further columns of in serve the probe
+	deleted *roaring64.Bitmap
+	probe   *probe // may be nil
+	account *mem.Account
+	counter rowCounter
 
 	sel     []int32
 	buffers []*columnar.Vector
@@ -198,8 +202,8 @@ func (r *liveRows) Next() (*columnar.Batch, error) {
 			return nil, err
 		}
 		r.selectByPosition(in.Len)
-		for i := range r.probes {
-			r.sel = r.probes[i].filter(in, r.sel)
+		if r.probe != nil {
+			r.sel = r.probe.filter(in, r.sel)
 		}
 		if len(r.sel) == 0 {
 			continue
@@ -220,22 +224,18 @@ func (r *liveRows) Next() (*columnar.Batch, error) {
 
 // selectByPosition sets r.sel to those of the next n rows whose positions are not deleted.
 func (r *liveRows) selectByPosition(n int) {
-	for r.next == r.end {
-		g := r.groups[0]
-		r.next, r.end, r.groups, r.ahead = r.starts[g], r.starts[g+1], r.groups[1:], r.deleted.Iterator()
-		r.ahead.AdvanceIfNeeded(uint64(r.next))
-	}
+	first, ahead := uint64(r.counter.advance(n)), r.deleted.Iterator()
+	ahead.AdvanceIfNeeded(first)
 	r.sel = r.sel[:0]
 	for row := 0; row < n; row++ {
 		stop := n
-		if r.ahead.HasNext() && r.ahead.PeekNext() < uint64(r.next)+uint64(n) {
-			stop = int(int64(r.ahead.Next()) - r.next)
+		if ahead.HasNext() && ahead.PeekNext() < first+uint64(n) {
+			stop = int(ahead.Next() - first)
 		}
 		for ; row < stop; row++ {
 			r.sel = append(r.sel, int32(row))
 		}
 	}
-	r.next += int64(n)
 }
 
 // Close implements source.Batches.

@@ -3,17 +3,19 @@ package lakescan
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 
 	"skein/columnar"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/operator"
 	"skein/internal/files/source"
 	"skein/internal/files/store"
 	"skein/planner"
 )
 
-// maxDeleteBytes bounds the deletes that Plan.Read holds in memory.
-const maxDeleteBytes = 2 << 30
+// readBudget is the memory budget of Plan.Read. Its deletes spill to the system's temporary folder.
+const readBudget = 1 << 30
 
 // Read returns some columns of all rows in this process, one file after another. It tells
 // done, which may be nil, of each file that has been read.
@@ -22,10 +24,12 @@ func (p *Plan) Read(ctx context.Context, s *store.Store, columns []int, parallel
 	if len(files) > 0 {
 		files[0].Layout = slices.Concat(p.Header, files[0].Layout)
 	}
-	scanner, err := NewScanner(s, files, mem.NewBudget("reader", maxDeleteBytes, nil))
+	scanner, err := NewScanner(s, files, nil)
 	if err != nil {
 		return nil, err
 	}
+	env := operator.Env{Budget: mem.NewBudget("reader", readBudget, nil).Until(ctx), SpillDir: os.TempDir()}
+	scanner.SpillWith(env.Shared())
 	return &sequence{ctx: ctx, scanner: scanner, options: ReadOptions{Columns: columns, Parallelism: parallelism}, done: done}, nil
 }
 

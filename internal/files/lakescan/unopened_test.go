@@ -15,11 +15,11 @@ func TestCountFromMetadata(t *testing.T) {
 	equal := lake.Equality{File: laketest.WriteParquet(t, dir+"/e", `[{"n": 1}]`, 10, stored[0]), IDs: []int32{1}}
 	for want, file := range map[int]lake.DataFile{
 		10_000: {File: absent, Rows: 10_000},
-		7:      {File: absent, Rows: 10, Deletes: lake.Deletes{Path: "mine", Positions: []lake.File{listed}, Vector: &lake.Vector{Inline: laketest.Vector(0, 1), Rows: 2}}},
+		7:      {File: absent, Rows: 10, Deletes: lake.Deletes{Path: "mine", Positions: lake.RunsOf(0), Vector: &lake.Vector{Inline: laketest.Vector(0, 1), Rows: 2}}},
 		3:      {File: data, Rows: -1},
-		1:      {File: data, Rows: 3, Deletes: lake.Deletes{Equalities: []lake.Equality{equal}}},
+		1:      {File: data, Rows: 3, Deletes: lake.Deletes{Equalities: lake.RunsOf(0)}},
 	} {
-		plan, err := lakescan.NewPlan(t.Context(), s, &lake.Snapshot{ByID: true, Fields: fields, Files: []lake.DataFile{file}}, false)
+		plan, err := lakescan.NewPlan(t.Context(), s, &lake.Snapshot{ByID: true, Fields: fields, Files: []lake.DataFile{file}, Positions: []lake.File{listed}, Equalities: []lake.Equality{equal}}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
