@@ -149,6 +149,8 @@ func (s *fileScan) explain(err error) error {
 	switch {
 	case e.Code == sqlstate.UndefinedFile && s.table != nil:
 		return sqlstate.New(e.Code, "worker %d cannot read a file of the table: %s", s.service.node.ID(), e.Message).WithHint("%s %s", e.Hint, sameFiles)
+	case e.Code == sqlstate.InsufficientPrivilege && s.table != nil && s.table.Loan != nil:
+		return sqlstate.New(e.Code, "worker %d: %s", s.service.node.ID(), e.Message).WithHint("%s", e.Hint)
 	case e.Code == sqlstate.UndefinedFile, e.Code == sqlstate.InsufficientPrivilege:
 		return sqlstate.New(e.Code, "worker %d cannot read a file that the gateway has listed: %s", s.service.node.ID(), e.Message).WithHint(sameFiles)
 	}
@@ -174,6 +176,9 @@ type fileScanOp struct {
 
 // Next returns the next batch of the current task, or of a new one.
 func (o *fileScanOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	if o.table != nil {
+		ctx = o.table.Loan.Context(ctx)
+	}
 	batch, err := o.next(ctx)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)

@@ -41,14 +41,18 @@ func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planne
 	if err != nil {
 		return nil, nil, err
 	}
-	key := sha256.Sum256(fmt.Appendf(nil, "%x %q %s", cacheKey(request, nil), caller.LocalOf(ctx).Directory, table.Key))
+	if table.Loan != nil {
+		table.Loan.Gate(r.Compatibility())
+	}
+	ctx, scope := table.Loan.Context(ctx), table.Loan.Scope()
+	key := sha256.Sum256(fmt.Appendf(nil, "%x %q %q %s", cacheKey(request, nil), scope, caller.LocalOf(ctx).Directory, table.Key))
 	found, err := r.once(ctx, key, nil, func() (*inspection, int, error) {
 		snapshot, err := table.Load(ctx)
 		if err != nil {
 			return nil, 0, err
 		}
 		t := &lakeTable{resolver: r, key: key, bytes: snapshot.Bytes + columnBytes*len(snapshot.Fields)}
-		if t.Table, err = lakescan.NewTable(snapshot, r.metadata); err != nil {
+		if t.Table, err = lakescan.NewTable(snapshot, r.metadata.In(scope)); err != nil {
 			return nil, 0, err
 		}
 		t.set = planner.FileSet{
@@ -65,7 +69,7 @@ func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planne
 		}
 		return &inspection{set: &t.set, schema: t.Schema}, t.bytes, nil
 	})
-	return found.set, found.schema, err
+	return withLoan(ctx, found.set), found.schema, err
 }
 
 // lakeTable is a snapshot whose files are not listed yet.

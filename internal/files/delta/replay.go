@@ -176,8 +176,8 @@ func (s *segment) locate(folder, uri string) (string, error) {
 		}
 	} else if name[0] != '/' {
 		name = folder + name
-	} else if bucket, ok := strings.CutPrefix(folder, "s3://"); ok {
-		name = "s3://" + bucket[:strings.IndexByte(bucket, '/')] + name
+	} else if scheme, bucket, ok := strings.Cut(folder, "://"); ok {
+		name = scheme + "://" + bucket[:strings.IndexByte(bucket, '/')] + name
 	}
 	// A removed file need not be beneath a root. The scan checks those that it reads.
 	if resolved, err := s.store.Resolve(name); err == nil {

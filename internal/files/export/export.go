@@ -62,6 +62,7 @@ type Job struct {
 	old   []string // files to remove at the end
 	parts []part
 	table *iceberg.Append // nil unless the target is an Iceberg table
+	loan  *store.Loan     // nil unless that table is in a catalog
 }
 
 // part is a file that a fragment has written.
@@ -153,6 +154,7 @@ func (j *Job) Visible() bool { return !isFolder(j.Plan) && len(j.parts) > 0 }
 // Commit makes the recorded files visible and returns their row count. If that fails, it
 // hides them again.
 func (j *Job) Commit(ctx context.Context) (rows int64, err error) {
+	ctx = j.loan.Context(ctx)
 	for _, p := range j.parts {
 		rows += p.rows
 	}
@@ -204,6 +206,7 @@ func (j *Job) Commit(ctx context.Context) (rows int64, err error) {
 
 // Close removes the statement's hidden files, even if ctx has ended.
 func (j *Job) Close(ctx context.Context) error {
+	ctx = j.loan.Context(ctx)
 	if !isFolder(j.Plan) {
 		return nil
 	}

@@ -21,6 +21,12 @@ func isIceberg(plan *planner.FileWrite) bool { return plan.Format.Name == string
 // BeginIceberg is Begin for a plan whose target is an Iceberg table. It also returns the query
 // to run in place of rows.
 func BeginIceberg(ctx context.Context, files *store.Store, to iceberg.Target, plan planner.FileWrite, rows planner.Node) (*Job, planner.Node, error) {
+	var loan *store.Loan
+	if to.Catalog != nil {
+		loan = to.Catalog.Loan()
+		loan.Gate(to.Cluster)
+		ctx = loan.Context(ctx)
+	}
 	table, err := iceberg.BeginAppend(ctx, files, to, rows, plan.Schema)
 	if err != nil {
 		return nil, nil, err
@@ -29,13 +35,16 @@ func BeginIceberg(ctx context.Context, files *store.Store, to iceberg.Target, pl
 	if err != nil {
 		return nil, nil, err
 	}
+	if plan.Loan, err = loan.Encode(ctx); err != nil {
+		return nil, nil, err
+	}
 	plan.URL, plan.PartitionBy = table.DataFolder(), table.PartitionBy
 	plan.Schema = arrow.NewSchema(table.Rows.Schema().Fields(), nil)
 	j, err := start(ctx, files, plan, Append, fields)
 	if err != nil {
 		return nil, nil, err
 	}
-	j.table = table
+	j.table, j.loan = table, loan
 	return j, table.Rows, nil
 }
 

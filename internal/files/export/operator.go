@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -37,13 +36,21 @@ func Writer(files *store.Store, node string, parallelism int) func(operator.Oper
 		if err := execerr.CheckOrdinals("PARTITION_BY", plan.PartitionBy, plan.Schema); err != nil {
 			return nil, err
 		}
-		return &fileWriteOp{fileSet: newFileSet(files, plan, parallelism), node: node, input: input, env: env}, nil
+		var loan *store.Loan
+		if len(plan.Loan) > 0 {
+			loan = new(store.Loan)
+			if err := loan.UnmarshalJSON(plan.Loan); err != nil {
+				return nil, err
+			}
+		}
+		return &fileWriteOp{fileSet: newFileSet(files, plan, parallelism), loan: loan, node: node, input: input, env: env}, nil
 	}
 }
 
 // fileWriteOp runs a planner.FileWrite.
 type fileWriteOp struct {
 	*fileSet
+	loan    *store.Loan // may be nil
 	node    string
 	input   operator.Operator
 	env     *operator.Env
@@ -59,7 +66,7 @@ func (o *fileWriteOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if !o.written {
 		o.written = true
 		if err := operator.LoadInTurn(ctx, o.env, o.writeAll); err != nil {
-			o.discard(ctx)
+			o.discard(o.loan.Context(ctx))
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
 			}
@@ -69,7 +76,8 @@ func (o *fileWriteOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	return o.report()
 }
 
-func (o *fileWriteOp) writeAll(ctx context.Context) error {
+func (o *fileWriteOp) writeAll(query context.Context) error {
+	ctx := o.loan.Context(query) // The input must not read with the target's keys.
 	defer o.abort()
 	account := o.env.Budget.Account("COPY TO")
 	defer account.Close()
@@ -82,7 +90,7 @@ func (o *fileWriteOp) writeAll(ctx context.Context) error {
 	}
 	for err == nil {
 		var b *columnar.Batch
-		if b, err = o.input.Next(ctx); err != nil || b == nil {
+		if b, err = o.input.Next(query); err != nil || b == nil {
 			break
 		}
 		if b.Rows() > 0 {
@@ -105,7 +113,7 @@ func (o *fileWriteOp) buffered() (bytes int64) {
 	if o.options.Format == writer.Parquet && o.upload != nil {
 		bytes = min(rowGroupBytes, o.parts[len(o.parts)-1].rows*int64(len(o.columns))*8)
 	}
-	if strings.HasPrefix(o.plan.URL, "s3://") {
+	if store.IsObject(o.plan.URL) {
 		bytes += min(uploadBytes, 2*o.bytes)
 	}
 	return bytes

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/files/store"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -15,6 +16,8 @@ import (
 // CatalogTable is a table's name in a REST catalog. The maps are messages of that protocol.
 type CatalogTable interface {
 	String() string
+	// Loan has the keys that came with the last Load or Create. It may be nil.
+	Loan() *store.Loan
 	// Load returns the metadata, or fails with UndefinedTable.
 	Load(ctx context.Context) ([]byte, error)
 	// Create returns the metadata of a new table. A staged one exists only after Commit.
@@ -36,8 +39,8 @@ func (a *Append) beginInCatalog(ctx context.Context, rows planner.Node, columns 
 	}
 	// Manifests record the store's paths, which the table's other readers must understand.
 	location := asFolder(storePath(a.base.Location))
-	if a.base.Location == "" || !strings.HasPrefix(location, "/") && !strings.HasPrefix(location, "s3://") {
-		return unsupported(a.name, "writing to a location that is neither a local folder nor in S3")
+	if a.base.Location == "" || !strings.HasPrefix(location, "/") && !store.IsObject(location) {
+		return unsupported(a.name, "writing to a location that is neither a local folder nor an s3:// or gs:// URL")
 	}
 	if a.folder, err = a.store.Resolve(location); err != nil {
 		return err

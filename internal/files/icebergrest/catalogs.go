@@ -1,7 +1,7 @@
 // Package icebergrest finds, lists and commits to Iceberg tables in the REST catalogs that an operator has configured.
 //
-// A catalog supplies only a table's metadata. Files are read through the server's own store,
-// so that its roots and credentials apply.
+// A catalog supplies a table's metadata, and may lend keys for its files. Files are read through the server's own store,
+// so that its roots and endpoints apply.
 package icebergrest
 
 import (
@@ -30,6 +30,8 @@ type Config struct {
 	SigV4     *SigV4 `yaml:"sigv4"`
 	// StageCreate is false for a catalog that cannot create a table with its first commit.
 	StageCreate *bool `yaml:"stage_create"`
+	// VendedCredentials is false if the catalog's storage keys are neither asked for nor used.
+	VendedCredentials *bool `yaml:"vended_credentials"`
 	// Token is a bearer token. The other fields below are for OAuth2's client credentials.
 	Token        string `yaml:"token"`
 	ClientID     string `yaml:"client_id"`
@@ -117,7 +119,9 @@ func (c *Catalogs) Open(ctx context.Context, s *store.Store, r lake.Request) (*l
 	if err != nil {
 		return nil, err
 	}
-	return iceberg.FromMetadata(s, t.String(), metadata, r.At), nil
+	found := iceberg.FromMetadata(s, t.String(), metadata, r.At)
+	found.Loan = t.loan
+	return found, nil
 }
 
 // Target returns the table that COPY TO writes for a path, which ends in a slash.
@@ -142,7 +146,13 @@ func (c *Catalogs) table(path string) (*table, error) {
 				WithHint("Write iceberg://catalog/namespace/table. No name may be empty or have a slash.")
 		}
 	}
-	return &table{c.byName[parts[0]], parts[1 : len(parts)-1], parts[len(parts)-1]}, nil
+	t := &table{catalog: c.byName[parts[0]], namespace: parts[1 : len(parts)-1], name: parts[len(parts)-1]}
+	if wanted := t.catalog.VendedCredentials; wanted == nil || *wanted {
+		t.loan = store.NewLoan(scheme+strings.Join(parts, "/"), func(ctx context.Context) {
+			_, _ = t.Load(ctx) // The old keys serve until they expire, which the store then reports.
+		})
+	}
+	return t, nil
 }
 
 // validName refuses a name that a server or a proxy could take for another endpoint.

@@ -168,7 +168,7 @@ func (l *listing) addTables(ctx context.Context, n *Namespace, wanted func(strin
 func (l *listing) addColumns(ctx context.Context, n *Namespace) error {
 	return inParallel(ctx, len(n.Tables), func(ctx context.Context, i int) error {
 		listed := &n.Tables[i]
-		t := &table{l.client, strings.Split(n.Name, "."), listed.Name}
+		t := &table{catalog: l.client, namespace: strings.Split(n.Name, "."), name: listed.Name}
 		metadata, err := t.Load(ctx)
 		if err == nil {
 			listed.Columns, err = iceberg.Columns(t.String(), metadata)

@@ -27,7 +27,8 @@ const (
 type request struct {
 	address, token, contentType string
 	body                        []byte
-	answer                      any // receives the JSON of status 200
+	answer                      any  // receives the JSON of status 200
+	wantsKeys                   bool // asks the catalog to lend storage keys
 	// changes says that the request is repeated only if the catalog asks for that.
 	changes bool
 	// inDoubt is set once the catalog may have carried out an attempt.
@@ -92,6 +93,9 @@ func (c *client) message(ctx context.Context, r *request) (*http.Request, error)
 	}
 	if r.token != "" {
 		m.Header.Set("Authorization", "Bearer "+r.token)
+	}
+	if r.wantsKeys {
+		m.Header.Set("X-Iceberg-Access-Delegation", "vended-credentials")
 	}
 	m.Header.Set("Accept", "application/json")
 	if c.SigV4 != nil {

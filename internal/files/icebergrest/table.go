@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"skein/internal/files/store"
 	"skein/sqlstate"
 )
 
@@ -15,6 +16,7 @@ type table struct {
 	catalog   *client
 	namespace []string
 	name      string
+	loan      *store.Loan // nil if no keys are wanted
 }
 
 func (t *table) String() string {
@@ -27,11 +29,7 @@ func (t *table) Load(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var answer struct {
-		Metadata json.RawMessage
-		Config   map[string]string
-	}
-	status, err := t.catalog.call(ctx, &request{address: s.tables(t.namespace) + "/" + escape(t.name), answer: &answer})
+	answer, status, err := t.borrow(ctx, &request{address: s.tables(t.namespace) + "/" + escape(t.name)})
 	if status != http.StatusOK {
 		t.catalog.settings.Store(nil) // The prefix may have changed.
 	}
@@ -42,23 +40,20 @@ func (t *table) Load(ctx context.Context) ([]byte, error) {
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "table %q does not exist in its Iceberg catalog", t)
 	case status != http.StatusOK:
 		return nil, t.catalog.refusal("table "+t.String(), status)
-	case strings.EqualFold(cmp.Or(answer.Config["scan-planning-mode"], s.get("scan-planning-mode")), "server"):
+	case strings.EqualFold(cmp.Or(answer.Config.text("scan-planning-mode"), s.get("scan-planning-mode")), "server"):
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "table %q requires scan planning by its catalog, which is not supported", t)
 	}
 	return answer.Metadata, nil
 }
 
-// post sends a change to the tables of the namespace, or to a path beneath them.
-func (t *table) post(ctx context.Context, path string, message, answer any) (status int, inDoubt bool, err error) {
+// change returns a POST to the tables of the namespace, or to a path beneath them.
+func (t *table) change(ctx context.Context, path string, message any) (*request, error) {
 	s, err := t.catalog.configuration(ctx)
 	if err != nil {
-		return 0, false, err
+		return nil, err
 	}
-	r := &request{address: s.tables(t.namespace) + path, contentType: "application/json", answer: answer, changes: true}
-	if r.body, err = json.Marshal(message); err == nil {
-		status, err = t.catalog.call(ctx, r)
-	}
-	return status, r.inDoubt, err
+	body, err := json.Marshal(message)
+	return &request{address: s.tables(t.namespace) + path, contentType: "application/json", body: body, answer: new(struct{}), changes: true}, err
 }
 
 func (t *table) conflict() error {
@@ -70,8 +65,11 @@ func (t *table) conflict() error {
 func (t *table) Create(ctx context.Context, definition map[string]any) (metadata []byte, staged bool, err error) {
 	staged = t.catalog.StageCreate == nil || *t.catalog.StageCreate
 	definition["name"], definition["stage-create"] = t.name, staged
-	var answer struct{ Metadata json.RawMessage }
-	status, _, err := t.post(ctx, "", definition, &answer)
+	r, err := t.change(ctx, "", definition)
+	if err != nil {
+		return nil, staged, err
+	}
+	answer, status, err := t.borrow(ctx, r)
 	switch {
 	case err != nil || status == http.StatusOK:
 	case status == http.StatusNotFound:
@@ -86,13 +84,17 @@ func (t *table) Create(ctx context.Context, definition map[string]any) (metadata
 
 // Commit implements iceberg.CatalogTable.
 func (t *table) Commit(ctx context.Context, requirements, updates []map[string]any) error {
-	status, inDoubt, err := t.post(ctx, "/"+escape(t.name), map[string]any{
+	r, err := t.change(ctx, "/"+escape(t.name), map[string]any{
 		"identifier": map[string]any{"namespace": t.namespace, "name": t.name}, "requirements": requirements, "updates": updates,
-	}, new(struct{}))
+	})
+	if err != nil {
+		return err
+	}
+	status, err := t.catalog.call(ctx, r)
 	switch err = cmp.Or(err, t.catalog.refusal("a commit to table "+t.String(), status)); {
 	case status == http.StatusOK:
 		return nil
-	case inDoubt:
+	case r.inDoubt:
 		return sqlstate.New(sqlstate.UnknownTxnOutcome, "%w", err)
 	case status == http.StatusConflict:
 		return t.conflict()

@@ -10,15 +10,26 @@ const entryBytes = 512
 
 // Cache keeps what was read from immutable files, for other scans and snapshots. Each user has
 // its own type of key. A nil Cache keeps nothing. It is safe for concurrent use.
-type Cache struct{ entries *lru.Cache[any, any] }
+type Cache struct {
+	entries *lru.Cache[any, any]
+	scope   string
+}
+
+type scopedKey struct {
+	scope string
+	key   any
+}
 
 // NewCache returns an empty Cache.
-func NewCache() *Cache { return &Cache{lru.New[any, any](CacheBytes/entryBytes, CacheBytes)} }
+func NewCache() *Cache { return &Cache{entries: lru.New[any, any](CacheBytes/entryBytes, CacheBytes)} }
+
+// In returns the part of the cache for a store.Loan's scope. All parts share the bound.
+func (c *Cache) In(scope string) *Cache { return &Cache{c.entries, scope} }
 
 // Get returns the value of a key, or nil.
 func (c *Cache) Get(key any) (value any) {
 	if c != nil {
-		value, _ = c.entries.Get(key)
+		value, _ = c.entries.Get(scopedKey{c.scope, key})
 	}
 	return value
 }
@@ -26,6 +37,6 @@ func (c *Cache) Get(key any) (value any) {
 // Put stores a value, which must not change afterwards.
 func (c *Cache) Put(key, value any, bytes int) {
 	if c != nil {
-		c.entries.Put(key, value, int64(entryBytes+bytes))
+		c.entries.Put(scopedKey{c.scope, key}, value, int64(entryBytes+bytes))
 	}
 }

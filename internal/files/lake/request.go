@@ -26,4 +26,6 @@ type Table struct {
 	// usually has the URL, size and version of the metadata files.
 	Key  string
 	Load func(ctx context.Context) (*Snapshot, error)
+	// Loan has a catalog's keys for the table's files. It may be nil.
+	Loan *store.Loan
 }

@@ -7,8 +7,10 @@ package lakescan
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -16,6 +18,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/files/lake"
+	"skein/internal/files/store"
 	"skein/sqlstate"
 )
 
@@ -26,8 +29,19 @@ const headerMark = "lake1"
 // HasHeader reports whether a layout starts with a Plan.Header.
 func HasHeader(layout []byte) bool { return bytes.HasPrefix(layout, []byte(headerMark)) }
 
+// WithLoan returns a Plan.Header that also has the keys of a loan. It must not be cached or shown.
+func WithLoan(ctx context.Context, encoded []byte, loan *store.Loan) ([]byte, error) {
+	keys, err := loan.Encode(ctx)
+	if keys == nil {
+		return encoded, err
+	}
+	const start = headerMark + "{"
+	return slices.Concat([]byte(start+`"Loan":`), keys, []byte(","), encoded[len(start):]), nil
+}
+
 // header is what the files of a snapshot share.
 type header struct {
+	Loan *store.Loan `json:",omitempty"` // See WithLoan.
 	// Fields has the columns of the table, which are Width, and then the dropped ones.
 	Fields     []field
 	Width      int

@@ -39,7 +39,7 @@ func (s *Store) List(ctx context.Context, pattern string, keep func(name string)
 			return []Entry{e}, nil
 		}
 		// S3 answers 403 for a missing key if the credentials may list only a prefix.
-		denied := sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege && strings.HasPrefix(url, s3Scheme)
+		denied := sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege && IsObject(url)
 		if err != nil && !isMissing(err) && !denied {
 			return nil, err
 		}

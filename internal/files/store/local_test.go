@@ -114,7 +114,7 @@ func TestInvalidConfig(t *testing.T) {
 		"is empty":                  {Roots: []string{""}},
 		"within the data directory": {Roots: []string{top + "/data/other/db"}, PrivateMarker: "marker"},
 		"data directory " + top:     {Roots: []string{top + "/data"}, Private: []string{top}},
-		`scheme "gs"`:               {Roots: []string{"gs://b"}},
+		`scheme "az"`:               {Roots: []string{"az://b"}},
 		"without credentials":       {Roots: []string{"s3://id:hunter2@b"}},
 		"s3_region":                 s3(store.S3{}),
 		"s3_endpoint must":          s3(store.S3{Endpoint: "http://id:hunter2@127.0.0.1:1"}),

@@ -118,7 +118,11 @@ func (a *anyBucket) root(bucket string) (root, error) {
 	if r, ok := a.roots.Get(bucket); ok {
 		return r, nil
 	}
-	r, err := a.settings().root(s3Scheme+bucket, a.client)
+	settings := a.settings()
+	if strings.HasPrefix(bucket, googleScheme) && !settings.servesGoogle() { // The user's key is for another store.
+		settings = S3{Endpoint: googleEndpoint, Timeout: settings.Timeout}
+	}
+	r, err := settings.root(bucket, a.client)
 	if err != nil {
 		return root{}, sqlstate.New(sqlstate.InvalidParameter, "cannot use the bucket %q: %w", bucket, err)
 	}

@@ -29,9 +29,8 @@ const (
 // bucket is the backend of an S3 root.
 type bucket struct {
 	blobs *blob.Bucket
-	url   string // s3://name/
+	url   string // s3://name/ or gs://name/
 	pause func(attempt int) time.Duration
-	onAWS bool // no endpoint is set
 }
 
 func (b *bucket) key(url string) string { return url[len(b.url):] }
@@ -234,6 +233,9 @@ func s3Error(ctx context.Context, verb, url string, err error) error {
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
+	}
+	if lent, ok := errors.AsType[*sqlstate.Error](err); ok {
+		return sqlstate.New(lent.Code, "cannot %s %s: %s", verb, url, lent.Message).WithHint("%s", lent.Hint)
 	}
 	if refused, ok := errors.AsType[credentialsError](err); ok {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot %s %s: %v", verb, url, refused).

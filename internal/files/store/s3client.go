@@ -74,7 +74,8 @@ func (c S3) validate() error {
 
 // root opens the bucket of a root.
 func (c S3) root(text string, client *http.Client) (root, error) {
-	name, prefix, _ := strings.Cut(strings.TrimPrefix(text, s3Scheme), "/")
+	_, rest, _ := strings.Cut(text, "://")
+	name, prefix, _ := strings.Cut(rest, "/")
 	if !bucketName.MatchString(name) || hasDotSegment(decodeKey(prefix)) || strings.ContainsAny(prefix, "?*") {
 		return root{}, errors.New("an S3 root must have the form s3://bucket or s3://bucket/prefix, without credentials, query or glob")
 	}
@@ -88,15 +89,16 @@ func (c S3) root(text string, client *http.Client) (root, error) {
 	if region = cmp.Or(c.Region, region); region == "" && c.Endpoint == "" {
 		return root{}, errors.New("an s3:// root needs s3_region for AWS, or s3_endpoint for another store")
 	}
+	region, bucketURL := cmp.Or(region, defaultRegion), bucketOf(text)+"/"
 	options := s3.Options{
-		Region:                     cmp.Or(region, defaultRegion),
+		Region:                     region,
 		UsePathStyle:               c.URLStyle == "path" || c.URLStyle == "" && c.Endpoint != "",
 		Credentials:                identity,
 		HTTPClient:                 client,
 		Retryer:                    c.retryer(),
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
-		APIOptions:                 []func(*middleware.Stack) error{c.adjustRequests(name)},
+		APIOptions:                 []func(*middleware.Stack) error{c.adjustRequests(name), useLoans(bucketURL, region)},
 	}
 	if c.Endpoint != "" {
 		options.BaseEndpoint = &c.Endpoint
@@ -105,7 +107,7 @@ func (c S3) root(text string, client *http.Client) (root, error) {
 	if err != nil {
 		return root{}, fmt.Errorf("%s: %w", text, err)
 	}
-	return root{asFolder(text), &bucket{b, s3Scheme + name + "/", c.pause, c.Endpoint == ""}}, nil
+	return root{asFolder(text), &bucket{b, bucketURL, c.pause}}, nil
 }
 
 // httpClient returns a client that follows no redirect and gives up on a silent peer.

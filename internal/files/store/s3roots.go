@@ -17,36 +17,46 @@ type S3Root struct {
 func (s *Store) addBucket(c Config, text string) (root, error) {
 	settings, own := c.s3Of(text)
 	for _, other := range c.Roots {
+		outer, entry := c.s3Of(other)
+		if own == 0 && entry == 0 && IsObject(other) && outer.Endpoint != settings.Endpoint {
+			return root{}, errors.New("roots on AWS and at Google cannot share the s3_ settings; give the gs:// root an entry in s3_roots")
+		}
 		// A listing of the outer root includes the keys of the inner one.
-		if outer, _ := c.s3Of(other); strings.HasPrefix(other, s3Scheme) && strings.HasPrefix(asFolder(text), asFolder(other)) && outer.Endpoint != settings.Endpoint {
+		if IsObject(other) && strings.HasPrefix(asFolder(text), asFolder(other)) && outer.Endpoint != settings.Endpoint {
 			return root{}, errors.New("a root lies within another root that has a different endpoint")
 		}
 	}
-	client := settings.httpClient()
-	s.clients = append(s.clients, client)
-	r, err := settings.root(text, client)
+	r, err := s.openBucket(settings, text)
 	if err != nil && own > 0 {
 		err = fmt.Errorf("entry %d of s3_roots: %s", own, strings.ReplaceAll(err.Error(), "s3_", ""))
 	}
 	return r, err
 }
 
+func (s *Store) openBucket(settings S3, text string) (root, error) {
+	client := settings.httpClient()
+	s.clients = append(s.clients, client)
+	return settings.root(text, client)
+}
+
 // s3Of returns the settings of a root, and the number of its entry in S3Roots or 0.
-func (c Config) s3Of(root string) (_ S3, entry int) {
-	for i, own := range c.S3Roots {
-		if asFolder(own.Root) == asFolder(root) {
-			return own.S3, i + 1
-		}
+func (c Config) s3Of(root string) (settings S3, entry int) {
+	settings, entry = c.S3, 1+slices.IndexFunc(c.S3Roots, func(own S3Root) bool { return asFolder(own.Root) == asFolder(root) })
+	if entry > 0 {
+		settings = c.S3Roots[entry-1].S3
 	}
-	return c.S3, 0
+	if settings.Endpoint == "" && strings.HasPrefix(root, googleScheme) {
+		settings.Endpoint = googleEndpoint
+	}
+	return settings, entry
 }
 
 // checkS3Roots refuses settings that would have no effect.
 func (c Config) checkS3Roots() error {
 	for i, own := range c.S3Roots {
 		listed := slices.ContainsFunc(c.Roots, func(root string) bool { return asFolder(root) == asFolder(own.Root) })
-		if !listed || !strings.HasPrefix(own.Root, s3Scheme) {
-			return fmt.Errorf("entry %d of s3_roots: its root must be an s3:// URL that file_roots lists", i+1)
+		if !listed || !IsObject(own.Root) {
+			return fmt.Errorf("entry %d of s3_roots: its root must be an s3:// or gs:// URL that file_roots lists", i+1)
 		}
 		if _, first := c.s3Of(own.Root); first != i+1 {
 			return fmt.Errorf("entries %d and %d of s3_roots have the same root", first, i+1)

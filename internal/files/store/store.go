@@ -1,7 +1,7 @@
 // Package store gives a server access to files: in local folders and in S3-compatible
 // object stores, and only beneath the roots that its operator has listed.
 //
-// A path is absolute, relative to the first root, or of the form s3://bucket/key. Paths
+// A path is absolute, relative to the first root, or of the form s3://bucket/key or gs://bucket/key. Paths
 // are plain text: they have no percent-encoding, query or user info. A path outside the
 // roots is refused before anything is looked up, so errors reveal nothing about it.
 package store
@@ -24,7 +24,7 @@ import (
 
 // Config is the part of a server's configuration that a Store needs.
 type Config struct {
-	// Roots are local folders and s3://bucket/prefix URLs.
+	// Roots are local folders, and s3://bucket/prefix and gs://bucket/prefix URLs.
 	Roots []string
 	// Private are local files and folders that stay out of reach even beneath a root.
 	Private []string
@@ -72,7 +72,7 @@ type backend interface {
 
 // Entry is one version of a file. It is plain data.
 type Entry struct {
-	URL     string // an absolute path, or s3://bucket/key
+	URL     string // an absolute path, s3://bucket/key or gs://bucket/key
 	Size    int64
 	Version string // the modification time of a local file, the ETag of an object
 }
@@ -113,15 +113,18 @@ func New(c Config) (*Store, error) {
 			err = errors.New("an entry is empty")
 		case !isURL:
 			r, err = local.addRoot(text)
-		case scheme == "s3":
+		case IsObject(text):
 			r, err = s.addBucket(c, text)
 		default:
-			err = fmt.Errorf("the scheme %q is not supported; give a folder or s3://bucket/prefix", scheme)
+			err = fmt.Errorf("the scheme %q is not supported; give a folder, s3://bucket/prefix or gs://bucket/prefix", scheme)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("file_roots: %w", err)
 		}
 		s.roots = append(s.roots, r)
+	}
+	if err := s.addGoogleNames(c); err != nil {
+		return nil, fmt.Errorf("file_roots: %w", err)
 	}
 	// A root that is a symbolic link may also be named by its target.
 	for _, folder := range local.roots {
@@ -155,7 +158,7 @@ func (s *Store) resolve(name string) (string, root, error) {
 	if name == "" || strings.Contains(name, "\x00") {
 		return "", root{}, sqlstate.New(sqlstate.InvalidParameter, "the path %q is empty or has a NUL character", name)
 	}
-	url, google := name, false
+	url := name
 	switch scheme, rest, isURL := strings.Cut(name, "://"); {
 	case !isURL || strings.Contains(scheme, "/"):
 		if s.personal && !path.IsAbs(name) {
@@ -165,25 +168,23 @@ func (s *Store) resolve(name string) (string, root, error) {
 			}
 		} else if !path.IsAbs(name) {
 			url = s.roots[0].prefix + name
-			if strings.HasPrefix(url, s3Scheme) {
+			if IsObject(url) {
 				url = s.roots[0].prefix + strings.TrimPrefix(name, "./")
 			}
 		}
 	case strings.EqualFold(scheme, "file") && path.IsAbs(rest):
 		url = rest
-	case strings.EqualFold(scheme, "s3"):
-		url = s3Scheme + rest
+	case strings.EqualFold(scheme, "s3"), strings.EqualFold(scheme, "gs"):
+		url = strings.ToLower(scheme) + "://" + rest
 	case s.buckets != nil:
 		return "", root{}, sqlstate.New(sqlstate.FeatureNotSupported, "a URL that starts with %s:// is not supported", scheme).
 			WithHint("Download the file, or use s3://bucket/key.")
-	case strings.EqualFold(scheme, "gs"):
-		url, google = s3Scheme+rest, true
 	default:
 		return "", root{}, sqlstate.New(sqlstate.InsufficientPrivilege, "a URL that starts with %s:// is not beneath a root in file_roots", scheme).
 			WithHint("Use a path on the server, or s3://bucket/key.")
 	}
-	if rest, ok := strings.CutPrefix(url, s3Scheme); ok {
-		if strings.ContainsAny(bucketOf(url), "@:?") {
+	if _, rest, _ := strings.Cut(url, "://"); IsObject(url) {
+		if bucket, _, _ := strings.Cut(rest, "/"); strings.ContainsAny(bucket, "@:?") {
 			return "", root{}, sqlstate.New(sqlstate.InsufficientPrivilege, "an S3 URL may have only a bucket and a key beneath a root in file_roots").
 				WithHint("Credentials and the endpoint come from the server's settings.")
 		}
@@ -205,7 +206,7 @@ func (s *Store) resolve(name string) (string, root, error) {
 			found = r
 		}
 	}
-	if s.buckets != nil && strings.HasPrefix(url, s3Scheme) {
+	if s.buckets != nil && IsObject(url) {
 		var err error
 		if found, err = s.buckets.root(bucketOf(url)); err != nil {
 			return "", root{}, err
@@ -217,10 +218,7 @@ func (s *Store) resolve(name string) (string, root, error) {
 	if len(url) < len(found.prefix) {
 		url = found.prefix
 	}
-	switch b, remote := found.backend.(*bucket); {
-	case remote && google && b.onAWS:
-		return "", root{}, outside(name).WithDetail("The root %s is on AWS, because it has no endpoint.", found.prefix)
-	case remote && mayLeave(url[len(found.prefix):]):
+	if IsObject(url) && mayLeave(url[len(found.prefix):]) {
 		return "", root{}, outside(name).WithDetail(`The key has an encoded ".." that could lead out of its root.`)
 	}
 	return url, found, nil
@@ -319,10 +317,19 @@ func (s *Store) Remove(ctx context.Context, name string) error {
 	return ignoreMissing(r.remove(ctx, url))
 }
 
-// bucketOf returns the bucket of a resolved path, and "" for a local one.
+// IsObject reports whether a resolved path is in an object store.
+func IsObject(url string) bool {
+	return strings.HasPrefix(url, s3Scheme) || strings.HasPrefix(url, googleScheme)
+}
+
+// bucketOf returns the scheme and the bucket of a resolved path, and "" for a local one.
 func bucketOf(url string) string {
-	bucket, _, _ := strings.Cut(strings.TrimPrefix(url, s3Scheme), "/")
-	return bucket
+	if !IsObject(url) {
+		return ""
+	}
+	scheme, rest, _ := strings.Cut(url, "://")
+	bucket, _, _ := strings.Cut(rest, "/")
+	return scheme + "://" + bucket
 }
 
 func asFolder(url string) string { return strings.TrimSuffix(url, "/") + "/" }

@@ -19,6 +19,8 @@ type FileWrite struct {
 	// The input is sorted by them.
 	PartitionBy []int
 	Format      FileFormat
+	// Loan has the encoded keys that a catalog has lent for the folder. It must not be shown.
+	Loan []byte
 }
 
 // FileFormat holds the options of package internal/files/writer.

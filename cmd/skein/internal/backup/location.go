@@ -70,7 +70,7 @@ func openLocation(ctx context.Context, o Options, create bool) (l *location, err
 	if l.manifests, err = l.listManifests(ctx); err != nil {
 		l.store.Close()
 		// The store's own hints name the settings of a server.
-		if failure := (*sqlstate.Error)(nil); strings.HasPrefix(root, "s3://") && errors.As(err, &failure) {
+		if failure := (*sqlstate.Error)(nil); store.IsObject(root) && errors.As(err, &failure) {
 			return nil, failure.WithHint("Check that the bucket exists, the --s3-... flags, and SKEIN_S3_SECRET_ACCESS_KEY.")
 		}
 		return nil, err

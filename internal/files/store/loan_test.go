@@ -1,0 +1,83 @@
+package store_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"skein/internal/base/compat"
+	"skein/internal/files/s3test"
+	"skein/internal/files/store"
+	"skein/sqlstate"
+)
+
+func anonymous(c *store.S3) { c.AccessKeyID, c.SecretAccessKey = "", "" }
+
+func loanOf(id string) *store.Loan {
+	loan := store.NewLoan("t", nil)
+	loan.Set([]store.LentKey{{Prefix: s3Root, ID: id, Secret: "hunter2"}})
+	return loan
+}
+
+func TestLoanServesMultipartUploads(t *testing.T) {
+	s, server := s3Store(t, anonymous)
+	ctx, content := loanOf(s3test.AccessKeyID).Context(t.Context()), strings.Repeat("x", 17<<20)
+	check(write(ctx, s, "a", content))
+	if must(read(ctx, s, "a")) != content {
+		t.Error("the object differs")
+	}
+	server.Inject(func(r *http.Request) (f s3test.Fault) {
+		if r.URL.Query().Get("partNumber") == "2" {
+			f.Status = http.StatusForbidden
+		}
+		return f
+	})
+	wantCode(t, write(ctx, s, "b", content), sqlstate.InsufficientPrivilege, "has lent")
+	if server.OpenUploads() != 0 {
+		t.Error("the upload was not aborted")
+	}
+}
+
+func TestRefusedLoanCostsOneRequest(t *testing.T) {
+	s, server := s3Store(t)
+	ctx := loanOf("unknown").Context(t.Context())
+	check(write(ctx, s, "a", "first"))
+	check(write(ctx, s, "b", "second"))
+	if got := server.Requests(); len(got) != 3 || string(server.Get("data/a")) != "first" {
+		t.Errorf("sent %q, and stored %q", got, server.Get("data/a"))
+	}
+}
+
+func TestLoanDuringUpgrade(t *testing.T) {
+	loan := loanOf(s3test.AccessKeyID)
+	loan.Gate(compat.Cluster{Active: int(compat.LentKeys) - 1})
+	ctx := loan.Context(t.Context())
+	if must(loan.Encode(ctx)) != nil {
+		t.Error("workers get the keys")
+	}
+	s, _ := s3Store(t)
+	check(write(ctx, s, "a", ""))
+	s, _ = s3Store(t, anonymous)
+	wantCode(t, write(ctx, s, "a", ""), sqlstate.ObjectNotInState, "not finalized")
+}
+
+func TestLoanIsRenewedForWorkers(t *testing.T) {
+	var loan *store.Loan
+	renewals := 0
+	loan = store.NewLoan("t", func(context.Context) {
+		renewals++
+		loan.Set([]store.LentKey{{ID: s3test.AccessKeyID, Secret: "new", Expires: time.Now().Add(time.Hour)}})
+	})
+	loan.Set([]store.LentKey{{ID: "old", Secret: "old", Expires: time.Unix(1, 0)}})
+	s, _ := s3Store(t, anonymous)
+	for range 2 {
+		var received store.Loan
+		check(received.UnmarshalJSON(must(loan.Encode(t.Context()))))
+		check(write(received.Context(t.Context()), s, "a", ""))
+	}
+	if renewals != 1 {
+		t.Errorf("%d renewals", renewals)
+	}
+}
