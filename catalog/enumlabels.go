@@ -70,6 +70,10 @@ func (r Relabeling) query(v View, what string, further []int) (_ *View, err *sql
 	types := map[int]ObjectID{}
 	v.Sources, v.Objects, v.RowColumns = slices.Clone(v.Sources), slices.Clone(v.Objects), slices.Clone(v.RowColumns)
 	var offsets []*int
+	v.Lakes = slices.Clone(v.Lakes)
+	for i := range v.Lakes {
+		offsets = append(offsets, &v.Lakes[i].Offset)
+	}
 	for i := range v.RowColumns {
 		offsets = append(offsets, &v.RowColumns[i])
 	}

@@ -26,6 +26,14 @@ type View struct {
 	Invoker bool `json:"invoker,omitempty"`
 	// RowColumns has the offsets at which the condition of a policy names a column of its first source, in order.
 	RowColumns []int `json:"row_columns,omitempty"`
+	// Lakes has one entry for each mention of a Delta or Iceberg table. It needs the gate compat.LakeHistory.
+	Lakes []LakeSource `json:"lakes,omitempty"`
+}
+
+// LakeSource has the columns that a Delta or Iceberg table had when a view was created.
+type LakeSource struct {
+	Offset  int      `json:"offset"` // of the name or the call in the query, in bytes
+	Columns []string `json:"columns"`
 }
 
 // ViewSource is a relation as a view saw it when the view was created.

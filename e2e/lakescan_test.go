@@ -79,7 +79,7 @@ func TestLakeViewsKeepTheirColumns(t *testing.T) {
 	d.expect("TABLE shared", "7,0,s0")
 	d.expect("REFRESH MATERIALIZED VIEW kept; TABLE kept", "7,0,s0 7,0,s0")
 	d.expect("SELECT sum(added) FROM once JOIN read_delta('t') USING (n)", "3")
-	d.fails("TABLE aliased", "42P17", "no longer have the columns")
+	d.expect("SELECT x, k FROM aliased", "7,0 7,0")
 	d.setColumns("added", "k")
 	d.fails("TABLE plain", "42P17", "no longer have the columns")
 }

@@ -77,7 +77,11 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	harness.Refused(t, u.client(), gatedPassword, "55000")
 	const gatedLink = `SECURITY LABEL FOR oidc ON ROLE all_new_reader IS '{"issuer": "https://id.example", "subject": "1"}'`
 	harness.Refused(t, u.client(), gatedLink, "55000")
+	harness.MustExec(t, u.client(), "COPY (SELECT 1 AS n) TO 'lake' (FORMAT iceberg); CREATE VIEW lake AS SELECT * FROM read_iceberg('lake')")
+	fileQueries{t, u.client()}.expect("SELECT n FROM lake AS OF SYSTEM TIME now(), iceberg_snapshots('lake')", "1")
 	gatedForms := []string{
+		"CREATE VIEW lake_then AS FROM read_iceberg('lake') AS OF SYSTEM TIME now()", "CREATE VIEW lake_refs AS FROM iceberg_refs('lake')",
+		"CREATE VIEW lake_main AS FROM read_iceberg('lake', snapshot => 'main')",
 		"CREATE VIEW halves AS SELECT 7 // 2 AS n", "CREATE FUNCTION trues() RETURNS bigint RETURN (SELECT sum(true))", "CREATE TABLE odd (n int CHECK (n ** 2 > 0))",
 		"CREATE TABLE products AS SELECT product(2) AS n", "CREATE TABLE pivoted AS PIVOT (SELECT 'a' AS k) ON k",
 	}
@@ -108,11 +112,12 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	u.expectVersions(releasedVersion, "current,5")
 	u.work()
 	u.checkDefinitions("new_gateway", "mixed_workers", "all_new")
+	fileQueries{t, u.client()}.expect("TABLE lake", "1")
 	for _, target := range [][]string{{"--addr", u.Flight}, {"--worker", u.WorkerFlights[0]}} {
 		mustRun(t, harness.Binary, append([]string{"admin", "user", "password", "ann", "--new-password-file", harness.PasswordFile(t, "later")}, target...)...)
 	}
 	address := harness.FreePorts(t, 1)[0]
-	harness.StartProgram(t, old, "dev", "--data", ":memory:", "--flight", address, "--http", "", "--disk-reserve", "none")
+	harness.StartProgram(t, old, "dev", "--data", ":memory:", "--flight", address, "--http", "", "--disk-reserve", "none", "--file-roots", root)
 	harness.AwaitListener(t, address)
 	mustRun(t, old, "restore", backup, "--addr", address)
 

@@ -104,6 +104,7 @@ nav:
           - files.md
           - workbooks.md
           - sql/lake.md
+          - sql/lake-history.md
           - sql/iceberg-catalogs.md
           - sql/iceberg-write.md
       - Administration:

@@ -18,7 +18,7 @@ func newLoad(stdin *os.File) *cobra.Command {
 	o := load.Options{Stdin: stdin}
 	var addr, mode, onConflict, key string
 	var create bool
-	var snapshot int64
+	var snapshot string
 	cmd := &cobra.Command{
 		Use:   "load FILE... --table NAME",
 		Short: "Load CSV, JSON, Parquet, Arrow, Avro or Excel files, or a Delta or Iceberg table, into a table",
@@ -73,7 +73,7 @@ func newLoad(stdin *os.File) *cobra.Command {
 	f.StringVar(&onConflict, "on-conflict", string(client.FailOnConflict), "what to do with rows whose primary key is taken: error, ignore or replace")
 	f.StringVar(&o.Rejects, "rejects", "", "load the good rows, and write the bad ones to this file with their reasons")
 	f.BoolVar(&o.DryRun, "dry-run", false, "print the dialect and the DDL, check all rows, and store nothing")
-	f.Int64Var(&snapshot, "snapshot", 0, "version of a Delta table, or snapshot id of an Iceberg table; the current one by default")
+	f.StringVar(&snapshot, "snapshot", "", "version of a Delta table, or snapshot id, tag or branch of an Iceberg table; the current one by default")
 	for _, option := range reader.AllOptions() {
 		flag := f.VarPF(&readingFlag{option, &o.Reading}, strings.ReplaceAll(option.Name, "_", "-"), "", option.Help)
 		if option.Boolean {

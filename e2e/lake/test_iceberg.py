@@ -367,7 +367,7 @@ def test_rest_catalog(named, catalog, tmp_path_factory):
         f"DELETE FROM {name}",
         f"UPDATE {name} SET k = 2",
         f"TRUNCATE {name}",
-        f"SELECT * FROM {name} AS OF SYSTEM TIME '-1s'",
+        "SELECT * FROM other.n.t AS OF SYSTEM TIME '-1s'",
         "SELECT * FROM other.n.t",
     ):
         assert "another database" in named.error(change)

@@ -15,6 +15,10 @@ import (
 type (
 	// FileCatalog is a Catalog that can read files.
 	FileCatalog = querybind.FileCatalog
+	// LakeCatalog is a Catalog that has Delta and Iceberg tables.
+	LakeCatalog = querybind.LakeCatalog
+	// Lakes answers what the binder asks about such tables.
+	Lakes = querybind.Lakes
 	// FileRequest names files and says how to read them.
 	FileRequest = querybind.FileRequest
 	// FileOption is a named argument of a function that reads files, or an option of COPY.

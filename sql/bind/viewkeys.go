@@ -49,7 +49,7 @@ func KeysOfView(v *catalog.Table, c StoredCatalog) (tables []*catalog.Table) {
 		keyless.PrimaryKey = nil
 		b := querybind.New(context.Background(), &parse.Statement{}, querybind.Session{}, withoutKey{c, &keyless}, nil)
 		b.ReadsNoRows = true
-		_, err := b.ViewQuery(v.View.Query, &querybind.ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, View: v})
+		_, err := b.ViewQuery(v.View.Query, &querybind.ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, Lakes: v.View.Lakes, View: v})
 		if sqlstate.CodeOf(err) == sqlstate.GroupingError {
 			tables = append(tables, t)
 		}

@@ -14,6 +14,9 @@ import (
 // no files.
 func FileFormat(function string) string { return dialect.FileFormat(function) }
 
+// AsOfArgument names the argument that stands for AS OF SYSTEM TIME after a call that reads a lake table.
+const AsOfArgument = dialect.AsOfMethod
+
 // withDialect rewrites the clauses of the statements that the grammar refuses.
 func (s *scanner) withDialect(plain dialect.Rewritten) dialect.Rewritten {
 	accepted := map[int]bool{} // by the offset of the statement

@@ -17,7 +17,6 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
-	"skein/sql/bind"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -29,7 +28,7 @@ type Config struct {
 	Coordinator *coordinator.Coordinator // distributes plans
 	Registry    *coordinator.Registry    // lists statements that are slow to plan
 	Describe    Describer                // describes bound statements
-	Files       bind.FileCatalog         // lists and inspects files
+	Files       *fileset.Resolver        // lists and inspects files
 	CacheBytes  int64                    // approximate size limit of the plan cache
 }
 
@@ -44,7 +43,7 @@ type Compiler struct {
 	coordinator *coordinator.Coordinator
 	queries     *coordinator.Registry
 	describe    Describer
-	files       bind.FileCatalog
+	files       *fileset.Resolver
 	plans       *planCache
 }
 

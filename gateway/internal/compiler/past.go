@@ -58,6 +58,9 @@ func (c *Compiler) withTimes(ctx context.Context, tx *txn.Transaction, st *State
 		return st, nil
 	}
 	for _, ordinal := range st.reads.past.parameters {
+		if ordinal > len(sets[0]) { // It belongs to a function that is being defined.
+			continue
+		}
 		if slices.ContainsFunc(sets, func(set []*planner.Literal) bool { return !reflect.DeepEqual(set[ordinal-1], sets[0][ordinal-1]) }) {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "parameter $%d is in AS OF SYSTEM TIME, changes() or the target of ON CONFLICT, and cannot differ between the parameter sets", ordinal).
 				WithHint("Execute the statement once for each value.")
@@ -102,7 +105,7 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 		if when.IsZero() {
 			at = newestTimestamp(snap, schema, name, hlc.TimestampOf(c.Now()))
 		}
-		t, err := c.tableIn(ctx, snap, schema, name, at)
+		t, err := tableIn(ctx, c, snap, schema, name, at)
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 			missing = sqlstate.New(sqlstate.UndefinedTable, "table %q did not exist at %s, or its history is gone", written, catalog.TimeText(hlc.TimeOf(at))).
 				WithHint("skein.table_history lists what can be read.")
@@ -125,7 +128,7 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 
 // tableIn is TableAt for one schema. A table that has been renamed since is found by both names,
 // unless a forgotten table may have had the later one.
-func (c bindCatalog) tableIn(ctx context.Context, snap *cluster.Snapshot, schema, name string, at uint64) (*catalog.Table, error) {
+func tableIn(ctx context.Context, c bindCatalog, snap *cluster.Snapshot, schema, name string, at uint64) (*catalog.Table, error) {
 	now := hlc.TimestampOf(c.Now())
 	present, exists := c.in.Find(snap, schema, name)
 	past, err := snap.Meta.TableAt(schema, name, at, now)

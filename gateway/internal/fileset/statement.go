@@ -7,10 +7,13 @@ import (
 	"skein/internal/files/lake"
 )
 
-// currentTables has the current snapshots that a statement has found.
+// currentTables has the snapshots that a statement has found by other means than their number.
 type currentTables map[tableName]*lake.Table
 
-type tableName struct{ format, path string }
+type tableName struct {
+	format, path, ref, refType string
+	micros                     int64
+}
 
 type statementKey struct{}
 
@@ -26,7 +29,7 @@ func (r *Resolver) find(ctx context.Context, format string, wanted lake.Request)
 	if !inStatement || wanted.At != nil {
 		return r.Formats[format](ctx, r.storeOf(ctx), wanted)
 	}
-	name := tableName{format, wanted.Path} // A table of a catalog has no path in the store.
+	name := tableName{format, wanted.Path, wanted.Ref, wanted.RefType, wanted.Time.UnixMicro()} // A table of a catalog has no path in the store.
 	if url, err := r.storeOf(ctx).Resolve(wanted.Path); err == nil {
 		name.path = strings.TrimSuffix(url, "/")
 	}

@@ -94,7 +94,7 @@ const MirroredTables Gate = 4
 // LentKeys gates the storage keys of a catalog in the plan of a scan or a write.
 const LentKeys Gate = 4
 
-// LakeHistory gates the views and functions that name a lake table's past in a form that release 0.3 cannot bind.
+// LakeHistory gates the columns of lake tables that a view or a function records.
 const LakeHistory Gate = 4
 
 // DeleteRuns gates the runs of delete files in the layouts of a lake table's scan.

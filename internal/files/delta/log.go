@@ -66,7 +66,7 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 	}
 	seg := &segment{store: s, cache: r.Cache, table: strings.TrimSuffix(url, "/") + "/"}
 	hinted := seg.lastCheckpoint(ctx) // before the listing, which must then reach it
-	l, err := seg.listFor(ctx, hinted, r.At)
+	l, err := seg.listFor(ctx, hinted, r)
 	if err != nil {
 		return nil, err
 	}
@@ -80,6 +80,12 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "the Delta table %s has no version %d", url, *r.At).WithHint("Its latest version is %d.", l.latest)
 	case r.At != nil:
 		seg.version = *r.At
+	case r.Ref != "":
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "the Delta table %s has no version %q", url, r.Ref).WithHint("A version is a number. The latest is %d.", l.latest)
+	case !r.Time.IsZero():
+		if seg.version, err = seg.versionAt(ctx, l, r.Time); err != nil {
+			return nil, err
+		}
 	}
 	if err := seg.choose(ctx, l); err != nil {
 		return nil, err
@@ -88,7 +94,7 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 	for _, e := range slices.Concat(seg.checkpoint, seg.commits) {
 		fmt.Fprintf(key, "%q %d %q\n", e.URL, e.Size, e.Version)
 	}
-	return &lake.Table{Key: fmt.Sprintf("%x", key.Sum(nil)), Load: seg.load}, nil
+	return &lake.Table{Key: fmt.Sprintf("%x", key.Sum(nil)), Load: seg.load, History: seg.history}, nil
 }
 
 // lastCheckpoint returns the version in _last_checkpoint, or -1. The file is optional and is
@@ -120,8 +126,8 @@ func (s *segment) open(ctx context.Context, e store.Entry) (io.ReadCloser, error
 
 // listFor lists the log from the hinted checkpoint on, if that gives the wanted version.
 // Otherwise it lists the whole log, as it does on a store that cannot start at a name.
-func (s *segment) listFor(ctx context.Context, hinted int64, at *int64) (*listing, error) {
-	if hinted > 0 && (at == nil || *at >= hinted) {
+func (s *segment) listFor(ctx context.Context, hinted int64, r lake.Request) (*listing, error) {
+	if hinted > 0 && r.Time.IsZero() && (r.At == nil || *r.At >= hinted) {
 		l, err := s.list(ctx, fmt.Sprintf("%020d", hinted))
 		for id := range l.checkpoints {
 			if err == nil && id.version == hinted && l.complete(id) {
@@ -184,19 +190,24 @@ func (s *segment) choose(ctx context.Context, l *listing) error {
 	}
 	slices.SortFunc(s.checkpoint, func(a, b store.Entry) int { return cmp.Compare(a.URL, b.URL) })
 	for version := s.version; version > base; version-- {
-		e, listed := l.commits[version]
-		if !listed { // A listing may miss a commit that is added while it runs.
-			var err error
-			if e, err = s.store.Stat(ctx, fmt.Sprintf("%s%s%020d.json", s.table, logFolder, version)); sqlstate.CodeOf(err) == sqlstate.UndefinedFile {
-				return sqlstate.New(sqlstate.UndefinedFile, "version %d of the Delta table %s cannot be read, because the log lacks commit %d", s.version, s.table, version).
-					WithHint("Old commits are removed when they expire. Read a later version, or restore the commit.")
-			} else if err != nil {
-				return err
-			}
+		e, err := s.commit(ctx, l, version)
+		if sqlstate.CodeOf(err) == sqlstate.UndefinedFile {
+			return sqlstate.New(sqlstate.UndefinedFile, "version %d of the Delta table %s cannot be read, because the log lacks commit %d", s.version, s.table, version).
+				WithHint("Old commits are removed when they expire. Read a later version, or restore the commit.")
+		} else if err != nil {
+			return err
 		}
 		s.commits = append(s.commits, e)
 	}
 	return nil
+}
+
+// commit returns the file of a version. A listing may miss a commit that is added while it runs.
+func (s *segment) commit(ctx context.Context, l *listing, version int64) (store.Entry, error) {
+	if e, listed := l.commits[version]; listed {
+		return e, nil
+	}
+	return s.store.Stat(ctx, fmt.Sprintf("%s%s%020d.json", s.table, logFolder, version))
 }
 
 func (s *segment) damaged(format string, args ...any) error {

@@ -48,31 +48,20 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 	if err != nil {
 		return nil, err
 	}
-	return &lake.Table{
-		Key: fmt.Sprintf("%q %d %q %s", file.URL, file.Size, file.Version, atText(r.At)),
-		Load: func(ctx context.Context) (*lake.Snapshot, error) {
-			m, err := readMetadata(ctx, s, file)
-			if err != nil {
-				return nil, err
-			}
-			return m.describe(ctx, s, r.At, true)
-		},
-	}, nil
+	return origin{
+		key:     timelineKey(fmt.Sprintf("%q %d %q", file.URL, file.Size, file.Version)),
+		read:    func(ctx context.Context) (*metadata, error) { return readMetadata(ctx, s, file) },
+		movable: true,
+	}.open(ctx, s, r)
 }
 
 // FromMetadata returns a snapshot of the table whose metadata a catalog has sent. Errors
 // call the table name.
-func FromMetadata(s *store.Store, name string, data []byte, at *int64) *lake.Table {
-	return &lake.Table{
-		Key: fmt.Sprintf("%q %x %s", name, sha256.Sum256(data), atText(at)),
-		Load: func(ctx context.Context) (*lake.Snapshot, error) {
-			m, err := parseMetadata(name, data)
-			if err != nil {
-				return nil, err
-			}
-			return m.describe(ctx, s, at, false)
-		},
-	}
+func FromMetadata(ctx context.Context, s *store.Store, name string, data []byte, r lake.Request) (*lake.Table, error) {
+	return origin{
+		key:  timelineKey(fmt.Sprintf("%q %x", name, sha256.Sum256(data))),
+		read: func(context.Context) (*metadata, error) { return parseMetadata(name, data) },
+	}.open(ctx, s, r)
 }
 
 func atText(at *int64) string {

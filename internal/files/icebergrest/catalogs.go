@@ -119,7 +119,10 @@ func (c *Catalogs) Open(ctx context.Context, s *store.Store, r lake.Request) (*l
 	if err != nil {
 		return nil, err
 	}
-	found := iceberg.FromMetadata(s, t.String(), metadata, r.At)
+	found, err := iceberg.FromMetadata(ctx, s, t.String(), metadata, r)
+	if err != nil {
+		return nil, err
+	}
 	found.Loan = t.loan
 	return found, nil
 }

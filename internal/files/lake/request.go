@@ -2,6 +2,7 @@ package lake
 
 import (
 	"context"
+	"time"
 
 	"skein/internal/files/store"
 )
@@ -10,12 +11,16 @@ import (
 // of logs and manifests for later. It reaches files only through s.
 type Opener func(ctx context.Context, s *store.Store, r Request) (*Table, error)
 
-// Request names a snapshot.
+// Request names a snapshot by one of At, Time and Ref, or else the current one.
 type Request struct {
 	// Path is the table as the user has written it.
 	Path string
-	// At is a Delta version or the id of an Iceberg snapshot. It is nil for the current one.
+	// At is a Delta version or the id of an Iceberg snapshot.
 	At *int64
+	// Time is when the snapshot was current.
+	Time time.Time
+	// Ref is the name of an Iceberg tag or branch. RefType is "tag", "branch", or empty for either.
+	Ref, RefType string
 	// Cache may be nil.
 	Cache *Cache
 }
@@ -28,4 +33,6 @@ type Table struct {
 	Load func(ctx context.Context) (*Snapshot, error)
 	// Loan has a catalog's keys for the table's files. It may be nil.
 	Loan *store.Loan
+	// History returns the list "snapshots", "history" or "refs" of the table. Delta has only one list.
+	History func(ctx context.Context, list string) (*History, error)
 }

@@ -19,7 +19,13 @@ import (
 )
 
 func localEntry(url string, info fs.FileInfo) Entry {
-	return Entry{URL: url, Size: info.Size(), Version: strconv.FormatInt(info.ModTime().UnixNano(), 10)}
+	return Entry{URL: url, Size: info.Size(), Version: strconv.FormatInt(info.ModTime().UnixNano(), 10), Modified: info.ModTime().UnixMilli()}
+}
+
+// changedSince ignores e.Modified, which a plan does not carry.
+func changedSince(e Entry, info fs.FileInfo) bool {
+	now := localEntry(e.URL, info)
+	return now.Size != e.Size || now.Version != e.Version
 }
 
 // existing is locate for a name that must exist.
@@ -169,7 +175,7 @@ func (f *fileSystem) open(ctx context.Context, e Entry, offset, length int64) (i
 	if err != nil {
 		return nil, localError("read", e.URL, err)
 	}
-	if info, err := file.Stat(); err != nil || !os.SameFile(info, p.info) || localEntry(e.URL, info) != e {
+	if info, err := file.Stat(); err != nil || !os.SameFile(info, p.info) || changedSince(e, info) {
 		file.Close()
 		return nil, changed(e.URL)
 	}
@@ -192,7 +198,7 @@ func (r *localRange) Read(p []byte) (int, error) {
 	switch info, statErr := r.file.Stat(); {
 	case statErr != nil:
 		return 0, localError("read", r.entry.URL, statErr)
-	case localEntry(r.entry.URL, info) != r.entry:
+	case changedSince(r.entry, info):
 		return 0, changed(r.entry.URL)
 	case err != nil && err != io.EOF:
 		return n, localError("read", r.entry.URL, err)

@@ -75,6 +75,8 @@ type Entry struct {
 	URL     string // an absolute path, s3://bucket/key or gs://bucket/key
 	Size    int64
 	Version string // the modification time of a local file, the ETag of an object
+	// Modified is the time of the last change in Unix milliseconds. Stat has only whole seconds for an object.
+	Modified int64
 }
 
 // Upload is a file that is being written. It is used by one goroutine at a time.

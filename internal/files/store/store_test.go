@@ -100,7 +100,7 @@ func testBackend(t *testing.T, s *store.Store, root string) {
 				u.Abort()
 				cancel()
 			}
-			if got := must(s.ListFolder(t.Context(), "u", "**", nil)); len(got) != 1 || got[0] != old {
+			if got := must(s.ListFolder(t.Context(), "u", "**", nil)); len(got) != 1 || got[0].URL != old.URL || got[0].Size != old.Size || got[0].Version != old.Version {
 				t.Errorf("aborted uploads left %v, want %v", got, old)
 			}
 			check(write(t.Context(), s, "u/file", content))

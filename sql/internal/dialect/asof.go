@@ -11,7 +11,8 @@ import (
 const AsOfMethod = "AS OF"
 
 const asOfHint = "AS OF SYSTEM TIME follows the name or the alias of a table that is read, as in FROM t AS OF SYSTEM TIME '-10m'. " +
-	"It applies to that table only, and not to a subquery, a join, a function or the table that a statement changes."
+	"It applies to that table only, and not to a subquery, a join or the table that a statement changes. " +
+	"The only functions that take it are read_delta and read_iceberg."
 
 // asOf rewrites
 //
@@ -20,14 +21,29 @@ const asOfHint = "AS OF SYSTEM TIME follows the name or the alias of a table tha
 //	t AS OF SYSTEM TIME x TABLESAMPLE m(p)      t TABLESAMPLE "AS OF"(x, m(p))
 //	TABLE t AS OF SYSTEM TIME x                 SELECT * FROM t TABLESAMPLE "AS OF"(x)
 //	COPY t AS OF SYSTEM TIME x TO               COPY (SELECT * FROM t TABLESAMPLE "AS OF"(x)) TO
+//	read_delta(p) a AS OF SYSTEM TIME x         read_delta(p, "AS OF" => x) a
 //
 // Only the alias moves, and the tree has no location for an alias.
 func asOf(x *text) {
+	calls := map[int]int{} // the closing bracket of a lake table's call, by the index after its alias
 	for i, t := range x.keywords() {
+		if format, closer := FileFormat(t.word), x.at(i+1).closer; (format == "delta" || format == "iceberg") && x.word(i+1) == "(" && closer > 0 && t.clause != "select" {
+			calls[x.endOfAlias(closer+1)] = closer
+		}
 		if !x.are(i, "as", "of", "system", "time") {
 			continue
 		}
 		end := x.endOfValue(i + 4)
+		if closer, ok := calls[i]; ok {
+			var closing strings.Builder
+			for _, part := range x.tokens[closer:i] {
+				closing.WriteString(part.Text + " ")
+				x.replace(part, " ")
+			}
+			x.replaceAll(i, i+3, `, "`+AsOfMethod+`" => `)
+			x.insert(x.at(end-1).End(), closing.String())
+			continue
+		}
 		next := x.endOfAlias(end)
 		var opening strings.Builder
 		for _, part := range x.tokens[end:next] {

@@ -73,7 +73,7 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	b.CTEs = WithBinder{Reporter: report, types: types, build: build, names: names, columns: &scalar.Columns, scalar: scalar, queries: b}
 	b.Joins = Joiner{Reporter: report, scalar: scalar, types: types, build: build, decorrelator: b.Decorrelator}
 	b.Limits = LimitBinder{Reporter: report, scalar: scalar, build: build, decorrelator: b.Decorrelator}
-	b.Files = FileBinder{Reporter: report, session: session, names: names, scalar: scalar, types: types}
+	b.Files = FileBinder{Reporter: report, history: &b.History, session: session, names: names, scalar: scalar, types: types}
 	b.History = HistoryBinder{Reporter: report, session: session, names: names, scalar: scalar, types: types}
 	b.setOps = setOpBinder{Reporter: report, types: types, with: &b.CTEs, budget: &b.budget, step: scalar.step, queries: b}
 	b.setOps.inferred = func(n int) bool { // Flight types such a parameter by its argument.

@@ -2,9 +2,7 @@ package querybind
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
-	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -98,7 +96,7 @@ func (b *Binder) FromItem(n *pgquery.Node) (*Source, error) {
 
 func (b *Binder) rangeVar(r *pgquery.RangeVar) (*Source, error) {
 	if r.Catalogname != "" {
-		return b.catalogTable(r)
+		return b.Files.catalogTable(r, nil)
 	}
 	if err := b.CheckTableRef(r, "alias"); err != nil {
 		return nil, err
@@ -107,29 +105,6 @@ func (b *Binder) rangeVar(r *pgquery.RangeVar) (*Source, error) {
 		return b.CTEs.cteReference(c, r)
 	}
 	return b.namedRelation(r)
-}
-
-// catalogTable binds catalog.namespace.table, a table of an Iceberg catalog. The parser has
-// removed the name of the database from all other names. Dots divide the levels of the namespace.
-func (b *Binder) catalogTable(r *pgquery.RangeVar) (*Source, error) {
-	if _, ok := b.Tables.(FileCatalog); !ok {
-		return nil, b.CheckTableRef(r, "alias")
-	}
-	if err := b.CheckTableRef(r, "alias", "catalogname"); err != nil {
-		return nil, err
-	}
-	path := "iceberg:/"
-	for _, name := range slices.Concat([]string{r.Catalogname}, strings.Split(r.Schemaname, "."), []string{r.Relname}) {
-		path += "/" + url.PathEscape(name)
-	}
-	scan, err := b.Files.ScanFiles(FileRequest{Function: "read_iceberg", Format: "iceberg", Paths: []string{path}}, r.Location)
-	if sqlstate.CodeOf(err) == sqlstate.InvalidCatalogName {
-		return nil, cmp.Or(b.CheckTableRef(r, "alias"), err)
-	} else if err != nil {
-		return nil, err
-	}
-	rel := &Relation{Alias: r.Relname, Schema: r.Schemaname, Location: r.Location}
-	return b.subquery(&Output{Node: scan, Fields: scan.Schema().Fields()}, rel, r.Alias)
 }
 
 // sampledOrPast binds an entry with AS OF SYSTEM TIME, TABLESAMPLE or both.
@@ -199,6 +174,9 @@ func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *c
 		rel.trim()
 	}
 	if node == nil {
+		if err := b.Files.readsPresent(t.QualifiedName(), r.Location); err != nil {
+			return nil, err
+		}
 		scan.Alias, rel.scan = rel.Alias, scan
 		if node, err = b.visibleRows(scan, r.Location); err != nil {
 			return nil, err

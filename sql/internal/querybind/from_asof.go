@@ -64,6 +64,9 @@ const asOfClause = "AS OF SYSTEM TIME"
 
 // pastRelation binds a FROM entry with AS OF SYSTEM TIME.
 func (b *Binder) pastRelation(r *pgquery.RangeVar, at *pgquery.Node) (*Source, error) {
+	if r.Catalogname != "" {
+		return b.Files.catalogTable(r, at)
+	}
 	if err := b.CheckTableRef(r, "alias"); err != nil {
 		return nil, err
 	}
@@ -75,7 +78,9 @@ func (b *Binder) pastRelation(r *pgquery.RangeVar, at *pgquery.Node) (*Source, e
 			WithHint("Put AS OF SYSTEM TIME after the tables that it reads.")
 	}
 	t, err := b.History.PastTable(r, at)
-	if err != nil {
+	if sqlstate.CodeOf(err) == sqlstate.WrongObjectType {
+		return pastView(b, r, at, err)
+	} else if err != nil {
 		return nil, err
 	}
 	return b.relationSource(t, r, nil)

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -30,6 +31,9 @@ type FileBinder struct {
 	// Scans counts those scans.
 	Scans int
 
+	viewTime *time.Time // of the AS OF SYSTEM TIME after the view that is being bound, or nil
+
+	history *HistoryBinder
 	session Session
 	names   *Resolver
 	scalar  *ExprBinder
@@ -58,6 +62,8 @@ type FileRequest struct {
 	// Listed says that Columns are the column list of the COPY, in its order.
 	Listed bool
 	Zone   string
+	// AsOf is the time at which a Delta or Iceberg table is read, unless it is zero.
+	AsOf time.Time
 }
 
 // FileOption is a named argument or an option of COPY. A list has one value per element.
@@ -92,10 +98,18 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 		return nil, err
 	}
 	request := FileRequest{Function: name, Format: parse.FileFormat(name)}
+	var at *pgquery.Node
 	for i, arg := range call.Args {
 		option, value := namedArgument(arg)
 		if (option == "") != (i == 0) {
 			return nil, b.fileUsage(name, syntax.Location(arg))
+		}
+		if request.isLake() && option == parse.AsOfArgument || request.Format == "iceberg" && strings.ToLower(option) == "snapshot_from_timestamp" {
+			if at != nil {
+				return nil, b.twoTimes(value)
+			}
+			at = value
+			continue
 		}
 		values, err := b.fileArgument(value, name, i == 0)
 		switch {
@@ -110,15 +124,27 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 	if len(request.Paths) == 0 {
 		return nil, b.fileUsage(name, call.Location)
 	}
-	scan, err := b.ScanFiles(request, call.Location)
-	if err != nil {
-		return nil, err
-	}
 	// As in DuckDB, FROM 'sales.csv' has the name sales.
 	if stem, _, _ := strings.Cut(path.Base(request.Paths[0]), "."); request.Format == "auto" && stem != "" {
 		name = strings.ToLower(stem)
 	}
-	return b.names.subquery(&Output{Node: scan, Fields: scan.Schema().Fields()}, &Relation{Alias: name, Location: call.Location}, r.Alias)
+	return b.source(request, at, &Relation{Alias: name, Location: call.Location}, r.Alias)
+}
+
+// source makes files a FROM entry. at is the time of a lake table, or nil.
+func (b *FileBinder) source(r FileRequest, at *pgquery.Node, rel *Relation, alias *pgquery.Alias) (*Source, error) {
+	if err := b.setTime(&r, at, rel.Location); err != nil {
+		return nil, err
+	}
+	scan, err := b.ScanFiles(r, rel.Location)
+	if err != nil {
+		return nil, err
+	}
+	node := planner.Node(scan)
+	if r.isLake() && b.names.view != nil {
+		node = b.storedColumns(scan, b.Statement().Offset(rel.Location))
+	}
+	return b.names.subquery(&Output{Node: node, Fields: node.Schema().Fields()}, rel, alias)
 }
 
 func (b *FileBinder) fileUsage(function string, location int32) error {

@@ -35,6 +35,9 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 	if call := fileCall(r); call != nil {
 		return b.Files.fileFunction(r, call)
 	}
+	if call := b.Files.snapshotsCall(r); call != nil {
+		return b.Files.snapshots(r, call)
+	}
 	if call := storedRowsCall(r); call != nil {
 		return b.storedRows(r, call)
 	}

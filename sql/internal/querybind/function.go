@@ -42,7 +42,7 @@ type inliner struct {
 
 // callScope is the scope of a stored function's body.
 func (b *inliner) callScope(call inline.Call) *ViewScope {
-	return &ViewScope{Sources: call.Function.Body.Sources, Objects: call.Function.Body.Objects, View: b.refreshed, call: &call}
+	return &ViewScope{Sources: call.Function.Body.Sources, Objects: call.Function.Body.Objects, Lakes: call.Function.Body.Lakes, View: b.refreshed, call: &call}
 }
 
 // DefineBody checks the body of a new function, and records in it what its names mean.
@@ -55,7 +55,7 @@ func (b *Binder) DefineBody(o *catalog.Object) error {
 		return b.Unsupported(-1, "reading a temporary relation in a function")
 	}
 	slices.SortFunc(scope.Sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
-	body.Sources, body.Objects = scope.Sources, scope.Objects
+	body.Sources, body.Objects, body.Lakes = scope.Sources, scope.Objects, scope.Lakes
 	return nil
 }
 

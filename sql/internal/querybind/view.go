@@ -89,7 +89,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 // ExpandView binds the query of a view that the statement names at a location.
 func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	before := b.Files.Scans
-	out, err := storedViewQuery(b, &ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, View: v})
+	out, err := storedViewQuery(b, &ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, Lakes: v.View.Lakes, View: v})
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
 		if cause.Detail == "" {
 			cause = cause.WithDetail("The error is in the query of view %s.", v.QualifiedName())

@@ -6,10 +6,39 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/parse"
 )
 
-// lakeColumns tracks the columns of the Delta and Iceberg tables in a view's own query.
+// storedColumns records the columns of a lake table for a new view or function, and gives a stored
+// one those columns. A table that has lost one of them stays as it is.
+func (b *FileBinder) storedColumns(scan *planner.Scan, offset int) planner.Node {
+	view, all := b.names.view, ir.Identity(scan)
+	at := slices.IndexFunc(view.Lakes, func(s catalog.LakeSource) bool { return s.Offset == offset })
+	if at < 0 {
+		if cluster, ok := b.names.Tables.(LakeCatalog); ok && view.Defining && cluster.Lakes().StoresLakeSources() {
+			view.Lakes = append(view.Lakes, catalog.LakeSource{Offset: offset, Columns: all.Names})
+		}
+		return scan
+	}
+	kept := &planner.Project{Input: scan, Names: slices.Clone(view.Lakes[at].Columns)}
+	if slices.Equal(kept.Names, all.Names) {
+		return scan
+	}
+	for _, name := range kept.Names {
+		i := slices.Index(all.Names, name)
+		if i < 0 {
+			return scan
+		}
+		kept.Exprs = append(kept.Exprs, all.Exprs[i])
+	}
+	return kept
+}
+
+// lakeColumns tracks the columns of the Delta and Iceberg tables in a view's own query, for the
+// cases that storedColumns leaves.
 type lakeColumns struct {
 	tables map[string][]string // the paths of the tables that have a column
 	hidden []string
@@ -17,7 +46,7 @@ type lakeColumns struct {
 
 // admit records a column of some files, and reports whether the view sees it.
 func (l *lakeColumns) admit(r FileRequest, column string) bool {
-	if r.Format != "delta" && r.Format != "iceberg" {
+	if !r.isLake() {
 		return true
 	}
 	if l.tables == nil {

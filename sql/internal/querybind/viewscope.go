@@ -12,6 +12,7 @@ import (
 type ViewScope struct {
 	Sources []catalog.ViewSource
 	Objects []catalog.ObjectUse
+	Lakes   []catalog.LakeSource
 	// View is the stored view, whose owner reads the sources, or nil.
 	View *catalog.Table
 	// Defining says that the view is new. Names then resolve as usual and are recorded.

@@ -26,8 +26,8 @@ type Options struct {
 	Stdin *os.File
 	// Reading has the options of package reader, as names and values.
 	Reading [][2]string
-	// Snapshot is the version of a Delta table or the id of an Iceberg snapshot; nil for the current one.
-	Snapshot *int64
+	// Snapshot is the version of a Delta table or the id, tag or branch of an Iceberg snapshot; nil for the current one.
+	Snapshot *string
 
 	Table      string // as SQL spells it; only a dry run may have none
 	Mode       client.Mode

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"strconv"
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -29,7 +30,7 @@ type snapshot struct {
 }
 
 // tableInputs returns a snapshot of a table as the only input. at is nil for the current one.
-func tableInputs(ctx context.Context, format, path string, at *int64) (*inputs, error) {
+func tableInputs(ctx context.Context, format, path string, at *string) (*inputs, error) {
 	open := openers[format]
 	if open == nil {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s is a table of the format %s, which is not supported", path, format)
@@ -43,7 +44,15 @@ func tableInputs(ctx context.Context, format, path string, at *int64) (*inputs, 
 	if s.store, err = store.New(store.Config{Roots: []string{"/"}}); err != nil {
 		return nil, err
 	}
-	table, err := open(ctx, s.store, lake.Request{Path: absolute, At: at})
+	request := lake.Request{Path: absolute}
+	if at != nil {
+		if id, err := strconv.ParseInt(*at, 0, 64); err == nil {
+			request.At = &id
+		} else if request.Ref = *at; *at == "" {
+			return nil, sqlstate.New(sqlstate.InvalidParameter, "--snapshot is empty")
+		}
+	}
+	table, err := open(ctx, s.store, request)
 	if err != nil {
 		return nil, err
 	}

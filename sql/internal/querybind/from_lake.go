@@ -1,0 +1,115 @@
+package querybind
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func (r FileRequest) isLake() bool { return r.Format == "delta" || r.Format == "iceberg" }
+
+// catalogPath is the path of a table of an Iceberg catalog. Dots divide the levels of the namespace.
+func catalogPath(catalog, namespace, table string) string {
+	path := "iceberg:/"
+	for _, name := range slices.Concat([]string{catalog}, strings.Split(namespace, "."), []string{table}) {
+		path += "/" + url.PathEscape(name)
+	}
+	return path
+}
+
+// catalogTable binds catalog.namespace.table at a time, which may be nil. The parser has
+// removed the name of the database from all other names.
+func (b *FileBinder) catalogTable(r *pgquery.RangeVar, at *pgquery.Node) (*Source, error) {
+	if _, ok := b.names.Tables.(FileCatalog); !ok {
+		return nil, b.CheckTableRef(r, "alias")
+	}
+	if err := b.CheckTableRef(r, "alias", "catalogname"); err != nil {
+		return nil, err
+	}
+	request := FileRequest{Function: "read_iceberg", Format: "iceberg", Paths: []string{catalogPath(r.Catalogname, r.Schemaname, r.Relname)}}
+	from, err := b.source(request, at, &Relation{Alias: r.Relname, Schema: r.Schemaname, Location: r.Location}, r.Alias)
+	if sqlstate.CodeOf(err) == sqlstate.InvalidCatalogName {
+		return nil, cmp.Or(b.CheckTableRef(r, "alias"), err)
+	}
+	return from, err
+}
+
+// setTime gives a request the time of its own clause, which may be nil, or that of the view around it.
+func (b *FileBinder) setTime(r *FileRequest, at *pgquery.Node, location int32) (err error) {
+	if !r.isLake() {
+		return b.readsPresent(r.Function, location)
+	}
+	for _, o := range r.Options {
+		if _, err := strconv.ParseInt(strings.Join(o.Values, ","), 10, 64); err != nil || o.Name != "version" && o.Name != "snapshot" {
+			b.NoteNewForm()
+		}
+	}
+	if at != nil {
+		r.AsOf, err = b.lakeTime(at)
+	} else if b.viewTime != nil {
+		r.AsOf = *b.viewTime
+	}
+	return err
+}
+
+// lakeTime evaluates the time of a clause. It is zero while a parameter has no value.
+func (b *FileBinder) lakeTime(at *pgquery.Node) (time.Time, error) {
+	history, ok := b.names.Tables.(HistoryCatalog)
+	if !ok {
+		return time.Time{}, b.Unsupported(syntax.Location(at), asOfClause+" without a cluster")
+	}
+	if b.viewTime != nil {
+		return time.Time{}, b.twoTimes(at)
+	}
+	b.NoteNewForm()
+	when, err := b.history.systemTime(history, at, asOfClause)
+	return when, b.WithLocation(err, syntax.Location(at))
+}
+
+func (b *FileBinder) twoTimes(at *pgquery.Node) error {
+	return b.ErrorAt(sqlstate.SyntaxError, syntax.Location(at), "a table cannot be read at two times").WithHint("Remove one of them.")
+}
+
+// readsPresent refuses a source that is no lake table, within a view that is read at a time.
+func (b *FileBinder) readsPresent(source string, location int32) error {
+	if b.viewTime == nil {
+		return nil
+	}
+	return b.ErrorAt(sqlstate.WrongObjectType, location, "a view that reads %s has no history", source).
+		WithHint("Only a view of Delta and Iceberg tables has one. Run its query with AS OF SYSTEM TIME after each table.")
+}
+
+// pastView binds today's definition of a view over the past of its lake tables. It returns
+// refusal for any other relation.
+func pastView(b *Binder, r *pgquery.RangeVar, at *pgquery.Node, refusal error) (*Source, error) {
+	if t, _, err := b.resolve(r); err != nil || t.Kind() != catalog.KindView {
+		return nil, refusal
+	}
+	when, err := b.Files.lakeTime(at)
+	if err != nil {
+		return nil, err
+	}
+	// A grant on the view is not enough, because it may have shown other rows then.
+	if b.Require(nil, privilege.Select, r.Location) != nil {
+		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "view %q has no history for a role that may not read files", r.Relname).
+			WithHint("Run its query with AS OF SYSTEM TIME after each table.")
+	}
+	scans := b.Files.Scans
+	b.Files.viewTime = &when
+	from, err := b.namedRelation(r)
+	b.Files.viewTime = nil
+	if b.Files.Scans == scans && (err == nil || sqlstate.CodeOf(err) == sqlstate.WrongObjectType) {
+		return nil, refusal
+	}
+	return from, err
+}
