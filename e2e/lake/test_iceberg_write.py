@@ -144,6 +144,7 @@ def test_summaries_let_readers_skip_manifests(lake, path):
 TRANSFORMS = [
     *((k, "bucket(1000,") for k in [*PARTITIONABLE, "bytea"] if k != "boolean"),
     *((k, "TRUNCATE(4,") for k in ("integer", "bigint", "text")),
+    *((k, "truncate(7,") for k in PARTITIONABLE if "decimal" in k),
     *(
         (k, f"{unit}(")
         for k in ("date", "timestamp", "timestamptz(3)")
@@ -179,6 +180,7 @@ def test_transforms(lake, path, kind, call):
         ("'infinity'::date", "days(v)", "22008"),
         ("'-2147483648'::int", "truncate(10, v)", "22003"),
         ("'-9223372036854775808'::bigint", "truncate(10, v)", "22003"),
+        ("-9.9::decimal(2,1)", "truncate(10, v)", "22003"),
         ("current_date", "hours(v)", "0A000"),
         ("true", "bucket(2, v)", "0A000"),
     ],

@@ -102,7 +102,9 @@ func BeginAppend(ctx context.Context, s *store.Store, to Target, rows planner.No
 	}
 	var have, want []string
 	for _, f := range a.spec.Fields {
-		have = append(have, f.Transform+"("+a.schema.Fields[a.sourceOf(f)].Name+")")
+		if f.Transform != void {
+			have = append(have, f.Transform+"("+a.schema.Fields[a.sourceOf(f)].Name+")")
+		}
 	}
 	for i, column := range to.PartitionBy {
 		want = append(want, to.Transforms[i]+"("+columns.Field(column).Name+")")

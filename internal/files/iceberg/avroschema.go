@@ -79,8 +79,8 @@ func partitionAvroName(p partitionField) string {
 
 // partitionAvroType returns the Avro type of a column's identity partitions. It is nil for
 // the types whose values a footer does not always tell.
+// The caller names a fixed type.
 func partitionAvroType(column *field) any {
-	name := fmt.Sprintf("fixed_%d", column.ID)
 	switch t := column.Type.sqlType().(type) {
 	case *arrow.BooleanType, *arrow.Int32Type, *arrow.Int64Type, *arrow.StringType:
 		return column.Type.name
@@ -91,9 +91,9 @@ func partitionAvroType(column *field) any {
 	case *arrow.TimestampType:
 		return object{"type": "long", "logicalType": "timestamp-micros", "adjust-to-utc": t.TimeZone != ""}
 	case *arrow.FixedSizeBinaryType:
-		return object{"type": "fixed", "name": name, "size": 16, "logicalType": "uuid"}
+		return object{"type": "fixed", "size": 16, "logicalType": "uuid"}
 	case *arrow.Decimal128Type:
-		return object{"type": "fixed", "name": name, "size": decimalBytes(t), "logicalType": "decimal", "precision": t.Precision, "scale": t.Scale}
+		return object{"type": "fixed", "size": decimalBytes(t), "logicalType": "decimal", "precision": t.Precision, "scale": t.Scale}
 	}
 	return nil
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
-	"skein/internal/files/lake"
 	"skein/sqlstate"
 )
 
@@ -253,7 +252,7 @@ func (c *commit) writeList(ctx context.Context, m *metadata, parent *snapshot, s
 func (c *commit) summary(parent *snapshot) map[string]string {
 	summary := map[string]string{"operation": "append", "engine-name": "skein"}
 	if c.to.Overwrite && parent != nil {
-		for _, name := range []string{"deleted-data-files", "deleted-records", "removed-files-size", "removed-delete-files"} {
+		for _, name := range []string{"deleted-data-files", "deleted-records", "removed-files-size", "removed-delete-files", "removed-position-deletes", "removed-equality-deletes"} {
 			if _, what, _ := strings.Cut(name, "-"); parent.Summary["total-"+what] != "" {
 				summary[name] = parent.Summary["total-"+what]
 			}
@@ -289,10 +288,6 @@ func (c *commit) nextSnapshot(ctx context.Context, m *metadata) (*snapshot, erro
 	s.ManifestList, s.Timestamp = c.list, max(time.Now().UnixMilli(), m.LastUpdated)
 	if parent != nil {
 		s.Parent = &parent.ID
-		total, _ := strconv.Atoi(s.Summary["total-data-files"])
-		if total > lake.MaxFiles {
-			return nil, tooMany(c.folder, lake.MaxFiles, "data files")
-		}
 	}
 	return &s, nil
 }

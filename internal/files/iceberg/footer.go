@@ -6,8 +6,10 @@ import (
 	"context"
 	"encoding/binary"
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/parquet"
@@ -60,12 +62,16 @@ func (a *Append) describe(ctx context.Context, f NewFile) (*contentFile, error) 
 	for i, p := range a.spec.Fields {
 		column, name := &a.schema.Fields[a.sourceOf(p)], partitionAvroName(p)
 		switch nulls, _ := c.Nulls.get(column.ID); {
-		case nulls == c.Rows:
+		case nulls == c.Rows, p.Transform == void:
 			c.Partition[name] = nil
 		case a.Rows.Schema().Field(a.PartitionBy[i]).Type.ID() == arrow.STRING:
 			c.Partition[name] = f.Partition[i]
 		case p.Transform == identity:
 			c.Partition[name] = c.partitionValue(column)
+		case a.Rows.Schema().Field(a.PartitionBy[i]).Type.ID() == arrow.DECIMAL128:
+			if c.Partition[name], err = fixedDecimal(f.Partition[i], column.Type.sqlType().(*arrow.Decimal128Type)); err != nil {
+				return nil, err
+			}
 		default:
 			if c.Partition[name], err = strconv.ParseInt(f.Partition[i], 10, 64); err != nil {
 				return nil, err
@@ -134,6 +140,17 @@ func (c *contentFile) partitionValue(column *field) any {
 		return append(bytes.Repeat([]byte{byte(int8(bound[0]) >> 7)}, decimalBytes(t)-len(bound)), bound...)
 	}
 	return fromBound(dt, bound)
+}
+
+// fixedDecimal returns the Avro form of a decimal, whose text has all digits of the scale.
+func fixedDecimal(text string, t *arrow.Decimal128Type) ([]byte, error) {
+	whole, fraction, _ := strings.Cut(text, ".")
+	n, ok := new(big.Int).SetString(whole+fraction, 10)
+	if !ok || len(fraction) != int(t.Scale) {
+		return nil, sqlstate.New(sqlstate.InternalError, "the partition value %q is no %s", text, t)
+	}
+	size := decimalBytes(t)
+	return n.Mod(n, new(big.Int).Lsh(big.NewInt(1), uint(8*size))).FillBytes(make([]byte, size)), nil
 }
 
 // decimalBytes is the least length that holds all values of a decimal type.

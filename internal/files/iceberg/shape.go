@@ -157,7 +157,7 @@ func (a *Append) shape(rows planner.Node, columns *arrow.Schema) (err error) {
 	for _, p := range a.spec.Fields {
 		at := a.sourceOf(p)
 		if at < 0 {
-			return unsupported(a.name, "appending to a table that is partitioned by the nested field %q", p.Name)
+			return unsupported(a.name, "appending to a table that is partitioned by the nested or dropped field %q", p.Name)
 		}
 		column := &a.schema.Fields[at]
 		value, avroType := transformed(p.Transform, column, out.Exprs[at])
@@ -167,6 +167,9 @@ func (a *Append) shape(rows planner.Node, columns *arrow.Schema) (err error) {
 		case p.Transform != identity && !a.to.Cluster.Open(compat.FileFormats):
 			return sqlstate.New(sqlstate.ObjectNotInState, "workers cannot compute %s partitions while the cluster's upgrade is not finalized", p.Transform).
 				WithHint("Run skein admin upgrade finalize.")
+		}
+		if named, ok := avroType.(object); ok && named["type"] == "fixed" {
+			named["name"] = fmt.Sprintf("fixed_%d", p.ID) // A column may be in several partition fields.
 		}
 		a.partitionSchema = append(a.partitionSchema, optional(p.ID, partitionAvroName(p), avroType))
 		a.PartitionBy = append(a.PartitionBy, len(out.Exprs))

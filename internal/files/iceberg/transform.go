@@ -1,10 +1,10 @@
 package iceberg
 
 import (
+	"cmp"
 	"math"
+	"math/bits"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -21,6 +21,9 @@ import (
 
 // transformPrefix and the name of a partition transform name the function that workers compute it with.
 const transformPrefix = "iceberg "
+
+// truncateDecimal names the function for truncate of a decimal. Its result has 38 digits.
+const truncateDecimal = transformPrefix + "truncate decimal"
 
 // transformFunc computes a partition value. n is the number in the transform's brackets.
 type transformFunc func(v *columnar.Vector, row int, n int64) (int64, error)
@@ -44,6 +47,9 @@ func init() {
 			}),
 		}}})
 	}
+	scalar.Register(&scalar.Function{Name: truncateDecimal, Internal: true, Overloads: []scalar.Overload{{
+		Params: []scalar.Kind{scalar.Any}, Variadic: true, Make: scalar.Plain(truncateDecimals),
+	}}})
 }
 
 func roundDown(x, step int64) int64 { return x - (x%step+step)%step }
@@ -91,20 +97,48 @@ func truncateRow(v *columnar.Vector, row int, width int64) (int64, error) {
 	if start := roundDown(x, width); start <= x {
 		return start, nil
 	}
-	return 0, sqlstate.New(sqlstate.NumericOutOfRange, "the Iceberg partition truncate[%d] of %d is out of range", width, x).WithHint("Partition by bucket.")
+	return 0, partitionOutOfRange(width, x)
+}
+
+func truncateDecimals(f *kernel.Frame) error {
+	v, out := f.Args[0], kernel.FixedOut[decimal128.Num](f)
+	dt := v.Type.(arrow.DecimalType)
+	return f.Each(func(i int) error {
+		var x decimal128.Num
+		if dt.ID() == arrow.DECIMAL64 {
+			x = decimal128.FromI64(integerAt(v, i))
+		} else {
+			x = kernel.At[decimal128.Num](v, i)
+		}
+		width := kernel.At[int64](f.Args[1], i)
+		rest := bits.Rem64(uint64(x.HighBits()%width+width), x.LowBits(), uint64(width))
+		if out[i] = x.Sub(decimal128.FromU64(rest)); out[i].FitsInPrecision(dt.GetPrecision()) {
+			return nil
+		}
+		return partitionOutOfRange(width, x.ToString(dt.GetScale()))
+	})
+}
+
+func partitionOutOfRange(width int64, value any) error {
+	return sqlstate.New(sqlstate.NumericOutOfRange, "the Iceberg partition truncate[%d] of %v is out of range", width, value).WithHint("Partition by bucket.")
 }
 
 // transformed returns the value of a partition field and its Avro type. The type is nil if an
 // Append cannot compute the transform of the column.
 func transformed(transform string, column *field, value planner.Expr) (planner.Expr, any) {
-	name, argument, _ := strings.Cut(strings.TrimSuffix(transform, "]"), "[")
-	n, _ := strconv.ParseInt(argument, 10, 32)
+	name, n := splitTransform(transform)
+	decimal, _ := column.Type.sqlType().(*arrow.Decimal128Type)
 	long := &planner.Call{Func: transformPrefix + name, Args: []planner.Expr{value, &planner.Literal{Value: n, DataType: catalog.BigInt}}, DataType: catalog.BigInt, Null: true}
 	short := &planner.Cast{Arg: long, DataType: catalog.Integer}
 	is := func(types ...string) bool { return slices.Contains(types, column.Type.name) }
 	switch dated, truncates := is("date", "timestamp", "timestamptz"), name == "truncate" && n > 0; {
 	case transform == identity:
 		return value, partitionAvroType(column)
+	case transform == void:
+		others := map[string]any{"float": "float", "double": "double", "binary": "bytes"}
+		return &planner.Literal{DataType: catalog.Integer}, cmp.Or(others[column.Type.name], partitionAvroType(column))
+	case truncates && decimal != nil:
+		return &planner.Call{Func: truncateDecimal, Args: long.Args, DataType: &arrow.Decimal128Type{Precision: 38, Scale: decimal.Scale}, Null: true}, partitionAvroType(column)
 	case dated && transform == "day":
 		return short, object{"type": "int", "logicalType": "date"}
 	case dated && (transform == "year" || transform == "month" || transform == "hour" && !is("date")),
