@@ -8,6 +8,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 	"golang.org/x/sync/errgroup"
 
+	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/spill"
 	"skein/internal/files/lake"
@@ -81,6 +82,14 @@ func (g *deleteGroup) load(ctx context.Context, read func(context.Context, *dele
 	})
 }
 
+// loadDeletes loads the groups of a data file.
+func (s *Scanner) loadDeletes(ctx context.Context, l *layout) error {
+	if err := l.positions.group.load(ctx, s.loadPositions); err != nil {
+		return err
+	}
+	return l.equalities.group.load(ctx, s.loadEqualities)
+}
+
 // readAll reads n files concurrently. The larger they are, the fewer are read at a time.
 func (s *Scanner) readAll(ctx context.Context, n int, size func(int) int64, read func(context.Context, int) error) error {
 	slotBytes := max(min(s.memory.share, maxReaderBytes)/concurrentReads/readerFactor, 1)
@@ -92,7 +101,7 @@ func (s *Scanner) readAll(ctx context.Context, n int, size func(int) int64, read
 		}
 		group.Go(func() error {
 			defer s.readers.Release(slots)
-			return read(reading, i)
+			return execerr.Guard("reading the deletes of a table", func() error { return read(reading, i) })
 		})
 	}
 	return cmp.Or(group.Wait(), context.Cause(ctx))

@@ -35,6 +35,8 @@ type deleteMemory struct {
 	share int64
 	kept  *mem.Budget  // of all that stays in memory until close
 	sorts operator.Env // with the budget of the sorts
+	// keySorts bounds the Bloom filters and the open files of groups that spill at once.
+	keySorts mem.Semaphore
 
 	mu  sync.Mutex
 	log *spill.Log // of rowSchema
@@ -42,6 +44,7 @@ type deleteMemory struct {
 
 func newDeleteMemory(env *operator.Env) *deleteMemory {
 	d := &deleteMemory{env: env, share: max(mem.Limit(env.Budget)/memoryPart, 1), sorts: *env, log: spill.NewLog(memoryUser, rowSchema, env)}
+	d.keySorts = make(mem.Semaphore, 2)
 	d.log.ShareMemory(crowdedPart, d.share)
 	var limit int64
 	if operator.CanSpill(env) {

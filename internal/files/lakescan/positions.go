@@ -41,10 +41,7 @@ func (s *Scanner) deletedPositions(ctx context.Context, url string, rows int64, 
 			return nil, err
 		}
 	}
-	if err := l.positions.group.load(ctx, s.loadPositions); err != nil {
-		return nil, err
-	}
-	if err := l.equalities.group.load(ctx, s.loadEqualities); err != nil {
+	if err := s.loadDeletes(ctx, l); err != nil {
 		return nil, err
 	}
 	for _, m := range []*member{&l.positions, &l.equalities} {

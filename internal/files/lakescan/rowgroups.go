@@ -29,11 +29,14 @@ func (f *File) selectGroups(file *parquetFile, o ReadOptions) ([]int, error) {
 }
 
 // Prefetch opens the file, and downloads the first row groups that Read needs into the store's cache.
-// Read meets any error again.
+// It also reads the delete files. Read meets any error again.
 func (f *File) Prefetch(ctx context.Context, o ReadOptions) error {
 	s := f.scanner
-	if !within(o.Columns, min(s.Width, len(s.Fields))) || f.excluded(o.Tests) || f.inMetadata(o.Columns) {
+	if !within(o.Columns, min(s.Width, len(s.Fields))) || f.excluded(o.Tests) {
 		return nil
+	}
+	if f.inMetadata(o.Columns) {
+		return s.loadDeletes(ctx, f.layout)
 	}
 	file, err := f.open(ctx)
 	if err != nil {
@@ -49,5 +52,8 @@ func (f *File) Prefetch(ctx context.Context, o ReadOptions) error {
 			stored = append(stored, at)
 		}
 	}
-	return file.Prefetch(ctx, groups, stored)
+	if err := file.Prefetch(ctx, groups, stored); err != nil || len(groups) == 0 {
+		return err
+	}
+	return s.loadDeletes(ctx, f.layout)
 }

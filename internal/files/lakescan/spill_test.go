@@ -135,6 +135,9 @@ func (r *randomTable) read(ctx context.Context, files []planner.File, env *opera
 		for _, part := range files[i].Parts {
 			o.Parts = append(o.Parts, part.Index)
 		}
+		if i%2 == 0 {
+			_ = scanner.File(i).Prefetch(ctx, o) // Read must report its error.
+		}
 		rows, err := scanner.File(i).Read(ctx, o)
 		if err != nil {
 			return err
