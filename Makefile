@@ -176,6 +176,15 @@ download: ## Check that the modules of every go.mod download into an empty cache
 test-lake: .cache/venv/e2e/lake/installed build ## Read tables that deltalake and pyiceberg write; also needs python3 with venv
 	$(<D)/bin/pytest -q -p no:cacheprovider e2e/lake
 
+.cache/spark/installed: e2e/spark/pom.xml
+	rm -rf $(@D)
+	mvn --batch-mode --quiet --file $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$(@D)
+	touch $@
+
+.PHONY: test-spark
+test-spark: .cache/venv/e2e/spark/installed .cache/spark/installed build ## Share Iceberg tables with Spark, also in Apache Iceberg's REST catalog; also needs python3 with venv, a JDK and Maven
+	PATH="$(CURDIR)/$(<D)/bin:$$PATH" pytest -q -p no:cacheprovider e2e/spark
+
 .PHONY: libreoffice
 libreoffice:
 	@if command -v soffice >/dev/null; then exit; fi; \
@@ -336,8 +345,8 @@ ALL_EXTRAS  := sqlalchemy,dbt,ibis
 
 .PHONY: lint-python
 lint-python: .cache/venv/.ci/installed $(CLIENT_VENV)/installed ## Run ruff and mypy; also needs python3 with venv
-	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python e2e/lake e2e/postgres e2e/sso e2e/workbooks
-	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python e2e/lake e2e/postgres e2e/sso e2e/workbooks
+	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python e2e/lake e2e/postgres e2e/spark e2e/sso e2e/workbooks
+	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python e2e/lake e2e/postgres e2e/spark e2e/sso e2e/workbooks
 	$(<D)/bin/mypy --cache-dir .cache/mypy --strict --ignore-missing-imports $(PYTHON)
 	cd clients/python && $(CURDIR)/$(<D)/bin/mypy --cache-dir $(CURDIR)/.cache/mypy-client --python-executable $(CURDIR)/$(CLIENT_VENV)/bin/python src
 
