@@ -88,7 +88,7 @@ func narrow(b *lake.Bounds, dt arrow.DataType, transform string, value any) {
 		return
 	}
 	b.AllNull, b.NoNulls = value == nil, value != nil
-	if b.Min == nil || b.Max == nil {
+	if b.Min == nil || b.Max == nil || dt.ID() == arrow.TIMESTAMP && exceeds(b, low, high) {
 		b.Min, b.Max = low, high
 	}
 }

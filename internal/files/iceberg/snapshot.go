@@ -382,8 +382,8 @@ func boundsOf(c *contentFile, id int32, dt arrow.DataType) lake.Bounds {
 	if high, hasHigh := c.Upper.get(id); hasLow && hasHigh {
 		b.Min, b.Max = fromBound(dt, low), fromBound(dt, high)
 	}
-	if t, ok := dt.(*arrow.TimestampType); ok && t.Unit == arrow.Microsecond && (beyondCalendar(b.Min) || beyondCalendar(b.Max)) {
-		b.Min, b.Max = nil, nil // They may be the nanoseconds of an imported file.
+	if t, ok := dt.(*arrow.TimestampType); ok && t.Unit == arrow.Microsecond {
+		allowNanoseconds(&b)
 	}
 	if nulls, ok := c.Nulls.get(id); ok {
 		b.NoNulls, b.AllNull = nulls == 0, nulls > 0 && nulls == c.Rows && !hasLow
@@ -391,12 +391,6 @@ func boundsOf(c *contentFile, id int32, dt arrow.DataType) lake.Bounds {
 	nans, ok := c.NaNs.get(id)
 	b.NoNaNs = ok && nans == 0
 	return b
-}
-
-// beyondCalendar reports whether microseconds since 1970 are outside the years 1 to 9999.
-func beyondCalendar(v lake.Value) bool {
-	micros, _ := v.(int64)
-	return micros < -62135596800e6 || micros >= 253402300800e6
 }
 
 func tooMany(table string, limit int, what string) error {
