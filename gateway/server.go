@@ -137,7 +137,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		DirectLife: cfg.DirectLife, ClosedWorkers: cfg.ClosedWorkers,
 		AdmissionWait: m.admission, Background: &g.background,
 	})
-	files := fileset.NewResolver(cfg.Files)
+	files := fileset.NewResolver(cfg.Files, cfg.Memory)
 	files.Formats["iceberg"] = cfg.Catalogs.Open
 	files.Compatibility = g.Compatibility
 	g.compiler = compiler.New(compiler.Config{

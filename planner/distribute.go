@@ -160,7 +160,7 @@ func (p *distributor) lowerNode(n logical.Node) (*stage, error) {
 	case *logical.Project:
 		return p.planProject(n)
 	case *logical.Aggregate:
-		return p.planAggregate(n)
+		return p.planAggregate(countingFiles(n))
 	case *logical.Join:
 		return p.planJoin(n)
 	case *logical.Union:
@@ -172,7 +172,7 @@ func (p *distributor) lowerNode(n logical.Node) (*stage, error) {
 	case *logical.Sort:
 		return p.planSort(n)
 	case *logical.Limit:
-		return p.planLimit(n)
+		return p.planLimit(limitingFiles(n))
 	case *logical.With:
 		return p.planWith(n)
 	case *logical.CommonScan:

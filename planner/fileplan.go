@@ -42,7 +42,7 @@ func FileRows(n Node) (rows uint64) {
 func (p *distributor) planFileScan(n *logical.Scan) (_ *stage, err error) {
 	if n.Files.Select != nil {
 		listed := *n
-		if listed.Files, err = n.Files.Select(p.ctx, n.Projection, n.Filter); err != nil {
+		if listed.Files, err = n.Files.Select(p.ctx, n.Projection, n.Filter, n.Files.Demand); err != nil {
 			return nil, err
 		}
 		n = &listed

@@ -33,8 +33,8 @@ func (s *lentSets) of(cached *planner.FileSet, loan *store.Loan) *planner.FileSe
 		return cached
 	}
 	set := *cached
-	set.Select = func(ctx context.Context, projection []int, filter planner.Expr) (*planner.FileSet, error) {
-		selected, err := cached.Select(loan.Context(ctx), projection, filter)
+	set.Select = func(ctx context.Context, projection []int, filter planner.Expr, demand planner.FileDemand) (*planner.FileSet, error) {
+		selected, err := cached.Select(loan.Context(ctx), projection, filter, demand)
 		if err != nil {
 			return nil, err
 		}

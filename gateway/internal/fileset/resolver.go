@@ -25,10 +25,12 @@ import (
 	"skein/sqlstate"
 )
 
-// Bounds of the cache of inspections.
+// Bounds of the caches.
 const (
-	cacheEntries = 1024
-	cacheBytes   = 128 << 20
+	cacheEntries     = 1024
+	minCacheBytes    = 16 << 20
+	maxCacheBytes    = 256 << 20
+	maxMetadataBytes = 1 << 30
 )
 
 // Resolver lists files on every call. It inspects them again only if the list, a
@@ -40,6 +42,7 @@ type Resolver struct {
 	Compatibility func() compat.Cluster
 
 	store   *store.Store
+	memory  int64
 	cache   *lru.Cache[[sha256.Size]byte, *inspection]
 	loading turns // by the cache's keys
 	// metadata has what the scans and snapshots of tables share.
@@ -52,9 +55,14 @@ type inspection struct {
 	filter planner.Expr // by which the files of a table were selected
 }
 
-// NewResolver returns a Resolver of the files in s, which may be nil.
-func NewResolver(s *store.Store) *Resolver {
-	return &Resolver{Formats: map[string]lake.Opener{"delta": delta.Open}, store: s, metadata: lake.NewCache(), cache: lru.New[[sha256.Size]byte, *inspection](cacheEntries, cacheBytes)}
+// NewResolver returns a Resolver of the files in s, which may be nil. The sizes of its caches
+// and of its largest scan follow from the memory of the gateway's operators.
+func NewResolver(s *store.Store, memory int64) *Resolver {
+	return &Resolver{
+		Formats: map[string]lake.Opener{"delta": delta.Open}, store: s, memory: memory,
+		metadata: lake.NewCache(int(min(max(memory/4, minCacheBytes), maxMetadataBytes))),
+		cache:    lru.New[[sha256.Size]byte, *inspection](cacheEntries, min(max(memory/8, minCacheBytes), maxCacheBytes)),
+	}
 }
 
 // Files implements bind.FileCatalog.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -11,6 +12,7 @@ import (
 
 	"skein/gateway/internal/caller"
 	"skein/internal/base/compat"
+	"skein/internal/files/lake"
 	"skein/internal/files/lakescan"
 	"skein/planner"
 	"skein/sql/bind"
@@ -18,9 +20,10 @@ import (
 )
 
 const (
-	// maxFooters is the most files of a scan whose footers the gateway reads. It prunes a larger
-	// scan by the metadata alone, and leaves the row groups to the workers.
-	maxFooters = 256
+	// scannedFileBytes is the assumed memory of a file in all forms of a plan.
+	scannedFileBytes = 2048
+	// maxScanned bounds the files of a scan on a gateway with much memory.
+	maxScanned = 1_000_000
 	// maxMeasured is the most files of a table whose statistics are read to order joins.
 	maxMeasured = 20_000
 	// columnBytes is the assumed memory of a column's description.
@@ -98,15 +101,20 @@ func (t *lakeTable) measure(ctx context.Context) (*planner.FileSet, error) {
 }
 
 // selectFiles implements planner.FileSet.Select.
-func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter planner.Expr) (*planner.FileSet, error) {
-	name := fmt.Appendf(nil, "%x %v %v", t.key, projection, filter)
+func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter planner.Expr, wanted planner.FileDemand) (*planner.FileSet, error) {
+	demand := lake.Demand{
+		Counts: wanted.Counts, Rows: wanted.Rows, MaxFiles: int(min(t.resolver.memory/scannedFileBytes, maxScanned)),
+		Merges: t.resolver.Compatibility().Open(compat.FileFormats), // A worker of release 0.3 opens every file.
+	}
+	name := fmt.Appendf(nil, "%x %v %v %v", t.key, demand, projection, filter)
 	found, err := t.resolver.once(ctx, sha256.Sum256(name), filter, func() (*inspection, int, error) {
-		selected, err := t.Select(ctx, projection, filter)
+		selected, err := t.Select(ctx, demand, projection, filter)
 		if err != nil {
 			return nil, 0, err
 		}
-		footers := len(selected.Files) <= maxFooters
-		plan, err := t.Plan(ctx, t.resolver.store, selected, footers, t.resolver.Compatibility().Open(compat.DeleteRuns))
+		splits := t.Splits(selected, demand, projection)
+		footers := !slices.ContainsFunc(selected.Files, func(f lake.DataFile) bool { return !splits(&f) })
+		plan, err := t.Plan(ctx, t.resolver.store, selected, splits, t.resolver.Compatibility().Open(compat.DeleteRuns))
 		if err != nil {
 			return nil, 0, err
 		}

@@ -18,7 +18,7 @@ import (
 // changingTable returns a Resolver whose tables have the version in current.
 func changingTable(t *testing.T, current *int64, load func() *lake.Snapshot) (*Resolver, string) {
 	s, dir := laketest.Store(t)
-	r := NewResolver(s)
+	r := NewResolver(s, 1<<30)
 	r.Formats["delta"] = func(_ context.Context, _ *store.Store, wanted lake.Request) (*lake.Table, error) {
 		label := fmt.Sprint(*current)
 		if wanted.At != nil {

@@ -32,6 +32,7 @@ type fileAction struct {
 }
 
 type metadata struct {
+	ID               string
 	Format           struct{ Provider string }
 	SchemaString     string
 	PartitionColumns []string

@@ -269,6 +269,7 @@ func FuzzLog(f *testing.F) {
 		m.Format.Provider = "parquet"
 		of, err := s.schemaOf(&protocol{MinReaderVersion: 1}, m)
 		if err == nil {
+			of.bounded = of.partitions
 			descriptor := &vectorDescriptor{StorageType: storage, PathOrInlineDv: vector, SizeInBytes: 8}
 			_, err = s.dataFile("f", &fileAction{Stats: stats, PartitionValues: map[string]string{"n": partition}, DeletionVector: descriptor}, of)
 		}

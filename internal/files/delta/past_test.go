@@ -21,7 +21,7 @@ func (d *table) commitAt(version int, ms int64, actions ...string) {
 // expectTimes checks the version or the SQLSTATE of some times.
 func (d *table) expectTimes(want map[int64]string) {
 	d.Helper()
-	cache := lake.NewCache()
+	cache := lake.NewCache(1 << 20)
 	for ms, want := range want {
 		found, err := Open(d.Context(), d.store, lake.Request{Path: d.dir, Time: time.UnixMilli(ms), Cache: cache})
 		got := fmt.Sprint(sqlstate.CodeOf(err))

@@ -49,11 +49,11 @@ func (s *segment) load(ctx context.Context) (*lake.Snapshot, error) {
 	}
 	files := max(added-removed, 0)
 	return &lake.Snapshot{
-		Label: fmt.Sprintf("version %d", s.version), Fields: schema.fields, ByID: schema.mapping == "id",
+		TableID: m.ID, Label: fmt.Sprintf("version %d", s.version), Fields: schema.fields, ByID: schema.mapping == "id",
 		Estimate: lake.Totals{Files: files, Rows: int64(float64(rows) * float64(files) / float64(max(added, 1)))},
 		Bytes:    entryBytes * (len(s.commits) + len(s.checkpoint)),
 		List: func(ctx context.Context, by lake.Selection, into *lake.Snapshot) error {
-			r := &replay{segment: s, schema: schema, by: by, out: into, newest: map[fileID]int32{}, selected: map[string]fileID{}, verdicts: map[string]bool{}}
+			r := &replay{segment: s, schema: schema.readBy(by), by: by, out: into, files: lake.NewCollector(s.table, by, into), newest: map[fileID]int32{}, selected: map[string]fileID{}, verdicts: map[string]bool{}}
 			err := s.stream(ctx, r.apply)
 			slices.SortFunc(into.Files, func(a, b lake.DataFile) int { return cmp.Compare(a.URL, b.URL) })
 			return err
@@ -67,7 +67,7 @@ type replay struct {
 	schema *schema
 	by     lake.Selection
 	out    *lake.Snapshot
-	quota  lake.Quota
+	files  *lake.Collector
 
 	newest   map[fileID]int32  // the age of the newest commit that names a file
 	selected map[string]fileID // by URL
@@ -144,10 +144,13 @@ func (r *replay) collect(b *block, positions []int) error {
 		case !keep:
 			r.out.Skipped++
 		default:
-			if err := r.quota.Admit(r.table, &f); err != nil {
+			if err := r.files.Add(f); err != nil {
 				return err
 			}
-			r.selected[f.URL], r.out.Files = id, append(r.out.Files, f)
+			// The protocol forbids a file twice in one log file, so the check may end for its memory.
+			if len(r.selected) < max(len(r.out.Files), lake.MaxFiles) {
+				r.selected[f.URL] = id
+			}
 		}
 	}
 	return nil

@@ -49,8 +49,19 @@ type schema struct {
 	fields     []lake.Field
 	physical   []string // the name of each column in partition values and statistics
 	partitions []int    // columns
+	bounded    []int    // the columns whose statistics a scan reads
 	lastID     int32
 	variant    bool // the column that is being converted has one
+}
+
+// readBy returns the schema for a scan.
+func (s schema) readBy(by lake.Selection) *schema {
+	for c, f := range s.fields {
+		if f.Kind == lake.Leaf && f.Refusal == nil && by.Reads(f.ID) && !slices.Contains(s.partitions, c) {
+			s.bounded = append(s.bounded, c)
+		}
+	}
+	return &s
 }
 
 // dataType is a type of the log: the name of a primitive type, or an object.

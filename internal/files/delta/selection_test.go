@@ -41,7 +41,7 @@ func TestLargeTableWithLongLog(t *testing.T) {
 	put(commits, "checkpoint.80a083e8-7026-4e79-81be-64bd76c43a11.json", state...)
 	bucket.Put("t/_delta_log/_last_checkpoint", fmt.Appendf(nil, `{"version": %d}`, commits))
 
-	cache := lake.NewCache()
+	cache := lake.NewCache(64 << 20)
 	expect := func(live int, want ...string) *lake.Snapshot {
 		t.Helper()
 		table, err := Open(t.Context(), s, lake.Request{Path: "t", Cache: cache})

@@ -96,7 +96,7 @@ func (s *segment) blocks(ctx context.Context, e store.Entry, visit func(*block) 
 	}
 	bytes := 0
 	w := &blockBuilder{segment: s, known: map[string]uint16{}, emit: func(b *block) error {
-		if all, bytes = append(all, b), bytes+b.bytes(); bytes > lake.CacheBytes {
+		if all, bytes = append(all, b), bytes+b.bytes(); bytes > s.cache.Capacity() {
 			all = nil
 		}
 		return visit(b)

@@ -113,6 +113,13 @@ func unscaled(dt arrow.DataType, text string) *big.Rat {
 // parseStats returns the rows of a file, or -1, and its bounds. Statistics are optional, so it
 // omits those that it cannot read.
 func parseStats(text string, of *schema) (rows int64, bounds []lake.Bounds) {
+	if len(of.bounded) == 0 {
+		count := struct{ NumRecords int64 }{-1}
+		if json.Unmarshal([]byte(text), &count) != nil {
+			return -1, nil
+		}
+		return max(count.NumRecords, -1), nil
+	}
 	stats := struct {
 		NumRecords                      int64
 		MinValues, MaxValues, NullCount map[string]json.RawMessage
@@ -120,11 +127,8 @@ func parseStats(text string, of *schema) (rows int64, bounds []lake.Bounds) {
 	if json.Unmarshal([]byte(text), &stats) != nil {
 		return -1, nil
 	}
-	for c, f := range of.fields {
-		name := of.physical[c]
-		if f.Kind != lake.Leaf || f.Refusal != nil {
-			continue
-		}
+	for _, c := range of.bounded {
+		f, name := &of.fields[c], of.physical[c]
 		b := lake.Bounds{ID: f.ID, Min: parseBound(f.Type, stats.MinValues[name], -1), Max: parseBound(f.Type, stats.MaxValues[name], 1)}
 		if nulls, err := strconv.ParseInt(string(stats.NullCount[name]), 10, 64); err == nil {
 			b.NoNulls = nulls == 0 && b.Min != nil // Some writers store 0 when they collect no statistics.

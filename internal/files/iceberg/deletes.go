@@ -81,16 +81,10 @@ type deleteIndex struct {
 }
 
 // newDeleteIndex also lists the delete files in out.
-func newDeleteIndex(table string, manifests []manifest, out *lake.Snapshot) (*deleteIndex, error) {
+func newDeleteIndex(table string, all []*deleteFile, out *lake.Snapshot) (*deleteIndex, error) {
 	x := &deleteIndex{
 		vectors: map[string]*deleteFile{},
 		ofFile:  map[string][]*deleteFile{}, positions: map[string][]*deleteFile{}, equalities: map[string][]*deleteFile{},
-	}
-	var all []*deleteFile
-	for _, m := range manifests {
-		for i := range m.deletes {
-			all = append(all, &m.deletes[i])
-		}
 	}
 	slices.SortStableFunc(all, func(a, b *deleteFile) int { return cmp.Compare(b.sequence, a.sequence) })
 	for _, d := range all {

@@ -32,18 +32,19 @@ func TestLayoutsOfUpsertsAreLinear(test *testing.T) {
 	t.check(err)
 	s, err = s.Select(t.Context(), lake.Selection{})
 	t.check(err)
-	plan, err := table.Plan(t.Context(), t.store, s, false, true)
+	splits := func(*lake.DataFile) bool { return false }
+	plan, err := table.Plan(t.Context(), t.store, s, splits, true)
 	t.check(err)
 	if l := plan.Files[0].Layout; !bytes.Contains(l, []byte(`"Positions":[0,-1500],"Equalities":[0,-1498]`)) {
 		t.Errorf("got the layout %s", l)
 	}
 
 	// Release 0.3 reads no runs.
-	if _, err = table.Plan(t.Context(), t.store, s, false, false); sqlstate.CodeOf(err) != sqlstate.ObjectNotInState {
+	if _, err = table.Plan(t.Context(), t.store, s, splits, false); sqlstate.CodeOf(err) != sqlstate.ObjectNotInState {
 		t.Errorf("got %v for too many pairs", err)
 	}
 	s.Files = s.Files[commits-3:]
-	plan, err = table.Plan(t.Context(), t.store, s, false, false)
+	plan, err = table.Plan(t.Context(), t.store, s, splits, false)
 	t.check(err)
 	if l := plan.Files[0].Layout; !bytes.Contains(l, []byte(`"Positions":[0,1,2,3],"Equalities":[0,1]`)) {
 		t.Errorf("got the layout %s", l)

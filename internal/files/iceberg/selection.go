@@ -105,8 +105,8 @@ type candidates struct {
 	partitions []lake.DataFile // of the deletes
 }
 
-// selectFiles moves the candidates that the selection may need to out, and drops the others.
-func (w *walk) selectFiles(c *candidates, out *manifest) error {
+// selectFiles empties the candidates, and returns those that the selection may need.
+func (w *walk) selectFiles(c *candidates) (out batch) {
 	files := make([]lake.DataFile, len(c.data))
 	for i := range files {
 		files[i] = c.data[i].DataFile
@@ -114,18 +114,15 @@ func (w *walk) selectFiles(c *candidates, out *manifest) error {
 	for i, keep := range w.by.Keeps(files) {
 		if !keep {
 			out.skipped++
-		} else if out.data = append(out.data, c.data[i]); w.dataFiles.Add(1) > lake.MaxFiles {
-			return lake.TooManyFiles(w.name)
+		} else {
+			out.data = append(out.data, c.data[i])
 		}
 	}
 	for i, keep := range w.by.Keeps(c.partitions) {
-		if !keep {
-			continue
-		}
-		if out.deletes = append(out.deletes, c.deletes[i]); w.deleteFiles.Add(1) > lake.MaxFiles {
-			return tooMany(w.name, lake.MaxFiles, "delete files")
+		if keep {
+			out.deletes = append(out.deletes, c.deletes[i])
 		}
 	}
 	*c = candidates{c.data[:0], c.deletes[:0], c.partitions[:0]}
-	return nil
+	return out
 }

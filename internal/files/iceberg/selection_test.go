@@ -24,14 +24,14 @@ func TestOnlyNeededManifestsAreReadOnce(test *testing.T) {
 	t.add(2, 0, nil, t.equality(2))
 	t.add(2, 1, int64(1), t.equality(3))
 	t.check(os.Remove(storePath(t.list[0].Path)))
-	cache := lake.NewCache()
+	cache := lake.NewCache(64 << 20)
 	for _, gone := range []int{1, 2} {
 		t.commit()
 		s, err := t.snapshot(nil)
 		t.check(err)
 		table, err := lakescan.NewTable(s, cache)
 		t.check(err)
-		s, err = table.Select(t.Context(), []int{0, 1}, planner.Equal(planner.ColumnOf(table.Schema, 1), &planner.Literal{Value: int64(1), DataType: catalog.BigInt}))
+		s, err = table.Select(t.Context(), lake.Demand{}, []int{0, 1}, planner.Equal(planner.ColumnOf(table.Schema, 1), &planner.Literal{Value: int64(1), DataType: catalog.BigInt}))
 		t.check(err)
 		if rows := laketest.Rows(t, t.store, s); !slices.Equal(rows, []string{"1|1"}) || s.Skipped != 2 {
 			t.Errorf("got %v, and %d skipped files", rows, s.Skipped)
@@ -52,6 +52,28 @@ func TestDistantDeletesAreNotRead(test *testing.T) {
 	t.add(2, 0, nil, distant, bounded(t.equality(2, 9), 2, 9, 0), bounded(t.equality(9, nil), 9, 9, 1))
 	t.commit()
 	t.has(nil, "1|NULL")
+}
+
+func TestDeletesAreMatchedByColumnsThatTheScanOmits(test *testing.T) {
+	t := newTestTable(test)
+	const upserts = 2 * lake.BatchFiles
+	for content, f := range []contentFile{t.data(1), t.equality(1)} {
+		files := slices.Repeat([]contentFile{f}, upserts)
+		for i := range files {
+			bound := byField[[]byte]{{1, longBound(i)}}
+			files[i].Lower, files[i].Upper, files[i].Nulls = bound, bound, byField[int64]{{1, 0}}
+		}
+		t.add(int64(1+content), 0, nil, files...)
+		t.list[content].Content = int32(content)
+	}
+	t.commit()
+	s, err := t.snapshot(nil)
+	t.check(err)
+	s, err = s.Select(t.Context(), lake.Selection{Columns: map[int32]bool{2: true}, Demand: lake.Demand{Counts: true, Merges: true, Rows: 1}})
+	t.check(err)
+	if len(s.Files) != upserts || slices.ContainsFunc(s.Files, func(f lake.DataFile) bool { return len(f.Equalities.Indexes()) != 1 }) {
+		t.Errorf("got %d files, want %d with one delete file each", len(s.Files), upserts)
+	}
 }
 
 func TestDisjoint(t *testing.T) {

@@ -6,10 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"golang.org/x/sync/errgroup"
 
 	"skein/internal/files/lake"
 	"skein/internal/files/store"
@@ -31,8 +29,9 @@ type walk struct {
 	fields []lake.Field
 	by     lake.Selection
 	// A moved table has the files of the folder from in the folder to.
-	from, to               string
-	dataFiles, deleteFiles atomic.Int64
+	from, to string
+	// keys are the fields of the selected equality deletes.
+	keys []int32
 }
 
 // scope tells which deletes apply to which data files.
@@ -49,8 +48,8 @@ type dataFile struct {
 	identities byField[any]
 }
 
-// manifest holds the selected files of a manifest.
-type manifest struct {
+// batch holds the selected files among some entries of a manifest.
+type batch struct {
 	data    []dataFile
 	deletes []deleteFile
 	skipped int // data files
@@ -73,7 +72,7 @@ func (m *metadata) describe(ctx context.Context, s *store.Store, at *int64, mova
 	if len(schema.Fields) == 0 {
 		return nil, unsupported(m.name, "a table without columns")
 	}
-	out := &lake.Snapshot{Label: "no snapshot", ByID: true}
+	out := &lake.Snapshot{TableID: m.UUID, Label: "no snapshot", ByID: true}
 	if out.Fields, err = m.columns(schema.Fields); err != nil || current == nil {
 		return out, err
 	}
@@ -112,38 +111,6 @@ func (m *metadata) columns(fields []field) ([]lake.Field, error) {
 
 func hasVariant(f field) bool {
 	return f.Type.name == "variant" || slices.ContainsFunc(f.Type.children, hasVariant)
-}
-
-// list implements lake.Snapshot.List.
-func (w *walk) list(ctx context.Context, list []manifestFile, columns []field, out *lake.Snapshot) error {
-	list, out.Skipped = w.selectManifests(list)
-	manifests, err := w.manifests(ctx, list)
-	if err != nil {
-		return err
-	}
-	deletes, err := newDeleteIndex(w.name, manifests, out)
-	if err != nil {
-		return err
-	}
-	if out.Dropped, err = w.dropped(slices.DeleteFunc(slices.Clone(columns), hasVariant), deletes.equalityIDs); err != nil {
-		return err
-	}
-	leaves := map[int32]lake.Field{}
-	addLeaves(leaves, slices.Concat(out.Fields, out.Dropped))
-	for _, manifest := range manifests {
-		out.Skipped += manifest.skipped
-		for _, f := range manifest.data {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			if f.Constants, err = w.constants(&f, leaves); err != nil {
-				return err
-			}
-			f.Deletes = deletes.of(&f)
-			out.Files = append(out.Files, f.DataFile)
-		}
-	}
-	return nil
 }
 
 // addLeaves adds the primitive fields that are in no list or map.
@@ -220,59 +187,31 @@ func (w *walk) manifestList(ctx context.Context, s *snapshot) (list []manifestFi
 	return list, nil
 }
 
-// manifests reads the selected files of manifests. It applies the quota in the order of the
-// list, so that the result does not depend on timing.
-func (w *walk) manifests(ctx context.Context, list []manifestFile) (all []manifest, _ error) {
-	var quota lake.Quota
-	for some := range slices.Chunk(list, parallelReads) {
-		read := make([]manifest, len(some))
-		group, ctx := errgroup.WithContext(ctx)
-		for i, m := range some {
-			group.Go(func() (err error) {
-				read[i], err = w.readManifest(ctx, &m)
-				return err
-			})
-		}
-		if err := group.Wait(); err != nil {
-			return nil, err
-		}
-		for _, m := range read {
-			for i := range m.data {
-				if err := quota.Admit(w.name, &m.data[i].DataFile); err != nil {
-					return nil, err
-				}
-			}
-		}
-		all = append(all, read...)
-	}
-	return all, nil
-}
-
 // manifestKey names the bytes of a manifest in a lake.Cache. A table never rewrites a manifest.
 type manifestKey struct {
 	table, url       string
 	length, snapshot int64
 }
 
-func (w *walk) readManifest(ctx context.Context, m *manifestFile) (out manifest, err error) {
+func (w *walk) readManifest(ctx context.Context, m *manifestFile, emit func(batch) error) (err error) {
 	key := manifestKey{w.UUID, w.url(m.Path), m.Length, m.SnapshotID}
 	data, cached := w.by.Cache.Get(key).([]byte)
 	if !cached {
 		if data, err = readFile(ctx, w.store, key.url); err != nil {
-			return out, err
+			return err
 		}
 	}
 	f, err := parseAvro(key.url, data)
 	if err != nil {
-		return out, err
+		return err
 	}
-	if out, err = w.manifest(ctx, m, f); err == nil && !cached {
+	if err = w.manifest(ctx, m, f, emit); err == nil && !cached {
 		w.by.Cache.Put(key, data, len(data))
 	}
-	return out, err
+	return err
 }
 
-func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile) (out manifest, err error) {
+func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile, emit func(batch) error) error {
 	defer f.Close()
 	if m.SpecID == specInHeader {
 		id, _ := strconv.ParseInt(string(f.Metadata()["partition-spec-id"]), 10, 32) // The first spec may have none.
@@ -280,11 +219,11 @@ func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile) (out m
 	}
 	p, err := w.spec(m.SpecID)
 	if err != nil {
-		return out, err
+		return err
 	}
 	names, isDecimal, err := partitionNames(f, p)
 	if err != nil {
-		return out, err
+		return err
 	}
 	values, live := make([]any, len(names)), 0
 	var pending candidates
@@ -309,7 +248,7 @@ func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile) (out m
 			return damaged(f.url, "the existing file %s has no sequence number", c.Path)
 		}
 		if live++; live%lake.BatchFiles == 0 {
-			if err := w.selectFiles(&pending, &out); err != nil {
+			if err := emit(w.selectFiles(&pending)); err != nil {
 				return err
 			}
 		}
@@ -325,13 +264,13 @@ func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile) (out m
 		return err
 	})
 	if err == nil {
-		err = w.selectFiles(&pending, &out)
+		err = emit(w.selectFiles(&pending))
 	}
 	// An Avro file that was cut between two blocks looks complete.
 	if err == nil && m.AddedFiles != nil && m.ExistingFiles != nil && live < int(*m.AddedFiles+*m.ExistingFiles) {
 		err = damaged(f.url, "it has %d files instead of %d", live, *m.AddedFiles+*m.ExistingFiles)
 	}
-	return out, err
+	return err
 }
 
 func (w *walk) dataFile(c *contentFile, p *spec, partition []any) (dataFile, error) {
@@ -348,10 +287,10 @@ func (w *walk) dataFile(c *contentFile, p *spec, partition []any) (dataFile, err
 	return d, nil
 }
 
-// contents returns the Constants and Bounds of the columns in a file.
+// contents returns the Constants and Bounds in a file, of the columns that the scan or a delete compares.
 func (w *walk) contents(c *contentFile, p *spec, partition []any) (d lake.DataFile) {
 	for _, f := range w.fields {
-		if f.Kind != lake.Leaf {
+		if f.Kind != lake.Leaf || !w.by.Reads(f.ID) && !slices.Contains(w.keys, f.ID) {
 			continue
 		}
 		b := boundsOf(c, f.ID, f.Type)

@@ -2,17 +2,15 @@ package lake
 
 import "skein/internal/base/lru"
 
-// CacheBytes bounds a Cache.
-const CacheBytes = 128 << 20
-
 // entryBytes is the assumed memory of an entry's key and bookkeeping.
 const entryBytes = 512
 
 // Cache keeps what was read from immutable files, for other scans and snapshots. Each user has
 // its own type of key. A nil Cache keeps nothing. It is safe for concurrent use.
 type Cache struct {
-	entries *lru.Cache[any, any]
-	scope   string
+	entries  *lru.Cache[any, any]
+	capacity int
+	scope    string
 }
 
 type scopedKey struct {
@@ -20,11 +18,21 @@ type scopedKey struct {
 	key   any
 }
 
-// NewCache returns an empty Cache.
-func NewCache() *Cache { return &Cache{entries: lru.New[any, any](CacheBytes/entryBytes, CacheBytes)} }
+// NewCache returns an empty Cache of a size in bytes.
+func NewCache(capacity int) *Cache {
+	return &Cache{entries: lru.New[any, any](capacity/entryBytes, int64(capacity)), capacity: capacity}
+}
 
 // In returns the part of the cache for a store.Loan's scope. All parts share the bound.
-func (c *Cache) In(scope string) *Cache { return &Cache{c.entries, scope} }
+func (c *Cache) In(scope string) *Cache { return &Cache{c.entries, c.capacity, scope} }
+
+// Capacity returns the most bytes that the Cache keeps.
+func (c *Cache) Capacity() int {
+	if c == nil {
+		return 0
+	}
+	return c.capacity
+}
 
 // Get returns the value of a key, or nil.
 func (c *Cache) Get(key any) (value any) {

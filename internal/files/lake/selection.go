@@ -2,17 +2,12 @@ package lake
 
 import (
 	"context"
+	"errors"
 	"slices"
-
-	"skein/sqlstate"
 )
 
-const (
-	// BatchFiles is how many files a format tests at a time.
-	BatchFiles = 1024
-	// maxBounds limits the Bounds of all selected files. Further files go without theirs.
-	maxBounds = 500_000
-)
+// BatchFiles is how many files a format tests at a time.
+const BatchFiles = 1024
 
 // Selection chooses the files of a scan. The zero value chooses all.
 type Selection struct {
@@ -22,7 +17,25 @@ type Selection struct {
 	Filter func([]DataFile) []bool
 	// Cache may be nil.
 	Cache *Cache
+	// Columns has the ids of the columns that the scan returns, or is nil for all.
+	Columns map[int32]bool
+	Demand
 }
+
+// Demand tells how few files can serve a large scan, and how many it may have.
+type Demand struct {
+	// Counts says that nothing reads the values of the columns, which may then be NULL.
+	Counts bool
+	// Rows, if positive, says that any so many rows suffice.
+	Rows int64
+	// Merges lets one file stand for many whose rows the metadata gives. The scan must not open it.
+	Merges bool
+	// MaxFiles may raise the limit of that name.
+	MaxFiles int
+}
+
+// Reads reports whether the scan has a use for the bounds of a column.
+func (s Selection) Reads(id int32) bool { return !s.Counts && (s.Columns == nil || s.Columns[id]) }
 
 // Keeps applies the Filter.
 func (s Selection) Keeps(files []DataFile) []bool {
@@ -39,25 +52,9 @@ func (s *Snapshot) Select(ctx context.Context, by Selection) (*Snapshot, error) 
 	}
 	out := *s
 	out.List = nil
-	return &out, s.List(ctx, by, &out)
-}
-
-// Quota bounds the memory of the selected files. The zero value is ready for use.
-type Quota struct{ files, bounds int }
-
-// Admit counts a file of a table. It may drop the file's bounds.
-func (q *Quota) Admit(table string, f *DataFile) error {
-	if q.bounds += len(f.Bounds); q.bounds > maxBounds {
-		f.Bounds = nil
+	err := s.List(ctx, by, &out)
+	if errors.Is(err, errEnough) {
+		out.Skipped, err = max(out.Skipped, int(s.Estimate.Files)-len(out.Files)), nil
 	}
-	if q.files++; q.files > MaxFiles {
-		return TooManyFiles(table)
-	}
-	return nil
-}
-
-// TooManyFiles is the error of a selection above MaxFiles.
-func TooManyFiles(table string) error {
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the scan of %s needs more than %d data files", table, MaxFiles).
-		WithHint("Filter by a partition column, or compact the table.")
+	return &out, err
 }

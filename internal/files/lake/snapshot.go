@@ -14,11 +14,13 @@ import (
 	"skein/sqlstate"
 )
 
-// MaxFiles bounds the data files that one scan reads.
+// MaxFiles bounds the data files that one scan reads, unless its Demand allows more.
 const MaxFiles = store.MaxFiles
 
 // Snapshot is the state of a table after one commit.
 type Snapshot struct {
+	// TableID tells the table from an earlier one in the same place. It may be empty.
+	TableID string
 	// Label names the snapshot in EXPLAIN, as in "version 7".
 	Label  string
 	Fields []Field
@@ -38,7 +40,7 @@ type Snapshot struct {
 	// List is set until the files are listed. It fills in the files, Dropped and Skipped of a copy
 	// of the snapshot. See Select.
 	List func(ctx context.Context, by Selection, into *Snapshot) error
-	// Skipped counts the data files that the selection has left out.
+	// Skipped counts the data files that the selection has left out or merged.
 	Skipped int
 	// Estimate is known before the files are listed.
 	Estimate Totals

@@ -2,6 +2,7 @@ package lakescan
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -38,22 +39,22 @@ type Plan struct {
 	Zones *zonemap.Map
 }
 
-// NewPlan plans the scan of all files and columns of a snapshot. See Table.Plan.
+// NewPlan plans the scan of all files and columns of a snapshot. With footers, it splits all files. See Table.Plan.
 func NewPlan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, footers bool) (*Plan, error) {
 	t, err := NewTable(snapshot, nil)
 	if err != nil {
 		return nil, err
 	}
-	if snapshot, err = t.Select(ctx, upTo(len(snapshot.Fields)), nil); err != nil {
+	if snapshot, err = t.Select(ctx, lake.Demand{}, upTo(len(snapshot.Fields)), nil); err != nil {
 		return nil, err
 	}
-	return t.Plan(ctx, s, snapshot, footers, true)
+	return t.Plan(ctx, s, snapshot, func(*lake.DataFile) bool { return footers }, true)
 }
 
-// Plan checks the paths in a result of Select against the roots, and plans its scan. With footers,
-// it opens each data file, and the parts are row groups. Otherwise each file is one part.
+// Plan checks the paths in a result of Select against the roots, and plans its scan. It opens the
+// data files that splits accepts, whose parts are their row groups. Any other file is one part.
 // deleteRuns says that compat.DeleteRuns is open.
-func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, footers, deleteRuns bool) (*Plan, error) {
+func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, splits func(*lake.DataFile) bool, deleteRuns bool) (*Plan, error) {
 	p := &planning{table: t, store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, lister: deleteLister{withRuns: deleteRuns}}
 	var err error
 	if p.Fields, err = resolvedFields(slices.Concat(snapshot.Fields, snapshot.Dropped)); err != nil {
@@ -66,7 +67,7 @@ func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapsho
 	zones := zonemap.NewBuilder(plan.Schema)
 	for from := 0; from < len(plan.Files); from += filesPerRound {
 		to := min(from+filesPerRound, len(plan.Files))
-		parts, err := p.planFiles(ctx, snapshot.Files[from:to], plan.Files[from:to], footers)
+		parts, err := p.planFiles(ctx, snapshot.Files[from:to], plan.Files[from:to], splits)
 		if err != nil {
 			return nil, err
 		}
@@ -86,13 +87,13 @@ type planning struct {
 }
 
 // planFiles describes files in planned, and returns their parts.
-func (p *planning) planFiles(ctx context.Context, files []lake.DataFile, planned []planner.File, footers bool) (_ []source.Part, err error) {
+func (p *planning) planFiles(ctx context.Context, files []lake.DataFile, planned []planner.File, splits func(*lake.DataFile) bool) (_ []source.Part, err error) {
 	layouts, parts := make([]*layout, len(files)), make([][]source.Part, len(files))
 	for i := range files {
 		if layouts[i], err = p.layOut(ctx, &files[i]); err != nil {
 			return nil, err
 		}
-		layouts[i].Whole = !footers
+		layouts[i].Whole = !splits(&files[i])
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(concurrentFooters)
@@ -148,37 +149,50 @@ func (p *planning) parts(ctx context.Context, f *lake.DataFile, l *layout) ([]so
 	if l.Whole {
 		return withoutDeleted(f, []source.Part{whole}), nil
 	}
-	key := footerKey{p.table.id, f.File, fmt.Sprint(l.Constants)}
-	if parts, ok := p.table.cache.Get(key).([]source.Part); ok {
-		return parts, nil
-	}
-	file, err := openData(ctx, p.store, f.File, &p.header, l)
-	if err != nil {
-		return nil, err
-	}
-	parts, bytes := withoutDeleted(f, file.rowGroups()), 0
-	for c, known := range whole.Bounds {
-		for _, part := range parts {
-			b := &part.Bounds[c]
+	groups, err := p.rowGroups(ctx, f, l)
+	parts := withoutDeleted(f, slices.Clone(groups))
+	for i := range parts {
+		parts[i].Bounds = slices.Clone(parts[i].Bounds)
+		for c, known := range whole.Bounds {
+			b := &parts[i].Bounds[c]
 			if b.Holds = known.Holds; b.Range == nil {
 				b.Range = known.Range
 			}
 			if !b.NoNulls && !b.AllNull {
 				b.NoNulls, b.AllNull = known.NoNulls, known.AllNull
 			}
+		}
+	}
+	return parts, err
+}
+
+// rowGroups returns what the footer of a data file tells. Other scans and snapshots share the result.
+func (p *planning) rowGroups(ctx context.Context, f *lake.DataFile, l *layout) ([]source.Part, error) {
+	key := footerKey{p.table.id, f.File, f.Rows, fmt.Sprint(l.Constants)}
+	if groups, ok := p.table.cache.Get(key).([]source.Part); ok {
+		return groups, nil
+	}
+	file, err := openData(ctx, p.store, f.File, &p.header, l)
+	if err != nil {
+		return nil, err
+	}
+	groups, bytes := file.rowGroups(), 0
+	for _, g := range groups {
+		for _, b := range g.Bounds {
 			if bytes += boundsBytes; b.Range != nil {
 				bytes += len(b.Range.Data)
 			}
 		}
 	}
-	p.table.cache.Put(key, parts, bytes)
-	return parts, nil
+	p.table.cache.Put(key, groups, bytes)
+	return groups, nil
 }
 
-// footerKey names the row groups of a data file in a lake.Cache.
+// footerKey names the row groups of a data file in a lake.Cache. A table never rewrites a data file.
 type footerKey struct {
-	table     uint64
+	table     [sha256.Size]byte
 	file      lake.File
+	rows      int64
 	constants string
 }
 

@@ -2,6 +2,8 @@ package lakescan
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"slices"
 	"sync/atomic"
 
@@ -19,7 +21,7 @@ import (
 type Table struct {
 	Schema *arrow.Schema // in public types
 
-	id       uint64 // unique in the process
+	id       [sha256.Size]byte // equal for the snapshots of a table that have the same columns
 	snapshot *lake.Snapshot
 	columns  []field
 	cache    *lake.Cache
@@ -39,7 +41,12 @@ func NewTable(snapshot *lake.Snapshot, cache *lake.Cache) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Table{arrow.NewSchema(arrowFields(columns), nil), lastTableID.Add(1), snapshot, columns, cache}, nil
+	identity := []any{snapshot.TableID, snapshot.ByID, columns}
+	if snapshot.TableID == "" {
+		identity = []any{lastTableID.Add(1)}
+	}
+	text, err := json.Marshal(identity)
+	return &Table{arrow.NewSchema(arrowFields(columns), nil), sha256.Sum256(text), snapshot, columns, cache}, err
 }
 
 func resolvedFields(all []lake.Field) ([]field, error) {
@@ -51,13 +58,13 @@ func resolvedFields(all []lake.Field) ([]field, error) {
 }
 
 // Select lists the files that may have rows for a filter, which is nil or over the projection.
-func (t *Table) Select(ctx context.Context, projection []int, filter planner.Expr) (*lake.Snapshot, error) {
+func (t *Table) Select(ctx context.Context, demand lake.Demand, projection []int, filter planner.Expr) (*lake.Snapshot, error) {
 	for _, c := range projection {
 		if err := t.snapshot.Fields[c].Refusal; err != nil {
 			return nil, err
 		}
 	}
-	by := lake.Selection{Cache: t.cache}
+	by := t.selection(demand, projection)
 	if filter != nil {
 		var columns []int
 		for _, c := range planner.ColumnsOf(filter, len(projection)) {
@@ -68,9 +75,35 @@ func (t *Table) Select(ctx context.Context, projection []int, filter planner.Exp
 	return t.snapshot.Select(ctx, by)
 }
 
+func (t *Table) selection(demand lake.Demand, projection []int) lake.Selection {
+	by := lake.Selection{Cache: t.cache, Demand: demand, Columns: map[int32]bool{}}
+	for _, c := range projection {
+		by.Columns[t.columns[c].ID] = true
+	}
+	return by
+}
+
+// A file is divided by its row groups if it has minSplitBytes, and more than one of maxSplit
+// equal shares of its scan.
+const (
+	minSplitBytes = 4 << 20
+	maxSplit      = 64
+)
+
+// Splits returns a test for the files in a result of Select that are too large for one core.
+func (t *Table) Splits(selected *lake.Snapshot, demand lake.Demand, projection []int) func(*lake.DataFile) bool {
+	by, total := t.selection(demand, projection), int64(0)
+	for i := range selected.Files {
+		total += max(selected.Files[i].Size, 0)
+	}
+	return func(f *lake.DataFile) bool {
+		return f.Size >= max(minSplitBytes, total/maxSplit) && (len(f.Equalities) > 0 || !by.KnowsValues(f))
+	}
+}
+
 // Stats estimates the table's statistics from the metadata of all its files.
 func (t *Table) Stats(ctx context.Context) (planner.TableStats, error) {
-	all, err := t.Select(ctx, nil, nil)
+	all, err := t.snapshot.Select(ctx, lake.Selection{Cache: t.cache})
 	if err != nil {
 		return planner.TableStats{}, err
 	}

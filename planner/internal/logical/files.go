@@ -26,13 +26,23 @@ type FileSet struct {
 	// Select is set for a table whose files are listed only when a scan's filter is known. It
 	// returns the set that the scan reads. Until then there are no Files and no MayMatch, and
 	// Stats may lack the columns.
-	Select func(ctx context.Context, projection []int, filter Expr) (*FileSet, error)
+	Select func(ctx context.Context, projection []int, filter Expr, demand FileDemand) (*FileSet, error)
+	// Demand is set in the copy of a set that one scan has to itself.
+	Demand FileDemand
 	// Measure, if set, returns the same set with the statistics of its columns.
 	Measure func(ctx context.Context) (*FileSet, error)
 	// Unreadable has the columns that Select refuses.
 	Unreadable []int
 	// Skipped counts the files that Select has left out.
 	Skipped int
+}
+
+// FileDemand is what the consumer of a scan without a filter needs. The zero value needs everything.
+type FileDemand struct {
+	// Counts says that only the number of rows matters.
+	Counts bool
+	// Rows, if positive, says that any so many rows suffice.
+	Rows int64
 }
 
 // File is one version of a file, with some or all of its parts.
