@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 
 	"skein/internal/files/store"
 	"skein/sqlstate"
@@ -44,7 +43,7 @@ type protocol struct {
 	ReaderFeatures   []string
 }
 
-// read calls visit for the actions of a commit or a checkpoint file.
+// read calls visit for the actions of a JSON file.
 func (s *segment) read(ctx context.Context, e store.Entry, visit func(action) error) error {
 	actions := 0
 	decode := func(text []byte) error {
@@ -53,9 +52,6 @@ func (s *segment) read(ctx context.Context, e store.Entry, visit func(action) er
 			return s.damaged("action %d of %s is malformed", actions, e.URL)
 		}
 		return visit(a)
-	}
-	if strings.HasSuffix(e.URL, ".parquet") {
-		return s.readParquet(ctx, e, visit)
 	}
 	if e.Size == 0 {
 		return s.damaged("%s is empty", e.URL)

@@ -1,6 +1,7 @@
 package delta
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
@@ -23,9 +24,38 @@ type fileID [2]uint64
 
 var idSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
-func idOf(url string, vector *vectorDescriptor) fileID {
-	name := url + "\x00" + vector.id()
-	return fileID{maphash.String(idSeeds[0], name), maphash.String(idSeeds[1], name)}
+// idOf identifies the file of an action, however its path is spelled.
+func (s *segment) idOf(path []byte, vector *vectorDescriptor) (fileID, error) {
+	if !isPlain(path) {
+		url, err := s.locate(s.table, string(path))
+		if err != nil {
+			return fileID{}, err
+		}
+		path = []byte(strings.TrimPrefix(url, s.table))
+	}
+	if vector != nil {
+		path = slices.Concat(path, []byte("\x00"+vector.id()))
+	}
+	return hashOf(path), nil
+}
+
+func hashOf(text []byte) [2]uint64 {
+	return [2]uint64{maphash.Bytes(idSeeds[0], text), maphash.Bytes(idSeeds[1], text)}
+}
+
+// isPlain reports whether locate would only put the folder before a path.
+func isPlain(path []byte) bool {
+	if bytes.IndexByte(path, '%') >= 0 || bytes.IndexByte(path, ':') >= 0 {
+		return false
+	}
+	for len(path) > 0 && path[0] != '/' && path[0] != '.' {
+		end := bytes.IndexByte(path, '/')
+		if end < 0 {
+			return true
+		}
+		path = path[end+1:]
+	}
+	return false
 }
 
 // block is a run of actions of one log file. It is compact, immutable and independent of the
@@ -36,10 +66,11 @@ type block struct {
 	sidecars []string
 
 	removed, added []fileID
-	partitions     []string // distinct, each the packed names and values
-	partitionOf    []uint16 // by added file
-	packed         []byte   // the other fields of the added files, compressed
-	rows           int64    // of the added files, estimated
+	partitions     []string    // distinct, each the packed names and values
+	partitionOf    []uint16    // by added file
+	packed         []byte      // the other fields of the added files, compressed
+	totals         lake.Totals // of the added files, estimated
+	omitted        int         // added files that a sieve has left out
 }
 
 // bytes estimates the memory of a block.
@@ -55,7 +86,7 @@ func (b *block) bytes() int {
 }
 
 // pack appends texts with their lengths.
-func pack(to []byte, texts ...string) []byte {
+func pack[T string | []byte](to []byte, texts ...T) []byte {
 	for _, text := range texts {
 		to = append(binary.AppendUvarint(to, uint64(len(text))), text...)
 	}
@@ -79,34 +110,49 @@ func partitionValues(packed string) map[string]string {
 	return values
 }
 
-// adds returns the added files at some positions. Their paths are those of the store.
+// adds returns the added files at some positions, without their partition values.
 func (b *block) adds(positions []int) ([]fileAction, error) {
+	out := make([]fileAction, len(positions))
 	data, err := s2.Decode(nil, b.packed)
 	if err != nil {
 		return nil, err
 	}
-	texts, out := unpack(data), make([]fileAction, len(positions))
+	texts := unpack(data)
 	for i, at := range positions {
 		fields := texts[at*(len(texts)/len(b.added)):]
-		out[i] = fileAction{Path: string(fields[0]), Stats: string(fields[1]), PartitionValues: partitionValues(b.partitions[b.partitionOf[at]])}
-		if out[i].Size, err = strconv.ParseInt(string(fields[2]), 10, 64); err == nil && len(fields[3]) > 0 {
-			err = json.Unmarshal(fields[3], &out[i].DeletionVector)
-		}
-		if err != nil {
-			return nil, err
+		out[i] = fileAction{Path: string(fields[0]), Stats: string(fields[1])}
+		if out[i].Size, _ = binary.Varint(fields[2]); len(fields[3]) > 0 {
+			if err := json.Unmarshal(fields[3], &out[i].DeletionVector); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return out, nil
 }
 
+// entry is an add action whose bytes are borrowed.
+type entry struct {
+	path, stats []byte
+	partition   []byte // the packed names and values
+	size        int64
+	vector      *vectorDescriptor
+}
+
 // blockBuilder cuts actions into blocks.
 type blockBuilder struct {
 	*segment
-	emit func(*block) error
+	emit  func(*block) error
+	sieve *sieve // may be nil
 
 	next           block
 	plain, scratch []byte
-	known          map[string]uint16 // positions in next.partitions
+	known          map[string]*knownPartition
+}
+
+// knownPartition lets blocks share the text of a partition.
+type knownPartition struct {
+	text string
+	at   int // in the partitions of the last block that has it
 }
 
 func (w *blockBuilder) add(a action) error {
@@ -115,43 +161,81 @@ func (w *blockBuilder) add(a action) error {
 	if a.Sidecar != nil {
 		b.sidecars = append(b.sidecars, a.Sidecar.Path)
 	}
-	if file := cmp.Or(a.Add, a.Remove); file != nil {
-		url, err := w.locate(w.table, file.Path)
+	if f := a.Add; f != nil {
+		w.scratch = packPartition(w.scratch[:0], f.PartitionValues)
+		return w.addFile(&entry{[]byte(f.Path), []byte(f.Stats), w.scratch, f.Size, f.DeletionVector})
+	}
+	if f := a.Remove; f != nil {
+		id, err := w.idOf([]byte(f.Path), f.DeletionVector)
 		if err != nil {
 			return err
 		}
-		if a.Add == nil {
-			b.removed = append(b.removed, idOf(url, file.DeletionVector))
-		} else if err := w.addFile(url, file); err != nil {
-			return err
-		}
+		b.removed = append(b.removed, id)
 	}
-	if len(b.added)+len(b.removed)+len(b.sidecars) >= lake.BatchFiles || len(w.plain) >= maxBlockBytes {
-		return w.flush()
+	return w.flushIfFull()
+}
+
+func packPartition(to []byte, values map[string]string) []byte {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		to = pack(to, name, values[name])
+	}
+	return to
+}
+
+// addColumn adds the files in a batch of a checkpoint.
+func (w *blockBuilder) addColumn(c *addColumn) error {
+	needed := w.sieve.apply(c)
+	for row := range c.Len {
+		switch {
+		case c.IsNull(row):
+		case needed != nil && !needed[row]:
+			w.next.omitted++
+		default:
+			e, err := c.at(row)
+			if err == nil {
+				err = w.addFile(&e)
+			}
+			if err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
 
-func (w *blockBuilder) addFile(url string, add *fileAction) (err error) {
+func (w *blockBuilder) addFile(e *entry) error {
 	b := &w.next
-	w.scratch = w.scratch[:0]
-	for _, name := range slices.Sorted(maps.Keys(add.PartitionValues)) {
-		w.scratch = pack(w.scratch, name, add.PartitionValues[name])
+	id, err := w.idOf(e.path, e.vector)
+	if err != nil {
+		return err
 	}
-	at, ok := w.known[string(w.scratch)]
-	if !ok {
-		at = uint16(len(b.partitions))
-		b.partitions = append(b.partitions, string(w.scratch))
-		w.known[b.partitions[at]] = at
+	p := w.known[string(e.partition)]
+	if p == nil {
+		p = &knownPartition{text: string(e.partition)}
+		w.known[p.text] = p
 	}
+	if p.at >= len(b.partitions) || b.partitions[p.at] != p.text {
+		p.at, b.partitions = len(b.partitions), append(b.partitions, p.text)
+	}
+	b.added, b.partitionOf = append(b.added, id), append(b.partitionOf, uint16(p.at))
 	var vector []byte
-	if add.DeletionVector != nil {
-		vector, err = json.Marshal(add.DeletionVector)
+	if e.vector != nil {
+		if vector, err = json.Marshal(e.vector); err != nil {
+			return err
+		}
 	}
-	b.added, b.partitionOf = append(b.added, idOf(url, add.DeletionVector)), append(b.partitionOf, at)
-	b.rows += estimatedRows(add)
-	w.plain = pack(w.plain, url, add.Stats, strconv.FormatInt(add.Size, 10), string(vector))
-	return err
+	b.totals.Files++
+	b.totals.Rows += e.estimatedRows()
+	var size [binary.MaxVarintLen64]byte
+	w.plain = pack(w.plain, e.path, e.stats, binary.AppendVarint(size[:0], e.size), vector)
+	return w.flushIfFull()
+}
+
+func (w *blockBuilder) flushIfFull() error {
+	if b := &w.next; len(b.added)+len(b.removed)+len(b.sidecars) < lake.BatchFiles && len(w.plain) < maxBlockBytes {
+		return nil
+	}
+	return w.flush()
 }
 
 func (w *blockBuilder) flush() error {
@@ -159,16 +243,18 @@ func (w *blockBuilder) flush() error {
 	w.scratch = s2.Encode(w.scratch[:cap(w.scratch)], w.plain)
 	b.packed = slices.Clone(w.scratch)
 	w.next, w.plain = block{}, w.plain[:0]
-	clear(w.known)
+	if len(w.known) > maxVerdicts {
+		clear(w.known)
+	}
 	return w.emit(&b)
 }
 
 // estimatedRows finds the rows of a file without parsing all its statistics.
-func estimatedRows(add *fileAction) int64 {
-	_, rest, _ := strings.Cut(add.Stats, `"numRecords":`)
-	rows, err := strconv.ParseInt(strings.TrimSpace(rest[:max(strings.IndexAny(rest, ",}"), 0)]), 10, 64)
+func (e *entry) estimatedRows() int64 {
+	_, rest, _ := bytes.Cut(e.stats, []byte(`"numRecords":`))
+	rows, err := strconv.ParseInt(string(bytes.TrimSpace(rest[:max(bytes.IndexAny(rest, ",}"), 0)])), 10, 64)
 	if err != nil {
 		rows = -1
 	}
-	return (&lake.DataFile{File: lake.File{Size: add.Size}, Rows: rows}).EstimatedRows()
+	return (&lake.DataFile{File: lake.File{Size: e.size}, Rows: rows}).EstimatedRows()
 }

@@ -1,76 +1,136 @@
 package delta
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
-	"math"
+	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/columnar"
 	"skein/internal/datum"
+	"skein/internal/files/lake"
 	"skein/internal/files/parquetread"
 	"skein/internal/files/store"
 )
 
-// checkpointActions are the columns of a checkpoint that give the table's state.
-var checkpointActions = []string{"add", "metaData", "protocol", "sidecar"}
+// decoders is how many goroutines decode the columns of a checkpoint.
+const decoders = 4
 
-// readParquet calls visit for the actions of a Parquet checkpoint.
-func (s *segment) readParquet(ctx context.Context, e store.Entry, visit func(action) error) error {
+// checkpointFile is a Parquet checkpoint, one of its parts, or a sidecar.
+type checkpointFile struct {
+	*parquetread.File
+	segment *segment
+	url     string
+}
+
+func isParquet(e store.Entry) bool { return strings.HasSuffix(e.URL, ".parquet") }
+
+// isLarge reports whether binding reads only the outline of a file, and scans read only its files.
+func isLarge(e store.Entry) bool { return isParquet(e) && e.Size > smallCommit }
+
+func (s *segment) openParquet(ctx context.Context, e store.Entry) (*checkpointFile, error) {
 	f, err := s.store.File(e)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	file, err := parquetread.Open(ctx, f)
-	if err != nil {
-		return err
-	}
+	return &checkpointFile{file, s, e.URL}, err
+}
+
+// errDone ends the reading of a checkpointFile early.
+var errDone = errors.New("no more actions are needed")
+
+// read passes on the actions of some kinds.
+func (f *checkpointFile) read(ctx context.Context, adds func(*addColumn) error, other func(action) error, kinds ...string) error {
 	var groups, columns []int
 	var names []string
-	for i := range file.RowGroups() {
+	for i := range f.RowGroups() {
 		groups = append(groups, i)
 	}
-	for i, f := range file.Schema().Fields() {
-		if slices.Contains(checkpointActions, f.Name) {
-			columns, names = append(columns, i), append(names, f.Name)
+	for i, field := range f.Schema().Fields() {
+		if slices.Contains(kinds, field.Name) {
+			columns, names = append(columns, i), append(names, field.Name)
 		}
 	}
-	rows, err := file.Read(ctx, groups, columns, 1)
+	rows, err := f.Read(ctx, groups, columns, decoders)
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
-	for {
-		b, err := rows.Next()
-		if b == nil {
-			return err
+	for err == nil {
+		var b *columnar.Batch
+		if b, err = rows.Next(); b == nil {
+			break
 		}
-		for i, v := range b.Cols {
-			for row := range b.Len {
-				if v.IsNull(row) {
-					continue
-				}
-				var a action
-				if names[i] == "add" {
-					a.Add, err = addAt(v, row)
-				} else {
-					err = convert(map[string]any{names[i]: valueAt(v, row, names[i])}, &a)
-				}
-				if err != nil {
-					return s.damaged("an action %s of %s is malformed", names[i], e.URL)
-				}
-				if err := visit(a); err != nil {
-					return err
-				}
+		for i := 0; i < len(names) && err == nil; i++ {
+			if names[i] == "add" {
+				err = adds(f.addColumn(b.Cols[i]))
+			} else {
+				err = f.actions(names[i], b.Cols[i], other)
 			}
 		}
 	}
+	if errors.Is(err, errDone) {
+		return nil
+	}
+	return err
+}
+
+func (f *checkpointFile) actions(kind string, v *columnar.Vector, visit func(action) error) error {
+	for row, left := 0, v.Len-v.NullCount(); left > 0; row++ {
+		if v.IsNull(row) {
+			continue
+		}
+		var a action
+		if left--; convert(map[string]any{kind: valueAt(v, row, kind)}, &a) != nil {
+			return f.malformed(kind)
+		}
+		if err := visit(a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *checkpointFile) malformed(kind string) error {
+	return f.segment.damaged("an action %s of %s is malformed", kind, f.url)
+}
+
+// outline returns a block with the protocol and the metadata, and with totals from a sample.
+func (f *checkpointFile) outline(ctx context.Context) (*block, error) {
+	b := new(block)
+	if err := f.read(ctx, func(c *addColumn) error {
+		for row := 0; row < c.Len && b.totals.Files < lake.BatchFiles; row++ {
+			if !c.IsNull(row) {
+				e, err := c.at(row)
+				if err != nil {
+					return err
+				}
+				b.totals = lake.Totals{Files: b.totals.Files + 1, Rows: b.totals.Rows + e.estimatedRows()}
+			}
+		}
+		if b.totals.Files < lake.BatchFiles {
+			return nil
+		}
+		var actions int64
+		for _, g := range f.RowGroups() {
+			actions += g.Rows
+		}
+		b.totals = lake.Totals{Files: actions, Rows: b.totals.Rows / b.totals.Files * actions}
+		return errDone
+	}, nil, "add"); err != nil {
+		return nil, err
+	}
+	return b, f.read(ctx, nil, func(a action) error {
+		if b.protocol, b.metadata = cmp.Or(b.protocol, a.Protocol), cmp.Or(b.metadata, a.MetaData); b.protocol != nil && b.metadata != nil {
+			return errDone
+		}
+		return nil
+	}, "metaData", "protocol")
 }
 
 // convert decodes a result of valueAt as if a commit had spelled it.
@@ -80,80 +140,6 @@ func convert(value, into any) error {
 		return err
 	}
 	return json.Unmarshal(text, into)
-}
-
-// addAt returns an add action. Its usual fields do not pass through JSON, which is slow.
-func addAt(v *columnar.Vector, row int) (add *fileAction, err error) {
-	t, ok := v.Type.(*arrow.StructType)
-	if add = new(fileAction); !ok {
-		return add, convert(valueAt(v, row, ""), add)
-	}
-	var parsed *columnar.Vector
-	for i, child := range v.Children {
-		switch name, id := t.Field(i).Name, child.Type.ID(); {
-		case child.IsNull(row), name == "modificationTime", name == "dataChange", name == "tags", name == "partitionValues_parsed":
-		case name == "path" && id == arrow.STRING:
-			add.Path = string(child.BytesAt(row))
-		case name == "stats" && id == arrow.STRING:
-			add.Stats = string(child.BytesAt(row))
-		case name == "size" && id == arrow.INT64:
-			add.Size = datum.At(child, row).(int64)
-		case name == "stats_parsed":
-			parsed = child
-		case name == "partitionValues" && isTextMap(child):
-			entries := child.Children[0].Children
-			add.PartitionValues = map[string]string{}
-			for k, end := child.Elements(row); k < end; k++ {
-				add.PartitionValues[string(entries[0].BytesAt(k))], _ = datum.At(entries[1], k).(string)
-			}
-		default:
-			if err := convert(map[string]any{name: valueAt(child, row, name)}, add); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if add.Stats == "" && parsed != nil {
-		text, err := json.Marshal(statisticAt(parsed, row))
-		add.Stats = string(text)
-		return add, err
-	}
-	return add, nil
-}
-
-func isTextMap(v *columnar.Vector) bool {
-	if v.Type.ID() != arrow.LIST {
-		return false
-	}
-	entries := v.Children[0].Children
-	return len(entries) == 2 && entries[0].Type.ID() == arrow.STRING && entries[1].Type.ID() == arrow.STRING
-}
-
-// statisticAt returns a value of stats_parsed as the JSON statistics spell it, or nil.
-func statisticAt(v *columnar.Vector, row int) any {
-	if v.IsNull(row) {
-		return nil
-	}
-	switch t := v.Type.(type) {
-	case *arrow.StructType:
-		object := make(map[string]any, t.NumFields())
-		for i, child := range v.Children {
-			object[t.Field(i).Name] = statisticAt(child, row)
-		}
-		return object
-	case *arrow.BooleanType, *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type, *arrow.StringType:
-		return datum.At(v, row)
-	case *arrow.Float32Type, *arrow.Float64Type:
-		if x := datum.At(v, row).(float64); !math.IsNaN(x) && !math.IsInf(x, 0) {
-			return x
-		}
-	case *arrow.Date32Type:
-		return time.Unix(datum.At(v, row).(int64)*86400, 0).UTC().Format(time.DateOnly)
-	case *arrow.TimestampType:
-		return arrow.Timestamp(datum.At(v, row).(int64)).ToTime(t.Unit).Format(time.RFC3339Nano)
-	case arrow.DecimalType:
-		return fmt.Sprintf("%de%d", datum.At(v, row).(decimal128.Num).BigInt(), -t.GetScale())
-	}
-	return nil
 }
 
 // valueAt returns the value of a named field of a checkpoint for encoding/json.

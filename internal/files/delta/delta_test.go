@@ -271,7 +271,9 @@ func FuzzLog(f *testing.F) {
 		if err == nil {
 			of.bounded = of.partitions
 			descriptor := &vectorDescriptor{StorageType: storage, PathOrInlineDv: vector, SizeInBytes: 8}
-			_, err = s.dataFile("f", &fileAction{Stats: stats, PartitionValues: map[string]string{"n": partition}, DeletionVector: descriptor}, of)
+			if _, err = s.dataFile(&fileAction{Path: "f", Stats: stats, DeletionVector: descriptor}, of); err == nil {
+				_, err = s.constants("f", map[string]string{"n": partition}, of)
+			}
 		}
 		if err != nil && sqlstate.CodeOf(err) == sqlstate.InternalError {
 			t.Fatal(err)

@@ -78,7 +78,7 @@ func (s *segment) stamping(ctx context.Context, l *listing, last store.Entry) (s
 	var m *metadata
 	err := latest.choose(ctx, l)
 	if err == nil {
-		err = latest.stream(ctx, func(b *block, _ int) error { m = cmp.Or(m, b.metadata); return nil })
+		err = latest.stream(ctx, nil, func(b *block, _ int) error { m = cmp.Or(m, b.metadata); return nil })
 	}
 	if err != nil || m == nil {
 		return out, err

@@ -27,8 +27,8 @@ func (s *segment) load(ctx context.Context) (*lake.Snapshot, error) {
 	var p *protocol
 	var m *metadata
 	var added, removed, rows int64
-	err := s.stream(ctx, func(b *block, age int) error {
-		if added, rows = added+int64(len(b.added)), rows+b.rows; age < len(s.commits) {
+	err := s.stream(ctx, nil, func(b *block, age int) error {
+		if added, rows = added+b.totals.Files, rows+b.totals.Rows; age < len(s.commits) {
 			removed += int64(len(b.removed))
 		}
 		if m = cmp.Or(m, b.metadata); p == nil && b.protocol != nil {
@@ -53,8 +53,8 @@ func (s *segment) load(ctx context.Context) (*lake.Snapshot, error) {
 		Estimate: lake.Totals{Files: files, Rows: int64(float64(rows) * float64(files) / float64(max(added, 1)))},
 		Bytes:    entryBytes * (len(s.commits) + len(s.checkpoint)),
 		List: func(ctx context.Context, by lake.Selection, into *lake.Snapshot) error {
-			r := &replay{segment: s, schema: schema.readBy(by), by: by, out: into, files: lake.NewCollector(s.table, by, into), newest: map[fileID]int32{}, selected: map[string]fileID{}, verdicts: map[string]bool{}}
-			err := s.stream(ctx, r.apply)
+			r := &replay{segment: s, schema: schema.readBy(by), by: by, out: into, files: lake.NewCollector(s.table, by, into), newest: map[fileID]int32{}, selected: map[string]fileID{}, verdicts: map[string]verdict{}}
+			err := s.stream(ctx, r.needs, r.apply)
 			slices.SortFunc(into.Files, func(a, b lake.DataFile) int { return cmp.Compare(a.URL, b.URL) })
 			return err
 		},
@@ -69,13 +69,20 @@ type replay struct {
 	out    *lake.Snapshot
 	files  *lake.Collector
 
-	newest   map[fileID]int32  // the age of the newest commit that names a file
-	selected map[string]fileID // by URL
-	verdicts map[string]bool   // whether the selection may need a partition
+	newest   map[fileID]int32   // the age of the newest commit that names a file
+	selected map[string]fileID  // by URL
+	verdicts map[string]verdict // by partition
+}
+
+// verdict tells whether the selection may need a partition. Its files share the constants.
+type verdict struct {
+	needed    bool
+	constants map[int32]lake.Value // nil if they are not needed or not valid
 }
 
 func (r *replay) apply(b *block, age int) error {
 	needed := r.needs(b.partitions)
+	r.out.Skipped += b.omitted
 	var candidates []int
 	for i, id := range b.added {
 		switch newest, named := r.newest[id]; {
@@ -112,15 +119,19 @@ func (r *replay) needs(partitions []string) []bool {
 	var unknown []int
 	var files []lake.DataFile
 	for i, p := range partitions {
-		var known bool
-		if needed[i], known = r.verdicts[p]; !known {
+		v, known := r.verdicts[p]
+		if needed[i] = v.needed; !known {
 			// A removed file may have values of an earlier type. collect reports those of live files.
 			constants, _ := r.constants("", partitionValues(p), r.schema)
 			unknown, files = append(unknown, i), append(files, lake.DataFile{Constants: constants})
 		}
 	}
 	for i, keep := range r.by.Keeps(files) {
-		needed[unknown[i]], r.verdicts[partitions[unknown[i]]] = keep, keep
+		v := verdict{needed: keep}
+		if keep {
+			v.constants = files[i].Constants
+		}
+		needed[unknown[i]], r.verdicts[partitions[unknown[i]]] = keep, v
 	}
 	return needed
 }
@@ -130,7 +141,11 @@ func (r *replay) collect(b *block, positions []int) error {
 	adds, err := b.adds(positions)
 	files := make([]lake.DataFile, len(adds))
 	for i := 0; i < len(adds) && err == nil; i++ {
-		files[i], err = r.dataFile(adds[i].Path, &adds[i], r.schema)
+		f, partition := &files[i], b.partitions[b.partitionOf[positions[i]]]
+		*f, err = r.dataFile(&adds[i], r.schema)
+		if f.Constants = r.verdicts[partition].constants; f.Constants == nil && err == nil {
+			f.Constants, err = r.constants(f.URL, partitionValues(partition), r.schema)
+		}
 	}
 	if err != nil {
 		return err

@@ -15,11 +15,18 @@ const (
 	// are read ahead.
 	concurrentCommits = 16
 	smallCommit       = 1 << 20
+	// blockGrowth is the assumed size of blocks, relative to their Parquet file.
+	blockGrowth = 2
+	// eagerBytes is how much of a checkpoint its first scan converts for all partitions.
+	eagerBytes = 16 << 20
+	// extractShare divides the cache's capacity for the extract of a file that does not fit.
+	extractShare = 4
 )
 
 // stream visits the blocks of the segment from the newest file to the oldest. The age is an
-// index in s.commits, or their number for the checkpoint.
-func (s *segment) stream(ctx context.Context, visit func(b *block, age int) error) error {
+// index in s.commits, or their number for the checkpoint. Without a test, a large file of the
+// checkpoint gives only its outline.
+func (s *segment) stream(ctx context.Context, needs partitionTest, visit func(b *block, age int) error) error {
 	age := 0
 	apply := func(b *block) error {
 		if ctx.Err() != nil {
@@ -50,13 +57,23 @@ func (s *segment) stream(ctx context.Context, visit func(b *block, age int) erro
 			}
 		}
 	}
-	return s.streamCheckpoint(ctx, apply)
+	return s.streamCheckpoint(ctx, needs, apply)
 }
 
-func (s *segment) streamCheckpoint(ctx context.Context, visit func(*block) error) error {
+func (s *segment) streamCheckpoint(ctx context.Context, needs partitionTest, visit func(*block) error) error {
+	var total int64
+	blocks := func(e store.Entry, visit func(*block) error) error {
+		switch total += e.Size; {
+		case !isLarge(e):
+			return s.blocks(ctx, e, visit)
+		case needs == nil:
+			return s.outline(ctx, e, visit)
+		}
+		return s.largeBlocks(ctx, e, total, needs, visit)
+	}
 	var sidecars []string
 	for _, e := range s.checkpoint {
-		if err := s.blocks(ctx, e, func(b *block) error {
+		if err := blocks(e, func(b *block) error {
 			if sidecars = append(sidecars, b.sidecars...); len(sidecars) > lake.MaxFiles {
 				return s.damaged("a checkpoint has more than %d sidecars", lake.MaxFiles)
 			}
@@ -72,7 +89,7 @@ func (s *segment) streamCheckpoint(ctx context.Context, visit func(*block) error
 		}
 		e, err := s.store.Stat(ctx, url)
 		if err == nil {
-			err = s.blocks(ctx, e, visit)
+			err = blocks(e, visit)
 		}
 		if err != nil {
 			return err
@@ -81,34 +98,101 @@ func (s *segment) streamCheckpoint(ctx context.Context, visit func(*block) error
 	return nil
 }
 
-// blocksKey names the blocks of a log file in a lake.Cache.
+// blocksKey names the extract of a log file in a lake.Cache.
 type blocksKey struct {
 	table string
 	file  store.Entry
 }
 
-// blocks visits the blocks of one file. It keeps them if they fit into the cache.
-func (s *segment) blocks(ctx context.Context, e store.Entry, visit func(*block) error) error {
-	key := blocksKey{s.table, e}
-	all, ok := s.cache.Get(key).([]*block)
-	if ok {
-		return visitAll(all, visit)
+// outlineKey names the outline of a log file in a lake.Cache.
+type outlineKey blocksKey
+
+func (s *segment) outline(ctx context.Context, e store.Entry, visit func(*block) error) error {
+	key := outlineKey{s.table, e}
+	b, ok := s.cache.Get(key).(*block)
+	if !ok {
+		f, err := s.openParquet(ctx, e)
+		if err != nil {
+			return err
+		}
+		if b, err = f.outline(ctx); err != nil {
+			return err
+		}
+		s.cache.Put(key, b, b.bytes())
 	}
-	bytes := 0
-	w := &blockBuilder{segment: s, known: map[string]uint16{}, emit: func(b *block) error {
-		if all, bytes = append(all, b), bytes+b.bytes(); bytes > s.cache.Capacity() {
-			all = nil
+	return visit(b)
+}
+
+// extract is the blocks of a log file, without the files of some partitions.
+type extract struct {
+	blocks   []*block
+	excluded []string
+	bytes    int
+}
+
+// blocks visits all blocks of a file that is not large.
+func (s *segment) blocks(ctx context.Context, e store.Entry, visit func(*block) error) error {
+	if known, ok := s.cache.Get(blocksKey{s.table, e}).(*extract); ok {
+		return visitAll(known.blocks, visit)
+	}
+	return s.build(ctx, e, nil, s.cache.Capacity(), visit)
+}
+
+// largeBlocks visits at least the needed files of a large file, with which the checkpoint has
+// total bytes so far. Only its first files are kept whole, so that they do not evict each other.
+func (s *segment) largeBlocks(ctx context.Context, e store.Entry, total int64, needs partitionTest, visit func(*block) error) error {
+	known, seen := s.cache.Get(blocksKey{s.table, e}).(*extract)
+	switch room := s.cache.Capacity(); {
+	case seen && !needs.needsAny(known.excluded):
+		return visitAll(known.blocks, visit)
+	case total*blockGrowth > int64(room):
+		if seen && known.bytes <= room/extractShare/2 {
+			needs = needs.orIn(known.blocks)
+		}
+		return s.build(ctx, e, &sieve{needs: needs}, room/extractShare, visit)
+	case !seen && total > eagerBytes:
+		return s.build(ctx, e, &sieve{needs: needs}, room, visit)
+	default:
+		return s.build(ctx, e, nil, room, visit)
+	}
+}
+
+// build reads a file through a sieve, which may be nil. It keeps an extract of up to room bytes.
+func (s *segment) build(ctx context.Context, e store.Entry, through *sieve, room int, visit func(*block) error) error {
+	kept, bytes := new(extract), 0
+	w := &blockBuilder{segment: s, sieve: through, known: map[string]*knownPartition{}, emit: func(b *block) error {
+		if kept.blocks, bytes = append(kept.blocks, b), bytes+b.bytes(); bytes > room {
+			kept.blocks = nil
 		}
 		return visit(b)
 	}}
-	err := s.read(ctx, e, w.add)
+	err := w.addAll(ctx, e)
 	if err == nil {
 		err = w.flush()
 	}
-	if err == nil && all != nil {
-		s.cache.Put(key, all, bytes)
+	if through != nil {
+		kept.excluded, bytes = through.excluded, bytes+through.bytes
+	}
+	if err == nil && bytes <= room && (through == nil || !through.forgot) {
+		kept.bytes = bytes
+		s.cache.Put(blocksKey{s.table, e}, kept, bytes)
 	}
 	return err
+}
+
+func (w *blockBuilder) addAll(ctx context.Context, e store.Entry) error {
+	if !isParquet(e) {
+		return w.read(ctx, e, w.add)
+	}
+	f, err := w.openParquet(ctx, e)
+	if err != nil {
+		return err
+	}
+	kinds := []string{"add", "sidecar"}
+	if !isLarge(e) {
+		kinds = append(kinds, "metaData", "protocol")
+	}
+	return f.read(ctx, w.addColumn, w.add, kinds...)
 }
 
 func visitAll(blocks []*block, visit func(*block) error) error {

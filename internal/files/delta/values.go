@@ -17,11 +17,11 @@ import (
 	"skein/internal/files/lake"
 )
 
-// dataFile converts an add action.
-func (s *segment) dataFile(url string, add *fileAction, of *schema) (f lake.DataFile, err error) {
-	f.File = lake.File{URL: url, Size: add.Size}
+// dataFile converts an add action, but for its partition values.
+func (s *segment) dataFile(add *fileAction, of *schema) (f lake.DataFile, err error) {
+	f.Size = add.Size
 	f.Rows, f.Bounds = parseStats(add.Stats, of)
-	if f.Constants, err = s.constants(url, add.PartitionValues, of); err == nil && add.DeletionVector != nil {
+	if f.URL, err = s.locate(s.table, add.Path); err == nil && add.DeletionVector != nil {
 		f.Vector, err = s.vector(add.DeletionVector)
 	}
 	return f, err
