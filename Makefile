@@ -477,6 +477,10 @@ bench-files: .cache/venv/bench/python/installed build ## Load lineitem from CSV 
 bench-lake: .cache/venv/e2e/lake/installed build ## TPC-H over Delta and Iceberg tables, against the same files by read_parquet at SF=1
 	$(<D)/bin/python bench/python/lake.py --sf $(SF) $(BENCH_FLAGS)
 
+.PHONY: bench-lake-files
+bench-lake-files: .cache/venv/bench/python/lakes/installed build ## One partition of Delta and Iceberg tables with 1 M files, against DuckDB
+	$(<D)/bin/python bench/python/lake_files.py $(BENCH_FLAGS)
+
 .PHONY: bench-changes
 bench-changes: ## Read the changes of 10 to 100,000 updates from tablets of 100,000 to 10 million rows
 	$(GO) test ./storage -run '^$$' -bench 'BenchmarkChanges' $(BENCH_FLAGS)
