@@ -2,10 +2,10 @@ package worker
 
 import (
 	"context"
-	"path"
 	"sync"
 
 	"skein/internal/exec/execerr"
+	"skein/internal/files/store"
 )
 
 // tasksAhead bounds the tasks of a scan that are prefetched and not yet taken.
@@ -30,7 +30,7 @@ func (s *fileScan) take(ctx context.Context, task int, hints fileHints) fileTask
 	taken := s.tasks[task]
 	s.tasks[task].shared = nil // It is freed with the last task of its file.
 	p.next = max(p.next, task+1)
-	if s.table == nil || path.IsAbs(taken.file.URL) {
+	if s.table == nil || !store.IsObject(taken.file.URL) {
 		return taken
 	}
 	if p.ctx == nil {

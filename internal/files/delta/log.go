@@ -101,11 +101,7 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 // overwritten in place, so a failure to read it means nothing.
 func (s *segment) lastCheckpoint(ctx context.Context) int64 {
 	hint := struct{ Version int64 }{-1}
-	e, err := s.store.Stat(ctx, s.table+logFolder+"_last_checkpoint")
-	if err != nil {
-		return -1
-	}
-	r, err := s.open(ctx, e)
+	r, _, err := s.store.OpenWhole(ctx, s.table+logFolder+"_last_checkpoint")
 	if err != nil {
 		return -1
 	}

@@ -129,7 +129,7 @@ func currentFile(ctx context.Context, s *store.Store, folder string) (store.Entr
 			hint += ".metadata.json"
 		}
 		if !renamed || !strings.HasPrefix(hint, "v") {
-			return s.Stat(ctx, folder+metadataFolder+hint)
+			return statVersion(ctx, s, versions, folder+metadataFolder+hint)
 		}
 	case len(versions) == 0:
 		return store.Entry{}, sqlstate.New(sqlstate.UndefinedFile, "%s is not an Iceberg table: it has no metadata/*.metadata.json", folder).
@@ -144,7 +144,15 @@ func currentFile(ctx context.Context, s *store.Store, folder string) (store.Entr
 	if err := checkUnambiguous(ctx, s, folder, versions); err != nil {
 		return store.Entry{}, err
 	}
-	return s.Stat(ctx, versions[0].URL) // A listing does not follow symbolic links.
+	return statVersion(ctx, s, versions, versions[0].URL)
+}
+
+// statVersion describes a metadata file. A listing of local files does not suffice, because it does not follow symbolic links.
+func statVersion(ctx context.Context, s *store.Store, listed []version, url string) (store.Entry, error) {
+	if at := slices.IndexFunc(listed, func(v version) bool { return v.URL == url }); at >= 0 && store.IsObject(url) && listed[at].Version != "" {
+		return listed[at].Entry, nil
+	}
+	return s.Stat(ctx, url)
 }
 
 // checkUnambiguous fails if the first of versions may not be the current one.
@@ -220,6 +228,13 @@ func storePath(location string) string {
 }
 
 func readFile(ctx context.Context, s *store.Store, url string) ([]byte, error) {
+	if store.IsObject(url) {
+		r, size, err := s.OpenWhole(ctx, url)
+		if err != nil {
+			return nil, err
+		}
+		return readAndClose(r, url, size)
+	}
 	for attempt := 1; ; attempt++ {
 		e, err := s.Stat(ctx, url)
 		if err != nil {
@@ -237,9 +252,6 @@ func readFile(ctx context.Context, s *store.Store, url string) ([]byte, error) {
 }
 
 func readRange(ctx context.Context, s *store.Store, e store.Entry, offset, length int64) ([]byte, error) {
-	if length > MaxMetadataBytes {
-		return nil, tooLarge(e.URL)
-	}
 	f, err := s.File(e)
 	if err != nil {
 		return nil, err
@@ -248,9 +260,16 @@ func readRange(ctx context.Context, s *store.Store, e store.Entry, offset, lengt
 	if err != nil {
 		return nil, err
 	}
+	return readAndClose(r, e.URL, length)
+}
+
+func readAndClose(r io.ReadCloser, url string, length int64) ([]byte, error) {
 	defer r.Close()
+	if length > MaxMetadataBytes {
+		return nil, tooLarge(url)
+	}
 	data := make([]byte, length)
-	_, err = io.ReadFull(r, data)
+	_, err := io.ReadFull(r, data)
 	return data, err
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"net"
-	"path"
 	"time"
 
 	"skein/internal/files/source"
@@ -42,7 +41,7 @@ func (s *Store) OpenFile(ctx context.Context, name string) (source.File, error) 
 	if err != nil {
 		return nil, err
 	}
-	if s.cache == nil || path.IsAbs(url) {
+	if s.cache == nil || !IsObject(url) {
 		e, err := s.Stat(ctx, name)
 		if err != nil {
 			return nil, err
