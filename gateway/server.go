@@ -142,7 +142,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	files.Compatibility = g.Compatibility
 	g.compiler = compiler.New(compiler.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries,
-		Describe: statement.Describe, Files: files, CacheBytes: cfg.PlanMemory,
+		Describe: statement.Describe, Files: files, Catalogs: cfg.Catalogs, CacheBytes: cfg.PlanMemory,
 	})
 	tables := ddl.New(ddl.Config{Cluster: g.cluster, Transactions: txns, Commits: g.commits, Logger: log})
 	rows := dml.New(dml.Config{

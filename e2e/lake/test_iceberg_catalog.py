@@ -283,6 +283,15 @@ def test_listings(db, rest):
     assert listed(db, table_name_filter="same") == {own}
     assert listed(db, db_schema_filter="public") == {own}
     assert listed(db, table_types_filter=["VIEW"]) == set()
+    assert ("n.eu",) in db.rows("SHOW SCHEMAS FROM cat")
+    for name in ("cat.n.eu", 'cat."n.eu"'):
+        assert db.rows(f"SHOW TABLES FROM {name}") == [nested[1:]]
+    objects = db.connection.adbc_get_objects(
+        catalog_filter="cat", db_schema_filter="n.eu"
+    )
+    (schema,) = objects.read_all().to_pylist()[0]["catalog_db_schemas"]
+    (table,) = schema["db_schema_tables"]
+    assert [c["column_name"] for c in table["table_columns"]] == ["l", "m"]
     columns = db.connection.adbc_get_table_schema
     assert columns("same").names == ["own"]
     got = columns("same", catalog_filter="cat", db_schema_filter="n.eu")

@@ -71,7 +71,9 @@ func registerVerb[S Statement](verb parse.Verb, bind func(*binder) (S, error)) {
 
 // statement binds a statement with its registered function, and refuses one without.
 func (b *binder) statement(n *pgquery.Node) (Statement, error) {
-	if describes := b.Statement().Describes; describes != parse.Nothing {
+	if describes := b.Statement().Describes; describes == parse.Schemas || describes == parse.Tables {
+		return newLister(b).showFrom(n.GetSelectStmt(), describes == parse.Tables)
+	} else if describes != parse.Nothing {
 		return (&describer{Reporter: b.Reporter, lookup: b, describes: describes}).describe(n)
 	}
 	if verb := b.Statement().Verb; verb != "" {

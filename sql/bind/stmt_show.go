@@ -27,6 +27,9 @@ func (b *binder) show(stmt *pgquery.VariableShowStmt) (Statement, error) {
 	if query := listing(name); query != "" {
 		return b.list(query)
 	}
+	if name == "catalogs" {
+		return newLister(b).showCatalogs(), nil
+	}
 	if name == "all" {
 		name = ""
 	}

@@ -18,6 +18,10 @@ const (
 	Columns
 	// Definition is SHOW CREATE TABLE. The tree is a REINDEX TABLE of the table, or a REINDEX INDEX of a type.
 	Definition
+	// Schemas is SHOW SCHEMAS FROM. The tree is a SELECT of what follows these words.
+	Schemas
+	// Tables is SHOW TABLES FROM, with the same tree.
+	Tables
 )
 
 // Verb is the first word of a statement that PostgreSQL lacks and that changes something. The tree
@@ -32,7 +36,7 @@ const (
 )
 
 var (
-	descriptions = map[dialect.Form]Description{dialect.Describe: Columns, dialect.ShowCreate: Definition}
+	descriptions = map[dialect.Form]Description{dialect.Describe: Columns, dialect.ShowCreate: Definition, dialect.ShowSchemas: Schemas, dialect.ShowTables: Tables}
 	verbs        = map[dialect.Form]Verb{dialect.Undrop: Undrop, dialect.Restore: Restore}
 )
 
@@ -67,7 +71,7 @@ func (o opening) hint() string {
 	case "undrop":
 		return "Write UNDROP TABLE t, or UNDROP TABLE t AS new_name."
 	case "show":
-		return "SHOW takes TABLES, VIEWS, SCHEMAS, DATABASES, COLUMNS FROM t, CREATE TABLE t, ALL or a setting."
+		return "SHOW takes TABLES, VIEWS, SCHEMAS, DATABASES, CATALOGS, COLUMNS FROM t, CREATE TABLE t, ALL or a setting."
 	case "summarize":
 		return "SUMMARIZE takes a table, a path or a query."
 	case "use":

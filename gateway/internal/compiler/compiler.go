@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
+	"skein/internal/files/icebergrest"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/parse"
@@ -29,6 +30,7 @@ type Config struct {
 	Registry    *coordinator.Registry    // lists statements that are slow to plan
 	Describe    Describer                // describes bound statements
 	Files       *fileset.Resolver        // lists and inspects files
+	Catalogs    *icebergrest.Catalogs    // may be nil
 	CacheBytes  int64                    // approximate size limit of the plan cache
 }
 
@@ -44,6 +46,7 @@ type Compiler struct {
 	queries     *coordinator.Registry
 	describe    Describer
 	files       *fileset.Resolver
+	catalogs    *icebergrest.Catalogs
 	plans       *planCache
 }
 
@@ -56,6 +59,7 @@ func New(cfg Config) *Compiler {
 		queries:     cfg.Registry,
 		describe:    cfg.Describe,
 		files:       cfg.Files,
+		catalogs:    cfg.Catalogs,
 		plans:       newPlanCache(cfg.CacheBytes),
 	}
 }

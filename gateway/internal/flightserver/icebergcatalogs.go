@@ -18,9 +18,6 @@ import (
 	"skein/sqlstate"
 )
 
-// How long a listing waits for an Iceberg catalog that it names, and for one that it does not.
-const namedListingTime, unnamedListingTime = 2 * time.Minute, 5 * time.Second
-
 // icebergListing is what an Iceberg catalog adds to a listing.
 type icebergListing struct {
 	catalog    string
@@ -62,11 +59,18 @@ func (s *metadataService) listIceberg(ctx context.Context, cmd flightsql.GetDBSc
 	var group errgroup.Group
 	for i, name := range names {
 		group.Go(func() error {
+			limit := limit
+			if named == nil && !isOneName(cmd.GetDBSchemaFilterPattern()) { // Skein's own tables are waiting.
+				limit = s.patience.limit(name, time.Now())
+			}
 			bounded, cancel := context.WithTimeoutCause(ctx, limit,
 				sqlstate.New(sqlstate.IOError, "the Iceberg catalog %q was not listed within %v", name, limit).WithHint("List one namespace at a time."))
 			defer cancel()
 			namespaces, err := s.catalogs.List(bounded, name, filter)
 			if err != nil && named == nil && ctx.Err() == nil {
+				if bounded.Err() != nil {
+					s.patience.exceeded(name, limit, time.Now())
+				}
 				s.log.Warn("a listing omits an Iceberg catalog", "catalog", name, "err", err)
 				return nil
 			}

@@ -24,6 +24,8 @@ const (
 
 // Filter chooses what List returns.
 type Filter struct {
+	// Only names the one namespace to list, which must exist. If it is "", Namespace chooses among all.
+	Only      string
 	Namespace func(name string) bool
 	Table     func(name string) bool // nil for no tables
 	Columns   bool
@@ -51,13 +53,20 @@ func (c *Catalogs) Names() []string {
 
 // List returns the namespaces and tables of one of Names, in order. It omits those that SQL cannot name.
 func (c *Catalogs) List(ctx context.Context, catalog string, f Filter) ([]Namespace, error) {
-	l := &listing{client: c.byName[catalog]}
+	l := &listing{client: c.byName[catalog], only: f.Only}
 	var err error
 	if l.routes, err = l.configuration(ctx); err != nil {
 		return nil, err
 	}
 	var found []Namespace
-	for level := []string{""}; len(level) > 0; {
+	level := []string{""}
+	if f.Only != "" {
+		if slices.ContainsFunc(strings.Split(f.Only, "."), func(name string) bool { return !validName(name) }) {
+			return nil, l.noNamespace()
+		}
+		found, level = []Namespace{{Name: f.Only}}, nil
+	}
+	for len(level) > 0 {
 		children := make([][]string, len(level))
 		if err := inParallel(ctx, len(level), func(ctx context.Context, i int) (err error) {
 			children[i], err = l.children(ctx, level[i])
@@ -96,6 +105,7 @@ func inParallel(ctx context.Context, n int, do func(context.Context, int) error)
 
 type listing struct {
 	*client
+	only            string // See Filter.
 	routes          *settings
 	listed, columns atomic.Int64
 }
@@ -106,17 +116,21 @@ type page struct {
 	Identifiers []struct{ Name string }
 }
 
-// pages joins the pages at an address, which ends in ? or &. The statuses in empty stand for an empty list.
+// pages joins the pages at an address, which ends in ? or &. The statuses in empty stand for an empty list,
+// unless one namespace was named.
 func (l *listing) pages(ctx context.Context, address string, empty ...int) (all page, err error) {
 	for seen := map[string]bool{}; !seen[all.Next]; {
 		seen[all.Next] = true
 		var p page
 		status, err := l.call(ctx, &request{address: address + "pageToken=" + escape(all.Next), answer: &p})
 		switch {
-		case err != nil || all.Next == "" && slices.Contains(empty, status):
+		case err != nil || l.only == "" && all.Next == "" && slices.Contains(empty, status):
 			return all, err
 		case status != http.StatusOK:
 			l.settings.Store(nil) // The prefix may have changed.
+			if status == http.StatusNotFound && l.only != "" {
+				return all, l.noNamespace()
+			}
 			return all, l.refusal("a listing", status)
 		case l.listed.Add(int64(1+len(p.Namespaces)+len(p.Identifiers))) > maxListed:
 			return all, l.tooLong(maxListed, "names and pages")
@@ -126,6 +140,11 @@ func (l *listing) pages(ctx context.Context, address string, empty ...int) (all 
 		}
 	}
 	return all, sqlstate.New(sqlstate.IOError, "the Iceberg catalog %q repeats a page of a listing", l.Name).WithHint("Check the catalog's log.")
+}
+
+func (l *listing) noNamespace() error {
+	return sqlstate.New(sqlstate.InvalidSchemaName, "namespace %q does not exist in the Iceberg catalog %q", l.only, l.Name).
+		WithHint("SHOW SCHEMAS FROM %s lists the namespaces.", l.Name)
 }
 
 func (l *listing) tooLong(limit int, what string) error {

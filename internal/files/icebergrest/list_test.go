@@ -27,7 +27,7 @@ func TestList(t *testing.T) {
 		}
 		fmt.Fprint(w, answer)
 	})
-	got, err := c.List(t.Context(), "c", Filter{anyName, anyName, true})
+	got, err := c.List(t.Context(), "c", Filter{Namespace: anyName, Table: anyName, Columns: true})
 	if want := "[{a []} {a.b [{t []} {u []}]} {z []}]"; err != nil || fmt.Sprint(got) != want {
 		t.Errorf("got %v, %v, want %s", got, err, want)
 	}

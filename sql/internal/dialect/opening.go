@@ -17,6 +17,8 @@ const (
 	ReplaceTable
 	Undrop
 	Restore
+	ShowSchemas
+	ShowTables
 )
 
 // openers has the statement rewrites by their first word. Each gets a cursor on that word.

@@ -5,6 +5,8 @@ package dialect
 //	SHOW COLUMNS FROM t             REINDEX TABLE t
 //	SHOW CREATE {TABLE | VIEW} t    REINDEX TABLE t
 //	SHOW CREATE TYPE t              REINDEX INDEX t
+//	SHOW SCHEMAS FROM c             SELECT c
+//	SHOW TABLES FROM c.s LIKE p     SELECT c.s LIKE p
 func show(c cursor) (Form, []Edit) {
 	from, form := c.Start, Describe
 	switch c.next() + " " + c.next() {
@@ -13,6 +15,10 @@ func show(c cursor) (Form, []Edit) {
 		form = ShowCreate
 	case "create type":
 		return ShowCreate, []Edit{{From: from, To: c.End(), Text: "REINDEX INDEX"}}
+	case "schemas from", "schemas in", "namespaces from", "namespaces in":
+		return ShowSchemas, []Edit{{From: from, To: c.End(), Text: "SELECT"}}
+	case "tables from", "tables in":
+		return ShowTables, []Edit{{From: from, To: c.End(), Text: "SELECT"}}
 	default:
 		return Plain, nil
 	}

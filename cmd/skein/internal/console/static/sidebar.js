@@ -1,6 +1,7 @@
 // The editor's sidebar: the tables and views on which the user has a privilege, with their columns.
 import { select } from "./api.js";
 import { el, errorBox, link } from "./dom.js";
+import { icebergCatalogs } from "./iceberg.js";
 import { panel, tableMatches } from "./panel.js";
 
 // sidebar returns {node, update}. A click on a name passes it to insert, quoted for SQL.
@@ -39,8 +40,12 @@ export function sidebar(insert) {
     render: (tables) => el("div", { class: "tree" }, tables.flatMap((t, i) => [t.table_schema !== tables[i - 1]?.table_schema && el("h3", {}, t.table_schema), entry(t)])),
   });
 
+  const catalogs = icebergCatalogs(insert);
+  node.append(catalogs.node);
+
   async function update() {
     await refresh();
+    await catalogs.update();
     for (const load of opened.values()) await load();
   }
   return { node, update };

@@ -1,0 +1,40 @@
+package compiler
+
+import (
+	"context"
+
+	"skein/internal/files/icebergrest"
+	"skein/internal/privilege"
+	"skein/sql/bind"
+)
+
+var _ bind.IcebergCatalogs = lakes{}
+
+// CatalogNames implements bind.IcebergCatalogs.
+func (c lakes) CatalogNames() (names []string, readable bool) {
+	c.saw.files = true // The statement is bound again for each execution.
+	// The check must not become a need of the statement.
+	return c.compiler.catalogs.Names(), bindCatalog{c.compiler, c.in, new(sources)}.Require(nil, privilege.Select, nil) == nil
+}
+
+func anyName(string) bool { return true }
+
+// Namespaces implements bind.IcebergCatalogs.
+func (c lakes) Namespaces(ctx context.Context, catalog string) (rows [][]any, _ error) {
+	found, err := c.compiler.catalogs.List(ctx, catalog, icebergrest.Filter{Namespace: anyName})
+	for _, n := range found {
+		rows = append(rows, []any{n.Name})
+	}
+	return rows, err
+}
+
+// NamespaceTables implements bind.IcebergCatalogs.
+func (c lakes) NamespaceTables(ctx context.Context, catalog, namespace string) (rows [][]any, _ error) {
+	found, err := c.compiler.catalogs.List(ctx, catalog, icebergrest.Filter{Only: namespace, Namespace: anyName, Table: anyName})
+	for _, n := range found {
+		for _, t := range n.Tables {
+			rows = append(rows, []any{n.Name, t.Name})
+		}
+	}
+	return rows, err
+}
