@@ -79,6 +79,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	harness.Refused(t, u.client(), gatedLink, "55000")
 	harness.MustExec(t, u.client(), "COPY (SELECT 1 AS n) TO 'lake' (FORMAT iceberg); CREATE VIEW lake AS SELECT * FROM read_iceberg('lake')")
 	fileQueries{t, u.client()}.expect("SELECT n FROM lake AS OF SYSTEM TIME now(), iceberg_snapshots('lake')", "1")
+	harness.Refused(t, u.client(), `CALL skein.stage_definition('{"table": {"view": {"lakes": [{}]}}}')`, "55000")
 	gatedForms := []string{
 		"CREATE VIEW lake_then AS FROM read_iceberg('lake') AS OF SYSTEM TIME now()", "CREATE VIEW lake_refs AS FROM iceberg_refs('lake')",
 		"CREATE VIEW lake_main AS FROM read_iceberg('lake', snapshot => 'main')",

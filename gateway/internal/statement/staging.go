@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/staging"
 	"skein/planner"
@@ -27,6 +28,10 @@ func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Ca
 	var r staging.Request
 	text, _ := call.Args[0].(*planner.Literal).Value.(string)
 	err := json.Unmarshal([]byte(text), &r)
+	if staging.HasLakeSources(r.Table, r.Object) && !e.cluster.Current().Meta.Compatibility.Open(compat.LakeHistory) {
+		return sqlstate.New(sqlstate.ObjectNotInState, "this definition over a lake table cannot be restored while the cluster's upgrade is not finalized").
+			WithHint("Run skein admin upgrade finalize.")
+	}
 	if err == nil && call.Procedure == bind.StageDefinition && r.Object != nil && staging.IsSchema(r.Object.Schema) {
 		return e.stageObject(ctx, tx, r)
 	}

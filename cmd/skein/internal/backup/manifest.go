@@ -15,13 +15,14 @@ import (
 	"skein/gateway/auth"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/staging"
 )
 
 // format is the version of the manifest and of the layout around it. It changes with the JSON of
 // the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention,
 // infinity, ttl, functions, types, computed indexes, indexes of materialized views, SCRAM verifiers and the role pg_backup.
 // A backup that mentions none of them has format 1. Format 3 adds infinite intervals, functions in the
-// definitions of tables, row-level security, grants on columns, and the search paths of functions.
+// definitions of tables, row-level security, grants on columns, the search paths of functions, and the columns of lake tables in views and functions.
 const format = 3
 
 // manifest describes one complete backup.
@@ -93,6 +94,10 @@ func formatOf(m *manifest, body []byte) int {
 	}
 	if usesRowSecurity(m.Catalog) || usesColumnGrants(m.Catalog) || called(m.Catalog.Tables...) != nil || slices.ContainsFunc(m.files(), func(f file) bool { return f.InfiniteInterval }) ||
 		slices.ContainsFunc(m.Catalog.Objects, func(o *catalog.Object) bool { return o.Function != nil && o.Function.SearchPath != nil }) {
+		return format
+	}
+	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), func(t *catalog.Table) bool { return staging.HasLakeSources(t, nil) }) ||
+		slices.ContainsFunc(m.Catalog.Objects, func(o *catalog.Object) bool { return staging.HasLakeSources(nil, o) }) {
 		return format
 	}
 	policy := m.Catalog.Policy.OrInitial()

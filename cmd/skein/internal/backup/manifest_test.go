@@ -53,3 +53,15 @@ func TestFormatOfPasswords(t *testing.T) {
 		}
 	}
 }
+
+func TestLakeSourcesNeedFormat3(t *testing.T) {
+	query := catalog.View{Lakes: []catalog.LakeSource{{Columns: []string{"a"}}}}
+	for i, c := range []*metastore.MetaSnapshot{
+		{Views: []*catalog.Table{{View: &query}}}, {Tables: []*catalog.Table{{View: &query}}},
+		{Objects: []*catalog.Object{{Function: &catalog.Function{Body: query}}}},
+	} {
+		if got := formatOf(&manifest{Catalog: c}, nil); got != 3 {
+			t.Errorf("catalog %d has format %d", i, got)
+		}
+	}
+}
