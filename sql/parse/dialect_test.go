@@ -140,6 +140,7 @@ func TestUndropHasItsNames(t *testing.T) {
 // points into the text. A text that PostgreSQL accepts must keep its trees, also next to a statement
 // that needs the dialect.
 func FuzzDialect(f *testing.F) {
+	f.Add("FROM read_delta(?) x (a) AS OF SYSTEM TIME now()-?, iceberg_scan(?) AS OF SYSTEM TIME ? y")
 	f.Add("SELECT FROM t AS OF SYSTEM TIME now()-? x (a) TABLESAMPLE system (1), u y AS OF SYSTEM TIME '-1m' QUALIFY a")
 	f.Add("UNDROP TABLE s.t AS u; RESTORE TABLE t AS OF SYSTEM TIME interval '-1' hour")
 	f.Add("COPY s.t AS OF SYSTEM TIME - interval '1' day TO 'f'; TABLE t AS OF SYSTEM TIME ? UNION TABLE t")
