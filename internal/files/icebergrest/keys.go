@@ -86,7 +86,9 @@ func (t *table) borrow(ctx context.Context, r *request) (answer loaded, status i
 		return answer, status, sqlstate.New(sqlstate.ProgramLimitExceeded, "the Iceberg catalog lends more than %d bytes of keys for table %q", maxKeyBytes, t).
 			WithHint("Add vended_credentials: false to its entry in the gateway's setting iceberg_catalogs.")
 	}
-	t.loan.Set(keys)
+	if len(keys) > 0 { // Earlier keys outlast a failure to lend new ones.
+		t.loan.Set(keys)
+	}
 	return answer, status, nil
 }
 

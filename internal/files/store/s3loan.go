@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
@@ -109,6 +110,9 @@ func refusal(err error) string {
 	if answer, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
 		switch status := answer.HTTPStatusCode(); status {
 		case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden: // An expired token gives 400.
+			if api, ok := errors.AsType[smithy.APIError](err); ok && status == http.StatusBadRequest { // So do many other faults.
+				return "status 400, " + api.ErrorCode()
+			}
 			return fmt.Sprintf("status %d", status)
 		}
 	}
