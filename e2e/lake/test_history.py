@@ -300,3 +300,39 @@ def test_tags_and_branches(named, create):
     )
     assert done.returncode == 0, done.stderr
     assert ids(named, "t") == [0, 7]
+
+
+def test_a_reader_cannot_move_the_time_of_a_barrier_view(lake, delta):
+    lake.execute(
+        f"""CREATE VIEW pinned WITH (security_barrier)
+        AS FROM read_delta('{delta}') AS OF SYSTEM TIME '2020-01-01 20:00'"""
+    )
+    lake.execute("SET TIME ZONE 'Pacific/Honolulu'")
+    try:
+        assert ids(lake, "pinned") == [0]
+    finally:
+        lake.execute("RESET TIME ZONE")
+
+
+def test_definitions_after_a_column_is_replaced(named):
+    path = named.root / f"replaced{uuid.uuid4().hex}"
+    write_deltalake(path, pa.table({"id": [1], "note": ["a"], "secret": ["b"]}))
+    t = f"read_delta('{path}')"
+    named.execute(
+        f"""CREATE VIEW shifted AS SELECT a, b FROM {t} t(a, b);
+        CREATE VIEW steady AS SELECT a FROM {t} t(a);
+        CREATE VIEW whole AS SELECT t::text FROM {t} t;
+        CREATE TABLE guarded AS FROM (VALUES (1), (2)) v(added); CREATE ROLE reader;
+        ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
+        GRANT SELECT ON guarded TO reader; GRANT pg_read_server_files TO reader;
+        REVOKE pg_all_access FROM PUBLIC;
+        CREATE POLICY p ON guarded USING (EXISTS (FROM {t} WHERE id = added))"""
+    )
+    rows = pa.table({"id": [1], "secret": ["b"], "added": [1]})
+    write_deltalake(path, rows, mode="overwrite", schema_mode="overwrite")
+    assert "no longer have the columns" in named.error("FROM shifted")
+    assert named.rows("FROM steady, whole") == [(1, "(1,b)")]
+    done = named.cli(
+        "sql", "-c", "SET ROLE reader; SELECT 'n=' || count(*) FROM guarded"
+    )
+    assert "n=1" in done.stdout, done.stderr

@@ -131,7 +131,7 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 	}
 	slices.SortFunc(recorded.Sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
 	return &catalog.View{
-		Query: text, Sources: recorded.Sources, Objects: recorded.Objects, NumericRules: session.NumericRules,
+		Query: text, Sources: recorded.Sources, Objects: recorded.Objects, Lakes: recorded.Lakes, NumericRules: session.NumericRules,
 		RowColumns: slices.Compact(slices.Sorted(slices.Values(recorded.RowColumns))),
 	}, nil
 }

@@ -87,7 +87,7 @@ func (l *lister) showFrom(stmt *pgquery.SelectStmt, tables bool) (Statement, err
 	name, location := syntax.Strings(parts), syntax.Location(from)
 	schema, condition := strings.Join(name[1:], "."), match+" "+sqllex.QuoteString(pattern)
 	switch {
-	case slices.Contains(l.names, name[0]):
+	case l.readable && slices.Contains(l.names, name[0]):
 		q, err := l.inCatalog(name[0], schema, tables, location)
 		if err != nil {
 			return nil, b.WithLocation(err, location)

@@ -109,7 +109,9 @@ func (b *HistoryBinder) clock(history HistoryCatalog) Clock {
 // systemTime evaluates a time. It returns the zero time if that depends on a parameter without a value.
 func (b *HistoryBinder) systemTime(history HistoryCatalog, n *pgquery.Node, clause string) (time.Time, error) {
 	e, err := b.scalar.Expr(n, &ExprContext{Scope: &Scope{}, Clause: clause, noColumns: clause})
-	if err == nil {
+	if text := n.GetAConst().GetSval(); err == nil && text != nil && b.timestamp(text.Sval) != nil {
+		e, err = b.types.Convert(e, catalog.TimestampTZ) // A policy or a barrier view then stores it with its offset.
+	} else if err == nil {
 		e, err = b.types.DefaultToText(e)
 	}
 	if err != nil {
@@ -161,14 +163,22 @@ func (b *HistoryBinder) systemTime(history HistoryCatalog, n *pgquery.Node, clau
 	return time.UnixMicro(max(micros, 1)), nil
 }
 
-// instant converts the value of AS OF SYSTEM TIME to a TIMESTAMPTZ. An interval counts from now. A text
-// is an interval if it begins with a sign or is no timestamp.
+// timestamp returns a text as a TIMESTAMPTZ, or nil if it begins with a sign or is no timestamp.
+func (b *HistoryBinder) timestamp(text string) planner.Expr {
+	stamp, err := b.types.Convert(typecheck.UntypedString(text), catalog.TimestampTZ)
+	if err != nil || strings.HasPrefix(strings.TrimSpace(text), "-") {
+		return nil
+	}
+	return stamp
+}
+
+// instant converts the value of AS OF SYSTEM TIME to a TIMESTAMPTZ. An interval counts from now.
 func (b *HistoryBinder) instant(value, now *planner.Literal) (planner.Expr, error) {
 	if text, ok := value.Value.(string); ok {
-		stamp, err := b.types.Convert(typecheck.UntypedString(text), catalog.TimestampTZ)
-		if err == nil && !strings.HasPrefix(strings.TrimSpace(text), "-") {
+		if stamp := b.timestamp(text); stamp != nil {
 			return stamp, nil
 		}
+		var err error
 		if value, err = ir.Evaluate(typecheck.CastIn(b.session.Zone, value, catalog.Interval)); err != nil {
 			return nil, sqlstate.New(sqlstate.InvalidDatetime, "%.100q is neither a timestamp nor an interval", text).
 				WithHint("Write a timestamp such as '2026-01-01 10:00', or a negative interval such as '-10m'.")

@@ -142,7 +142,9 @@ func (b *FileBinder) source(r FileRequest, at *pgquery.Node, rel *Relation, alia
 	}
 	node := planner.Node(scan)
 	if r.isLake() && b.names.view != nil {
-		node = b.storedColumns(scan, b.Statement().Offset(rel.Location))
+		if node, err = b.storedColumns(scan, rel.Location); err != nil {
+			return nil, err
+		}
 	}
 	return b.names.subquery(&Output{Node: node, Fields: node.Schema().Fields()}, rel, alias)
 }

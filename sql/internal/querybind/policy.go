@@ -237,7 +237,7 @@ func (p *RowPolicies) bind(policy catalog.Policy, condition *catalog.View, row [
 	}
 	outer := b.RowSecurity.binding
 	b.RowSecurity.binding = append(outer, boundCondition{p.table.ID, condition, p.reader})
-	leave := b.enterStored(stmt, &ViewScope{Sources: condition.Sources, Objects: condition.Objects, View: p.reader}, condition.NumericRules)
+	leave := b.enterStored(stmt, &ViewScope{Sources: condition.Sources, Objects: condition.Objects, Lakes: condition.Lakes, View: p.reader}, condition.NumericRules)
 	s := &Selection{Binder: b, Stmt: stmt.Tree.GetSelectStmt(), From: &Source{Scope: scope}}
 	e, err := columnsBinder{s}.forAllColumns(s.Stmt.WhereClause, &ExprContext{Scope: scope, Clause: "POLICY", Subqueries: true})
 	if err == nil {

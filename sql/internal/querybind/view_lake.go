@@ -10,35 +10,37 @@ import (
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/parse"
+	"skein/sqlstate"
 )
 
 // storedColumns records the columns of a lake table for a new view or function, and gives a stored
-// one those columns. A table that has lost one of them stays as it is.
-func (b *FileBinder) storedColumns(scan *planner.Scan, offset int) planner.Node {
-	view, all := b.names.view, ir.Identity(scan)
+// one those of them that the table still has.
+func (b *FileBinder) storedColumns(scan *planner.Scan, location int32) (planner.Node, error) {
+	view, all, offset := b.names.view, ir.Identity(scan), b.Statement().Offset(location)
 	at := slices.IndexFunc(view.Lakes, func(s catalog.LakeSource) bool { return s.Offset == offset })
 	if at < 0 {
 		if cluster, ok := b.names.Tables.(LakeCatalog); ok && view.Defining && cluster.Lakes().StoresLakeSources() {
 			view.Lakes = append(view.Lakes, catalog.LakeSource{Offset: offset, Columns: all.Names})
 		}
-		return scan
+		return scan, nil
 	}
-	kept := &planner.Project{Input: scan, Names: slices.Clone(view.Lakes[at].Columns)}
-	if slices.Equal(kept.Names, all.Names) {
-		return scan
+	if slices.Equal(view.Lakes[at].Columns, all.Names) {
+		return scan, nil
 	}
-	for _, name := range kept.Names {
-		i := slices.Index(all.Names, name)
-		if i < 0 {
-			return scan
+	kept := &planner.Project{Input: scan}
+	for position, name := range view.Lakes[at].Columns {
+		if i := slices.Index(all.Names, name); i >= 0 {
+			kept.Exprs, kept.Names = append(kept.Exprs, all.Exprs[i]), append(kept.Names, name)
+		} else if position < mostAliases(b.Statement().Tree) { // Its alias could pass to the next column.
+			return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the files of a definition with column aliases no longer have the columns that it was created with").
+				WithDetail("The table lacks the column %q.", name).WithHint("Drop the definition and create it again.")
 		}
-		kept.Exprs = append(kept.Exprs, all.Exprs[i])
 	}
-	return kept
+	return kept, nil
 }
 
-// lakeColumns tracks the columns of the Delta and Iceberg tables in a view's own query, for the
-// cases that storedColumns leaves.
+// lakeColumns tracks the columns of the Delta and Iceberg tables in a view's own query, if the
+// view was created without a record of them.
 type lakeColumns struct {
 	tables map[string][]string // the paths of the tables that have a column
 	hidden []string
@@ -75,17 +77,22 @@ func storedViewQuery(b *Binder, scope *ViewScope) (*Output, error) {
 	if n := len(scope.lake.hidden); n == 0 || len(out.Fields)-n != len(v.View.Outputs) {
 		return out, nil
 	}
-	if stmt, err := parseQuery(v.View.Query); err != nil || renamesByPosition(stmt.Tree) {
+	if stmt, err := parseQuery(v.View.Query); err != nil || mostAliases(stmt.Tree) > 0 {
 		return out, err
 	}
 	scope.View = v // ViewQuery may have changed it.
 	return b.ViewQuery(v.View.Query, scope)
 }
 
-// renamesByPosition reports whether a query has a list of column aliases. Its result then does not tell which column is new.
-func renamesByPosition(query *pgquery.Node) bool {
-	return slices.ContainsFunc(parse.FindAll[*pgquery.Alias](query), func(a *pgquery.Alias) bool { return len(a.Colnames) > 0 }) ||
-		slices.ContainsFunc(parse.FindAll[*pgquery.CommonTableExpr](query), func(c *pgquery.CommonTableExpr) bool { return len(c.Aliascolnames) > 0 })
+// mostAliases returns the length of a query's longest list of column aliases. Such a list names columns by their positions.
+func mostAliases(query *pgquery.Node) (n int) {
+	for _, a := range parse.FindAll[*pgquery.Alias](query) {
+		n = max(n, len(a.Colnames))
+	}
+	for _, c := range parse.FindAll[*pgquery.CommonTableExpr](query) {
+		n = max(n, len(c.Aliascolnames))
+	}
+	return n
 }
 
 func hasNames(out *Output, names []string) bool {
