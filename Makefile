@@ -481,6 +481,11 @@ bench-lake: .cache/venv/e2e/lake/installed build ## TPC-H over Delta and Iceberg
 bench-lake-files: .cache/venv/bench/python/lakes/installed build ## One partition of Delta and Iceberg tables with 1 M files, against DuckDB
 	$(<D)/bin/python bench/python/lake_files.py $(BENCH_FLAGS)
 
+.PHONY: bench-lake-store
+bench-lake-store: .cache/venv/bench/python/lakes/installed build ## TPC-H in an S3 mock that delays each request by 20 ms, against DuckDB
+	$(GO) -C bench build -o ../bin/slowstore ./cmd/slowstore
+	$(<D)/bin/python bench/python/lake_store.py --sf $(SF) $(BENCH_FLAGS)
+
 .PHONY: bench-changes
 bench-changes: ## Read the changes of 10 to 100,000 updates from tablets of 100,000 to 10 million rows
 	$(GO) test ./storage -run '^$$' -bench 'BenchmarkChanges' $(BENCH_FLAGS)

@@ -6,6 +6,7 @@ import time
 import warnings
 from collections.abc import Callable
 from concurrent.futures import ProcessPoolExecutor
+from importlib.resources import files
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -110,6 +111,14 @@ class DuckDB:
         """Open the file."""
         self.connection = duckdb.connect(self.file)
         self.connection.execute("SET enable_progress_bar = false")
+
+    def load_extensions(self, *names: str) -> None:
+        """Load extensions from their Python packages, and download none."""
+        self.run("SET autoinstall_known_extensions = false")
+        for name in names:
+            package = Path(str(files(f"duckdb_extension_{name}")))
+            path = next(package.rglob("*.duckdb_extension"))
+            self.connection.load_extension(str(path))
 
     def load(self, tables: list[Path]) -> None:
         for path in tables:

@@ -5,7 +5,6 @@ DuckDB has its default. The times are medians. The memory is the greatest peak R
 """
 
 import argparse
-import importlib.resources
 import random
 import re
 import shutil
@@ -34,10 +33,7 @@ def start_skein(binary: str, table: Path, scratch: Path) -> Engine:
 def start_duckdb(scratch: Path) -> Engine:
     """Open a database, and load the extensions from their packages."""
     duck = DuckDB(scratch / "duckdb")
-    duck.run("SET autoinstall_known_extensions = false")
-    for name in "avro", "delta", "iceberg":
-        package = Path(str(importlib.resources.files(f"duckdb_extension_{name}")))
-        duck.connection.load_extension(str(next(package.rglob("*.duckdb_extension"))))
+    duck.load_extensions("avro", "delta", "iceberg")
     duck.run("SET unsafe_enable_version_guessing = true")
     return duck
 

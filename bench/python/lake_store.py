@@ -11,11 +11,9 @@ import time
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from importlib.resources import files
 from pathlib import Path
 from urllib.request import urlopen
 
-import duckdb
 import pyarrow as pa
 import pyarrow.parquet as pq
 from common import parse_flags
@@ -89,10 +87,7 @@ def start(engine: str, binary: str, data: Path, address: str) -> Skein | DuckDB:
         skein.open()
         return skein
     duck = DuckDB(data / "duck.db")
-    duck.run("SET autoinstall_known_extensions = false")
-    for name in "httpfs", "avro", *FORMATS:
-        path = f"extensions/v{duckdb.__version__}/{name}.duckdb_extension"
-        duck.connection.load_extension(str(files(f"duckdb_extension_{name}") / path))
+    duck.load_extensions("httpfs", "avro", *FORMATS)
     duck.run(
         "CREATE SECRET (TYPE s3, KEY_ID 'id', SECRET 'key', REGION 'us-east-1', "
         f"ENDPOINT '{address}', URL_STYLE 'path', USE_SSL false)"
