@@ -120,8 +120,7 @@ func (w *walk) send(ctx context.Context, m manifestFile, to chan<- batch) error 
 		}
 	}
 	if err := w.readManifest(ctx, &m, func(b batch) error {
-		next = batch{append(next.data, b.data...), append(next.deletes, b.deletes...), next.skipped + b.skipped}
-		if len(next.data)+len(next.deletes) < lake.BatchFiles/2 {
+		if next.add(b); next.files() < lake.BatchFiles/2 {
 			return nil
 		}
 		return flush()

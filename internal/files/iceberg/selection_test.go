@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"os"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"skein/catalog"
@@ -93,4 +94,39 @@ func TestDisjoint(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestASelectionTestsOnlyNewManifests(test *testing.T) {
+	t, cache := newTestTable(test), lake.NewCache(64<<20)
+	expect := func(id uint64, tests, rows int) {
+		t.Helper()
+		t.commit()
+		s, err := t.snapshot(nil)
+		t.check(err)
+		var tested atomic.Int64
+		s, err = s.Select(t.Context(), lake.Selection{ID: id, Cache: cache, Filter: func(files []lake.DataFile) []bool {
+			if files[0].URL != "" {
+				tested.Add(int64(len(files)))
+			}
+			return slices.Repeat([]bool{true}, len(files))
+		}})
+		t.check(err)
+		if got := len(laketest.Rows(t, t.store, s)); got != rows || int(tested.Load()) != tests {
+			t.Errorf("got %d rows after testing %d files, want %d and %d", got, tested.Load(), rows, tests)
+		}
+	}
+	deletes := func(sequence int64, id int) {
+		t.add(sequence, 0, nil, t.equality(id))
+		t.list[len(t.list)-1].Content = contentPositions
+	}
+	t.add(1, 0, nil, t.data(1, 2), t.data(3))
+	deletes(2, 1)
+	expect(1, 2, 2)
+	t.add(3, 0, nil, t.data(1, 4))
+	deletes(4, 3)
+	expect(1, 1, 3)
+	expect(2, 3, 3)
+	t.add(5, 0, nil, slices.Repeat([]contentFile{t.data(5)}, maxKeptFiles+1)...)
+	expect(1, maxKeptFiles+1, maxKeptFiles+4)
+	expect(1, maxKeptFiles+1, maxKeptFiles+4)
 }

@@ -187,30 +187,6 @@ func (w *walk) manifestList(ctx context.Context, s *snapshot) (list []manifestFi
 	return list, nil
 }
 
-// manifestKey names the bytes of a manifest in a lake.Cache. A table never rewrites a manifest.
-type manifestKey struct {
-	table, url       string
-	length, snapshot int64
-}
-
-func (w *walk) readManifest(ctx context.Context, m *manifestFile, emit func(batch) error) (err error) {
-	key := manifestKey{w.UUID, w.url(m.Path), m.Length, m.SnapshotID}
-	data, cached := w.by.Cache.Get(key).([]byte)
-	if !cached {
-		if data, err = readFile(ctx, w.store, key.url); err != nil {
-			return err
-		}
-	}
-	f, err := parseAvro(key.url, data)
-	if err != nil {
-		return err
-	}
-	if err = w.manifest(ctx, m, f, emit); err == nil && !cached {
-		w.by.Cache.Put(key, data, len(data))
-	}
-	return err
-}
-
 func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile, emit func(batch) error) error {
 	defer f.Close()
 	if m.SpecID == specInHeader {

@@ -15,6 +15,8 @@ type Selection struct {
 	// Constants and Bounds, so a file can stand for a whole partition or manifest. It is nil,
 	// or safe for concurrent use.
 	Filter func([]DataFile) []bool
+	// ID is 0, or equal only for selections with the same fields, Filter, Columns and Counts.
+	ID uint64
 	// Cache may be nil.
 	Cache *Cache
 	// Columns has the ids of the columns that the scan returns, or is nil for all.

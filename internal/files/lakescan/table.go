@@ -58,13 +58,16 @@ func resolvedFields(all []lake.Field) ([]field, error) {
 }
 
 // Select lists the files that may have rows for a filter, which is nil or over the projection.
-func (t *Table) Select(ctx context.Context, demand lake.Demand, projection []int, filter planner.Expr) (*lake.Snapshot, error) {
+func (t *Table) Select(ctx context.Context, demand lake.Demand, projection []int, filter planner.Expr) (_ *lake.Snapshot, err error) {
 	for _, c := range projection {
 		if err := t.snapshot.Fields[c].Refusal; err != nil {
 			return nil, err
 		}
 	}
 	by := t.selection(demand, projection)
+	if by.ID, err = t.selectionID(demand, projection, filter); err != nil {
+		return nil, err
+	}
 	if filter != nil {
 		var columns []int
 		for _, c := range planner.ColumnsOf(filter, len(projection)) {
