@@ -14,10 +14,12 @@ def many_files(lake, name, files, existing):
     write_deltalake(path, pa.table({"id": [0], "day": [0]}), partition_by=["day"])
     with (path / f"_delta_log/{1:020}.json").open("w") as log:
         for i in range(1, files):
-            add = {"path": f"f{i}", "size": 1, "partitionValues": {"day": str(i % 100)}}
+            # 100,000 such paths fit the plans of three workers only if compressed.
+            name = f"f{i}" if existing(i) else "folder/" * 80 + str(i)
+            add = {"path": name, "size": 1, "partitionValues": {"day": str(i % 100)}}
             if existing(i):
-                pq.write_table(pa.table({"id": [i]}), path / f"f{i}")
-                add["size"] = (path / f"f{i}").stat().st_size
+                pq.write_table(pa.table({"id": [i]}), path / name)
+                add["size"] = (path / name).stat().st_size
             add |= {"modificationTime": 1, "dataChange": True}
             print(json.dumps({"add": add | {"stats": '{"numRecords":1}'}}), file=log)
     return path, f"read_delta('{path}')"

@@ -2267,12 +2267,14 @@ func (x *FileScan) GetLayouts() []byte {
 }
 
 type File struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Url           []byte                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"` // a file name need not be UTF-8
-	Size          int64                  `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
-	Version       []byte                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	LayoutBytes   uint32                 `protobuf:"varint,4,opt,name=layout_bytes,json=layoutBytes,proto3" json:"layout_bytes,omitempty"` // its length in FileScan.layouts, before compression
-	Parts         []*FilePart            `protobuf:"bytes,5,rep,name=parts,proto3" json:"parts,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Url         []byte                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"` // a file name need not be UTF-8
+	Size        int64                  `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
+	Version     []byte                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
+	LayoutBytes uint32                 `protobuf:"varint,4,opt,name=layout_bytes,json=layoutBytes,proto3" json:"layout_bytes,omitempty"` // its length in FileScan.layouts, before compression
+	Parts       []*FilePart            `protobuf:"bytes,5,rep,name=parts,proto3" json:"parts,omitempty"`
+	// If it is not 0, the URL precedes the layout in FileScan.layouts. It needs compat.PackedPaths.
+	UrlBytes      uint32 `protobuf:"varint,6,opt,name=url_bytes,json=urlBytes,proto3" json:"url_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2340,6 +2342,13 @@ func (x *File) GetParts() []*FilePart {
 		return x.Parts
 	}
 	return nil
+}
+
+func (x *File) GetUrlBytes() uint32 {
+	if x != nil {
+		return x.UrlBytes
+	}
+	return 0
 }
 
 type FilePart struct {
@@ -7829,13 +7838,14 @@ const file_skein_proto_rawDesc = "" +
 	"projection\x12&\n" +
 	"\x06filter\x18\x03 \x01(\v2\x0e.skein.v1.ExprR\x06filter\x12$\n" +
 	"\x05files\x18\x04 \x03(\v2\x0e.skein.v1.FileR\x05files\x12\x18\n" +
-	"\alayouts\x18\x05 \x01(\fR\alayouts\"\x93\x01\n" +
+	"\alayouts\x18\x05 \x01(\fR\alayouts\"\xb0\x01\n" +
 	"\x04File\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\fR\x03url\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\fR\aversion\x12!\n" +
 	"\flayout_bytes\x18\x04 \x01(\rR\vlayoutBytes\x12(\n" +
-	"\x05parts\x18\x05 \x03(\v2\x12.skein.v1.FilePartR\x05parts\"J\n" +
+	"\x05parts\x18\x05 \x03(\v2\x12.skein.v1.FilePartR\x05parts\x12\x1b\n" +
+	"\turl_bytes\x18\x06 \x01(\rR\burlBytes\"J\n" +
 	"\bFilePart\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x03R\x04rows\x12\x14\n" +

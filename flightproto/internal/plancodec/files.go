@@ -30,6 +30,12 @@ func encodeFileScan(op *planner.FileScan) (*pb.Operator, error) {
 			file.Parts = append(file.Parts, &pb.FilePart{Index: uint32(p.Index), Rows: p.Rows, Bytes: p.Bytes})
 		}
 		out.Files = append(out.Files, file)
+		if op.PacksPaths {
+			if _, err := packer.Write(file.Url); err != nil {
+				return nil, err
+			}
+			file.Url, file.UrlBytes = nil, uint32(len(f.URL))
+		}
 		if _, err := packer.Write(f.Layout); err != nil {
 			return nil, err
 		}
@@ -64,11 +70,14 @@ func decodeFileScan(p *pb.FileScan) (planner.Operator, error) {
 		return nil, wire.Malformed("the layouts of a file scan are damaged: %v", err)
 	}
 	for _, f := range p.GetFiles() {
-		n := int64(f.GetLayoutBytes())
-		if n > int64(len(layouts)) || f.GetSize() < 0 || len(f.GetParts()) == 0 {
+		url, packed, n := f.GetUrl(), int64(f.GetUrlBytes()), int64(f.GetLayoutBytes())
+		if packed+n > int64(len(layouts)) || f.GetSize() < 0 || len(f.GetParts()) == 0 {
 			return nil, wire.Malformed("file %s has no layout, size or parts", f.GetUrl())
 		}
-		file := planner.File{URL: string(f.GetUrl()), Size: f.GetSize(), Version: string(f.GetVersion()), Layout: layouts[:n:n]}
+		if packed > 0 {
+			url, layouts, out.PacksPaths = layouts[:packed], layouts[packed:], true
+		}
+		file := planner.File{URL: string(url), Size: f.GetSize(), Version: string(f.GetVersion()), Layout: layouts[:n:n]}
 		for _, part := range f.GetParts() {
 			file.Parts = append(file.Parts, planner.FilePart{Index: int(part.GetIndex()), Rows: part.GetRows(), Bytes: part.GetBytes()})
 		}

@@ -29,8 +29,9 @@ func sampleFileScan(files int) *planner.FileScan {
 }
 
 func TestFileScanRoundTrip(t *testing.T) {
-	for _, files := range []int{0, 1, 50} {
+	for _, files := range []int{0, 1, 50, 51} {
 		scan := sampleFileScan(files)
+		scan.PacksPaths = files == 51
 		encoded, err := encodeOperator(scan)
 		if err != nil {
 			t.Fatal(err)
@@ -54,6 +55,7 @@ func TestMalformedFileScansAreRefused(t *testing.T) {
 		"unknown column":   func(p *pb.FileScan) { p.Projection[0] = 3 },
 		"truncated layout": func(p *pb.FileScan) { p.Layouts = p.Layouts[:len(p.Layouts)/2] },
 		"layout too long":  func(p *pb.FileScan) { p.Files[1].LayoutBytes++ },
+		"path too long":    func(p *pb.FileScan) { p.Files[1].UrlBytes++ },
 		"negative size":    func(p *pb.FileScan) { p.Files[0].Size = -1 },
 		"no parts":         func(p *pb.FileScan) { p.Files[0].Parts = nil },
 	} {

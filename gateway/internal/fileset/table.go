@@ -104,7 +104,7 @@ func (t *lakeTable) measure(ctx context.Context) (*planner.FileSet, error) {
 func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter planner.Expr, wanted planner.FileDemand) (*planner.FileSet, error) {
 	demand := lake.Demand{
 		Counts: wanted.Counts, Rows: wanted.Rows, MaxFiles: int(min(t.resolver.memory/scannedFileBytes, maxScanned)),
-		Merges: t.resolver.Compatibility().Open(compat.FileFormats), // A worker of release 0.3 opens every file.
+		Merges: t.resolver.Compatibility().Open(compat.MergedFiles),
 	}
 	name := fmt.Appendf(nil, "%x %v %v %v", t.key, demand, projection, filter)
 	found, err := t.resolver.once(ctx, sha256.Sum256(name), filter, func() (*inspection, int, error) {
@@ -121,6 +121,7 @@ func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter pl
 		set := &planner.FileSet{
 			Source: t.set.Source, Header: plan.Header, Files: plan.Files, Skipped: selected.Skipped, RowGroups: footers,
 			Notices: t.set.Notices, Stats: plan.Zones.Stats(), MayMatch: plan.Zones.MayMatch, Snapshot: fmt.Sprintf("%x", t.key),
+			PacksPaths: t.resolver.Compatibility().Open(compat.PackedPaths),
 		}
 		const filterFactor = 16 // estimates the memory of a filter from its text
 		bytes := filterFactor*len(name) + len(plan.Header) + plan.Zones.Bytes()

@@ -99,3 +99,9 @@ const LakeHistory Gate = 4
 
 // DeleteRuns gates the runs of delete files in the layouts of a lake table's scan.
 const DeleteRuns Gate = 4
+
+// MergedFiles gates a lake table's file that stands for many in a plan. An older worker would open it.
+const MergedFiles Gate = 4
+
+// PackedPaths gates the compressed paths in the plan of a file scan.
+const PackedPaths Gate = 4

@@ -16,6 +16,8 @@ type FileScan struct {
 	Filter     logical.Expr
 	// Files has the parts that this fragment reads. It is empty if all parts are pruned.
 	Files []logical.File
+	// PacksPaths has the paths of the files compressed on the wire.
+	PacksPaths bool
 	// Summary serves EXPLAIN and does not travel.
 	Summary *FileScanSummary
 }
