@@ -72,6 +72,9 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 		}
 		table.PartitionBy, table.Transforms, table.Overwrite = b.Target.PartitionBy, b.Transforms, b.Overwrite
 		table.Cluster = e.cluster.Current().Meta.Compatibility
+		if err := checkWritable(ctx, tx, e, table); err != nil {
+			return 0, err
+		}
 		if b.Overwrite { // The query must not read an older snapshot than the one that it replaces.
 			if err = table.Pin(ctx, files); err != nil {
 				return 0, err
@@ -106,4 +109,14 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
 	}
 	return job.Commit(ctx)
+}
+
+// checkWritable keeps a read-only transaction from changing a catalog, and from replacing a table's rows.
+// It may export to a folder, as in PostgreSQL.
+func checkWritable(ctx context.Context, tx *txn.Transaction, e *Executor, table iceberg.Target) error {
+	settings, err := e.sessions.Settings(ctx, tx)
+	if err == nil && settings.IsReadOnly() && (table.Overwrite || table.Catalog != nil) {
+		return txn.ReadOnlyError()
+	}
+	return err
 }
