@@ -235,13 +235,14 @@ def add_deletes(table, columns, field_ids, **description):
         f.with_metadata({"PARQUET:field_id": str(n)})
         for f, n in zip(data.schema, field_ids, strict=True)
     ]
-    path = folder(table) / f"data/{uuid.uuid4()}.parquet"
-    pq.write_table(pa.table(columns, pa.schema(fields)), path)
+    path = f"{table.location().removeprefix('file://')}/data/{uuid.uuid4()}.parquet"
+    with table.io.new_output(path).create() as out:
+        pq.write_table(pa.table(columns, pa.schema(fields)), out)
     file = manifest.DataFile.from_args(
-        file_path=str(path),
+        file_path=path,
         file_format=manifest.FileFormat.PARQUET,
         record_count=len(data),
-        file_size_in_bytes=path.stat().st_size,
+        file_size_in_bytes=len(table.io.new_input(path)),
         **description,
     )
     file.spec_id = table.spec().spec_id

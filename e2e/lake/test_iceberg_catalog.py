@@ -314,3 +314,24 @@ def test_privileges(db, t):
         db.execute("GRANT pg_read_server_files TO reader")
         assert ("cat", "n", t.name) in listed(reader)
         assert "42501" in reader.error(t.copy(2))
+
+
+@pytest.mark.parametrize(
+    "start", ["BEGIN READ ONLY", "SET default_transaction_read_only = on"]
+)
+def test_read_only(db, t, start):
+    db.execute(t.copy(1))
+    export = f"COPY (SELECT 1 id) TO 'exported/{t.name}' (FORMAT iceberg"
+    assert "25006" not in db.cli("sql", "-c", f"{start}; {export})").stderr
+    for write in t.copy(2), f"{export}, OVERWRITE)":
+        assert "25006" in db.cli("sql", "-c", f"{start}; {write}").stderr
+    assert t.ids() == [1]
+    assert db.rows(f"FROM read_iceberg('exported/{t.name}')") == [(1,)]
+
+
+def test_qualified_names(db, t):
+    db.execute(t.copy(1))
+    name = f"cat.n.{t.name}"
+    assert db.rows(f"SELECT {name}.id + 1, {name}.* FROM {name}") == [(2, 1)]
+    assert "another database" in db.error(f"SELECT x{name}.id FROM {name}")
+    assert "COPY TO" in db.cli("sql", "-c", f"INSERT INTO {name} VALUES (2)").stderr

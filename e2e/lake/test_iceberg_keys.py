@@ -18,6 +18,7 @@ from pyiceberg.catalog.sql import SqlCatalog
 from pyiceberg.io.pyarrow import PyArrowFileIO
 from servers import Servers
 from test_iceberg_catalog import Handler, Table
+from test_iceberg_deletes import delete
 
 SECRET = "hunter2"
 
@@ -32,7 +33,9 @@ class FolderIO(PyArrowFileIO):
         return super().new_input(self.local(location))
 
     def new_output(self, location):
-        return super().new_output(self.local(location))
+        file = super().new_output(self.local(location))
+        file._location = location  # Manifest lists record it.
+        return file
 
 
 class Store(BaseHTTPRequestHandler):
@@ -226,6 +229,13 @@ def test_create_append_overwrite(db, rest, t, lend, location, to):
     files = t.load().scan().plan_files()
     assert all(f.file.file_path.startswith(location) for f in files)
     assert not list(rest.root.rglob(".skein-*"))
+
+
+def test_delete_files(db, rest, t):
+    db.execute(t.copy("generate_series(1, 4)"))
+    delete(t.load(), [0], [3])
+    assert db.rows(f"SELECT id FROM cat.n.{t.name} ORDER BY id") == [(2,), (4,)]
+    assert all(key in rest.keys for _, key in rest.requests)
 
 
 def test_new_keys_find_the_caches(db, rest, t):

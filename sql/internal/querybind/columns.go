@@ -1,6 +1,7 @@
 package querybind
 
 import (
+	"slices"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -116,9 +117,12 @@ func (b *ColumnResolver) NoColumn(shown, name string, columns []ScopeColumn, loc
 	return err
 }
 
-// relation finds the FROM entry that [schema.]alias names.
+// relation finds the FROM entry that [[catalog.]schema.]alias names.
 func (b *ColumnResolver) relation(parts []string, s *Scope, location int32) (*Relation, error) {
 	if len(parts) > 2 {
+		if at := slices.IndexFunc(s.Relations, func(r *Relation) bool { return slices.Equal(parts, []string{r.catalog, r.Schema, r.Alias}) }); at >= 0 {
+			return s.Relations[at], nil
+		}
 		return nil, b.Unsupported(location, "a column of another database")
 	}
 	alias := parts[len(parts)-1]

@@ -37,7 +37,7 @@ func (b *FileBinder) catalogTable(r *pgquery.RangeVar, at *pgquery.Node) (*Sourc
 		return nil, err
 	}
 	request := FileRequest{Function: "read_iceberg", Format: "iceberg", Paths: []string{catalogPath(r.Catalogname, r.Schemaname, r.Relname)}}
-	from, err := b.source(request, at, &Relation{Alias: r.Relname, Schema: r.Schemaname, Location: r.Location}, r.Alias)
+	from, err := b.source(request, at, &Relation{Alias: r.Relname, Schema: r.Schemaname, catalog: r.Catalogname, Location: r.Location}, r.Alias)
 	if sqlstate.CodeOf(err) == sqlstate.InvalidCatalogName {
 		return nil, cmp.Or(b.CheckTableRef(r, "alias"), err)
 	}
@@ -102,7 +102,7 @@ func pastView(b *Binder, r *pgquery.RangeVar, at *pgquery.Node, refusal error) (
 	// A grant on the view is not enough, because it may have shown other rows then.
 	if b.Require(nil, privilege.Select, r.Location) != nil {
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "view %q has no history for a role that may not read files", r.Relname).
-			WithHint("Run its query with AS OF SYSTEM TIME after each table.")
+			WithHint("For a view of lake tables, grant the role pg_read_server_files. Otherwise run its query with AS OF SYSTEM TIME after each table.")
 	}
 	scans := b.Files.Scans
 	b.Files.viewTime = &when

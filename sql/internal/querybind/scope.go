@@ -38,6 +38,7 @@ func shown(columns []ScopeColumn) []ScopeColumn {
 type Relation struct {
 	Alias    string
 	Schema   string // of a table without an alias, "" otherwise
+	catalog  string // of a table of an Iceberg catalog
 	Columns  []ScopeColumn
 	Location int32
 	table    *catalog.Table // nil if it is not a table

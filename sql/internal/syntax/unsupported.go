@@ -24,6 +24,9 @@ func (r *Reporter) OnlyFields(m protoreflect.ProtoMessage, handled ...string) er
 			return true
 		}
 		refused = r.Unsupported(fieldLocation(f, v), "%s", construct(string(msg.Descriptor().Name()), name))
+		if name == "catalogname" {
+			refused = refused.WithHint("SHOW CATALOGS lists the Iceberg catalogs. Queries read their tables, and COPY TO 'iceberg://catalog/namespace/table' writes them.")
+		}
 		return false
 	})
 	if refused != nil {
