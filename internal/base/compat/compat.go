@@ -23,7 +23,7 @@ import (
 var Version, _ = strconv.Atoi(version)
 
 // version is text so that the tests of upgrades can link a program with another one.
-var version = "4"
+var version = "5"
 
 // Unannounced is the version of a node that announces none, which is release 0.1.
 const Unannounced = 1
@@ -38,7 +38,7 @@ func Adjacent(peer int) bool {
 }
 
 // releases names the earlier releases by their versions.
-var releases = map[int]string{Unannounced: "0.1", 2: "0.2", 3: "0.3"}
+var releases = map[int]string{Unannounced: "0.1", 2: "0.2", 3: "0.3", 4: "0.4"}
 
 // ErrMismatch is in the chain of the errors that this package makes.
 var ErrMismatch = errors.New("nodes of incompatible releases cannot work together")

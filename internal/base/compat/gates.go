@@ -5,7 +5,7 @@ type Gate int
 
 // Rehearsal gates a tablet log entry and a message that only the test of rolling upgrades
 // writes. It is always one above the default of version, so no release passes it.
-const Rehearsal Gate = 5
+const Rehearsal Gate = 6
 
 // Known reports whether this build reads what is behind the gate. A reader must not ask
 // whether the gate is open, because the writer may have learned that first.
@@ -105,3 +105,21 @@ const MergedFiles Gate = 4
 
 // PackedPaths gates the compressed paths in the plan of a file scan.
 const PackedPaths Gate = 4
+
+// LockModes gates the lock requests with modes that release 0.4 lacks, and the release of single locks.
+const LockModes Gate = 5
+
+// DeclaredTypes gates what a definition records of its declaration: the spelling of types, and the options of indexes.
+const DeclaredTypes Gate = 5
+
+// NumericChecks gates the casts, functions and column options that keep a number from losing digits.
+const NumericChecks Gate = 5
+
+// PostgresValues gates the functions and casts of text, times, arrays and JSON that release 0.4 lacks.
+const PostgresValues Gate = 5
+
+// DefinitionSettings gates the settings that a view or a function records from the session that creates it.
+const DefinitionSettings Gate = 5
+
+// FileIdentity gates what a plan says about a file beyond its size and time, and the options of readers that release 0.4 lacks.
+const FileIdentity Gate = 5
