@@ -20,6 +20,8 @@ type Check struct {
 	Columns []int `json:"columns,omitempty"`
 	// NotValid says that rows older than the constraint may violate it.
 	NotValid bool `json:"not_valid,omitempty"`
+	// NoInherit records NO INHERIT, which changes nothing. It needs the gate compat.DeclaredTypes.
+	NoInherit bool `json:"no_inherit,omitempty"`
 	// Comment is the text of COMMENT ON CONSTRAINT.
 	Comment string `json:"comment,omitempty"`
 }
@@ -66,7 +68,7 @@ func (c *Column) MissingValue() string {
 
 // SetDefault changes the default to one without Calls, and keeps the MissingValue.
 func (c *Column) SetDefault(sql string) {
-	c.Missing, c.Default = cmp.Or(c.MissingValue(), "NULL"), sql
+	c.Missing, c.Default, c.WrittenDefault = cmp.Or(c.MissingValue(), "NULL"), sql, ""
 	if c.Generated == "" {
 		c.Calls = nil
 	}

@@ -33,6 +33,8 @@ type Index struct {
 	NotValid bool `json:"not_valid,omitempty"`
 	// Comment is the text of COMMENT ON CONSTRAINT.
 	Comment string `json:"comment,omitempty"`
+	// Options are kept for the catalog's tables.
+	Options IndexOptions `json:"options,omitzero"`
 }
 
 // Computed reports whether the index is partial or has an expression.

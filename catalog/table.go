@@ -127,6 +127,11 @@ type Column struct {
 	Default  string // canonical SQL of an expression, "" for none
 	// MaxLength bounds the characters of a VARCHAR(n); 0 is unbounded.
 	MaxLength int
+	// Declared has the rest of the type's declaration.
+	Declared Declared
+	// WrittenDefault is the SQL that a constant Default was computed from, or "". Only the catalog's
+	// tables show it. It needs the gate compat.DeclaredTypes.
+	WrittenDefault string
 	// ID names the column within its table for ever, whatever its name and
 	// place: ids start at 1 and are never reused. 0 stands for ordinal + 1. See
 	// Table.ColumnID.
@@ -310,6 +315,9 @@ type columnJSON struct {
 
 	NumericRules NumericRules `json:"numeric_rules,omitempty"`
 	Calls        *Calls       `json:"calls,omitempty"`
+
+	Declared       Declared `json:"declared,omitzero"`
+	WrittenDefault string   `json:"written_default,omitempty"`
 }
 
 // MarshalJSON spells the type as SQL.
@@ -317,6 +325,7 @@ func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
 		c.Name, TypeDefinition(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
 		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added, c.NumericRules, c.Calls,
+		c.Declared, c.WrittenDefault,
 	})
 }
 
@@ -337,6 +346,7 @@ func (c *Column) UnmarshalJSON(b []byte) error {
 		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
 		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence, ArrowType: j.ArrowType,
 		Added: j.Added, NumericRules: j.NumericRules, Calls: j.Calls,
+		Declared: j.Declared, WrittenDefault: j.WrittenDefault,
 	}
 	return nil
 }

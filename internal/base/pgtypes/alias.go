@@ -79,6 +79,10 @@ func Of(dt arrow.DataType) (t Type, array, ok bool) {
 		leaf, dims := coltype.Leaf(dt)
 		dt, array = leaf, dims > 0
 	}
+	if IsCharacter(dt) {
+		t, ok = Named("bpchar")
+		return t, array, ok
+	}
 	for _, a := range aliases {
 		if a.dt == dt {
 			t, ok = Named(a.name)

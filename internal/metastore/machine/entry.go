@@ -22,6 +22,7 @@ const (
 	metaFormat     = 1
 	metaFormat5    = 5 // Formats 2 to 4 add commands and fields, and this one MetaCommand.Clock.
 	metaFormat6    = 6 // It adds UndropTable.Checked, TabletReport.Rows and CommitTransaction.Written.
+	metaFormat7    = 7 // It adds the fields of definitions behind the gates of version 5.
 	metaHeaderSize = len(metaMagic) + 1 + 4
 )
 
@@ -51,7 +52,10 @@ func EncodeEntry(command string, request any, clock uint64) ([]byte, error) {
 // EncodeEntryIn is EncodeEntry in the newest format that a cluster allows.
 func EncodeEntryIn(cluster compat.Cluster, command string, request any, clock uint64) ([]byte, error) {
 	format := byte(metaFormat5)
-	if cluster.Open(compat.MetaFormat6) {
+	switch {
+	case cluster.Open(compat.DeclaredTypes):
+		format = metaFormat7
+	case cluster.Open(compat.MetaFormat6):
 		format = metaFormat6
 	}
 	body, err := json.Marshal(request)
@@ -77,8 +81,8 @@ func DecodeEntry(entry []byte) (MetaCommand, error) {
 		return c, fmt.Errorf("%w: no header", errBadMetaEntry)
 	}
 	format := entry[len(metaMagic)]
-	if format < metaFormat || format > metaFormat6 {
-		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat6)
+	if format < metaFormat || format > metaFormat7 {
+		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat7)
 	}
 	payload := entry[metaHeaderSize:]
 	if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(entry[len(metaMagic)+1:]) {

@@ -9,6 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
+	"skein/internal/exec/scalar"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -30,6 +32,8 @@ type Type struct {
 	Unbounded      bool   // NUMERIC without precision
 	IntervalField  string // the smallest field of an INTERVAL, "minute to second", or "" for none
 	IntervalDigits int    // of the seconds, if IntervalField is set
+	// Declared is what a column of the type records.
+	Declared catalog.Declared
 }
 
 // RoundsIntervals reports whether the type is an interval that does not keep microseconds, or
@@ -233,11 +237,17 @@ func applyModifiers(r *syntax.Reporter, name string, dt arrow.DataType, mods []i
 			if err != nil {
 				return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location, "%w", err)
 			}
+			if p := mods[0]; p%3 != 0 || p == 6 {
+				return Type{DataType: precise, Declared: catalog.Declared{Precise: true, Digits: p}}, nil
+			}
 			return Type{DataType: precise}, nil
 		}
 	case "time":
 		if len(mods) == 1 && mods[0] != 6 {
 			return Type{}, r.Unsupported(location, "time(%d), other than time(6),", mods[0])
+		}
+		if len(mods) == 1 {
+			return Type{DataType: dt, Declared: catalog.Declared{Precise: true, Digits: mods[0]}}, nil
 		}
 		return Type{DataType: dt}, nil
 	}
@@ -248,13 +258,20 @@ func applyModifiers(r *syntax.Reporter, name string, dt arrow.DataType, mods []i
 }
 
 func characterType(r *syntax.Reporter, name string, mods []int, location int32) (Type, error) {
+	t := Type{DataType: catalog.Text}
+	if name == "bpchar" {
+		t.Declared.Text = catalog.Char
+	} else if len(mods) == 0 {
+		t.Declared.Text = catalog.Varchar
+	}
 	if len(mods) == 0 {
-		return Type{DataType: catalog.Text}, nil
+		return t, nil
 	}
 	if len(mods) != 1 || mods[0] < 1 || mods[0] > maxVarchar {
 		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location, "the length of type %s must be 1 to %d", name, maxVarchar)
 	}
-	return Type{DataType: catalog.Text, MaxLength: mods[0]}, nil
+	t.MaxLength = mods[0]
+	return t, nil
 }
 
 func decimalType(r *syntax.Reporter, mods []int, location int32) (Type, error) {
@@ -272,7 +289,8 @@ func decimalType(r *syntax.Reporter, mods []int, location int32) (Type, error) {
 		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location,
 			"numeric(%d,%d): the precision must be 1 to %d and the scale 0 to the precision", precision, scale, catalog.MaxDecimalPrecision)
 	}
-	return Type{DataType: catalog.Decimal(precision, scale)}, nil
+	likePlain := precision == catalog.MaxDecimalPrecision && scale == scalar.UnboundedScale
+	return Type{DataType: catalog.Decimal(precision, scale), Declared: catalog.Declared{Precise: likePlain}}, nil
 }
 
 // intervalField decodes the grammar's bit mask of the fields of an INTERVAL.
@@ -300,11 +318,11 @@ func intervalType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if err != nil || len(mods) == 0 {
 		return Type{DataType: catalog.Interval}, err
 	}
-	digits := 9
+	digits, declared := 9, catalog.Declared{Fields: pgtypes.IntervalFields[mods[0]]}
 	if len(mods) > 1 {
-		digits = mods[1]
+		digits, declared.Precise, declared.Digits = mods[1], true, mods[1]
 	}
-	return Type{DataType: catalog.Interval, IntervalField: intervalField(mods[0]), IntervalDigits: digits}, nil
+	return Type{DataType: catalog.Interval, IntervalField: intervalField(mods[0]), IntervalDigits: digits, Declared: declared}, nil
 }
 
 // JoinNames joins the names of types with "and", for error messages.

@@ -23,7 +23,8 @@ import (
 // infinity, ttl, functions, types, computed indexes, indexes of materialized views, SCRAM verifiers and the role pg_backup.
 // A backup that mentions none of them has format 1. Format 3 adds infinite intervals, functions in the
 // definitions of tables, row-level security, grants on columns, the search paths of functions, and the columns of lake tables in views and functions.
-const format = 3
+// Format 4 adds declared types, written defaults and the options of indexes.
+const format = 4
 
 // manifest describes one complete backup.
 type manifest struct {
@@ -89,16 +90,19 @@ func seal(format int, body []byte) []byte {
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
 func formatOf(m *manifest, body []byte) int {
-	if slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.Link != nil }) {
+	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), (*catalog.Table).HasDeclarations) {
 		return format
+	}
+	if slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.Link != nil }) {
+		return 3
 	}
 	if usesRowSecurity(m.Catalog) || usesColumnGrants(m.Catalog) || called(m.Catalog.Tables...) != nil || slices.ContainsFunc(m.files(), func(f file) bool { return f.InfiniteInterval }) ||
 		slices.ContainsFunc(m.Catalog.Objects, func(o *catalog.Object) bool { return o.Function != nil && o.Function.SearchPath != nil }) {
-		return format
+		return 3
 	}
 	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), func(t *catalog.Table) bool { return staging.HasLakeSources(t, nil) }) ||
 		slices.ContainsFunc(m.Catalog.Objects, func(o *catalog.Object) bool { return staging.HasLakeSources(nil, o) }) {
-		return format
+		return 3
 	}
 	policy := m.Catalog.Policy.OrInitial()
 	_, retains := m.Catalog.Settings[catalog.HistoryRetentionSetting]

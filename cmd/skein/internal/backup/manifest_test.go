@@ -31,9 +31,11 @@ func FuzzDecodeManifest(f *testing.F) {
 func TestFormatOfIndexes(t *testing.T) {
 	plain := []catalog.Index{{Columns: []int{1}}}
 	for table, want := range map[*catalog.Table]int{
-		{Name: "plain", Indexes: plain}:                                             1,
-		{Name: "view", Indexes: plain, View: &catalog.View{Materialized: true}}:     2,
-		{Name: "computed", Indexes: []catalog.Index{{Parts: []string{"lower(a)"}}}}: 2,
+		{Name: "plain", Indexes: plain}: 1,
+		{Name: "varchar", Columns: []catalog.Column{{Declared: catalog.Declared{Text: catalog.Varchar}}}}: 4,
+		{Name: "hash", Indexes: []catalog.Index{{Options: catalog.IndexOptions{Method: "hash"}}}}:         4,
+		{Name: "view", Indexes: plain, View: &catalog.View{Materialized: true}}:                           2,
+		{Name: "computed", Indexes: []catalog.Index{{Parts: []string{"lower(a)"}}}}:                       2,
 	} {
 		if got := formatOf(&manifest{Catalog: &metastore.MetaSnapshot{Tables: []*catalog.Table{table}}}, nil); got != want {
 			t.Errorf("%s has format %d, want %d", table.Name, got, want)

@@ -1,0 +1,80 @@
+package catalog
+
+import "slices"
+
+// Declared is what the declaration of a column says beyond its Type and MaxLength. For a list, it
+// describes the elements. Any value but the zero one needs the gate compat.DeclaredTypes.
+type Declared struct {
+	// Text tells the character types apart.
+	Text TextKind `json:"text,omitempty"`
+	// Precise says that the declaration has a precision which Type does not show: that of TIMESTAMP(p) with
+	// another p than 0, 3 and 9, of TIME(p), of INTERVAL(p), or of the NUMERIC(p,s) that plain NUMERIC is stored as.
+	Precise bool `json:"precise,omitempty"`
+	// Digits is that p, except for a NUMERIC.
+	Digits int `json:"digits,omitempty"`
+	// Fields are those of an INTERVAL, such as "day to second".
+	Fields string `json:"fields,omitempty"`
+	// Collation is the name in a COLLATE clause. All collations order by bytes.
+	Collation string `json:"collation,omitempty"`
+}
+
+// TextKind is one of SQL's character types. A column of TEXT has "", and so may one with a MaxLength, which is a VARCHAR.
+type TextKind string
+
+const (
+	// Varchar is VARCHAR, which behaves as TEXT does.
+	Varchar TextKind = "varchar"
+	// Char is PostgreSQL's CHAR. Its values are stored without trailing spaces.
+	Char TextKind = "char"
+)
+
+// TextKind returns the character type of a column or of its elements, or "" for TEXT and all other types.
+func (c *Column) TextKind() TextKind {
+	if c.Declared.Text == "" && c.MaxLength > 0 {
+		return Varchar
+	}
+	return c.Declared.Text
+}
+
+// IndexOptions are the clauses of an index that do not change which rows it finds or refuses. Tools compare
+// them with their models. Any value but the zero one needs the gate compat.DeclaredTypes.
+type IndexOptions struct {
+	// Method is the name after USING, or "" for btree.
+	Method string `json:"method,omitempty"`
+	// Keys is nil, or has an entry for each column or expression of the key.
+	Keys []KeyOptions `json:"keys,omitempty"`
+	// Include has the ids of the columns of INCLUDE.
+	Include []int `json:"include,omitempty"`
+	// Storage has the parameters of WITH, as name=value.
+	Storage []string `json:"storage,omitempty"`
+}
+
+// KeyOptions are the clauses after one column or expression of an index.
+type KeyOptions struct {
+	Descending bool `json:"descending,omitempty"`
+	// NullsFirst is also set where DESC implies it.
+	NullsFirst bool   `json:"nulls_first,omitempty"`
+	Collation  string `json:"collation,omitempty"`
+	// Class is the name of the operator class.
+	Class string `json:"class,omitempty"`
+}
+
+// IsZero reports whether the index has no option.
+func (o IndexOptions) IsZero() bool {
+	return o.Method == "" && len(o.Keys)+len(o.Include)+len(o.Storage) == 0
+}
+
+// Key returns the options of one part of the key.
+func (o IndexOptions) Key(part int) KeyOptions {
+	if part < len(o.Keys) {
+		return o.Keys[part]
+	}
+	return KeyOptions{}
+}
+
+// HasDeclarations reports whether a definition has a field that needs the gate compat.DeclaredTypes.
+func (t *Table) HasDeclarations() bool {
+	return slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Declared != Declared{} || c.WrittenDefault != "" }) ||
+		slices.ContainsFunc(t.Indexes, func(x Index) bool { return !x.Options.IsZero() }) ||
+		slices.ContainsFunc(t.Checks, func(k Check) bool { return k.NoInherit })
+}
