@@ -12,6 +12,8 @@ type Declared struct {
 	Precise bool `json:"precise,omitempty"`
 	// Digits is that p, except for a NUMERIC.
 	Digits int `json:"digits,omitempty"`
+	// Plain marks a NUMERIC without a precision under PostgreSQL's rules, whichever decimal type stores it.
+	Plain bool `json:"plain,omitempty"`
 	// Fields are those of an INTERVAL, such as "day to second".
 	Fields string `json:"fields,omitempty"`
 	// Collation is the name in a COLLATE clause. All collations order by bytes.
