@@ -56,6 +56,9 @@ type Function struct {
 	Qualifiers []int `json:"qualifiers,omitempty"`
 	// SearchPath is the value of SET search_path, or nil. It needs the gate compat.TableFunctions.
 	SearchPath []string `json:"search_path,omitempty"`
+	// Quoted says that the body was a string that names relations, functions or types. PostgreSQL looks those up
+	// for each call. It needs the gate compat.DefinitionSettings.
+	Quoted bool `json:"quoted,omitempty"`
 }
 
 // SequenceSchema returns the one schema of the function's search path that can hold sequences, or "".
