@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -96,7 +97,7 @@ func (b *ddlBinder) newTableSchema(r *pgquery.RangeVar) (schema string, temporar
 	switch {
 	case r.Relpersistence == "t" && r.Schemaname != "" && r.Schemaname != querybind.TempSchema:
 		return "", false, b.ErrorAt(sqlstate.InvalidTableDefinition, r.Location, "cannot create temporary relation in non-temporary schema")
-	case r.Relpersistence == "t" || r.Schemaname == querybind.TempSchema:
+	case r.Relpersistence == "t" || cmp.Or(r.Schemaname, querybind.CurrentSchema(b.session)) == querybind.TempSchema:
 		return "", true, nil
 	case r.Schemaname != "":
 		return r.Schemaname, false, nil

@@ -99,10 +99,13 @@ func (l *Loader) ingestName(ctx context.Context, tx *txn.Transaction, cmd Reques
 	if out.scope, err = l.sessions.Scope(ctx, tx); err != nil {
 		return nil, err
 	}
-	if temporary {
+	switch schema := cmp.Or(cmd.Schema, out.scope.CreateIn, catalog.DefaultSchema); {
+	case temporary:
 		out.schema = sessionctx.TempSchema
-	} else {
-		out.created.Schema = cmp.Or(cmd.Schema, out.scope.CreateIn, catalog.DefaultSchema)
+	case schema == sessionctx.TempSchema: // The search path begins with it.
+		out.owner, err = l.sessions.AssignOwner(ctx, out.created, true)
+	default:
+		out.created.Schema = schema
 	}
-	return out, nil
+	return out, err
 }

@@ -37,8 +37,8 @@ type Scope struct {
 	Mirror string
 	// Rules are the switches under which the statement is planned.
 	Rules rules.Switches
-	// path are the schemas, all of which exist, where names without one are looked
-	// for, after those of temporary and system tables.
+	// path are the schemas, all of which exist, where names without one are looked for. It may have
+	// TempSchema. The schemas of temporary and system tables precede it, unless it has them.
 	path []string
 	temp *catalog.Temporary // the session's own; nil if it has no temporary tables
 	// preview has the uncommitted changes of the catalog, or is nil.
@@ -139,7 +139,10 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 		if name == session.UserSchema {
 			name = cmp.Or(settings.Role, m.cluster.Signer.Caller(ctx).User)
 		}
-		if meta.HasSchema(name) || slices.Contains(system.Schemas(), name) {
+		if found != nil && name == m.temporaryOf(found).TempSchema() {
+			name = TempSchema
+		}
+		if name == TempSchema || meta.HasSchema(name) || slices.Contains(system.Schemas(), name) {
 			out.path = append(out.path, name)
 		}
 	}
@@ -148,11 +151,17 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	if out.CreateIn == "" {
 		out.CreateIn = NoSchema
 	}
-	if temporary {
+	if temporary || found != nil && out.CreateIn == TempSchema { // current_schema has its name before it has a table.
 		out.temp = m.temporaryOf(found)
 	}
 	out.Key = out.cacheKey()
-	return m.as(ctx, out.of(user, role), settings.Role).with(preview, changes)
+	out = m.as(ctx, out.of(user, role), settings.Role).with(preview, changes)
+	if out.PostgreSQL && len(out.path) > 1 { // The key has the role and the path, which decide this.
+		access := meta.AccessOf(out.Role)
+		usable := func(name string) bool { return name == TempSchema || access.Schema(name, privilege.Usage) == nil }
+		out.CreateIn = out.path[max(slices.IndexFunc(out.path, usable), 0)]
+	}
+	return out
 }
 
 // NoSchema is the schema of new tables when the search path is empty. No schema
@@ -204,10 +213,12 @@ func (c *Scope) Schemas(schema string) []string {
 	switch schema {
 	case "":
 		list := make([]string, 0, len(c.path)+2)
-		if c.temp != nil {
-			list = append(list, c.temp.TempSchema())
+		for _, implicit := range [...]string{TempSchema, system.ImplicitSchema} {
+			if !slices.Contains(c.path, implicit) {
+				list = c.appendSchemas(list, implicit)
+			}
 		}
-		return append(append(list, system.ImplicitSchema), c.path...)
+		return c.appendSchemas(list, c.path...)
 	case TempSchema:
 		if c.temp == nil {
 			return nil
@@ -217,10 +228,22 @@ func (c *Scope) Schemas(schema string) []string {
 	return []string{schema}
 }
 
+// appendSchemas appends the schemas that some entries of a search path stand for.
+func (c *Scope) appendSchemas(list []string, entries ...string) []string {
+	for _, name := range entries {
+		if name != TempSchema {
+			list = append(list, name)
+		} else if c.temp != nil {
+			list = append(list, c.temp.TempSchema())
+		}
+	}
+	return list
+}
+
 // UsablePath lists the schemas of the search path that the role may use, each once. With implicit, it
-// begins with the schemas of temporary and system tables.
+// has the schemas of temporary and system tables even if the path does not name them.
 func (c *Scope) UsablePath(meta *metastore.MetaSnapshot, implicit bool) (usable []string) {
-	path, access := c.path, meta.AccessOf(c.Role)
+	path, access := c.appendSchemas(nil, c.path...), meta.AccessOf(c.Role)
 	if implicit {
 		path = c.Schemas("")
 	}

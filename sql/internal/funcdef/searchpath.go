@@ -32,7 +32,8 @@ func (b Binder) setting(f *catalog.Function, def *pgquery.DefElem) error {
 	}
 	f.SearchPath = nil
 	if set.Kind == pgquery.VariableSetKind_VAR_SET_CURRENT {
-		if f.SearchPath = paths.SearchPath(false); len(f.SearchPath) == 0 {
+		temporary := func(schema string) bool { return strings.HasPrefix(schema, catalog.TempSchemaPrefix) }
+		if f.SearchPath = slices.DeleteFunc(paths.SearchPath(false), temporary); len(f.SearchPath) == 0 {
 			f.SearchPath = []string{""}
 		}
 	}

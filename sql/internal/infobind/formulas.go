@@ -40,8 +40,10 @@ func formulaOf(name string) (formula, bool) {
 		}}, true
 	case "pg_my_temp_schema":
 		return formula{0, func(b *Binder) string {
-			if path := b.searchPath(true); strings.HasPrefix(path[0], catalog.TempSchemaPrefix) {
-				return "coalesce(to_regnamespace(" + sqllex.QuoteString(sqllex.QuoteName(path[0])) + ")::oid, 0)"
+			for _, schema := range b.searchPath(true) {
+				if strings.HasPrefix(schema, catalog.TempSchemaPrefix) {
+					return "coalesce(to_regnamespace(" + sqllex.QuoteString(sqllex.QuoteName(schema)) + ")::oid, 0)"
+				}
 			}
 			return "0::bigint"
 		}}, true

@@ -103,11 +103,14 @@ func (b *Binder) sleepFor(args []planner.Expr, location int32) (planner.Expr, er
 	return b.types.Call("pg_sleep_until", []planner.Expr{end}, location)
 }
 
-// CurrentSchema binds current_schema. For a PostgreSQL client it is NULL if the search path is empty.
+// CurrentSchema binds current_schema. For a PostgreSQL client it is NULL if the search path has no schema that it may use.
 func (b *Binder) CurrentSchema(location int32) planner.Expr {
 	out := &planner.Literal{Value: b.env.Schema, DataType: catalog.Text}
-	if b.env.PostgreSQL && b.env.Schema == "pg_none" {
+	switch path := b.searchPath(false); {
+	case b.env.PostgreSQL && (len(path) == 0 || b.env.Schema == "pg_none"):
 		out.Value = nil
+	case b.env.Schema == "pg_temp" && len(path) > 0:
+		out.Value = path[0]
 	}
 	return b.At(out, location)
 }
