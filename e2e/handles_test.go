@@ -126,7 +126,7 @@ func TestHandlesOnAnyGateway(t *testing.T) {
 		_, err := a.ExecuteUpdate(ctx, "CREATE TABLE IF NOT EXISTS t (id BIGINT PRIMARY KEY, n BIGINT)")
 		return err
 	})
-	mustExecute(t, b, "INSERT INTO t VALUES (1, 10), (2, 20); CREATE SEQUENCE s; CREATE TABLE log (a TEXT)")
+	mustExecute(t, b, "INSERT INTO t VALUES (1, 10), (2, 20); CREATE SEQUENCE s; CREATE SEQUENCE other; CREATE TABLE log (a TEXT)")
 	const onlyIssuer = "only from the gateway that described it"
 	large := strings.Repeat("x", 2<<20)
 
@@ -165,8 +165,8 @@ func TestHandlesOnAnyGateway(t *testing.T) {
 			"INSERT INTO log VALUES ('b'); SELECT 7":                               "7",
 			"WITH w AS (INSERT INTO log VALUES ('c') RETURNING a) SELECT a FROM w": "c",
 			"INSERT INTO log VALUES ('d') RETURNING repeat(a, 2000000)":            onlyIssuer,
-			"EXPLAIN ANALYZE INSERT INTO log VALUES ('e')":                         onlyIssuer,
-			"SELECT (SELECT nextval('s')) FROM t WHERE id = 1":                     onlyIssuer,
+			"SELECT (SELECT nextval('s')) FROM t WHERE id = 1":                     "1",
+			"SELECT repeat(setval('other', 7)::text, 2000000)":                     onlyIssuer,
 		} {
 			info := mustExecute(t, a, sql)
 			renewed, err := a.RenewFlightEndpoint(harness.Context(t), &flight.RenewFlightEndpointRequest{Endpoint: info.Endpoint[0]})
@@ -180,6 +180,10 @@ func TestHandlesOnAnyGateway(t *testing.T) {
 					t.Errorf("%s: got %.200q, want %q", sql, got, want)
 				}
 			}
+		}
+		explained := mustExecute(t, a, "EXPLAIN ANALYZE INSERT INTO log VALUES ('e')")
+		if here, there := fetchColumn(t, a, explained), fetchColumn(t, b, explained); here != there {
+			t.Errorf("one ticket gave %q and %q", here, there)
 		}
 		if got := fetchColumn(t, a, mustExecute(t, a, "SELECT string_agg(a, '' ORDER BY a) || nextval('s') FROM log")); got != "abcde2" {
 			t.Errorf("the writes left %q", got)

@@ -135,7 +135,7 @@ func TestWriteRefusedForItsHandleIsNotStored(t *testing.T) {
 	defer raw.Close()
 	var last *flight.FlightInfo
 	for range 10_000 { // Only a ticket that is not self-contained takes a place.
-		if last, err = raw.Execute(ctx, "SELECT nextval('s')"); err != nil {
+		if last, err = raw.Execute(ctx, "SELECT currval('s')"); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -12,8 +12,15 @@ func NeedsSession(n Node) bool {
 	return callsSession(logical.NodeExprs(n)...) || slices.ContainsFunc(n.Inputs(), NeedsSession)
 }
 
-func callsSession(exprs ...logical.Expr) bool {
-	uses := func(x logical.Expr) bool { c, ok := x.(*logical.Call); return ok && logical.UsesSession(c.Func) }
+// ChangesState reports whether a tree calls a function that changes a setting or a sequence.
+func ChangesState(n Node) bool {
+	return callsAny(logical.ChangesState, logical.NodeExprs(n)) || slices.ContainsFunc(n.Inputs(), ChangesState)
+}
+
+func callsSession(exprs ...logical.Expr) bool { return callsAny(logical.UsesSession, exprs) }
+
+func callsAny(wanted func(function string) bool, exprs []logical.Expr) bool {
+	uses := func(x logical.Expr) bool { c, ok := x.(*logical.Call); return ok && wanted(c.Func) }
 	return slices.ContainsFunc(exprs, func(e logical.Expr) bool { return logical.Contains(e, uses) })
 }
 

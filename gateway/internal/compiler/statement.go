@@ -39,6 +39,9 @@ type Description struct {
 	// IsQuery says that the statement runs when its result is fetched. Other
 	// statements run at once, even with RETURNING.
 	IsQuery bool
+	// HasEffect says that a query changes a setting, a sequence, a cursor or rows. It must then run
+	// exactly once, before the next statement of its session, even if nobody reads its result.
+	HasEffect bool
 }
 
 // Describer describes a bound statement. An error refuses the statement.

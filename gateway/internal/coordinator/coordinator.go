@@ -23,6 +23,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/rules"
+	"skein/internal/exec/scalar/sessionfn"
 	"skein/internal/files/store"
 	"skein/planner"
 	"skein/sqlstate"
@@ -79,7 +80,11 @@ func (c *Coordinator) Run(ctx context.Context, tx *txn.Transaction, id string, j
 		emitted := false
 		once := to.TrackOutput(&emitted)
 		once.resend = a.N > 1
+		rewind := sessionfn.Mark(ctx)
 		err := c.attempt(ctx, tx, id+"."+strconv.Itoa(a.N), j, once)
+		if err != nil && planner.ChangesState(j.Root) {
+			rewind() // The next attempt must not build on what set_config has done in this one.
+		}
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return false, retry.Cause(ctx, err)
@@ -246,3 +251,8 @@ func (c *Coordinator) queryMemory(asked int64) int64 {
 
 // MemoryLimit returns the bytes that the statement of ctx may hold on the gateway.
 func (c *Coordinator) MemoryLimit(ctx context.Context) int64 { return c.queryMemory(queryMemory(ctx)) }
+
+// NewBudget returns a budget with that limit.
+func (c *Coordinator) NewBudget(ctx context.Context) *exec.Budget {
+	return exec.NewBudget("query", c.MemoryLimit(ctx), c.cfg.Budget)
+}

@@ -170,7 +170,7 @@ func (s *Spool) store(ctx context.Context, b *columnar.Batch) (stored bool, away
 // open takes the limits of the statement of ctx.
 func (s *Spool) open(ctx context.Context) {
 	cfg := &s.owner.cfg
-	budget := mem.LimitSpill(exec.NewBudget("query", s.owner.MemoryLimit(ctx), cfg.Budget), userLimits(ctx).Spill.Value)
+	budget := mem.LimitSpill(s.owner.NewBudget(ctx), userLimits(ctx).Spill.Value)
 	s.memory = budget.Account("result")
 	if cfg.SpillDir != "" {
 		env := &exec.Env{Budget: budget, SpillDir: cfg.SpillDir, MaxSpill: cfg.Planner.MaxSpill}
@@ -197,6 +197,36 @@ func (s *Spool) End(err error) {
 	defer s.mu.Unlock()
 	s.ended, s.err = true, err
 	signal(s.added)
+}
+
+// InMemory returns the unread batches without taking them. It reports false if some are on disk, or if the Spool is closed.
+func (s *Spool) InMemory() (batches []*columnar.Batch, all bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.inLog > 0 || s.closed {
+		return nil, false
+	}
+	for _, item := range s.queue {
+		batches = append(batches, item.batch)
+	}
+	return batches, true
+}
+
+// Evict moves the batches that are in memory to disk, as far as they fit. It follows End.
+func (s *Spool) Evict() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, item := range s.queue {
+		if item.batch == nil || item.batch.Rows() == 0 {
+			continue
+		}
+		if s.log == nil || s.log.Append(item.batch) != nil {
+			return
+		}
+		s.memory.Release(item.reserved)
+		s.queue[i] = spooled{entry: s.log.Entry(s.log.Len() - 1)}
+		s.reserved, s.written, s.inLog = s.reserved-item.reserved, s.written+flatBytes(item.batch), s.inLog+1
+	}
 }
 
 // Next waits for a batch, which is valid until the next call. It returns nil after the last one.

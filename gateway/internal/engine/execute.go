@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 
-	"skein/columnar"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/statement"
@@ -37,8 +36,6 @@ type Result struct {
 	Query *statement.Query
 	// Changed counts the rows that the statement has changed.
 	Changed int64
-	// Returning are the rows of a RETURNING clause. They belong to Query.
-	Returning []*columnar.Batch
 	// Warning, unless nil, is what PostgreSQL warns of, such as a redundant BEGIN.
 	Warning *sqlstate.Error
 	// RolledBack says that a COMMIT has ended a failed transaction.
@@ -89,7 +86,7 @@ func (e *Engine) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.
 		return err
 	}
 	return reply(ctx, Result{
-		Statement: st, Query: statement.ResultOf(ctx, st, done), Changed: done.Rows, Returning: done.Returning.Batches(),
+		Statement: st, Query: statement.ResultOf(ctx, st, done), Changed: done.Rows,
 		Warning: warning, RolledBack: rollsBack,
 	})
 }
@@ -110,6 +107,20 @@ func (e *Engine) executeScript(ctx context.Context, tx *txn.Transaction, script 
 		return err
 	}
 	return e.executor.QueryFailed(ctx, tx, q, reply(ctx, Result{Statement: last, Query: q}))
+}
+
+// Complete runs a planned query to its end, and passes reply a query that has the rows. Reply must close that.
+// A protocol whose clients may not fetch a result calls it for a statement with HasEffect. Drain waits until reply returns.
+func (e *Engine) Complete(ctx context.Context, tx *txn.Transaction, q *statement.Query, reply func(*statement.Query) error) error {
+	ctx, done, err := e.executor.Admit(ctx, tx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if q, err = e.executor.Complete(ctx, q); err != nil {
+		return err
+	}
+	return reply(q)
 }
 
 // Update runs a statement or a script for its effect, and returns the number of changed rows.

@@ -71,7 +71,7 @@ func newPollService(cfg *Config, results *results, prepared *preparedService) *p
 }
 
 // PollFlightInfoStatement starts a query and tells, a moment later, how far it
-// is. Statements that are no queries are run at once.
+// is. Statements that are no queries, or have an effect, are run at once.
 func (s *pollService) PollFlightInfoStatement(ctx context.Context, cmd flightsql.StatementQuery, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
 	return s.pollText(ctx, cmd.GetTransactionId(), cmd.GetQuery(), d)
 }
@@ -96,7 +96,7 @@ func (s *pollService) PollFlightInfoPreparedStatement(ctx context.Context, cmd f
 }
 
 func (s *pollService) pollCompiled(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
-	if !st.IsQuery {
+	if !st.IsQuery || st.HasEffect {
 		info, err := s.results.execute(ctx, tx, source{stmt: st}, args, d)
 		if err != nil {
 			return nil, fail(ctx, s.engine, err)

@@ -80,6 +80,9 @@ func (s *Service) getQuery(ticket []byte, stream flight.FlightService_DoGetServe
 		return fail(ctx, s.cfg.Engine, s.cfg.Feeds.Follow(ctx, *asked.Follow, stream))
 	}
 	q, err := s.sql.planTicket(ctx, asked)
+	if err == nil && q.HasEffect() { // The client may stop reading after the schema.
+		err = s.cfg.Engine.Complete(ctx, nil, q, func(done *statement.Query) error { q = done; return nil })
+	}
 	if err != nil {
 		return fail(ctx, s.cfg.Engine, err)
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 
-	"skein/columnar"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
@@ -52,8 +51,8 @@ func newResults(cfg *Config, signer *signer) *results {
 	return s
 }
 
-// execute plans a query or runs any other statement, and describes the result. A place in planned
-// is reserved before a statement runs, so that nothing refuses it after its commit.
+// execute plans a query without an effect or runs any other statement, and describes the result. A place in
+// planned is reserved before a statement runs, so that nothing refuses it after its commit.
 func (s *results) execute(ctx context.Context, tx *txn.Transaction, from source, args [][]*planner.Literal, d *flight.FlightDescriptor) (info *flight.FlightInfo, err error) {
 	var place reservation
 	defer func() {
@@ -73,6 +72,15 @@ func (s *results) execute(ctx context.Context, tx *txn.Transaction, from source,
 		switch {
 		case !r.Statement.IsQuery:
 			info, err = s.updateInfo(ctx, r, &place, d)
+		case r.Query.HasEffect():
+			if err := reserve(ctx); err != nil {
+				return err
+			}
+			return s.engine.Complete(ctx, tx, r.Query, func(done *statement.Query) (err error) {
+				// Most clients fetch the result of set_config at once or never.
+				info, err = s.keptInfo(ctx, done, ticketOnce, done.EndsScript(), &place, d)
+				return err
+			})
 		case r.Query.EndsScript():
 			info, err = s.info(ctx, r.Query, source{stmt: r.Statement}, d)
 		default:
@@ -92,7 +100,9 @@ type reservation struct {
 // updateInfo describes the result of a statement that has run. The answer has the changed rows as its
 // record count, and a stream of RETURNING's rows or nothing.
 func (s *results) updateInfo(ctx context.Context, r engine.Result, place *reservation, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
-	q, hasRows := r.Query, len(r.Returning) > 0
+	q := r.Query
+	rows, _ := q.InMemory()
+	hasRows := len(rows) > 0
 	if !hasRows && s.engine.Draining() {
 		// A fetch might find the gateway gone, and its client would take the statement for failed.
 		defer q.Close()
@@ -100,15 +110,7 @@ func (s *results) updateInfo(ctx context.Context, r engine.Result, place *reserv
 		info.TotalRecords = r.Changed
 		return info, nil
 	}
-	t := &ticket{kind: ticketRows}
-	if rows, ok := s.recordResult(ctx, q, r.Returning); ok {
-		t.id, t.stream = q.ID, rows
-		q.Close()
-	} else {
-		t.kind, t.id, place.held = ticketStored, s.planned.fill(place.owner, q), false
-	}
-	s.expectFetch(t, hasRows)
-	info, err := s.ticketInfo(ctx, q, t, d)
+	info, err := s.keptInfo(ctx, q, ticketStored, hasRows, place, d)
 	if err != nil {
 		return nil, err
 	}
@@ -116,14 +118,30 @@ func (s *results) updateInfo(ctx context.Context, r engine.Result, place *reserv
 	return info, nil
 }
 
+// keptInfo describes the rows of a statement that has run. The ticket holds them if they fit, and is of the
+// kind large otherwise. Awaited says that the client is sure to fetch them.
+func (s *results) keptInfo(ctx context.Context, q *statement.Query, large ticketKind, awaited bool, place *reservation, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+	t := &ticket{kind: ticketRows}
+	if rows, ok := s.recordResult(ctx, q); ok {
+		t.id, t.stream = q.ID, rows
+		q.Close()
+	} else {
+		q.Evict()
+		t.kind, t.id, place.held = large, s.planned.fill(place.owner, q), false
+	}
+	s.expectFetch(t, awaited)
+	return s.ticketInfo(ctx, q, t, d)
+}
+
 // recordResult encodes the result of a statement that has run, if it fits into a ticket.
-func (s *results) recordResult(ctx context.Context, q *statement.Query, held []*columnar.Batch) ([]byte, bool) {
+func (s *results) recordResult(ctx context.Context, q *statement.Query) ([]byte, bool) {
+	held, all := q.InMemory()
 	var bytes int64
 	for _, b := range held {
 		bytes += batchutil.VectorBytes(b.Cols)
 	}
 	var result recording
-	fits := bytes <= maxInline && s.engine.Fetch(ctx, q.ID, q, ipcstream.New(&result)) == nil
+	fits := all && bytes <= maxInline && s.engine.Fetch(ctx, q.ID, q, ipcstream.New(&result)) == nil
 	return result.encoded, fits
 }
 

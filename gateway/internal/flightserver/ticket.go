@@ -25,7 +25,8 @@ const (
 	ticketRows
 	// ticketStored names a query or a result that only the issuing gateway has.
 	ticketStored
-	// ticketOnce is ticketStored for a query that writes. Renewing does not make it repeatable.
+	// ticketOnce is ticketStored for rows that a fetch uses up, or a query that needs its gateway. Renewing does
+	// not make it repeatable.
 	ticketOnce
 )
 
@@ -75,7 +76,7 @@ func ticketFor(ctx context.Context, q *statement.Query, from source, inSession b
 	st := from.stmt
 	_, settings := st.Bound.Statement.(*bind.Show)
 	switch {
-	case !readsOnly(st.Bound.Statement):
+	case !runsAnywhere(st.Bound.Statement):
 		return &ticket{kind: ticketOnce}
 	case q.InTransaction(), settings && inSession, len(st.Text)+from.bound.size > maxInline:
 		return &ticket{kind: ticketStored}
@@ -83,13 +84,13 @@ func ticketFor(ctx context.Context, q *statement.Query, from source, inSession b
 	return &ticket{kind: ticketQuery, id: q.ID, text: st.Text, untyped: from.untyped, meaning: meaning(ctx, st), stream: from.bound.encoded}
 }
 
-// readsOnly reports whether running a statement changes nothing, not even a sequence.
-func readsOnly(b bind.Statement) bool {
+// runsAnywhere reports whether a query calls no function that needs the session, such as currval.
+func runsAnywhere(b bind.Statement) bool {
 	switch b := b.(type) {
 	case *bind.Query:
 		return !planner.NeedsSession(b.Node)
 	case *bind.Explain:
-		return !b.Analyze || readsOnly(b.Statement)
+		return !b.Analyze || runsAnywhere(b.Statement)
 	case *bind.Show:
 		return true
 	}
@@ -154,7 +155,7 @@ func (s *results) spendTicket(t *ticket) *statement.Query {
 // notStored is the error for a ticket that is not self-contained and not known here.
 func (s *results) notStored() error {
 	return unknownHandle(forQuery).WithHint("this result can be fetched once, within %s, and only from the gateway that described it: "+
-		"it depends on a session or transaction, uses a sequence, writes, or needs a ticket of more than 1 MiB", s.ttl)
+		"it depends on a session or transaction, or needs a ticket of more than 1 MiB", s.ttl)
 }
 
 // renewTicket extends the life of a ticket and returns its replacement.

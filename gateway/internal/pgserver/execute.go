@@ -105,7 +105,8 @@ func (c *conn) sendResult(ctx context.Context, p *portal, r engine.Result, limit
 		return complete(p.stmt, r.Changed), nil
 	case copyFormatOf(p.stmt) != nil:
 		return c.copyOut(ctx, p.stmt, r.Query)
-	case once || limit == 0 && p.cursor == nil:
+	// A query that has an effect needs a cursor to stop at the right row.
+	case once && (limit == 0 || !p.stmt.HasEffect) || limit == 0 && p.cursor == nil:
 		end, err := c.sendRows(ctx, p, r.Query, limit)
 		if err == nil {
 			p.state = exhausted

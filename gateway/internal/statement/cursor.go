@@ -34,6 +34,7 @@ type Cursor struct {
 	stmt   *compiler.Statement
 	in     *txn.Cursor        // nil outside a transaction
 	spool  *coordinator.Spool // nil until it is started
+	list   *selectList        // that the spool's rows lack, or nil
 	cancel context.CancelCauseFunc
 	closed bool
 	failed bool // a fetch has failed, so the position is unknown
@@ -132,17 +133,27 @@ func (c *Cursor) fail() {
 // StartCursor runs q, which is the result of st, for a cursor. It takes ownership of q. It returns when the query has
 // its first rows, because until then a retry may give it another snapshot. A cursor WITH HOLD waits for all rows.
 // Other cursors leave a data exception to the fetch that reaches it.
+//
+// No effect may happen in the background, at some time during later statements. So the fetches evaluate a
+// select list that has effects, and a query that has them elsewhere runs to its end here.
 func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Cursor, st *compiler.Statement, q *Query) error {
 	settings, err := e.sessions.Settings(ctx, tx)
 	if err == nil {
 		err = e.join(ctx, tx, c)
 	}
+	if err == nil && st.HasEffect && !c.info.Hold {
+		err = deferSelectList(ctx, e, q)
+	}
 	if err != nil {
 		q.Close()
 		return err
 	}
-	w := &cursorWriter{spool: e.coordinator.NewSpool(st.Schema(), c.info.Hold), hold: c.info.Hold, timeout: settings.Timeout, ready: make(chan error, 1)}
-	q.ahead, q.cursorIn = true, c.joined()
+	schema, whole := st.Schema(), c.info.Hold || st.HasEffect
+	if q.list != nil {
+		schema, whole = q.list.input, false
+	}
+	w := &cursorWriter{spool: e.coordinator.NewSpool(schema, whole), whole: whole, timeout: settings.Timeout, ready: make(chan error, 1)}
+	q.ahead, q.unsent, q.cursorIn = true, true, c.joined()
 	cancel := e.coordinator.Go(notice.With(ctx, &c.notices), func(ctx context.Context, cancel context.CancelCauseFunc) {
 		defer q.Close()
 		if w.timeout > 0 {
@@ -157,7 +168,7 @@ func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Curs
 		w.announce(err)
 	})
 	c.mu.Lock()
-	c.stmt, c.spool, c.cancel = st, w.spool, cancel
+	c.stmt, c.spool, c.list, c.cancel = st, w.spool, q.list, cancel
 	closed := c.closed
 	c.mu.Unlock()
 	if closed {
@@ -178,7 +189,7 @@ func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Curs
 // cursorWriter is the keeper of a cursor's query.
 type cursorWriter struct {
 	spool     *coordinator.Spool
-	hold      bool
+	whole     bool // the cursor starts when the query has ended
 	statement context.Context
 	ready     chan error
 	// watch cancels the query if one batch takes longer than the statement timeout. It is nil without one.
@@ -203,7 +214,7 @@ func (w *cursorWriter) wait(ctx context.Context) error {
 }
 
 func (w *cursorWriter) begin(ctx context.Context, _ *arrow.Schema) {
-	if w.statement = ctx; !w.hold {
+	if w.statement = ctx; !w.whole {
 		w.announce(nil)
 	}
 }
@@ -237,7 +248,7 @@ func (e *Executor) advance(ctx context.Context, f *cursorFetch, emit coordinator
 	c.reading.Lock()
 	defer c.reading.Unlock()
 	c.mu.Lock()
-	st, spool, usable := c.stmt, c.spool, c.spool != nil && !c.failed && !c.closed
+	st, spool, list, usable := c.stmt, c.spool, c.list, c.spool != nil && !c.failed && !c.closed
 	c.mu.Unlock()
 	if !usable {
 		return sqlstate.New(sqlstate.ObjectNotInState, "portal %q cannot be run", c.info.Name).WithHint("It has failed, was closed, or has no rows.")
@@ -251,7 +262,12 @@ func (e *Executor) advance(ctx context.Context, f *cursorFetch, emit coordinator
 	if err != nil {
 		return err
 	}
-	if err = c.pass(ctx, spool, skip, func(*columnar.Batch) error { return nil }); err == nil {
+	drop := func(*columnar.Batch) error { return nil }
+	if list != nil {
+		budget := e.coordinator.NewBudget(ctx)
+		drop, emit = list.before(ctx, budget, drop), list.before(ctx, budget, emit)
+	}
+	if err = c.pass(ctx, spool, skip, drop); err == nil {
 		err = c.pass(ctx, spool, take, emit)
 	}
 	if err != nil {

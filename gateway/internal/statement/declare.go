@@ -22,7 +22,9 @@ func init() {
 	register(handler[*bind.CloseCursor]{kind: cursorKind, exec: closeCursor})
 	register(handler[*bind.Fetch]{
 		kind: "query", plan: planFetch,
-		describe: func(b *bind.Fetch) (compiler.Description, error) { return compiler.Description{Result: b.Schema}, nil },
+		describe: func(b *bind.Fetch) (compiler.Description, error) {
+			return compiler.Description{Result: b.Schema, HasEffect: true}, nil
+		},
 	})
 }
 

@@ -90,11 +90,14 @@ func New(cfg Config) *Executor {
 	}
 }
 
-// Update runs a statement for its effect, under Track. It refuses queries. It adds
+// Update runs a statement for its effect, under Track. It refuses a query that has none. It adds
 // the statement's notices to those of ctx.
 func (e *Executor) Update(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal) (dml.Result, error) {
 	if st.Script != nil {
 		return e.updateScript(ctx, tx, st.Script)
+	}
+	if st.IsQuery && st.HasEffect {
+		return dml.Result{}, discardRows(ctx, e, tx, st, args)
 	}
 	return e.update(ctx, tx, dml.Request{Statement: st, Sets: st.ParameterSets(args)})
 }

@@ -26,7 +26,7 @@ func describeExplain(b *bind.Explain) (compiler.Description, error) {
 		return compiler.Description{Result: planSchema}, nil
 	}
 	inner, err := Describe(b.Statement)
-	return compiler.Description{Result: planSchema, Target: inner.Target}, err
+	return compiler.Description{Result: planSchema, Target: inner.Target, HasEffect: inner.HasEffect || !inner.IsQuery}, err
 }
 
 // planExplain draws a plan at once. EXPLAIN ANALYZE waits until its result is fetched.

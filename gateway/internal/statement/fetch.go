@@ -57,7 +57,7 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 	}
 	send := func(b *columnar.Batch) error {
 		out.rows += int64(b.Rows())
-		if !out.query.ahead {
+		if !out.query.unsent {
 			e.metrics.RowsSent.Add(float64(b.Rows()))
 		}
 		if err := out.begin(ctx); err != nil {
@@ -66,11 +66,11 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 		return out.to.Write(b)
 	}
 	sink := coordinator.Sink{Batch: send}
-	// Rows that the gateway converts to their ingested types cannot be forwarded.
-	if to, ok := out.to.(Forwarder); ok && q.Schema.Ingested == nil {
+	// Rows that the gateway converts to their ingested types, or that lack their select list, cannot be forwarded.
+	if to, ok := out.to.(Forwarder); ok && q.Schema.Ingested == nil && q.list == nil {
 		sink.Schema, sink.Message = q.Schema.Forwarded(), func(m *flightproto.Message) error {
 			out.rows += m.Rows
-			if !out.query.ahead {
+			if !out.query.unsent {
 				e.metrics.RowsSent.Add(float64(m.Rows))
 			}
 			if err := out.begin(ctx); err != nil {
@@ -106,10 +106,8 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 			return err
 		}
 	}
-	for _, b := range q.held.Batches() {
-		if err := send(b); err != nil {
-			return err
-		}
+	if err := q.sendKept(ctx, send); err != nil {
+		return err
 	}
 	if err := e.runJobs(ctx, tx, q, sink); err != nil {
 		return err

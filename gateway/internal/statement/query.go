@@ -43,6 +43,8 @@ type Query struct {
 	analyze []*bind.Explain
 	// held, instead of jobs, are the rows of a RETURNING.
 	held *dml.RowBuffer
+	// stored, instead of jobs, are the rows that Complete has kept.
+	stored *coordinator.Spool
 	// ready, instead of jobs, are rows that are there already.
 	ready *columnar.Batch
 	// fetch, instead of jobs, takes the rows from a cursor.
@@ -50,6 +52,10 @@ type Query struct {
 	// ahead says that the query fills a cursor. CursorIn is that cursor in its transaction, or nil.
 	ahead    bool
 	cursorIn *txn.Cursor
+	// unsent says that its rows go to a cursor or to Complete. They count as sent when they are fetched from there.
+	unsent bool
+	// list, unless nil, is the select list that jobs lack.
+	list *selectList
 	// stmt and args are what jobs were planned from, for planning again.
 	stmt *compiler.Statement
 	args [][]*planner.Literal
@@ -71,6 +77,9 @@ func ResultOf(ctx context.Context, st *compiler.Statement, done dml.Result) *Que
 	return &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchemaWith(notice.From(ctx).All()), held: done.Returning}
 }
 
+// HasEffect reports whether the query has yet to run, and its statement has HasEffect set.
+func (q *Query) HasEffect() bool { return q.stmt != nil && q.stmt.HasEffect }
+
 // EndsScript reports whether other statements of the request have run before the query.
 func (q *Query) EndsScript() bool { return q.script != nil }
 
@@ -84,7 +93,11 @@ func (q *Query) Retain() { q.kept.Store(true) }
 func (q *Query) Retained() bool { return q.kept.Load() }
 
 // Close frees the query's buffered rows. It may be called more than once.
-func (q *Query) Close() { q.held.Close() }
+func (q *Query) Close() {
+	if q.held.Close(); q.stored != nil {
+		q.stored.Close()
+	}
+}
 
 // Plan plans a statement for each parameter set. The statement must have IsQuery
 // set. If ctx collects notices, the query's schema has those of earlier statements too.
@@ -139,12 +152,21 @@ func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Q
 	if err != nil {
 		return nil, err
 	}
-	again, err := e.Plan(ctx, tx, stmt, q.args)
+	again, err := planAgain(ctx, e, tx, stmt, q)
 	if err != nil {
 		return nil, err
 	}
 	again.ID, again.Schema = q.ID, q.Schema
 	return again, nil
+}
+
+// planAgain plans a statement in the place of q's.
+func planAgain(ctx context.Context, e *Executor, tx *txn.Transaction, stmt *compiler.Statement, q *Query) (*Query, error) {
+	again, err := e.Plan(ctx, tx, stmt, q.args)
+	if err != nil {
+		return nil, err
+	}
+	return again, deferAgain(ctx, e, again, q.list)
 }
 
 // replans bounds how often a query is planned anew for one execution.
@@ -161,11 +183,11 @@ func (e *Executor) runJobs(ctx context.Context, tx *txn.Transaction, q *Query, t
 			if err != nil {
 				return false, err
 			}
-			again, err := e.Plan(ctx, tx, stmt, q.args)
+			again, err := planAgain(ctx, e, tx, stmt, q)
 			if err != nil {
 				return false, err
 			}
-			q = &Query{ID: fmt.Sprintf("%s-again%d", asked, a.N-1), Text: q.Text, Schema: q.Schema, jobs: again.jobs, stmt: stmt, args: q.args}
+			q = &Query{ID: fmt.Sprintf("%s-again%d", asked, a.N-1), Text: q.Text, Schema: q.Schema, jobs: again.jobs, stmt: stmt, args: q.args, list: q.list}
 		}
 		for i, job := range q.jobs {
 			id := q.ID

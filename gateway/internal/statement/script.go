@@ -7,6 +7,7 @@ import (
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/ipcstream"
 	"skein/gateway/internal/txn"
+	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -78,12 +79,17 @@ func (e *Executor) runUnread(ctx context.Context, tx *txn.Transaction, st *compi
 		done.Returning.Close()
 		return done.Rows, err
 	}
-	q, err := e.Plan(ctx, tx, st, nil)
+	return 0, discardRows(ctx, e, tx, st, nil)
+}
+
+// discardRows runs a query to its end.
+func discardRows(ctx context.Context, e *Executor, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal) error {
+	q, err := e.Plan(ctx, tx, st, args)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer q.Close()
-	return 0, e.Fetch(ctx, q.ID, q, ipcstream.Discard())
+	return e.Fetch(ctx, q.ID, q, ipcstream.Discard())
 }
 
 // LastFailed adds to the error of a script's last statement what has become of the earlier

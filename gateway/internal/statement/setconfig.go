@@ -3,6 +3,7 @@ package statement
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -107,6 +108,18 @@ func (s *statementSettings) SetConfig(ctx context.Context, name string, text *st
 	s.writes[key]++
 	one, err := s.sessions.Shown(ctx, in, changed).Show(name)
 	return one.Value, cmp.Or(err, s.checkOrder(key))
+}
+
+// Mark implements sessionfn.Repeater. An attempt that starts from the same values sets the same ones.
+func (s *statementSettings) Mark() (rewind func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	settings, shown, writes := s.settings, s.shown, maps.Clone(s.writes)
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.settings, s.shown, s.writes = settings, shown, writes
+	}
 }
 
 // undo takes back the changes of a statement that has failed. A transaction that follows PostgreSQL's rules does so itself.

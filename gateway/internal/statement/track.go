@@ -2,7 +2,6 @@ package statement
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -101,7 +100,6 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	if in != nil && !how.ahead {
 		defer e.sessions.Begin(in)()
 	}
-	call := ctx
 	ctx, end, err := e.queries.Start(ctx, id, e.cluster.Signer.Caller(ctx), text, settings)
 	if err != nil {
 		return err
@@ -149,7 +147,7 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	default:
 		err = t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return f(ctx, t) })
 	}
-	if err != nil && call.Err() == nil && !errors.Is(err, errEnough) { // A client that stops reading keeps the changes of the rows that it has.
+	if err != nil {
 		config.undo(ctx, t)
 	}
 	return coordinator.NameLimit(settings.UserLimits(), retry.Cause(ctx, err))

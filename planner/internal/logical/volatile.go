@@ -1,5 +1,7 @@
 package logical
 
+import "slices"
+
 // Volatile reports whether a function may give another result each time with
 // the same arguments. Calls of it are neither repeated nor moved nor folded.
 func Volatile(function string) bool {
@@ -11,19 +13,29 @@ func Volatile(function string) bool {
 // UsesSession reports whether a function needs the client's session.
 func UsesSession(function string) bool {
 	switch function {
-	case "nextval", "currval", "lastval", "setval", "pg_get_serial_sequence", "current_setting":
+	case "currval", "lastval", "pg_get_serial_sequence", "current_setting":
 		return true
 	}
 	return hasEffect(function)
 }
 
 func hasEffect(function string) bool {
-	return function == "set_config" || function == "pg_sleep" || function == "pg_sleep_until"
+	return ChangesState(function) || function == "pg_sleep" || function == "pg_sleep_until"
+}
+
+// ChangesState reports whether a function changes a setting or a sequence.
+func ChangesState(function string) bool {
+	return function == "set_config" || function == "nextval" || function == "setval"
 }
 
 // HasEffect reports whether e calls a function that is called for its effect. Such a call runs even if nothing reads its result.
 func HasEffect(e Expr) bool {
 	return Contains(e, func(x Expr) bool { c, ok := x.(*Call); return ok && hasEffect(c.Func) })
+}
+
+// HasEffectNode is HasEffect for a subtree.
+func HasEffectNode(n Node) bool {
+	return slices.ContainsFunc(NodeExprs(n), HasEffect) || slices.ContainsFunc(n.Inputs(), HasEffectNode)
 }
 
 // IsVolatile reports whether e calls a function that is Volatile.

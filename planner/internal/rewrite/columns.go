@@ -201,7 +201,7 @@ func pruneAggregate(n *logical.Aggregate, need []bool) (logical.Node, []int) {
 
 func pruneJoin(n *logical.Join, need []bool) (logical.Node, []int) {
 	width := logical.OutputWidth(n.Left)
-	if (n.Kind == logical.SingleJoin || n.Kind == logical.MarkJoin) && !anyOf(need[width:]) { // an unused subquery
+	if (n.Kind == logical.SingleJoin || n.Kind == logical.MarkJoin) && !anyOf(need[width:]) && !logical.HasEffectNode(n.Right) { // an unused subquery
 		left, mapping := prune(n.Left, need[:width])
 		return left, slices.Concat(mapping, densely(need[width:]))
 	}

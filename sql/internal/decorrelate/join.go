@@ -189,7 +189,10 @@ func (d *Decorrelator) value(node planner.Node, s *subqueryRef, g guard) (planne
 	}
 	node, s = fixOperands(node, s, g)
 	node, s = numbered(node, s, g)
-	p, err := d.pairUp(node, s, g, forValue)
+	p, err := d.pairIfReached(node, s, g)
+	if p == nil && err == nil {
+		p, err = d.pairUp(node, s, g, forValue)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

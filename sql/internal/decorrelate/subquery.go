@@ -37,7 +37,7 @@ func (o *OuterRefs) NewRef(value planner.Expr, name string) planner.Expr {
 
 // Exists returns the expression EXISTS (plan).
 func Exists(plan planner.Node, outer *OuterRefs) planner.Expr {
-	return &subqueryRef{kind: existsSubquery, plan: plan, scope: outer, args: outer.args, dt: catalog.Boolean}
+	return &subqueryRef{kind: existsSubquery, plan: withoutSelectList(plan), scope: outer, args: outer.args, dt: catalog.Boolean}
 }
 
 // Scalar returns a scalar subquery of type dt.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
@@ -35,6 +36,34 @@ func numbered(node planner.Node, s *subqueryRef, g guard) (planner.Node, *subque
 	out.args = append(slices.Clip(s.args), number)
 	out.number = &outerRef{scope: s.scope, slot: len(s.args), name: "draw", dt: number.Type()}
 	return w, &out
+}
+
+// pairIfReached is pairUp for an uncorrelated subquery with an effect that g may skip. The subquery gets a constant
+// argument, whose domain has one row if any row of node passes g, and none otherwise. It returns nil for other subqueries.
+func (d *Decorrelator) pairIfReached(node planner.Node, s *subqueryRef, g guard) (*pair, error) {
+	if len(g.skips) == 0 || !planner.ChangesState(s.plan) || Correlated(s.plan) || !Shareable(node) || slices.ContainsFunc(g.conditions(), hasOuter) {
+		return nil, nil
+	}
+	reached := *s
+	reached.args = append(slices.Clip(s.args), planner.BoolLiteral(true))
+	reached.number = &outerRef{scope: s.scope, slot: len(s.args), name: "reached", dt: catalog.Boolean}
+	around, p, err := d.byDomain(node, &reached, g)
+	if err != nil {
+		return nil, err
+	}
+	return d.newPair(around, &reached, p, unchanged(p.node, false), g, forValue), nil
+}
+
+// withoutSelectList drops the select list of EXISTS if it has an effect. As in PostgreSQL, that of an aggregate runs.
+func withoutSelectList(plan planner.Node) planner.Node {
+	list, ok := plan.(*planner.Project)
+	if !ok || !slices.ContainsFunc(list.Exprs, planner.HasEffect) {
+		return plan
+	}
+	if _, aggregates := list.Input.(*planner.Aggregate); aggregates {
+		return plan
+	}
+	return &planner.Project{Input: list.Input, Exprs: []planner.Expr{planner.BoolLiteral(true)}, Names: []string{"exists"}}
 }
 
 // checkDraws refuses a subquery in which one volatile operator stands twice. Its copies would disagree.

@@ -31,6 +31,20 @@ func WithSource(ctx context.Context, s Source) context.Context {
 	return context.WithValue(ctx, sourceKey{}, s)
 }
 
+// Repeater is a Source whose statement may repeat a query that has failed.
+type Repeater interface {
+	// Mark returns a function after which the statement reads the settings that it reads now.
+	Mark() (rewind func())
+}
+
+// Mark calls the Repeater of a context. Without one, rewind does nothing.
+func Mark(ctx context.Context) (rewind func()) {
+	if r, ok := ctx.Value(sourceKey{}).(Repeater); ok {
+		return r.Mark()
+	}
+	return func() {}
+}
+
 func init() {
 	scalar.Register(
 		&scalar.Function{Name: "current_setting", Volatility: scalar.Volatile, MayBeNull: true,
