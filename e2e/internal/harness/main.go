@@ -47,23 +47,6 @@ func Build(program, linkerFlags string) error {
 	return buildIn(Root, "./cmd/skein", program, linkerFlags)
 }
 
-// BuildRelease builds the program of a commit. It skips the test in a checkout without that commit.
-func BuildRelease(t *testing.T, commit string) (program string) {
-	t.Helper()
-	if exec.Command("git", "-C", Root, "cat-file", "-e", commit).Run() != nil {
-		t.Skipf("this checkout lacks the released commit %s; fetch the full history", commit)
-	}
-	source := t.TempDir()
-	archive, program := filepath.Join(source, "source.tar"), filepath.Join(source, "skein")
-	for _, args := range [][]string{{"git", "-C", Root, "archive", "-o", archive, commit}, {"tar", "-xf", archive, "-C", source}} {
-		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", args, err, out)
-		}
-	}
-	NoError(t, buildIn(source, "./cmd/skein", program, ""))
-	return program
-}
-
 func buildIn(source, pkg, program, linkerFlags string) error {
 	build := exec.Command("go", "build", "-ldflags=-w "+linkerFlags, "-o", program, pkg)
 	build.Dir = source

@@ -1,7 +1,9 @@
 package mirror
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"os"
 	"testing"
 )
@@ -42,5 +44,29 @@ func TestStateFormat1(t *testing.T) {
 	}
 	if s.decode([]byte(`{"Version":3}`)) == nil {
 		t.Error("a newer format is accepted")
+	}
+}
+
+// The fixture has the definitions that release 0.4 has stored: the mirror's, the selection and two entries.
+func TestStateFormat2(t *testing.T) {
+	released, err := os.ReadFile("testdata/state-2.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := bytes.Split(bytes.TrimSpace(released), []byte("\n"))
+	s := state{entries: []*entry{{}, {}}}
+	if err := s.decode(rows[0]); err != nil || !s.NativeTypes || s.Origin == 0 {
+		t.Fatalf("%+v, %v", s, err)
+	}
+	for i, value := range []any{&s.header, &s.Selection, s.entries[0], s.entries[1]} {
+		var got, want any
+		err := errors.Join(json.Unmarshal(rows[i], value), json.Unmarshal(rows[i], &want))
+		written, failed := json.Marshal(value)
+		if err := errors.Join(err, failed, json.Unmarshal(written, &got)); err != nil || !contains(got, want) {
+			t.Errorf("release 0.4 would read %s, %v", written, err)
+		}
+	}
+	if len(s.in(following)) != 2 {
+		t.Errorf("the entries are %v", s.entries)
 	}
 }

@@ -1,0 +1,61 @@
+package harness
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"testing"
+)
+
+// LastRelease is the commit of the release that upgrades to this build node by node.
+const LastRelease = "25cb0e2"
+
+// buildingRelease lets parallel tests share one build.
+var buildingRelease sync.Mutex
+
+// BuildRelease returns the program of a commit. It builds it once, and keeps it in the user's cache directory.
+// It skips the test in a checkout without that commit.
+func BuildRelease(t *testing.T, commit string) (program string) {
+	t.Helper()
+	buildingRelease.Lock()
+	defer buildingRelease.Unlock()
+	dir := scratch
+	if cache, err := os.UserCacheDir(); err == nil && os.MkdirAll(filepath.Join(cache, "skein-releases"), 0o755) == nil {
+		dir = filepath.Join(cache, "skein-releases")
+	}
+	program = filepath.Join(dir, "skein-"+commit+"-"+runtime.GOOS+"-"+runtime.GOARCH)
+	if _, err := os.Stat(program); err == nil {
+		return program
+	}
+	if exec.Command("git", "-C", Root, "cat-file", "-e", commit).Run() != nil {
+		t.Skipf("this checkout lacks the released commit %s; fetch the full history", commit)
+	}
+	source := t.TempDir()
+	archive := filepath.Join(source, "source.tar")
+	mustRun(t, "git", "-C", Root, "archive", "-o", archive, commit)
+	mustRun(t, "tar", "-xf", archive, "-C", source)
+	// Another process sees the program only when it is complete.
+	partial, err := os.MkdirTemp(dir, "partial-")
+	NoError(t, err)
+	defer func() { NoError(t, os.RemoveAll(partial)) }()
+	NoError(t, buildIn(source, "./cmd/skein", filepath.Join(partial, "skein"), ""))
+	NoError(t, os.Rename(filepath.Join(partial, "skein"), program))
+	return program
+}
+
+// Unpack returns a copy of a directory that a release has written. See e2e/testdata/released.
+func Unpack(t *testing.T, commit, name string) string {
+	t.Helper()
+	dir := t.TempDir()
+	mustRun(t, "tar", "-xzf", filepath.Join(Root, "e2e", "testdata", "released", commit+".tar.gz"), "-C", dir, name)
+	return filepath.Join(dir, name)
+}
+
+func mustRun(t *testing.T, program string, args ...string) {
+	t.Helper()
+	if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s %v: %v\n%s", program, args, err, out)
+	}
+}
