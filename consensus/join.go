@@ -131,6 +131,9 @@ func (m *Meta) Join(ctx context.Context, r JoinRequest) (JoinReply, error) {
 	if !jointoken.Verify(r.Token, snapshot.Keys) {
 		return JoinReply{}, jointoken.Refusal("was not signed by this cluster")
 	}
+	if r.Node.Compatibility == compat.Version { // The joining node does not know the cluster's version yet.
+		r.Node.Compatibility = snapshot.Compatibility.Announced()
+	}
 	reply, err := m.RedeemToken(ctx, metastore.RedeemToken{
 		RequestID: r.RequestID, ID: claims.ID, Hash: jointoken.Hash(r.Token), UnixMS: time.Now().UnixMilli(), Node: r.Node,
 	})

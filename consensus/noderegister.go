@@ -81,7 +81,7 @@ func (n *Node) registration() metastore.RegisterNode {
 	return metastore.RegisterNode{RequestID: uuid.NewString(), ClusterID: n.identity.ClusterID, Node: metastore.NodeInfo{
 		ID: n.identity.Node, RaftAddress: n.own.RaftAddress, FlightAddress: n.own.FlightAddress,
 		Zone: cmp.Or(n.cfg.Zone, n.identity.Own().Zone), Version: n.cfg.Version, Capacity: storage.VolumeBytes(n.cfg.DataDir), Incarnation: n.identity.Incarnation,
-		Compatibility: compat.Version, Required: n.noted.Load().Required, Slot: n.slot(),
+		Compatibility: n.versionToNote().Announced(), Required: n.noted.Load().Required, Slot: n.slot(),
 	}}
 }
 

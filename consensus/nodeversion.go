@@ -33,7 +33,7 @@ func (n *Node) versionToNote() compat.Cluster {
 // The metadata must be current.
 func (n *Node) noteVersion() error {
 	version := n.versionToNote()
-	if err := version.Admit(fmt.Sprintf("worker %d", n.identity.Node), compat.Version); err != nil {
+	if err := version.Admit(fmt.Sprintf("worker %d", n.identity.Node), version.Announced()); err != nil {
 		return err
 	}
 	if version == *n.noted.Load() {

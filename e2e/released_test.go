@@ -2,15 +2,16 @@ package e2e
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/base/compat"
 	"skein/internal/client"
 	"skein/internal/testing/testtier"
 )
@@ -28,17 +29,14 @@ var (
 	release5dc2c47 = release{"5dc2c47", "test", []string{"worker1", "worker2", "worker3"}, useTablesOf5dc2c47, "SELECT count(*) FROM keyless", "900"}
 	releaseFe1c4ab = release{"fe1c4ab", "skein", []string{"w0", "w1", "w2"}, useTablesOfFe1c4ab, "SELECT n FROM shop.totals", "2671"}
 	release512b66b = release{"512b66b", "test", []string{"worker1", "worker2", "worker3"}, useTablesAndHistoryOf512b66b, "SELECT count(*) FROM people", "301"}
-	releases       = []release{release5dc2c47, releaseFe1c4ab, release512b66b}
+	release25cb0e2 = release{"25cb0e2", "test", []string{"worker1", "worker2", "worker3"}, useTablesAndHistoryOf25cb0e2, "SELECT count(*) FROM app.invoices", "43"}
+	releases       = []release{release5dc2c47, releaseFe1c4ab, release512b66b, release25cb0e2}
 )
 
 // unpack returns a directory of the release's archive.
 func (r release) unpack(t *testing.T, name string) string {
 	t.Helper()
-	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-xzf", "testdata/released/"+r.commit+".tar.gz", "-C", dir, name).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	return filepath.Join(dir, name)
+	return harness.Unpack(t, r.commit, name)
 }
 
 // useDirectories gives the workers of a planned cluster the release's directories.
@@ -115,12 +113,63 @@ func useTablesAndHistoryOf512b66b(t *testing.T, c *client.Client) {
 	harness.Refused(t, c, "INSERT INTO pets VALUES (51, 999)", "23503")
 }
 
+func useTablesOf25cb0e2(t *testing.T, c *client.Client) {
+	t.Helper()
+	for statement, want := range map[string]string{
+		"SELECT count(*), sum(balance), sum(price), max(ticket), count(*) FILTER (WHERE plan > 'free') FROM app.accounts": "120,907.500000000,10890.00,695,80",
+		"SELECT max(wait)::text, max(seen)::text, count(DISTINCT note) FROM app.accounts":                                 "infinity,2026-01-01 00:00:00.123,120",
+		"SELECT length(code), count(*) FROM app.accounts GROUP BY 1 ORDER BY 1":                                           "2,60 4,60",
+		"SELECT id FROM app.accounts WHERE price = 15":                                                                    "10",
+		"SELECT id FROM app.accounts WHERE app.folded(login) = 'user7'":                                                   "7",
+		"SELECT count(*), sum(id) FROM app.thinned":                                                                       "2001,20010000",
+		"SELECT name, length(note), length(code), price FROM app.items ORDER BY id":                                       "rope,5,2,1.50 tent,,4,20.00 lamp,0,4,",
+		"SELECT amount FROM app.items WHERE name = 'tent'":                                                                "12345678.0000000010000000000",
+		"SELECT quarter, more FROM app.shares WHERE id = 1":                                                               "0.3750000000000000000,2.250",
+		"SELECT name, half FROM app.recent":                                                                               "tent,6172839.0000000005000000000",
+		"SELECT * FROM app.sums":                                                                                          "12345681.2500000010000000000,10.7500000000000000",
+		"SELECT whole, fraction, floor(decade) FROM app.halves":                                                           "3,3.5,202",
+		"SELECT n FROM app.late":                                                                                          "25", // The view has recorded no time zone, so the reader's applies.
+		"SELECT count(*) FROM pg_indexes WHERE indexname IN ('accounts_login', 'accounts_price', 'items_price')":          "3",
+	} {
+		harness.ExpectAnswer(t, c, statement, want)
+	}
+	harness.MustExec(t, c, "REVOKE pg_all_access FROM PUBLIC; SET ROLE clerk; SET app.tenant = 1")
+	harness.ExpectAnswer(t, c, "SELECT count(*) FROM app.logins", "40")
+	harness.Refused(t, c, "SELECT balance FROM app.accounts", "42501")
+	harness.MustExec(t, c, "RESET ROLE")
+	harness.Refused(t, c, "INSERT INTO app.accounts (tenant, login) VALUES (1, 'USER1')", "23505")
+	harness.Refused(t, c, "INSERT INTO app.accounts (tenant, code) VALUES (1, 'abcde')", "22001")
+	harness.Refused(t, c, "INSERT INTO app.items (name) VALUES ('rope')", "23505")
+	harness.Refused(t, c, "INSERT INTO app.invoices (id, account) VALUES (99, 999)", "23503")
+	harness.ExpectRows(t, c, "INSERT INTO app.accounts (tenant, login, plan) VALUES (1, 'new', 'max') RETURNING id > 120, ticket > 695", "true,true")
+	harness.MustExec(t, c, "REFRESH MATERIALIZED VIEW app.sums")
+	harness.MustExec(t, c, "DELETE FROM app.accounts WHERE id = 5")
+	harness.ExpectAnswer(t, c, "SELECT count(*) FROM app.invoices", "43")
+}
+
+// useTablesAndHistoryOf25cb0e2 also brings back a table, whose history lasts until December 2036.
+func useTablesAndHistoryOf25cb0e2(t *testing.T, c *client.Client) {
+	t.Helper()
+	useTablesOf25cb0e2(t, c)
+	harness.MustExec(t, c, "UNDROP TABLE app.drafts")
+	harness.ExpectAnswer(t, c, "SELECT count(*), sum(invoice) FROM app.drafts", "2,3")
+	harness.Refused(t, c, "INSERT INTO app.drafts VALUES (3, 999)", "23503")
+}
+
+// finalize ends the upgrade from any release, and checks that this build's version is active.
+func finalize(t *testing.T, c *client.Client) {
+	t.Helper()
+	harness.MustExec(t, c, "CALL skein.finalize_upgrade()")
+	harness.ExpectAnswer(t, c, "SELECT DISTINCT version, active_version, state FROM skein.versions", fmt.Sprintf("%[1]d,%[1]d,current", compat.Version))
+}
+
 func TestReleasedDevDirectory(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		dir := r.unpack(t, "dev")
 		server := harness.StartDev(t, dir)
 		r.use(t, harness.Dial(t, server.Flight))
+		finalize(t, harness.Dial(t, server.Flight))
 		server.Kill()
 		moved := filepath.Join(t.TempDir(), "moved")
 		harness.NoError(t, os.Rename(dir, moved))
@@ -147,6 +196,7 @@ func TestReleasedClusterDirectories(t *testing.T) {
 		c.AwaitAll()
 		conn := harness.Dial(t, c.Flight)
 		r.use(t, conn)
+		finalize(t, conn)
 		for _, worker := range c.Workers {
 			worker.Kill()
 		}
@@ -164,6 +214,8 @@ func TestReleasedBackup(t *testing.T) {
 	releaseFe1c4ab.use(t, harness.Dial(t, server.Flight))
 	succeeds(t, "4 tables", "restore", release512b66b.unpack(t, "backup"), "--addr", server.Flight)
 	useTablesOf512b66b(t, harness.Dial(t, server.Flight))
+	succeeds(t, "5 tables", "restore", release25cb0e2.unpack(t, "backup"), "--addr", server.Flight)
+	useTablesOf25cb0e2(t, harness.Dial(t, server.Flight))
 }
 
 // A start that cannot convert the Raft logs leaves the whole directory to the earlier release.

@@ -230,7 +230,6 @@ func rollCluster(t *testing.T, old, next, afterNext string) {
 	}
 	harness.StartProgram(t, afterNext, join(joined)...).AwaitRefusal(tooNew)
 	mustRun(t, old, join(joined)...)
-	harness.StartProgram(t, afterNext, "worker", "--data", joined).AwaitRefusal("is left unchanged")
 	fourth := harness.StartProgram(t, old, "worker", "--data", joined, "--http", ports[2], "--log-level", "warn")
 	harness.AwaitReady(t, ports[2])
 	harness.Eventually(t, "a replica on the old worker", func(ctx context.Context) error {
@@ -261,7 +260,7 @@ func rollCluster(t *testing.T, old, next, afterNext string) {
 	if hasGatedEntries(t, u.Data[0]) {
 		t.Error("a gated format was written before the finalization")
 	}
-	refusesDirectory(t, afterNext, u.Data[0], tooNew, u.WorkerArgs[0]...)
+	harness.StartProgram(t, afterNext, u.WorkerArgs[0]...).AwaitRefusal(tooNew)
 	copied := filepath.Join(t.TempDir(), "copy")
 	harness.NoError(t, os.CopyFS(copied, os.DirFS(u.Data[0])))
 	u.Program = next
@@ -324,11 +323,14 @@ func upgradeDev(t *testing.T, old, next, afterNext string) {
 		p.Stop()
 	}
 	serve(old, dir, compat.Version, "CREATE TABLE t (id BIGINT PRIMARY KEY) WITH (tablets = 2)")
-	refusesDirectory(t, afterNext, dir, tooNew, args(dir)...)
+	serve(afterNext, dir, compat.Version, "INSERT INTO t VALUES (0); DELETE FROM t")
 	serve(next, dir, compat.Version, "INSERT INTO t VALUES (1), (2), (3)")
 	serve(old, dir, compat.Version, "INSERT INTO t VALUES (4), (5), (6)")
 	serve(next, dir, compat.Version+1, "CALL skein.finalize_upgrade()", "INSERT INTO t VALUES (7), (8), (9)")
 	refusesDirectory(t, old, dir, tooOld, args(dir)...)
 	serve(afterNext, dir, compat.Version+1, "SELECT 1 / (count(*) = 9)::int FROM t")
 	serve(next, t.TempDir(), compat.Version+1)
+	dir = t.TempDir()
+	serve(old, dir, compat.Version)
+	serve(afterNext, dir, compat.Version+2, "CALL skein.finalize_upgrade()")
 }

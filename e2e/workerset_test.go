@@ -500,7 +500,7 @@ func TestSetEndsMisdirectedConnections(t *testing.T) {
 
 func TestUpgradeFromReleaseToASet(t *testing.T) {
 	testtier.LongSequential(t)
-	old, s := harness.BuildRelease(t, release512b66b.commit), planSet(t, 4, false)
+	old, s := harness.BuildRelease(t, harness.LastRelease), planSet(t, 4, false)
 	var members []string
 	for n := range 3 {
 		members = append(members, fmt.Sprintf("%d=%s/%s", n+1, withOrdinal(s.ports[0], n), withOrdinal(s.ports[1], n)))
@@ -525,17 +525,13 @@ func TestUpgradeFromReleaseToASet(t *testing.T) {
 	fillSet(t, c)
 
 	roll(startNew)
-	s.start(3)
-	s.awaitWaiting(3, "upgrade finalize")
-	if _, errs, code := harness.Command(t, "", s.scaling(3)...); code != harness.ExitFailure || !strings.Contains(errs, "upgrade finalize") {
-		t.Fatalf("scaling before the finalization ends with %d: %s", code, errs)
-	}
 	roll(startOld)
 	harness.ExpectAnswer(t, c, setRows, "1000")
 
 	roll(startNew)
-	s.run("admin", "upgrade", "finalize", "--addr", s.gateway)
+	s.start(3)
 	s.awaitReady(3)
+	s.run("admin", "upgrade", "finalize", "--addr", s.gateway)
 	s.run(s.scaling(3)...)
 	s.lose(1)
 	s.start(1)

@@ -28,7 +28,11 @@ type callerCheck struct {
 
 // fits reports whether a caller's version works with this worker's and with the cluster's.
 func (c *callerCheck) fits(version int) bool {
-	return version == compat.Version || compat.Adjacent(version) && c.node.Metadata().Compatibility.Admit("", version) == nil
+	if version == compat.Version {
+		return true
+	}
+	cluster := c.node.Metadata().Compatibility
+	return cluster.WorksWith(version) && cluster.Admit("", version) == nil
 }
 
 // admit returns the refusal of an incompatible caller. action is nil for other calls. The

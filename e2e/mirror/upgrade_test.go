@@ -8,58 +8,85 @@ import (
 	"skein/e2e/internal/harness"
 )
 
-var releaseBinary = flag.String("release", "", "a build of release 0.3, which TestUpgrade would otherwise make")
+var releaseBinary = flag.String("release", "", "a build of the last release, which the tests of upgrades would otherwise make")
 
-func TestUpgrade(t *testing.T) {
-	release := *releaseBinary
-	if release == "" {
-		release = harness.BuildRelease(t, "512b66b")
+// upgraded is a pair whose server and mirror change between the last release and this build.
+type upgraded struct {
+	*pair
+	release string
+	types   string // of the enum, and the length of a char(4), which a mirror keeps for life
+}
+
+const (
+	rewritePartitions = "ALTER TABLE parted ALTER n TYPE int USING n + 1"
+	hasFormat1        = `SELECT definition LIKE '%"Version":1,%' FROM skein_mirrors`
+)
+
+// startUpgrade lets the release serve a data directory and copy two tables. Then this build takes the server over.
+func startUpgrade(t *testing.T, data, types string) *upgraded {
+	u := &upgraded{release: *releaseBinary, types: types}
+	if u.release == "" {
+		u.release = harness.BuildRelease(t, harness.LastRelease)
 	}
 	t.Parallel()
-	p := &pair{postgres: startPostgres(t), data: t.TempDir(), addr: harness.FreePorts(t, 1)[0]}
-	p.sql(parted, `CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE PUBLICATION dba FOR TABLE parted;
+	u.pair = &pair{postgres: startPostgres(t), data: data, addr: harness.FreePorts(t, 1)[0]}
+	u.sql(parted, `CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE PUBLICATION dba FOR TABLE parted;
 		CREATE TABLE t (id int PRIMARY KEY, n int, m mood, code char(4), twice int GENERATED ALWAYS AS (n * 2) STORED); INSERT INTO t VALUES (1, 1, 'ok', 'ab')`)
-	server := harness.StartProgram(t, release, "dev", "--data", p.data, "--flight", p.addr, "--http", "", "--disk-reserve", "none", "--log-level", "warn")
-	harness.AwaitListener(t, p.addr)
-	p.skein = harness.Dial(t, p.addr)
-	harness.AwaitNodes(t, p.skein, 1)
-	// run lets a program follow a change between writes. The rows are equal only while code has its padding.
-	run := func(program, change, copies string, flags ...string) {
-		t.Helper()
-		const writes = "UPDATE t SET n = n + 1; UPDATE parted SET n = n + 1"
-		p.sql(writes)
-		m := harness.StartProgram(t, program, p.arguments(append(flags, "--tables", "t,parted"))...)
-		p.follower = m
-		p.same("t", "parted")
-		m.AwaitLog(streaming)
-		p.sql(change, writes)
-		p.settle("public")
-		p.same("t", "parted")
-		m.Stop()
-		expectCopies(t, m.Stderr.String(), copies)
-		harness.ExpectRows(t, p.skein, "SELECT pg_typeof(m)::text, length(code) FROM t", "text,4")
-	}
-	const rewrite = "ALTER TABLE parted ALTER n TYPE int USING n + 1"
-	const isFormer = `SELECT definition LIKE '%"Version":1,%' FROM skein_mirrors`
-	run(release, "ALTER TABLE t ADD a int DEFAULT 1", "parted,t")
-	run(harness.Binary, "ALTER TABLE t ADD b int DEFAULT 2", "")
+	server := harness.StartProgram(t, u.release, "dev", "--data", u.data, "--flight", u.addr, "--http", "", "--disk-reserve", "none", "--log-level", "warn")
+	harness.AwaitListener(t, u.addr)
+	u.skein = harness.Dial(t, u.addr)
+	harness.AwaitNodes(t, u.skein, 1)
+	u.change(u.release, "ALTER TABLE t ADD a int DEFAULT 1", "parted,t")
+	u.change(harness.Binary, "ALTER TABLE t ADD b int DEFAULT 2", "")
 	server.Stop()
+	u.startSkein()
+	u.change(u.release, "ALTER TYPE mood ADD VALUE 'fine'", "")
+	return u
+}
 
-	p.startSkein()
-	run(release, "ALTER TYPE mood ADD VALUE 'fine'", "")
-	run(harness.Binary, rewrite, "parted,t")
-	harness.ExpectRows(t, p.skein, isFormer, "true")
-	run(release, "ALTER TABLE t ADD c int DEFAULT 3", "")
+// change lets a program follow a statement between writes, and checks which tables it copies.
+func (u *upgraded) change(program, statement, copies string, flags ...string) {
+	u.t.Helper()
+	const writes = "UPDATE t SET n = n + 1; UPDATE parted SET n = n + 1"
+	u.sql(writes)
+	m := harness.StartProgram(u.t, program, u.arguments(append(flags, "--tables", "t,parted"))...)
+	u.follower = m
+	u.same("t", "parted")
+	m.AwaitLog(streaming)
+	u.sql(statement, writes)
+	u.settle("public")
+	u.same("t", "parted")
+	m.Stop()
+	expectCopies(u.t, m.Stderr.String(), copies)
+	harness.ExpectRows(u.t, u.skein, "SELECT pg_typeof(m)::text, length(code) FROM t", u.types)
+}
+
+// finish finalizes the upgrade, after which the mirror goes on without a copy.
+func (u *upgraded) finish() {
+	harness.MustExec(u.t, u.skein, "CALL skein.finalize_upgrade()")
+	u.change(harness.Binary, "ALTER TABLE t DROP a", "")
+	harness.ExpectRows(u.t, u.skein, hasFormat1, "false")
+	harness.Refused(u.t, u.skein, "DELETE FROM t", "55000")
+	u.change(harness.Binary, rewritePartitions, "parted")
+	u.change(harness.Binary, "SELECT 1", "parted,t", "--recopy")
+	u.verify(0, nil, `"t": equal`, `"parted": equal`)
+}
+
+func TestUpgrade(t *testing.T) {
+	u := startUpgrade(t, t.TempDir(), "mood,2")
+	u.change(harness.Binary, rewritePartitions, "parted")
+	u.change(u.release, "ALTER TABLE t ADD c int DEFAULT 3", "")
+	u.finish()
+}
+
+// On the data of release 0.3, a mirror has that release's types, and its format until the finalization.
+func TestUpgradeOfFormat1(t *testing.T) {
+	u := startUpgrade(t, harness.Unpack(t, "512b66b", "dev"), "text,4")
+	u.change(harness.Binary, rewritePartitions, "parted,t")
+	harness.ExpectRows(t, u.skein, hasFormat1, "true")
+	u.change(u.release, "ALTER TABLE t ADD c int DEFAULT 3", "")
 	for _, flags := range []string{"--tables public.*", "--tables t --once --exclude-columns t.code", "--publication dba"} {
-		p.launch(strings.Fields("--name gated --schema gated "+flags)...).AwaitRefusal("55000", "finalize")
+		u.launch(strings.Fields("--name gated --schema gated "+flags)...).AwaitRefusal("55000", "finalize")
 	}
-
-	harness.MustExec(t, p.skein, "CALL skein.finalize_upgrade()")
-	run(harness.Binary, "ALTER TABLE t DROP a", "")
-	harness.ExpectRows(t, p.skein, isFormer, "false")
-	harness.Refused(t, p.skein, "DELETE FROM t", "55000")
-	harness.StartProgram(t, release, p.arguments([]string{"--tables", "t,parted"})...).AwaitRefusal()
-	run(harness.Binary, rewrite, "parted")
-	run(harness.Binary, "SELECT 1", "parted,t", "--recopy")
-	p.verify(0, nil, `"t": equal`, `"parted": equal`)
+	u.finish()
 }

@@ -218,8 +218,9 @@ func (s checkup) checkBackup() finding {
 func (s checkup) checkUpgrade() finding {
 	cluster := s.Meta.Compatibility
 	var versions []int
+	newest := 0
 	for _, n := range s.Meta.InUse() {
-		versions = append(versions, n.Compatibility)
+		versions, newest = append(versions, n.Compatibility), max(newest, versionOf(s.State, n.Version, n.Compatibility))
 	}
 	all, unknown := len(versions), slices.Contains(versions, 0)
 	newer := len(slices.DeleteFunc(versions, func(v int) bool { return v <= cluster.Active }))
@@ -229,7 +230,7 @@ func (s checkup) checkUpgrade() finding {
 	case cluster.Active < cluster.Required:
 		return finding{statusWarning, cluster.Active, fmt.Sprintf("Version %d is being finalized.", cluster.Required), "skein.versions names the awaited workers."}
 	case newer > 0:
-		return finding{statusWarning, cluster.Active, fmt.Sprintf("Not finalized. %d of %d workers run version %d.", newer, all, cluster.Active+1),
+		return finding{statusWarning, cluster.Active, fmt.Sprintf("Not finalized. %d of %d workers run version %d.", newer, all, newest),
 			"Upgrade all nodes, then run skein admin upgrade finalize."}
 	}
 	return finding{statusOK, cluster.Active, fmt.Sprintf("Version %d is active.", cluster.Active), ""}

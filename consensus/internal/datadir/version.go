@@ -45,14 +45,13 @@ func WriteVersion(dir string, version compat.Cluster) error {
 	return nil
 }
 
-// checkVersion refuses a directory for which a build is too old or too new.
+// checkVersion refuses a directory for which a build is too old. A newer build opens any directory.
 func checkVersion(dir string, build int) error {
 	noted, err := ReadVersion(dir)
 	if err != nil {
 		return err
 	}
-	noted.Active = noted.Required // The finalization may have ended while the worker was down.
-	if refusal := noted.Admit("this program", build); refusal != nil {
+	if refusal := (compat.Cluster{Required: noted.Required}).Admit("this program", build); refusal != nil {
 		return fmt.Errorf("%s is left unchanged: %w", dir, refusal)
 	}
 	return nil

@@ -32,12 +32,12 @@ func TestDirectoryOfALaterVersionIsRefused(t *testing.T) {
 	}
 }
 
-func TestDirectoryThatHasMissedTheEndOfAFinalizationOpens(t *testing.T) {
+func TestDirectoryOpensFromItsRequiredVersionOn(t *testing.T) {
 	dir := t.TempDir()
 	if err := WriteVersion(dir, compat.Cluster{Active: compat.FirstRolling, Required: compat.FirstRolling + 1}); err != nil {
 		t.Fatal(err)
 	}
-	for version, want := range map[int]error{0: compat.ErrMismatch, 1: nil, 2: nil, 3: compat.ErrMismatch} {
+	for version, want := range map[int]error{0: compat.ErrMismatch, 1: nil, 2: nil, 3: nil} {
 		if err := checkVersion(dir, compat.FirstRolling+version); !errors.Is(err, want) {
 			t.Errorf("%d versions later: %v", version, err)
 		}

@@ -55,7 +55,7 @@ func (t *Transport) Require(version int) { t.required.Store(int64(version)) }
 
 // checkVersion refuses a peer that this node cannot work with.
 func (t *Transport) checkVersion(address string, peer hello) error {
-	if !compat.Adjacent(peer.Version) {
+	if cluster := (compat.Cluster{Required: max(t.hello().Required, peer.Required)}); !cluster.WorksWith(peer.Version) {
 		return t.mismatch(address, peer.Version)
 	}
 	t.others.Remove(t.book.describe(address))
@@ -216,7 +216,7 @@ func (t *Transport) greet(conn net.Conn, silence time.Duration) (peer hello, err
 	return peer, conn.SetReadDeadline(time.Time{})
 }
 
-// mismatch records that the node at an address has no adjacent version, and returns the refusal.
+// mismatch records that the node at an address has an incompatible version, and returns the refusal.
 func (t *Transport) mismatch(address string, version int) error {
 	name := t.book.describe(address)
 	err := compat.Refusal(t.name(), map[string]int{name: version})
@@ -228,7 +228,7 @@ func (t *Transport) mismatch(address string, version int) error {
 
 func (t *Transport) name() string { return fmt.Sprintf("worker %d", t.node) }
 
-// Incompatible names the nodes that had no adjacent version at the last
+// Incompatible names the nodes that had an incompatible version at the last
 // contact. It returns nil if there are none.
 func (t *Transport) Incompatible() error { return t.others.Err(t.name()) }
 

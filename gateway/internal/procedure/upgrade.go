@@ -2,10 +2,12 @@ package procedure
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"skein/catalog"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -21,7 +23,38 @@ func (e *Executor) callFinalizeUpgrade(ctx context.Context) (int64, error) {
 	if err := e.cluster.Refresh(ctx, false); err != nil {
 		return 0, err
 	}
-	before := e.cluster.Current().Meta.Compatibility
+	for {
+		before := e.cluster.Current().Meta.Compatibility
+		finalized, err := e.finalizeNextVersion(ctx, before)
+		if err != nil || finalized == 0 || before.Announced() == compat.Version {
+			return finalized, err
+		}
+		// This release has skipped one. The version between is active now, and the next one follows.
+		if err := e.awaitAnnouncements(ctx); err != nil {
+			return 0, err
+		}
+	}
+}
+
+// awaitAnnouncements waits until all nodes have announced a version above the active one, or until the patience ends.
+// The next finalization then names those that have not.
+func (e *Executor) awaitAnnouncements(ctx context.Context) error {
+	for began := time.Now(); ; retry.Sleep(ctx, finalizePoll) {
+		if err := e.cluster.Refresh(ctx, false); err != nil { // The gateways change without a new metadata version.
+			return err
+		}
+		meta := e.cluster.Current().Meta
+		active := meta.Compatibility.Active
+		behind := slices.ContainsFunc(meta.InUse(), func(n metastore.NodeInfo) bool { return n.Compatibility <= active }) ||
+			slices.ContainsFunc(meta.Gateways, func(g metastore.GatewayInfo) bool { return g.Compatibility <= active && !g.Gone(time.Now()) })
+		if !behind || time.Since(began) > finalizePatience {
+			return nil
+		}
+	}
+}
+
+// finalizeNextVersion activates the version that the nodes have announced. It returns 0 if that is the active one.
+func (e *Executor) finalizeNextVersion(ctx context.Context, before compat.Cluster) (int64, error) {
 	// The record of a worker that is down may be out of date, and the finalization would wait for it.
 	if away := e.cluster.Monitor.AwaitAnswers(ctx); away != nil && before.Active == before.Required {
 		return 0, sqlstate.New(sqlstate.ObjectNotInState, "an upgrade cannot be finalized while workers %v do not answer", away).

@@ -15,7 +15,23 @@ type Cluster struct {
 // Open reports whether nodes may write what is behind a gate.
 func (c Cluster) Open(g Gate) bool { return c.Active >= int(g) }
 
-// Admit refuses a node whose build is too old or too new for the cluster, with SQLSTATE 55000.
+// Announced is the version that a node of this build tells the meta group. It is at most one above
+// the active version, because Admit accepts no more. A replica of any release therefore applies the
+// node's log entries alike, also when it replays them.
+func (c Cluster) Announced() int {
+	if c.Active == 0 {
+		return Version
+	}
+	return min(Version, c.Active+1)
+}
+
+// WorksWith reports whether this build may talk to a peer of some version in the cluster. A node of the
+// previous release refuses this build until the upgrade to its own version has been finalized.
+func (c Cluster) WorksWith(peer int) bool {
+	return peer == Version || Adjacent(peer) && (c.Required == 0 || Version <= c.Required+1)
+}
+
+// Admit refuses a node whose announced version is too old or too new for the cluster, with SQLSTATE 55000.
 // The meta group calls it, so the decision must be the same in all builds.
 func (c Cluster) Admit(node string, version int) *sqlstate.Error {
 	switch {

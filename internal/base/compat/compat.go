@@ -1,8 +1,11 @@
 // Package compat defines which nodes may work together, and what they may write.
 //
 // A build has a compatibility Version. Nodes exchange it on every connection, and refuse a peer
-// that is not Adjacent. A Cluster has an active version, which is that of its builds or one less.
-// A Gate keeps a format or message of the newer build off until its version is active.
+// that is not Adjacent. A Cluster has an active version, which no build of its nodes is below.
+// A Gate keeps a format or message of a newer build off until its version is active.
+//
+// A build that is several versions ahead of the active one works only with itself. It finalizes
+// the versions one after the other, as the releases between would: see Cluster.Announced.
 package compat
 
 import (
@@ -47,7 +50,7 @@ var ErrMismatch = errors.New("nodes of incompatible releases cannot work togethe
 // Its SQLSTATE is 57P03.
 func Refusal(own string, peers map[string]int) *sqlstate.Error {
 	var list []string
-	hint := "An upgrade cannot skip a version. Run releases of adjacent versions, and finalize each upgrade before the next."
+	hint := "An upgrade cannot skip a version while older nodes run. Stop all gateways and workers, and start them with the newer release."
 	for _, name := range slices.Sorted(maps.Keys(peers)) {
 		text := fmt.Sprintf("%s has version %d", name, peers[name])
 		if release, ok := releases[peers[name]]; ok {
@@ -55,6 +58,8 @@ func Refusal(own string, peers map[string]int) *sqlstate.Error {
 		}
 		if min(peers[name], Version) < FirstRolling {
 			hint = "Finish the upgrade: stop the nodes with the lower version, and start them with the newer release."
+		} else if Adjacent(peers[name]) {
+			text += ", whose upgrade is not finalized"
 		}
 		list = append(list, text)
 	}

@@ -15,3 +15,24 @@ func TestOnlyRollingVersionsAreAdjacent(t *testing.T) {
 		}
 	}
 }
+
+func TestBuildAheadOfTheCluster(t *testing.T) {
+	for _, c := range []struct {
+		cluster      Cluster
+		announced    int
+		withPrevious bool
+	}{
+		{Cluster{}, Version, true},
+		{Cluster{Version - 2, Version - 2}, Version - 1, false},
+		{Cluster{Version - 2, Version - 1}, Version - 1, true},
+		{Cluster{Version - 1, Version - 1}, Version, true},
+		{Cluster{Version - 1, Version}, Version, true},
+	} {
+		if got := c.cluster.Announced(); got != c.announced || c.cluster.Admit("a node", got) != nil {
+			t.Errorf("%+v: announces %d, want %d: %v", c.cluster, got, c.announced, c.cluster.Admit("a node", got))
+		}
+		if !c.cluster.WorksWith(Version) || c.cluster.WorksWith(Version-2) || c.cluster.WorksWith(Version-1) != c.withPrevious {
+			t.Errorf("%+v: works with the wrong peers", c.cluster)
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+
+	"skein/e2e/internal/harness"
+)
+
+// These statements are behind a gate of this release. Each fails with 55000 until the upgrade is
+// finalized, and succeeds afterwards, in this order. They may use the tables of changeDefinitions in the schema all_new.
+var (
+	gatedOverFlight = []string{}
+
+	gatedOverPostgres = []string{}
+)
+
+// gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with
+// a method for each phase. Check a gate that has an old form in those methods.
+type gateChecks struct {
+	*rollingUpgrade
+	root     string   // the file root of all nodes
+	postgres []string // the addresses of the gateways
+}
+
+// whileMixed runs while the first gateway and two workers have this build. The other gateway and worker have the release.
+func (g gateChecks) whileMixed() {
+	for i, gateway := range g.Flights {
+		fileQueries{g.T, harness.Dial(g.T, gateway)}.expect("SELECT id FROM read_csv('sent.zip')", "1")
+		harness.NoError(g.T, execPostgres(g.T, g.postgres[i], fmt.Sprintf("CREATE SCHEMA block%[1]d; CREATE TABLE block%[1]d.t (id serial); INSERT INTO block%[1]d.t DEFAULT VALUES", i)))
+	}
+}
+
+// beforeFinalization runs while all nodes have this build, and the gates are closed.
+func (g gateChecks) beforeFinalization() {
+	for _, statement := range gatedOverFlight {
+		harness.Refused(g.T, g.client(), statement, "55000")
+	}
+	for _, statement := range gatedOverPostgres {
+		if err := execPostgres(g.T, g.postgres[0], statement); !strings.Contains(fmt.Sprint(err), "55000") {
+			g.T.Errorf("%s: %v, want 55000", statement, err)
+		}
+	}
+	harness.MustExec(g.T, g.client(), "COPY (SELECT 1 AS n) TO 'lake' (FORMAT iceberg); CREATE VIEW lake AS SELECT * FROM read_iceberg('lake')")
+}
+
+// afterGoingBack runs while all nodes have the release again. It reads what the phases before have written.
+func (g gateChecks) afterGoingBack() {
+	fileQueries{g.T, g.client()}.expect("TABLE lake", "1")
+}
+
+// afterFinalization runs when the gates are open.
+func (g gateChecks) afterFinalization() {
+	for _, statement := range gatedOverFlight {
+		harness.MustExec(g.T, g.client(), statement)
+	}
+	for _, statement := range gatedOverPostgres {
+		harness.NoError(g.T, execPostgres(g.T, g.postgres[0], statement))
+	}
+}
