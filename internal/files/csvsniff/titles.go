@@ -23,6 +23,9 @@ func (s *sniffer) dataAbove(r *reading) int64 {
 	if line := r.firstData(above); line > 0 {
 		return line
 	}
+	if line := (&titles{reading: r, sniffer: s}).firstListed(); line > 0 && !r.unclearStart {
+		return line
+	}
 	// The lines may be an export in another dialect.
 	for _, c := range textrows.Delimiters {
 		other := &reading{dialect: r.dialect}

@@ -28,6 +28,7 @@ var workbookOptions = []Option{
 		return ok && (at < 0 || o.setSheet(strings.ReplaceAll(strings.Trim(v[:at], "'"), "''", "'")))
 	}},
 	flag("stop_at_empty", "end a sheet's table at its first empty row; false also loads notes and totals below it", func(o *Options, v bool) { o.workbook.StopAtEmpty = &v }),
+	flag("skip_footer", "leave out the rows at the end of a sheet's table that look like notes or totals; false loads them", func(o *Options, v bool) { o.workbook.SkipFooter = &v }),
 	flag("fill_merged", "give a merged cell's value to each of its rows, as by default; false ignores merging", func(o *Options, v bool) { o.workbook.FillMerged = &v }),
 	flag("errors_as_null", "read cells with errors, and formulas without a stored value, as NULL", func(o *Options, v bool) { o.workbook.ErrorsAsNull = v }),
 }

@@ -36,6 +36,8 @@ type Cell struct {
 	Formula bool
 	Zero    bool // the formula's stored value is 0
 	Total   bool // the formula sums up the cell's own column
+	// From and To are the rows that such a formula covers. They are 0 if it names the column of a table.
+	From, To int32
 }
 
 // Row has the cells that are not Empty, from left to right.
@@ -218,7 +220,8 @@ func (r *Rows) readCell(previous int) int {
 			r.stored = x.text(r.stored[:0])
 		case name == "f":
 			r.formula = x.text(r.formula[:0])
-			c.Formula, c.Total = true, sumsColumn(r.formula, c.Column)
+			c.Formula = true
+			c.From, c.To, c.Total = summedRows(r.formula, c.Column)
 		default:
 			x.skip()
 		}
@@ -286,12 +289,18 @@ func (r *Rows) appendValue(stored []byte, as storage, s style, column int) (kind
 }
 
 // sum matches a sum over a range, or over a column of a table in its row of totals.
-var sum = regexp.MustCompile(`^(?:SUM\(|SUBTOTAL\(\d+,)\$?([A-Z]+)\$?\d+:\$?([A-Z]+)\$?\d+\)$|^SUBTOTAL\(1\d\d,[^\[(]*\[[^@#\[\]]*\]\)$`)
+var sum = regexp.MustCompile(`^(?:SUM\(|SUBTOTAL\(\d+,)\$?([A-Z]+)\$?(\d{1,7}):\$?([A-Z]+)\$?(\d{1,7})\)$|^SUBTOTAL\(1\d\d,[^\[(]*\[[^@#\[\]]*\]\)$`)
 
-func sumsColumn(formula []byte, column int) bool {
+// summedRows reports whether a formula sums up a column, and which of its rows.
+func summedRows(formula []byte, column int) (from, to int32, ok bool) {
 	if !bytes.HasPrefix(formula, []byte("SU")) {
-		return false
+		return 0, 0, false
 	}
 	m := sum.FindSubmatch(formula)
-	return m != nil && (m[1] == nil || bytes.Equal(m[1], m[2]) && string(m[1]) == Place(column, 0))
+	if m == nil || m[1] == nil {
+		return 0, 0, m != nil
+	}
+	first, _ := parseCount(m[2])
+	last, _ := parseCount(m[4])
+	return int32(first), int32(last), bytes.Equal(m[1], m[3]) && string(m[1]) == Place(column, 0)
 }

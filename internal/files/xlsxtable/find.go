@@ -20,8 +20,8 @@ type Given struct {
 	Range xlsx.Range
 	Skip  *int
 
-	Header, SkipEmpty, StopAtEmpty, FillMerged *bool
-	ErrorsAsNull                               bool
+	Header, SkipEmpty, StopAtEmpty, FillMerged, SkipFooter *bool
+	ErrorsAsNull                                           bool
 	// IsColumn reports whether the target table has a column. It is nil without a table.
 	IsColumn func(name string) bool
 	// Positions is how many columns take the fields by position, or 0.
@@ -46,9 +46,11 @@ type finder struct {
 	book    *xlsx.Book
 	outline *outline
 	leading []xlsx.Range // the merged ranges that start in the outline's sample
+	suspect int          // the last row that has the sum of a column, and a label such as Total sales or All
 }
 
-// Find chooses a sheet, locates its table, and profiles the columns. It reads the sheet twice.
+// Find chooses a sheet, locates its table, and profiles the columns. It reads the sheet twice,
+// and once more if its last row may be a note or a total.
 func Find(ctx context.Context, book *xlsx.Book, given Given) (*Found, error) {
 	f := &finder{Given: given, book: book}
 	sheet, ok, err := f.chooseSheet(ctx)
@@ -67,10 +69,13 @@ func Find(ctx context.Context, book *xlsx.Book, given Given) (*Found, error) {
 		f.outline.merges = nil
 	}
 	f.Placeholders = book.Stale && f.outline.formulas > 0 && f.outline.results == 0
-	for _, step := range []func() error{f.locateStart, f.locateColumns, f.locateEnd} {
+	for _, step := range []func() error{f.locateStart, f.checkJoined, f.locateColumns} {
 		if err := step(); err != nil {
 			return nil, err
 		}
+	}
+	if err := f.locateEnd(ctx); err != nil {
+		return nil, err
 	}
 	f.merges = f.repeated(f.outline.merges)
 	f.Fill = len(f.merges) > 0
@@ -203,34 +208,4 @@ func (f *finder) noValues() error {
 func (f *finder) tooWide() error {
 	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the sheet %q has values in more than %d columns, which is the limit of a table", f.Table.Sheet, f.MaxColumns).
 		WithHint("%s selects some.", f.option("range", "A:Z"))
-}
-
-// locateEnd leaves out the notes and the totals below the table. They follow an empty row, or
-// start with a row that evidently sums up the others.
-func (f *finder) locateEnd() error {
-	f.Last = f.outline.lastRow
-	// In a single column, an empty cell between values is a missing value.
-	f.KeepEmpty = isOff(f.SkipEmpty) || f.SkipEmpty == nil && (f.book.Exported || len(f.Columns) == 1)
-	if f.book.Exported {
-		f.Last = f.outline.lastStored
-	}
-	if f.book.Exported || f.StopAtEmpty != nil || f.Range.Bottom > 0 {
-		return nil
-	}
-	tail, start := f.outline.tail, -1
-	for i, row := range slices.Backward(tail) {
-		unlikeData := row.labelled || row.phrase || cellAt(f.row(f.First).Cells, row.lone).Kind > xlsx.Text
-		if i == 0 || tail[i-1].number < f.First || !row.total && (!unlikeData || len(f.Columns) == 1) {
-			break
-		}
-		if row.total || row.number > tail[i-1].number+1 && tail[i-1].lone == 0 {
-			start = i
-		}
-	}
-	if start > 0 {
-		f.Last = tail[start-1].number
-		f.notice("the table ends in row %d, and the notes or totals below are ignored, starting with %q in row %d; %s loads them",
-			f.Last, tail[start].label, tail[start].number, f.option("stop_at_empty", "false"))
-	}
-	return nil
 }

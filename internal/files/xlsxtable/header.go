@@ -87,6 +87,18 @@ func (f *finder) sniff() (top int, header bool, _ error) {
 	case isOn(f.Header):
 		header = true
 	}
+	if at > 0 && unclear == nil {
+		start := csvsniff.Start{Line: int64(rows[at].Number), Header: header, Bold: standsOut(rows, at)}
+		switch line, continues := csvsniff.ListAbove(f.withTitles(rows), given, start); {
+		case continues:
+			at, header = 0, true
+		case line > 0:
+			return 0, false, sqlstate.New(sqlstate.BadCopyFormat, "in the sheet %q, row %d may be a title or a part of the table", f.Table.Sheet, line).
+				WithHint("%s ignores the rows above row %d, and %s starts with the first. %s or %s says whether the table has a header.",
+					f.option("range", xlsx.Place(columns[0], rows[at].Number)), rows[at].Number, f.option("range", xlsx.Place(usedColumns(rows)[0], rows[0].Number)),
+					f.option("header", "true"), f.option("header", "false"))
+		}
+	}
 	top = rows[at].Number
 	if unclear != nil {
 		problem, _, _ := strings.Cut(unclear.Message, ":")
@@ -187,6 +199,17 @@ func usedColumns(rows []xlsx.Row) (columns []int) {
 	}
 	slices.Sort(columns)
 	return slices.Compact(columns)
+}
+
+// withTitles spells rows and their titles as CSV. A lone value that is merged across columns becomes a comment.
+func (f *finder) withTitles(rows []xlsx.Row) []byte {
+	rows = slices.Clone(rows)
+	for i, r := range rows {
+		if c := r.Cells[0]; len(r.Cells) == 1 && slices.ContainsFunc(f.leading, func(m xlsx.Range) bool { return m.Top == r.Number && m.Left == c.Column && m.Right > m.Left }) {
+			rows[i].Cells = []xlsx.Cell{{Column: c.Column, Kind: xlsx.Text, Text: []byte("# title")}}
+		}
+	}
+	return asCSV(rows, usedColumns(rows), 0)
 }
 
 // asCSV spells rows for package csvsniff, each in the line with its number. The first titles

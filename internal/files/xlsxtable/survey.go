@@ -63,7 +63,7 @@ func (f *finder) survey(ctx context.Context) (err error) {
 			break
 		}
 		if first >= 0 {
-			if last = row.Number; !f.book.Exported && (sums(row.Cells) || len(row.Cells) > 1 && isTotalsLabel(row.Cells[first].Text) || row.Number == f.outline.suspect) {
+			if last = row.Number; !f.book.Exported && (sums(row.Cells) || len(row.Cells) > 1 && isTotalsLabel(row.Cells[first].Text) || row.Number == f.suspect) {
 				seen.totals.add(0, row.Number, nil)
 			}
 		}

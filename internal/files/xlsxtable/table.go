@@ -1,6 +1,7 @@
 // Package xlsxtable finds the table in a workbook, and streams its rows.
 //
-// It chooses the sheet, and tells the header from titles and the rows from notes and totals.
+// It chooses the sheet, and tells the header from titles and the rows from totals. It leaves out
+// no other row by its own choice: it loads the row, or fails and names the option that decides.
 // Whatever it leaves out or repeats without an option gives a notice.
 package xlsxtable
 

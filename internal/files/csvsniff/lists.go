@@ -1,0 +1,155 @@
+package csvsniff
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"skein/internal/files/textcol"
+	"skein/internal/files/textrows"
+)
+
+// A list has one value in each row, as titles do. If its last rows have remarks beside them, the
+// first of those looks like a header below titles. This file tells the two apart.
+
+// Start is the first row of a table in a sheet.
+type Start struct {
+	Line   int64
+	Header bool
+	Bold   bool // the row is bold, and the next one is not
+}
+
+// ListAbove returns a line with one value above a table that may be a row of it, or 0. text has
+// the rows of a sheet as CSV. continues says that the table is evidently the end of a list whose
+// header is the first row.
+func ListAbove(text []byte, given Given, start Start) (line int64, continues bool) {
+	r := &reading{dialect: textrows.Dialect{Delimiter: ",", Quote: '"'}, header: start.Header}
+	s := &sniffer{Given: given, sample: text, whole: true}
+	r.parse(s)
+	if r.start = slices.IndexFunc(r.rows, func(o row) bool { return o.line >= start.Line }); r.start <= 0 {
+		return 0, false
+	}
+	r.table = newTable(r.rows)
+	t := &titles{reading: r, sniffer: s, bold: start.Bold}
+	line = t.firstListed()
+	first, own := &r.rows[0], &r.rows[r.start]
+	return line, line > 0 && !t.hasEvidence() && first.filled == 1 && s.namesColumn(first.value()) && !r.rows[1].afterBlank &&
+		own.families[first.used-1] != textcol.Missing && !t.namedByHeader(first.used-1)
+}
+
+// titles judges the rows above the table of a reading.
+type titles struct {
+	*reading
+	sniffer *sniffer
+	bold    bool
+}
+
+// longList is the number of alike rows that are no titles, however evident the header below them is.
+const longList = 3
+
+// firstListed returns the line of a row with one value that may be data, or 0.
+func (t *titles) firstListed() int64 {
+	evidence, single := t.hasEvidence(), t.table.columns == 1
+	apart, alike, run := t.rows[t.start].afterBlank, 0, 0
+	for i := range t.rows[:t.start] {
+		o := &t.rows[i]
+		if o.filled != 1 || o.isCaption() {
+			run = 0
+			continue
+		}
+		field, follows := o.used-1, i > 0 && t.rows[i-1].filled == 1 && t.rows[i-1].used == o.used && !t.rows[i-1].isCaption()
+		if run++; !follows || !writtenAlike(&t.rows[i-1], o) {
+			run = 1
+		}
+		like := t.likeValues(o)
+		// Against evidence for the header, a row counts only if the header could be the list's next value.
+		if own := t.rows[t.start].fields; like && i > 0 && (!evidence || single || field < len(own) && words(own[field]) == words(o.value())) {
+			alike++
+		}
+		switch typed := o.families[field] > textcol.Text; {
+		case run >= longList && i >= longList, run > 1 && typed:
+			return o.line
+		case follows && !o.afterBlank && t.sniffer.namesColumn(t.rows[i-1].value()) && (like || words(o.value()) <= 3):
+			return o.line
+		case !t.hasValues(field):
+		case !t.header: // No row is a title, unless it cannot be one of the table.
+			if like && (!apart || i > 0 || typed) {
+				return o.line
+			}
+		case t.bold || t.namedByHeader(field) && (!single || t.table.family(t.start, field) > textcol.Text):
+		case !evidence && !apart && !o.isHeadline(), alike > 0 && (!apart || !evidence || single), alike > 1:
+			return o.line
+		}
+	}
+	return 0
+}
+
+// hasEvidence reports whether anything but its place shows that the first row of the table is its header.
+func (t *titles) hasEvidence() bool {
+	header, _ := t.table.votes(t.start)
+	return t.header && (t.bold || header > 0 || t.table.naming(t.start) > 0 || slices.ContainsFunc(t.rows[t.start].fields, t.sniffer.isColumn) ||
+		slices.Max(t.rows[t.start].families) > textcol.Text)
+}
+
+// namedByHeader reports whether the header's field is evidently no value of its column.
+func (t *titles) namedByHeader(field int) bool {
+	own := &t.rows[t.start]
+	if !t.header || field >= len(own.fields) {
+		return false
+	}
+	name := strings.TrimSpace(own.fields[field])
+	return t.sniffer.namesColumn(name) || own.families[field] == textcol.Text && t.table.family(t.start, field) > textcol.Text ||
+		startsWith(name, unicode.IsLower) && t.table.allBelow(t.start, field, func(v string) bool { return startsWith(v, unicode.IsUpper) })
+}
+
+func (s *sniffer) namesColumn(name string) bool { return IsCommonName(name) || s.isColumn(name) }
+
+// hasValues reports whether a field is a column of the table.
+func (t *titles) hasValues(field int) bool {
+	return t.table.anyBelow(t.start-1, field, func(string) bool { return true })
+}
+
+// likeValues reports whether the only value of a row is written like one in its column.
+func (t *titles) likeValues(o *row) bool {
+	field, own := o.used-1, o.value()
+	for value, family := range t.table.below(t.start-1, field) {
+		switch {
+		case family != o.families[field]:
+		case family != textcol.Text:
+			return true
+		case hasDigit(value) == hasDigit(own) && words(own) <= words(value)+1 && !hasDetailWord(own):
+			return true
+		}
+	}
+	return false
+}
+
+// writtenAlike reports whether the only values of two rows are of one kind, or short texts of the same length.
+func writtenAlike(a, b *row) bool {
+	x, y := a.value(), b.value()
+	if family := a.families[a.used-1]; family != textcol.Text || b.families[b.used-1] != textcol.Text {
+		return family == b.families[b.used-1]
+	}
+	return words(x) == words(y) && words(x) <= 3 && hasDigit(x) == hasDigit(y) && !hasDetailWord(x) && !hasDetailWord(y)
+}
+
+// value returns the last value of a row that has one.
+func (r *row) value() string { return strings.TrimSpace(r.fields[r.used-1]) }
+
+// isCaption reports whether the only value of a row is a comment, or has a label as in "Unit: kg".
+func (r *row) isCaption() bool {
+	text := r.value()
+	return text == "#" || strings.HasPrefix(text, "# ") || strings.HasPrefix(text, "##") || strings.HasSuffix(text, ":") || strings.Contains(text, ": ")
+}
+
+// isHeadline reports whether the only value of a row is unlike the name of a column.
+func (r *row) isHeadline() bool {
+	text := r.value()
+	return words(text) > 2 || hasDigit(text) || r.isComment() || words(text) > 1 && hasDetailWord(text)
+}
+
+func words(text string) int { return len(strings.Fields(text)) }
+
+func hasDetailWord(text string) bool {
+	return slices.ContainsFunc(strings.Fields(strings.ToLower(text)), func(word string) bool { return detailWords[word] })
+}
