@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"sync"
 	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -52,6 +53,21 @@ type fileTask struct {
 type sharedFile struct {
 	footer reader.Footer
 	data   *lakescan.File // of a table
+
+	once sync.Once
+	file source.File // unless it is of a table
+	err  error
+}
+
+// open finds the plan's file on this worker. All tasks then read the same version of it.
+func (f *sharedFile) open(ctx context.Context, files *store.Store, planned *planner.File) (source.File, error) {
+	f.once.Do(func() {
+		var e store.Entry
+		if e, f.err = files.Adopt(ctx, store.Entry{URL: planned.URL, Size: planned.Size, Version: planned.Version}); f.err == nil {
+			f.file, f.err = files.File(e)
+		}
+	})
+	return f.file, f.err
 }
 
 // tasksPerCore balances the cores against the cost of a task, which opens a reader.
@@ -124,7 +140,7 @@ func (s *fileScan) open(ctx context.Context, t fileTask, hints fileHints) (sourc
 	if s.table != nil {
 		return t.shared.data.Read(ctx, s.readOptions(t, hints))
 	}
-	file, err := s.service.cfg.files.File(store.Entry{URL: t.file.URL, Size: t.file.Size, Version: t.file.Version})
+	file, err := t.shared.open(ctx, s.service.cfg.files, t.file)
 	if err != nil {
 		return nil, err
 	}

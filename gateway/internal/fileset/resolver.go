@@ -34,7 +34,7 @@ const (
 )
 
 // Resolver lists files on every call. It inspects them again only if the list, a
-// file's version or an option has changed. It is safe for concurrent use.
+// file or an option has changed. It is safe for concurrent use.
 type Resolver struct {
 	// Formats has the table formats by name. It may be changed only before the first use.
 	Formats map[string]lake.Opener
@@ -121,6 +121,11 @@ func (r *Resolver) Files(ctx context.Context, request bind.FileRequest) (*planne
 		return nil, nil, sqlstate.New(sqlstate.ObjectNotInState, "workers cannot read the format of %s while the cluster's upgrade is not finalized", entries[at].URL).
 			WithHint("Use skein load, or run skein admin upgrade finalize.")
 	}
+	if r.Compatibility().Open(compat.FileIdentity) {
+		if err := r.shareVersions(ctx, entries); err != nil {
+			return nil, nil, err
+		}
+	}
 	data.Notices = append(skipped, data.Notices...)
 	set, bytes, err := newFileSet(describe(request), entries, data)
 	if err != nil {
@@ -129,6 +134,19 @@ func (r *Resolver) Files(ctx context.Context, request bind.FileRequest) (*planne
 	schema := markedSchema(data)
 	r.cache.Put(key, &inspection{set: set, schema: schema}, bytes)
 	return set, schema, nil
+}
+
+// shareVersions gives entries the versions by which workers notice that a file was replaced after
+// its inspection. The members of an archive are adjacent.
+func (r *Resolver) shareVersions(ctx context.Context, entries []store.Entry) (err error) {
+	for i, e := range entries {
+		if i > 0 && e.URL == entries[i-1].URL {
+			entries[i].Version = entries[i-1].Version
+		} else if entries[i].Version, err = r.store.SharedVersion(ctx, e); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // storeOf returns the store in which the caller's relative paths are resolved.
@@ -144,7 +162,7 @@ func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
 		fmt.Fprintf(h, "column %q %q %t %d\n", c.Name, catalog.TypeName(c.Type), c.Nullable, c.MaxLength)
 	}
 	for _, e := range entries {
-		fmt.Fprintf(h, "file %q %d %q\n", e.URL, e.Size, e.Version)
+		fmt.Fprintln(h, "file", e.Key())
 	}
 	return [sha256.Size]byte(h.Sum(nil))
 }

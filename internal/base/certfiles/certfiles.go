@@ -8,6 +8,7 @@
 package certfiles
 
 import (
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -45,11 +46,8 @@ type loaded struct {
 	roots       *x509.CertPool // nil without a CA
 }
 
-// stamp changes with the files.
-type stamp [3]struct {
-	modified time.Time
-	size     int64
-}
+// stamp has the digests of the files. A renewed file may have the size and the time of the old one.
+type stamp [3][sha256.Size]byte
 
 // Open reads the files. An error names the file.
 func Open(files Files, log *slog.Logger) (*Source, error) {
@@ -72,11 +70,11 @@ func (f Files) stamp() (s stamp, err error) {
 		if path == "" {
 			continue
 		}
-		info, err := os.Stat(path)
+		content, err := os.ReadFile(path)
 		if err != nil {
 			return s, fmt.Errorf("reading certificates: %w", err)
 		}
-		s[i].modified, s[i].size = info.ModTime(), info.Size()
+		s[i] = sha256.Sum256(content)
 	}
 	return s, nil
 }

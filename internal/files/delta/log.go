@@ -92,7 +92,7 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 	}
 	key := sha256.New()
 	for _, e := range slices.Concat(seg.checkpoint, seg.commits) {
-		fmt.Fprintf(key, "%q %d %q\n", e.URL, e.Size, e.Version)
+		fmt.Fprintln(key, e.Key())
 	}
 	return &lake.Table{Key: fmt.Sprintf("%x", key.Sum(nil)), Load: seg.load, History: seg.history}, nil
 }

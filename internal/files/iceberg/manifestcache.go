@@ -34,24 +34,25 @@ type selectedKey struct {
 // After a commit, the same selection decodes no old manifest from which it takes few files.
 func (w *walk) readManifest(ctx context.Context, m *manifestFile, emit func(batch) error) error {
 	key := selectedKey{manifestKey{w.UUID, w.url(m.Path), m.Length, m.SnapshotID}, w.by.ID, m.Sequence, m.SpecID, w.from, w.to, fmt.Sprint(w.keys)}
-	if all, ok := w.by.Cache.Get(key).(batch); ok {
+	local := w.store.LocalKey(ctx, key.url)
+	if all, ok := w.by.Cache.GetOf(key, local).(batch); ok {
 		return emit(all)
 	}
 	all, keeps := batch{}, w.by.ID != 0
-	err := w.decodeManifest(ctx, key.manifestKey, m, func(b batch) error {
+	err := w.decodeManifest(ctx, key.manifestKey, local, m, func(b batch) error {
 		if keeps = keeps && all.files()+b.files() <= maxKeptFiles; keeps {
 			all.add(b)
 		}
 		return emit(b)
 	})
 	if err == nil && keeps {
-		w.by.Cache.Put(key, all, all.bytes())
+		w.by.Cache.PutOf(key, local, all, all.bytes())
 	}
 	return err
 }
 
-func (w *walk) decodeManifest(ctx context.Context, key manifestKey, m *manifestFile, emit func(batch) error) (err error) {
-	data, cached := w.by.Cache.Get(key).([]byte)
+func (w *walk) decodeManifest(ctx context.Context, key manifestKey, local string, m *manifestFile, emit func(batch) error) (err error) {
+	data, cached := w.by.Cache.GetOf(key, local).([]byte)
 	if !cached {
 		if data, err = readFile(ctx, w.store, key.url); err != nil {
 			return err
@@ -62,7 +63,7 @@ func (w *walk) decodeManifest(ctx context.Context, key manifestKey, m *manifestF
 		return err
 	}
 	if err = w.manifest(ctx, m, f, emit); err == nil && !cached {
-		w.by.Cache.Put(key, data, len(data))
+		w.by.Cache.PutOf(key, local, data, len(data))
 	}
 	return err
 }

@@ -49,7 +49,7 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 		return nil, err
 	}
 	return origin{
-		key:     timelineKey(fmt.Sprintf("%q %d %q", file.URL, file.Size, file.Version)),
+		key:     timelineKey(file.Key()),
 		read:    func(ctx context.Context) (*metadata, error) { return readMetadata(ctx, s, file) },
 		movable: true,
 	}.open(ctx, s, r)

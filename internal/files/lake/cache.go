@@ -48,3 +48,23 @@ func (c *Cache) Put(key, value any, bytes int) {
 		c.entries.Put(scopedKey{c.scope, key}, value, int64(entryBytes+bytes))
 	}
 }
+
+// fileValue is a value with the store.Store.LocalKey of the file that it was read from.
+type fileValue struct {
+	local string
+	value any
+}
+
+// GetOf is Get for a value of PutOf. A table never rewrites a file, but another copy of a local table
+// may take its place. GetOf returns nil if local shows that.
+func (c *Cache) GetOf(key any, local string) any {
+	if known, _ := c.Get(key).(fileValue); local == "" || local == known.local {
+		return known.value
+	}
+	return nil
+}
+
+// PutOf is Put for a value that was read from a file with a store.Store.LocalKey.
+func (c *Cache) PutOf(key any, local string, value any, bytes int) {
+	c.Put(key, fileValue{local, value}, bytes+len(local))
+}

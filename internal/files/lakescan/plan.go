@@ -169,7 +169,8 @@ func (p *planning) parts(ctx context.Context, f *lake.DataFile, l *layout) ([]so
 // rowGroups returns what the footer of a data file tells. Other scans and snapshots share the result.
 func (p *planning) rowGroups(ctx context.Context, f *lake.DataFile, l *layout) ([]source.Part, error) {
 	key := footerKey{p.table.id, f.File, f.Rows, fmt.Sprint(l.Constants)}
-	if groups, ok := p.table.cache.Get(key).([]source.Part); ok {
+	local := p.store.LocalKey(ctx, f.URL)
+	if groups, ok := p.table.cache.GetOf(key, local).([]source.Part); ok {
 		return groups, nil
 	}
 	file, err := openData(ctx, p.store, f.File, &p.header, l)
@@ -184,7 +185,7 @@ func (p *planning) rowGroups(ctx context.Context, f *lake.DataFile, l *layout) (
 			}
 		}
 	}
-	p.table.cache.Put(key, groups, bytes)
+	p.table.cache.PutOf(key, local, groups, bytes)
 	return groups, nil
 }
 

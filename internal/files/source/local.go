@@ -24,6 +24,7 @@ func (f *localFile) Name() string { return f.name }
 func (f *localFile) Size() int64  { return f.info.Size() }
 
 func (f *localFile) OpenRange(_ context.Context, offset, length int64) (io.ReadCloser, error) {
+	StampOf(f.info).Settle()
 	file, err := os.Open(f.path)
 	if err != nil {
 		return nil, sqlstate.New(sqlstate.IOError, "%w", err)
@@ -44,7 +45,7 @@ func (r *localRange) Read(p []byte) (int, error) {
 	switch was := r.of.info; {
 	case statErr != nil:
 		return 0, sqlstate.New(sqlstate.IOError, "%w", statErr)
-	case !os.SameFile(was, now) || was.Size() != now.Size() || !was.ModTime().Equal(now.ModTime()):
+	case !os.SameFile(was, now) || was.Size() != now.Size() || !was.ModTime().Equal(now.ModTime()) || StampOf(was).Rewritten(StampOf(now)):
 		return 0, sqlstate.New(sqlstate.IOError, "%s changed while it was read", r.of.name).
 			WithHint("Wait until the file is complete, and try again.")
 	case err != nil && !errors.Is(err, io.EOF):

@@ -42,7 +42,7 @@ func (s *Store) WalkAfter(ctx context.Context, folder, after string, visit func(
 			continue
 		}
 		if name, ok := strings.CutPrefix(aws.ToString(o.Key), prefix); ok && name != "" && !strings.Contains(name, "/") {
-			if err := visit(Entry{URL: b.url + prefix + name, Size: next.Size, Version: version(aws.ToString(o.ETag)), Modified: next.ModTime.UnixMilli()}); err != nil {
+			if err := visit(objectEntry(b.url+prefix+name, next.Size, aws.ToString(o.ETag), next.ModTime.UnixMilli())); err != nil {
 				return err
 			}
 		}

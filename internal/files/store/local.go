@@ -16,16 +16,22 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"skein/internal/files/source"
 )
 
 func localEntry(url string, info fs.FileInfo) Entry {
-	return Entry{URL: url, Size: info.Size(), Version: strconv.FormatInt(info.ModTime().UnixNano(), 10), Modified: info.ModTime().UnixMilli()}
+	return Entry{URL: url, Size: info.Size(), Version: strconv.FormatInt(info.ModTime().UnixNano(), 10), Modified: info.ModTime().UnixMilli(), stamp: source.StampOf(info)}
 }
 
 // changedSince ignores e.Modified, which a plan does not carry.
 func changedSince(e Entry, info fs.FileInfo) bool {
 	now := localEntry(e.URL, info)
-	return now.Size != e.Size || now.Version != e.Version
+	return now.Size != e.Size || now.Version != e.Version || e.stamp != source.Stamp{} && e.stamp.Rewritten(now.stamp)
+}
+
+func missingHere(url string) error {
+	return missing(url).WithHint("The file was removed, or this node does not share the folder with the others.")
 }
 
 // existing is locate for a name that must exist.
@@ -160,9 +166,10 @@ func (f *fileSystem) listName(ctx context.Context, l *listing, p place, name str
 }
 
 func (f *fileSystem) open(ctx context.Context, e Entry, offset, length int64) (io.ReadCloser, error) {
+	e.stamp.Settle()
 	p, err := f.existing(e.URL)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, missing(e.URL).WithHint("The file was removed, or this node does not share the folder with the others.")
+		return nil, missingHere(e.URL)
 	} else if err != nil {
 		return nil, localError("read", e.URL, err)
 	}
@@ -289,12 +296,12 @@ func (u *localUpload) Abort() {
 }
 
 func (f *fileSystem) move(_ context.Context, from, to string) error {
-	source, err := f.existing(from)
+	origin, err := f.existing(from)
 	if err != nil {
 		return localError("move", from, err)
 	}
-	defer source.dir.Close()
-	if !source.info.Mode().IsRegular() {
+	defer origin.dir.Close()
+	if !origin.info.Mode().IsRegular() {
 		return notAFile(from)
 	}
 	target, err := f.writable(to)
@@ -302,12 +309,12 @@ func (f *fileSystem) move(_ context.Context, from, to string) error {
 		return err
 	}
 	defer target.dir.Close()
-	return localError("write", to, rename(source, target))
+	return localError("write", to, rename(origin, target))
 }
 
 // rename moves a file between open folders, which os.Root cannot do.
-func rename(source, target place) error {
-	from, err := source.dir.Open(".")
+func rename(origin, target place) error {
+	from, err := origin.dir.Open(".")
 	if err != nil {
 		return err
 	}
@@ -317,7 +324,7 @@ func rename(source, target place) error {
 		return err
 	}
 	defer to.Close()
-	if err := unix.Renameat(int(from.Fd()), source.name, int(to.Fd()), target.name); err != nil {
+	if err := unix.Renameat(int(from.Fd()), origin.name, int(to.Fd()), target.name); err != nil {
 		return err
 	}
 	return syncFolder(target.dir)

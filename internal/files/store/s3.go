@@ -43,7 +43,7 @@ func (b *bucket) stat(ctx context.Context, url string) (Entry, bool, error) {
 	if err != nil {
 		return Entry{}, false, s3Error(ctx, "read", url, err)
 	}
-	return Entry{URL: url, Size: a.Size, Version: version(a.ETag), Modified: a.ModTime.UnixMilli()}, false, nil
+	return objectEntry(url, a.Size, a.ETag, a.ModTime.UnixMilli()), false, nil
 }
 
 func (b *bucket) list(ctx context.Context, l *listing) error {
@@ -66,7 +66,7 @@ func (b *bucket) list(ctx context.Context, l *listing) error {
 		url := b.url + aws.ToString(o.Key)
 		name, ok := strings.CutPrefix(url, l.folder)
 		if l.observe(name); ok && !strings.HasSuffix(url, "/") && l.selects(name) {
-			if err := l.add(Entry{URL: url, Size: next.Size, Version: version(aws.ToString(o.ETag)), Modified: next.ModTime.UnixMilli()}); err != nil {
+			if err := l.add(objectEntry(url, next.Size, aws.ToString(o.ETag), next.ModTime.UnixMilli())); err != nil {
 				return err
 			}
 		}

@@ -70,13 +70,15 @@ type backend interface {
 	remove(ctx context.Context, url string) error
 }
 
-// Entry is one version of a file. It is plain data.
+// Entry is one version of a file. Two entries are equal only if they have the same content.
 type Entry struct {
 	URL     string // an absolute path, s3://bucket/key or gs://bucket/key
 	Size    int64
 	Version string // the modification time of a local file, the ETag of an object
 	// Modified is the time of the last change in Unix milliseconds. Stat has only whole seconds for an object.
 	Modified int64
+
+	stamp source.Stamp // zero in an entry from another node
 }
 
 // Upload is a file that is being written. It is used by one goroutine at a time.

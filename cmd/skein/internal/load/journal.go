@@ -18,6 +18,7 @@ import (
 	"skein/internal/base/abspath"
 	"skein/internal/client"
 	"skein/internal/files/reader"
+	"skein/internal/files/source"
 )
 
 // journal keeps in a file how far a load has come, so that another process can go
@@ -55,6 +56,8 @@ type journalLoad struct {
 	// MoreFiles is a digest of the files after the first.
 	MoreFiles string `json:"more_files,omitempty"`
 	Options   string `json:"options,omitempty"` // of reading; "" in journals of release 0.1
+	// Content is a digest of the bytes of all files. Journals of earlier releases than 0.5 have none.
+	Content string `json:"content,omitempty"`
 }
 
 // openJournal opens the journal of a load. A new one stays empty until begin.
@@ -98,6 +101,9 @@ func (j *journal) read(load journalLoad) (begun bool, err error) {
 		}
 		if e.Load != nil && e.Load.Options == "" {
 			load.Options = ""
+		}
+		if e.Load != nil && e.Load.Content == "" {
+			load.Content = ""
 		}
 		if e.Load != nil && *e.Load != load {
 			return false, fmt.Errorf("is of another load: %+v, not %+v; remove it to begin anew", *e.Load, load)
@@ -185,6 +191,28 @@ func (p *journalPlan) dataset() *reader.Dataset {
 	return &reader.Dataset{Schema: (&catalog.Table{Columns: p.Columns}).ArrowSchema(), Layouts: p.Layouts}
 }
 
+// contentDigest reads files, because another one may have the same size and time. Their stamps
+// would not do: a load may go on with a copy.
+func contentDigest(files []source.File) (string, error) {
+	sum, previous := sha256.New(), ""
+	for _, f := range files {
+		path := reader.Container(f).Name()
+		if path == previous { // a further member of an archive
+			continue
+		}
+		previous = path
+		file, err := os.Open(path)
+		if err != nil {
+			return "", err
+		}
+		_, err = io.Copy(sum, file)
+		if err = errors.Join(err, file.Close()); err != nil {
+			return "", err
+		}
+	}
+	return hex.EncodeToString(sum.Sum(nil)), nil
+}
+
 // openJournal opens the journal of the load.
 func (l *loading) openJournal() (err error) {
 	in := l.inputs
@@ -208,6 +236,11 @@ func (l *loading) openJournal() (err error) {
 		} else {
 			fmt.Fprintf(more, "%q %d %d\n", path, f.Size(), modified.UnixNano())
 			load.MoreFiles = hex.EncodeToString(more.Sum(nil))
+		}
+	}
+	if in.snapshot == nil {
+		if load.Content, err = contentDigest(in.files); err != nil {
+			return err
 		}
 	}
 	load.Options = fmt.Sprintf("%q, rejects %t", l.Reading, l.Rejects != "")
