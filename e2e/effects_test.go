@@ -96,6 +96,11 @@ func TestEffectsNeedNoFetch(t *testing.T) {
 		expect(t, "SELECT nextval('s')", "60001")
 	})
 
+	t.Run("a script that sets its search path", func(t *testing.T) {
+		mustExecute(t, c, "CREATE SCHEMA other; CREATE TABLE other.elsewhere AS SELECT 7 AS n")
+		expect(t, "SELECT set_config('search_path', 'public, other', false); TABLE elsewhere", "7")
+	})
+
 	t.Run("a cursor", func(t *testing.T) {
 		mustExecute(t, c, "BEGIN; DECLARE c CURSOR FOR SELECT generate_series(1, 5)")
 		first := mustExecute(t, c, "FETCH 2 FROM c")

@@ -23,6 +23,9 @@ func (b *ddlBinder) createFunction(stmt *pgquery.CreateFunctionStmt) (*DefineObj
 	if err == nil {
 		err = b.functions().Create(stmt, &o)
 	}
+	if f := o.Function; err == nil {
+		f.Quoted = stmt.SqlBody == nil && len(f.Body.Sources)+len(f.Body.Objects) > 0
+	}
 	return &DefineObject{Object: o}, err
 }
 

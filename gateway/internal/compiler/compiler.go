@@ -122,7 +122,7 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 		return c.script(ctx, tx, in, statements)
 	}
 	var bound *sql.BoundStatement
-	reads := sources{needs: slices.Clone(in.Needs), text: text, tx: tx}
+	reads := sources{needs: slices.Clone(in.Needs), text: text, tx: tx, postgres: in.PostgreSQL}
 	bind := func(ctx context.Context) (err error) {
 		ctx = fileset.ForStatement(c.sessions.WithClock(ctx, tx))
 		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
@@ -158,6 +158,11 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 		text = listed(statements[0], text)
 	}
 	st := &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}
+	if counted, err := reads.missedChanges(bound.Statement); counted {
+		st.OneRowOnly = err
+	} else if err != nil {
+		return nil, err
+	}
 	st.Command, st.Counted = commandOf(statements[0], bound.Statement)
 	return st, nil
 }

@@ -56,6 +56,10 @@ func (c *Compiler) script(ctx context.Context, tx *txn.Transaction, in *sessionc
 		st.Result, s.SchemaUnknown = unknownResult, true
 	default:
 		final, err := c.CompileIn(ctx, tx, in, s.Statement(last))
+		if err != nil && slices.ContainsFunc(statements[:last], callsSetConfig) { // That may set the search path or the role.
+			st.Result, s.SchemaUnknown = unknownResult, true
+			break
+		}
 		if err != nil {
 			return nil, s.Refused(last, err)
 		}
@@ -99,6 +103,12 @@ func mayDefine(s *sql.Statement) bool {
 	t := s.Tree
 	return !returnsRows(s) && t.GetInsertStmt() == nil && t.GetUpdateStmt() == nil && t.GetDeleteStmt() == nil && t.GetMergeStmt() == nil ||
 		t.GetExplainStmt() != nil
+}
+
+func callsSetConfig(s *sql.Statement) bool {
+	return slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](s.Tree), func(f *pgquery.FuncCall) bool {
+		return f.Funcname[len(f.Funcname)-1].GetString_().GetSval() == "set_config"
+	})
 }
 
 func returnsRows(s *sql.Statement) bool {

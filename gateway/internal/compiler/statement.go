@@ -64,7 +64,9 @@ type Statement struct {
 	Scope *sessionctx.Scope
 	// Script is set for a request with several statements. Text and Bound are then empty.
 	Script *Script
-	reads  sources
+	// OneRowOnly, unless nil, is the error of an execution that changes several rows. It needs a transaction to undo them.
+	OneRowOnly error
+	reads      sources
 
 	declared []arrow.DataType // parameter types taken from arguments; nil entries are implied
 	variant  string           // tells such statements of one text apart in the plan cache
@@ -85,6 +87,8 @@ type sources struct {
 	directory bool                        // of objects, which must be current in each execution
 	status    []*flightproto.WorkerStatus // that sizes were taken from
 	backup    bool
+	postgres  bool // the client is one of PostgreSQL
+	volatile  []volatileRead
 	past      pastReads
 	// searchedAt is when the binder has first read rows, or 0. Outside a transaction, it is their snapshot.
 	searchedAt uint64

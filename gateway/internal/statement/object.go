@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sql/bind"
@@ -25,6 +26,10 @@ func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 		return err
 	}
 	request := metastore.DefineObject{Object: b.Object, Mirror: relabelingMirror(e, in, b.Object.ID)}
+	if f := b.Object.Function; f != nil && f.Quoted && !e.cluster.Current().Meta.Compatibility.Open(compat.DefinitionSettings) {
+		request.Object.Function = new(*f)
+		request.Object.Function.Quoted = false
+	}
 	err = e.check(ctx, tx, func(a metastore.Access) error {
 		o := &request.Object
 		o.ACL = privilege.OwnedBy(a.Name)

@@ -25,6 +25,7 @@ func (b *ExprBinder) userCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if call == nil || err != nil {
 		return nil, err
 	}
+	defer b.names.enterCall(call, b.Columns.frame == nil || readsRow(call))() // An uncorrelated subquery runs once.
 	return b.inliner.value(*call, c, f.Location)
 }
 
@@ -49,6 +50,7 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 	call, err := inline.Resolve(candidates, args, names)
 	plain := f.Over == nil && !f.AggStar && !f.AggDistinct && f.AggFilter == nil && f.AggOrder == nil
 	overrides := plain && sqlstate.CodeOf(err) != sqlstate.UndefinedFunction && !inline.IsPostgresName(candidates[0].Name)
+	overrides = overrides || plain && err == nil && b.beatsBuiltIn(call, names)
 	if pinned := b.view != nil && !b.view.Defining; !pinned && !overrides && b.isBuiltIn(f, args, names, plain && err == nil) {
 		if b.builtIn == nil {
 			b.builtIn = map[*pgquery.FuncCall]bool{}

@@ -40,6 +40,7 @@ func (b *Binder) tableFunction(r *pgquery.RangeFunction) (*Source, error) {
 	if call == nil || err != nil {
 		return nil, err
 	}
+	defer b.enterCall(call, readsRow(call))()
 	node, err := b.Scalar.inliner.table(*call, c, f.Location)
 	if err == nil && r.Ordinality {
 		node, err = b.Build.WithOrdinality(node)
@@ -93,7 +94,7 @@ func (b *inliner) table(call inline.Call, c *ExprContext, location int32) (_ pla
 	switch {
 	case err != nil:
 		return nil, err
-	case slices.ContainsFunc(call.Args, func(a planner.Expr) bool { return !inline.Constant(a) }) && b.Decorrelator.Volatile(node):
+	case readsRow(&call) && b.Decorrelator.Volatile(node):
 		return nil, b.volatileForEachRow(call, location)
 	case row.Exprs == nil:
 		return node, nil

@@ -6,8 +6,11 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
+	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/internal/syntax"
+	"skein/sqlstate"
 )
 
 // spelling returns the name under which columns has the column that parts refers to.
@@ -23,11 +26,26 @@ func (b *ColumnResolver) spelling(parts []string, location int32, columns []Scop
 			continue
 		}
 		if written := b.Written(location, len(parts)); strings.EqualFold(written, name) && len(find(columns, written)) > 0 {
-			return written, nil
+			return written, b.checkFolded(name, written, "a column of the outer query", location)
 		}
 		return name, nil
 	}
-	return b.MatchColumn(name, location, NamesOf(columns))
+	found, err := b.MatchColumn(name, location, NamesOf(columns))
+	if err == nil && found != name && len(parts) == 1 && b.names.inFunction() &&
+		slices.ContainsFunc(b.names.view.call.Function.Params, func(p catalog.Column) bool { return p.Name == name }) {
+		err = b.checkFolded(name, found, "a parameter of the function", location)
+	}
+	return found, err
+}
+
+// checkFolded refuses a name of a PostgreSQL client that finds a column of another case, where PostgreSQL finds
+// something else. SQL that is stored already keeps its meaning.
+func (b *ColumnResolver) checkFolded(name, column, other string, location int32) error {
+	if view := b.names.view; b.names.postgresCaller() == nil || view != nil && !view.Defining {
+		return nil
+	}
+	return b.ErrorAt(sqlstate.AmbiguousColumn, location, "the name %s matches both the column %q and %s", name, column, other).
+		WithHint("Write %s or %s, with the double quotes.", sqllex.QuoteName(column), sqllex.QuoteName(name))
 }
 
 // has reports whether the possibly qualified name matches a column exactly.

@@ -42,7 +42,10 @@ func (b *Resolver) FindObjects(kind privilege.Kind, name []string, location int3
 		if o == nil {
 			return nil, b.ErrorAt(sqlstate.UndefinedObject, location, "%s %q was dropped", kind, strings.Join(name, "."))
 		}
-		return slices.DeleteFunc([]*catalog.Object{o}, func(o *catalog.Object) bool { return o.Kind() != kind }), nil
+		if o.Kind() != kind {
+			return nil, nil
+		}
+		return []*catalog.Object{o}, b.checkObject(name, o, location)
 	}
 	schema, n := "", len(name)
 	if n > 3 || n == 3 && name[0] != parse.Database {

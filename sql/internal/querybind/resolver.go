@@ -25,6 +25,8 @@ type Resolver struct {
 	view          *ViewScope          // nil outside the query of a view or function
 	// refreshed is the materialized view whose query is being bound, or nil. Its owner is the caller.
 	refreshed *catalog.Table
+	// volatile is the outermost volatile function whose body is being bound for each row, or nil.
+	volatile *catalog.Object
 	// targetAlias is the name by which expressions refer to the table that is being changed.
 	targetAlias string
 	columns     columnReads
@@ -100,6 +102,8 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 	}
 	if t == nil && err == nil {
 		err = b.ErrorAt(sqlstate.UndefinedTable, r.Location, "relation %q was dropped or replaced", r.Relname)
+	} else if err == nil {
+		err = b.checkSource(r, t, pinned)
 	}
 	return t, pinned, err
 }

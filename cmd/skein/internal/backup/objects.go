@@ -209,6 +209,7 @@ func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
 	if stored.Function != nil {
 		request.Object.Function = new(*stored.Function)
 		request.Object.Function.Body = r.stagedQuery(stored.Function.Body)
+		request.Object.Function.Quoted = stored.Function.Quoted && r.Into == "" // A copy is meant to read other tables than it names.
 	}
 	var s script
 	s.add("REVOKE ALL ON %s %s FROM PUBLIC", staged.Kind(), bind.FormatSignature(staged))

@@ -1,0 +1,79 @@
+package postgres
+
+import (
+	"testing"
+
+	"skein/e2e/internal/harness"
+)
+
+// TestRefusedDifferences has statements that PostgreSQL reads otherwise than a Flight client expects.
+// A PostgreSQL client gets an error for them.
+func TestRefusedDifferences(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	conn, flight := s.connect(t), harness.Dial(t, s.Flight)
+	refused := func(t *testing.T, text, code string) {
+		t.Helper()
+		_, err := query(t, conn, text)
+		expectCode(t, err, code)
+	}
+
+	t.Run("a name in a quoted body means something else", func(t *testing.T) {
+		const total = "CREATE OR REPLACE FUNCTION total() RETURNS bigint LANGUAGE sql AS 'SELECT sum(n) * factor() FROM sale'"
+		mustExec(t, conn, `CREATE TABLE sale AS SELECT 1 AS n; CREATE SCHEMA tenant; CREATE TABLE tenant.sale AS SELECT 20 AS n; CREATE SCHEMA rates;
+			CREATE FUNCTION factor() RETURNS int RETURN 1; CREATE FUNCTION rates.factor() RETURNS int RETURN 3`, total, "CREATE VIEW totals AS SELECT total()")
+		for _, c := range []struct{ change, undo string }{
+			{"SET search_path = tenant, public", "RESET search_path"},
+			{"SET search_path = rates, public", "RESET search_path"},
+			{"ALTER FUNCTION factor RENAME TO former; CREATE FUNCTION factor() RETURNS int RETURN 5", "DROP FUNCTION factor; ALTER FUNCTION former RENAME TO factor"},
+			{"CREATE TEMP TABLE sale (n int)", "DISCARD TEMP"},
+			{"ALTER TABLE sale RENAME n TO m; ALTER TABLE sale ADD n int", "ALTER TABLE sale DROP n; ALTER TABLE sale RENAME m TO n"},
+		} {
+			expectRows(t, conn, "SELECT total()", "1")
+			mustExec(t, conn, c.change)
+			refused(t, "SELECT total()", "0A000")
+			refused(t, "TABLE totals", "0A000")
+			mustExec(t, conn, c.undo)
+		}
+		mustExec(t, conn, "ALTER TABLE sale RENAME TO earlier")
+		expectRows(t, conn, "SELECT total()", "1")
+		mustExec(t, conn, "CREATE TABLE sale AS SELECT 300 AS n")
+		refused(t, "SELECT total()", "0A000")
+		harness.ExpectRows(t, flight, "SELECT total()", "1")
+		mustExec(t, conn, total)
+		expectRows(t, conn, "SELECT total()", "300")
+	})
+
+	t.Run("a volatile function misses the changes of its statement", func(t *testing.T) {
+		mustExec(t, conn, `CREATE TABLE invoice AS SELECT generate_series(1, 2) AS n; CREATE VIEW numbers AS TABLE invoice;
+			CREATE FUNCTION following() RETURNS int RETURN (SELECT max(n) + 1 FROM numbers);
+			CREATE FUNCTION above(x int) RETURNS SETOF int LANGUAGE sql AS 'SELECT max(n) + x FROM invoice'`)
+		for _, text := range []string{
+			"INSERT INTO invoice VALUES (following()), (following())",
+			"INSERT INTO invoice SELECT a FROM generate_series(1, 2) g, above(g) a RETURNING n",
+			"UPDATE invoice SET n = following()",
+			"DELETE FROM invoice WHERE following() > 2",
+			"MERGE INTO invoice USING generate_series(7, 8) g ON n = g WHEN NOT MATCHED THEN INSERT VALUES (following())",
+			"WITH w AS (INSERT INTO invoice VALUES (9) RETURNING n) SELECT following() FROM w",
+		} {
+			refused(t, text, "0A000")
+			_, err := conn.PgConn().ExecParams(harness.Context(t), text, nil, nil, nil, nil).Close()
+			expectCode(t, err, "0A000")
+			expectRows(t, conn, "SELECT n FROM invoice ORDER BY n", "1", "2")
+		}
+		_, err := conn.PgConn().ExecParams(harness.Context(t), "UPDATE invoice SET n = following() WHERE n = 1", nil, nil, nil, nil).Close()
+		harness.NoError(t, err)
+		harness.MustExec(t, flight, "INSERT INTO invoice VALUES (following()), (following())")
+		expectRows(t, conn, "SELECT n FROM invoice ORDER BY n", "2", "3", "4", "4")
+	})
+
+	t.Run("a name finds a column of another case", func(t *testing.T) {
+		const inner = "SELECT count(*) FROM member WHERE userid IN (SELECT UserId FROM banned)"
+		mustExec(t, conn, `CREATE TABLE member AS SELECT generate_series(1, 3) AS userid; CREATE TABLE banned AS SELECT 2 AS "UserId"`)
+		refused(t, inner, "42702")
+		refused(t, `CREATE FUNCTION is_banned(userid int) RETURNS bool RETURN EXISTS (SELECT FROM banned WHERE "UserId" = userid)`, "42702")
+		mustExec(t, conn, `CREATE FUNCTION is_banned(userid int) RETURNS bool RETURN EXISTS (SELECT FROM banned WHERE "UserId" = "userid")`)
+		harness.MustExec(t, flight, "CREATE VIEW stored AS "+inner)
+		expectRows(t, conn, "SELECT count, is_banned(1), is_banned(2) FROM stored", "1|f|t")
+	})
+}

@@ -1,0 +1,81 @@
+package compiler
+
+import (
+	"slices"
+
+	"skein/catalog"
+	"skein/sql"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+var _ bind.CallerCatalog = bindCatalog{}
+
+func (c bindCatalog) PostgresClient() bool { return c.saw.postgres }
+
+func (c bindCatalog) on(path []string) bindCatalog {
+	if path != nil {
+		c.in = c.in.WithSearchPath(path)
+	}
+	return c
+}
+
+func (c bindCatalog) RelationOn(path []string, schema, name string) *catalog.Table {
+	t, _ := c.on(path).in.Find(c.snapshot(), schema, name)
+	return t
+}
+
+func (c bindCatalog) ObjectOn(path []string, schema, name string, like *catalog.Object) *catalog.Object {
+	found, _ := c.on(path).ObjectsNamed(like.Kind(), schema, name) // A schema that the role may not use has none.
+	renamed := *like
+	renamed.Name = name
+	if at := slices.IndexFunc(found, renamed.SameSignature); at >= 0 {
+		return found[at]
+	}
+	return nil
+}
+
+// volatileRead is a table that a volatile function reads, with the columns that it uses.
+type volatileRead struct {
+	function *catalog.Object
+	source   *catalog.ViewSource
+}
+
+func (c bindCatalog) NoteVolatileRead(function *catalog.Object, source *catalog.ViewSource) {
+	if read := (volatileRead{function, source}); !c.saw.bound && !slices.Contains(c.saw.volatile, read) {
+		c.saw.volatile = append(c.saw.volatile, read)
+	}
+}
+
+// missedChange returns the error for a statement whose changes the function would see in PostgreSQL, or nil.
+func (r volatileRead) missedChange(b sql.Bound) error {
+	t, _ := bind.Step{Statement: b}.Target()
+	if t == nil || t.ID != r.source.Table {
+		return nil
+	}
+	if u, ok := b.(*bind.Update); ok && !slices.ContainsFunc(r.source.Columns, func(c catalog.ViewColumn) bool {
+		at := c.Ordinal(t)
+		return c.Used() && at >= 0 && (slices.Contains(u.Columns, at) || t.Columns[at].Generated != "")
+	}) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is volatile and reads %s, but cannot see the rows that its statement changes there", r.function, t.QualifiedName()).
+		WithHint("Change one row in each statement, or declare the function STABLE to read the table as it was before the statement.")
+}
+
+// missedChanges returns the first missedChange of a statement. It reports whether that concerns only the rows that the
+// statement counts as changed, and so is harmless for a single one.
+func (s *sources) missedChanges(b sql.Bound) (counted bool, _ error) {
+	steps, main := []bind.Step{{Statement: b}}, 0
+	if with, ok := b.(*bind.ModifyingWith); ok {
+		steps, main = with.Steps, with.Main
+	}
+	for i, step := range steps {
+		for _, read := range s.volatile {
+			if err := read.missedChange(step.Statement); err != nil {
+				return i == main, err
+			}
+		}
+	}
+	return false, nil
+}

@@ -1,0 +1,118 @@
+package querybind
+
+import (
+	"slices"
+	"strings"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/inline"
+	"skein/sqlstate"
+)
+
+// PostgreSQL runs the body of a function anew for each call: it looks the names of a quoted body up again, and
+// lets a volatile one see the statement's changes. Skein inlines a body whose names are resolved. So a
+// PostgreSQL client gets an error where that would make a difference.
+
+// CallerCatalog is a Catalog that knows what a PostgreSQL client expects of a function call.
+type CallerCatalog interface {
+	// PostgresClient reports whether the statement is one of a PostgreSQL client.
+	PostgresClient() bool
+	// SearchPath returns the schemas in which names are looked up. With implicit, pg_catalog is among them.
+	SearchPath(implicit bool) []string
+	// RelationOn returns the relation that a name means on a search path, or nil. A nil path is the session's.
+	RelationOn(path []string, schema, name string) *catalog.Table
+	// ObjectOn is RelationOn for the function or type with the signature of another.
+	ObjectOn(path []string, schema, name string, like *catalog.Object) *catalog.Object
+	// NoteVolatileRead tells that a volatile function reads a source, and may be called for each row.
+	NoteVolatileRead(function *catalog.Object, source *catalog.ViewSource)
+}
+
+// postgresCaller returns the catalog of a PostgreSQL client's statement, and nil for another.
+func (b *Resolver) postgresCaller() CallerCatalog {
+	if c, ok := b.Tables.(CallerCatalog); ok && c.PostgresClient() {
+		return c
+	}
+	return nil
+}
+
+// quotedBody returns postgresCaller inside the stored, quoted body of a function. The search path of a
+// session has no bearing on a materialized view.
+func (b *Resolver) quotedBody() CallerCatalog {
+	if !b.inFunction() || !b.view.call.Function.Quoted || b.refreshed != nil {
+		return nil
+	}
+	return b.postgresCaller()
+}
+
+// checkSource checks a relation that stored SQL names. T is the relation of source as it is now.
+func (b *Resolver) checkSource(r *pgquery.RangeVar, t *catalog.Table, source *catalog.ViewSource) error {
+	if t.System {
+		return nil
+	}
+	if c := b.postgresCaller(); c != nil && b.volatile != nil {
+		c.NoteVolatileRead(b.volatile, source)
+	}
+	c := b.quotedBody()
+	if c == nil {
+		return nil
+	}
+	switch named := c.RelationOn(b.view.call.Function.SearchPath, r.Schemaname, r.Relname); {
+	case named == nil: // PostgreSQL fails.
+		return nil
+	case named.ID != t.ID:
+		return b.meansAnother(r.Relname, named.QualifiedName(), t.QualifiedName(), r.Location)
+	}
+	for _, used := range source.Columns {
+		if named, at := t.Column(used.Name), used.Ordinal(t); used.Used() && named >= 0 && at >= 0 && named != at {
+			return b.meansAnother(used.Name, "another column", "column "+t.Columns[at].Name, r.Location)
+		}
+	}
+	return nil
+}
+
+// checkObject is checkSource for a function or a type.
+func (b *Resolver) checkObject(name []string, o *catalog.Object, location int32) error {
+	c, schema := b.quotedBody(), ""
+	if c == nil {
+		return nil
+	}
+	if len(name) > 1 {
+		schema = name[len(name)-2]
+	}
+	if named := c.ObjectOn(b.view.call.Function.SearchPath, schema, name[len(name)-1], o); named != nil && named.ID != o.ID {
+		return b.meansAnother(strings.Join(name, "."), named.QualifiedName(), o.QualifiedName(), location)
+	}
+	return nil
+}
+
+func (b *Resolver) meansAnother(name, now, bound string, location int32) error {
+	return b.ErrorAt(sqlstate.FeatureNotSupported, location, "the name %q in the body of %s now means %s, but the body is bound to %s", name, b.view.call.Object, now, bound).
+		WithHint("Skein resolves the names of a body once. Run CREATE OR REPLACE FUNCTION to resolve them again, or give the function its own path with SET search_path.")
+}
+
+// enterCall notes, until leave is called, that the body of a call is bound. PerRow says that each row may call it.
+func (b *Resolver) enterCall(call *inline.Call, perRow bool) (leave func()) {
+	outer := b.volatile
+	if outer == nil && perRow && call.Function.Volatility == "volatile" {
+		b.volatile = call.Object
+	}
+	return func() { b.volatile = outer }
+}
+
+// readsRow reports whether an argument of a call may differ from row to row.
+func readsRow(call *inline.Call) bool {
+	return slices.ContainsFunc(call.Args, func(a planner.Expr) bool { return !inline.Constant(a) })
+}
+
+// beatsBuiltIn reports whether a PostgreSQL client means its own function, although a built-in one has the name.
+func (b *Resolver) beatsBuiltIn(call inline.Call, names []string) bool {
+	c := b.postgresCaller()
+	if c == nil || slices.ContainsFunc(names, func(name string) bool { return name != "" }) {
+		return false
+	}
+	path := c.SearchPath(true)
+	return call.BeatsBuiltIn(slices.Index(path, call.Schema) < slices.Index(path, "pg_catalog"))
+}
