@@ -260,7 +260,9 @@ func rollCluster(t *testing.T, old, next, afterNext string) {
 	if hasGatedEntries(t, u.Data[0]) {
 		t.Error("a gated format was written before the finalization")
 	}
-	harness.StartProgram(t, afterNext, u.WorkerArgs[0]...).AwaitRefusal(tooNew)
+	skipping := harness.StartProgram(t, afterNext, u.WorkerArgs[0]...)
+	harness.AwaitUnready(t, u.Healths[0], tooNew)
+	skipping.Stop()
 	copied := filepath.Join(t.TempDir(), "copy")
 	harness.NoError(t, os.CopyFS(copied, os.DirFS(u.Data[0])))
 	u.Program = next

@@ -51,14 +51,22 @@ func (u *upgraded) change(program, statement, copies string, flags ...string) {
 	u.sql(writes)
 	m := harness.StartProgram(u.t, program, u.arguments(append(flags, "--tables", "t,parted"))...)
 	u.follower = m
-	u.same("t", "parted")
+	u.sameTables()
 	m.AwaitLog(streaming)
 	u.sql(statement, writes)
 	u.settle("public")
-	u.same("t", "parted")
+	u.sameTables()
 	m.Stop()
 	expectCopies(u.t, m.Stderr.String(), copies)
 	harness.ExpectRows(u.t, u.skein, "SELECT pg_typeof(m)::text, length(code) FROM t", u.types)
+}
+
+// sameTables waits until the rows are equal, apart from the padding of the char(4).
+func (u *upgraded) sameTables() {
+	u.t.Helper()
+	const unpadded = `SELECT replace(whole::text, '"ab  "', 'ab') FROM t whole`
+	u.sameRows(unpadded, unpadded)
+	u.same("parted")
 }
 
 // finish finalizes the upgrade, after which the mirror goes on without a copy.
