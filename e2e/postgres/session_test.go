@@ -40,14 +40,16 @@ func TestSessionDefaults(t *testing.T) {
 		mustExec(t, conn, "CALL skein.set_setting('numeric_rules', 'skein')", "SET lock_timeout = '3s'")
 		expectRows(t, conn, show, "postgresql|3s|NULL")
 		mustExec(t, conn, "ALTER ROLE ALL SET numeric_rules = skein; ALTER ROLE ALL SET lock_timeout = '1s'; ALTER ROLE ALL SET app.tenant = 7")
-		expectRows(t, conn, show, "skein|3s|7")
+		expectRows(t, conn, show, "postgresql|3s|NULL")
+		conn = s.connect(t, "lock_timeout=2s", "search_path=%22A%20b%22,Public")
 		for _, reset := range []string{"RESET lock_timeout", "RESET ALL", "BEGIN; RESET ALL; COMMIT", "DISCARD ALL"} {
 			mustExec(t, conn, "SET lock_timeout = '3s'", reset)
 			expectRows(t, conn, show, "skein|2s|7")
 		}
 		expectRows(t, s.connect(t), show, "skein|1s|7")
 		mustExec(t, conn, "ALTER ROLE ALL RESET ALL")
-		expectRows(t, conn, show, "postgresql|2s|NULL")
+		expectRows(t, conn, show, "skein|2s|7")
+		expectRows(t, s.connect(t, "lock_timeout=2s"), show, "postgresql|2s|NULL")
 		expectRows(t, conn, "SHOW search_path", `"A b", public`)
 	})
 

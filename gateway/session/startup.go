@@ -2,7 +2,7 @@ package session
 
 import "sync/atomic"
 
-// startup has the startup parameters of a PostgreSQL client.
+// startup has the startup parameters of a PostgreSQL client, over the user's defaults at the login.
 type startup struct {
 	given *Settings
 	last  atomic.Pointer[[2]*Settings] // the argument and the result of the last call of Session.Defaults
@@ -37,6 +37,7 @@ func (s *Session) StartPostgreSQL(user *Settings, parameters [][2]string) error 
 func (s *Session) PostgreSQL() bool { return s != nil && s.startup != nil }
 
 // Defaults returns the values that RESET restores, given the present defaults of the user. The session may be nil.
+// As in PostgreSQL, a client of that protocol keeps the defaults of its login. Only its limits follow the user's.
 func (s *Session) Defaults(user *Settings) *Settings {
 	if !s.PostgreSQL() {
 		return user
@@ -44,8 +45,8 @@ func (s *Session) Defaults(user *Settings) *Settings {
 	if last := s.startup.last.Load(); last != nil && last[0] == user {
 		return last[1]
 	}
-	out := *s.startup.given.Over(user)
-	out.explicit, out.defaults = nil, &out
+	out := *s.startup.given
+	out.Limits, out.explicit, out.defaults = user.Limits, nil, &out
 	s.startup.last.Store(&[2]*Settings{user, &out})
 	return &out
 }

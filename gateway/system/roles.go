@@ -36,13 +36,16 @@ func RoleNames(s State) (list []bind.ObjectText) {
 	return list
 }
 
-// canLogIn reports whether a user has a way to log in.
-func canLogIn(u metastore.User) bool { return u.CanLogIn() || u.Link != nil && !u.NoLogin }
+// canLogIn reports whether a user has a way to log in. A PostgreSQL client is told whether it has LOGIN.
+func canLogIn(s *State, u metastore.User) bool {
+	return u.CanLogIn() || (u.Link != nil || s.PostgreSQL) && !u.NoLogin
+}
 
 func fillRoles(s *State, r *rows) {
 	for _, u := range s.roles() {
 		system := u.Name == privilege.SystemName
-		r.add(roleOID(u.Name), u.Name, u.Superuser, true, u.Superuser, system, canLogIn(u), false, system || u.BypassRLS, connectionLimit(u), s.roleConfig(u.Name))
+		createsRoles := system || u.Superuser && !s.PostgreSQL // PostgreSQL shows the attribute, which a superuser does not need.
+		r.add(roleOID(u.Name), u.Name, u.Superuser, true, createsRoles, system, canLogIn(s, u), false, system || u.BypassRLS, connectionLimit(u), s.roleConfig(u.Name))
 	}
 }
 
@@ -75,7 +78,7 @@ func fillAuthMembers(s *State, r *rows) {
 
 func fillGroups(s *State, r *rows) {
 	for _, u := range s.roles() {
-		if canLogIn(u) {
+		if canLogIn(s, u) {
 			continue
 		}
 		members := []int64{}

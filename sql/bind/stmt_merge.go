@@ -74,7 +74,8 @@ type merging struct {
 	table    *catalog.Table
 	node     planner.Node
 	policies targetPolicies
-	commands privilege.Set // of the WHEN clauses
+	targets  []*querybind.Relation // the table's columns in the clauses, and in RETURNING
+	commands privilege.Set         // of the WHEN clauses
 	// joined has the target's columns, tablet and row id, then the source's columns and a
 	// marker that is NULL without a source row.
 	joined *arrow.Schema
@@ -83,17 +84,30 @@ type merging struct {
 	skips []planner.Expr
 }
 
+// merge applies the SELECT policies to the target. For a PostgreSQL client, it does so only if the statement reads
+// a column of the target. They filter the scan, which is bound before the clauses, so the statement may be bound twice.
 func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
 	if err := b.OnlyFields(stmt, "relation", "source_relation", "join_condition", "merge_when_clauses", "returning_list", "with_clause"); err != nil {
 		return nil, err
 	}
+	m, before := &merging{binder: b, stmt: stmt}, b.RowSecurity
+	out, err := m.bind(true)
+	if err != nil || !b.Session.PostgreSQL || !m.policies.policies.Apply() || slices.ContainsFunc(m.targets, (*querybind.Relation).Read) {
+		return out, err
+	}
+	b.RowSecurity = before
+	return (&merging{binder: b, stmt: stmt}).bind(false)
+}
+
+// bind binds the statement, with or without the SELECT policies of the target.
+func (m *merging) bind(selects bool) (*Merge, error) {
+	b, stmt := m.binder, m.stmt
 	restore, err := b.CTEs.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
 		return nil, err
 	}
-	m := &merging{binder: b, stmt: stmt}
-	if err := m.joinSource(); err != nil {
+	if err := m.joinSource(selects); err != nil {
 		return nil, err
 	}
 	chosen, err := m.chooseClause()
@@ -149,7 +163,7 @@ var mergePrivileges = map[pgquery.CmdType]privilege.Set{
 	pgquery.CmdType_CMD_INSERT: privilege.Insert, pgquery.CmdType_CMD_UPDATE: privilege.Update, pgquery.CmdType_CMD_DELETE: privilege.Delete,
 }
 
-func (m *merging) joinSource() error {
+func (m *merging) joinSource(selects bool) error {
 	for _, n := range m.stmt.MergeWhenClauses {
 		m.commands |= mergePrivileges[n.GetMergeWhenClause().CommandType]
 	}
@@ -157,10 +171,11 @@ func (m *merging) joinSource() error {
 	if err != nil {
 		return err
 	}
-	if m.policies, err = policiesOf(m.binder, table, m.stmt.Relation.Location, true); err != nil {
+	if m.policies, err = policiesOf(m.binder, table, m.stmt.Relation.Location, selects); err != nil {
 		return err
 	}
-	if err := m.policies.restrict(stored, privilege.Select); err != nil {
+	m.targets = append(m.targets, stored.Scope.Relations[0])
+	if err := m.policies.restrict(stored, 0); err != nil {
 		return err
 	}
 	using, err := m.FromItem(m.stmt.SourceRelation)
@@ -341,7 +356,8 @@ func (m *merging) returned(rows *planner.Project) (*Returning, error) {
 	for at := n + 2; at < m.joined.NumFields()-1; at++ {
 		rows.Exprs, rows.Names = append(rows.Exprs, planner.ColumnOf(m.joined, at)), append(rows.Names, m.joined.Field(at).Name)
 	}
-	stored, _ := querybind.TableRelation(m.table, m.stmt.Relation.Location)
+	stored, _ := querybind.TargetRelation(m.table, m.stmt.Relation.Location)
+	m.targets = append(m.targets, stored)
 	if err := m.ApplyAlias(stored, m.stmt.Relation.Alias); err != nil {
 		return nil, err
 	}

@@ -138,6 +138,12 @@ func (b *roleBinder) userName(role *pgquery.RoleSpec) (string, error) {
 	return "", b.Unsupported(role.GetLocation(), "this form of a user's name")
 }
 
+// isMD5Hash reports whether PostgreSQL takes a text for the hash of a password, and not for the password.
+func isMD5Hash(text Password) bool {
+	digits, ok := strings.CutPrefix(string(text), "md5")
+	return ok && len(digits) == 32 && strings.Trim(digits, "0123456789abcdef") == ""
+}
+
 // fixedRoleOptions are the attributes that all roles have, or lack. A statement may say so.
 var fixedRoleOptions = map[string]bool{"inherit": true, "createdb": false, "createrole": false, "isreplication": false}
 
@@ -153,6 +159,10 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 			if option.Arg != nil && text == "" {
 				return out, b.ErrorAt(sqlstate.InvalidParameter, option.Location, "a password cannot be empty").
 					WithHint("PASSWORD NULL is none.")
+			}
+			if b.session.PostgreSQL && isMD5Hash(text) {
+				return out, b.ErrorAt(sqlstate.FeatureNotSupported, option.Location, "a password in the form of an MD5 hash is not supported").
+					WithHint("Give the password itself, or a SCRAM verifier.")
 			}
 			out.password = &text
 		case "superuser":

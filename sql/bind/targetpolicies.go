@@ -171,7 +171,7 @@ func (p targetPolicies) merge(actions privilege.Set, returning bool) (c MergeChe
 		c.Deleted, err = p.mergedRows(privilege.Delete)
 	}
 	if err == nil && actions&privilege.Insert != 0 {
-		p.selects = returning
+		p.selects = p.selects && returning
 		c.Inserted, err = p.newRows(privilege.Insert)
 	}
 	return c, err
