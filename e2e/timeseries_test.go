@@ -14,14 +14,16 @@ func TestAsOfAsAnAliasGivesANotice(t *testing.T) {
 	t.Parallel()
 	q := fileQueries{t, harness.Dial(t, harness.StartDev(t, ":memory:").Flight)}
 	harness.MustExec(t, q.c, "CREATE TABLE a (t int); CREATE TABLE b (t int)")
-	const plain = "SELECT t FROM a ASOF JOIN b USING (t)"
+	const plain = "SELECT count(asof)::int FROM a ASOF JOIN b USING (t)"
 	for _, statement := range []string{plain, plain, "INSERT INTO a " + plain, "CREATE VIEW v AS " + plain, "TABLE v", plain + "; SELECT 1"} {
 		q.notices(statement, "this is a plain join")
 	}
+	q.notices("SELECT t FROM a ASOF JOIN b USING (t)")
+	q.notices("SELECT t FROM a ANTI JOIN b USING (t)")
 	q.notices("SELECT a.t FROM a ASOF JOIN b USING (t)")
 	q.notices("SELECT asof.t FROM a asof JOIN b USING (t)")
-	q.notices("SELECT t FROM a ANTI JOIN b USING (t)", "for DuckDB's ANTI JOIN give that table an alias, or write WHERE NOT EXISTS")
-	q.notices("SELECT t FROM a SEMI JOIN b USING (t)", "for DuckDB's SEMI JOIN give that table an alias, or write WHERE EXISTS")
+	q.notices("SELECT anti.t FROM a ANTI JOIN b USING (t)", "for DuckDB's ANTI JOIN give that table an alias, or write WHERE NOT EXISTS")
+	q.notices("SELECT semi.t FROM a SEMI JOIN b USING (t)", "for DuckDB's SEMI JOIN give that table an alias, or write WHERE EXISTS")
 }
 
 // The right input of the join and the one partition of the window have twice the memory of a query.

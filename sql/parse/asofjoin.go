@@ -10,7 +10,8 @@ import (
 	"skein/sql/internal/dialect"
 )
 
-// In FROM a ASOF JOIN b, PostgreSQL's grammar reads the word as an alias of a. It stays one unless
+// In FROM a ASOF JOIN b, PostgreSQL's grammar reads the word as an alias of a. In a client's statement
+// it is the keyword, unless the statement uses it as a name. In stored SQL it stays an alias unless
 // the statement would then be wrong: it has an ASOF that can be no alias, or it uses the name
 // that the alias would hide. FROM first and PIVOT also show that a statement is in DuckDB's dialect.
 
@@ -46,6 +47,7 @@ func (s *Statement) resolveAsOfJoins() {
 			doubtful, hidden = append(doubtful, j), append(hidden, name)
 		} else {
 			keyword = true
+			s.joins = append(s.joins, keywordJoin{j, s.Offset(marker.Location)})
 		}
 	}
 	if doubtful == nil {
@@ -54,17 +56,22 @@ func (s *Statement) resolveAsOfJoins() {
 	keyword = keyword || slices.ContainsFunc(FindAll[*pgquery.ResTarget](s.Tree), func(t *pgquery.ResTarget) bool {
 		return s.Added(t.Location) && (s.WordAt(t.Location) == "from" || dialect.PivotVerbs[s.WordAt(t.Location)] != "")
 	})
-	used := false
-	eachQualifier(s.Tree.ProtoReflect(), nil, nil, func(name string, visible []string) {
-		used = used || name == "asof"
-		keyword = keyword || slices.Contains(hidden, name) && !slices.Contains(visible, name)
+	used, whole := false, false
+	eachReference(s.Tree.ProtoReflect(), nil, nil, func(ref *pgquery.ColumnRef, visible []string) {
+		whole = whole || ref.Fields[0].GetString_().GetSval() == "asof"
+		for _, name := range qualifiers(ref, visible) {
+			used = used || name == "asof"
+			keyword = keyword || slices.Contains(hidden, name) && !slices.Contains(visible, name)
+		}
 	})
+	keyword = keyword || !s.stored && !whole
 	for _, j := range doubtful {
 		switch alias, _ := lastEntry(j.Larg); {
 		case used && len(doubtful) == 1:
 			j.Rtindex = 0
 		case keyword && !used:
 			*alias = nil
+			s.joins = append(s.joins, keywordJoin{j, s.Offset(j.Rtindex)})
 		default:
 			j.Rtindex = -j.Rtindex
 		}
@@ -98,21 +105,27 @@ func lastEntry(n *pgquery.Node) (alias **pgquery.Alias, name string) {
 	return alias, name
 }
 
-// eachQualifier calls fn for each name that qualifies a column, with the names of the FROM entries
+// qualifiers returns the parts of a reference that may name an entry of FROM.
+func qualifiers(ref *pgquery.ColumnRef, visible []string) (names []string) {
+	if len(ref.Fields) > 1 {
+		names = append(names, ref.Fields[0].GetString_().GetSval())
+	}
+	if len(ref.Fields) > 2 && !slices.Contains(visible, names[0]) { // after a schema
+		names = append(names, ref.Fields[1].GetString_().GetSval())
+	}
+	return names
+}
+
+// eachReference calls fn for each column reference, with the names of the FROM entries
 // that the column may see. outer are those of visible that belong to the queries around m's own.
-func eachQualifier(m protoreflect.Message, outer, visible []string, fn func(name string, visible []string)) {
+func eachReference(m protoreflect.Message, outer, visible []string, fn func(ref *pgquery.ColumnRef, visible []string)) {
 	enter := func(target *pgquery.RangeVar, from ...*pgquery.Node) {
-		outer, visible = visible, append(slices.Clip(visible), cmp.Or(target.GetAlias().GetAliasname(), target.GetRelname()))
+		outer, visible = visible, append(appendKeywordEntries(slices.Clip(visible), from...), cmp.Or(target.GetAlias().GetAliasname(), target.GetRelname()))
 		visible = appendEntryNames(visible, from...)
 	}
 	switch n := m.Interface().(type) {
 	case *pgquery.ColumnRef:
-		if len(n.Fields) > 1 {
-			fn(n.Fields[0].GetString_().GetSval(), visible)
-		}
-		if len(n.Fields) > 2 && !slices.Contains(visible, n.Fields[0].GetString_().GetSval()) { // after a schema
-			fn(n.Fields[1].GetString_().GetSval(), visible)
-		}
+		fn(n, visible)
 	case *pgquery.SelectStmt:
 		enter(nil, n.FromClause...)
 	case *pgquery.InsertStmt:
@@ -133,12 +146,12 @@ func eachQualifier(m protoreflect.Message, outer, visible []string, fn func(name
 		case field.Message() == nil:
 		case field.IsList():
 			for i := range value.List().Len() {
-				eachQualifier(value.List().Get(i).Message(), outer, visible, fn)
+				eachReference(value.List().Get(i).Message(), outer, visible, fn)
 			}
 		case field.Name() == "with_clause", field.FullName() == "pg_query.InsertStmt.select_stmt":
-			eachQualifier(value.Message(), outer, outer, fn)
+			eachReference(value.Message(), outer, outer, fn)
 		default:
-			eachQualifier(value.Message(), outer, visible, fn)
+			eachReference(value.Message(), outer, visible, fn)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// asOfReadings has the reading of ASOF at the outermost join of each text.
+// asOfReadings has the reading of ASOF at the outermost join of each stored text.
 var asOfReadings = map[string]string{
 	"SELECT FROM a x ASOF JOIN b USING (t)":                                   "keyword",
 	"SELECT FROM a ASOF LEFT OUTER JOIN b ON a.t > b.t":                       "keyword",
@@ -31,9 +31,9 @@ var asOfReadings = map[string]string{
 	`SELECT asof FROM a CROSS JOIN "ASOF" JOIN b USING (t)`:                   "name",
 }
 
-func TestAsOfIsAKeywordOnlyWhereItCanBeNoName(t *testing.T) {
+func TestStoredAsOfIsAKeywordOnlyWhereItCanBeNoName(t *testing.T) {
 	for text, want := range asOfReadings {
-		statements, err := Parse(text)
+		statements, err := Stored(text)
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
@@ -56,7 +56,7 @@ func FuzzAsOfJoin(f *testing.F) {
 	}
 	f.Add("SELECT lag(x IGNORE NULLS) OVER w, lag(x) RESPECT NULLS OVER w FROM t")
 	f.Fuzz(func(t *testing.T, text string) {
-		statements, err := Parse(text)
+		statements, err := Stored(text)
 		// Other rewrites, of placeholders for example, apply to the text without the word too.
 		s, scanErr := scan(text, true)
 		if scanErr != nil || !s.asOf || s.longNames || s.database || strings.ContainsAny(text, "?;") || !strings.HasPrefix(text, "SELECT ") {

@@ -108,6 +108,7 @@ func (s *Statement) resolveSemiJoins() {
 		marker := cross.GetRarg().GetRangeVar()
 		if kind, ok := semiJoins[marker.GetRelname()]; ok && s.Added(marker.Location) {
 			j.Larg, j.Jointype = cross.Larg, kind
+			s.joins = append(s.joins, keywordJoin{j, s.Offset(marker.Location)})
 		}
 	}
 }

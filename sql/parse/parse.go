@@ -30,8 +30,11 @@ type Statement struct {
 	// Parameterized says that the request has a placeholder or a $n parameter.
 	Parameterized bool
 
-	rewritten dialect.Rewritten // what the grammar saw
-	columns   bool              // the request may call COLUMNS
+	rewritten dialect.Rewritten     // what the grammar saw
+	columns   bool                  // the request may call COLUMNS
+	stored    bool                  // the text comes from the catalog
+	keywords  []dialect.BareKeyword // of the request
+	joins     []keywordJoin
 }
 
 // WithTree returns a copy for a statement that is part of this one.
@@ -67,12 +70,18 @@ func (s *Statement) Source(from, to int32) string {
 // none. Errors are *sqlstate.Error: SyntaxError with the position and the token
 // that the grammar did not expect, ProgramLimitExceeded for texts too large or
 // too deeply nested, InvalidByteSequence for what is not UTF-8 text.
-func Parse(text string) ([]*Statement, error) { return parseText(text, true) }
+func Parse(text string) ([]*Statement, error) { return parseText(text, true, false) }
+
+// Stored is Parse for the query of a view, a function or a policy. See ForStorage.
+func Stored(text string) ([]*Statement, error) { return parseText(text, true, true) }
+
+// IsStored reports whether the statement comes from Stored.
+func (s *Statement) IsStored() bool { return s.stored }
 
 // WithoutPlaceholders is Parse for a text in which `?` is always an operator, as in PostgreSQL.
-func WithoutPlaceholders(text string) ([]*Statement, error) { return parseText(text, false) }
+func WithoutPlaceholders(text string) ([]*Statement, error) { return parseText(text, false, false) }
 
-func parseText(text string, placeholders bool) ([]*Statement, error) {
+func parseText(text string, placeholders, stored bool) ([]*Statement, error) {
 	s, err := scan(text, placeholders)
 	if err != nil {
 		return nil, err
@@ -80,7 +89,15 @@ func parseText(text string, placeholders bool) ([]*Statement, error) {
 	if err := s.checkPlaceholders(); err != nil {
 		return nil, err
 	}
-	rewritten := s.rewrite()
+	if s.stored = stored; s.bareWords && !stored {
+		return s.withBareKeywords()
+	}
+	return s.parse(nil)
+}
+
+// parse runs the grammar on the text, in which the given words are keywords.
+func (s *scanner) parse(keywords []dialect.BareKeyword) ([]*Statement, error) {
+	text, rewritten := s.text, s.rewrite(keywords...)
 	parse := guardedParse
 	if s.longNames {
 		parse = parseLongNames
@@ -121,7 +138,7 @@ func parseText(text string, placeholders bool) ([]*Statement, error) {
 		form := s.opening(rewritten.Original(int(raw.StmtLocation))).Form
 		statements = append(statements, &Statement{
 			Tree: raw.Stmt, Describes: descriptions[form], ReplacesTable: form == dialect.ReplaceTable, Verb: verbs[form],
-			Text: text, rewritten: rewritten, columns: s.columns,
+			Text: text, rewritten: rewritten, columns: s.columns, stored: s.stored, keywords: keywords,
 			Start: rewritten.Original(int(raw.StmtLocation)), End: end, Parameterized: s.numbered || len(s.placeholders) > 0,
 		})
 		if s.asOf {
@@ -130,7 +147,7 @@ func parseText(text string, placeholders bool) ([]*Statement, error) {
 		if s.operators {
 			statements[len(statements)-1].restoreOperators()
 		}
-		if extended && rewritten.HasNew() {
+		if s.bareWords {
 			statements[len(statements)-1].resolveSemiJoins()
 		}
 		if reshaped {

@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -36,6 +37,8 @@ type scanner struct {
 	database     bool  // the text may name the database
 	longNames    bool  // the text has a name of more than MaxNameBytes
 	asOf         bool  // the text has the word ASOF
+	bareWords    bool  // the text has the word SEMI, ANTI or QUALIFY
+	stored       bool  // the text comes from the catalog
 	literal      bool  // no `?` is a placeholder
 	columns      bool  // the text may call COLUMNS
 	operators    bool  // the text has one of DuckDB's operators
@@ -159,6 +162,9 @@ func (s *scanner) keyword(word string, t sqllex.Token) {
 		ahead := s.lexer
 		s.columns = s.columns || ahead.Next().Text == "("
 		s.link()
+	case "semi", "anti", "qualify":
+		s.bareWords = true
+		s.link()
 	case "asof":
 		s.asOf = true
 		s.link()
@@ -268,8 +274,14 @@ func (s *scanner) close(kind byte) {
 	s.link()
 }
 
-// rewrite makes the edits that every text needs.
-func (s *scanner) rewrite() dialect.Rewritten { return dialect.Rewritten{SQL: s.text}.Apply(s.edits) }
+// rewrite makes the edits that every text needs, and those of some keywords.
+func (s *scanner) rewrite(keywords ...dialect.BareKeyword) dialect.Rewritten {
+	edits := slices.Clip(s.edits)
+	for _, w := range keywords {
+		edits = append(edits, w.Edit)
+	}
+	return dialect.Rewritten{SQL: s.text}.Apply(edits)
+}
 
 // characters is the 1-based character position of a byte offset.
 func characters(text string, at int) int {

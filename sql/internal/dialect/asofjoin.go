@@ -10,11 +10,7 @@ import (
 // AsOfMarker is the name of the table that stands for the word ASOF.
 const AsOfMarker = "ASOF"
 
-var (
-	// beforeAsOfName are the reserved tokens after which asof is a name.
-	beforeAsOfName = strings.Fields(`( [ , : select distinct all returning as from join only using on and or not like ilike to collate`)
-	joinKinds      = strings.Fields("inner left right full")
-)
+var joinKinds = strings.Fields("inner left right full")
 
 // AsOfJoins returns the edits that rewrite
 //
@@ -25,10 +21,8 @@ var (
 // sorted offsets of the question marks that are no operators.
 func AsOfJoins(sql string, placeholders []int) []Edit {
 	x := tokenize(sql)
+	x.markPlaceholders(placeholders)
 	for i, t := range x.keywords() {
-		if _, found := slices.BinarySearch(placeholders, t.End()-1); found && isOperator(t) {
-			x.tokens[i].Kind = sqllex.Parameter
-		}
 		if x.beginsAsOfJoin(i) {
 			x.replace(t, `CROSS JOIN "`+AsOfMarker+`"`)
 		}
@@ -47,12 +41,14 @@ func (x *text) beginsAsOfJoin(i int) bool {
 			next++
 		}
 	}
-	switch previous := x.at(i - 1); {
-	case x.word(next) != "join", isOperator(previous), x.are(i-3, "at", "time", "zone"):
-		return false
-	case previous.word == "escape": // a table, or the keyword of LIKE
-		return x.word(i-2) == "." || slices.Contains(beforeAsOfName, x.word(i-2))
-	default:
-		return isName(previous) && x.word(i-2) == "." || !slices.Contains(beforeAsOfName, previous.word)
+	return x.word(next) == "join" && x.followsEntry(i)
+}
+
+// markPlaceholders turns the operators that end in a placeholder into parameters.
+func (x *text) markPlaceholders(placeholders []int) {
+	for i, t := range x.tokens {
+		if _, found := slices.BinarySearch(placeholders, t.End()-1); found && isOperator(t) {
+			x.tokens[i].Kind = sqllex.Parameter
+		}
 	}
 }

@@ -10,7 +10,7 @@
 //     refused, and must leave alone PostgreSQL's own constructs in it. Each is one pass, in
 //     which the placeholders are numbered and the earlier rewrites are made.
 //
-// AsOfJoins and Operator are of neither kind, because the grammar accepts their tokens with another meaning.
+// AsOfJoins, BareKeywords and Operator are of neither kind, because the grammar accepts their tokens with another meaning.
 //
 // It may import sqllex only.
 package dialect

@@ -22,10 +22,12 @@ func semiJoin(x *text) {
 	}
 	for i, t := range x.keywords() {
 		if x.beginsSemiJoin(i) && !aliases[i] && x.endsOperand(i-1) && x.word(i-1) != "ordinality" {
-			x.replace(t, `CROSS JOIN "`+strings.ToUpper(t.word)+`"`)
+			x.replace(t, semiMarker(t))
 		}
 	}
 }
+
+func semiMarker(t token) string { return `CROSS JOIN "` + strings.ToUpper(t.word) + `"` }
 
 func (x *text) beginsSemiJoin(i int) bool {
 	return x.are(i, "semi", "join") || x.are(i, "anti", "join")

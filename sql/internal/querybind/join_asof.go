@@ -27,7 +27,7 @@ func (b *Binder) isAsOf(j *pgquery.JoinExpr, left *Source) bool {
 	}
 	// The name of the table may stand for a struct column, and then does not rule out the alias.
 	namesakes := find(left.Scope.Columns, parse.NameBeforeAsOf(j))
-	if !alias && slices.ContainsFunc(namesakes, func(c ScopeColumn) bool { return c.Type.ID() == arrow.STRUCT }) {
+	if !alias && b.Statement().IsStored() && slices.ContainsFunc(namesakes, func(c ScopeColumn) bool { return c.Type.ID() == arrow.STRUCT }) {
 		last := left.Scope.Relations[len(left.Scope.Relations)-1]
 		last.Alias, last.Schema, alias = "asof", "", true
 	}
