@@ -14,6 +14,8 @@ type Declared struct {
 	Digits int `json:"digits,omitempty"`
 	// Plain marks a NUMERIC without a precision under PostgreSQL's rules, whichever decimal type stores it.
 	Plain bool `json:"plain,omitempty"`
+	// Integer marks a float or a decimal that a query has computed, and that is an integer in DuckDB. The operator // truncates it.
+	Integer bool `json:"integer,omitempty"`
 	// Fields are those of an INTERVAL, such as "day to second".
 	Fields string `json:"fields,omitempty"`
 	// Collation is the name in a COLLATE clause. All collations order by bytes.

@@ -31,7 +31,7 @@ func (b *Bound) ParamUse(i int) ParamUse {
 	if i >= len(b.uses) {
 		return 0
 	}
-	return b.uses[i]
+	return b.uses[i] &^ typecheck.ParamPlain
 }
 
 // DependsOnParamTypes reports whether binding fails after it has guessed the type of a

@@ -84,6 +84,7 @@ func (n *insertion) files(request FileRequest, filtered bool) (planner.Node, err
 		if filtered {
 			c.Nullable, c.MaxLength = true, 0
 		}
+		c.Declared.Plain = ColumnPlaces(&c, n.Session.NumericRules) != nil && n.Types.Places.Checkable()
 		request.Columns = append(request.Columns, c)
 	}
 	scan, err := n.Files.ScanFiles(request, -1)

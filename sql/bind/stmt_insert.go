@@ -330,7 +330,7 @@ func (n *insertion) query(sel *pgquery.SelectStmt) (planner.Node, error) {
 		if targets := sel.TargetList; len(targets) == len(values) {
 			location = targets[i].GetResTarget().GetLocation()
 		}
-		values[i] = n.At(planner.ColumnOf(schema, i), location)
+		values[i] = n.Types.Traits.Set(n.At(planner.ColumnOf(schema, i), location), out.Traits(i))
 		if n.byName && out.Untyped(i) {
 			values[i] = n.At(n.Types.Cast(values[i], n.table.Columns[n.columns[i]].Type, location), location)
 		}

@@ -13,6 +13,7 @@ import (
 	"skein/exec"
 	"skein/internal/arrowtype"
 	"skein/internal/assign"
+	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -97,6 +98,16 @@ func (a *Argument) MayBeRoundedBigInt() bool {
 		}
 	}
 	return false
+}
+
+// CheckPlaces applies a check, which may be nil, to the values.
+func (a *Argument) CheckPlaces(check *casts.PlacesCheck) error {
+	for i := 0; i < len(a.chunks) && check != nil; i++ {
+		if err := check.Vector(a.chunks[i]); err != nil {
+			return a.named(err)
+		}
+	}
+	return nil
 }
 
 // named adds the parameter's name to an error.

@@ -16,6 +16,7 @@ import (
 	"skein/internal/assign"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
+	"skein/internal/exec/scalar/casts"
 	"skein/internal/staging"
 	"skein/planner"
 	"skein/sql"
@@ -35,9 +36,10 @@ type Converter struct {
 
 type columnConverter struct {
 	column *catalog.Column
-	source int             // field sent, -1 for a default
-	cast   *assign.Cast    // of the field
-	eval   *exec.Evaluator // of the default
+	source int                // field sent, -1 for a default
+	cast   *assign.Cast       // of the field
+	places *casts.PlacesCheck // of the field, or nil
+	eval   *exec.Evaluator    // of the default
 }
 
 // NewConverter returns a Converter for batches of the incoming schema. Values
@@ -78,7 +80,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		source, sent := sources[col.Name]
 		var err error
 		if sent {
-			cc.source = source
+			cc.source, cc.places = source, bind.ColumnPlaces(col, session.NumericRules)
 			cc.cast, err = assign.NewCast(col.Name, public[source], col.Type, session.Zone)
 		} else {
 			var def planner.Expr
@@ -172,7 +174,7 @@ func (c *Converter) Convert(rec arrow.RecordBatch) (*columnar.Batch, error) {
 		var v *columnar.Vector
 		var err error
 		if cc.cast != nil {
-			v, err = cc.cast.Apply(in.Cols[cc.source], nil)
+			v, err = cc.places.Before(cc.cast.Apply)(in.Cols[cc.source], nil)
 		} else {
 			v, err = cc.eval.Eval(in)
 		}

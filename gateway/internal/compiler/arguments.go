@@ -139,6 +139,11 @@ func (c *Compiler) Apply(ctx context.Context, tx *txn.Transaction, st *Statement
 	if err != nil {
 		return nil, nil, err
 	}
+	for i := range args.Columns {
+		if err := args.Columns[i].CheckPlaces(st.Bound.ParamPlaces(i)); err != nil {
+			return nil, nil, err
+		}
+	}
 	sets, err := caster.Literals(args, st.Params(), st.Scope.Zone)
 	if err == nil {
 		st, err = c.withTimes(ctx, tx, st, sets)

@@ -140,6 +140,8 @@ func tableSchema(columns []catalog.Column) *arrow.Schema {
 		fields[i] = arrow.Field{Name: c.Name, Type: c.Type, Nullable: c.Nullable}
 		if c.MaxLength > 0 {
 			fields[i].Metadata = arrow.NewMetadata([]string{reader.MaxLengthKey}, []string{strconv.Itoa(c.MaxLength)})
+		} else if c.Declared.Plain {
+			fields[i].Metadata = arrow.NewMetadata([]string{reader.PlainNumericKey}, []string{"true"})
 		}
 	}
 	return arrow.NewSchema(fields, nil)

@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/exec/scalar/casts"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -48,7 +49,7 @@ type copyColumn struct {
 	values   *columnar.Builder
 	defaults *columnar.Builder // with the option DEFAULT
 	binary   decoder
-	parser   *parser
+	parse    casts.Conversion
 }
 
 // NewCopyReader returns the reader of a statement's data. Receive returns the next CopyData, which must stay
@@ -61,7 +62,9 @@ func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) 
 	for _, at := range b.Columns {
 		c := copyColumn{Column: &b.Table.Columns[at]}
 		built := catalog.Text
-		if c.parser = newParser(c.Type, style); b.Format.Binary {
+		parser := newParser(c.Type, style)
+		c.parse = bind.ColumnPlaces(c.Column, catalog.PostgreSQLNumerics).Before(func(v *columnar.Vector, _ []int32) (*columnar.Vector, error) { return parser.parse(v) })
+		if b.Format.Binary {
 			built, c.binary = decodedType(c.Type), binaryDecoder(c.Type, oidOf(c.Type))
 		}
 		if c.values, err = columnar.NewBuilder(built); err == nil && b.Format.Default != nil {
@@ -105,7 +108,7 @@ func (r *CopyReader) Next() (*columnar.Batch, error) {
 func (r *CopyReader) batch() (*columnar.Batch, error) {
 	b := &columnar.Batch{Len: len(r.lines)}
 	for _, c := range r.columns {
-		v, err := c.parser.parse(c.values.Vector())
+		v, err := c.parse(c.values.Vector(), nil)
 		if err != nil {
 			return nil, r.firstInvalid(err)
 		}
@@ -125,12 +128,12 @@ func (r *CopyReader) firstInvalid(ofBatch error) error {
 	end := len(r.lines)
 	for _, c := range r.columns {
 		all := c.values.Vector()
-		if _, err := c.parser.parse(all); err == nil {
+		if _, err := c.parse(all, nil); err == nil {
 			continue
 		}
 		for row := 0; row < end; row++ {
 			one := columnar.Gather(all, []int32{int32(row)}, nil)
-			if _, err := c.parser.parse(one); err != nil {
+			if _, err := c.parse(one, nil); err != nil {
 				r.err, r.where, end = err, r.place(r.lines[row])+", column "+c.Name, row
 				if !r.format.Binary {
 					r.where += excerpt(one.BytesAt(0))

@@ -359,7 +359,7 @@ func (u *union) layOut(file int, d *Dataset) error {
 		if c.table != nil {
 			limit, _ := c.table.Metadata.GetValue(MaxLengthKey)
 			from.MaxLength, _ = strconv.Atoi(limit) // 0 without the key
-			from.NotNull = !c.table.Nullable
+			from.NotNull, from.PlainNumeric = !c.table.Nullable, c.table.Metadata.FindKey(PlainNumericKey) >= 0
 		}
 		l.Columns = append(l.Columns, from)
 		var bounds source.Bounds

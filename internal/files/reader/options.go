@@ -69,6 +69,9 @@ type Options struct {
 // MaxLengthKey is the field metadata with the length of a VARCHAR(n).
 const MaxLengthKey = "skein.max_length"
 
+// PlainNumericKey is the field metadata of a decimal that refuses the values that it would round.
+const PlainNumericKey = "skein.plain_numeric"
+
 // Option describes an option of Set.
 type Option struct {
 	Name, Help string

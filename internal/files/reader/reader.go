@@ -20,6 +20,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/coltype"
+	"skein/internal/exec/scalar/casts"
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
 	"skein/internal/files/textrows"
@@ -95,6 +97,8 @@ type Source struct {
 	// The constraints of a table's column.
 	NotNull   bool `json:",omitempty"`
 	MaxLength int  `json:",omitempty"`
+	// PlainNumeric refuses the values that would be rounded. It needs the gate compat.NumericChecks.
+	PlainNumeric bool `json:",omitempty"`
 
 	guessedFrom *textcol.Profile // the values that Inspect has seen, if it has not seen all
 }
@@ -190,4 +194,13 @@ func prefixed(e *sqlstate.Error, format string, args ...any) *sqlstate.Error {
 	out := *e
 	out.Message = fmt.Sprintf(format, args...) + ": " + e.Message
 	return &out
+}
+
+// places returns the check of the values for a column of a type, or nil if it needs none.
+func (s Source) places(dt arrow.DataType) *casts.PlacesCheck {
+	leaf, _ := coltype.Leaf(dt)
+	if d, ok := leaf.(arrow.DecimalType); ok && s.PlainNumeric {
+		return &casts.PlacesCheck{Scale: int(d.GetScale())}
+	}
+	return nil
 }

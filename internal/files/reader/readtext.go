@@ -191,6 +191,7 @@ func newConversion(r *request) (*conversion, error) {
 		if c.converters[i], err = textcol.NewConverter(out.Name, out.Type, out.from.Spelling, &r.layout.Conventions); err != nil {
 			return nil, err
 		}
+		c.converters[i].Places = out.from.places(out.Type)
 	}
 	return c, nil
 }

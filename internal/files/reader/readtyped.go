@@ -139,7 +139,7 @@ func (t *typedBatches) Next() (*columnar.Batch, error) {
 				if v, err = t.shapes[i].column(v); err != nil {
 					return nil, inFile(t.file, err)
 				}
-				v = assign.Salvage(cast.Apply, v, t.fail(out.Name))
+				v = assign.Salvage(out.from.places(out.Type).Before(cast.Apply), v, t.fail(out.Name))
 			}
 			t.add(out, v)
 		}

@@ -47,6 +47,8 @@ type Converter struct {
 	// Nulls counts the values so far that were NULL by a detected spelling, such as NA.
 	// For an inferred type it stays 0, because Decide has told of them.
 	Nulls int64
+	// Places, unless nil, checks the values of a decimal before they are rounded.
+	Places *casts.PlacesCheck
 }
 
 // NewConverter returns the converter to a public type.
@@ -84,13 +86,20 @@ func newConverter(name string, dt arrow.DataType, s Spelling, conventions *Conve
 		c.convert = fixed(c, number(c, casts.ParseDouble))
 	case scalar.Decimal:
 		precision, scale, _ := kernel.DecimalParts(physical)
+		parse := func(p []byte) (i128.Int, error) {
+			x, err := casts.ParseDecimal(p, precision, scale)
+			if err == nil && c.Places != nil {
+				err = c.Places.Text(p)
+			}
+			return x, err
+		}
 		if kernel.IsDecimal64(physical) {
 			c.convert = fixed(c, number(c, func(p []byte) (int64, error) {
-				x, err := casts.ParseDecimal(p, precision, scale)
+				x, err := parse(p)
 				return int64(x.Lo), err
 			}))
 		} else {
-			c.convert = fixed(c, number(c, func(p []byte) (i128.Int, error) { return casts.ParseDecimal(p, precision, scale) }))
+			c.convert = fixed(c, number(c, parse))
 		}
 	case scalar.Date:
 		c.convert = fixed(c, dated(c, casts.ParseDate))
@@ -196,7 +205,7 @@ func (c *Converter) gather(typed bool, respell func(dst, p []byte, kind textrows
 
 // apply runs a conversion of vectors. After an error, it finds the failing rows one by one.
 func (c *Converter) apply(cast conversion, text *columnar.Vector, fail Fail) *columnar.Vector {
-	return assign.Salvage(cast, text, func(row int, err error) bool {
+	return assign.Salvage(c.Places.Before(cast), text, func(row int, err error) bool {
 		return fail(row, c.explain(c.cells[row*c.width].Text(c.data), err))
 	})
 }

@@ -4,11 +4,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -17,6 +20,7 @@ import (
 type ColumnResolver struct {
 	*syntax.Reporter
 	names *Resolver
+	types *typecheck.Checker
 	frame *frame // of the subquery that is being bound; nil outside
 	// groupingSets has the scopes of the SELECTs with grouping sets whose WHERE is bound.
 	groupingSets map[*Scope]*setOperands
@@ -36,7 +40,12 @@ func (b *ColumnResolver) candidate(c ScopeColumn, location int32) planner.Expr {
 	}
 	e := b.At(&planner.Column{Index: c.Index, Name: c.Name, DataType: c.Type, Null: c.Null}, location)
 	b.names.columns.offer(e, c.guard, location)
-	return e
+	// CREATE TABLE AS stores a sum of BIGINT as such a decimal, and release 0.4 did not mark it.
+	if d, ok := c.Type.(*arrow.Decimal128Type); ok && c.traits.Number == typecheck.AsTyped && b.types.Decimals.Rules == catalog.PostgreSQLNumerics &&
+		d.Precision == catalog.MaxDecimalPrecision && d.Scale == 0 {
+		c.traits.Number = typecheck.Integer
+	}
+	return b.types.Traits.Set(e, c.traits)
 }
 
 // columnRef resolves a possibly qualified column name.
@@ -179,7 +188,7 @@ func (b *ColumnResolver) starTargets(ref *pgquery.ColumnRef, s *Scope) ([]Target
 		}
 		for i, t := range outer {
 			b.names.read(t.Expr)
-			outer[i].Expr = b.At(f.refs.Ref(t.Expr, t.Name), ref.Location)
+			outer[i].Expr = b.types.Traits.Set(b.At(f.refs.Ref(t.Expr, t.Name), ref.Location), b.types.Traits.Of(t.Expr))
 		}
 		return outer, nil
 	}

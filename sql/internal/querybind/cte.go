@@ -46,10 +46,11 @@ type cte struct {
 
 	recursive bool // it may name itself
 	state     cteState
-	common    *planner.Common   // once bound, unless it is to be bound anew
-	fields    []arrow.Field     // of common
-	readAt    *pgquery.RangeVar // the last entry for which it was bound anew
-	working   *workingTable     // while the recursive term is bound
+	common    *planner.Common    // once bound, unless it is to be bound anew
+	fields    []arrow.Field      // of common
+	traits    []typecheck.Traits // of those fields
+	readAt    *pgquery.RangeVar  // the last entry for which it was bound anew
+	working   *workingTable      // while the recursive term is bound
 
 	// These serve a WITH clause that changes rows.
 	stepwise   bool           // the query belongs to such a clause
@@ -149,7 +150,7 @@ func (b *WithBinder) bindCTE(c *cte) error {
 	}
 	c.common = b.build.NewCTE(c.name, ir.FirstColumns(out.Node, len(out.Fields)))
 	c.common.Keep = c.mode == pgquery.CTEMaterialize_CTEMaterializeAlways
-	c.fields = out.Fields
+	c.fields, c.traits = out.Fields, out.traits
 	return nil
 }
 
@@ -212,7 +213,7 @@ func (b *WithBinder) cteReference(c *cte, r *pgquery.RangeVar) (*Source, error) 
 	}
 	c.references++
 	if c.common != nil {
-		out := &Output{Node: c.common.Scan(), Fields: append([]arrow.Field(nil), c.fields...)}
+		out := &Output{Node: c.common.Scan(), Fields: append([]arrow.Field(nil), c.fields...), traits: c.traits}
 		return b.names.subquery(out, rel, r.Alias)
 	}
 	out, err := b.cteQuery(c)

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/infobind"
@@ -44,6 +45,9 @@ type ExprBinder struct {
 	Clock bool // an expression reads the time of execution
 	sets  bool // an expression calls a set-returning function
 
+	depth   int       // of the expressions that are being bound
+	pending []operand // their operands so far
+
 	// picked has the column that each call of COLUMNS stands for at present.
 	picked map[*pgquery.FuncCall]planner.Expr
 
@@ -57,7 +61,11 @@ func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, 
 	build := ir.NewBuilder(report)
 	types := typecheck.New(report, build, session.Zone, params)
 	b := &ExprBinder{Reporter: report, Ctx: ctx, session: session, build: build, types: types, names: &Resolver{Reporter: report, Ctx: ctx}}
-	b.Columns = ColumnResolver{Reporter: report, names: b.names}
+	b.Columns = ColumnResolver{Reporter: report, names: b.names, types: types}
+	types.Places.Checkable = func() bool {
+		cluster, ok := b.names.Tables.(interface{ Compatibility() compat.Cluster })
+		return ok && cluster.Compatibility().Open(compat.NumericChecks)
+	}
 	b.aggregates = aggregateBinder{Reporter: report, types: types, columns: &b.Columns, operands: b}
 	b.windows = windowBinder{Reporter: report, types: types, aggregates: &b.aggregates, operands: b, constants: b}
 	b.sublinks = sublinkBinder{Reporter: report, types: types, build: build, columns: &b.Columns, operands: b, bindSubquery: subquery}
@@ -109,11 +117,29 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	if err := b.step(1); err != nil {
 		return nil, err
 	}
+	first, rounded := len(b.pending), b.types.Places.Rounded
+	b.types.Places.Rounded = rounded || c.stored || roundsOperands(n)
+	b.depth++
 	e, err := b.expr(n, c)
-	if sets := b.Columns.groupingSets[c.Scope]; sets != nil && err == nil {
-		sets.noteWritten(n, e)
+	b.depth--
+	parts := b.pending[first:]
+	if b.pending, b.types.Places.Rounded = b.pending[:first], rounded; err != nil {
+		return nil, err
 	}
-	return e, err
+	var before typecheck.Traits
+	sets := b.Columns.groupingSets[c.Scope]
+	if sets != nil && len(parts) == 1 {
+		before = b.types.Traits.Of(parts[0].expr)
+	}
+	traitRules{b.types.Traits, parts}.derive(n, e)
+	if sets != nil {
+		sets.noteWritten(n, e)
+		sets.noteSpelling(n, e, parts, before, b.types.Traits.Of(e))
+	}
+	if b.depth > 0 {
+		b.pending = append(b.pending, operand{n, e})
+	}
+	return e, nil
 }
 
 func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {

@@ -61,7 +61,7 @@ func (b *sublinkBinder) assignedRow(m *pgquery.MultiAssignRef, c *ExprContext) (
 		return nil, err
 	}
 	p := &planner.Project{Input: query.Node, Exprs: []planner.Expr{row}, Names: []string{"row"}}
-	return b.At(decorrelate.Scalar(p, outer, row.Type()), e.Location), nil
+	return b.types.Traits.Set(b.At(decorrelate.Scalar(p, outer, row.Type()), e.Location), typecheck.Traits{Fields: &query.traits}), nil
 }
 
 // bareValues returns the select list of a subquery that has no other clause and no star, or else nil.
@@ -93,7 +93,7 @@ func (b *sublinkBinder) sublink(e *pgquery.SubLink, c *ExprContext) (planner.Exp
 		if len(out.Fields) != 1 {
 			return nil, b.ErrorAt(sqlstate.SyntaxError, e.Location, "a subquery used as a value must return one column, not %d", len(out.Fields))
 		}
-		return b.At(decorrelate.Scalar(out.Node, outer, out.Fields[0].Type), e.Location), nil
+		return b.types.Traits.Set(b.At(decorrelate.Scalar(out.Node, outer, out.Fields[0].Type), e.Location), out.Traits(0)), nil
 	case pgquery.SubLinkType_ANY_SUBLINK, pgquery.SubLinkType_ALL_SUBLINK:
 		return b.quantified(e, out, outer, c)
 	case pgquery.SubLinkType_ARRAY_SUBLINK:
@@ -206,7 +206,11 @@ func (b *sublinkBinder) arraySubquery(query *Output, outer *decorrelate.OuterRef
 		return nil, err
 	}
 	node := &planner.Aggregate{Input: rows, Calls: []planner.AggCall{{Func: planner.ArrayAgg, OrderBy: order, DataType: dt, Name: "array"}}}
-	return b.types.Call("coalesce", []planner.Expr{b.At(decorrelate.Scalar(node, outer, dt), location), typecheck.EmptyArray(dt)}, location)
+	e, err := b.types.Call("coalesce", []planner.Expr{b.At(decorrelate.Scalar(node, outer, dt), location), typecheck.EmptyArray(dt)}, location)
+	if err != nil {
+		return nil, err
+	}
+	return b.types.Traits.Set(e, query.Traits(0)), nil
 }
 
 // subqueryBinder binds the SELECT of a subquery in an expression.

@@ -67,7 +67,7 @@ func (b *ColumnResolver) outerColumn(ref *pgquery.ColumnRef) (e planner.Expr, kn
 		return nil, true, b.ErrorAt(sqlstate.InvalidColumnReference, ref.Location, "%s must not refer to columns", f.context.noColumns)
 	}
 	name := syntax.Strings(ref.Fields)
-	return b.At(f.refs.Ref(found, name[len(name)-1]), ref.Location), true, nil
+	return b.types.Traits.Set(b.At(f.refs.Ref(found, name[len(name)-1]), ref.Location), b.types.Traits.Of(found)), true, nil
 }
 
 // inOwningQuery binds an aggregate or GROUPING in the innermost query whose columns its

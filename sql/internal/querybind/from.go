@@ -153,7 +153,7 @@ func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *c
 		}
 		node = out.Node
 		for i, f := range out.Fields {
-			rel.Columns[i].Type, rel.Columns[i].Null = f.Type, f.Nullable
+			rel.Columns[i].Type, rel.Columns[i].Null, rel.Columns[i].traits = f.Type, f.Nullable, out.Traits(i)
 		}
 	case t.View != nil && t.View.Unpopulated && !b.ReadsNoRows:
 		return nil, b.ErrorAt(sqlstate.ObjectNotInState, r.Location, "materialized view %s has not been populated", t.QualifiedName()).
@@ -206,7 +206,7 @@ func (b *Binder) derived(r *pgquery.RangeSubselect) (*Source, error) {
 // subquery makes a bound query a FROM entry.
 func (b *Resolver) subquery(out *Output, rel *Relation, alias *pgquery.Alias) (*Source, error) {
 	for i, f := range out.Fields {
-		rel.Columns = append(rel.Columns, ScopeColumn{Name: f.Name, Index: i, Type: f.Type, Null: f.Nullable})
+		rel.Columns = append(rel.Columns, ScopeColumn{Name: f.Name, Index: i, Type: f.Type, Null: f.Nullable, traits: out.Traits(i)})
 	}
 	if err := b.ApplyAlias(rel, alias); err != nil {
 		return nil, err

@@ -21,9 +21,10 @@ import (
 // functionEntry is a FROM entry of one or more function calls, bound but not yet planned.
 type functionEntry struct {
 	syntax  *pgquery.RangeFunction
-	rel     *Relation      // without columns
-	values  []planner.Expr // one per call; each contains a set
-	names   []string       // of the column of each call that returns no struct
+	rel     *Relation          // without columns
+	values  []planner.Expr     // one per call; each contains a set
+	names   []string           // of the column of each call that returns no struct
+	traits  []typecheck.Traits // of the values
 	notNull bool
 	sets    bool // a call returns a set
 	// expand, if not nil, plans an entry whose values are its operands. It keeps the columns of input.
@@ -87,6 +88,7 @@ func (b *Binder) functionEntry(r *pgquery.RangeFunction, s *Scope) (*functionEnt
 			if err != nil {
 				return nil, err
 			}
+			entry.traits = append(entry.traits, b.Types.Traits.Of(e))
 			if typecheck.HasSet(e) {
 				entry.sets = true
 			} else { // an ordinary function has one row
@@ -169,6 +171,9 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 	for i, c := range columns {
 		p.Exprs, p.Names = append(p.Exprs, c.Expr), append(p.Names, c.Name)
 		rel.Columns = append(rel.Columns, ScopeColumn{Name: c.Name, Index: i, Type: c.Expr.Type(), Null: c.Expr.Nullable()})
+		if i < len(entry.traits) && !slices.ContainsFunc(entry.values, func(e planner.Expr) bool { return e.Type().ID() == arrow.STRUCT }) {
+			rel.Columns[i].traits = entry.traits[i]
+		}
 	}
 	if err := b.ApplyAlias(rel, entry.syntax.Alias); err != nil {
 		return nil, err

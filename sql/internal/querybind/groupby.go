@@ -170,5 +170,5 @@ func (s *Selection) groupingKeys(g *grouping, n *pgquery.Node) ([]int, error) {
 // repeatsOutput reports whether e is an output column that equals an earlier one.
 func (s *Selection) repeatsOutput(e planner.Expr) bool {
 	at := slices.IndexFunc(s.Targets, func(t Target) bool { return t.Expr == e })
-	return at > 0 && slices.ContainsFunc(s.Targets[:at], func(t Target) bool { return planner.EqualExpr(t.Expr, e) })
+	return at > 0 && slices.ContainsFunc(s.Targets[:at], func(t Target) bool { return s.sameOutput(t.Expr, e) })
 }

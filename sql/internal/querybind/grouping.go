@@ -2,6 +2,7 @@ package querybind
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -140,14 +141,25 @@ func (g *grouping) keyOf(e planner.Expr) int {
 	if slices.Contains(g.repeated, e) {
 		return slices.Index(g.keys, e)
 	}
-	found := -1
+	// Among equal keys, the one that is written as e comes first, and a repeated one last.
+	found, least := -1, math.MaxInt
 	for i, k := range g.keys {
-		switch {
-		case !planner.EqualExpr(k, e):
-		case !slices.Contains(g.repeated, k):
+		if !g.b.Types.Places.Equal(k, e) {
+			continue
+		}
+		depth := g.operands.depth(e, k)
+		if depth < 0 {
+			depth = math.MaxInt16
+		}
+		rank := 2 * depth
+		if slices.Contains(g.repeated, k) {
+			rank++
+		}
+		if rank == 0 {
 			return i
-		case found < 0:
-			found = i
+		}
+		if rank < least {
+			found, least = i, rank
 		}
 	}
 	return found
@@ -224,8 +236,9 @@ func isConstant(e planner.Expr) bool {
 // setOperands collects what may stand for a key of grouping sets, while the clauses are bound that
 // read the groups. The keys themselves are bound later, because GROUP BY may name output columns.
 type setOperands struct {
-	written map[planner.Expr]bool  // the expressions that the text of the query has
-	named   map[*pgquery.Node]bool // the entries of the select list that GROUP BY names
+	written   map[planner.Expr]bool       // the expressions that the text of the query has
+	spellings map[planner.Expr][]spelling // of each, with one more for each part around it that has vanished
+	named     map[*pgquery.Node]bool      // the entries of the select list that GROUP BY names
 }
 
 // expectSets gives the scope its setOperands if the SELECT has grouping sets.
@@ -233,7 +246,7 @@ func (s *Selection) expectSets() {
 	if !slices.ContainsFunc(s.Stmt.GroupClause, func(n *pgquery.Node) bool { return n.GetGroupingSet() != nil }) {
 		return
 	}
-	sets := &setOperands{written: map[planner.Expr]bool{}, named: map[*pgquery.Node]bool{}}
+	sets := &setOperands{written: map[planner.Expr]bool{}, named: map[*pgquery.Node]bool{}, spellings: map[planner.Expr][]spelling{}}
 	names, positions := map[string]bool{}, map[int]bool{}
 	var collect func(keys []*pgquery.Node)
 	collect = func(keys []*pgquery.Node) {

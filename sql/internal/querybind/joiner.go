@@ -201,7 +201,7 @@ func (b *Joiner) mergedColumn(kind planner.JoinKind, out *Source, l, r ScopeColu
 	p.Exprs, p.Names = append(p.Exprs, value), append(p.Names, l.Name)
 	out.Node = p
 	out.Width++
-	return ScopeColumn{Name: l.Name, Index: out.Width - 1, Type: value.Type(), Null: value.Nullable()}, nil
+	return ScopeColumn{Name: l.Name, Index: out.Width - 1, Type: value.Type(), Null: value.Nullable(), traits: typecheck.Either(l.traits, l.Type, r.traits, r.Type)}, nil
 }
 
 func (b *Joiner) usingColumn(columns []ScopeColumn, name, side string, location int32) (ScopeColumn, error) {

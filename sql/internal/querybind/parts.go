@@ -39,7 +39,7 @@ func (b *partBinder) firstPart(e planner.Expr, steps []*pgquery.Node, bind value
 	}
 	if steps[0].GetAIndices() == nil {
 		if p.field, err = b.types.Parts.FieldIndex(e, cmp.Or(steps[0].GetString_().GetSval(), "*"), location); err == nil {
-			p.value = typecheck.Field(e, p.field)
+			p.value = b.types.Traits.Set(typecheck.Field(e, p.field), b.types.Traits.Of(e).Field(p.field))
 		}
 		return p, steps[1:], err
 	}
@@ -74,6 +74,9 @@ func (b *partBinder) firstPart(e planner.Expr, steps []*pgquery.Node, bind value
 		p.value, err = b.jsonSubscript(e, p.bounds[0], location)
 	default:
 		p.value, err = b.types.Parts.Subscript(e, p.bounds[0], location)
+	}
+	if err == nil {
+		b.types.Traits.Set(p.value, b.types.Traits.Of(e))
 	}
 	return p, rest, err
 }

@@ -11,6 +11,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/pivotbind"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -167,10 +168,10 @@ func (s pivotBinder) condense(clause *pivotbind.Clause, groups []Target, keys, v
 	}
 	scope := &Scope{}
 	for i, f := range out.Fields {
-		scope.Columns = append(scope.Columns, ScopeColumn{Name: strconv.Itoa(i), Index: i, Type: f.Type, Null: f.Nullable})
+		scope.Columns = append(scope.Columns, ScopeColumn{Name: strconv.Itoa(i), Index: i, Type: f.Type, Null: f.Nullable, traits: out.Traits(i)})
 	}
 	for i := range groups {
-		groups[i].Expr = planner.ColumnOf(out.Node.Schema(), i)
+		groups[i].Expr = s.Types.Traits.Set(planner.ColumnOf(out.Node.Schema(), i), out.Traits(i))
 	}
 	clause.ReadCondensed(NamesOf(scope.Columns)[len(groups):], counts)
 	return s.over(&Source{out.Node, scope, len(out.Fields)}), nil
@@ -219,14 +220,23 @@ func (s pivotBinder) unpivot() (*Output, error) {
 		read = append(read, row.Values...)
 	}
 	p := &planner.Project{Input: s.Node}
+	var traits []typecheck.Traits
 	for _, t := range s.unreadColumns(read, clause.Location) {
-		p.Exprs, p.Names = append(p.Exprs, t.Expr), append(p.Names, t.Name)
+		p.Exprs, p.Names, traits = append(p.Exprs, t.Expr), append(p.Names, t.Name), append(traits, s.Types.Traits.Of(t.Expr))
 	}
 	node, err := clause.Unpivot(s.Types, p, rows)
 	if err != nil {
 		return nil, err
 	}
-	return &Output{Node: node, Fields: node.Schema().Fields()}, nil
+	out := &Output{Node: node, Fields: node.Schema().Fields(), traits: append(traits, typecheck.Traits{})}
+	for i := range len(out.Fields) - len(out.traits) {
+		values := make([]planner.Expr, len(rows))
+		for r, row := range rows {
+			values[r] = row.Values[i]
+		}
+		out.traits = append(out.traits, s.Types.Traits.OneOf(values...))
+	}
+	return out, nil
 }
 
 // unpivotEntry binds one entry after IN, or a star with its modifiers.

@@ -12,6 +12,7 @@ import (
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -21,13 +22,14 @@ type workingTable struct {
 	id     planner.CommonID
 	name   string
 	fields []arrow.Field
+	traits []typecheck.Traits // of the first term
 	// traversal is nil without SEARCH and CYCLE.
 	traversal *traversal
 }
 
 func (w *workingTable) scan() *Output {
 	fields := append([]arrow.Field(nil), w.fields...)
-	return &Output{Node: &planner.WorkingScan{ID: w.id, Name: w.name, Fields: arrow.NewSchema(w.fields, nil)}, Fields: fields}
+	return &Output{Node: &planner.WorkingScan{ID: w.id, Name: w.name, Fields: arrow.NewSchema(w.fields, nil)}, Fields: fields, traits: w.traits}
 }
 
 // isRecursive reports whether a WITH query names itself, and checks that it does
@@ -224,6 +226,9 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 		return nil, err
 	}
 	c.working = &workingTable{id: node.ID, name: c.name, traversal: walk}
+	for i, f := range seed.Fields {
+		c.working.traits = append(c.working.traits, typecheck.Traits{Number: seed.Traits(i).Resolved(f.Type).Number, Plain: true})
+	}
 	defer func() { c.working = nil }()
 	term := q.Rarg
 	if walk != nil {
@@ -248,7 +253,7 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 	if node.Step, err = b.asColumns(c, step, fields); err == nil && walk != nil {
 		node.Step, err = walk.extend(node.Step)
 	}
-	return &Output{Node: node, Fields: fields}, err
+	return &Output{Node: node, Fields: fields, traits: eitherTraits(seed, step)}, err
 }
 
 // recursiveType is the type of a column of a recursion that begins with a type:

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/pgtypes"
 	"skein/planner"
+	"skein/sql/internal/typecheck"
 )
 
 // ScopeColumn is a column that expressions can name: ordinal index of the
@@ -20,7 +21,8 @@ type ScopeColumn struct {
 	Type  arrow.DataType
 	Null  bool
 
-	guard *columnGuard // nil if reading the column takes no privilege of its own
+	traits typecheck.Traits
+	guard  *columnGuard // nil if reading the column takes no privilege of its own
 }
 
 // hidden reports whether a star omits the column.

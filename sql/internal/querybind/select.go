@@ -16,8 +16,9 @@ import (
 type Output struct {
 	Node    planner.Node
 	Fields  []arrow.Field
-	places  []int // the places that each column needs in a UNION; nil if unknown
-	untyped []int // the columns that are text only for lack of a context
+	places  []int              // the places that each column needs in a UNION; nil if unknown
+	untyped []int              // the columns that are text only for lack of a context
+	traits  []typecheck.Traits // nil if unknown
 }
 
 // Target is one output column of a SELECT.
@@ -36,13 +37,14 @@ type Selection struct {
 	Node    planner.Node
 	Context *ExprContext // of the select list
 	Targets []Target
-	keys    []planner.SortKey // over targets, hidden ones last
-	visible int               // targets before the hidden ones
-	places  []int             // see Output
-	untyped []int             // see Output
-	types   []arrow.DataType  // of the visible targets as they were bound
-	on      []int             // targets of DISTINCT ON
-	check   planner.Expr      // stands for the HAVING of a PIVOT, or is nil
+	keys    []planner.SortKey  // over targets, hidden ones last
+	visible int                // targets before the hidden ones
+	places  []int              // see Output
+	untyped []int              // see Output
+	traits  []typecheck.Traits // see Output
+	types   []arrow.DataType   // of the visible targets as they were bound
+	on      []int              // targets of DISTINCT ON
+	check   planner.Expr       // stands for the HAVING of a PIVOT, or is nil
 
 	candidates bool // the caller picks among the columns of the stars
 }
@@ -120,7 +122,7 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	s.visible = len(s.Targets)
 	for _, t := range s.Targets { // Later steps copy the expressions, and so lose their digits.
 		s.places = append(s.places, s.Types.Decimals.NeededPlaces(t.Expr))
-		s.types = append(s.types, t.Expr.Type())
+		s.types, s.traits = append(s.types, t.Expr.Type()), append(s.traits, s.Types.Traits.Of(t.Expr))
 	}
 	if err := s.orderBy(); err != nil {
 		return nil, err
@@ -192,7 +194,7 @@ func (s *Selection) finish(visible int) (*Output, error) {
 		return nil, err
 	}
 	schema := s.Node.Schema()
-	out := &Output{Node: s.Node, Fields: schema.Fields()[:visible:visible], places: s.places, untyped: s.untyped}
+	out := &Output{Node: s.Node, Fields: schema.Fields()[:visible:visible], places: s.places, untyped: s.untyped, traits: s.traits}
 	if schema.NumFields() > visible {
 		p := &planner.Project{Input: s.Node}
 		for i := range visible {
@@ -297,11 +299,17 @@ func (s *Selection) outputValue(n *pgquery.Node, at int, wanted []arrow.DataType
 	if err != nil || !typecheck.IsUntyped(e) {
 		return e, err
 	}
+	traits := s.Types.Traits.Of(e)
 	if at < len(wanted) && wanted[at] != nil {
-		return s.Types.Infer(e, wanted[at])
+		e, err = s.Types.Infer(e, wanted[at])
+	} else {
+		s.untyped = append(s.untyped, at)
+		e, err = s.Types.DefaultToText(e)
 	}
-	s.untyped = append(s.untyped, at)
-	return s.Types.DefaultToText(e)
+	if err != nil {
+		return nil, err
+	}
+	return s.Types.Traits.Set(e, traits), nil
 }
 
 // ordinal is the output column that an integer in GROUP BY or ORDER BY names.
@@ -327,7 +335,7 @@ func (s *Selection) outputNamed(name string, location int32) (int, error) {
 		if t.Name != name {
 			continue
 		}
-		if found >= 0 && !planner.EqualExpr(s.Targets[found].Expr, t.Expr) {
+		if found >= 0 && !s.sameOutput(s.Targets[found].Expr, t.Expr) {
 			return -1, s.ErrorAt(sqlstate.AmbiguousColumn, location, "%q names several output columns", name)
 		}
 		if found < 0 {

@@ -93,7 +93,7 @@ func (g *grouping) attach(s *Selection) error {
 
 // add makes an expression a key, once, and returns its index.
 func (g *grouping) add(key planner.Expr, name string) int {
-	if i := g.keyOf(key); i >= 0 && (g.keys[i] == key || !slices.Contains(g.repeated, g.keys[i])) {
+	if i := g.keyOf(key); i >= 0 && (g.keys[i] == key || !slices.Contains(g.repeated, g.keys[i]) && g.operands.alike(key, g.keys[i])) {
 		return i
 	}
 	g.keys = append(g.keys, key)

@@ -81,6 +81,7 @@ func (b *setOpBinder) combine(stmt *pgquery.SelectStmt, name string, left, right
 	} else if out, err = b.queries.orderedRows(stmt, node); err != nil {
 		return nil, err
 	}
+	out.traits = eitherTraits(left, right)
 	out.places = make([]int, len(left.Fields))
 	for i := range out.places {
 		out.places[i] = max(b.neededPlaces(left, i), b.neededPlaces(right, i))

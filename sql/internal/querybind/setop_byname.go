@@ -12,6 +12,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -96,11 +97,12 @@ func (o *Output) Untyped(column int) bool { return slices.Contains(o.untyped, co
 // alignedTo gives a query the columns of a UNION BY NAME. ordinals has its own by their names in lower case.
 func (b *setOpBinder) alignedTo(result []arrow.Field, query *Output, ordinals map[string]int) (*Output, error) {
 	p, places := &planner.Project{Input: query.Node}, make([]int, len(result))
-	same := true
+	same, traits := true, make([]typecheck.Traits, len(result))
 	for i, f := range result {
 		e := planner.Expr(&planner.Literal{DataType: f.Type})
 		at, found := ordinals[strings.ToLower(f.Name)]
-		if found {
+		if traits[i] = b.types.Traits.Of(typecheck.UntypedNull()); found {
+			traits[i] = query.Traits(at)
 			e, places[i] = ir.Column(at, query.Fields[at]), b.neededPlaces(query, at)
 		}
 		retyped := found && query.Untyped(at) && !arrow.TypeEqual(e.Type(), f.Type)
@@ -112,5 +114,5 @@ func (b *setOpBinder) alignedTo(result []arrow.Field, query *Output, ordinals ma
 	if same {
 		return query, nil
 	}
-	return &Output{Node: p, Fields: p.Schema().Fields(), places: places}, b.step(len(result))
+	return &Output{Node: p, Fields: p.Schema().Fields(), places: places, traits: traits}, b.step(len(result))
 }

@@ -56,7 +56,7 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, error) {
 		return 0, err
 	}
 	for i, t := range s.Targets {
-		if planner.EqualExpr(t.Expr, e) {
+		if s.sameOutput(t.Expr, e) {
 			return i, nil
 		}
 	}

@@ -37,7 +37,7 @@ func BindStored(ctx context.Context, session Session, text string, calls *catalo
 		b = New(ctx, stmt, session, copiedFunctions{calls}, nil).Scalar
 		b.FindType = nil // See storedExpr.
 	}
-	b.types.Decimals.Rules = session.NumericRules
+	b.types.Decimals.Rules, b.types.Quotients.ByTypes = session.NumericRules, true
 	e, err := bind(b, n)
 	if cause, ok := err.(*sqlstate.Error); ok {
 		return nil, cause.At(0).WithDetail("The table's definition has the expression %.200s.", text)

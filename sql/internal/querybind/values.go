@@ -20,12 +20,13 @@ func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Out
 		return nil, err
 	}
 	width := len(rows[0])
-	fields := make([]arrow.Field, width)
+	fields, traits := make([]arrow.Field, width), make([]typecheck.Traits, width)
 	for i := range width {
 		column := make([]planner.Expr, len(rows))
 		for r := range rows {
 			column[r] = rows[r][i]
 		}
+		traits[i] = b.Types.Traits.OneOf(column...)
 		column, dt, err := b.valuesColumn(column, i, wanted)
 		if err != nil {
 			return nil, err
@@ -40,7 +41,11 @@ func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Out
 	if err != nil {
 		return nil, err
 	}
-	return b.orderedRows(stmt, node)
+	out, err := b.orderedRows(stmt, node)
+	if err == nil {
+		out.traits = traits
+	}
+	return out, err
 }
 
 // valuesColumn brings one column of the rows to one type.

@@ -24,6 +24,9 @@ type Checker struct {
 	Operators    Operators
 	Parts        Parts
 	Aliases      Aliases
+	Places       Places
+	Quotients    Quotients
+	Traits       TraitTable
 
 	report   *syntax.Reporter
 	build    *ir.Builder
@@ -41,5 +44,7 @@ func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow
 	c.Parts = Parts{report: report, build: build, convert: c.Convert, aliases: &c.Aliases}
 	c.Aliases = Aliases{types: c}
 	c.Constructors = Constructors{report: report, cast: c.Cast, rows: map[planner.Expr][]planner.Expr{}, nested: map[planner.Expr]bool{}}
+	c.Places = Places{types: c, Checkable: func() bool { return true }}
+	c.Quotients, c.Traits = Quotients{Corrected: map[QuotientSite]bool{}}, TraitTable{}
 	return c
 }

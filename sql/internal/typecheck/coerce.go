@@ -121,7 +121,11 @@ func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, 
 			"column %q is of type %s but the expression is of type %s", column.Name, catalog.TypeName(column.Type), catalog.TypeName(e.Type())).
 			WithHint("Cast the expression, as in CAST(... AS %s).", catalog.TypeName(column.Type))
 	}
-	e, err := c.Convert(e, column.Type)
+	e, err := c.Places.assigned(e, column)
+	if err != nil {
+		return nil, err
+	}
+	e, err = c.Convert(e, column.Type)
 	if err != nil || column.MaxLength == 0 || !sqltype.IsText(column.Type) {
 		return e, err
 	}
@@ -156,7 +160,13 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 	if pgtypes.IsAlias(e.Type()) || pgtypes.IsAlias(t.DataType) {
 		return c.Aliases.cast(e, t, location)
 	}
-	t = c.Decimals.castTarget(e, t)
+	plain := t.Unbounded
+	if t = c.Decimals.castTarget(e, t); plain && !t.Unbounded {
+		var err error
+		if e, err = c.Places.cast(e, t.DataType); err != nil {
+			return nil, err
+		}
+	}
 	if t.ID() == arrow.LIST {
 		return c.castToArray(c.Constructors.retypeRow(e, t.DataType), t, location)
 	}
@@ -179,12 +189,15 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 		if l, ok := sqltype.ParseDecimal(u.text); ok {
 			return c.report.At(l, location), nil
 		}
+		if _, err := c.Places.cast(e, dt); err != nil {
+			return nil, err
+		}
 	}
 	converted, err := c.Convert(e, dt)
 	if err != nil {
 		return nil, err
 	}
-	if t.MaxLength > 0 {
+	if own := c.Traits.Of(converted); t.MaxLength > 0 && (own.Text != catalog.Varchar || own.Length != t.MaxLength) {
 		// A cast to VARCHAR(n) cuts, unlike storing into such a column.
 		length := &planner.Literal{Value: int64(t.MaxLength), DataType: catalog.Integer}
 		return c.Call("left", []planner.Expr{converted, c.report.At(length, location)}, location)

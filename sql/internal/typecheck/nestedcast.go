@@ -29,6 +29,9 @@ func (c *Checker) castToArray(e planner.Expr, t sqltype.Type, location int32) (p
 	switch {
 	case t.Unbounded && constant:
 		leaf = cmp.Or(narrowestDecimal(text, dims), leaf)
+		if _, err := c.Places.cast(e, leaf); err != nil {
+			return nil, err
+		}
 	case t.Unbounded && own > 0:
 		leaf = sqltype.UnboundedNumeric(&planner.Column{DataType: from})
 	}

@@ -1,36 +1,97 @@
 package typecheck
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
+	"skein/sql/parse"
 )
 
-// Quotient applies DuckDB's //. It truncates the quotient of integers, and divides other numbers as floats.
+// Quotients is the state of the operator // in a statement.
+type Quotients struct {
+	// ByTypes makes Skein's types alone decide whether a quotient is truncated. The expressions of a
+	// table's definition keep this rule of release 0.4, with which their indexes may have been built.
+	ByTypes bool
+	// Corrected has the quotients that differ under that rule, and says whether each is truncated.
+	Corrected map[QuotientSite]bool
+}
+
+// QuotientSite is the place of a // in the text of a statement, a view or a function.
+type QuotientSite struct {
+	Statement *parse.Statement
+	Location  int32
+}
+
+// Quotient applies DuckDB's //. It truncates the quotient of what DuckDB has as integers, and divides other numbers as floats.
 func (o *Operators) Quotient(left, right planner.Expr, location int32) (_ planner.Expr, err error) {
 	if err := o.checkNumbers("//", left, right, location); err != nil {
 		return nil, err
 	}
 	// Under PostgreSQL's rules, sum and extract return such decimals in place of integers.
 	decimalsForIntegers := o.types.Decimals.Rules == catalog.PostgreSQLNumerics || o.types.Divisions.actual != nil
-	whole := func(e planner.Expr) bool {
-		d, ok := e.Type().(arrow.DecimalType)
-		return IsUntyped(e) || sqltype.IsInteger(e.Type()) || ok && d.GetScale() == 0 && decimalsForIntegers
-	}
 	operands := []planner.Expr{left, right}
-	if whole(left) && whole(right) && (sqltype.IsDecimal(left.Type()) || sqltype.IsDecimal(right.Type())) {
+	wholeTypes, integers := true, true
+	for _, e := range operands {
+		d, ok := e.Type().(arrow.DecimalType)
+		whole := ok && d.GetScale() == 0 && decimalsForIntegers
+		wholeTypes = wholeTypes && (whole || IsUntyped(e) || sqltype.IsInteger(e.Type()))
+		integers = integers && o.types.Traits.Of(e).Resolved(e.Type()).Number != NonInteger
+	}
+	switch {
+	case o.types.Quotients.ByTypes:
+		integers = wholeTypes
+	case integers != wholeTypes:
+		o.types.Quotients.Corrected[QuotientSite{o.report.Statement(), location}] = integers
+	}
+	switch {
+	case integers && !wholeTypes:
+		return o.truncatedQuotient(operands, location)
+	case integers && anyDecimal(operands):
 		return o.types.Call("div", operands, location)
 	}
 	for i, e := range operands {
-		if sqltype.IsDecimal(e.Type()) {
+		if sqltype.IsDecimal(e.Type()) || wholeTypes && !integers {
 			if operands[i], err = o.types.Convert(e, catalog.Double); err != nil {
 				return nil, err
 			}
 		}
 	}
 	return o.Arithmetic("/", operands[0], operands[1], location)
+}
+
+// truncatedQuotient divides floats or decimals that stand for integers. The result is a DOUBLE PRECISION.
+func (o *Operators) truncatedQuotient(operands []planner.Expr, location int32) (e planner.Expr, err error) {
+	exact := !slices.ContainsFunc(operands, func(e planner.Expr) bool { return sqltype.IsFloat(e.Type()) || IsUntyped(e) })
+	for i, operand := range operands {
+		if IsUntyped(operand) {
+			operands[i], err = o.types.Convert(operand, catalog.BigInt)
+		} else if !sqltype.IsInteger(operand.Type()) { // DuckDB's seconds have no fraction.
+			operands[i], err = o.types.Call("trunc", []planner.Expr{operand}, location)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if exact {
+		if e, err = o.types.Call("div", operands, location); err != nil {
+			return nil, err
+		}
+		return o.types.Convert(e, catalog.Double)
+	}
+	if operands[0], err = o.types.Convert(operands[0], catalog.Double); err != nil {
+		return nil, err
+	}
+	if e, err = o.Arithmetic("/", operands[0], operands[1], location); err != nil {
+		return nil, err
+	}
+	if e, err = o.types.Call("trunc", []planner.Expr{e}, location); err != nil {
+		return nil, err
+	}
+	return o.Arithmetic("+", e, &planner.Literal{Value: 0.0, DataType: catalog.Double}, location) // -0 becomes 0
 }
 
 // Power applies DuckDB's **, whose result is a DOUBLE PRECISION under all numeric rules.

@@ -1,0 +1,33 @@
+package querybind
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/exec/scalar"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
+)
+
+// IsPlainNumeric reports whether PostgreSQL has an output column as a numeric without a precision, or as an array of it.
+func (o *Output) IsPlainNumeric(column int) bool {
+	leaf, _ := coltype.Leaf(o.Fields[column].Type)
+	return sqltype.IsDecimal(leaf) && o.Traits(column).Plain
+}
+
+// DeclareNumbers records the traits of a query's numbers in the columns of its view or table. rules are those of the query.
+func DeclareNumbers(b *Binder, columns []catalog.Column, out *Output, rules catalog.NumericRules) {
+	if !b.Types.Places.Checkable() {
+		return
+	}
+	for i := range columns {
+		c := &columns[i]
+		leaf, _ := coltype.Leaf(c.Type)
+		c.Declared.Integer = (sqltype.IsDecimal(leaf) || sqltype.IsFloat(leaf)) && out.Traits(i).Number == typecheck.Integer
+		if d, ok := leaf.(*arrow.Decimal128Type); ok && rules == catalog.PostgreSQLNumerics {
+			c.Declared.Plain = out.IsPlainNumeric(i)
+			c.Declared.Precise = !c.Declared.Plain && d.Precision == catalog.MaxDecimalPrecision && d.Scale >= scalar.UnboundedScale
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package querybind
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
+)
+
+// ExplicitQuotients rewrites each // in a bound expression of a table's definition, if BindStored would divide
+// otherwise. n must be a copy.
+func (b *ExprBinder) ExplicitQuotients(n *pgquery.Node) error {
+	corrected := b.types.Quotients.Corrected
+	for site := range corrected {
+		if site.Statement != b.Statement() {
+			return b.Unsupported(-1, "in a table's definition, a function whose // has an operand that is an integer in only one of Skein and DuckDB").
+				WithHint("Cast the operands to bigint or to double precision in the function.")
+		}
+	}
+	for _, part := range parse.FindAll[*pgquery.Node](n) {
+		e := part.GetAExpr()
+		if e == nil || lastName(e.Name) != "//" {
+			continue
+		}
+		truncates, found := corrected[typecheck.QuotientSite{Statement: b.Statement(), Location: e.Location}]
+		if !found {
+			continue
+		}
+		cast := func(arg *pgquery.Node, to string) *pgquery.Node {
+			name := &pgquery.TypeName{Names: []*pgquery.Node{pgquery.MakeStrNode(to)}, Typemod: -1, Location: e.Location}
+			return &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: arg, TypeName: name, Location: e.Location}}}
+		}
+		if !truncates {
+			e.Lexpr = cast(e.Lexpr, "float8")
+			continue
+		}
+		for _, operand := range []**pgquery.Node{&e.Lexpr, &e.Rexpr} {
+			whole := pgquery.MakeFuncCallNode([]*pgquery.Node{pgquery.MakeStrNode("trunc")}, []*pgquery.Node{*operand}, e.Location)
+			*operand = cast(whole, "int8")
+		}
+		part.Node = cast(&pgquery.Node{Node: part.Node}, "float8").Node
+	}
+	return nil
+}

@@ -1,0 +1,144 @@
+package typecheck
+
+import (
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/exec/scalar"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+)
+
+// Traits are what PostgreSQL and DuckDB know about an expression or a column, and its type does not show.
+// Those of an array describe its elements. The zero value adds nothing to the type.
+type Traits struct {
+	Number NumberKind
+	// Plain says that PostgreSQL's type has no modifier, such as the precision of a numeric.
+	Plain bool
+	// Exact says that no operation has added places to the value, so all of them count.
+	Exact bool
+	// Text is the character type, unless that is TEXT, and Length its modifier.
+	Text   catalog.TextKind
+	Length int
+	// Fields has the traits of a struct's fields, or is nil.
+	Fields *[]Traits
+}
+
+// NumberKind says whether DuckDB has a value as an integer.
+type NumberKind uint8
+
+const (
+	AsTyped    NumberKind = iota // it has if Skein has
+	Integer                      // it has
+	NonInteger                   // it has not
+	AnyNumber                    // the value takes its type from others, as NULL does
+)
+
+// Resolved replaces AsTyped by what a type says.
+func (t Traits) Resolved(dt arrow.DataType) Traits {
+	if t.Number == AsTyped {
+		t.Number = NonInteger
+		if leaf, _ := coltype.Leaf(dt); sqltype.IsInteger(leaf) {
+			t.Number = Integer
+		}
+	}
+	return t
+}
+
+// Field returns the traits of a struct's field.
+func (t Traits) Field(i int) Traits {
+	if t.Fields == nil || i >= len(*t.Fields) {
+		return Traits{}
+	}
+	return (*t.Fields)[i]
+}
+
+// Either returns the traits of a value that is one of two, as in CASE and UNION. x and y are their types.
+func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
+	a, b = a.Resolved(x), b.Resolved(y)
+	out := Traits{Number: NonInteger, Plain: a.Plain || b.Plain || !arrow.TypeEqual(x, y), Exact: a.Exact && b.Exact}
+	switch {
+	case a.Number == AnyNumber:
+		out.Number, out.Fields = b.Number, b.Fields
+	case b.Number == AnyNumber, a.Number == b.Number:
+		out.Number, out.Fields = a.Number, a.Fields
+	}
+	if a.Text == b.Text && a.Length == b.Length {
+		out.Text, out.Length = a.Text, a.Length
+	}
+	x, _ = coltype.Leaf(x)
+	y, _ = coltype.Leaf(y)
+	if x.ID() == arrow.STRUCT && y.ID() == arrow.STRUCT {
+		partners, _ := coltype.PairParts(x, y)
+		fields := make([]Traits, len(partners))
+		for i, at := range partners {
+			fields[i] = Either(a.Field(i), coltype.Parts(x)[i], b.Field(at), coltype.Parts(y)[at])
+		}
+		out.Fields = &fields
+	}
+	return out
+}
+
+// ColumnTraits returns the traits of a table's column.
+func ColumnTraits(c *catalog.Column) Traits {
+	t := Traits{Plain: c.Declared.Plain, Exact: true, Text: c.TextKind(), Length: c.MaxLength}
+	leaf, _ := coltype.Leaf(c.Type)
+	if d, ok := leaf.(*arrow.Decimal128Type); ok && d.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise {
+		t.Plain = t.Plain || d.Scale == scalar.UnboundedScale
+		t.Exact = d.Scale <= scalar.UnboundedScale // CREATE TABLE AS gives quotients more.
+	}
+	if c.Declared.Integer {
+		t.Number = Integer
+	}
+	return t
+}
+
+// TraitTable has the traits of a statement's expressions.
+type TraitTable map[planner.Expr]Traits
+
+// Of returns the traits of an expression.
+func (m TraitTable) Of(e planner.Expr) Traits {
+	if IsUntyped(e) {
+		return Traits{Number: AnyNumber, Plain: true, Exact: true}
+	}
+	t := m[e]
+	if sqltype.IsInteger(e.Type()) && t.Number != NonInteger {
+		t.Exact = true
+	}
+	return t
+}
+
+// Set records the traits of an expression, if they say something about its type, and returns the expression.
+func (m TraitTable) Set(e planner.Expr, t Traits) planner.Expr {
+	switch leaf, _ := coltype.Leaf(e.Type()); {
+	case sqltype.IsDecimal(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "",
+		sqltype.IsInteger(leaf) && t.Number == NonInteger, t.Number == AnyNumber && !IsUntyped(e):
+		m[e] = t
+	default:
+		delete(m, e)
+	}
+	return e
+}
+
+// OneOf returns the traits of a value that is one of some expressions.
+func (m TraitTable) OneOf(exprs ...planner.Expr) Traits {
+	if len(exprs) == 0 {
+		return Traits{}
+	}
+	t, dt := m.Of(exprs[0]), exprs[0].Type()
+	for _, e := range exprs[1:] {
+		if t = Either(t, dt, m.Of(e), e.Type()); dt.ID() == arrow.NULL {
+			dt = e.Type()
+		}
+	}
+	return t.Resolved(dt)
+}
+
+// Keyword returns the value of a string constant in lower case, else "".
+func Keyword(e planner.Expr) string {
+	text, _ := constantText(e)
+	return strings.ToLower(text)
+}
