@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 
 	"skein/internal/rowid"
 	"skein/sqlstate"
@@ -110,6 +111,21 @@ func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 	defer a.batch.Discard()
 	last := len(segments) - int(own.Subtransactions[len(own.Subtransactions)-1].Segments)
 	return a.checkKeys(tx, segments[:last], segments[last:])
+}
+
+// StagedUnder returns the transactions whose ids have a prefix, and which have staged rows without being
+// prepared. It omits one that lacks some of its segments so far. The order is undefined.
+func (t *Tablet) StagedUnder(prefix string) (subs []Subtransaction) {
+	t.applyMu.Lock()
+	defer t.applyMu.Unlock()
+	for id, tx := range t.state.txns {
+		if n := uint32(len(tx.segments)); n > 0 && !tx.prepared && strings.HasPrefix(id, prefix) {
+			if _, why := tx.inOrder(n); why == nil {
+				subs = append(subs, Subtransaction{Txn: id, Segments: n})
+			}
+		}
+	}
+	return subs
 }
 
 // always is a timestamp below that of any snapshot.

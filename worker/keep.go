@@ -19,6 +19,9 @@ func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.K
 	for _, txn := range request.GetEnded() {
 		s.locks.ReleaseAll(txn)
 	}
+	if r := request.GetRollback(); r != nil {
+		s.locks.Rollback(r.GetTransactionId(), r.GetFirst(), r.GetLast())
+	}
 	if gateway := request.GetGateway(); gateway != "" {
 		s.retainHistory(gateway, request.GetOldestSnapshot())
 	}

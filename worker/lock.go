@@ -1,13 +1,15 @@
 package worker
 
 import (
-	"bytes"
 	"context"
+	"slices"
 	"time"
 
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/lockmode"
+	"skein/sqlstate"
 	"skein/storage"
 	"skein/worker/internal/locktable"
 )
@@ -39,21 +41,17 @@ func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.L
 	if response, err := s.admitWriter(ctx, request, table); response != nil || err != nil {
 		return response, err
 	}
-	rows, err := flightproto.DecodeRowSet(request.GetRows())
+	wanted, err := decodeLocks(request)
 	if err != nil {
 		return nil, err
 	}
-	wanted := &locktable.Request{
-		Owner: request.GetTransactionId(), Tablet: catalog.TabletID(id), Open: true,
-		Rows: rows, Shared: request.GetSharedRows(), Keys: request.GetKeys(), SharedKeys: request.GetSharedKeys(),
-	}
-	added := &locktable.Request{Tablet: wanted.Tablet, Rows: *s.locks.Missing(wanted), Shared: wanted.Shared}
+	added := &locktable.Request{Tablet: wanted.Tablet, Rows: *s.locks.Missing(wanted), Mode: wanted.Mode}
 	response := &pb.LockResponse{Outcome: pb.LockResponse_BUSY}
 	if request.GetMode() == pb.LockRequest_SKIP {
 		err = s.lockAvailable(request, wanted, response)
 		added.Rows.And(&wanted.Rows)
-	} else if s.acquire(ctx, request.GetMode(), wanted, response) {
-		err = whenStaged(ctx, func() error { return s.checkLocked(ctx, request, wanted, response) })
+	} else {
+		err = whenStaged(ctx, func() error { return s.lockAll(ctx, request, wanted, response) })
 	}
 	if request.GetMode() != pb.LockRequest_CHECK && !response.Contended {
 		response.Contended = s.locks.ReleasedSince(added, request.GetSnapshot())
@@ -62,32 +60,68 @@ func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.L
 	return response, err
 }
 
+// decodeLocks returns the locks that a request asks for.
+func decodeLocks(request *pb.LockRequest) (*locktable.Request, error) {
+	rows, err := flightproto.DecodeRowSet(request.GetRows())
+	wanted := &locktable.Request{
+		Owner: request.GetTransactionId(), Tablet: catalog.TabletID(request.GetUncommitted().GetTabletId()), Open: true,
+		Rows: rows, Keys: request.GetKeys(), SharedKeys: request.GetSharedKeys(), Savepoint: request.GetSavepoint(),
+	}
+	switch {
+	case request.GetMode() == pb.LockRequest_AWAIT:
+		wanted.Mode, wanted.Transient = lockmode.Check, true
+	case request.GetSharedRows():
+		wanted.Mode = lockmode.Share
+	case request.GetRowsUnchanged():
+		wanted.Mode = lockmode.Update
+	}
+	if set := request.GetKeySet(); set != nil {
+		if !slices.IsSorted(set.GetHashes()) {
+			return nil, sqlstate.New(sqlstate.ProtocolViolation, "the hashes of a request for locks are not in order")
+		}
+		wanted.KeySet = &locktable.KeySet{Prefix: set.GetPrefix(), Hashes: set.GetHashes(), All: set.GetAll(), Mode: lockmode.KeyExclusive}
+		if set.GetShared() {
+			wanted.KeySet.Mode = lockmode.KeyShare
+		}
+	}
+	return wanted, err
+}
+
 // admitWriter serves the part of a request that concerns the whole table. It returns no response
 // if the request may go on to its rows and keys.
 func (s *writeService) admitWriter(ctx context.Context, request *pb.LockRequest, table *catalog.Table) (*pb.LockResponse, error) {
 	id, owner := catalog.TabletID(request.GetUncommitted().GetTabletId()), request.GetTransactionId()
 	mode, join := request.GetMode(), request.GetJoin()
+	writers := &locktable.Request{Owner: owner, Tablet: id, Transient: true, Writers: true, Preempt: request.GetPreempt()}
+	granted := true
 	switch {
 	case table.Lock != nil && table.Lock.Holder == owner:
 		s.locks.Evict(id, owner)
-	case mode != pb.LockRequest_CLOSE && mode != pb.LockRequest_REOPEN && join == pb.LockRequest_NONE:
+		return nil, nil
+	case mode != pb.LockRequest_CLOSE && mode != pb.LockRequest_SEAL && mode != pb.LockRequest_REOPEN && join == pb.LockRequest_NONE:
+		return nil, nil
 	case table.Version > request.GetMetadataVersion():
 		return nil, staleTable(table, request.GetMetadataVersion())
 	case mode == pb.LockRequest_REOPEN:
-		s.locks.Close(id, table.Version, 0)
-		return &pb.LockResponse{Outcome: pb.LockResponse_GRANTED}, nil
+		s.locks.Close(id, owner, table.Version, 0)
+	case mode == pb.LockRequest_SEAL:
+		granted = s.locks.Seal(writers, table.Version, closedFor)
 	case mode == pb.LockRequest_CLOSE:
-		s.locks.Close(id, table.Version, closedFor)
+		s.locks.Close(id, owner, table.Version, closedFor)
 		ctx, cancel := context.WithTimeout(ctx, writersWait)
 		defer cancel()
-		if !s.locks.Acquire(ctx, &locktable.Request{Owner: owner, Tablet: id, Transient: true, Writers: true}) {
-			return &pb.LockResponse{Outcome: pb.LockResponse_BUSY}, nil
-		}
-		return &pb.LockResponse{Outcome: pb.LockResponse_GRANTED}, nil
-	case !s.locks.Join(id, owner, table.Version, join == pb.LockRequest_ANYWAY):
+		granted = s.locks.Acquire(ctx, writers)
+	case s.locks.Join(locktable.Writer{
+		Owner: owner, Tablet: id, Version: table.Version, Savepoint: request.GetSavepoint(), Anyway: join == pb.LockRequest_ANYWAY, Protected: request.GetProtected(),
+	}):
+		return nil, nil
+	default:
 		return &pb.LockResponse{Outcome: pb.LockResponse_CLOSED}, nil
 	}
-	return nil, nil
+	if !granted {
+		return &pb.LockResponse{Outcome: pb.LockResponse_BUSY}, nil
+	}
+	return &pb.LockResponse{Outcome: pb.LockResponse_GRANTED}, nil
 }
 
 // acquire reports whether a request is granted in the time that its mode allows. It notes a wait
@@ -105,52 +139,30 @@ func (s *writeService) acquire(ctx context.Context, mode pb.LockRequest_Mode, wa
 	return s.locks.Acquire(ctx, wanted)
 }
 
-// checkLocked sets the outcome of a request that has its locks.
-func (s *writeService) checkLocked(ctx context.Context, request *pb.LockRequest, locked *locktable.Request, response *pb.LockResponse) error {
-	tablet, err := s.transactionalTablet(locked.Tablet)
+// lockAll takes the locks of a request, and sets the outcome. It locks new keys last, because a
+// statement whose row has changed may not need them.
+func (s *writeService) lockAll(ctx context.Context, request *pb.LockRequest, wanted *locktable.Request, response *pb.LockResponse) error {
+	response.Outcome = pb.LockResponse_BUSY
+	first, keys := *wanted, &locktable.Request{Owner: wanted.Owner, Tablet: wanted.Tablet, Keys: wanted.Keys, Savepoint: wanted.Savepoint, Open: true}
+	if first.Keys = nil; !s.acquire(ctx, request.GetMode(), &first, response) {
+		return nil
+	}
+	tablet, err := s.transactionalTablet(wanted.Tablet)
 	if err != nil {
 		return err
 	}
-	if tablet.AnyDeleted(&locked.Rows) {
+	if tablet.AnyDeleted(&wanted.Rows) {
 		response.Outcome = pb.LockResponse_ROW_CHANGED
 		return nil
 	}
-	own, err := decodeUncommitted(request.GetUncommitted())
-	if err != nil {
+	k := &keyLocker{writeService: s, tablet: tablet, request: request, response: response, wanted: keys}
+	if k.own, err = decodeUncommitted(request.GetUncommitted()); err != nil {
 		return err
 	}
-	find := func(timestamp uint64) (key []byte, row uint64) {
-		if err == nil && len(locked.Keys) > 0 {
-			err = tablet.FindKeys(timestamp, own, locked.Keys, func(k []byte, id uint64) bool { key, row = k, id; return false })
-		}
-		return key, row
-	}
-	now, row := find(0)
-	if now != nil { // Whoever has locked that row may be deleting it.
-		holder := &locktable.Request{Owner: locked.Owner, Tablet: locked.Tablet, Shared: true, Transient: true}
-		if holder.Rows.Add(row); !s.acquire(ctx, request.GetMode(), holder, response) {
-			return nil
-		}
-		now, _ = find(0)
-	}
-	switch then, _ := find(request.GetSnapshot()); {
-	case now != nil && bytes.Equal(now, then):
-		response.Outcome, response.Key = pb.LockResponse_KEY_EXISTS, now
-	case now != nil:
-		response.Outcome, response.Key = pb.LockResponse_KEY_TAKEN, now
-	case then != nil:
-		response.Outcome = pb.LockResponse_ROW_CHANGED
-	default:
-		response.Outcome = pb.LockResponse_GRANTED
-	}
-	if err != nil || response.Outcome != pb.LockResponse_GRANTED || !request.GetCheckStaged() {
+	if err := k.lockListed(ctx); err != nil || response.Outcome != pb.LockResponse_GRANTED || !request.GetCheckStaged() {
 		return err
 	}
-	why, err := tablet.CheckKeys(own)
-	if why != nil {
-		return why
-	}
-	return err
+	return k.lockStaged(ctx)
 }
 
 // unlock frees the locks of a transaction that has ended on a tablet. An aborted

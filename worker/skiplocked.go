@@ -9,7 +9,7 @@ import (
 )
 
 // lockAvailable locks those of the wanted rows that still exist and that nobody else has locked. It
-// removes the others from wanted, and names them in the response.
+// removes the others from wanted, and names them in the response. It only reports on keys.
 func (s *writeService) lockAvailable(request *pb.LockRequest, wanted *locktable.Request, response *pb.LockResponse) error {
 	tablet, err := s.transactionalTablet(wanted.Tablet)
 	if err != nil {
@@ -26,6 +26,7 @@ func (s *writeService) lockAvailable(request *pb.LockRequest, wanted *locktable.
 	wanted.Rows.AndNot(busy)
 	changed.Or(deletedRows(tablet, &wanted.Rows)) // A holder may have committed just before the grant.
 	wanted.Rows.AndNot(changed)
+	response.BusyKeys = s.locks.BusyKeys(wanted)
 	response.Outcome, response.Busy, response.Changed = pb.LockResponse_GRANTED, flightproto.EncodeRowSet(busy), flightproto.EncodeRowSet(changed)
 	return nil
 }

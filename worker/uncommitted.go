@@ -25,6 +25,12 @@ type transactionalTablet interface {
 	AnyDeleted(rows *rowid.Set) bool
 	FindKeys(timestamp uint64, own *storage.Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error
 	CheckKeys(own *storage.Uncommitted) (*sqlstate.Error, error)
+	StagedUnder(prefix string) []storage.Subtransaction
+}
+
+// stagedBy returns the subtransactions of an open transaction that have rows in a tablet.
+func stagedBy(tablet transactionalTablet, txn string) []storage.Subtransaction {
+	return tablet.StagedUnder(flightproto.SubtransactionID(txn, ""))
 }
 
 func transactional(t Tablet) (transactionalTablet, error) {

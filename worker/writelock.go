@@ -5,20 +5,23 @@ import (
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/lockmode"
 	"skein/internal/rowid"
 	"skein/sqlstate"
 	"skein/storage"
 	"skein/worker/internal/locktable"
 )
 
-// fewRows is up to what size an insert waits for the locked rows that have its keys.
-const fewRows = 1024
-
 // errLocked refuses a write that holds locks or may come to, and so must not wait. The gateway
 // runs its statement again in a transaction that queues.
 func (w *write) errLocked() error {
 	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", w.table.Name).
 		WithDetail("Another transaction has locked a row or a key.").WithHint("Run the transaction again.")
+}
+
+// yields reports whether the write must queue behind a statement that waits for the table's Exclusive lock.
+func (w *write) yields() bool {
+	return w.header.GetYields() && w.service.locks.IsClosed(w.tablet, w.table.Version)
 }
 
 // lockRows locks the rows that a write deletes, until its transaction ends on the tablet.
@@ -34,7 +37,7 @@ func (w *write) lockRows(ids []uint64) error {
 func (w *write) lockSet(set *rowid.Set) error {
 	wanted := w.lockRequest()
 	// The transaction has locked the flagged ids already, if anyone can see them.
-	if wanted.Rows = rowid.Below(set, rowid.Locked); !w.service.locks.Try(wanted) {
+	if wanted.Rows = rowid.Below(set, rowid.Locked); w.yields() || !w.service.locks.Try(wanted) {
 		return w.errLocked()
 	}
 	return nil
@@ -49,17 +52,25 @@ func (w *write) lockRequest() *locktable.Request {
 	return &locktable.Request{Owner: owner, Tablet: w.tablet}
 }
 
-// passLockedKeys returns when no other transaction has locked a key in a range of a batch, or the row that
-// has such a key. A write that has read nothing waits for that, and any other fails.
+// passLockedKeys returns when no other transaction has locked a key in a range of a batch, or is changing
+// the row that has such a key. A write that commits what it has read at a snapshot fails instead of waiting.
 func (w *write) passLockedKeys(batch *columnar.Batch, from, to int) error {
+	if w.yields() {
+		return w.errLocked()
+	}
 	if len(w.table.PrimaryKey) == 0 {
 		return nil
 	}
 	wanted := w.lockRequest()
-	rows, keys := w.service.locks.HeldByOthers(w.tablet, wanted.Owner)
-	// Looking the keys up would slow a bulk load, and an UPDATE locks its rows itself.
-	inserts := w.total+uint64(to-from) <= fewRows && len(w.deleted) == 0
-	if rows = rows && (inserts || w.header.GetOnConflict() == pb.WriteHeader_REPLACE); !rows && !keys {
+	if wanted.Owner == w.header.GetTransactionId() && w.service.locks.IsOpen(w.tablet, wanted.Owner) {
+		return nil // It is the commit of a transaction whose statements have locked their keys.
+	}
+	if wanted.Transient = true; w.header.GetOnConflict() != pb.WriteHeader_REPLACE {
+		wanted.Mode = lockmode.Check
+	}
+	others := w.service.locks.HeldByOthers(w.tablet, wanted.Owner)
+	rows := wanted.Mode.Conflicts(others.Rows)
+	if !rows && !others.Keys && len(others.Staged) == 0 {
 		return nil
 	}
 	batch = sliceBatch(batch, from, to)
@@ -71,29 +82,40 @@ func (w *write) passLockedKeys(batch *columnar.Batch, from, to int) error {
 		}
 	}
 	encoded := catalog.EncodeKeys(columns, batch.Len)
-	wanted.Transient, wanted.Keys = true, make([][]byte, batch.Len)
+	wanted.Keys = make([][]byte, batch.Len)
 	for i := range wanted.Keys {
 		wanted.Keys[i] = encoded.Key(i)
 	}
-	if rows {
-		tablet, err := w.service.transactionalTablet(w.tablet)
-		if err == nil {
-			err = tablet.FindKeys(0, &storage.Uncommitted{}, wanted.Keys, func(_ []byte, row uint64) bool { wanted.Rows.Add(row); return true })
-		}
-		if err != nil {
-			return err
+	tablet, err := w.service.transactionalTablet(w.tablet)
+	if err == nil && rows {
+		err = tablet.FindKeys(0, &storage.Uncommitted{}, wanted.Keys, func(_ []byte, row uint64) bool { wanted.Rows.Add(row); return true })
+	}
+	if err != nil {
+		return err
+	}
+	return w.pass(tablet, wanted)
+}
+
+// pass returns when a Transient request conflicts with no lock and no staged key.
+func (w *write) pass(tablet transactionalTablet, wanted *locktable.Request) error {
+	locks := w.service.locks
+	for waited := false; ; waited = true {
+		staged := w.service.stagedConflict(tablet, wanted, locks.HeldByOthers(w.tablet, wanted.Owner).Staged)
+		switch {
+		case w.ctx.Err() != nil:
+			return w.cause()
+		case waited && w.outwaited():
+			return w.errLocked()
+		case staged == nil && locks.Try(wanted):
+			return nil
+		case w.header.GetSnapshot() != 0:
+			return w.errLocked()
+		case staged != nil:
+			w.service.awaitBriefly(w.ctx, staged)
+		default:
+			locks.Acquire(w.ctx, wanted)
 		}
 	}
-	switch {
-	case w.service.locks.Try(wanted):
-	case w.header.GetSnapshot() != 0:
-		return w.errLocked()
-	case !w.service.locks.Acquire(w.ctx, wanted):
-		return w.cause()
-	case w.outwaited():
-		return w.errLocked()
-	}
-	return nil
 }
 
 // outwaited reports whether a write has waited so long that its tablet would answer the commit

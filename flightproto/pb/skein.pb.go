@@ -211,9 +211,12 @@ const (
 	LockRequest_WAIT    LockRequest_Mode = 0 // answers BUSY after some seconds
 	LockRequest_NO_WAIT LockRequest_Mode = 1 // answers BUSY at once
 	LockRequest_CHECK   LockRequest_Mode = 2 // takes no locks
-	LockRequest_SKIP    LockRequest_Mode = 3 // locks the rows that are neither busy nor changed, and no keys
+	LockRequest_SKIP    LockRequest_Mode = 3 // locks the rows that are neither busy nor changed; only reports on keys
 	LockRequest_CLOSE   LockRequest_Mode = 4 // keeps new writers out for a moment; answers BUSY while other writers remain
-	LockRequest_REOPEN  LockRequest_Mode = 5 // ends CLOSE
+	LockRequest_REOPEN  LockRequest_Mode = 5 // ends CLOSE and SEAL
+	// These need the gate compat.LockModes.
+	LockRequest_AWAIT LockRequest_Mode = 6 // takes no locks, and waits for the transactions that are changing the rows
+	LockRequest_SEAL  LockRequest_Mode = 7 // CLOSE that also refuses ANYWAY; answers BUSY at once beside a writer or another SEAL
 )
 
 // Enum value maps for LockRequest_Mode.
@@ -225,6 +228,8 @@ var (
 		3: "SKIP",
 		4: "CLOSE",
 		5: "REOPEN",
+		6: "AWAIT",
+		7: "SEAL",
 	}
 	LockRequest_Mode_value = map[string]int32{
 		"WAIT":    0,
@@ -233,6 +238,8 @@ var (
 		"SKIP":    3,
 		"CLOSE":   4,
 		"REOPEN":  5,
+		"AWAIT":   6,
+		"SEAL":    7,
 	}
 )
 
@@ -6126,7 +6133,10 @@ type WriteHeader struct {
 	// With several_tablets: the rows are never sent again, so a segment may end at any row.
 	SentOnce bool `protobuf:"varint,17,opt,name=sent_once,json=sentOnce,proto3" json:"sent_once,omitempty"`
 	// With deletes: the column is BYTEA, and each value is a set of row ids as in LockRequest.rows.
-	DeleteSets    bool `protobuf:"varint,18,opt,name=delete_sets,json=deleteSets,proto3" json:"delete_sets,omitempty"`
+	DeleteSets bool `protobuf:"varint,18,opt,name=delete_sets,json=deleteSets,proto3" json:"delete_sets,omitempty"`
+	// The write holds no lock on its table, and its statement can run again. A tablet that is closed
+	// for a change of the table refuses it. This needs the gate compat.LockModes.
+	Yields        bool `protobuf:"varint,19,opt,name=yields,proto3" json:"yields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6283,6 +6293,13 @@ func (x *WriteHeader) GetSentOnce() bool {
 func (x *WriteHeader) GetDeleteSets() bool {
 	if x != nil {
 		return x.DeleteSets
+	}
+	return false
+}
+
+func (x *WriteHeader) GetYields() bool {
+	if x != nil {
+		return x.Yields
 	}
 	return false
 }
@@ -7238,8 +7255,14 @@ type LockRequest struct {
 	SharedRows      bool                   `protobuf:"varint,13,opt,name=shared_rows,json=sharedRows,proto3" json:"shared_rows,omitempty"` // rows conflict only with those that are not shared
 	Candidates      []byte                 `protobuf:"bytes,14,opt,name=candidates,proto3" json:"candidates,omitempty"`                    // with SKIP: further rows to report on, which are not locked
 	Join            LockRequest_Join       `protobuf:"varint,15,opt,name=join,proto3,enum=skein.v1.LockRequest_Join" json:"join,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// These need the gate compat.LockModes.
+	RowsUnchanged bool                `protobuf:"varint,16,opt,name=rows_unchanged,json=rowsUnchanged,proto3" json:"rows_unchanged,omitempty"` // the transaction locks the rows, and has not deleted or replaced them
+	KeySet        *LockRequest_KeySet `protobuf:"bytes,17,opt,name=key_set,json=keySet,proto3" json:"key_set,omitempty"`
+	Savepoint     uint64              `protobuf:"varint,18,opt,name=savepoint,proto3" json:"savepoint,omitempty"` // a KeepRequest.Rollback with this number releases the new locks
+	Protected     bool                `protobuf:"varint,19,opt,name=protected,proto3" json:"protected,omitempty"` // with join: CLOSE and SEAL wait for the transaction even with preempt
+	Preempt       bool                `protobuf:"varint,20,opt,name=preempt,proto3" json:"preempt,omitempty"`     // with CLOSE and SEAL: only protected writers count
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LockRequest) Reset() {
@@ -7377,15 +7400,51 @@ func (x *LockRequest) GetJoin() LockRequest_Join {
 	return LockRequest_NONE
 }
 
+func (x *LockRequest) GetRowsUnchanged() bool {
+	if x != nil {
+		return x.RowsUnchanged
+	}
+	return false
+}
+
+func (x *LockRequest) GetKeySet() *LockRequest_KeySet {
+	if x != nil {
+		return x.KeySet
+	}
+	return nil
+}
+
+func (x *LockRequest) GetSavepoint() uint64 {
+	if x != nil {
+		return x.Savepoint
+	}
+	return 0
+}
+
+func (x *LockRequest) GetProtected() bool {
+	if x != nil {
+		return x.Protected
+	}
+	return false
+}
+
+func (x *LockRequest) GetPreempt() bool {
+	if x != nil {
+		return x.Preempt
+	}
+	return false
+}
+
 type LockResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Outcome LockResponse_Outcome   `protobuf:"varint,1,opt,name=outcome,proto3,enum=skein.v1.LockResponse_Outcome" json:"outcome,omitempty"`
 	Key     []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	Clock   uint64                 `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`
 	// The request has waited, or a conflicting lock on its rows may have been released after the snapshot.
-	Contended     bool   `protobuf:"varint,4,opt,name=contended,proto3" json:"contended,omitempty"`
-	Busy          []byte `protobuf:"bytes,5,opt,name=busy,proto3" json:"busy,omitempty"`       // with SKIP: the rows and candidates that others have locked
-	Changed       []byte `protobuf:"bytes,6,opt,name=changed,proto3" json:"changed,omitempty"` // with SKIP: those that were deleted after the snapshot
+	Contended     bool     `protobuf:"varint,4,opt,name=contended,proto3" json:"contended,omitempty"`
+	Busy          []byte   `protobuf:"bytes,5,opt,name=busy,proto3" json:"busy,omitempty"`                                 // with SKIP: the rows and candidates that others have locked
+	Changed       []byte   `protobuf:"bytes,6,opt,name=changed,proto3" json:"changed,omitempty"`                           // with SKIP: those that were deleted after the snapshot
+	BusyKeys      []uint32 `protobuf:"varint,7,rep,packed,name=busy_keys,json=busyKeys,proto3" json:"busy_keys,omitempty"` // with SKIP: the places of the keys that others have locked
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7462,6 +7521,13 @@ func (x *LockResponse) GetChanged() []byte {
 	return nil
 }
 
+func (x *LockResponse) GetBusyKeys() []uint32 {
+	if x != nil {
+		return x.BusyKeys
+	}
+	return nil
+}
+
 // KeepRequest is a gateway's heartbeat for its transactions.
 type KeepRequest struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -7471,6 +7537,7 @@ type KeepRequest struct {
 	Ended          []string               `protobuf:"bytes,4,rep,name=ended,proto3" json:"ended,omitempty"`                                          // their locks are released
 	Waits          []*KeepResponse_Wait   `protobuf:"bytes,5,rep,name=waits,proto3" json:"waits,omitempty"`                                          // of the open ones, for the locks of tables
 	Gateway        string                 `protobuf:"bytes,6,opt,name=gateway,proto3" json:"gateway,omitempty"`                                      // names the sender; oldest_snapshot replaces its previous one
+	Rollback       *KeepRequest_Rollback  `protobuf:"bytes,7,opt,name=rollback,proto3" json:"rollback,omitempty"`                                    // needs the gate compat.LockModes
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -7545,6 +7612,13 @@ func (x *KeepRequest) GetGateway() string {
 		return x.Gateway
 	}
 	return ""
+}
+
+func (x *KeepRequest) GetRollback() *KeepRequest_Rollback {
+	if x != nil {
+		return x.Rollback
+	}
+	return nil
 }
 
 type KeepResponse struct {
@@ -7644,6 +7718,136 @@ func (x *WriteHeader_TabletDeletes) GetRows() []uint64 {
 	return nil
 }
 
+// KeySet stands for many keys, each of which is the prefix and a big-endian hash.
+type LockRequest_KeySet struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefix        []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Hashes        []uint64               `protobuf:"fixed64,2,rep,packed,name=hashes,proto3" json:"hashes,omitempty"` // ascending
+	All           bool                   `protobuf:"varint,3,opt,name=all,proto3" json:"all,omitempty"`               // it has every hash
+	Shared        bool                   `protobuf:"varint,4,opt,name=shared,proto3" json:"shared,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LockRequest_KeySet) Reset() {
+	*x = LockRequest_KeySet{}
+	mi := &file_skein_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockRequest_KeySet) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockRequest_KeySet) ProtoMessage() {}
+
+func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockRequest_KeySet.ProtoReflect.Descriptor instead.
+func (*LockRequest_KeySet) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{86, 0}
+}
+
+func (x *LockRequest_KeySet) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *LockRequest_KeySet) GetHashes() []uint64 {
+	if x != nil {
+		return x.Hashes
+	}
+	return nil
+}
+
+func (x *LockRequest_KeySet) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+func (x *LockRequest_KeySet) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+// Rollback releases the locks that a transaction has taken under a range of savepoint numbers.
+type KeepRequest_Rollback struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TransactionId string                 `protobuf:"bytes,1,opt,name=transaction_id,json=transactionId,proto3" json:"transaction_id,omitempty"`
+	First         uint64                 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`
+	Last          uint64                 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepRequest_Rollback) Reset() {
+	*x = KeepRequest_Rollback{}
+	mi := &file_skein_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepRequest_Rollback) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepRequest_Rollback) ProtoMessage() {}
+
+func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepRequest_Rollback.ProtoReflect.Descriptor instead.
+func (*KeepRequest_Rollback) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{88, 0}
+}
+
+func (x *KeepRequest_Rollback) GetTransactionId() string {
+	if x != nil {
+		return x.TransactionId
+	}
+	return ""
+}
+
+func (x *KeepRequest_Rollback) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *KeepRequest_Rollback) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
 type KeepResponse_Wait struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Waiter        string                 `protobuf:"bytes,1,opt,name=waiter,proto3" json:"waiter,omitempty"`
@@ -7654,7 +7858,7 @@ type KeepResponse_Wait struct {
 
 func (x *KeepResponse_Wait) Reset() {
 	*x = KeepResponse_Wait{}
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7666,7 +7870,7 @@ func (x *KeepResponse_Wait) String() string {
 func (*KeepResponse_Wait) ProtoMessage() {}
 
 func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8158,7 +8362,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06blocks\x18\x03 \x01(\x04R\x06blocks\x12\x1f\n" +
 	"\vblocks_read\x18\x04 \x01(\x04R\n" +
 	"blocksRead\x12\x12\n" +
-	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\x9b\x06\n" +
+	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xb3\x06\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +
@@ -8181,7 +8385,8 @@ const file_skein_proto_rawDesc = "" +
 	"\x0etablet_deletes\x18\x10 \x03(\v2#.skein.v1.WriteHeader.TabletDeletesR\rtabletDeletes\x12\x1b\n" +
 	"\tsent_once\x18\x11 \x01(\bR\bsentOnce\x12\x1f\n" +
 	"\vdelete_sets\x18\x12 \x01(\bR\n" +
-	"deleteSets\x1a@\n" +
+	"deleteSets\x12\x16\n" +
+	"\x06yields\x18\x13 \x01(\bR\x06yields\x1a@\n" +
 	"\rTabletDeletes\x12\x1b\n" +
 	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12\x12\n" +
 	"\x04rows\x18\x02 \x03(\x04R\x04rows\"0\n" +
@@ -8288,7 +8493,7 @@ const file_skein_proto_rawDesc = "" +
 	"\adeleted\x18\x03 \x01(\fR\adeleted\x12\x1a\n" +
 	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\x12\x1a\n" +
 	"\bprepared\x18\x05 \x01(\tR\bprepared\x12\x18\n" +
-	"\acertain\x18\x06 \x01(\bR\acertain\"\x99\x05\n" +
+	"\acertain\x18\x06 \x01(\bR\acertain\"\xc6\a\n" +
 	"\vLockRequest\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x19\n" +
@@ -8310,7 +8515,17 @@ const file_skein_proto_rawDesc = "" +
 	"\n" +
 	"candidates\x18\x0e \x01(\fR\n" +
 	"candidates\x12.\n" +
-	"\x04join\x18\x0f \x01(\x0e2\x1a.skein.v1.LockRequest.JoinR\x04join\"I\n" +
+	"\x04join\x18\x0f \x01(\x0e2\x1a.skein.v1.LockRequest.JoinR\x04join\x12%\n" +
+	"\x0erows_unchanged\x18\x10 \x01(\bR\rrowsUnchanged\x125\n" +
+	"\akey_set\x18\x11 \x01(\v2\x1c.skein.v1.LockRequest.KeySetR\x06keySet\x12\x1c\n" +
+	"\tsavepoint\x18\x12 \x01(\x04R\tsavepoint\x12\x1c\n" +
+	"\tprotected\x18\x13 \x01(\bR\tprotected\x12\x18\n" +
+	"\apreempt\x18\x14 \x01(\bR\apreempt\x1ab\n" +
+	"\x06KeySet\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x16\n" +
+	"\x06hashes\x18\x02 \x03(\x06R\x06hashes\x12\x10\n" +
+	"\x03all\x18\x03 \x01(\bR\x03all\x12\x16\n" +
+	"\x06shared\x18\x04 \x01(\bR\x06shared\"^\n" +
 	"\x04Mode\x12\b\n" +
 	"\x04WAIT\x10\x00\x12\v\n" +
 	"\aNO_WAIT\x10\x01\x12\t\n" +
@@ -8318,19 +8533,22 @@ const file_skein_proto_rawDesc = "" +
 	"\x04SKIP\x10\x03\x12\t\n" +
 	"\x05CLOSE\x10\x04\x12\n" +
 	"\n" +
-	"\x06REOPEN\x10\x05\")\n" +
+	"\x06REOPEN\x10\x05\x12\t\n" +
+	"\x05AWAIT\x10\x06\x12\b\n" +
+	"\x04SEAL\x10\a\")\n" +
 	"\x04Join\x12\b\n" +
 	"\x04NONE\x10\x00\x12\v\n" +
 	"\aIF_OPEN\x10\x01\x12\n" +
 	"\n" +
-	"\x06ANYWAY\x10\x02\"\xc4\x02\n" +
+	"\x06ANYWAY\x10\x02\"\xe1\x02\n" +
 	"\fLockResponse\x128\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1e.skein.v1.LockResponse.OutcomeR\aoutcome\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
 	"\x05clock\x18\x03 \x01(\x04R\x05clock\x12\x1c\n" +
 	"\tcontended\x18\x04 \x01(\bR\tcontended\x12\x12\n" +
 	"\x04busy\x18\x05 \x01(\fR\x04busy\x12\x18\n" +
-	"\achanged\x18\x06 \x01(\fR\achanged\"\x85\x01\n" +
+	"\achanged\x18\x06 \x01(\fR\achanged\x12\x1b\n" +
+	"\tbusy_keys\x18\a \x03(\rR\bbusyKeys\"\x85\x01\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aGRANTED\x10\x01\x12\b\n" +
@@ -8342,14 +8560,19 @@ const file_skein_proto_rawDesc = "" +
 	"\n" +
 	"NOT_LEADER\x10\x06\x12\n" +
 	"\n" +
-	"\x06CLOSED\x10\a\"\xd3\x01\n" +
+	"\x06CLOSED\x10\a\"\xec\x02\n" +
 	"\vKeepRequest\x12$\n" +
 	"\rauthorization\x18\x01 \x01(\fR\rauthorization\x12\x12\n" +
 	"\x04open\x18\x02 \x03(\tR\x04open\x12'\n" +
 	"\x0foldest_snapshot\x18\x03 \x01(\x04R\x0eoldestSnapshot\x12\x14\n" +
 	"\x05ended\x18\x04 \x03(\tR\x05ended\x121\n" +
 	"\x05waits\x18\x05 \x03(\v2\x1b.skein.v1.KeepResponse.WaitR\x05waits\x12\x18\n" +
-	"\agateway\x18\x06 \x01(\tR\agateway\"y\n" +
+	"\agateway\x18\x06 \x01(\tR\agateway\x12:\n" +
+	"\brollback\x18\a \x01(\v2\x1e.skein.v1.KeepRequest.RollbackR\brollback\x1a[\n" +
+	"\bRollback\x12%\n" +
+	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\"y\n" +
 	"\fKeepResponse\x121\n" +
 	"\x05waits\x18\x01 \x03(\v2\x1b.skein.v1.KeepResponse.WaitR\x05waits\x1a6\n" +
 	"\x04Wait\x12\x16\n" +
@@ -8369,7 +8592,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 92)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),       // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),         // 1: skein.v1.TransactRequest.Step
@@ -8468,7 +8691,9 @@ var file_skein_proto_goTypes = []any{
 	(*KeepRequest)(nil),               // 94: skein.v1.KeepRequest
 	(*KeepResponse)(nil),              // 95: skein.v1.KeepResponse
 	(*WriteHeader_TabletDeletes)(nil), // 96: skein.v1.WriteHeader.TabletDeletes
-	(*KeepResponse_Wait)(nil),         // 97: skein.v1.KeepResponse.Wait
+	(*LockRequest_KeySet)(nil),        // 97: skein.v1.LockRequest.KeySet
+	(*KeepRequest_Rollback)(nil),      // 98: skein.v1.KeepRequest.Rollback
+	(*KeepResponse_Wait)(nil),         // 99: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
 	6,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -8585,14 +8810,16 @@ var file_skein_proto_depIdxs = []int32{
 	91,  // 111: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
 	3,   // 112: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
 	4,   // 113: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	5,   // 114: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	97,  // 115: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	97,  // 116: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	117, // [117:117] is the sub-list for method output_type
-	117, // [117:117] is the sub-list for method input_type
-	117, // [117:117] is the sub-list for extension type_name
-	117, // [117:117] is the sub-list for extension extendee
-	0,   // [0:117] is the sub-list for field type_name
+	97,  // 114: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
+	5,   // 115: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	99,  // 116: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	98,  // 117: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
+	99,  // 118: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	119, // [119:119] is the sub-list for method output_type
+	119, // [119:119] is the sub-list for method input_type
+	119, // [119:119] is the sub-list for extension type_name
+	119, // [119:119] is the sub-list for extension extendee
+	0,   // [0:119] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -8645,7 +8872,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   92,
+			NumMessages:   94,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

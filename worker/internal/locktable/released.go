@@ -1,8 +1,6 @@
 package locktable
 
 import (
-	"github.com/RoaringBitmap/roaring/v2/roaring64"
-
 	"skein/catalog"
 )
 
@@ -15,10 +13,10 @@ const (
 
 // release is the end of one owner's row locks in a tablet.
 type release struct {
-	at           uint64
-	tablet       catalog.TabletID
-	whole        bool
-	rows, shared roaring64.Bitmap
+	at     uint64
+	tablet catalog.TabletID
+	whole  bool
+	rows   rowLocks
 }
 
 // releaseLog is a ring of the latest releases.
@@ -28,10 +26,14 @@ type releaseLog struct {
 	forgotten uint64 // releases up to this timestamp are unknown
 }
 
-func (l *releaseLog) add(at uint64, id catalog.TabletID, h *holding) {
-	r := release{at: at, tablet: id, whole: h.rows.GetSizeInBytes()+h.sharedRows.GetSizeInBytes() > maxReleaseBytes}
+func (l *releaseLog) add(at uint64, id catalog.TabletID, rows *rowLocks) {
+	bytes := uint64(0)
+	for mode := range rows {
+		bytes += rows[mode].GetSizeInBytes()
+	}
+	r := release{at: at, tablet: id, whole: bytes > maxReleaseBytes}
 	if !r.whole {
-		r.rows, r.shared = h.rows, h.sharedRows
+		r.rows = *rows
 	}
 	if len(l.entries) < keptReleases {
 		l.entries = append(l.entries, r)
@@ -53,7 +55,7 @@ func (t *Table) ReleasedSince(r *Request, timestamp uint64) bool {
 		switch e := &l.entries[(l.next+i)%len(l.entries)]; {
 		case e.at <= timestamp:
 			return false
-		case e.tablet == r.Tablet && (e.whole || r.conflicts(&e.rows, &e.shared)):
+		case e.tablet == r.Tablet && (e.whole || e.rows.block(r)):
 			return true
 		}
 	}

@@ -2,6 +2,7 @@ package locktable
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -10,30 +11,8 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/catalog"
+	"skein/internal/lockmode"
 )
-
-// Request names rows and primary keys of one tablet. Its locks are exclusive unless it says otherwise.
-type Request struct {
-	Owner  string // a transaction id
-	Tablet catalog.TabletID
-	Rows   roaring64.Bitmap
-	// Shared says that Rows conflict only with the exclusive locks of other owners.
-	Shared bool
-	Keys   [][]byte
-	// SharedKeys conflict only with the Keys of other owners.
-	SharedKeys [][]byte
-	// Transient requests only wait for others' locks, and take none.
-	Transient bool
-	// Open says that the owner is an open transaction, and not a write that is committing.
-	Open bool
-	// Writers says that a Transient request waits for all owners that have joined the tablet.
-	Writers bool
-}
-
-// conflicts reports whether the request's rows conflict with those of another owner.
-func (r *Request) conflicts(exclusive, shared *roaring64.Bitmap) bool {
-	return exclusive.Intersects(&r.Rows) || !r.Shared && shared.Intersects(&r.Rows)
-}
 
 // Wait is an edge of the wait-for graph.
 type Wait struct{ Waiter, Holder string }
@@ -45,20 +24,14 @@ type Table struct {
 
 	mu       sync.Mutex
 	tablets  map[catalog.TabletID]*tablet
-	heard    map[string]time.Time // by owner
-	closed   map[catalog.TabletID]closure
+	heard    map[string]time.Time                    // by owner
+	closed   map[catalog.TabletID]map[string]closure // by owner
 	released releaseLog
 }
 
 type tablet struct {
 	holders map[string]*holding
 	queue   []*waiter // in order of arrival
-}
-
-type holding struct {
-	rows, sharedRows roaring64.Bitmap
-	open, joined     bool
-	keys, shared     map[string]struct{}
 }
 
 type waiter struct {
@@ -70,7 +43,7 @@ type waiter struct {
 func New(now func() time.Time, clock func() uint64) *Table {
 	return &Table{
 		now: now, clock: clock, tablets: map[catalog.TabletID]*tablet{}, heard: map[string]time.Time{},
-		closed: map[catalog.TabletID]closure{}, released: releaseLog{forgotten: clock()},
+		closed: map[catalog.TabletID]map[string]closure{}, released: releaseLog{forgotten: clock()},
 	}
 }
 
@@ -89,27 +62,39 @@ func (t *Table) TryEach(r *Request, candidates *roaring64.Bitmap) (busy *roaring
 	busy = roaring64.New()
 	if at := t.tablets[r.Tablet]; at != nil {
 		for owner, h := range at.holders {
-			if owner == r.Owner {
-				continue
-			}
-			if busy.Or(roaring64.And(&h.rows, candidates)); !r.Shared {
-				busy.Or(roaring64.And(&h.sharedRows, candidates))
+			for held := range lockmode.RowModes {
+				if owner != r.Owner && r.Mode.Conflicts(held.Set()) {
+					busy.Or(roaring64.And(&h.rows[held], candidates))
+				}
 			}
 		}
 	}
-	t.grant(&Request{Owner: r.Owner, Tablet: r.Tablet, Rows: *roaring64.AndNot(&r.Rows, busy), Shared: r.Shared, Open: r.Open})
+	t.grant(&Request{Owner: r.Owner, Tablet: r.Tablet, Rows: *roaring64.AndNot(&r.Rows, busy), Mode: r.Mode, Savepoint: r.Savepoint, Open: r.Open})
 	return busy
 }
 
-// Missing returns the rows of a request that its owner has yet to lock.
+// BusyKeys returns the places of the Keys of a request that would have to wait. It locks nothing.
+func (t *Table) BusyKeys(r *Request) (places []uint32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	one := &Request{Owner: r.Owner, Tablet: r.Tablet, Transient: true}
+	for i := range r.Keys {
+		if one.Keys = r.Keys[i : i+1]; !t.grant(one) {
+			places = append(places, uint32(i))
+		}
+	}
+	return places
+}
+
+// Missing returns the rows of a request on which another owner could have had a conflicting lock until now.
 func (t *Table) Missing(r *Request) *roaring64.Bitmap {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	missing := r.Rows.Clone()
-	if at := t.tablets[r.Tablet]; at != nil && at.holders[r.Owner] != nil {
-		h := at.holders[r.Owner]
-		if missing.AndNot(&h.rows); r.Shared {
-			missing.AndNot(&h.sharedRows)
+	if h := t.held(r.Tablet, r.Owner); h != nil {
+		missing.AndNot(&h.rows[lockmode.Change])
+		if missing.AndNot(&h.rows[lockmode.Update]); r.Mode == lockmode.Share {
+			missing.AndNot(&h.rows[lockmode.Share])
 		}
 	}
 	return missing
@@ -133,39 +118,69 @@ func (t *Table) Acquire(ctx context.Context, r *Request) bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	waiting := len(at.queue)
-	at.queue = slices.DeleteFunc(at.queue, func(other *waiter) bool { return other == w })
-	return len(at.queue) == waiting
+	place := slices.Index(at.queue, w)
+	if place >= 0 {
+		at.queue = slices.Delete(at.queue, place, place+1)
+		t.grantWaiting(at)
+	}
+	return place < 0
 }
 
-func (t *Table) grant(r *Request) bool {
-	at := t.tablets[r.Tablet]
-	if at != nil {
+// blockers yields the owners that a request must wait for.
+//
+// A waiting request holds up no other, except one for all values of a key. That would never find a
+// moment without holders on a busy table. It lets only the owners pass that it waits for.
+func (at *tablet) blockers(r *Request) iter.Seq[string] {
+	return func(yield func(string) bool) {
 		for owner, h := range at.holders {
-			if owner != r.Owner && h.blocks(r) {
-				return false
+			if owner != r.Owner && h.blocks(r) && !yield(owner) {
+				return
+			}
+		}
+		for _, w := range at.queue {
+			if w.Request == r {
+				return
+			}
+			if w.KeySet == nil || !w.KeySet.All || w.Owner == r.Owner || !w.KeySet.blocks(r) {
+				continue
+			}
+			if own := at.holders[r.Owner]; (own == nil || !own.blocks(w.Request)) && !yield(w.Owner) {
+				return
 			}
 		}
 	}
-	if r.Transient || r.Rows.IsEmpty() && len(r.Keys)+len(r.SharedKeys) == 0 {
-		return true
+}
+
+func (t *Table) grant(r *Request) bool {
+	if at := t.tablets[r.Tablet]; at != nil {
+		for range at.blockers(r) {
+			return false
+		}
 	}
-	h := t.holding(r.Tablet, r.Owner)
-	if h.open = h.open || r.Open; r.Shared {
-		h.sharedRows.Or(&r.Rows)
-	} else {
-		h.rows.Or(&r.Rows)
-	}
-	for _, key := range r.Keys {
-		h.keys[string(key)] = struct{}{}
-	}
-	if h.shared == nil && len(r.SharedKeys) > 0 {
-		h.shared = map[string]struct{}{}
-	}
-	for _, key := range r.SharedKeys {
-		h.shared[string(key)] = struct{}{}
+	if !r.Transient && !r.isEmpty() {
+		t.holding(r.Tablet, r.Owner).add(r)
 	}
 	return true
+}
+
+// grantWaiting grants the requests that need wait no longer, in order of arrival.
+func (t *Table) grantWaiting(at *tablet) {
+	for i := 0; i < len(at.queue); {
+		if w := at.queue[i]; t.grant(w.Request) {
+			close(w.granted)
+			at.queue = slices.Delete(at.queue, i, i+1)
+		} else {
+			i++
+		}
+	}
+}
+
+// held returns an owner's locks in a tablet, or nil.
+func (t *Table) held(id catalog.TabletID, owner string) *holding {
+	if at := t.tablets[id]; at != nil {
+		return at.holders[owner]
+	}
+	return nil
 }
 
 // holding returns an owner's locks in a tablet, for the caller to add to. It renews the owner's lease.
@@ -176,37 +191,10 @@ func (t *Table) holding(id catalog.TabletID, owner string) *holding {
 		t.tablets[id] = at
 	}
 	if at.holders[owner] == nil {
-		at.holders[owner] = &holding{keys: map[string]struct{}{}}
+		at.holders[owner] = &holding{owner: owner, keys: map[string]lockmode.Set{}}
 	}
 	t.heard[owner] = t.now()
 	return at.holders[owner]
-}
-
-func (h *holding) blocks(r *Request) bool {
-	return r.Writers && h.joined || r.conflicts(&h.rows, &h.sharedRows) || hasAny(h.keys, r.Keys) || hasAny(h.keys, r.SharedKeys) || hasAny(h.shared, r.Keys)
-}
-
-func (h *holding) hasRows() bool { return !h.rows.IsEmpty() || !h.sharedRows.IsEmpty() }
-
-func hasAny(held map[string]struct{}, keys [][]byte) bool {
-	return len(held) > 0 && slices.ContainsFunc(keys, func(key []byte) bool {
-		_, ok := held[string(key)]
-		return ok
-	})
-}
-
-// HeldByOthers reports whether other owners have locked rows, and keys, of a tablet.
-func (t *Table) HeldByOthers(id catalog.TabletID, owner string) (rows, keys bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if at := t.tablets[id]; at != nil {
-		for other, h := range at.holders {
-			if other != owner {
-				rows, keys = rows || h.hasRows(), keys || len(h.keys) > 0
-			}
-		}
-	}
-	return rows, keys
 }
 
 // HeldOpen reports whether an open transaction holds a lock in a tablet.
@@ -235,19 +223,37 @@ func (t *Table) release(id catalog.TabletID, owner string) {
 	if at == nil || at.holders[owner] == nil {
 		return
 	}
-	if h := at.holders[owner]; h.hasRows() {
-		t.released.add(t.clock(), id, h)
+	if h := at.holders[owner]; !h.rows.isEmpty() {
+		t.released.add(t.clock(), id, &h.rows)
 	}
 	delete(at.holders, owner)
-	at.queue = slices.DeleteFunc(at.queue, func(w *waiter) bool {
-		granted := t.grant(w.Request)
-		if granted {
-			close(w.granted)
-		}
-		return granted
-	})
-	if len(at.holders) == 0 {
+	if t.grantWaiting(at); len(at.holders) == 0 {
 		delete(t.tablets, id)
+	}
+}
+
+// ReleaseKeys frees some keys that an owner holds in mode KeyExclusive.
+func (t *Table) ReleaseKeys(id catalog.TabletID, owner string, keys [][]byte) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if h := t.held(id, owner); h != nil {
+		for _, key := range keys {
+			h.dropKey(string(key), lockmode.KeyExclusive)
+		}
+		t.grantWaiting(t.tablets[id])
+	}
+}
+
+// Rollback frees the locks that an owner has first taken under the savepoints from first to last. The
+// numbers of an owner's requests must not decrease.
+func (t *Table) Rollback(owner string, first, last uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, at := range t.tablets {
+		if h := at.holders[owner]; h != nil {
+			h.rollback(first, last)
+			t.grantWaiting(at)
+		}
 	}
 }
 
@@ -284,7 +290,10 @@ func (t *Table) Expire(lease time.Duration) {
 		}
 	}
 	maps.DeleteFunc(t.heard, func(_ string, at time.Time) bool { return at.Before(oldest) })
-	maps.DeleteFunc(t.closed, func(_ catalog.TabletID, c closure) bool { return c.until.Before(oldest) })
+	maps.DeleteFunc(t.closed, func(_ catalog.TabletID, closures map[string]closure) bool {
+		maps.DeleteFunc(closures, func(_ string, c closure) bool { return c.until.Before(oldest) })
+		return len(closures) == 0
+	})
 }
 
 // Waits returns who waits for whom.
@@ -293,10 +302,8 @@ func (t *Table) Waits() (edges []Wait) {
 	defer t.mu.Unlock()
 	for _, at := range t.tablets {
 		for _, w := range at.queue {
-			for owner, h := range at.holders {
-				if owner != w.Owner && h.blocks(w.Request) {
-					edges = append(edges, Wait{w.Owner, owner})
-				}
+			for owner := range at.blockers(w.Request) {
+				edges = append(edges, Wait{w.Owner, owner})
 			}
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"skein/internal/lockmode"
 )
 
 func rows(owner string, ids ...uint64) *Request {
@@ -87,7 +89,7 @@ func counter() func() uint64 {
 
 func shared(owner string, ids ...uint64) *Request {
 	r := rows(owner, ids...)
-	r.Shared = true
+	r.Mode = lockmode.Share
 	return r
 }
 
@@ -155,4 +157,82 @@ func TestReleasedSince(t *testing.T) {
 	table.Try(large)
 	table.ReleaseAll("a")
 	check("a large release", rows("b", 100), clock()-2, true)
+}
+
+func TestACheckWaitsOnlyForAChange(t *testing.T) {
+	table, locked, check := New(time.Now, counter()), rows("a", 1), rows("b", 1)
+	locked.Mode, check.Mode, check.Transient = lockmode.Update, lockmode.Check, true
+	if !table.Try(locked) || !table.Try(check) || !table.Try(rows("a", 1)) || table.Try(check) {
+		t.Error("a check must pass a row that is only locked, and wait once that is changed")
+	}
+}
+
+func TestRollbackFreesOnlyTheLocksOfItsSavepoints(t *testing.T) {
+	table := New(time.Now, counter())
+	lock := func(savepoint, row uint64, key string) {
+		r := rows("a", row)
+		r.Savepoint, r.Keys = savepoint, [][]byte{[]byte(key)}
+		table.Try(r)
+	}
+	lock(0, 1, "one")
+	lock(1, 1, "one")
+	lock(1, 2, "two")
+	table.Join(Writer{Owner: "a", Tablet: 1, Savepoint: 2})
+	table.LockStaged(1, "a", 2)
+	lock(3, 3, "three")
+	granted := queue(t.Context(), table, rows("b", 2))
+	if table.Rollback("a", 1, 2); !<-granted {
+		t.Fatal("the waiter was not granted")
+	}
+	if missing := table.Missing(rows("a", 1, 2, 3)).ToArray(); !slices.Equal(missing, []uint64{2}) {
+		t.Errorf("the owner has lost the rows %v", missing)
+	}
+	if busy := table.BusyKeys(&Request{Owner: "b", Tablet: 1, Keys: [][]byte{[]byte("one"), []byte("two"), []byte("three")}}); !slices.Equal(busy, []uint32{0, 2}) {
+		t.Errorf("the keys at %v are still locked", busy)
+	}
+	if !table.Try(&Request{Owner: "b", Tablet: 1, Transient: true, Writers: true, StagedBy: "a"}) {
+		t.Error("the owner is still a writer, or still holds its staged keys")
+	}
+}
+
+func hashed(owner string, hash byte) *Request {
+	return &Request{Owner: owner, Tablet: 1, Keys: [][]byte{{'p', 0, 0, 0, 0, 0, 0, 0, hash}}}
+}
+
+func keySet(owner, prefix string, mode lockmode.Mode, hashes ...uint64) *Request {
+	return &Request{Owner: owner, Tablet: 1, KeySet: &KeySet{Prefix: []byte(prefix), Hashes: hashes, All: hashes == nil, Mode: mode}}
+}
+
+func TestKeySetsConflictLikeTheirKeys(t *testing.T) {
+	const share, exclusive = lockmode.KeyShare, lockmode.KeyExclusive
+	for name, c := range map[string]struct {
+		a, b     *Request
+		conflict bool
+	}{
+		"a key of the set":     {keySet("a", "p", share, 1, 5), hashed("b", 5), true},
+		"another key":          {keySet("a", "p", share, 1, 5), hashed("b", 4), false},
+		"another prefix":       {keySet("a", "q", exclusive), hashed("b", 5), false},
+		"all keys":             {keySet("a", "p", share), hashed("b", 4), true},
+		"overlapping sets":     {keySet("a", "p", share, 1, 5), keySet("b", "p", exclusive, 2, 5, 9), true},
+		"disjoint sets":        {keySet("a", "p", exclusive, 1, 5), keySet("b", "p", exclusive, 2, 4, 9), false},
+		"sets that are shared": {keySet("a", "p", share), keySet("b", "p", share, 2), false},
+	} {
+		for _, order := range [][2]*Request{{c.a, c.b}, {c.b, c.a}} {
+			if table := New(time.Now, counter()); !table.Try(order[0]) || table.Try(order[1]) == c.conflict {
+				t.Errorf("%s: with %s first, the conflict is not %t", name, order[0].Owner, c.conflict)
+			}
+		}
+	}
+}
+
+func TestARequestForAllKeysDoesNotStarve(t *testing.T) {
+	table := New(time.Now, counter())
+	table.Try(hashed("early", 1))
+	all := queue(t.Context(), table, keySet("load", "p", lockmode.KeyExclusive))
+	if !table.Try(hashed("early", 2)) || table.Try(hashed("late", 3)) {
+		t.Fatal("exactly the owners that it waits for must pass it")
+	}
+	if table.ReleaseAll("early"); !<-all {
+		t.Error("it was not granted")
+	}
 }

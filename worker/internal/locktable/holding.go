@@ -1,0 +1,132 @@
+package locktable
+
+import (
+	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
+	"skein/internal/lockmode"
+)
+
+// holding is the locks of one owner in one tablet.
+type holding struct {
+	owner string
+	rows  rowLocks
+	keys  map[string]lockmode.Set
+	sets  []*KeySet
+	open  bool
+	// joined says that it holds the table's Write lock. Protected is as in Writer.
+	joined, protected bool
+	// staged says that the primary keys of its staged rows count as locked.
+	staged bool
+	// undo has what each grant under a savepoint has added, the oldest first.
+	undo []undoRecord
+}
+
+type undoRecord struct {
+	savepoint uint64
+	release   func()
+}
+
+// onRollback records how to release locks that are new under a savepoint.
+func (h *holding) onRollback(savepoint uint64, release func()) {
+	if savepoint != 0 {
+		h.undo = append(h.undo, undoRecord{savepoint, release})
+	}
+}
+
+// rollback releases the locks that were new under the savepoints from first to last.
+func (h *holding) rollback(first, last uint64) {
+	from := len(h.undo)
+	for from > 0 && h.undo[from-1].savepoint >= first {
+		from--
+	}
+	later := slices.DeleteFunc(h.undo[from:], func(u undoRecord) bool {
+		if u.savepoint <= last {
+			u.release()
+		}
+		return u.savepoint <= last
+	})
+	h.undo = h.undo[:from+len(later)]
+}
+
+// add takes the locks of a request.
+func (h *holding) add(r *Request) {
+	h.open = h.open || r.Open
+	if !r.Rows.IsEmpty() {
+		held := &h.rows[r.Mode]
+		if r.Savepoint != 0 {
+			added := roaring64.AndNot(&r.Rows, held)
+			h.onRollback(r.Savepoint, func() { held.AndNot(added) })
+		}
+		held.Or(&r.Rows)
+	}
+	h.addKeys(r.Keys, lockmode.KeyExclusive, r.Savepoint)
+	h.addKeys(r.SharedKeys, lockmode.KeyShare, r.Savepoint)
+	if set := r.KeySet; set != nil && !slices.ContainsFunc(h.sets, set.equal) {
+		h.sets = append(h.sets, set)
+		h.onRollback(r.Savepoint, func() { h.sets = slices.DeleteFunc(h.sets, func(s *KeySet) bool { return s == set }) })
+	}
+}
+
+func (h *holding) addKeys(keys [][]byte, mode lockmode.Mode, savepoint uint64) {
+	var added []string
+	for _, key := range keys {
+		if held := h.keys[string(key)]; !held.Has(mode) {
+			name := string(key)
+			if h.keys[name] = held | mode.Set(); savepoint != 0 {
+				added = append(added, name)
+			}
+		}
+	}
+	if added != nil {
+		h.onRollback(savepoint, func() {
+			for _, name := range added {
+				h.dropKey(name, mode)
+			}
+		})
+	}
+}
+
+func (h *holding) dropKey(name string, mode lockmode.Mode) {
+	if h.keys[name] &^= mode.Set(); h.keys[name] == 0 {
+		delete(h.keys, name)
+	}
+}
+
+// blocks reports whether the locks conflict with a request of another owner.
+func (h *holding) blocks(r *Request) bool {
+	return r.Writers && h.joined && (h.protected || !r.Preempt) && lockmode.Exclusive.Conflicts(lockmode.Write.Set()) ||
+		r.StagedBy == h.owner && h.staged ||
+		h.rows.block(r) || h.blocksKeys(r)
+}
+
+func (h *holding) blocksKeys(r *Request) bool {
+	hasAny := func(keys [][]byte, mode lockmode.Mode) bool {
+		return len(h.keys) > 0 && slices.ContainsFunc(keys, func(key []byte) bool { return mode.Conflicts(h.keys[string(key)]) })
+	}
+	if hasAny(r.Keys, lockmode.KeyExclusive) || hasAny(r.SharedKeys, lockmode.KeyShare) {
+		return true
+	}
+	if set := r.KeySet; set != nil {
+		for name, held := range h.keys {
+			if set.Mode.Conflicts(held) && set.has([]byte(name)) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(h.sets, func(s *KeySet) bool { return s.blocks(r) })
+}
+
+// writes reports whether the owner holds more than the shared keys of a child.
+func (h *holding) writes() bool {
+	if h.joined || !h.rows.isEmpty() || slices.ContainsFunc(h.sets, func(s *KeySet) bool { return s.Mode == lockmode.KeyExclusive }) {
+		return true
+	}
+	for _, held := range h.keys {
+		if held.Has(lockmode.KeyExclusive) {
+			return true
+		}
+	}
+	return false
+}

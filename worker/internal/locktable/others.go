@@ -1,0 +1,89 @@
+package locktable
+
+import (
+	"skein/catalog"
+	"skein/internal/lockmode"
+)
+
+// A large write sends no list of its primary keys. Its staged rows stand for the locks on them, and the
+// worker looks for conflicts in the store. These methods tell it where that is worth the cost.
+
+// Others describes the locks that others than one owner hold in a tablet.
+type Others struct {
+	Rows   lockmode.Set // the modes in which they hold rows
+	Keys   bool
+	Staged []string // the owners whose staged rows count as locked
+}
+
+// HeldByOthers describes the locks of other owners in a tablet.
+func (t *Table) HeldByOthers(id catalog.TabletID, owner string) Others {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.others(id, owner)
+}
+
+func (t *Table) others(id catalog.TabletID, owner string) (all Others) {
+	at := t.tablets[id]
+	if at == nil {
+		return all
+	}
+	for other, h := range at.holders {
+		if other == owner {
+			continue
+		}
+		for mode := range lockmode.RowModes {
+			if !h.rows[mode].IsEmpty() {
+				all.Rows |= mode.Set()
+			}
+		}
+		if all.Keys = all.Keys || len(h.keys) > 0; h.staged {
+			all.Staged = append(all.Staged, other)
+		}
+	}
+	return all
+}
+
+// LockStaged makes the primary keys of an owner's staged rows count as locked. In the same step it
+// calls HeldByOthers, so of two owners that lock at once, the later one learns of the earlier.
+func (t *Table) LockStaged(id catalog.TabletID, owner string, savepoint uint64) Others {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	h := t.holding(id, owner)
+	if !h.staged {
+		h.onRollback(savepoint, func() { h.staged = false })
+	}
+	h.staged, h.open = true, true
+	return t.others(id, owner)
+}
+
+// KeysOfOthers returns the keys that other owners hold in a tablet in mode KeyExclusive.
+func (t *Table) KeysOfOthers(id catalog.TabletID, owner string) (keys [][]byte) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if at := t.tablets[id]; at != nil {
+		for other, h := range at.holders {
+			for name, held := range h.keys {
+				if other != owner && held.Has(lockmode.KeyExclusive) {
+					keys = append(keys, []byte(name))
+				}
+			}
+		}
+	}
+	return keys
+}
+
+// HoldsKey reports whether an owner holds a key in mode KeyExclusive.
+func (t *Table) HoldsKey(id catalog.TabletID, owner string, key []byte) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	h := t.held(id, owner)
+	return h != nil && h.keys[string(key)].Has(lockmode.KeyExclusive)
+}
+
+// IsOpen reports whether an owner holds locks in a tablet as an open transaction.
+func (t *Table) IsOpen(id catalog.TabletID, owner string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	h := t.held(id, owner)
+	return h != nil && h.open
+}
