@@ -60,6 +60,9 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if err != nil {
 		return nil, err
 	}
+	if scan.Table.Schema == system.Schema && scan.Table.Name == "transactions" {
+		s.gw.txns.RefreshWaits(ctx)
+	}
 	state := s.state(ctx)
 	// pg_stats has values of rows, for which a revoked privilege counts at once.
 	if state.PostgreSQL && scan.Table.Schema != system.Schema && scan.Table.Name != "pg_stats" && !system.ShowsPositions(scan.Table) {

@@ -7,11 +7,12 @@ import (
 	"skein/catalog"
 	"skein/internal/privilege"
 	"skein/planner"
+	"skein/sql/internal/querybind"
 	"skein/sqlstate"
 )
 
-// LockRows is a SELECT with a locking clause. The columns of Source are those of Schema, and then the
-// tablet and the id of the row of Table.
+// LockRows is a SELECT with a locking clause. The columns of Source are those of Schema, then the
+// tablet and the id of the row of Table, and then the Referenced columns.
 type LockRows struct {
 	Table  *catalog.Table
 	Source planner.Node
@@ -21,6 +22,9 @@ type LockRows struct {
 	Shared bool
 	// SkipLocked leaves out the rows that cannot be locked at once. LIMIT and OFFSET count the others.
 	SkipLocked bool
+	// Referenced are the ordinals of the columns that foreign keys reference. Only FOR UPDATE has them,
+	// because it also keeps new children from its rows.
+	Referenced []int
 }
 
 // Command returns the statement's name in EXPLAIN.
@@ -111,6 +115,13 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*L
 		}
 	}
 	location := (&change{table: t}).location()
+	var referenced []int
+	if clause.Strength == pgquery.LockClauseStrength_LCS_FORUPDATE {
+		referenced = b.referenced(t, nil)
+	}
+	for _, at := range referenced {
+		location = append(location, querybind.Target{Expr: b.Scalar.Columns.Column(from.Scope.Relations[0].Columns[at].Unguarded(), -1), Name: t.Columns[at].Name})
+	}
 	out, err := b.SelectLocking(stmt, from, location, wanted)
 	if err != nil {
 		return nil, err
@@ -120,7 +131,7 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*L
 		return nil, b.Unsupported(-1, "a SELECT without output columns")
 	}
 	return &LockRows{
-		Table: t, Source: b.Build.WithCTEs(out.Node), Schema: schema,
+		Table: t, Source: b.Build.WithCTEs(out.Node), Schema: schema, Referenced: referenced,
 		Shared:     clause.Strength < pgquery.LockClauseStrength_LCS_FORNOKEYUPDATE,
 		NoWait:     clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitError,
 		SkipLocked: clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitSkip,

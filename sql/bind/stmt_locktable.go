@@ -17,14 +17,17 @@ type LockTables struct {
 	// definitions of its snapshot, or fails.
 	Tables []*catalog.Table
 	NoWait bool
+	// Keys says that it also keeps new children from the rows, as FOR UPDATE does.
+	Keys bool
 }
 
 func (l *LockTables) substitute(*substitution) (Statement, error) { return l, nil }
 
-// PostgreSQL's numbers of lock modes. Those from shareMode on keep writers out.
+// PostgreSQL's numbers of lock modes. Those from shareMode on keep writers out, and those from exclusiveMode on new children too.
 const (
 	accessShareMode = 1
 	shareMode       = 5
+	exclusiveMode   = 7
 )
 
 func (b *binder) lockTables(stmt *pgquery.LockStmt) (*LockTables, error) {
@@ -32,7 +35,7 @@ func (b *binder) lockTables(stmt *pgquery.LockStmt) (*LockTables, error) {
 		return nil, b.Unsupported(-1, "LOCK TABLE in this mode").
 			WithHint("The modes are ACCESS SHARE, SHARE, SHARE ROW EXCLUSIVE, EXCLUSIVE and ACCESS EXCLUSIVE. SELECT ... FOR UPDATE locks rows.")
 	}
-	out := &LockTables{NoWait: stmt.Nowait}
+	out := &LockTables{NoWait: stmt.Nowait, Keys: stmt.Mode >= exclusiveMode}
 	for _, n := range stmt.Relations {
 		r := n.GetRangeVar()
 		if err := b.OnlyFields(r, "schemaname", "relname", "inh", "relpersistence"); err != nil { // ONLY changes nothing without inheritance.

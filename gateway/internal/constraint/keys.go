@@ -1,11 +1,15 @@
 package constraint
 
 import (
+	"maps"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/gateway/internal/batchutil"
 )
 
 // Bounds of the values that Keys lists.
@@ -14,15 +18,21 @@ const (
 	maxBytes = 4 << 20
 )
 
-// Keys are the values that a write gives to one key, or takes from it. If there are too many, it lists none.
+// MaxHashed bounds the values of which Keys has the hashes. They take 8 MiB, and fit into one request for locks.
+const MaxHashed = 1 << 20
+
+// Keys are the values that a write gives to one key, or takes from it. If there are too many, it lists
+// none, and keeps only their hashes for the locks. If there are too many for that, it stands for all values.
 type Keys struct {
 	batches     []*columnar.Batch // dense, with the key's columns
 	rows, bytes int
 	many        bool
+	hashes      []uint64 // if many
+	all         bool
 }
 
-// Many returns Keys that list nothing.
-func Many() *Keys { return &Keys{many: true} }
+// Many returns Keys that stand for all values.
+func Many() *Keys { return &Keys{many: true, all: true} }
 
 // Listed reports whether the values are known.
 func (k *Keys) Listed() bool { return !k.many }
@@ -35,18 +45,78 @@ func (k *Keys) Add(rows *columnar.Batch, columns []int) {
 }
 
 func (k *Keys) addValues(key *columnar.Batch) {
-	if k.many {
-		return
+	switch {
+	case k.all:
+	case k.many:
+		k.hashes = appendHashes(k.hashes, key)
+		k.boundHashes()
+	default:
+		k.Merge(&Keys{batches: []*columnar.Batch{key.Clone()}, rows: key.Rows(), bytes: exec.VariableBytes(key)})
 	}
-	k.Merge(&Keys{batches: []*columnar.Batch{key.Clone()}, rows: key.Rows(), bytes: exec.VariableBytes(key)})
 }
 
 // Merge adds the values of other.
 func (k *Keys) Merge(other *Keys) {
+	if k.all || other.all {
+		*k = *Many()
+		return
+	}
 	k.batches, k.rows, k.bytes = append(k.batches, other.batches...), k.rows+other.rows, k.bytes+other.bytes
 	if k.many || other.many || k.rows > maxRows || k.bytes > maxBytes {
-		*k = Keys{many: true}
+		*k = Keys{many: true, hashes: appendHashes(append(k.hashes, other.hashes...), k.batches...)}
+		k.boundHashes()
 	}
+}
+
+func (k *Keys) boundHashes() {
+	if len(k.hashes) > MaxHashed {
+		*k = *Many()
+	}
+}
+
+// Hash returns the hash under which an encoded value is locked.
+func Hash(value []byte) uint64 { return xxhash.Sum64(value) }
+
+// appendHashes appends the Hash of each row that has no NULL.
+func appendHashes(hashes []uint64, batches ...*columnar.Batch) []uint64 {
+	var value []byte
+	for _, b := range batches {
+		_ = batchutil.EachRow(b, func(row int) error {
+			if !HasNull(b.Cols, row) {
+				value = catalog.AppendKey(value[:0], b.Cols, row)
+				hashes = append(hashes, Hash(value))
+			}
+			return nil
+		})
+	}
+	return hashes
+}
+
+// Hashes returns the distinct hashes of the values that have no NULL, in ascending order. All says that they are not known.
+func (k *Keys) Hashes() (hashes []uint64, all bool) {
+	hashes = appendHashes(slices.Clone(k.hashes), k.batches...)
+	slices.Sort(hashes)
+	return slices.Compact(hashes), k.all
+}
+
+// Beyond returns the listed values that occur more often than in a count by their encodings.
+func (k *Keys) Beyond(counts map[string]int) *Keys {
+	out, left := &Keys{}, maps.Clone(counts)
+	var value []byte
+	for _, b := range k.batches {
+		kept := &columnar.Batch{Cols: b.Cols, Len: b.Len}
+		for row := range b.Len {
+			if value = catalog.AppendKey(value[:0], b.Cols, row); left[string(value)] > 0 {
+				left[string(value)]--
+			} else {
+				kept.Sel = append(kept.Sel, int32(row))
+			}
+		}
+		if kept.Sel != nil {
+			out.addValues(kept)
+		}
+	}
+	return out
 }
 
 // Encoded returns the listed values that have no NULL, with repetitions.

@@ -22,12 +22,12 @@ type ReferenceCheck struct {
 
 // Run fails with 23503 if it finds an orphan.
 func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) error {
-	eachKey := func(root planner.Node, f func(key []byte) error) error {
+	eachKey := func(root planner.Node, f func(key []byte, b *columnar.Batch, row int) error) error {
 		var key []byte
 		return query(ctx, root, read, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				key = catalog.AppendKey(key[:0], b.Cols[:len(c.Key.Columns)], row)
-				return f(key)
+				return f(key, b, row)
 			})
 		})
 	}
@@ -35,7 +35,7 @@ func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) err
 	if !c.Removed && c.Keys.Listed() { // The parents are usually there, and the children need not be read.
 		parents, err := c.parents(read.Validation)
 		if parents != nil {
-			err = eachKey(parents, func(key []byte) error { delete(suspects, string(key)); return nil })
+			err = eachKey(parents, func(key []byte, _ *columnar.Batch, _ int) error { delete(suspects, string(key)); return nil })
 		}
 		if err != nil || len(suspects) == 0 {
 			return err
@@ -45,7 +45,7 @@ func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) err
 	if orphans == nil {
 		return err
 	}
-	return eachKey(orphans, func(key []byte) error {
+	return eachKey(orphans, func(key []byte, b *columnar.Batch, row int) error {
 		switch {
 		case c.Keys.Listed() && !suspects[string(key)]: // a lookup by several columns finds too much
 			return nil
@@ -54,7 +54,7 @@ func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) err
 		case c.Key.NotValid && !c.Keys.Listed():
 			return StillReferenced(c.Reference, key).WithHint("The constraint is NOT VALID, and a large change checks all rows. Remove the older violations first.")
 		}
-		return StillReferenced(c.Reference, key)
+		return ChildRemains(c.Reference, b, row)
 	})
 }
 

@@ -24,6 +24,9 @@ type Pending struct {
 // UniqueKeys has the values that rows give to unique indexes, under the indexkey.Name of each.
 type UniqueKeys keysByColumns
 
+// ReferencedKeys has values of the keys that foreign keys reference in one table, under the ColumnsName of each.
+type ReferencedKeys = keysByColumns
+
 // References is what writes to one table mean to foreign keys.
 type References struct {
 	added   keysByColumns // the keys of new children
@@ -66,7 +69,7 @@ func (p *Pending) Note(ctx context.Context, budget *exec.Budget, table *catalog.
 		if noted = append(noted, keys); rows == nil {
 			keys.Merge(Many())
 		}
-		return keys.Listed()
+		return !keys.all
 	}
 	for _, x := range table.Indexes {
 		if !x.Unique || !assigns(table.Ordinals(x.Columns)) {
@@ -90,6 +93,20 @@ func (p *Pending) Note(ctx context.Context, budget *exec.Budget, table *catalog.
 		}
 	}
 	return nil
+}
+
+// KeyColumns returns the ordinals of the columns that Note reads.
+func KeyColumns(table *catalog.Table) (ordinals []int) {
+	for _, x := range table.Indexes {
+		if x.Unique {
+			ordinals = append(ordinals, table.Ordinals(x.Columns)...)
+		}
+	}
+	for _, key := range table.ForeignKeys {
+		ordinals = append(ordinals, table.Ordinals(key.Columns)...)
+	}
+	slices.Sort(ordinals)
+	return slices.Compact(ordinals)
 }
 
 // Retain forgets the keys of constraints that a table no longer has. It serves a transaction that
@@ -156,6 +173,9 @@ func (k UniqueKeys) Listed() bool {
 func (r *References) Remove(ref catalog.Reference, keys *Keys) {
 	entry(&r.removed, ColumnsName(ref.Key.ParentColumns)).Merge(keys)
 }
+
+// Removed returns the values that parents have lost.
+func (r *References) Removed() ReferencedKeys { return r.removed }
 
 // Empty reports whether no foreign key is affected.
 func (r *References) Empty() bool { return len(r.added)+len(r.removed) == 0 }

@@ -42,7 +42,7 @@ func (k UniqueKeys) Taken(ctx context.Context, query QueryFunc, read Read, table
 			err = query(ctx, valuesOf(x, root), read, func(b *columnar.Batch) error {
 				return batchutil.EachRow(b, func(row int) error {
 					if key = catalog.AppendKey(key[:0], b.Cols, row); written[string(key)] {
-						return violation(x, key)
+						return blockedBy(violation(x, key), x, b, row)
 					}
 					return nil
 				})

@@ -181,7 +181,10 @@ func collisionQuery(x *indexkey.Key, keys *Keys) (planner.Node, error) {
 func collisionOf(x *indexkey.Key, found *columnar.Batch) error {
 	n := len(x.Parts)
 	key := catalog.AppendKey(nil, found.Cols[:n], 0)
-	if first := columnar.Values[int64](found.Cols[n+1])[0]; first < rowid.Prepared || first >= rowid.Uncommitted {
+	switch first := columnar.Values[int64](found.Cols[n+1])[0]; {
+	case first < rowid.Prepared:
+		return blockedBy(violation(x, key), x, found, 0)
+	case first >= rowid.Uncommitted:
 		return violation(x, key)
 	}
 	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to a concurrent insert of the same key", x.Table.Name).

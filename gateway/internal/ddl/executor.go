@@ -65,7 +65,7 @@ func (e *Executor) CreateTable(ctx context.Context, tx *txn.Transaction, t *cata
 	for _, key := range t.ForeignKeys {
 		parents = append(parents, key.Parent)
 	}
-	reopen, err := e.txns.AwaitWriters(ctx, tx, parents...)
+	_, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Related: parents})
 	if err != nil {
 		return nil, err
 	}
@@ -119,13 +119,29 @@ func (e *Executor) CreateView(ctx context.Context, tx *txn.Transaction, v *catal
 }
 
 // PublishTable makes a hidden table visible. With replace set, it drops the table
-// that has the name. Outside a transaction this is a commit point: PublishTable
+// that has the name, once that has no writers. Outside a transaction this is a commit point: PublishTable
 // determines the outcome even if replies are lost or ctx ends. If it cannot, the
 // error has SQLSTATE 40003.
 func (e *Executor) PublishTable(ctx context.Context, tx *txn.Transaction, t *catalog.Table, replace bool) error {
 	if err := ctx.Err(); err != nil {
 		return retry.Cause(ctx, err)
 	}
+	for {
+		var replaced []*catalog.Table
+		if old, ok := e.txns.Catalog(tx).TableNamed(t.Schema, t.Name); ok && replace {
+			replaced = append(replaced, old)
+		}
+		err := e.ExclusivelyToDrop(ctx, tx, replaced, false, func() error { return e.publish(ctx, tx, t, replace) })
+		if !cluster.IsLocked(err) {
+			return err
+		}
+		if _, err := e.cluster.Fresh(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func (e *Executor) publish(ctx context.Context, tx *txn.Transaction, t *catalog.Table, replace bool) error {
 	request := metastore.PublishTable{ID: t.ID, Schema: t.Schema, Name: t.Name, Replace: replace}
 	if tx != nil {
 		return tx.Catalog.Define(ctx, metastore.CatalogChange{Publish: &request})

@@ -40,7 +40,7 @@ func TestPublicationsWithoutAnAnswer(t *testing.T) {
 				}
 			}
 			e := New(Config{Cluster: clustertest.Connect(t, f, gatewaytest.StoppedClock), Logger: slog.New(slog.DiscardHandler)})
-			err := e.PublishTable(t.Context(), nil, f.Metadata.Load().Tables[0], true)
+			err := e.publish(t.Context(), nil, f.Metadata.Load().Tables[0], true)
 			if got := sqlstate.CodeOf(err); err == nil != (c.want == "") || err != nil && got != c.want {
 				t.Errorf("%v, want %s", err, c.want)
 			}

@@ -10,7 +10,6 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
-	"skein/sqlstate"
 )
 
 const (
@@ -24,7 +23,7 @@ const (
 // to f's queries. f releases the lock by committing a metastore.Definition. If f fails,
 // WithWriteLock releases it.
 func (e *Executor) WithWriteLock(ctx context.Context, tx *txn.Transaction, t *catalog.Table, f func(ctx context.Context, locked *catalog.Table) error) error {
-	held, err := e.acquire(ctx, tx, t, "")
+	held, err := e.acquire(ctx, tx, t, "", true)
 	if err != nil {
 		return err
 	}
@@ -33,29 +32,9 @@ func (e *Executor) WithWriteLock(ctx context.Context, tx *txn.Transaction, t *ca
 	return err
 }
 
-// LockInTransaction locks a table until the transaction ends or undoes the statement. It does nothing
-// if only the transaction can write to the table already. Unless version is 0, the table must have it.
-// The caller runs inside Write.
-func (e *Executor) LockInTransaction(ctx context.Context, tx *txn.Transaction, id catalog.TableID, version uint64) error {
-	if tx.Catalog.Owns(id) {
-		return nil
-	}
-	if err := e.cluster.AwaitUnlocked(ctx, tx, id); err != nil {
-		return err
-	}
-	t, ok := e.cluster.Current().TableByID(id)
-	switch {
-	case !ok || version != 0 && t.Version != version:
-		return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "another statement has altered or dropped table %d", id).WithHint("Run the statement again."))
-	case t.Lock != nil:
-		return cluster.Locked(t)
-	}
-	return tx.LockTable(ctx, t, func() (*txn.TableLock, error) { return e.acquire(ctx, tx, t, tx.ID()) })
-}
-
-// acquire takes a table's lock, renews it until its release, and fences earlier writes. Holder
-// is the id of a transaction, or "".
-func (e *Executor) acquire(ctx context.Context, tx *txn.Transaction, t *catalog.Table, holder string) (*txn.TableLock, error) {
+// acquire takes a table's lock, renews it until its release, and on request fences earlier writes.
+// Holder is the id of a transaction, or "".
+func (e *Executor) acquire(ctx context.Context, tx *txn.Transaction, t *catalog.Table, holder string, fence bool) (*txn.TableLock, error) {
 	tx.WillFence(t.ID)
 	// A cancellation must not lose the reply, or the lock would be left to expire.
 	lasting := context.WithoutCancel(ctx)
@@ -78,7 +57,7 @@ func (e *Executor) acquire(ctx context.Context, tx *txn.Transaction, t *catalog.
 			e.unlock(lasting, locked)
 		}
 	}}
-	if err = e.cluster.SyncVersion(ctx, locked.Version); err == nil {
+	if err = e.cluster.SyncVersion(ctx, locked.Version); err == nil && fence {
 		held.LastCommit, err = e.commits.Fence(ctx, locked)
 	}
 	if err != nil {

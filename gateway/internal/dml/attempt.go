@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/sql"
@@ -21,10 +22,18 @@ const (
 	changeAttempts = 6
 	// changePause is the first wait before another attempt; it doubles.
 	changePause = 2 * time.Millisecond
+	// upsertLookups is how often an upsert runs again after a missedKey.
+	upsertLookups = 2
 )
 
 // errNeedsTransaction says that a statement has several steps, which see each other's writes.
 var errNeedsTransaction = errors.New("the statement needs a transaction")
+
+// missedKey is the error 23505 of an upsert whose rows were checked where they are staged. That check
+// does not say whether the key was inserted after the upsert's lookup.
+type missedKey struct{ error }
+
+func (e missedKey) Unwrap() error { return e.error }
 
 // nextStep is how a statement goes on.
 type nextStep int
@@ -42,6 +51,9 @@ type attempts struct {
 	in           *txn.Transaction // of the caller, or nil
 	transactions int              // of its own so far
 	replans      int
+	lookups      int // of a large upsert, which have missed a key
+	// constrained says that the table has keys which only the locks of a transaction protect.
+	constrained bool
 }
 
 // after returns the step that follows a failed attempt.
@@ -51,6 +63,9 @@ func (a *attempts) after(err error) nextStep {
 		return runAsIs
 	case a.in != nil && txn.IsConflict(err) && a.in.Snapshot.Renew(): // It keeps the locks that it has won.
 		return runAsIs
+	case a.in != nil && errors.As(err, new(missedKey)) && a.lookups < upsertLookups && a.in.Snapshot.Renew():
+		a.lookups++
+		return runAsIs
 	case a.transactions == 0 && cluster.IsLocked(err) && !retry.IsPartial(err): // It waits for any number of migrations.
 		a.replans = 0
 		return planAgain
@@ -59,6 +74,10 @@ func (a *attempts) after(err error) nextStep {
 	case a.in != nil || a.transactions == changeAttempts:
 		return fail
 	case errors.Is(err, errNeedsLocks) || lostRace(err):
+		return runWithLocks
+	case a.transactions == 0 && constraint.BlockerOf(err) != nil: // Only a transaction can wait for the row that is in the way.
+		return runWithLocks
+	case errors.Is(err, errNeedsTransaction) && a.constrained:
 		return runWithLocks
 	case errors.Is(err, errNeedsTransaction):
 		return runOptimistic
@@ -70,6 +89,9 @@ func (a *attempts) after(err error) nextStep {
 // Outside a transaction it is optimistic at first, and takes no locks ahead of the commit.
 func (e *Executor) changeRows(ctx context.Context, tx *txn.Transaction, r Request, body attemptFunc) (done Result, err error) {
 	a, id, next := attempts{in: tx}, r.ID, runAsIs
+	if t := r.Statement.Target; t != nil {
+		a.constrained = t.HasUniqueIndex() || len(t.ForeignKeys) > 0
+	}
 	if b := r.Statement.Bound.Statement; a.in == nil && (locksRows(b) || locksValues(b)) {
 		next = runWithLocks
 	}
@@ -124,10 +146,24 @@ func (e *Executor) attempt(ctx context.Context, tx *txn.Transaction, r Request, 
 	case c.upserts && (errors.Is(err, txn.ErrKeyTaken) || tx == nil && sqlstate.CodeOf(err) == sqlstate.UniqueViolation):
 		// The upsert has looked its key up at the snapshot, and another transaction has inserted it since.
 		err = txn.ConcurrentUpdate(c.w.Table())
+	case c.upserts && c.w.Large() && sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
+		err = missedKey{err}
 	case !retry.CanRerun(err):
 		err = e.cluster.ReportDropped(ctx, err, r.Statement.Target) // A rewrite allows another attempt.
 	}
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedTable && !retry.IsPartial(err) && e.replaced(tx, r.Statement.Target) {
+		err = retry.AsStale(err)
+	}
 	return Result{}, err
+}
+
+// replaced reports whether another table has taken the name of one that was bound, which may be nil.
+func (e *Executor) replaced(tx *txn.Transaction, bound *catalog.Table) bool {
+	if bound == nil {
+		return false
+	}
+	now, ok := e.txns.Catalog(tx).TableNamed(bound.Schema, bound.Name)
+	return ok && now.ID != bound.ID
 }
 
 // inOwnTransaction runs a statement in a new transaction, and commits that.
@@ -149,7 +185,10 @@ func (e *Executor) rebind(ctx context.Context, tx *txn.Transaction, r Request, r
 	if r.Analysis != nil { // The statement is bound with its parameters.
 		return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was altered while EXPLAIN ANALYZE ran").WithHint("run it again")
 	}
-	st, err := e.compiler.Rebind(ctx, tx, r.Statement, replans, cause)
+	if err := e.txns.Pause(tx)(ctx, replans, cause); err != nil {
+		return nil, err
+	}
+	st, err := e.compiler.BindAgain(ctx, tx, r.Statement)
 	if tx != nil && err == nil {
 		tx.Snapshot.Renew() // New tablets cannot be read at the old one.
 	}
@@ -157,11 +196,11 @@ func (e *Executor) rebind(ctx context.Context, tx *txn.Transaction, r Request, r
 }
 
 // locksValues reports whether a statement must lock the values that it gives to a unique index or
-// a foreign key. It would otherwise overtake an open transaction that has written one of them.
+// a foreign key, or the rows that fail its condition. An attempt without locks would be wasted or slower.
 func locksValues(statement sql.Bound) bool {
 	switch b := statement.(type) {
 	case *sql.Insert:
-		return (b.Table.HasUniqueIndex() || len(b.Table.ForeignKeys) > 0) && !producesRows(b.Source)
+		return b.Conflict != nil && b.Conflict.Where != nil || (b.Table.HasUniqueIndex() || len(b.Table.ForeignKeys) > 0) && !producesRows(b.Source)
 	case *sql.Update:
 		assigns := func(ids []int) bool { return b.Table.MayChange(b.Table.Ordinals(ids), b.Columns) }
 		return slices.ContainsFunc(b.Table.Indexes, func(x catalog.Index) bool { return x.Unique && assigns(x.Columns) }) ||

@@ -1,6 +1,7 @@
 package dml
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"
@@ -120,11 +122,15 @@ func (c *change) restrict(ctx context.Context, a action) error {
 	if rows == nil {
 		return err
 	}
-	return c.query(ctx, rows, func(b *columnar.Batch) error {
-		return batchutil.EachRow(b, func(row int) error {
-			return constraint.StillReferenced(a.reference, catalog.AppendKey(nil, b.Cols, row))
-		})
+	err = c.query(ctx, rows, func(b *columnar.Batch) error {
+		return batchutil.EachRow(b, func(row int) error { return constraint.ChildRemains(a.reference, b, row) })
 	})
+	if child := constraint.BlockerOf(err); child != nil {
+		if changed, failure := c.executor.txns.AwaitBlocker(ctx, c.tx, child, c.readTimestamp()); changed || failure != nil {
+			return cmp.Or(failure, txn.ConcurrentUpdate(a.reference.Child))
+		}
+	}
+	return err
 }
 
 func (c *change) deleteChildren(ctx context.Context, a action) (err error) {

@@ -73,6 +73,12 @@ func (c *change) together(ctx context.Context, table *catalog.Table, sets [][]*p
 	if err != nil {
 		return Result{}, err
 	}
+	w.Yields = c.tx == nil && !c.fills
+	return c.writeWith(ctx, w, sets, body)
+}
+
+// writeWith is together with a writer that has begun.
+func (c *change) writeWith(ctx context.Context, w *tablewrite.Writer, sets [][]*planner.Literal, body func(context.Context, [][]*planner.Literal) error) (Result, error) {
 	c.w, c.snapshot = w, c.readTimestamp()
 	w.Snapshot = c.snapshot
 	if err := body(ctx, sets); err != nil {

@@ -42,14 +42,28 @@ func (e *Executor) CopyIn(ctx context.Context, tx *txn.Transaction, r Request) (
 		if err := txn.Join(ctx, tx, b.Table); err != nil {
 			return Result{}, err
 		}
-		return c.together(ctx, b.Table, sets, func(ctx context.Context, _ [][]*planner.Literal) error {
-			asked = true
-			rows, err := r.Client(ctx, b)
-			if err != nil {
-				return err
-			}
-			return c.copyRows(ctx, b, rows)
-		})
+		w, err := c.begin(ctx, b.Table)
+		if err != nil {
+			return Result{}, err
+		}
+		var done Result
+		load := func(ctx context.Context) (err error) {
+			done, err = c.writeWith(ctx, w, sets, func(ctx context.Context, _ [][]*planner.Literal) error {
+				asked, w.Snapshot = true, 0 // It has read no rows, so it may wait for locked keys.
+				rows, err := r.Client(ctx, b)
+				if err != nil {
+					return err
+				}
+				return c.copyRows(ctx, b, rows)
+			})
+			return err
+		}
+		if tx != nil {
+			err = load(ctx)
+		} else {
+			err = e.txns.Autocommit(ctx, w.ID(), b.Table, load)
+		}
+		return done, err
 	}
 	for a := (attempts{in: tx}); ; {
 		done, err := e.attempt(ctx, tx, r, body)

@@ -162,6 +162,13 @@ func (c *change) stageOnce(ctx context.Context, attempt int, plan insertPlan) er
 	if err := c.w.Spread(ctx, plan.expected); err != nil {
 		return err
 	}
+	if c.tx == nil && !c.fills {
+		return c.executor.txns.Autocommit(ctx, c.w.ID(), c.w.Table(), func(ctx context.Context) error { return c.runOnWorkers(ctx, attempt, plan) })
+	}
+	return c.runOnWorkers(ctx, attempt, plan)
+}
+
+func (c *change) runOnWorkers(ctx context.Context, attempt int, plan insertPlan) error {
 	target := c.w.Target(plan.expected)
 	return c.w.Delegate(ctx, target, func(header *pb.WriteHeader, report func(*columnar.Batch) error) error {
 		return c.executor.coordinator.Write(ctx, c.tx, fmt.Sprintf("%s-w%d", c.id, attempt), plan.root, target, header, coordinator.Sink{

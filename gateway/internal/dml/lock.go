@@ -2,14 +2,16 @@ package dml
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
+	"skein/internal/lockmode"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"
@@ -55,8 +57,10 @@ func (c *change) lockRows(ctx context.Context, b *bind.LockRows, emit coordinato
 		return c.lockAvailable(ctx, b, emit)
 	}
 	found, width := txn.RowSet{}, b.Schema.NumFields()
+	keys, referenced := c.referencedKeys(b), constraint.ReferencedKeys{}
 	err := c.query(ctx, b.Source, func(rows *columnar.Batch) error {
-		if err := eachLocation(rows, width, func(_ int, r txn.Row) { found.Add(r) }); err != nil {
+		keys.add(referenced, rows)
+		if err := txn.EachRow(rows, width, func(_ int, r txn.Row) { found.Add(r) }); err != nil {
 			return err
 		}
 		return emit(&columnar.Batch{Cols: rows.Cols[:width], Len: rows.Len, Sel: rows.Sel})
@@ -64,7 +68,47 @@ func (c *change) lockRows(ctx context.Context, b *bind.LockRows, emit coordinato
 	if err != nil {
 		return err
 	}
-	return c.tx.Locks.LockRows(ctx, b.Table, txn.LockMode{Shared: b.Shared, NoWait: b.NoWait}, found)
+	return c.tx.Locks.LockRows(ctx, b.Table, txn.LockMode{Mode: rowMode(b), NoWait: b.NoWait}, found, referenced)
+}
+
+func rowMode(b *bind.LockRows) lockmode.Mode {
+	if b.Shared {
+		return lockmode.Share
+	}
+	return lockmode.Update
+}
+
+// keyColumns has the columns of a locking query's Source that make up each referenced key, under its constraint.ColumnsName.
+type keyColumns map[string][]int
+
+// referencedKeys returns the keys whose values a query locks, so that their rows get no new children.
+func (c *change) referencedKeys(b *bind.LockRows) keyColumns {
+	if len(b.Referenced) == 0 {
+		return nil
+	}
+	keys, first := keyColumns{}, b.Schema.NumFields()+2
+	for _, r := range c.executor.txns.Catalog(c.tx).ReferencesTo(b.Table.ID) {
+		var columns []int
+		for _, at := range b.Table.Ordinals(r.Key.ParentColumns) {
+			if i := slices.Index(b.Referenced, at); i >= 0 {
+				columns = append(columns, first+i)
+			}
+		}
+		if len(columns) == len(r.Key.ParentColumns) { // Otherwise the foreign key is new, and the query is bound again when it joins the writers.
+			keys[constraint.ColumnsName(r.Key.ParentColumns)] = columns
+		}
+	}
+	return keys
+}
+
+// add adds the values of some rows.
+func (k keyColumns) add(to constraint.ReferencedKeys, rows *columnar.Batch) {
+	for name, columns := range k {
+		if to[name] == nil {
+			to[name] = &constraint.Keys{}
+		}
+		to[name].Add(rows, columns)
+	}
 }
 
 // lockAvailable is lockRows for SKIP LOCKED. It applies OFFSET and LIMIT itself, to the rows that it
@@ -75,7 +119,7 @@ func (c *change) lockAvailable(ctx context.Context, b *bind.LockRows, emit coord
 	if limit >= 0 && limit < math.MaxInt64/2-offset {
 		missing, window = offset+limit, offset+limit+spareCandidates
 	}
-	seen, width := txn.RowSet{}, b.Schema.NumFields()
+	seen, width, keys := txn.RowSet{}, b.Schema.NumFields(), c.referencedKeys(b)
 	var candidates []txn.Row
 	var positions []int32
 	for ; missing > 0; window = min(window, math.MaxInt64/candidateGrowth) * candidateGrowth {
@@ -85,7 +129,7 @@ func (c *change) lockAvailable(ctx context.Context, b *bind.LockRows, emit coord
 				return nil
 			}
 			candidates, positions = candidates[:0], positions[:0]
-			err := eachLocation(rows, width, func(at int, r txn.Row) {
+			err := txn.EachRow(rows, width, func(at int, r txn.Row) {
 				if seen.Add(r) {
 					candidates, positions = append(candidates, r), append(positions, int32(at))
 				}
@@ -93,16 +137,12 @@ func (c *change) lockAvailable(ctx context.Context, b *bind.LockRows, emit coord
 			if err != nil {
 				return err
 			}
-			places, err := c.tx.Locks.LockAvailable(ctx, b.Table, b.Shared, candidates, int(missing))
+			places, err := c.lockCandidates(ctx, b, keys, rows, candidates, positions, int(missing))
 			skipped := min(offset, int64(len(places)))
 			if missing, offset = missing-int64(len(places)), offset-skipped; err != nil || int(skipped) == len(places) {
 				return err
 			}
-			locked := &columnar.Batch{Cols: rows.Cols[:width], Len: rows.Len}
-			for _, place := range places[skipped:] {
-				locked.Sel = append(locked.Sel, positions[place])
-			}
-			return emit(locked)
+			return emit(&columnar.Batch{Cols: rows.Cols[:width], Len: rows.Len, Sel: places[skipped:]})
 		})
 		if err != nil || window < 0 || read < window {
 			return err
@@ -111,19 +151,43 @@ func (c *change) lockAvailable(ctx context.Context, b *bind.LockRows, emit coord
 	return nil
 }
 
-// eachLocation calls f for the rows of a batch that has tablets and row ids from a column on.
-func eachLocation(b *columnar.Batch, column int, f func(at int, r txn.Row)) error {
-	tablets, err := b.Cols[column].Flatten()
-	if err != nil {
-		return err
+// lockCandidates locks the first n candidates whose rows and referenced values are free. Positions has the
+// index of each candidate in rows, and lockCandidates returns those of the locked ones.
+func (c *change) lockCandidates(ctx context.Context, b *bind.LockRows, keys keyColumns, rows *columnar.Batch, candidates []txn.Row, positions []int32, n int) ([]int32, error) {
+	positionsOf := func(places []int) (selected []int32) {
+		for _, place := range places {
+			selected = append(selected, positions[place])
+		}
+		return selected
 	}
-	ids, err := b.Cols[column+1].Flatten()
-	if err != nil {
-		return err
+	for {
+		for name, columns := range keys {
+			hashes, key := make([]uint64, len(positions)), constraint.Columns(rows, columns)
+			var value []byte
+			for i, at := range positions {
+				value = catalog.AppendKey(value[:0], key, int(at))
+				hashes[i] = constraint.Hash(value)
+			}
+			busy, err := c.tx.Locks.BusyKeys(ctx, b.Table, name, hashes)
+			if err != nil {
+				return nil, err
+			}
+			free := 0
+			for i := range busy {
+				if !busy[i] || constraint.HasNull(key, int(positions[i])) {
+					candidates[free], positions[free] = candidates[i], positions[i]
+					free++
+				}
+			}
+			candidates, positions = candidates[:free], positions[:free]
+		}
+		places, err := c.tx.Locks.LockAvailable(ctx, b.Table, rowMode(b), candidates, n, func(places []int) constraint.ReferencedKeys {
+			referenced := constraint.ReferencedKeys{}
+			keys.add(referenced, &columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: positionsOf(places)})
+			return referenced
+		})
+		if !errors.Is(err, txn.ErrKeyBusy) {
+			return positionsOf(places), err
+		}
 	}
-	of, id := columnar.Values[int64](tablets), columnar.Values[uint64](ids)
-	return batchutil.EachRow(b, func(at int) error {
-		f(at, txn.Row{Tablet: catalog.TabletID(of[at]), ID: id[at]})
-		return nil
-	})
 }

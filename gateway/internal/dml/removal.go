@@ -15,7 +15,7 @@ import (
 	"skein/gateway/internal/coordinator"
 )
 
-// errNeedsLocks says that a statement removes referenced keys, which only a transaction can lock.
+// errNeedsLocks says that a statement needs locks that only a transaction can hold, such as those on removed keys.
 var errNeedsLocks = fmt.Errorf("%w with locks", errNeedsTransaction)
 
 // removal is the values that one statement takes from some referenced columns, either by deleting

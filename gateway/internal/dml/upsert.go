@@ -12,6 +12,7 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/txn"
 	"skein/internal/base/batchsize"
 	"skein/internal/indexkey"
 	"skein/planner"
@@ -39,8 +40,10 @@ type upsert struct {
 	// later says that other sets of parameters came before this statement.
 	later bool
 
-	held     []*columnar.Batch
-	heldRows int
+	held      []*columnar.Batch
+	heldRows  int
+	returned  returnOrder
+	unchanged txn.RowSet // stored rows that have failed the condition
 }
 
 // upsertRows runs an INSERT whose ON CONFLICT reads the stored rows.
@@ -79,7 +82,7 @@ func (c *change) changedByUpsert(b *sql.Insert) []int {
 }
 
 func (c *change) newUpsert(conflict *sql.OnConflict, later bool) (*upsert, error) {
-	u := &upsert{c: c, table: c.w.Table(), later: later}
+	u := &upsert{c: c, table: c.w.Table(), later: later, unchanged: txn.RowSet{}}
 	fields := make([]arrow.Field, 0, 2*len(u.table.Columns))
 	for range 2 {
 		fields = append(fields, c.w.Schema().Fields()...)
@@ -147,29 +150,32 @@ func (u *upsert) flush(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	if err := u.lockUnchanged(ctx); err != nil {
+		return err
+	}
+	return u.returned.flush(ctx, u.c.returnStored)
+}
+
+// write writes rows for DO UPDATE. Place returns where the row at an index of the batch is among the gathered rows.
+func (u *upsert) write(ctx context.Context, rows *columnar.Batch, place func(row int) int32) error {
+	if u.c.result != nil {
+		u.returned.add(rows, place)
+	}
+	return u.c.write(ctx, rows)
 }
 
 // insertNew runs DO NOTHING. It inserts the rows none of whose keys is taken.
 func (u *upsert) insertNew(ctx context.Context, rows *columnar.Batch) error {
-	taken, keys := map[string]bool{}, make([][]string, len(u.keys))
+	keys := make([][]string, len(u.keys))
 	for i, key := range u.keys {
-		stored, err := u.lookup(ctx, rows, key)
-		if err != nil {
-			return err
-		}
+		var err error
 		if keys[i], err = u.c.encodeKeys(ctx, key, rows); err != nil {
 			return err
 		}
-		values, err := u.c.encodeKeys(ctx, key, stored)
-		if err != nil {
-			return err
-		}
-		for row := range stored.Len {
-			if !u.c.shared.rows.has(stored.Cols[len(u.table.Columns):], row) { // else an earlier step has freed the key
-				taken[values[row]] = true
-			}
-		}
+	}
+	taken, err := u.awaitTakenKeys(ctx, rows, keys)
+	if err != nil {
+		return err
 	}
 	values, fresh := make([]string, len(u.keys)), []int32{}
 	for row := range rows.Len {
@@ -220,16 +226,16 @@ func (u *upsert) round(ctx context.Context, rows *columnar.Batch, keys []string,
 	if err != nil {
 		return nil, err
 	}
-	stored, err := u.lookup(ctx, incoming, u.keys[0])
+	stored, err := u.lookup(ctx, incoming, u.keys[0], u.c.query)
 	if err != nil {
 		return nil, err
 	}
-	return rest, u.apply(ctx, incoming, stored, places)
+	return rest, u.apply(ctx, incoming, stored, places, now)
 }
 
 // apply inserts the rows that have no stored one and changes stored ones.
-// places says which incoming row has a key.
-func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, places map[string]int) error {
+// places says which incoming row has a key, and gathered where each is among the gathered rows.
+func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, places map[string]int, gathered []int32) error {
 	n := len(u.table.Columns)
 	taken := make([]bool, incoming.Len)
 	var match, with []int32 // rows of stored, and the incoming ones of the same key
@@ -265,7 +271,7 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 		for _, row := range fresh {
 			mark(row)
 		}
-		if err := u.c.insertRows(ctx, &columnar.Batch{Cols: incoming.Cols, Len: incoming.Len, Sel: fresh}); err != nil {
+		if err := u.write(ctx, &columnar.Batch{Cols: incoming.Cols, Len: incoming.Len, Sel: fresh}, func(row int) int32 { return gathered[row] }); err != nil {
 			return err
 		}
 	}
@@ -296,6 +302,9 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 				return nil
 			})
 		})
+		if err == nil {
+			err = u.noteUnchanged(stored, match, sel)
+		}
 		if err != nil || len(sel) == 0 {
 			return err
 		}
@@ -308,12 +317,15 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 		if err := u.updated.New(ctx, rows); err != nil {
 			return err
 		}
-		return u.update(ctx, rows, stored, match, func(row int) { mark(with[row]) })
+		if err := u.remove(ctx, rows, stored, match, func(row int) { mark(with[row]) }); err != nil {
+			return err
+		}
+		return u.write(ctx, rows, func(row int) int32 { return gathered[with[row]] })
 	})
 }
 
-// update replaces stored rows by the results of SET.
-func (u *upsert) update(ctx context.Context, row, stored *columnar.Batch, match []int32, mark func(row int)) error {
+// remove deletes the stored rows that the results of SET replace.
+func (u *upsert) remove(ctx context.Context, row, stored *columnar.Batch, match []int32, mark func(row int)) error {
 	n := len(u.table.Columns)
 	gone := &columnar.Batch{Len: row.Len, Sel: row.Sel, Cols: []*columnar.Vector{
 		columnar.Gather(stored.Cols[n], match, nil), columnar.Gather(stored.Cols[n+1], match, nil),
@@ -336,12 +348,12 @@ func (u *upsert) update(ctx context.Context, row, stored *columnar.Batch, match 
 			return err
 		}
 	}
-	return u.c.insertRows(ctx, row)
+	return nil
 }
 
 // lookup reads the stored rows that may have the key of an incoming one: all columns, then
 // tablet and row id.
-func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch, key *indexkey.Key) (*columnar.Batch, error) {
+func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch, key *indexkey.Key, query queryFunc) (*columnar.Batch, error) {
 	projection := make([]int, len(u.table.Columns), len(u.table.Columns)+2)
 	for i := range projection {
 		projection[i] = i
@@ -351,7 +363,7 @@ func (u *upsert) lookup(ctx context.Context, incoming *columnar.Batch, key *inde
 		return &columnar.Batch{}, err
 	}
 	var found []*columnar.Batch
-	err = u.c.query(ctx, root, func(b *columnar.Batch) error {
+	err = query(ctx, root, func(b *columnar.Batch) error {
 		found = append(found, b.Clone())
 		return nil
 	})

@@ -58,11 +58,13 @@ func TestAnUpsertInsertsUpdatesOrSkipsEachRow(t *testing.T) {
 	for at, key := range keys {
 		places[key] = at
 	}
-	must(t, u.apply(ctx, incoming, stored, places))
+	must(t, u.apply(ctx, incoming, stored, places, []int32{9, 5, 6, 7})) // The inserted row comes last in the input.
+	must(t, u.returned.flush(ctx, u.c.returnStored))
 	changes := u.c.w.Changes()
 	mustHave(t, changes.Rows, []int64{1, 11, 1}, []int64{2, 22, 52})
 	mustPrint(t, changes.Deletes[7].ToArray(), "[20]")
-	mustHave(t, u.c.result.Batches(), []int64{1, 1}, []int64{2, 52})
+	mustHave(t, u.c.result.Batches(), []int64{2, 52}, []int64{1, 1})
+	mustPrint(t, u.unchanged[7].ToArray(), "[30 40]")
 	for row, want := range []bool{true, true, false, false} {
 		if u.c.affected[keys[row]] != want {
 			t.Errorf("row %d counts as affected: %t", row, !want)
@@ -84,7 +86,7 @@ func TestAKeyThatAnEarlierStepHasFreedIsInserted(t *testing.T) {
 	u.c.shared.rows = rowSet{}
 	vectest.Must(u.c.shared.rows.first(rows([]int64{7, 20})))
 	incoming := rows([]int64{2, 12, 2})
-	must(t, u.apply(ctx, incoming, rows([]int64{2, 22, 50, 7, 20}), map[string]int{vectest.Must(u.c.encodeKeys(ctx, u.keys[0], incoming))[0]: 0}))
+	must(t, u.apply(ctx, incoming, rows([]int64{2, 22, 50, 7, 20}), map[string]int{vectest.Must(u.c.encodeKeys(ctx, u.keys[0], incoming))[0]: 0}, []int32{0}))
 	mustHave(t, u.c.w.Changes().Rows, []int64{2, 12, 2})
 }
 

@@ -74,7 +74,7 @@ func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, group *tab
 		if c.w, err = group.Writer(table); err != nil {
 			return 0, err
 		}
-		c.shared, c.result = changes[table.ID], nil
+		c.w.Yields, c.shared, c.result = c.tx == nil, changes[table.ID], nil
 		if returning != nil {
 			c.result = &RowBuffer{budget: c.executor.budget, emit: emit}
 		}

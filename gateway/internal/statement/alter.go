@@ -23,7 +23,7 @@ var alterRetries = retry.Policy{Attempts: 10, Doublings: 3}
 
 // alterTable runs ALTER TABLE. One command of the meta group commits all its actions.
 func alterTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.AlterTable) error {
-	return alterRetries.Do(ctx, e.cluster.Pause(tx), func(retry.Attempt) (bool, error) {
+	return untilLocked(ctx, tx, e, func() (bool, error) {
 		t, err := alteredTable(ctx, tx, e, b)
 		if t == nil || err != nil {
 			return false, err
@@ -80,23 +80,28 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if rebindsReaders(plan) {
 		return e.txns.Implicit(ctx, false, func(ctx context.Context, tx *txn.Transaction) error { return alterInTransaction(ctx, e, tx, plan, t) })
 	}
-	if failsWriters(plan, t) {
-		reopen, err := e.txns.AwaitWriters(ctx, tx, append([]catalog.TableID{t.ID}, plan.Parents...)...)
-		if err != nil {
-			return err
-		}
-		defer reopen()
+	if !failsWriters(plan, t) || t.Kind() == catalog.KindView {
+		return alterAlone(ctx, e, b, plan, t)
 	}
+	x := txn.Exclusion{Named: []*catalog.Table{t}, Related: plan.Parents}
+	if plan.Method == bind.ByRewrite || plan.Cascade { // The children lose their locks on its keys, or their foreign keys.
+		x.Related = slices.Concat(x.Related, e.ddl.Children(nil, t.ID))
+	}
+	return e.ddl.Exclusively(ctx, nil, x, func() error { return alterAlone(ctx, e, b, plan, t) })
+}
+
+// alterAlone applies a plan for table t outside a transaction.
+func alterAlone(ctx context.Context, e *Executor, b *bind.AlterTable, plan *bind.AlterPlan, t *catalog.Table) error {
 	request := alterRequest(plan, t)
 	if plan.Method < bind.ByValidation {
 		return e.ddl.AlterTable(ctx, request)
 	}
 	if plan.Method == bind.ByValidation && len(plan.Unique) == 1 && len(b.Actions) == 1 && len(plan.Actions) == 0 {
-		return addUniqueOnline(ctx, tx, e, plan, t, request)
+		return addUniqueOnline(ctx, nil, e, plan, t, request)
 	}
-	return e.ddl.WithParentsLocked(ctx, tx, plan.Parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
-		return e.ddl.WithWriteLock(ctx, tx, t, func(ctx context.Context, locked *catalog.Table) error {
-			if _, err := prepareRows(ctx, tx, e, plan, locked); err != nil {
+	return e.ddl.WithParentsLocked(ctx, nil, plan.Parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
+		return e.ddl.WithWriteLock(ctx, nil, t, func(ctx context.Context, locked *catalog.Table) error {
+			if _, err := prepareRows(ctx, nil, e, plan, locked); err != nil {
 				return err
 			}
 			request.Definition.Version, request.Definition.Unlock, request.Definition.ParentLocks = locked.Version, true, locks

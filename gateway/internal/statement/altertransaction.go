@@ -21,7 +21,11 @@ func alterInTransaction(ctx context.Context, e *Executor, tx *txn.Transaction, p
 	request := alterRequest(plan, t)
 	switch {
 	case request.OnlyRenames():
-		return tx.Catalog.Define(ctx, metastore.CatalogChange{Rename: &request})
+		var x txn.Exclusion
+		if ddl.HasWriters(t) {
+			x.Named = append(x.Named, t)
+		}
+		return e.ddl.Exclusively(ctx, tx, x, func() error { return tx.Catalog.Define(ctx, metastore.CatalogChange{Rename: &request}) })
 	case t.Kind() == catalog.KindView: // It has no rows, and so no lock.
 		return tx.Catalog.Define(ctx, metastore.CatalogChange{Alter: &request})
 	case slices.ContainsFunc(plan.Actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetReplicas }):
@@ -72,31 +76,18 @@ func alterInTransaction(ctx context.Context, e *Executor, tx *txn.Transaction, p
 }
 
 // lockForAlter locks a table and its new parents. Other writers do not see the copy of a rewrite,
-// so that also locks the tables with which it shares foreign keys.
+// so that also locks the tables with which it shares foreign keys. CASCADE locks the children.
 func lockForAlter(ctx context.Context, e *Executor, tx *txn.Transaction, plan *bind.AlterPlan, t *catalog.Table) error {
-	ids := append([]catalog.TableID{t.ID}, plan.Parents...)
-	if meta := e.txns.Catalog(tx); plan.Method == bind.ByRewrite {
-		for _, r := range slices.Concat(meta.ReferencesFrom(t.ID), meta.ReferencesTo(t.ID)) {
-			if !r.Hidden {
-				ids = append(ids, r.Parent.ID, r.Child.ID)
-			}
+	x := txn.Exclusion{Named: []*catalog.Table{t}, Related: slices.Clone(plan.Parents)}
+	if plan.Method == bind.ByRewrite || plan.Cascade {
+		x.Related = append(x.Related, e.ddl.Children(tx, t.ID)...)
+	}
+	for _, r := range e.txns.Catalog(tx).ReferencesFrom(t.ID) {
+		if plan.Method == bind.ByRewrite && !r.Hidden {
+			x.Related = append(x.Related, r.Parent.ID)
 		}
 	}
-	reopen, err := e.txns.AwaitWriters(ctx, tx, ids...)
-	if err != nil {
-		return err
-	}
-	defer reopen()
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
-		version := uint64(0)
-		if id == t.ID { // The plan is for this version.
-			version = t.Version
-		}
-		if err := e.ddl.LockInTransaction(ctx, tx, id, version); err != nil {
-			return err
-		}
-	}
-	return nil
+	return e.ddl.Exclusively(ctx, tx, x, func() error { return nil })
 }
 
 // addForeignKeys gives a table that the transaction has just created its foreign keys.

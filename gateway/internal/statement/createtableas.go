@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
@@ -29,12 +30,54 @@ func init() {
 	})
 }
 
-// createTableAs runs CREATE TABLE AS. It starts again if a table of the query changes.
+// createTableAs runs CREATE TABLE AS.
 func createTableAs(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	if len(r.Sets) > 1 {
 		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "CREATE TABLE AS with several parameter sets is not supported").
 			WithHint("Create the table first, then INSERT the sets.")
 	}
+	if replacesItsSource(e, tx, r) == nil {
+		return createAndFill(ctx, tx, e, r)
+	}
+	// A row that another session writes after the query's snapshot would be dropped with the old table.
+	var done dml.Result
+	locked := func(ctx context.Context, tx *txn.Transaction) error {
+		return untilLocked(ctx, tx, e, func() (bool, error) {
+			return false, e.ddl.Exclusively(ctx, tx, txn.Exclusion{Named: replacesItsSource(e, tx, r)}, func() (err error) {
+				if r.Statement, err = e.compiler.Compile(ctx, tx, r.Statement.Text); err == nil { // A lock gives its table a new version.
+					done, err = createAndFill(ctx, tx, e, r)
+				}
+				return err
+			})
+		})
+	}
+	var err error
+	if tx != nil {
+		err = locked(ctx, tx)
+	} else {
+		err = e.txns.Implicit(ctx, false, locked)
+	}
+	return done, err
+}
+
+// replacesItsSource returns the table that a CREATE OR REPLACE TABLE AS both reads and replaces, or nil.
+func replacesItsSource(e *Executor, tx *txn.Transaction, r dml.Request) []*catalog.Table {
+	b := r.Statement.Bound.Statement.(*bind.CreateTableAs)
+	if !b.Create.Replace || b.Create.Temporary || r.Analysis != nil {
+		return nil
+	}
+	old, ok := e.txns.Catalog(tx).TableNamed(b.Create.Table.Schema, b.Create.Table.Name)
+	named := func(read *catalog.Table) bool {
+		return read.Schema == old.Schema && read.Name == old.Name && read.AsOf == 0
+	}
+	if !ok || !ddl.HasWriters(old) || !slices.ContainsFunc(coordinator.ScannedTables(b.Source, nil), named) {
+		return nil
+	}
+	return []*catalog.Table{old}
+}
+
+// createAndFill starts again if a table of the query changes.
+func createAndFill(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	var rows int64
 	id := r.ID
 	err := retry.Usual.Do(ctx, e.cluster.Pause(tx), func(a retry.Attempt) (again bool, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
@@ -15,7 +16,7 @@ func init() {
 	register(handler[*bind.LockTables]{kind: "lock_table", exec: lockTables})
 }
 
-// lockTables runs LOCK TABLE. It takes the write locks of the tables. Unlike a migration, it waits for their writers without a bound.
+// lockTables runs LOCK TABLE. It takes the write locks of the tables. Unlike a migration, it preempts no writer.
 func lockTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.LockTables) error {
 	if tx == nil {
 		return outsideTransaction("LOCK TABLE")
@@ -25,15 +26,10 @@ func lockTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.L
 	}
 	for _, bound := range b.Tables {
 		err := tx.Write(cluster.ForWrite(ctx), func(ctx context.Context) error {
-			for { // It waits for any number of other holders.
-				err := alterRetries.Do(ctx, e.cluster.Pause(tx), func(retry.Attempt) (bool, error) {
-					err := lockTable(ctx, tx, e, bind.TableName{Schema: bound.Schema, Name: bound.Name})
-					return retry.CanRerun(err) && !txn.IsConflict(err), err
-				})
-				if !cluster.IsLocked(err) || ctx.Err() != nil {
-					return err
-				}
-			}
+			return untilLocked(ctx, tx, e, func() (bool, error) {
+				err := lockTable(ctx, tx, e, bind.TableName{Schema: bound.Schema, Name: bound.Name}, b.Keys)
+				return retry.CanRerun(err) && !txn.IsConflict(err), err
+			})
 		})
 		if err != nil {
 			return err
@@ -42,7 +38,7 @@ func lockTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.L
 	return nil
 }
 
-func lockTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bind.TableName) error {
+func lockTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bind.TableName, keys bool) error {
 	if _, err := e.cluster.Fresh(ctx); err != nil {
 		return err
 	}
@@ -59,13 +55,36 @@ func lockTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bind.
 			return err
 		}
 	}
-	if tx.Catalog.Owns(t.ID) {
-		return nil
+	x := txn.Exclusion{Named: []*catalog.Table{t}, Patient: true}
+	children := e.ddl.Children(tx, t.ID)
+	if !keys || len(children) == 0 {
+		return e.ddl.Exclusively(ctx, tx, x, func() error { return nil })
 	}
-	reopen, err := e.txns.OutlastWriters(ctx, tx, t.ID)
+	// The writers of the children end first. One that has a key may yet write to the table, and the other way round.
+	_, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Named: x.Named, Related: children, Patient: true})
 	if err != nil {
 		return err
 	}
 	defer reopen()
-	return e.ddl.LockInTransaction(ctx, tx, t.ID, t.Version)
+	return e.ddl.Exclusively(ctx, tx, x, func() error { return tx.Locks.LockReferenced(ctx, t.ID) })
+}
+
+// untilLocked repeats an attempt to change tables while that asks for it. Each attempt looks its names
+// up again. One that has found a table locked is repeated any number of times, so that statements queue.
+func untilLocked(ctx context.Context, tx *txn.Transaction, e *Executor, attempt func() (again bool, err error)) error {
+	pause := e.txns.Pause(tx)
+	return alterRetries.Do(ctx, pause, func(retry.Attempt) (bool, error) {
+		for {
+			again, err := attempt()
+			if !cluster.IsLocked(err) {
+				return again, err
+			}
+			if err := pause(ctx, 0, err); err != nil {
+				return false, err
+			}
+			if _, err := e.cluster.Fresh(ctx); err != nil {
+				return false, err
+			}
+		}
+	})
 }

@@ -41,7 +41,7 @@ func restoreTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 		last = &restoration{Executor: e, tx: tx, successors: map[catalog.TableID]catalog.TableID{}, violated: violated}
 		return last.run(ctx, bound.(*bind.RestoreTables).Tables)
 	}
-	err = alterRetries.Do(ctx, e.cluster.Pause(tx), func(retry.Attempt) (bool, error) {
+	err = untilLocked(ctx, tx, e, func() (bool, error) {
 		if tx != nil {
 			err := tx.Write(ctx, func(ctx context.Context) error { return attempt(ctx, tx) })
 			return retry.CanRerun(err) && !txn.IsConflict(err) || errors.As(err, new(formerConstraint)), err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"skein/catalog"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
 	"skein/internal/metastore"
@@ -65,7 +66,10 @@ func dropSchemas(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 		}
 	}
 	for _, request := range requests {
-		err := e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSchema: &request})
+		err := untilLocked(ctx, tx, e, func() (bool, error) {
+			tables := slices.DeleteFunc(slices.Clone(e.txns.Catalog(tx).Tables), func(t *catalog.Table) bool { return t.Schema != request.Name || !b.Cascade })
+			return false, e.ddl.ExclusivelyToDrop(ctx, tx, tables, true, func() error { return e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSchema: &request}) })
+		})
 		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName { // somebody was quicker
 			continue
 		}

@@ -109,6 +109,11 @@ func inheritLayout(t, source *catalog.Table) *catalog.Table {
 
 // dropTables runs DROP TABLE and DROP VIEW.
 func dropTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropTable) error {
+	return untilLocked(ctx, tx, e, func() (bool, error) { return false, dropNamed(ctx, tx, e, b) })
+}
+
+// dropNamed looks the names up, and drops those relations.
+func dropNamed(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropTable) error {
 	in, err := e.sessions.Scope(ctx, tx)
 	if err != nil {
 		return err
@@ -130,18 +135,22 @@ func dropTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.D
 		}
 		tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
 	}
+	return e.ddl.ExclusivelyToDrop(ctx, tx, tables, b.Cascade, func() error { return dropFound(ctx, tx, e, tables, request) })
+}
+
+func dropFound(ctx context.Context, tx *txn.Transaction, e *Executor, tables []*catalog.Table, request metastore.DropRelations) error {
 	if tx != nil && len(tables) > 0 {
 		return tx.Catalog.Define(ctx, metastore.CatalogChange{Drop: &request})
 	}
 	// A cluster without views, functions, sequences, foreign keys and policies may have workers of a release that lacks this command.
 	depends := func(t *catalog.Table) bool { return t.View != nil || len(t.ForeignKeys) > 0 || t.RowSecurity != nil }
-	if len(tables) > 0 && (in.Mirror != "" || len(e.cluster.Current().Meta.Sequences)+len(e.cluster.Current().Meta.Objects) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), depends)) {
+	if len(tables) > 0 && (request.Mirror != "" || len(e.cluster.Current().Meta.Sequences)+len(e.cluster.Current().Meta.Objects) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), depends)) {
 		return e.cluster.Apply(ctx, request)
 	}
 	for _, t := range tables {
 		err := e.ddl.DropTable(ctx, t.ID)
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // somebody was quicker
-			if b.IfExists {
+			if request.IfExists {
 				continue
 			}
 			return compiler.UndefinedTable(t.Schema, t.Name)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
@@ -16,59 +17,66 @@ func init() {
 	register(handler[*bind.Truncate]{kind: "ddl", transactional: true, update: truncateTables})
 }
 
-// truncateTables runs TRUNCATE.
+// truncateTables runs TRUNCATE, with the tables locked in mode Exclusive.
 func truncateTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (done dml.Result, err error) {
 	if b := r.Statement.Bound.Statement.(*bind.Truncate); tx != nil && b.RestartIdentity {
 		if err := e.ddl.CheckAllKinds(tx); err != nil {
 			return done, err
 		}
-		if err := lockNumbered(ctx, tx, e, b.Tables); err != nil {
-			return done, err
-		}
-		if r.Statement, err = e.compiler.Compile(ctx, tx, r.Statement.Text); err != nil { // A lock gives its table a new version.
-			return done, err
-		}
 	}
-	err = retry.Usual.Do(ctx, e.cluster.Pause(tx), func(a retry.Attempt) (again bool, err error) {
-		if a.Cause != nil {
+	first := true
+	err = untilLocked(ctx, tx, e, func() (again bool, err error) {
+		if !first {
 			if r.Statement, err = e.compiler.BindAgain(ctx, tx, r.Statement); err != nil {
 				return false, err
 			}
 		}
-		done, err = truncateBound(ctx, tx, e, r)
-		return retry.NeedsReplan(err) && !retry.IsPartial(err) && tx == nil && ctx.Err() == nil, err
+		first = false
+		err = truncateBound(ctx, tx, e, r)
+		return tx == nil && retry.CanRerun(err) && ctx.Err() == nil, err
 	})
 	return done, err
 }
 
-func truncateBound(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
+func truncateBound(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) error {
 	b := r.Statement.Bound.Statement.(*bind.Truncate)
 	for _, t := range b.Tables {
 		if err := e.mayAlter(ctx, tx, t); err != nil && b.RestartIdentity {
-			return dml.Result{}, err
+			return err
 		}
 	}
-	if err := e.dml.Truncate(ctx, tx, r); err != nil || !b.RestartIdentity {
-		return dml.Result{}, err
+	var err error
+	if referenced := func(t *catalog.Table) bool { return len(e.txns.Catalog(tx).ReferencesTo(t.ID)) > 0 }; tx == nil && slices.ContainsFunc(b.Tables, referenced) {
+		// Parents and children commit together.
+		err = e.txns.Implicit(ctx, false, func(ctx context.Context, tx *txn.Transaction) error { return emptyTables(ctx, tx, e, r) })
+	} else {
+		err = emptyTables(ctx, tx, e, r)
+	}
+	if err != nil || !b.RestartIdentity {
+		return err
 	}
 	if tx != nil {
-		return dml.Result{}, restartInTransaction(ctx, tx, e, b.Tables)
+		return restartInTransaction(ctx, tx, e, b.Tables)
 	}
 	for _, t := range b.Tables {
 		if err := e.sequences.RestartOwned(ctx, t); err != nil {
-			return dml.Result{}, retry.AfterCommit(err)
+			return retry.AfterCommit(err)
 		}
 	}
-	return dml.Result{}, nil
+	return nil
 }
 
-// lockNumbered locks the tables that own a sequence. A row of another session would otherwise outlast
-// the TRUNCATE, with a value that the restarted sequence gives out again.
-func lockNumbered(ctx context.Context, tx *txn.Transaction, e *Executor, tables []*catalog.Table) error {
-	all := e.txns.Catalog(tx).Sequences
-	return lockTables(ctx, tx, e, &bind.LockTables{Tables: slices.DeleteFunc(slices.Clone(tables), func(t *catalog.Table) bool {
-		return !slices.ContainsFunc(all, func(q *metastore.SequenceState) bool { return q.OwnerTable == t.ID })
-	})})
+// emptyTables locks the tables of a TRUNCATE, and deletes their rows.
+func emptyTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) error {
+	tables := slices.DeleteFunc(slices.Clone(r.Statement.Bound.Statement.(*bind.Truncate).Tables), func(t *catalog.Table) bool { return !ddl.HasWriters(t) })
+	return e.ddl.Exclusively(ctx, tx, txn.Exclusion{Named: tables}, func() (err error) {
+		if tx != nil { // A lock gives its table a new version.
+			if r.Statement, err = e.compiler.Compile(ctx, tx, r.Statement.Text); err != nil {
+				return err
+			}
+		}
+		return e.dml.Truncate(ctx, tx, r)
+	})
 }
 
 // restartInTransaction restarts the sequences that the columns of some tables own.

@@ -44,7 +44,12 @@ func undropWithKeys(ctx context.Context, tx *txn.Transaction, e *Executor, acces
 			}
 		}
 		sent := false
-		err := e.ddl.WithParentsLocked(ctx, tx, others, func(ctx context.Context, locks *metastore.ParentLocks) error {
+		_, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Related: others})
+		if err != nil {
+			return false, err
+		}
+		defer reopen()
+		err = e.ddl.WithParentsLocked(ctx, tx, others, func(ctx context.Context, locks *metastore.ParentLocks) error {
 			checked.Locks = locks
 			if err := checkKeys(ctx, tx, e, request.ID, checked); err != nil {
 				return err

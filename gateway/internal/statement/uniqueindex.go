@@ -34,6 +34,11 @@ func addUniqueOnline(ctx context.Context, tx *txn.Transaction, e *Executor, plan
 		rows := &bind.AlterPlan{Table: now, Unique: now.Indexes[at : at+1]}
 		return findDuplicates(ctx, tx, e, rows, now)
 	})
+	if failure != nil { // Dropping the index would fail the writers that have begun since. It goes ahead if the wait fails.
+		if _, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Related: []catalog.TableID{t.ID}}); err == nil {
+			defer reopen()
+		}
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.MetaTimeout)
 	defer cancel()
 	err = withIndex(ctx, tx, e, t, name, func(now *catalog.Table, at int) error {

@@ -68,14 +68,18 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 	if len(constrained) > 0 {
 		commit.Validate = func(ctx context.Context) error {
 			for _, w := range constrained {
-				if err := w.validate(ctx); err != nil {
+				if err := cfg.Checker.Validate(ctx, w.prepared()); err != nil {
 					return err
 				}
 			}
 			return nil
 		}
 	}
-	err := cfg.Commits.Commit(ctx, commit)
+	release, err := lockKeys(ctx, cfg, commit.ID, constrained)
+	if err == nil {
+		err = cfg.Commits.Commit(ctx, commit)
+		release()
+	}
 	if slices.ContainsFunc(writers, func(w *Writer) bool { return w.rows >= int64(batchsize.PatchRows) || w.absorbs() }) {
 		cfg.grown.Store(true)
 	}
@@ -87,12 +91,26 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 	return err
 }
 
-func (w *Writer) validate(ctx context.Context) error {
+// lockKeys locks the keys of the writers that have no parent transaction to do so.
+func lockKeys(ctx context.Context, cfg *Config, txn string, writers []*Writer) (release func(), err error) {
+	var writes []constraint.Prepared
+	for _, w := range writers {
+		if w.opts.ParentID == "" && w.locksKeys() {
+			writes = append(writes, w.prepared())
+		}
+	}
+	if writes == nil {
+		return func() {}, nil
+	}
+	return cfg.Checker.Lock(ctx, txn, writes)
+}
+
+func (w *Writer) prepared() constraint.Prepared {
 	catalog := w.opts.Catalog
 	if catalog == nil {
 		catalog = func() *metastore.MetaSnapshot { return w.cluster.Current().Meta }
 	}
-	return w.cfg.Checker.Validate(ctx, constraint.Prepared{Txn: w.txn.id, Table: w.table, Pending: w.pending, Catalog: catalog, Checked: w.opts.ParentID != ""})
+	return constraint.Prepared{Txn: w.txn.id, Table: w.table, Pending: w.pending, Catalog: catalog, Checked: w.opts.ParentID != ""}
 }
 
 func (w *Writer) describe() string {

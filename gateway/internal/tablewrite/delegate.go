@@ -124,7 +124,7 @@ func (w *Writer) Delegate(ctx context.Context, to *planner.WriteTarget, run func
 	if w.rows == 0 {
 		w.txn.heartbeat.Stop()
 	}
-	return nil
+	return w.listKeys(ctx)
 }
 
 // record notes what TabletWrite operators have staged.

@@ -51,7 +51,9 @@ type Writer struct {
 	// Write.
 	OnConflict pb.WriteHeader_OnConflict
 	// Snapshot is the timestamp at which the rows to delete were read.
-	Snapshot  uint64
+	Snapshot uint64
+	// Yields makes the write fail with 40001 at a table that is closed for a change, so that its statement can queue.
+	Yields    bool
 	deleted   int                     // rows to delete, over all parts
 	committed []*twophase.Participant // what the commit has done
 
@@ -98,6 +100,9 @@ func (w *Writer) newID() string {
 	}
 	return cluster.NewID()
 }
+
+// ID returns the id under which the write is staged.
+func (w *Writer) ID() string { return w.txn.id }
 
 // collected reports whether the writer is a subtransaction.
 func (w *Writer) collected() bool { return w.opts.Collect != nil }

@@ -47,9 +47,14 @@ func (d definition) publishes(id catalog.TableID) bool {
 // Define adds a change of the catalog, which only this transaction sees until the commit. A
 // table that it publishes is dropped if the change is undone.
 func (c *CatalogChanges) Define(ctx context.Context, change metastore.CatalogChange) error {
+	return c.define(ctx, nil, change)
+}
+
+// define is Define that first adds the releases of some write locks. All share one preview, and one level.
+func (c *CatalogChanges) define(ctx context.Context, unlocks []metastore.CatalogChange, change metastore.CatalogChange) error {
 	var reply metastore.TableReply
 	change.Since = c.since
-	request := metastore.PreviewChanges{Changes: append(c.list(), change)}
+	request := metastore.PreviewChanges{Changes: append(append(c.list(), unlocks...), change)}
 	if err := c.manager.cluster.Meta(ctx, request, &reply); err != nil {
 		return err
 	}
@@ -57,6 +62,9 @@ func (c *CatalogChanges) Define(ctx context.Context, change metastore.CatalogCha
 	// The copy of a rewritten table ends as that would have.
 	expires := change.Copy != 0 && slices.ContainsFunc(c.definitions, func(d definition) bool { return d.dropOnCommit && d.publishes(change.Alter.ID) })
 	positions := c.takePositions(change, reply.Preview)
+	for _, unlock := range unlocks {
+		c.definitions = append(c.definitions, definition{change: unlock, preview: reply.Preview, level: c.level})
+	}
 	c.definitions = append(c.definitions, definition{change: change, preview: reply.Preview, level: c.level, positions: positions, dropOnCommit: expires})
 	c.publishPreview()
 	return nil

@@ -68,8 +68,9 @@ func TestATableLockLastsAsLongAsItsLevel(t *testing.T) {
 		return f.write(func(ctx context.Context) error {
 			locked := *f.table
 			locked.Lock = &catalog.WriteLock{Epoch: 2, Holder: f.tx.ID()}
-			must(t, f.tx.LockTable(ctx, f.table, func() (*TableLock, error) {
-				return &TableLock{Table: &locked, Release: func(committed bool) { releases = append(releases, committed) }}, nil
+			must(t, f.tx.LockTables(ctx, []*catalog.Table{f.table}, func(locks []*TableLock) error {
+				locks[0] = &TableLock{Table: &locked, Release: func(committed bool) { releases = append(releases, committed) }}
+				return nil
 			}))
 			f.tx.Catalog.noteRead(f.table.ID)
 			return then

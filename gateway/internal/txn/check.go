@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -14,27 +16,50 @@ import (
 // the error. Validation at the commit alone would keep unique indexes and foreign keys. Its methods need the turn.
 type keyChecker struct {
 	cluster  *cluster.Client
-	reader   interface{ queries() constraint.QueryFunc } // sees the transaction's own rows
+	tx       *Transaction
 	snapshot *Snapshot
 	catalog  *CatalogChanges
 	writes   *WriteSet
 	locks    *LockSet
 }
 
-// checkLatest runs a check on the latest rows and the transaction's own. If that finds a
+// checkLatest calls lock, and then runs a check on the latest rows and the transaction's own. If that finds a
 // violation, concurrent reports whether the snapshot has none.
-func (k *keyChecker) checkLatest(ctx context.Context, violation sqlstate.Code, check func(context.Context, constraint.QueryFunc, constraint.Read) error) (concurrent bool, err error) {
+//
+// If another transaction is changing the row that causes the violation, checkLatest waits for it and begins
+// again. It gives up its locks first, because that transaction may need them. It waits only once for each
+// value: one that is there afterwards has been committed while the statement ran.
+func (k *keyChecker) checkLatest(ctx context.Context, violation sqlstate.Code, lock func() error, check func(context.Context, constraint.QueryFunc, constraint.Read) error) (concurrent bool, err error) {
 	at := func(timestamp uint64) error {
-		return check(ctx, k.reader.queries(), constraint.Read{At: timestamp})
+		return check(ctx, k.tx.queries(), constraint.Read{At: timestamp})
 	}
-	err = at(k.cluster.Clock.Now())
+	for awaited, again := map[string]bool{}, true; again; {
+		savepoint := k.locks.newSavepoint()
+		if err := lock(); err != nil {
+			return false, err
+		}
+		now := k.cluster.Clock.Now()
+		err = at(now)
+		blocker := constraint.BlockerOf(err)
+		if blocker == nil || awaited[blocker.Value] {
+			break
+		}
+		awaited[blocker.Value] = true
+		k.locks.releaseSince(savepoint)
+		var failure error
+		if again, failure = k.tx.manager.AwaitBlocker(ctx, k.tx, blocker, now); failure != nil {
+			return false, failure
+		}
+	}
 	return err != nil && sqlstate.CodeOf(err) == violation && at(k.snapshot.At()) == nil, err
 }
 
-// checkUnique runs a check of a table's unique keys with checkLatest. The error has ErrKeyTaken if
-// the check passes on the snapshot.
-func (k *keyChecker) checkUnique(ctx context.Context, table *catalog.Table, check func(context.Context, constraint.QueryFunc, constraint.Read, *catalog.Table) error) error {
-	concurrent, err := k.checkLatest(ctx, sqlstate.UniqueViolation, func(ctx context.Context, query constraint.QueryFunc, read constraint.Read) error {
+// checkUnique locks new values of a table's unique keys together with other claims, and checks them with
+// checkLatest. The error has ErrKeyTaken if the check passes on the snapshot.
+func (k *keyChecker) checkUnique(ctx context.Context, table *catalog.Table, values constraint.UniqueKeys, wanted claims, check func(context.Context, constraint.QueryFunc, constraint.Read, *catalog.Table) error) error {
+	k.locks.claimValues(wanted, table, values)
+	lock := func() error { return k.locks.lock(ctx, table, LockMode{}, wanted) }
+	concurrent, err := k.checkLatest(ctx, sqlstate.UniqueViolation, lock, func(ctx context.Context, query constraint.QueryFunc, read constraint.Read) error {
 		return check(ctx, query, read, table)
 	})
 	if concurrent {
@@ -49,7 +74,7 @@ func (k *keyChecker) checkReferences(ctx context.Context) error {
 		if writes.unchecked.Empty() {
 			continue
 		}
-		if err := writes.unchecked.Each(k.catalog.present(), writes.table, func(c constraint.ReferenceCheck) error { return k.checkReference(ctx, c) }); err != nil {
+		if err := writes.unchecked.Each(k.catalog.present(), writes.table, func(c constraint.ReferenceCheck) error { return k.checkReference(ctx, c, writes) }); err != nil {
 			return err
 		}
 		writes.pending.References.Merge(writes.unchecked)
@@ -58,14 +83,12 @@ func (k *keyChecker) checkReferences(ctx context.Context) error {
 	return nil
 }
 
-func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceCheck) error {
+// checkReference locks and checks the keys of one foreign key. Writes are those of the statement that has them, or nil.
+func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceCheck, writes *tableWrites) error {
 	if c.Hidden || !c.Removed && k.buffersParents(c) {
 		return nil
 	}
-	if err := k.locks.lockReference(ctx, c); err != nil {
-		return err
-	}
-	concurrent, err := k.checkLatest(ctx, sqlstate.ForeignKeyViolation, c.Run)
+	concurrent, err := k.checkLatest(ctx, sqlstate.ForeignKeyViolation, func() error { return k.lockReference(ctx, c, writes) }, c.Run)
 	switch {
 	case !concurrent:
 		return err
@@ -73,6 +96,34 @@ func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceC
 		return Conflict(c.ConcurrentChange())
 	}
 	return c.ConcurrentChange()
+}
+
+// lockReference locks the keys of a check. A child that replaces one of the same parent is not new, and does
+// not wait for the parent's lock. Whoever removes that parent meets the lock on the old child.
+func (k *keyChecker) lockReference(ctx context.Context, c constraint.ReferenceCheck, writes *tableWrites) error {
+	if c.Removed || !c.Keys.Listed() || writes == nil || !writes.deletesRows() || k.catalog.Owns(c.Child.ID) {
+		return k.locks.lockReference(ctx, c, false)
+	}
+	if err := k.locks.lockReference(ctx, c, true); sqlstate.CodeOf(err) != sqlstate.LockNotAvailable {
+		return err
+	}
+	children, err := constraint.Rows(c.Child, c.ChildOrdinals(), c.Keys, planner.TabletColumn, planner.RowIDColumn)
+	if children == nil {
+		return err
+	}
+	replaced, width := map[string]int{}, len(c.Key.Columns)
+	err = k.tx.manager.Queries(nil)(ctx, children, constraint.Read{}, func(b *columnar.Batch) error {
+		return EachRow(b, width, func(at int, r Row) {
+			if tablet := writes.tablets[r.Tablet]; tablet != nil && tablet.deleted.Contains(r.ID) {
+				replaced[string(catalog.AppendKey(nil, b.Cols[:width], at))]++
+			}
+		})
+	})
+	if err != nil {
+		return err
+	}
+	c.Keys = c.Keys.Beyond(replaced)
+	return k.locks.lockReference(ctx, c, false)
 }
 
 // buffersParents reports whether all parents of new children are rows in the transaction's

@@ -1,25 +1,24 @@
 package txn
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
-	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/gateway/internal/constraint"
+	"skein/flightproto/pb"
 	"skein/gateway/internal/tablewrite"
 	"skein/internal/rowid"
 )
 
 // claim is what a statement needs locked and checked in one tablet.
 type claim struct {
-	rows   roaring64.Bitmap // committed rows that it deletes or locks
-	keys   [][]byte         // of buffered rows
-	shared [][]byte         // referenced keys that must stay
-	staged bool             // its staged rows have new keys
+	rows   roaring64.Bitmap         // committed rows that it deletes or locks
+	keys   [][]byte                 // of buffered rows
+	shared [][]byte                 // referenced keys that must stay
+	sets   []*pb.LockRequest_KeySet // the values of keys that are too many to list
+	staged bool                     // its staged rows have new keys
 }
 
 type claims map[catalog.TabletID]*claim
@@ -60,16 +59,4 @@ func claimKeys(w *tablewrite.Writer, rows *columnar.Batch, buffers []*tableWrite
 		}
 	}
 	return keys, nil
-}
-
-// claimValues adds a lock for each value to wanted. All are kept on the table's first tablet.
-// Their first byte is that of no primary key.
-func claimValues(table *catalog.Table, values constraint.UniqueKeys, wanted claims) {
-	for name, keys := range values {
-		prefix := slices.Clip(append([]byte{0xff}, name...))
-		for _, key := range keys.Encoded() {
-			c := wanted.of(table.Tablets[0].ID)
-			c.keys = append(c.keys, binary.BigEndian.AppendUint64(prefix, xxhash.Sum64(key)))
-		}
-	}
 }

@@ -18,7 +18,7 @@ import (
 // collector connects a transaction with its subtransactions. It takes over what the Writers of statements
 // would have committed, and is the store of the WriteSet. Its methods need the turn.
 //
-// Invariant: when collect succeeds, the transaction has locked the statement's deleted rows and buffered
+// Invariant: when collect succeeds, the transaction has locked the statement's deleted rows and new
 // keys, and has checked its unique values. Foreign keys wait for the statement's end.
 type collector struct {
 	manager *Manager
@@ -88,6 +88,13 @@ func (c *collector) collect(ctx context.Context, w *tablewrite.Writer) error {
 		top.tablet(tablet).deleted.Or(ids)
 		wanted.of(tablet).rows = committedRows(ids)
 	}
+	if referenced := c.locks.claimReferenced(w.Table(), changes.Pending.References.Removed()); len(referenced) > 0 {
+		if err := c.locks.lockWithKeys(ctx, w.Table(), LockMode{}, wanted, referenced); err != nil {
+			w.Abort()
+			return err
+		}
+		clear(wanted)
+	}
 	if err := c.addRows(ctx, w, changes, top, wanted); err != nil {
 		return err
 	}
@@ -102,10 +109,7 @@ func (c *collector) addRows(ctx context.Context, w *tablewrite.Writer, changes t
 	// Few values are checked before the rows are added, so that these can stay in the buffer.
 	early := len(values) > 0 && !w.Large() && values.Listed()
 	if early {
-		claimValues(table, values, wanted)
-		if err = c.locks.lock(ctx, table, LockMode{}, wanted); err == nil {
-			err = c.keys.checkUnique(ctx, table, values.Taken)
-		}
+		err = c.keys.checkUnique(ctx, table, values, wanted, values.Taken)
 		clear(wanted)
 	}
 	switch {
@@ -121,10 +125,10 @@ func (c *collector) addRows(ctx context.Context, w *tablewrite.Writer, changes t
 	if top.pending.Merge(constraint.Pending{Unique: values}); err != nil || early || len(values) == 0 {
 		return err
 	}
-	return c.keys.checkUnique(ctx, table, values.Collisions)
+	return c.keys.checkUnique(ctx, table, values, claims{}, values.Collisions)
 }
 
-// addStaged ends the streams of a large write. Its keys are checked where they are, and not locked.
+// addStaged ends the streams of a large write. Its primary keys are locked and checked where they are.
 func (c *collector) addStaged(ctx context.Context, w *tablewrite.Writer, top *tableWrites, wanted claims) error {
 	table := w.Table()
 	all, err := c.writes.of(table)

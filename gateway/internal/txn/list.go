@@ -18,6 +18,17 @@ type Status struct {
 	Written  int64 // rows, including those that were undone
 }
 
+// RefreshWaits asks the workers which transactions wait, so that List is up to date.
+func (m *Manager) RefreshWaits(ctx context.Context) {
+	writes := func(t *Transaction) (writing bool) {
+		t.mu.do(func() { writing = t.cancel != nil })
+		return writing
+	}
+	if slices.ContainsFunc(m.transactions(), writes) {
+		m.round(ctx)
+	}
+}
+
 // List returns the open transactions, the oldest first.
 func (m *Manager) List() (list []Status) {
 	for _, t := range m.transactions() {
@@ -26,9 +37,9 @@ func (m *Manager) List() (list []Status) {
 			switch {
 			case t.failure != nil || t.postgres.failed != nil:
 				s.State = "aborted"
-			case t.Locks.blocked || t.Locks.queued:
+			case t.Locks.blocked || t.Locks.queued || t.Locks.waitsFor != "":
 				s.State = "waiting"
-			case t.running > 0:
+			case t.running > 0 || t.cancel != nil:
 				s.State = "active"
 			}
 			list = append(list, s)

@@ -3,23 +3,23 @@ package txn
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
-	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/admission"
-	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/compat"
+	"skein/internal/lockmode"
 	"skein/internal/rowid"
 	"skein/sqlstate"
 )
@@ -36,34 +36,52 @@ const (
 // LockSet takes a transaction's locks on rows and keys, and knows where it holds them. The WriteSet has the rows.
 //
 // Invariants: sites has every worker that a request for locks may have reached, also if its answer was lost.
-// Locks outlast the statement and the savepoint that took them. Only the commit and unlock release them.
+// Locks outlast a statement that fails or runs again. A rollback to an earlier savepoint releases them.
 type LockSet struct {
-	manager  *Manager
-	id       string // of the transaction
-	snapshot *Snapshot
-	catalog  *CatalogChanges
-	writes   *WriteSet
+	manager   *Manager
+	id        string // of the transaction
+	snapshot  *Snapshot
+	catalog   *CatalogChanges
+	writes    *WriteSet
+	protected func() bool // reports whether a change of a table must not preempt the transaction
 
 	// The turn guards these.
-	optimistic bool // it takes no locks, and the commit finds the conflicts
-	purges     bool // it never waits, and so joins no writers
-	sites      map[lockSite]bool
-	joined     map[catalog.TableID]uint64 // the versions of the tables whose writers it has joined
-	firstLock  uint64                     // the snapshot of the first query that has locked rows
+	optimistic bool                // it takes no locks, and the commit finds the conflicts
+	purges     bool                // it never waits, and so joins no writers
+	sites      map[lockSite]uint64 // with the savepoint of the last request
+	joined     map[catalog.TableID]joinedTable
+	savepoint  uint64 // the number of the last one, which requests carry; it only grows
+	firstLock  uint64 // the snapshot of the first query that has locked rows
 
 	// These tell the deadlock detector what the transaction waits for.
 	mu       *mutex
-	waitsFor string // the holder of the table lock that it waits for
-	blocked  bool   // a worker has reported that it waits for a lock
-	queued   bool   // it waits at a closed table, or for the writers of one
-	giveUp   func() // ends its wait for the writers of a table, or is nil
+	waitsFor string       // the holder of the table lock that it waits for
+	blocked  bool         // a worker has reported that it waits for a lock
+	queued   bool         // it waits at a closed table, or for the writers of one
+	preempt  *atomic.Bool // makes its wait for the writers of tables ignore those that are not protected; nil outside that wait
+}
+
+// Optimistic reports whether the transaction takes no locks.
+func (l *LockSet) Optimistic() bool { return l.optimistic }
+
+// hasModes reports whether the workers know all modes of package lockmode, and savepoints.
+func (l *LockSet) hasModes() bool {
+	return l.manager.cluster.Current().Meta.Compatibility.Open(compat.LockModes)
 }
 
 // lock waits for the locks of a statement, and reports its conflicts. A statement that goes on
 // afterwards has its slot again.
 func (l *LockSet) lock(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) error {
-	err := l.lockTablets(ctx, table, how, wanted)
-	if err == nil && !how.parent {
+	contended, err := l.lockTablets(ctx, table, how, wanted)
+	return l.finish(ctx, table, how, contended, err)
+}
+
+// finish ends lock, given the results of lockTablets.
+func (l *LockSet) finish(ctx context.Context, table *catalog.Table, how LockMode, contended bool, err error) error {
+	if err == nil && contended {
+		err = l.snapshot.afterContention(table)
+	}
+	if err == nil && !how.keysOnly {
 		err = l.join(ctx, table)
 	}
 	if err != nil && (sqlstate.CodeOf(err) == sqlstate.LockNotAvailable || ctx.Err() != nil) {
@@ -72,23 +90,60 @@ func (l *LockSet) lock(ctx context.Context, table *catalog.Table, how LockMode, 
 	return cmp.Or(admission.Resume(ctx), err)
 }
 
-// lockTablets goes through the tablets in order, so that single statements do not deadlock.
-func (l *LockSet) lockTablets(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) error {
-	if len(wanted) == 0 {
-		return nil
+// withRowLockTimeout returns a context that ends at the statement's lock timeout.
+func withRowLockTimeout(ctx context.Context, table *catalog.Table) (_ context.Context, stop func()) {
+	limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration)
+	if limit <= 0 {
+		return ctx, func() {}
 	}
+	// gRPC would pass a deadline to the worker, whose error could arrive before this cause.
+	expired := sqlstate.New(sqlstate.LockNotAvailable, "a row of table %s stayed locked for longer than the lock timeout of %s", table.QualifiedName(), limit)
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(limit, func() { cancel(expired) })
+	return ctx, func() {
+		timer.Stop()
+		cancel(nil)
+	}
+}
+
+// lockTablets goes through the tablets in order, so that single statements do not deadlock. It reports
+// whether another transaction has held one of the locks since the snapshot.
+func (l *LockSet) lockTablets(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) (contended bool, _ error) {
+	if len(wanted) == 0 {
+		return false, nil
+	}
+	requests, err := l.requestsFor(table, how, wanted)
+	if err != nil {
+		return false, err
+	}
+	ctx, stop := withRowLockTimeout(ctx, table)
+	defer stop()
+	var taken error // A changed row on a later tablet may be its cause.
+	for _, request := range requests {
+		var response *pb.LockResponse
+		if how.keysOnly {
+			response, err = l.requestLocks(ctx, request)
+		} else {
+			response, err = l.requestAsWriter(ctx, table, request)
+		}
+		if err == nil {
+			err = lockError(table, response)
+		}
+		if errors.Is(err, ErrKeyTaken) {
+			taken = err
+		} else if err != nil {
+			return false, retry.Cause(ctx, err)
+		}
+		contended = contended || response.GetContended()
+	}
+	return contended, taken
+}
+
+// requestsFor returns the requests for some claims, in the order of their tablets.
+func (l *LockSet) requestsFor(table *catalog.Table, how LockMode, wanted claims) (requests []*pb.LockRequest, _ error) {
 	all, err := l.writes.of(table)
 	if err != nil {
-		return err
-	}
-	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); limit > 0 {
-		// gRPC would pass a deadline to the worker, whose error could arrive before this cause.
-		expired := sqlstate.New(sqlstate.LockNotAvailable,
-			"a row of table %s stayed locked for longer than the lock timeout of %s", table.QualifiedName(), limit)
-		var cancel context.CancelCauseFunc
-		ctx, cancel = context.WithCancelCause(ctx)
-		defer cancel(nil)
-		defer time.AfterFunc(limit, func() { cancel(expired) }).Stop()
+		return nil, err
 	}
 	mode, snapshot := pb.LockRequest_WAIT, l.snapshot.At()
 	switch {
@@ -102,38 +157,28 @@ func (l *LockSet) lockTablets(ctx context.Context, table *catalog.Table, how Loc
 	if !l.snapshot.read && l.snapshot.readCommitted() { // No statement relies on the keys of the snapshot.
 		snapshot = math.MaxUint64
 	}
-	contended := false
-	var taken error // A changed row on a later tablet may be its cause.
 	for _, id := range slices.Sorted(maps.Keys(wanted)) {
 		c := wanted[id]
-		if (mode == pb.LockRequest_CHECK || c.rows.IsEmpty()) && len(c.keys)+len(c.shared) == 0 && !c.staged {
-			continue
+		if mode != pb.LockRequest_CHECK && !c.rows.IsEmpty() || len(c.keys)+len(c.shared) > 0 || c.staged {
+			request := l.lockRequest(table, id, mode, snapshot, &c.rows)
+			l.setRowMode(request, how.Mode)
+			if request.Keys, request.SharedKeys, request.CheckStaged = c.keys, c.shared, c.staged; len(c.keys) > 0 || c.staged {
+				request.Uncommitted = uncommitted(all, id)
+			}
+			requests = append(requests, request)
 		}
-		request := l.lockRequest(table, id, mode, snapshot, &c.rows)
-		request.SharedRows, request.Keys, request.SharedKeys, request.CheckStaged = how.Shared, c.keys, c.shared, c.staged
-		if len(c.keys) > 0 || c.staged {
-			request.Uncommitted = uncommitted(all, id)
+		for _, set := range c.sets { // Each may fill a message.
+			if request := l.lockRequest(table, id, mode, snapshot, roaring64.New()); mode != pb.LockRequest_CHECK && (set.GetAll() || len(set.GetHashes()) > 0) {
+				request.KeySet, requests = set, append(requests, request)
+			}
 		}
-		var response *pb.LockResponse
-		if how.parent {
-			response, err = l.requestLocks(ctx, request)
-		} else {
-			response, err = l.requestAsWriter(ctx, table, request)
-		}
-		if err == nil {
-			err = lockError(table, response)
-		}
-		if errors.Is(err, ErrKeyTaken) {
-			taken = err
-		} else if err != nil {
-			return retry.Cause(ctx, err)
-		}
-		contended = contended || response.GetContended()
 	}
-	if taken == nil && contended {
-		return l.snapshot.afterContention(table)
-	}
-	return taken
+	return requests, nil
+}
+
+// setRowMode makes a request lock its rows in a mode. Workers of release 0.4 take Update for Change.
+func (l *LockSet) setRowMode(request *pb.LockRequest, mode lockmode.Mode) {
+	request.SharedRows, request.RowsUnchanged = mode == lockmode.Share, mode == lockmode.Update && l.hasModes()
 }
 
 func (l *LockSet) lockRequest(table *catalog.Table, id catalog.TabletID, mode pb.LockRequest_Mode, snapshot uint64, rows *roaring64.Bitmap) *pb.LockRequest {
@@ -149,14 +194,19 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 	if request.Authorization, err = c.Signer.Sign(ctx, l.id); err != nil {
 		return nil, err
 	}
+	if l.hasModes() {
+		request.Savepoint = l.savepoint
+	}
+	mode := request.GetMode()
+	locks, waits := mode != pb.LockRequest_CHECK && mode != pb.LockRequest_AWAIT, mode == pb.LockRequest_WAIT || mode == pb.LockRequest_AWAIT
 	waited, searches := false, 0
 	for {
 		request.LeaderOnly = searches < leaderSearches
 		err := retry.Usual.Do(ctx, c.Pause(nil), func(retry.Attempt) (again bool, err error) {
 			var site lockSite
 			response, site, err = l.manager.askForLocks(ctx, request)
-			if site.worker != "" && request.GetMode() != pb.LockRequest_CHECK && response.GetOutcome() != pb.LockResponse_CLOSED {
-				l.sites[site] = true
+			if site.worker != "" && locks && response.GetOutcome() != pb.LockResponse_CLOSED {
+				l.sites[site] = l.savepoint
 			}
 			waited = waited || err != nil // The answer that was lost may have said so.
 			return err != nil && ctx.Err() == nil && retry.IsTransient(err) && !retry.NeedsReplan(err), err
@@ -169,12 +219,12 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 				retry.Sleep(ctx, leaderPause<<searches)
 			}
 			c.Monitor.RefreshLeaders(ctx)
-		case response.GetOutcome() == pb.LockResponse_BUSY && request.GetMode() == pb.LockRequest_WAIT:
+		case response.GetOutcome() == pb.LockResponse_BUSY && waits:
 			admission.Pause(ctx)
 			waited = true
 		default:
 			c.Clock.Observe(response.GetClock())
-			response.Contended = response.GetContended() || waited && request.GetMode() == pb.LockRequest_WAIT
+			response.Contended = response.GetContended() || waited && waits
 			return response, nil
 		}
 	}
@@ -207,12 +257,6 @@ func (m *Manager) askForLocks(ctx context.Context, request *pb.LockRequest) (*pb
 	return response, lockSite{tablet, addr}, err
 }
 
-// lockSite is where a transaction may hold locks.
-type lockSite struct {
-	tablet catalog.TabletID
-	worker string
-}
-
 func lockError(table *catalog.Table, response *pb.LockResponse) error {
 	switch response.GetOutcome() {
 	case pb.LockResponse_GRANTED:
@@ -227,38 +271,4 @@ func lockError(table *catalog.Table, response *pb.LockResponse) error {
 		return keyTaken{rowid.DuplicateKey(table, response.GetKey())}
 	}
 	return sqlstate.New(sqlstate.ProtocolViolation, "a worker answered a request for locks with %s", response.GetOutcome())
-}
-
-// released notes that a commit has released the locks of a site.
-func (l *LockSet) released(site lockSite) { delete(l.sites, site) }
-
-// unlock releases the locks that are left. Those that it cannot reach expire.
-func (l *LockSet) unlock() {
-	var workers []string
-	for site := range l.sites {
-		workers = append(workers, site.worker)
-	}
-	clear(l.sites)
-	clear(l.joined)
-	slices.Sort(workers)
-	l.manager.keep(context.Background(), slices.Compact(workers), &pb.KeepRequest{Ended: []string{l.id}})
-}
-
-// lockReference locks the listed keys on the parent's first tablet: shared for new children, and
-// exclusive for removed keys. Their first byte is that of no primary key or unique value.
-func (l *LockSet) lockReference(ctx context.Context, c constraint.ReferenceCheck) error {
-	if l.optimistic || l.catalog.created(c.Parent.ID) {
-		return nil
-	}
-	wanted := claims{}
-	prefix := slices.Clip(append([]byte{0xfe}, constraint.ColumnsName(c.Key.ParentColumns)...))
-	for key := range c.Keys.Set() {
-		claim, name := wanted.of(c.Parent.Tablets[0].ID), binary.BigEndian.AppendUint64(prefix, xxhash.Sum64String(key))
-		if c.Removed {
-			claim.keys = append(claim.keys, name)
-		} else {
-			claim.shared = append(claim.shared, name)
-		}
-	}
-	return l.lock(ctx, c.Parent, LockMode{parent: true}, wanted)
 }

@@ -10,7 +10,9 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/constraint"
 	"skein/internal/exec/vectest"
+	"skein/internal/lockmode"
 	"skein/sqlstate"
 )
 
@@ -19,7 +21,7 @@ func (f *fixture) lock(mode LockMode, rows ...Row) error {
 	for _, r := range rows {
 		set.Add(r)
 	}
-	return f.write(func(ctx context.Context) error { return f.tx.Locks.LockRows(ctx, f.table, mode, set) })
+	return f.write(func(ctx context.Context) error { return f.tx.Locks.LockRows(ctx, f.table, mode, set, nil) })
 }
 
 // answerWith sets the answers to requests for locks. The last one is repeated.
@@ -38,20 +40,21 @@ func (f *fixture) seen() (requests []*pb.LockRequest, unlocked []catalog.NodeID)
 	return slices.Clone(f.requests), slices.Clone(f.unlocked)
 }
 
-func TestLocksAreTakenInOrderAndOutlastSavepoints(t *testing.T) {
+func TestLocksAreTakenInOrderAndEndWithTheirSavepoint(t *testing.T) {
 	f := newFixture(t)
 	must(t, f.tx.Savepoint(t.Context(), "a"))
 	must(t, f.lock(LockMode{}, Row{3, 1}, Row{1, 2}))
 	must(t, f.tx.RollbackTo(t.Context(), "a"))
 	requests, unlocked := f.seen()
-	if len(requests) != 2 || requests[0].GetUncommitted().GetTabletId() != 1 || unlocked != nil || len(f.tx.Writes.layers) > 0 {
+	if len(requests) != 2 || requests[0].GetUncommitted().GetTabletId() != 1 || requests[0].GetSavepoint() == 0 || !slices.Equal(unlocked, []catalog.NodeID{1, 3}) || len(f.tx.Writes.layers) > 0 {
 		t.Fatalf("after the requests %v, workers %v have released the locks", requests, unlocked)
 	}
 	if requests[0].GetJoin() != pb.LockRequest_IF_OPEN || requests[1].GetJoin() == pb.LockRequest_IF_OPEN {
 		t.Errorf("not just the first of %v joins the table's writers", requests)
 	}
+	must(t, f.tx.RollbackTo(t.Context(), "a")) // It has no locks to release.
 	f.tx.Rollback()
-	if _, unlocked := f.seen(); !slices.Equal(unlocked, []catalog.NodeID{1, 3}) {
+	if _, unlocked := f.seen(); !slices.Equal(unlocked, []catalog.NodeID{1, 1, 3, 3}) {
 		t.Errorf("workers %v were told of the end", unlocked)
 	}
 }
@@ -91,7 +94,7 @@ func TestAnswersToRequestsForLocks(t *testing.T) {
 			err := f.write(func(ctx context.Context) error {
 				before := f.tx.Snapshot.At()
 				f.tx.Snapshot.read = c.read
-				err := f.tx.Locks.LockRows(ctx, f.table, c.mode, RowSet{1: roaring64.BitmapOf(4)})
+				err := f.tx.Locks.LockRows(ctx, f.table, c.mode, RowSet{1: roaring64.BitmapOf(4)}, nil)
 				moved = f.tx.Snapshot.At() != before
 				return err
 			})
@@ -118,9 +121,10 @@ func TestSkipLockedTakesTheFirstFreeRows(t *testing.T) {
 		return &pb.LockResponse{Outcome: pb.LockResponse_GRANTED, Busy: flightproto.EncodeRowSet(roaring64.BitmapOf(10, 12)), Changed: flightproto.EncodeRowSet(roaring64.BitmapOf(13))}, nil
 	}
 	f.mu.Unlock()
+	noKeys := func([]int) constraint.ReferencedKeys { return nil }
 	candidates := []Row{{1, 10}, {1, 11}, {1, 12}, {1, 13}, {1, 14}, {1, 15}}
 	must(t, f.write(func(ctx context.Context) error {
-		if places := vectest.Must(f.tx.Locks.LockAvailable(ctx, f.table, false, candidates, 2)); !slices.Equal(places, []int{1, 4}) {
+		if places := vectest.Must(f.tx.Locks.LockAvailable(ctx, f.table, lockmode.Update, candidates, 2, noKeys)); !slices.Equal(places, []int{1, 4}) {
 			t.Errorf("it has locked the candidates %v", places)
 		}
 		return nil
@@ -129,7 +133,7 @@ func TestSkipLockedTakesTheFirstFreeRows(t *testing.T) {
 		t.Errorf("the commit would check the rows %v", locked)
 	}
 	err := f.write(func(ctx context.Context) error { // Its snapshot is older than the statement.
-		_, err := f.tx.Locks.LockAvailable(ctx, f.table, false, candidates[3:], 1)
+		_, err := f.tx.Locks.LockAvailable(ctx, f.table, lockmode.Update, candidates[3:], 1, noKeys)
 		return err
 	})
 	if !IsConflict(err) {
@@ -139,7 +143,7 @@ func TestSkipLockedTakesTheFirstFreeRows(t *testing.T) {
 
 func TestLostLocksFailTheCommit(t *testing.T) {
 	f := newFixture(t)
-	must(t, f.lock(LockMode{Shared: true}, Row{2, 8}))
+	must(t, f.lock(LockMode{Mode: lockmode.Share}, Row{2, 8}))
 	must(t, f.insert(1))
 	f.answerWith(pb.LockResponse_BUSY)
 	mustFail(t, f.tx.Commit(t.Context()), sqlstate.SerializationFailure)

@@ -67,15 +67,22 @@ const maxOpen = 10_000
 
 // Start begins a transaction for the caller, with snapshot isolation. It contacts no worker.
 func (m *Manager) Start(ctx context.Context) (*Transaction, error) {
-	t := newTransaction(m, m.cluster.Signer.Caller(ctx))
+	t := newTransaction(m, newID(), m.cluster.Signer.Caller(ctx))
+	if err := m.register(t); err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+func (m *Manager) register(t *Transaction) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.open) >= maxOpen {
-		return nil, sqlstate.New(sqlstate.TooManyRequests, "%d transactions are already open on this gateway", maxOpen).
+		return sqlstate.New(sqlstate.TooManyRequests, "%d transactions are already open on this gateway", maxOpen).
 			WithHint("Commit or roll back those that are done. skein.transactions lists them.")
 	}
 	m.open[t.id] = t
-	return t, nil
+	return nil
 }
 
 // Implicit runs f in a transaction of its own, and commits it. An optimistic one takes no locks.

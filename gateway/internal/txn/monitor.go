@@ -87,8 +87,7 @@ func (m *Manager) round(ctx context.Context) {
 			t.Locks.blocked = t.cancel != nil && t.writing.Before(began) && len(graph[t.id]) > 0
 			switch {
 			case !t.Locks.blocked || !graph.isVictim(t.id, spared):
-			case t.Locks.giveUp != nil: // It takes the table's lock instead, and so dooms the writers.
-				t.Locks.giveUp()
+			case t.Locks.preempt != nil && !t.Locks.preempt.Swap(true): // That ends the deadlock, unless the writers are protected.
 			default:
 				t.cancel(sqlstate.New(sqlstate.Deadlock, "deadlock detected").
 					WithDetail("The transaction waits for %s, which waits for it in turn.", graph[t.id][0]).WithHint("Roll back, and run the transaction again."))
@@ -103,7 +102,7 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.abortIfDoomed()
-	active = t.Snapshot.at != 0 || t.Catalog.preview != nil || t.Locks.waitsFor != "" || t.Locks.giveUp != nil
+	active = t.Snapshot.at != 0 || t.cancel != nil || t.Catalog.preview != nil
 	switch idle := now.Sub(t.idleSince); {
 	case t.running > 0:
 	case active && t.failure == nil && t.idleLimit > 0 && idle > t.idleLimit:

@@ -47,21 +47,27 @@ func (t *Transaction) SetImplicit(implicit bool) { t.mu.do(func() { t.postgres.i
 func (t *Transaction) IsImplicit() bool { return t.rules().implicit }
 
 // StatementFailed makes a transaction that follows PostgreSQL's rules refuse statements until it rolls back, maybe
-// to a savepoint. Without a savepoint it frees its locks at once. T may be nil.
+// to a savepoint. It frees the locks since the last savepoint at once. T may be nil.
 func (t *Transaction) StatementFailed(cause error) {
 	if !t.FollowsPostgreSQL() {
 		return
 	}
-	hopeless := false
+	first := false
 	t.mu.do(func() {
-		if t.failure == nil && t.postgres.failed == nil && !t.ended {
-			t.postgres.failed, hopeless = cause, t.local.level == 0
+		if first = t.failure == nil && t.postgres.failed == nil && !t.ended; first {
+			t.postgres.failed = cause
 		}
 	})
-	if hopeless {
-		t.turn <- struct{}{}
-		defer func() { <-t.turn }()
+	if !first {
+		return
+	}
+	t.turn <- struct{}{}
+	defer func() { <-t.turn }()
+	if at := len(t.levels) - 1; at == 0 {
 		t.discard()
+	} else {
+		t.rollbackTo(at)
+		t.mu.do(func() { t.stakes.note(t.Writes.layers, t.Catalog.preview) })
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/catalog"
+	"skein/internal/lockmode"
 )
 
 // DeleteAvailable deletes rows in a transaction of its own, and returns their number. It never waits
@@ -21,7 +22,7 @@ func (m *Manager) DeleteAvailable(ctx context.Context, table *catalog.Table, row
 		}
 		for _, id := range slices.Sorted(maps.Keys(rows)) {
 			omitted := roaring64.New()
-			if _, err := t.Locks.trySkipping(ctx, table, id, false, rows[id], roaring64.New(), omitted, omitted); err != nil {
+			if _, err := t.Locks.trySkipping(ctx, table, id, lockmode.Change, rows[id], roaring64.New(), omitted, omitted); err != nil {
 				return err
 			}
 			if locked := roaring64.AndNot(rows[id], omitted); !locked.IsEmpty() {

@@ -3,6 +3,7 @@ package txn
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -13,7 +14,9 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/tablewrite"
+	"skein/internal/lockmode"
 	"skein/internal/rowid"
 	"skein/sqlstate"
 )
@@ -21,11 +24,12 @@ import (
 // lookahead is how many further candidates a request with SKIP LOCKED asks about.
 const lookahead = 256
 
-// LockMode says how a query locks its rows.
+// LockMode says how a statement locks.
 type LockMode struct {
-	Shared bool // FOR SHARE
-	NoWait bool // a locked row is error 55P03
-	parent bool // the locks are for a foreign key, and the table is not written
+	Mode   lockmode.Mode // of the rows
+	NoWait bool          // a locked row is error 55P03
+	// keysOnly says that the locks are on values of keys, and need no Write lock on the table.
+	keysOnly bool
 }
 
 // Row is where a row lives.
@@ -49,20 +53,20 @@ func (s RowSet) of(id catalog.TabletID) *roaring64.Bitmap {
 	return s[id]
 }
 
-// LockRows waits for the locks on rows that the statement has read.
-func (l *LockSet) LockRows(ctx context.Context, table *catalog.Table, mode LockMode, rows RowSet) error {
-	if err := l.noteLocked(table, mode.Shared, rows); err != nil || len(rows) == 0 {
+// LockRows waits for the locks on rows that the statement has read, and on their referenced values, which may be nil.
+func (l *LockSet) LockRows(ctx context.Context, table *catalog.Table, mode LockMode, rows RowSet, referenced constraint.ReferencedKeys) error {
+	if err := l.noteLocked(table, mode.Mode, rows); err != nil || len(rows) == 0 {
 		return err
 	}
 	wanted := claims{}
 	for id, ids := range rows {
 		wanted.of(id).rows = committedRows(ids)
 	}
-	return l.lock(ctx, table, mode, wanted)
+	return l.lockWithKeys(ctx, table, mode, wanted, l.claimReferenced(table, referenced))
 }
 
 // noteLocked records rows for the commit to check.
-func (l *LockSet) noteLocked(table *catalog.Table, shared bool, rows RowSet) error {
+func (l *LockSet) noteLocked(table *catalog.Table, mode lockmode.Mode, rows RowSet) error {
 	if table.Lock != nil {
 		return cluster.Locked(table)
 	}
@@ -72,7 +76,7 @@ func (l *LockSet) noteLocked(table *catalog.Table, shared bool, rows RowSet) err
 		if tablets.Ordinal(id) < 0 {
 			return cluster.TabletsChanged(table)
 		}
-		if to := l.writes.top(table).tablet(id); shared {
+		if to := l.writes.top(table).tablet(id); mode == lockmode.Share {
 			to.shared.Or(ids)
 		} else {
 			to.locked.Or(ids)
@@ -81,12 +85,18 @@ func (l *LockSet) noteLocked(table *catalog.Table, shared bool, rows RowSet) err
 	return nil
 }
 
+// ErrKeyBusy says that a row has got a new child since BusyKeys was asked.
+var ErrKeyBusy = errors.New("another transaction has locked a referenced value")
+
 // LockAvailable locks the first n candidates that need no wait, and returns their places.
 //
 // A row that has changed during the statement was locked meanwhile, and is skipped too. If the
 // snapshot is older than the statement, such a row is a Conflict.
-func (l *LockSet) LockAvailable(ctx context.Context, table *catalog.Table, shared bool, candidates []Row, n int) (places []int, err error) {
-	busy, changed, taken, contended := RowSet{}, RowSet{}, RowSet{}, false
+//
+// Referenced returns the referenced values of the candidates at some places, which are locked too. If one
+// of those is busy, nothing is locked, and the error is ErrKeyBusy.
+func (l *LockSet) LockAvailable(ctx context.Context, table *catalog.Table, mode lockmode.Mode, candidates []Row, n int, referenced func(places []int) constraint.ReferencedKeys) (places []int, err error) {
+	busy, changed, taken, contended, savepoint := RowSet{}, RowSet{}, RowSet{}, false, l.newSavepoint()
 	for next := 0; next < len(candidates) && len(places) < n; {
 		from, asked, further := next, RowSet{}, RowSet{}
 		for count := len(places); next < len(candidates) && count < n; next++ {
@@ -99,7 +109,7 @@ func (l *LockSet) LockAvailable(ctx context.Context, table *catalog.Table, share
 			further.Add(row)
 		}
 		for id, ids := range asked {
-			released, err := l.trySkipping(ctx, table, id, shared, ids, further.of(id), busy.of(id), changed.of(id))
+			released, err := l.trySkipping(ctx, table, id, mode, ids, further.of(id), busy.of(id), changed.of(id))
 			if err != nil {
 				return nil, err
 			}
@@ -115,7 +125,16 @@ func (l *LockSet) LockAvailable(ctx context.Context, table *catalog.Table, share
 			}
 		}
 	}
-	if err := l.noteLocked(table, shared, taken); err != nil || !contended {
+	if len(places) > 0 {
+		_, err := l.lockTablets(ctx, table, LockMode{NoWait: true, keysOnly: true}, l.claimReferenced(table, referenced(places)))
+		if sqlstate.CodeOf(err) == sqlstate.LockNotAvailable {
+			l.releaseSince(savepoint)
+			return nil, ErrKeyBusy
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	if err := l.noteLocked(table, mode, taken); err != nil || !contended {
 		return places, err
 	}
 	return places, l.snapshot.afterContention(table)
@@ -123,13 +142,14 @@ func (l *LockSet) LockAvailable(ctx context.Context, table *catalog.Table, share
 
 // trySkipping locks the free ones of some rows of a tablet. It adds to busy and changed what it
 // learns of them and of further rows.
-func (l *LockSet) trySkipping(ctx context.Context, table *catalog.Table, id catalog.TabletID, shared bool, rows, further, busy, changed *roaring64.Bitmap) (contended bool, err error) {
+func (l *LockSet) trySkipping(ctx context.Context, table *catalog.Table, id catalog.TabletID, mode lockmode.Mode, rows, further, busy, changed *roaring64.Bitmap) (contended bool, err error) {
 	wanted, candidates := committedRows(rows), committedRows(further)
 	if wanted.IsEmpty() || l.catalog.created(table.ID) {
 		return false, nil
 	}
 	request := l.lockRequest(table, id, pb.LockRequest_SKIP, l.snapshot.At(), &wanted)
-	request.SharedRows, request.Candidates = shared, flightproto.EncodeRowSet(&candidates)
+	l.setRowMode(request, mode)
+	request.Candidates = flightproto.EncodeRowSet(&candidates)
 	response, err := l.requestAsWriter(ctx, table, request)
 	if err == nil {
 		err = admission.Resume(ctx)
@@ -158,13 +178,13 @@ func (l *LockSet) confirmLocks(ctx context.Context, table *catalog.Table, writes
 	}
 	for _, id := range slices.Sorted(maps.Keys(writes.tablets)) {
 		w := writes.tablets[id]
-		for _, rows := range []*roaring64.Bitmap{&w.locked, &w.shared} {
+		for mode, rows := range map[lockmode.Mode]*roaring64.Bitmap{lockmode.Update: &w.locked, lockmode.Share: &w.shared} {
 			kept := roaring64.AndNot(rows, &w.deleted)
 			if kept.IsEmpty() || kept.Minimum() >= rowid.Uncommitted {
 				continue
 			}
 			request := l.lockRequest(table, id, pb.LockRequest_NO_WAIT, l.firstLock, new(committedRows(kept)))
-			request.SharedRows = rows == &w.shared
+			l.setRowMode(request, mode)
 			response, err := l.requestLocks(ctx, request)
 			if err != nil {
 				return err

@@ -9,6 +9,12 @@ import (
 // maxSavepoints bounds the savepoints that a transaction has at a time.
 const maxSavepoints = 10_000
 
+// level is the part of a transaction since a savepoint or the start of a statement.
+type level struct {
+	name  string // of the savepoint, or ""
+	locks uint64 // the LockSet's number of the savepoint
+}
+
 // Savepoint marks the present state. Of several savepoints with one name, the newest counts.
 func (t *Transaction) Savepoint(ctx context.Context, name string) error {
 	return t.inTurn(ctx, func(ctx context.Context) error {
@@ -26,18 +32,22 @@ func (t *Transaction) Release(ctx context.Context, name string) error {
 	return t.atSavepoint(ctx, name, t.merge)
 }
 
-// RollbackTo undoes the writes since a savepoint, and keeps the savepoint and the locks.
+// RollbackTo undoes the writes since a savepoint, releases the locks that were taken since, and keeps the savepoint.
 func (t *Transaction) RollbackTo(ctx context.Context, name string) error {
-	return t.atSavepoint(ctx, name, func(at int) {
-		t.undo(at)
-		t.beginLevel(name)
-	})
+	return t.atSavepoint(ctx, name, t.rollbackTo)
+}
+
+func (t *Transaction) rollbackTo(at int) {
+	savepoint := t.levels[at]
+	t.undo(at)
+	t.Locks.releaseSince(savepoint.locks)
+	t.beginLevel(savepoint.name)
 }
 
 func (t *Transaction) atSavepoint(ctx context.Context, name string, f func(at int)) error {
 	return t.inTurn(ctx, func(context.Context) error {
 		for at := len(t.levels) - 1; at > 0; at-- {
-			if t.levels[at] == name {
+			if t.levels[at].name == name {
 				f(at)
 				return nil
 			}
@@ -46,11 +56,15 @@ func (t *Transaction) atSavepoint(ctx context.Context, name string, f func(at in
 	})
 }
 
-// beginLevel adds a level: the part of a transaction since a savepoint or the start of a statement.
+// beginLevel adds a level, with the name of a savepoint or "".
 func (t *Transaction) beginLevel(name string) {
 	t.mu.do(func() { t.local.level = len(t.levels) })
 	t.Outcomes.level = len(t.levels)
-	t.Catalog.level, t.levels = len(t.levels), append(t.levels, name)
+	begun := level{name: name}
+	if name != "" {
+		begun.locks = t.Locks.newSavepoint()
+	}
+	t.Catalog.level, t.levels = len(t.levels), append(t.levels, begun)
 	t.Writes.beginLevel()
 }
 

@@ -32,36 +32,53 @@ func (c *CatalogChanges) Owns(id catalog.TableID) bool {
 	return c.tableLocks[id] != nil || c.created(id)
 }
 
-// LockTable calls acquire, and keeps that lock of a table until the statement is undone or the
-// transaction ends. The caller runs inside Write.
-func (t *Transaction) LockTable(ctx context.Context, table *catalog.Table, acquire func() (*TableLock, error)) error {
-	if _, err := t.Writes.of(table); err != nil {
-		return err
+// LockTables calls acquire, which sets the lock of each table that it gets. It keeps them until the statement
+// is undone or the transaction ends, or none if acquire fails. The caller runs inside Write.
+func (t *Transaction) LockTables(ctx context.Context, tables []*catalog.Table, acquire func([]*TableLock) error) error {
+	if len(tables) == 0 {
+		return nil
 	}
-	lock, err := acquire()
-	if err != nil {
-		return err
+	for _, table := range tables {
+		if _, err := t.Writes.of(table); err != nil {
+			return err
+		}
 	}
-	if err := t.Catalog.hold(ctx, table, lock); err != nil {
-		return err
+	locks := make([]*TableLock, len(tables))
+	err := acquire(locks)
+	if err == nil {
+		err = t.Catalog.hold(ctx, locks)
 	}
-	t.Writes.passFence(lock.Table)
-	if max(lock.LastCommit, table.Defined) > t.Snapshot.At() {
+	newest := uint64(0)
+	for _, lock := range locks {
+		if lock == nil {
+			continue
+		}
+		t.Writes.passFence(lock.Table)
+		if newest = max(newest, lock.LastCommit, lock.Table.Defined); err != nil {
+			lock.Release(false)
+		}
+	}
+	if err == nil && newest > t.Snapshot.At() {
 		t.Snapshot.Renew()
 	}
-	return nil
+	return err
 }
 
-// hold keeps a table's lock until the last level is undone or the transaction ends. It releases the lock if it fails.
-func (c *CatalogChanges) hold(ctx context.Context, table *catalog.Table, lock *TableLock) error {
-	if err := c.Define(ctx, metastore.CatalogChange{Unlock: &metastore.HeldLock{ID: table.ID, Version: lock.Table.Version, Name: table.QualifiedName()}}); err != nil {
-		lock.Release(false)
+// hold keeps the locks of tables until the last level is undone or the transaction ends.
+func (c *CatalogChanges) hold(ctx context.Context, locks []*TableLock) error {
+	unlocks := make([]metastore.CatalogChange, len(locks))
+	for i, lock := range locks {
+		unlocks[i].Unlock = &metastore.HeldLock{ID: lock.Table.ID, Version: lock.Table.Version, Name: lock.Table.QualifiedName()}
+	}
+	if err := c.define(ctx, unlocks[:len(locks)-1], unlocks[len(locks)-1]); err != nil {
 		return err
 	}
 	if c.tableLocks == nil {
 		c.tableLocks = map[catalog.TableID]*TableLock{}
 	}
-	c.tableLocks[table.ID] = lock
+	for _, lock := range locks {
+		c.tableLocks[lock.Table.ID] = lock
+	}
 	return nil
 }
 
@@ -83,7 +100,7 @@ func (t *Transaction) Recheck(ctx context.Context, table *catalog.Table) error {
 		pending.Merge(writes.pending)
 	}
 	pending.Retain(table)
-	return pending.References.Each(t.Catalog.present(), table, func(c constraint.ReferenceCheck) error { return t.keys.checkReference(ctx, c) })
+	return pending.References.Each(t.Catalog.present(), table, func(c constraint.ReferenceCheck) error { return t.keys.checkReference(ctx, c, nil) })
 }
 
 // checkLocked fails if the transaction has lost its lock of a table.

@@ -45,7 +45,7 @@ type Transaction struct {
 	turn chan struct{}
 	// levels has the transaction, then its savepoints by name and its running statements. Catalog, Writes
 	// and local know a level by its index.
-	levels  []string
+	levels  []level
 	confirm func(context.Context) error // see twophase.Commit
 
 	mu        mutex
@@ -75,20 +75,21 @@ func (m *mutex) do(f func()) {
 	f()
 }
 
-func newTransaction(m *Manager, user auth.Identity) *Transaction {
+// newID returns the id of a new transaction. Ids sort by age.
+func newID() string { return fmt.Sprintf("%014x%s", time.Now().UnixMicro(), cluster.NewID()) }
+
+func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 	now := time.Now()
-	t := &Transaction{
-		manager: m, user: user, started: now, idleSince: now, turn: make(chan struct{}, 1),
-		id: fmt.Sprintf("%014x%s", now.UnixMicro(), cluster.NewID()), // ids sort by age
-	}
+	t := &Transaction{manager: m, id: id, user: user, started: now, idleSince: now, turn: make(chan struct{}, 1)}
 	t.Snapshot = Snapshot{cluster: m.cluster, mu: &t.mu, isolation: session.RepeatableRead}
 	t.Catalog = CatalogChanges{manager: m, snapshot: &t.Snapshot, mu: &t.mu, since: m.cluster.Current().Version()}
 	t.Writes = newWriteSet(t.id, &t.collector, t, m.budget, m.log)
 	t.Locks = LockSet{
 		manager: m, id: t.id, snapshot: &t.Snapshot, catalog: &t.Catalog, writes: &t.Writes, mu: &t.mu,
-		sites: map[lockSite]bool{}, joined: map[catalog.TableID]uint64{},
+		sites: map[lockSite]uint64{}, joined: map[catalog.TableID]joinedTable{},
+		protected: func() bool { return t.Snapshot.readCommitted() || t.FollowsPostgreSQL() },
 	}
-	t.keys = keyChecker{cluster: m.cluster, reader: t, snapshot: &t.Snapshot, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks}
+	t.keys = keyChecker{cluster: m.cluster, tx: t, snapshot: &t.Snapshot, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks}
 	t.collector = collector{manager: m, id: t.id, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks, keys: &t.keys, mu: &t.mu}
 	t.Cursors = CursorSet{t: t}
 	t.beginLevel("")

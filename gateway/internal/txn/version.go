@@ -19,8 +19,14 @@ func SameRules(was, now *catalog.Table) bool {
 	kept := min(len(was.Indexes), len(now.Indexes))
 	return was.Schema == now.Schema && was.Name == now.Name && reflect.DeepEqual(was.Columns, now.Columns) &&
 		reflect.DeepEqual(was.Checks, now.Checks) && reflect.DeepEqual(was.ForeignKeys, now.ForeignKeys) &&
-		slices.EqualFunc(was.Indexes, now.Indexes[:kept], func(a, b catalog.Index) bool { return reflect.DeepEqual(a, b) }) &&
+		slices.EqualFunc(was.Indexes, now.Indexes[:kept], sameIndex) &&
 		!slices.ContainsFunc(now.Indexes[kept:], func(x catalog.Index) bool { return x.Unique })
+}
+
+// sameIndex ignores whether the stored rows have been validated, because writers enforce the index either way.
+func sameIndex(was, now catalog.Index) bool {
+	was.NotValid = now.NotValid
+	return reflect.DeepEqual(was, now)
 }
 
 // passFence lets the earlier writes to a table pass the fence of the transaction's own lock, also after its release.

@@ -1,0 +1,52 @@
+package constraint
+
+import (
+	"errors"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/indexkey"
+	"skein/planner"
+)
+
+// blockerRows bounds the rows of a Blocker. One that stays is enough for the violation.
+const blockerRows = 64
+
+// Blocker is a violation that stored rows cause: one has a new unique value, or references a removed key.
+// It goes away if another transaction is deleting those rows, so the statement waits for that.
+type Blocker struct {
+	error
+	Table *catalog.Table
+	// Value identifies the constraint and the value.
+	Value string
+	// Rows is the query for some of the rows. It ends with their tablets and ids.
+	Rows planner.Node
+}
+
+func (b *Blocker) Unwrap() error { return b.error }
+
+// BlockerOf returns the Blocker in the chain of an error, or nil.
+func BlockerOf(err error) *Blocker {
+	b, _ := errors.AsType[*Blocker](err)
+	return b
+}
+
+// blockedBy returns a violation as the Blocker of the rows that have a value in a key. The value is in
+// the first columns of a row of a batch.
+func blockedBy(violation error, x *indexkey.Key, values *columnar.Batch, row int) error {
+	var keys Keys
+	value := &columnar.Batch{Cols: values.Cols[:len(x.Parts)], Len: values.Len, Sel: []int32{int32(row)}}
+	keys.addValues(value)
+	rows, err := lookup(x, append(x.Columns[:len(x.Columns):len(x.Columns)], planner.TabletColumn, planner.RowIDColumn), &keys)
+	if rows == nil || err != nil {
+		return violation
+	}
+	name := indexkey.Name(x.Index) + string(catalog.AppendKey(nil, value.Cols, row))
+	return &Blocker{violation, x.Table, name, &planner.Limit{Input: rows, Limit: blockerRows}}
+}
+
+// ChildRemains returns StillReferenced as a Blocker. The key is in the first columns of a row of a batch.
+func ChildRemains(r catalog.Reference, children *columnar.Batch, row int) error {
+	key := catalog.AppendKey(nil, children.Cols[:len(r.Key.Columns)], row)
+	return blockedBy(StillReferenced(r, key), indexkey.OfColumns(r.Child, r.ChildOrdinals()), children, row)
+}

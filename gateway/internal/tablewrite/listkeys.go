@@ -1,0 +1,49 @@
+package tablewrite
+
+import (
+	"context"
+	"slices"
+
+	"skein/columnar"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/constraint"
+	"skein/internal/base/compat"
+	"skein/planner"
+)
+
+// locksKeys reports whether the write must lock the values that it gives to unique indexes and foreign
+// keys. No other transaction writes to a hidden table.
+func (w *Writer) locksKeys() bool {
+	named, ok := w.snap.Meta.TableNamed(w.table.Schema, w.table.Name)
+	return !w.pending.Empty() && w.snap.Meta.Compatibility.Open(compat.LockModes) && (w.collected() || ok && named.ID == w.table.ID)
+}
+
+// listKeys reads the keys of the rows that workers have staged, which the gateway has not seen. Without
+// them, the write would have to lock all values of its keys.
+func (w *Writer) listKeys(ctx context.Context) error {
+	if w.rows == 0 || w.rows > constraint.MaxHashed || !w.locksKeys() {
+		return nil
+	}
+	var staged []*pb.Uncommitted
+	for _, p := range w.stagedParts() {
+		staged = append(staged, &pb.Uncommitted{TabletId: uint64(p.tablet), Subtransactions: []*pb.Subtransaction{{Id: w.txn.id, Segments: p.result.GetSegments()}}})
+	}
+	read := constraint.KeyColumns(w.table)
+	scan := &planner.Scan{Table: w.table, Alias: w.table.Name, Projection: slices.Concat(read, []int{planner.RowIDColumn})}
+	var listed constraint.Pending
+	err := w.cfg.Checker.Query(ctx, constraint.OwnRows(scan), constraint.Read{Validation: staged[0], Others: staged[1:]}, func(b *columnar.Batch) error {
+		rows := &columnar.Batch{Cols: make([]*columnar.Vector, len(w.table.Columns)), Len: b.Len, Sel: b.Sel}
+		for at, field := range w.schema.Fields() {
+			if i := slices.Index(read, at); i >= 0 {
+				rows.Cols[at] = b.Cols[i]
+			} else {
+				rows.Cols[at] = columnar.NewNull(field.Type, b.Len)
+			}
+		}
+		return listed.Note(ctx, w.cfg.Budget, w.table, rows, w.Assigns)
+	})
+	if err == nil {
+		w.pending = listed
+	}
+	return err
+}

@@ -1,0 +1,91 @@
+package txn
+
+import (
+	"context"
+
+	"skein/catalog"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/retry"
+	"skein/gateway/session"
+)
+
+// A statement outside a transaction commits by itself. For its locks and waits it gets a Transaction that
+// writes nothing. The workers then keep those locks, and skein.transactions and the deadlock detector see the waits.
+
+// Waiting runs f in tx, which has the turn. If tx is nil, f gets a transaction that ends with it.
+func (m *Manager) Waiting(ctx context.Context, tx *Transaction, f func(context.Context, *Transaction) error) error {
+	if tx != nil {
+		return f(ctx, tx)
+	}
+	t, err := m.Start(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.Rollback()
+	return t.inTurn(ctx, func(ctx context.Context) error { return f(ctx, t) })
+}
+
+// Pause is that of the cluster's client for a statement that may wait for a table's Exclusive lock. Tx may be nil.
+func (m *Manager) Pause(tx *Transaction) retry.Pause {
+	return func(ctx context.Context, doublings int, cause error) error {
+		if !cluster.IsLocked(cause) {
+			return m.cluster.Backoff(ctx, tx, doublings, cause)
+		}
+		return m.Waiting(ctx, tx, func(ctx context.Context, tx *Transaction) error { return m.cluster.Backoff(ctx, tx, doublings, cause) })
+	}
+}
+
+// Autocommit runs f, which sends the long write with an id, under the Write lock of its table. A change of
+// the table waits for f instead of failing it.
+func (m *Manager) Autocommit(ctx context.Context, id string, table *catalog.Table, f func(context.Context) error) error {
+	t, end, err := m.ownerOf(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer end()
+	return t.inTurn(ctx, func(ctx context.Context) error {
+		if err := t.Locks.lock(ctx, table, LockMode{}, nil); err != nil {
+			return err
+		}
+		return f(ctx)
+	})
+}
+
+// ownerOf returns the transaction that holds the locks of the write with an id. It has the same id, so the
+// deadlock detector takes the two for one. The caller calls end when the write has ended.
+func (m *Manager) ownerOf(ctx context.Context, id string) (t *Transaction, end func(), err error) {
+	if t = m.byID(id); t != nil && ctx.Value(turnKey{}) == t.turn {
+		return t, func() {}, nil
+	}
+	t = newTransaction(m, id, m.cluster.Signer.Caller(ctx))
+	t.Snapshot.isolation = session.ReadCommitted // It keeps no history, and is a protected writer.
+	return t, t.Rollback, m.register(t)
+}
+
+// LockKeys is constraint.Checker.Lock.
+func (m *Manager) LockKeys(ctx context.Context, id string, writes []constraint.Prepared) (release func(), err error) {
+	t, release, err := m.ownerOf(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	err = t.inTurn(ctx, func(ctx context.Context) error {
+		for _, w := range writes {
+			wanted := claims{}
+			t.Locks.claimValues(wanted, w.Table, w.Pending.Unique)
+			if err := t.Locks.lock(ctx, w.Table, LockMode{keysOnly: true}, wanted); err != nil {
+				return err
+			}
+			err := w.Pending.References.Each(w.Catalog(), w.Table, func(c constraint.ReferenceCheck) error { return t.Locks.lockReference(ctx, c, false) })
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}

@@ -1,0 +1,55 @@
+package txn
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"skein/catalog"
+	"skein/flightproto/pb"
+)
+
+// lockSite is where a transaction may hold locks.
+type lockSite struct {
+	tablet catalog.TabletID
+	worker string
+}
+
+// newSavepoint returns a number from which releaseSince can release the locks that are taken next.
+// A statement takes one to give up locks before it waits, and SAVEPOINT takes one.
+func (l *LockSet) newSavepoint() uint64 {
+	l.savepoint++
+	return l.savepoint
+}
+
+// releaseSince releases the locks that the transaction did not hold before a savepoint. Those that
+// it cannot reach last until the transaction ends.
+func (l *LockSet) releaseSince(first uint64) {
+	sites := maps.Clone(l.sites)
+	if maps.DeleteFunc(sites, func(_ lockSite, last uint64) bool { return last < first }); len(sites) == 0 || !l.hasModes() {
+		return
+	}
+	maps.DeleteFunc(l.joined, func(_ catalog.TableID, j joinedTable) bool { return j.savepoint >= first })
+	l.tell(sites, &pb.KeepRequest{Rollback: &pb.KeepRequest_Rollback{TransactionId: l.id, First: first, Last: l.savepoint}})
+	l.newSavepoint() // The request may arrive late, and must not release later locks.
+}
+
+// released notes that a commit has released the locks of a site.
+func (l *LockSet) released(site lockSite) { delete(l.sites, site) }
+
+// unlock releases the locks that are left. Those that it cannot reach expire.
+func (l *LockSet) unlock() {
+	l.tell(l.sites, &pb.KeepRequest{Ended: []string{l.id}})
+	clear(l.sites)
+	clear(l.joined)
+}
+
+// tell sends a request to the workers of some sites.
+func (l *LockSet) tell(sites map[lockSite]uint64, request *pb.KeepRequest) {
+	var workers []string
+	for site := range sites {
+		workers = append(workers, site.worker)
+	}
+	slices.Sort(workers)
+	l.manager.keep(context.Background(), slices.Compact(workers), request)
+}
