@@ -118,7 +118,7 @@ func (b *Batcher) Next(sets [][]*planner.Literal) (_ Statement, n int) {
 	}
 	source := b.join(scan, rows)
 	if update, ok := b.bound.Statement.(*Update); ok {
-		out := &Update{Table: update.Table, Columns: update.Columns, Source: source, Check: update.Check}
+		out := &Update{Table: update.Table, Columns: update.Columns, Source: source, ForeignKeys: update.ForeignKeys, Check: update.Check}
 		if clock.rowChecks(&out.Check) != nil {
 			return nil, 0
 		}

@@ -34,15 +34,16 @@ const (
 //   - the action;
 //   - with Returning, the columns of USING;
 //   - with Checks.Replaced, the stored row;
-//   - the old values of the Referenced columns.
+//   - the old values of the columns of ForeignKeys, and then of Referenced.
 //
 // Returning's columns are Source's after the first two.
 type Merge struct {
-	Table      *catalog.Table
-	Source     planner.Node
-	Returning  *Returning
-	Referenced []int // as in Update
-	Checks     MergeChecks
+	Table       *catalog.Table
+	Source      planner.Node
+	Returning   *Returning
+	Referenced  []int // as in Update
+	ForeignKeys []int // as in Update
+	Checks      MergeChecks
 }
 
 func (*Merge) explainable() {}
@@ -132,8 +133,8 @@ func (m *merging) bind(selects bool) (*Merge, error) {
 		_, stored = querybind.TableRelation(m.table, -1)
 		out.Checks.StoredAt = len(rows.Exprs)
 	}
-	out.Referenced = b.referenced(m.table, nil)
-	for _, at := range append(stored, out.Referenced...) {
+	out.Referenced, out.ForeignKeys = b.referenced(m.table, nil), foreignKeyColumns(m.table, nil)
+	for _, at := range slices.Concat(stored, out.ForeignKeys, out.Referenced) {
 		rows.Exprs, rows.Names = append(rows.Exprs, planner.ColumnOf(m.joined, at)), append(rows.Names, m.table.Columns[at].Name)
 	}
 	out.Source = b.Build.WithCTEs(rows)

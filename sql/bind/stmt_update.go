@@ -33,6 +33,9 @@ type Update struct {
 	// Referenced are the ordinals of columns that foreign keys reference. Source ends with
 	// their old values.
 	Referenced []int
+	// ForeignKeys are the ordinals of the columns of the foreign keys that may change. Their old values
+	// come before those of Referenced.
+	ForeignKeys []int
 	// Check is for the new rows.
 	Check *RowCheck
 }
@@ -92,8 +95,8 @@ func bindUpdate(b *binder, stmt *pgquery.UpdateStmt, selects bool) (*Update, *ch
 			return nil, nil, err
 		}
 	}
-	out.Referenced = b.referenced(c.table, out.Columns)
-	out.Source = c.Build.WithCTEs(c.projectTargets(slices.Concat(targets, row, c.oldValues(out.Referenced))))
+	out.Referenced, out.ForeignKeys = b.referenced(c.table, out.Columns), foreignKeyColumns(c.table, out.Columns)
+	out.Source = c.Build.WithCTEs(c.projectTargets(slices.Concat(targets, row, c.oldValues(out.ForeignKeys), c.oldValues(out.Referenced))))
 	out.Check, err = c.policies.newRows(privilege.Update)
 	return out, c, err
 }
@@ -120,4 +123,16 @@ func (c *change) assignments(list []*pgquery.Node) ([]planner.Expr, error) {
 		}
 		return e, err
 	})
+}
+
+// foreignKeyColumns returns the ordinals of the columns of a table's foreign keys. Unless assigned is nil,
+// it takes only the keys that an update of those columns may change.
+func foreignKeyColumns(t *catalog.Table, assigned []int) (ordinals []int) {
+	for _, k := range t.ForeignKeys {
+		if key := t.Ordinals(k.Columns); assigned == nil || t.MayChange(key, assigned) {
+			ordinals = append(ordinals, key...)
+		}
+	}
+	slices.Sort(ordinals)
+	return slices.Compact(ordinals)
 }

@@ -1,7 +1,6 @@
 package constraint
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -99,9 +98,12 @@ func (k *Keys) Hashes() (hashes []uint64, all bool) {
 	return slices.Compact(hashes), k.all
 }
 
-// Beyond returns the listed values that occur more often than in a count by their encodings.
-func (k *Keys) Beyond(counts map[string]int) *Keys {
-	out, left := &Keys{}, maps.Clone(counts)
+// beyond returns the values that occur more often than in other. Both are listed.
+func (k *Keys) beyond(other *Keys) *Keys {
+	out, left := &Keys{}, map[string]int{}
+	for _, value := range other.Encoded() {
+		left[string(value)]++
+	}
 	var value []byte
 	for _, b := range k.batches {
 		kept := &columnar.Batch{Cols: b.Cols, Len: b.Len}

@@ -34,11 +34,7 @@ func TestKeysKeepTheirHashesBeyondTheList(t *testing.T) {
 }
 
 func TestBeyondKeepsTheValuesThatHaveGainedRows(t *testing.T) {
-	counts := map[string]int{}
-	for _, value := range keysOf(1, 2, 2, 4).Encoded() {
-		counts[string(value)]++
-	}
-	got, _ := keysOf(1, 1, 2, 2, 3).Beyond(counts).Hashes()
+	got, _ := keysOf(1, 1, 2, 2, 3).beyond(keysOf(1, 2, 2, 4)).Hashes()
 	if want, _ := keysOf(1, 3).Hashes(); !slices.Equal(got, want) {
 		t.Errorf("the hashes are %v, want %v", got, want)
 	}

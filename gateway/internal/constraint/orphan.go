@@ -18,6 +18,17 @@ type ReferenceCheck struct {
 	catalog.Reference
 	Keys    *Keys
 	Removed bool // the parent has lost the keys; otherwise new children have them
+
+	replaced *Keys // of the children that the new ones replace, or nil
+}
+
+// Locked returns the keys to lock. A child that replaces one of the same parent needs no lock, as in
+// PostgreSQL. Whoever removes that parent meets the lock on the old child.
+func (c ReferenceCheck) Locked() *Keys {
+	if c.replaced == nil || !c.replaced.Listed() || !c.Keys.Listed() {
+		return c.Keys
+	}
+	return c.Keys.beyond(c.replaced)
 }
 
 // Run fails with 23503 if it finds an orphan.

@@ -29,8 +29,9 @@ type ReferencedKeys = keysByColumns
 
 // References is what writes to one table mean to foreign keys.
 type References struct {
-	added   keysByColumns // the keys of new children
-	removed keysByColumns // the keys that parents have lost
+	added    keysByColumns // the keys of new children
+	removed  keysByColumns // the keys that parents have lost
+	replaced keysByColumns // the keys of the children that updates have replaced
 }
 
 // keysByColumns has keys under the ColumnsName of their columns. They serve all constraints on
@@ -174,6 +175,23 @@ func (r *References) Remove(ref catalog.Reference, keys *Keys) {
 	entry(&r.removed, ColumnsName(ref.Key.ParentColumns)).Merge(keys)
 }
 
+// Replace records the foreign keys of children that updates replace. The batch has their old values in the columns with some ordinals.
+func (r *References) Replace(table *catalog.Table, old *columnar.Batch, ordinals []int) {
+	var noted []string
+	for _, key := range table.ForeignKeys {
+		name, columns := ColumnsName(key.Columns), table.Ordinals(key.Columns)
+		for i, at := range columns {
+			columns[i] = slices.Index(ordinals, at)
+		}
+		if slices.Contains(columns, -1) || slices.Contains(noted, name) {
+			continue
+		}
+		if noted = append(noted, name); entry(&r.replaced, name).Listed() {
+			r.replaced[name].Add(old, columns)
+		}
+	}
+}
+
 // Removed returns the values that parents have lost.
 func (r *References) Removed() ReferencedKeys { return r.removed }
 
@@ -184,6 +202,7 @@ func (r *References) Empty() bool { return len(r.added)+len(r.removed) == 0 }
 func (r *References) Merge(other References) {
 	mergeAll(&r.added, other.added)
 	mergeAll(&r.removed, other.removed)
+	mergeAll(&r.replaced, other.replaced)
 }
 
 // Each calls f for the foreign keys that the writes to a table bear on. It fails if the metadata
@@ -200,7 +219,7 @@ func (r *References) Each(meta *metastore.MetaSnapshot, table *catalog.Table, f 
 	missed := maps.Clone(r.added)
 	for _, ref := range meta.ReferencesFrom(table.ID) {
 		if name := ColumnsName(ref.Key.Columns); r.added[name] != nil {
-			checks = append(checks, ReferenceCheck{Reference: ref, Keys: r.added[name]})
+			checks = append(checks, ReferenceCheck{Reference: ref, Keys: r.added[name], replaced: r.replaced[name]})
 			delete(missed, name)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/sql"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -127,6 +128,9 @@ func (e *Executor) attempt(ctx context.Context, tx *txn.Transaction, r Request, 
 	c.alone, c.patchInterrupted = len(r.Sets) == 1, r.patchInterrupted
 	once := func(ctx context.Context) (err error) {
 		done, err = c.runWithActions(ctx, r.Sets)
+		if err == nil && tx != nil {
+			err = joinTargets(ctx, tx, r.Statement)
+		}
 		return err
 	}
 	if tx == nil {
@@ -155,6 +159,29 @@ func (e *Executor) attempt(ctx context.Context, tx *txn.Transaction, r Request, 
 		err = retry.AsStale(err)
 	}
 	return Result{}, err
+}
+
+// joinTargets takes the Write locks of a statement's tables, which it lacks where it has found no row.
+func joinTargets(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) error {
+	tables := []*catalog.Table{st.Target}
+	if with, ok := st.Bound.Statement.(*bind.ModifyingWith); ok {
+		for _, step := range with.Steps {
+			table, _ := step.Target()
+			if lock, ok := step.Statement.(*bind.LockRows); ok {
+				table = lock.Table
+			}
+			tables = append(tables, table)
+		}
+	}
+	for _, table := range tables {
+		if table == nil {
+			continue
+		}
+		if err := txn.Join(ctx, tx, table); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // replaced reports whether another table has taken the name of one that was bound, which may be nil.

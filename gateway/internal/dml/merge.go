@@ -76,6 +76,7 @@ func (c *change) mergeRows(ctx context.Context, bound sql.Bound) error {
 		if err := watch.deleted(ctx, &columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: dropped}); err != nil {
 			return err
 		}
+		c.replaces(&columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: updated}, b.ForeignKeys, b.Referenced)
 		if err := watch.updated(ctx, &columnar.Batch{Cols: rows.Cols[2:], Len: rows.Len, Sel: updated}); err != nil {
 			return err
 		}

@@ -88,6 +88,13 @@ func (c *change) referencedColumns(table *catalog.Table, assigned []int) []int {
 	return table.Referenced(c.executor.txns.Catalog(c.tx).ReferencesTo(table.ID), assigned)
 }
 
+// replaces passes the old foreign keys of updated rows to the writer. The rows end with the old values of
+// the columns foreignKeys, and then of referenced.
+func (c *change) replaces(rows *columnar.Batch, foreignKeys, referenced []int) {
+	from := len(rows.Cols) - len(referenced) - len(foreignKeys)
+	c.w.Replaces(&columnar.Batch{Cols: rows.Cols[from:], Len: rows.Len, Sel: rows.Sel}, foreignKeys)
+}
+
 // deleted takes rows that end with the old values.
 func (w *keyWatch) deleted(ctx context.Context, rows *columnar.Batch) error {
 	if w == nil || rows.Rows() == 0 {

@@ -82,6 +82,7 @@ func (c *change) runUpdate(ctx context.Context, b *sql.Update, plan updatePlan) 
 			return err
 		}
 		rows = &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel}
+		c.replaces(rows, b.ForeignKeys, b.Referenced)
 		if err := watch.updated(ctx, rows); err != nil {
 			return err
 		}

@@ -339,6 +339,13 @@ func (u *upsert) remove(ctx context.Context, row, stored *columnar.Batch, match 
 	if err := batchutil.EachRow(row, func(at int) error { mark(at); return nil }); err != nil {
 		return err
 	}
+	if len(u.table.ForeignKeys) > 0 {
+		old, ordinals := &columnar.Batch{Len: row.Len, Sel: row.Sel}, constraint.KeyColumns(u.table)
+		for _, at := range ordinals {
+			old.Cols = append(old.Cols, columnar.Gather(stored.Cols[at], match, nil))
+		}
+		u.c.w.Replaces(old, ordinals)
+	}
 	if u.watch != nil {
 		both := &columnar.Batch{Len: row.Len, Sel: row.Sel, Cols: slices.Clone(row.Cols)}
 		for _, at := range u.watch.referenced {

@@ -118,6 +118,13 @@ func (w *Writer) RemoveKeys(r catalog.Reference, keys *constraint.Keys) {
 	w.pending.References.Remove(r, keys)
 }
 
+// Replaces is constraint.References.Replace for the write.
+func (w *Writer) Replaces(old *columnar.Batch, ordinals []int) {
+	if len(ordinals) > 0 {
+		w.pending.References.Replace(w.table, old, ordinals)
+	}
+}
+
 // Schema returns the physical schema of the rows that Write takes.
 func (w *Writer) Schema() *arrow.Schema { return w.schema }
 

@@ -76,7 +76,7 @@ func (m *Manager) LockKeys(ctx context.Context, id string, writes []constraint.P
 			if err := t.Locks.lock(ctx, w.Table, LockMode{keysOnly: true}, wanted); err != nil {
 				return err
 			}
-			err := w.Pending.References.Each(w.Catalog(), w.Table, func(c constraint.ReferenceCheck) error { return t.Locks.lockReference(ctx, c, false) })
+			err := w.Pending.References.Each(w.Catalog(), w.Table, func(c constraint.ReferenceCheck) error { return t.Locks.lockReference(ctx, c) })
 			if err != nil {
 				return err
 			}

@@ -5,10 +5,8 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/columnar"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
-	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -74,7 +72,7 @@ func (k *keyChecker) checkReferences(ctx context.Context) error {
 		if writes.unchecked.Empty() {
 			continue
 		}
-		if err := writes.unchecked.Each(k.catalog.present(), writes.table, func(c constraint.ReferenceCheck) error { return k.checkReference(ctx, c, writes) }); err != nil {
+		if err := writes.unchecked.Each(k.catalog.present(), writes.table, func(c constraint.ReferenceCheck) error { return k.checkReference(ctx, c) }); err != nil {
 			return err
 		}
 		writes.pending.References.Merge(writes.unchecked)
@@ -83,12 +81,12 @@ func (k *keyChecker) checkReferences(ctx context.Context) error {
 	return nil
 }
 
-// checkReference locks and checks the keys of one foreign key. Writes are those of the statement that has them, or nil.
-func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceCheck, writes *tableWrites) error {
+// checkReference locks and checks the keys of one foreign key.
+func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceCheck) error {
 	if c.Hidden || !c.Removed && k.buffersParents(c) {
 		return nil
 	}
-	concurrent, err := k.checkLatest(ctx, sqlstate.ForeignKeyViolation, func() error { return k.lockReference(ctx, c, writes) }, c.Run)
+	concurrent, err := k.checkLatest(ctx, sqlstate.ForeignKeyViolation, func() error { return k.locks.lockReference(ctx, c) }, c.Run)
 	switch {
 	case !concurrent:
 		return err
@@ -96,34 +94,6 @@ func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceC
 		return Conflict(c.ConcurrentChange())
 	}
 	return c.ConcurrentChange()
-}
-
-// lockReference locks the keys of a check. A child that replaces one of the same parent is not new, and does
-// not wait for the parent's lock. Whoever removes that parent meets the lock on the old child.
-func (k *keyChecker) lockReference(ctx context.Context, c constraint.ReferenceCheck, writes *tableWrites) error {
-	if c.Removed || !c.Keys.Listed() || writes == nil || !writes.deletesRows() || k.catalog.Owns(c.Child.ID) {
-		return k.locks.lockReference(ctx, c, false)
-	}
-	if err := k.locks.lockReference(ctx, c, true); sqlstate.CodeOf(err) != sqlstate.LockNotAvailable {
-		return err
-	}
-	children, err := constraint.Rows(c.Child, c.ChildOrdinals(), c.Keys, planner.TabletColumn, planner.RowIDColumn)
-	if children == nil {
-		return err
-	}
-	replaced, width := map[string]int{}, len(c.Key.Columns)
-	err = k.tx.manager.Queries(nil)(ctx, children, constraint.Read{}, func(b *columnar.Batch) error {
-		return EachRow(b, width, func(at int, r Row) {
-			if tablet := writes.tablets[r.Tablet]; tablet != nil && tablet.deleted.Contains(r.ID) {
-				replaced[string(catalog.AppendKey(nil, b.Cols[:width], at))]++
-			}
-		})
-	})
-	if err != nil {
-		return err
-	}
-	c.Keys = c.Keys.Beyond(replaced)
-	return k.locks.lockReference(ctx, c, false)
 }
 
 // buffersParents reports whether all parents of new children are rows in the transaction's

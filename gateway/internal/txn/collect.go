@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 
 	"skein/catalog"
@@ -13,6 +14,7 @@ import (
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
 	"skein/planner"
+	"skein/sqlstate"
 )
 
 // collector connects a transaction with its subtransactions. It takes over what the Writers of statements
@@ -117,7 +119,13 @@ func (c *collector) addRows(ctx context.Context, w *tablewrite.Writer, changes t
 	case w.Large():
 		err = c.addStaged(ctx, w, top, wanted)
 	default:
-		err = c.addBuffered(w, changes.Rows, top, wanted)
+		if err = c.addBuffered(w, changes.Rows, top, wanted); sqlstate.CodeOf(err) == sqlstate.UniqueViolation {
+			// The duplicate may come from a row that another transaction is changing.
+			for _, claim := range wanted {
+				claim.keys = nil
+			}
+			return cmp.Or(c.locks.lock(ctx, table, LockMode{}, wanted), err)
+		}
 	}
 	if err == nil {
 		err = c.locks.lock(ctx, table, LockMode{}, wanted)

@@ -109,15 +109,6 @@ func unwind(stack []*tableWrites, level int, removed *[]*tableWrites) []*tableWr
 	return stack
 }
 
-func (w *tableWrites) deletesRows() bool {
-	for _, tablet := range w.tablets {
-		if !tablet.deleted.IsEmpty() {
-			return true
-		}
-	}
-	return false
-}
-
 func (w *tableWrites) changesRows() bool {
 	for _, tablet := range w.tablets {
 		if len(tablet.staged) > 0 || !tablet.deleted.IsEmpty() {

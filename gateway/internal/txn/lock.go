@@ -3,7 +3,6 @@ package txn
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -129,8 +128,8 @@ func (l *LockSet) lockTablets(ctx context.Context, table *catalog.Table, how Loc
 		if err == nil {
 			err = lockError(table, response)
 		}
-		if errors.Is(err, ErrKeyTaken) {
-			taken = err
+		if sqlstate.CodeOf(err) == sqlstate.UniqueViolation {
+			taken = cmp.Or(taken, err)
 		} else if err != nil {
 			return false, retry.Cause(ctx, err)
 		}

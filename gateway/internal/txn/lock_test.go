@@ -86,7 +86,7 @@ func TestAnswersToRequestsForLocks(t *testing.T) {
 		"busy with NOWAIT":  {mode: LockMode{NoWait: true}, outcomes: []pb.LockResponse_Outcome{busy}, want: sqlstate.LockNotAvailable},
 		"changed":           {outcomes: []pb.LockResponse_Outcome{pb.LockResponse_ROW_CHANGED}, want: sqlstate.SerializationFailure},
 		"another leader":    {outcomes: []pb.LockResponse_Outcome{pb.LockResponse_NOT_LEADER, granted}},
-		"closed":            {outcomes: []pb.LockResponse_Outcome{pb.LockResponse_CLOSED, granted}},
+		"closed":            {outcomes: []pb.LockResponse_Outcome{pb.LockResponse_CLOSED, granted}, moves: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, moved := newFixture(t), false

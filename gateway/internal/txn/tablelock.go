@@ -100,7 +100,7 @@ func (t *Transaction) Recheck(ctx context.Context, table *catalog.Table) error {
 		pending.Merge(writes.pending)
 	}
 	pending.Retain(table)
-	return pending.References.Each(t.Catalog.present(), table, func(c constraint.ReferenceCheck) error { return t.keys.checkReference(ctx, c, nil) })
+	return pending.References.Each(t.Catalog.present(), table, func(c constraint.ReferenceCheck) error { return t.keys.checkReference(ctx, c) })
 }
 
 // checkLocked fails if the transaction has lost its lock of a table.

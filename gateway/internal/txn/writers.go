@@ -40,7 +40,7 @@ func (l *LockSet) requestAsWriter(ctx context.Context, table *catalog.Table, req
 	}
 	defer l.mu.do(func() { l.queued = false })
 	holdsLocks := len(l.joined)+len(l.catalog.tableLocks) > 0
-	for began := time.Now(); ; retry.Sleep(ctx, closedPoll) {
+	for began, closed := time.Now(), false; ; retry.Sleep(ctx, closedPoll) {
 		now, ok := l.catalog.stored(table.ID)
 		switch {
 		case ok && now.Lock != nil:
@@ -60,8 +60,10 @@ func (l *LockSet) requestAsWriter(ctx context.Context, table *catalog.Table, req
 		}
 		if response.GetOutcome() != pb.LockResponse_CLOSED {
 			l.joined[table.ID] = joinedTable{now.Version, l.savepoint}
+			response.Contended = response.GetContended() || closed // The table may have been emptied.
 			return response, nil
 		}
+		closed = true
 		admission.Pause(ctx)
 		l.mu.do(func() { l.queued = true })
 		if err := CheckLockTimeout(ctx, table, time.Since(began)); err != nil {
@@ -71,7 +73,7 @@ func (l *LockSet) requestAsWriter(ctx context.Context, table *catalog.Table, req
 }
 
 // Join makes a change of a table wait for a transaction, unless that is nil. A write that
-// cannot be repeated, such as a stream, calls it before its first row.
+// cannot be repeated, such as a stream, calls it before its first row. Others call it last, in case they have found no row.
 func Join(ctx context.Context, tx *Transaction, table *catalog.Table) error {
 	if tx == nil {
 		return nil
@@ -92,7 +94,10 @@ func (l *LockSet) join(ctx context.Context, table *catalog.Table) error {
 	if now, ok := l.catalog.stored(table.ID); ok { // That tablet may have been split since the statement was bound.
 		first = now.Tablets[0].ID
 	}
-	_, err := l.requestAsWriter(ctx, table, l.lockRequest(table, first, pb.LockRequest_WAIT, 0, roaring64.New()))
+	response, err := l.requestAsWriter(ctx, table, l.lockRequest(table, first, pb.LockRequest_WAIT, 0, roaring64.New()))
+	if response.GetContended() {
+		return l.snapshot.afterContention(table)
+	}
 	if retry.IsTransient(err) && !retry.NeedsReplan(err) {
 		l.joined[table.ID] = joinedTable{table.Version, l.savepoint}
 		return nil
