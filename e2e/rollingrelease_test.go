@@ -124,6 +124,10 @@ func (u *rollingUpgrade) changeDefinitions(schema string) {
 		"ALTER TABLE parent DROP COLUMN pay; GRANT SELECT ON parent TO " + schema + "_reader",
 		"CREATE TABLE events WITH (ttl = '6 hours') AS SELECT now() AS seen",
 		"SET TimeZone = 'America/Los_Angeles'; ALTER TABLE events ALTER seen TYPE TIMESTAMP",
+		"CREATE TABLE locked (id INT UNIQUE, parent INT REFERENCES parent); INSERT INTO locked SELECT i, 1 FROM generate_series(1, 20000) AS s(i)",
+		"BEGIN; SELECT id FROM parent FOR UPDATE; SELECT id FROM parent FOR UPDATE SKIP LOCKED; SAVEPOINT s; DELETE FROM locked; ROLLBACK TO s; " +
+			"INSERT INTO locked VALUES (1, 2) ON CONFLICT DO NOTHING; INSERT INTO locked VALUES (1, 2) ON CONFLICT (id) DO UPDATE SET parent = 2 WHERE false; COMMIT",
+		"BEGIN; LOCK TABLE parent; TRUNCATE locked; ALTER TABLE locked RENAME TO unlocked; DROP TABLE unlocked; COMMIT",
 		"DROP TABLE child; UNDROP TABLE child",
 		"CREATE TABLE report AS SELECT 1 AS a; CREATE OR REPLACE TABLE report AS SELECT 2 AS a; INSERT INTO report VALUES (3)",
 		"CREATE TABLE hashed (id INT PRIMARY KEY, x INT) WITH (tablets = 6); INSERT INTO hashed SELECT i, i * 7 % 3000 FROM generate_series(0, 2999) AS s(i)",

@@ -175,14 +175,23 @@ func (c *Compiler) Rebind(ctx context.Context, tx *txn.Transaction, st *Statemen
 	return c.BindAgain(ctx, tx, st)
 }
 
-// BindAgain compiles a statement with the current metadata. It fails if the result or parameter
-// types have changed.
+// BindAgain compiles a statement with the current metadata. It fails if the result types have
+// changed, or if the parameters cannot keep theirs.
 func (c *Compiler) BindAgain(ctx context.Context, tx *txn.Transaction, st *Statement) (*Statement, error) {
 	fresh, err := c.variant(st.Scope, st.Text, st.variant, func(version uint64) (*Statement, error) {
 		return c.bind(ctx, tx, st.Scope, st.Text, version, st.declared)
 	})
 	if err != nil {
 		return nil, err
+	}
+	if st.Target != nil && !fresh.ParameterSchema().Equal(st.ParameterSchema()) {
+		// A write that has waited for the rebuild of its table has its arguments already. They are cast to the new columns.
+		kept, err := c.variant(st.Scope, st.Text, "kept/"+declaredKey(st.Bound.Params), func(version uint64) (*Statement, error) {
+			return c.bind(ctx, tx, st.Scope, st.Text, version, st.Bound.Params)
+		})
+		if err == nil {
+			fresh = kept
+		}
 	}
 	if !fresh.Schema().Equal(st.Schema()) || !fresh.ParameterSchema().Equal(st.ParameterSchema()) || fresh.Prepared() != st.Prepared() {
 		return nil, c.ResultChanged(ctx, tx, fresh, "a table of the statement was changed: run or prepare it again")
