@@ -5,6 +5,7 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strconv"
+	"unicode"
 	"unicode/utf8"
 
 	"skein/sqlstate"
@@ -23,6 +24,9 @@ type budget struct {
 	steps, checked int
 	matchers       []*backtracker
 }
+
+// begin starts the count of one search.
+func (b *budget) begin(in Interrupter) { b.in, b.steps, b.checked = in, 0, 0 }
 
 func (b *budget) check() error {
 	b.checked = b.steps
@@ -72,6 +76,7 @@ type backtracker struct {
 	prefer   preference
 	backward bool // the program is reversed, for lookbehind
 	fold     bool
+	marks    bool // alphabetic marks belong to words
 	// Each group of the program is either a constraint or a capturing group of the user.
 	constraints []*constraint
 	groups      []int
@@ -86,6 +91,7 @@ type backtracker struct {
 	visited        []uint64 // one bit for each offset and branching instruction
 	stack          []job
 	captures, best []int
+	floor          int // no path goes before this offset
 }
 
 // compile makes the backtracker of a translated pattern.
@@ -94,7 +100,12 @@ func (t *translator) compile(source string, prefer preference, backward bool) (*
 	if err != nil {
 		return nil, syntaxError(err)
 	}
-	b := &backtracker{prefer: prefer, backward: backward, fold: t.fold, budget: &t.budget}
+	return t.compileTree(re, prefer, backward)
+}
+
+// compileTree is compile for a parsed pattern, which it may change.
+func (t *translator) compileTree(re *syntax.Regexp, prefer preference, backward bool) (_ *backtracker, err error) {
+	b := &backtracker{prefer: prefer, backward: backward, fold: t.fold, marks: t.dialect == PostgreSQL, budget: &t.budget}
 	t.budget.matchers = append(t.budget.matchers, b)
 	for _, name := range re.CapNames() {
 		b.groups = append(b.groups, len(b.captures)/2)
@@ -139,7 +150,7 @@ func reverse(re *syntax.Regexp) {
 }
 
 func (b *backtracker) find(in Interrupter, text []byte, from int) ([]int, error) {
-	b.budget.in, b.budget.steps, b.budget.checked = in, 0, 0
+	b.budget.begin(in)
 	b.reset(from)
 	for {
 		found, err := b.matchAt(text, from)
@@ -196,10 +207,36 @@ func (b *backtracker) matchAt(text []byte, start int) (found bool, _ error) {
 	return found, nil
 }
 
+// reach returns the ends of all matches within two offsets, in ascending order. The matches begin at from, or
+// at to if the program is reversed. The result is valid until the next search.
+func (b *backtracker) reach(text []byte, from, to int) ([]int, error) {
+	start := from
+	if b.backward {
+		start = to
+	}
+	b.reset(start)
+	b.floor, b.best = from, b.best[:0]
+	for b.stack = append(b.stack[:0], job{branch, uint32(b.prog.Start), start}); len(b.stack) > 0; {
+		j := b.stack[len(b.stack)-1]
+		if b.stack = b.stack[:len(b.stack)-1]; j.kind != branch {
+			continue
+		}
+		end, err := b.follow(text, j.arg, j.pos, to)
+		if err != nil {
+			return nil, err
+		}
+		if end >= 0 {
+			b.best = append(b.best, end)
+		}
+	}
+	slices.Sort(b.best)
+	return slices.Compact(b.best), nil
+}
+
 // follow runs one path and pushes its alternatives. It returns the end of the match, or
 // -1 if the path fails.
 func (b *backtracker) follow(text []byte, pc uint32, pos, limit int) (_ int, err error) {
-	for pos >= 0 && pos <= limit && err == nil {
+	for pos >= b.floor && pos <= limit && err == nil {
 		if b.budget.steps++; b.budget.steps-b.budget.checked > checkSteps {
 			if err := b.budget.check(); err != nil {
 				return -1, err
@@ -282,7 +319,7 @@ func (b *backtracker) satisfy(c *constraint, text []byte, pos int) (_ int, err e
 		}
 	default:
 		before, after := around(text, pos)
-		starts, ends := !isWord(before) && isWord(after), isWord(before) && !isWord(after)
+		starts, ends := !b.inWord(before) && b.inWord(after), b.inWord(before) && !b.inWord(after)
 		switch c.word {
 		case 'm':
 			holds = starts
@@ -296,6 +333,10 @@ func (b *backtracker) satisfy(c *constraint, text []byte, pos int) (_ int, err e
 		return -1, err
 	}
 	return pos, err
+}
+
+func (b *backtracker) inWord(c rune) bool {
+	return isWord(c) || b.marks && c > unicode.MaxASCII && unicode.Is(unicode.Other_Alphabetic, c)
 }
 
 // around returns the characters on both sides of an offset, with -1 at the ends.

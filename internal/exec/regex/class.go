@@ -2,6 +2,7 @@ package regex
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"regexp/syntax"
 	"slices"
@@ -17,6 +18,56 @@ var unicodeClasses = map[string]string{
 	"alpha": `\pL\p{Nl}`, "alnum": `\pL\p{Nl}0-9`, "word": `\pL\p{Nl}0-9_`, "upper": `\p{Lu}`, "lower": `\p{Ll}`,
 	"digit": `0-9`, "xdigit": `0-9A-Fa-f`, "space": `\t-\r\x{85}\pZ`, "blank": `\t `, "punct": `\pP\pS`,
 	"cntrl": `\p{Cc}`, "graph": `\pL\pM\pN\pP\pS\p{Cf}\p{Co}`, "print": `\pL\pM\pN\pP\pS\p{Cf}\p{Co}\p{Zs}`, "ascii": `\x00-\x7f`,
+}
+
+// postgresClasses is unicodeClasses for the PostgreSQL dialect. Unicode's properties Alphabetic, Uppercase and Lowercase
+// have more members than the categories of letters.
+var postgresClasses = sync.OnceValue(func() map[string]string {
+	all := maps.Clone(unicodeClasses)
+	for names, others := range map[string]*unicode.RangeTable{"alpha alnum word": unicode.Other_Alphabetic, "upper": unicode.Other_Uppercase, "lower": unicode.Other_Lowercase} {
+		for name := range strings.FieldsSeq(names) {
+			all[name] += tableMembers(others)
+		}
+	}
+	return all
+})
+
+// tableMembers returns the characters of a table, for use inside brackets.
+func tableMembers(table *unicode.RangeTable) string {
+	var out strings.Builder
+	ranges := slices.Clone(table.R32)
+	for _, r := range table.R16 {
+		ranges = append(ranges, unicode.Range32{Lo: uint32(r.Lo), Hi: uint32(r.Hi), Stride: uint32(r.Stride)})
+	}
+	for _, r := range ranges {
+		if r.Stride == 1 {
+			out.WriteString(string(rune(r.Lo)) + "-" + string(rune(r.Hi)))
+			continue
+		}
+		for c := r.Lo; c <= r.Hi; c += r.Stride {
+			out.WriteRune(rune(c))
+		}
+	}
+	return out.String()
+}
+
+// class returns the members of a named class, for use inside brackets.
+func (t *translator) class(name string) string {
+	if t.dialect != PostgreSQL {
+		return unicodeClasses[name]
+	}
+	if t.fold && (name == "upper" || name == "lower") {
+		name = "alpha"
+	}
+	return t.expansion(postgresClasses()[name])
+}
+
+// expansion counts the members of a class against the size of the pattern.
+func (t *translator) expansion(members string) string {
+	if t.added += len(members); t.added > maxPattern {
+		t.fail("the pattern has too many classes")
+	}
+	return members
 }
 
 var (
@@ -55,7 +106,12 @@ func (t *translator) escape() string {
 		return literal(t.next())
 	}
 	switch t.rest[0] {
-	case 'A', 'z', 'b', 'B':
+	case 'b', 'B':
+		if t.dialect == PostgreSQL {
+			break
+		}
+		fallthrough
+	case 'A', 'z':
 		return `\` + string(t.next())
 	case 'Z':
 		t.next()
@@ -68,8 +124,8 @@ func (t *translator) escape() string {
 		return regexp.QuoteMeta(quoted)
 	}
 	if m := t.take(classEscape); m != nil {
-		if name := shorthands[strings.ToLower(m[0])]; t.dialect == POSIX && name != "" && shorthands[m[0]] == "" {
-			return "[^" + unicodeClasses[name] + "]"
+		if name := shorthands[strings.ToLower(m[0])]; t.dialect != RE2 && name != "" && shorthands[m[0]] == "" {
+			return "[^" + t.class(name) + "]"
 		}
 		return "[" + t.members(m[0]) + "]"
 	}
@@ -90,20 +146,24 @@ func (t *translator) members(escape string) string {
 		return `\` + escape
 	}
 	if name, ok := shorthands[escape]; ok {
-		return unicodeClasses[name]
+		return t.class(name)
 	}
-	ranges := complements()[escape]
-	if t.added += len(ranges); t.added > maxPattern {
-		t.fail("the pattern has too many negated classes")
+	if t.dialect == PostgreSQL {
+		return t.expansion(postgresComplements()[escape])
 	}
-	return ranges
+	return t.expansion(complements()[escape])
 }
 
-// complements has the members of \D, \S and \W as ranges, because brackets do not nest.
-var complements = sync.OnceValue(func() map[string]string {
+var (
+	complements         = sync.OnceValue(func() map[string]string { return complementsOf(unicodeClasses) })
+	postgresComplements = sync.OnceValue(func() map[string]string { return complementsOf(postgresClasses()) })
+)
+
+// complementsOf returns the members of \D, \S and \W as ranges, because brackets do not nest.
+func complementsOf(classes map[string]string) map[string]string {
 	all := map[string]string{}
 	for letter, name := range shorthands {
-		class, err := syntax.Parse("[^"+unicodeClasses[name]+"]", syntax.Perl|syntax.FoldCase)
+		class, err := syntax.Parse("[^"+classes[name]+"]", syntax.Perl|syntax.FoldCase)
 		if err != nil {
 			panic(err)
 		}
@@ -114,7 +174,7 @@ var complements = sync.OnceValue(func() map[string]string {
 		all[strings.ToUpper(letter)] = ranges.String()
 	}
 	return all
-})
+}
 
 // escapedCharacter reads an escape that stands for one character.
 func (t *translator) escapedCharacter() rune {
@@ -178,7 +238,7 @@ func (t *translator) bracketItem() (item string, single bool) {
 		if t.dialect == RE2 {
 			return m[0], false
 		}
-		return unicodeClasses[m[1]], false
+		return t.class(m[1]), false
 	}
 	if m := t.take(collatingElement); m != nil {
 		return literal([]rune(m[1])[0]), true

@@ -24,6 +24,9 @@ const (
 	// POSIX takes the longest match, or the shortest for a non-greedy pattern. Its
 	// character classes cover Unicode.
 	POSIX
+	// PostgreSQL is POSIX with PostgreSQL's division of a match among its groups, and with its
+	// escapes: \b is a backspace. Its letters include the marks that are Alphabetic in Unicode.
+	PostgreSQL
 )
 
 // options holds the flags of a pattern.
@@ -80,10 +83,20 @@ type Regexp struct {
 	// Exactly one matcher is set.
 	linear      *linear
 	backtracker *backtracker
+	dissector   *dissector // nil if the matcher's groups are right
 }
 
 // Compile prepares a pattern with PostgreSQL's flags.
 func Compile(pattern, flags string, dialect Dialect) (*Regexp, error) {
+	return compile(pattern, flags, dialect, dialect != RE2)
+}
+
+// CompileCondition is Compile for a caller that only asks Match, for which any match will do.
+func CompileCondition(pattern, flags string, dialect Dialect) (*Regexp, error) {
+	return compile(pattern, flags, dialect, false)
+}
+
+func compile(pattern, flags string, dialect Dialect, prefers bool) (*Regexp, error) {
 	r := &Regexp{}
 	t := translator{rest: pattern, dialect: dialect}
 	for _, flag := range flags {
@@ -104,7 +117,18 @@ func Compile(pattern, flags string, dialect Dialect) (*Regexp, error) {
 		return nil, err
 	}
 	r.Groups = len(t.closed)
-	if dialect == RE2 {
+	if prefers && dialect == PostgreSQL {
+		tree, err := syntax.Parse(t.prefix()+source, syntax.Perl)
+		if err != nil {
+			return nil, syntaxError(err)
+		}
+		if ambiguous(tree) {
+			r.dissector = newDissector(&t, tree)
+		} else {
+			prefers = len(t.constraints) > 0
+		}
+	}
+	if !prefers {
 		prefer = first
 	}
 	if len(t.constraints) > 0 || prefer == shortest {
@@ -146,14 +170,19 @@ func (r *Regexp) Match(in Interrupter, text []byte) (bool, error) {
 // Find returns the first match that starts at or after the byte offset from, or nil. The
 // match holds the start and end offsets of itself and of each group, with -1 for a group
 // that took no part. It is valid until the next search.
-func (r *Regexp) Find(in Interrupter, text []byte, from int) ([]int, error) {
+func (r *Regexp) Find(in Interrupter, text []byte, from int) (m []int, err error) {
 	switch {
 	case from > len(text):
 		return nil, nil
 	case r.linear != nil:
-		return r.linear.find(in, text, from)
+		m, err = r.linear.find(in, text, from)
+	default:
+		m, err = r.backtracker.find(in, text, from)
 	}
-	return r.backtracker.find(in, text, from)
+	if m != nil && r.dissector != nil {
+		err = r.dissector.divide(in, text, m)
+	}
+	return m, err
 }
 
 // Each calls fn with successive matches until it returns false or an error. An empty

@@ -85,6 +85,9 @@ func loadZone(name string) (*time.Location, error) {
 			return location, nil
 		}
 	}
+	if history := changingAbbreviations[strings.ToLower(name)]; history != nil {
+		return history()
+	}
 	if seconds, ok := zoneAbbreviations[strings.ToLower(name)]; ok {
 		return time.FixedZone(strings.ToUpper(name), int(seconds)), nil
 	}

@@ -30,14 +30,19 @@ var zoneAbbreviations = func() map[string]int64 {
 func ZoneAbbreviations() iter.Seq2[string, int64] { return maps.All(zoneAbbreviations) }
 
 // Abbreviation consumes the abbreviation of a time zone if one is next. It returns the
-// zone's offset in seconds.
-func (s *Scanner) Abbreviation() (seconds int64, ok bool) {
+// zone's present offset in seconds, and a location if that offset has changed.
+func (s *Scanner) Abbreviation() (seconds int64, history *time.Location, ok bool) {
 	var buf wordBuffer
 	ahead := *s
-	if seconds, ok = zoneAbbreviations[string(ahead.word(&buf))]; ok {
-		*s = ahead
+	word := ahead.word(&buf)
+	if seconds, ok = zoneAbbreviations[string(word)]; !ok {
+		return 0, nil, false
 	}
-	return seconds, ok
+	if load := changingAbbreviations[string(word)]; load != nil {
+		history, _ = load() // The program embeds these zones.
+	}
+	*s = ahead
+	return seconds, history, true
 }
 
 // maxCachedZones bounds zoneCache. The time zone database has about 600 names.
@@ -49,8 +54,8 @@ var zoneCache = struct {
 	byName map[string]*time.Location
 }{byName: make(map[string]*time.Location)}
 
-// Zone reads the name or the abbreviation of a time zone. An abbreviation is a fixed
-// offset.
+// Zone reads the name or the abbreviation of a time zone. An abbreviation has no
+// daylight saving time.
 func (s *Scanner) Zone() (Zone, error) {
 	n := 0
 	for c := s.Peek(0); IsLetter(c) || IsDigit(c) || strings.IndexByte("/_+-:", c) >= 0; c = s.Peek(n) {
@@ -59,7 +64,10 @@ func (s *Scanner) Zone() (Zone, error) {
 	name := s.Rest[:n]
 	s.Skip(n)
 	short := Scanner{name}
-	if seconds, ok := short.Abbreviation(); ok && short.Done() {
+	if seconds, history, ok := short.Abbreviation(); ok && short.Done() {
+		if history != nil {
+			return Zone{Location: history}, nil
+		}
 		return FixedZone(seconds), nil
 	}
 	zoneCache.RLock()

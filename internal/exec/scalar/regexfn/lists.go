@@ -12,19 +12,21 @@ import (
 
 func init() {
 	texts := arrow.ListOf(catalog.Text)
-	posix := search{dialect: regex.POSIX}
-	scalar.Register(
-		&scalar.Function{Name: "regexp_match", MayBeNull: true, Doc: "The groups of the first match, or the match itself if the pattern has no groups. NULL without a match.",
-			Overloads: posix.forms("", "flags", texts, firstMatch)},
-		&scalar.Function{Name: "regexp_matches", SetReturning: true, Doc: "One row like regexp_match for the first match, or for each match with the flag g.",
-			Overloads: search{dialect: regex.POSIX, allowGlobal: true}.forms("", "flags", arrow.ListOf(texts), allMatches)},
-		&scalar.Function{Name: "regexp_split_to_array", Doc: "The parts of a text between the matches.",
-			Overloads: posix.forms("", "flags", texts, split)},
-		&scalar.Function{Name: "regexp_split_to_table", SetReturning: true, Doc: "One row for each part of a text between the matches.",
-			Overloads: posix.forms("", "flags", texts, split)},
-		&scalar.Function{Name: "regexp_extract_all", Doc: "All matches, or the group subexpr of each.",
-			Overloads: search{}.forms("", "subexpr flags", texts, extractAll)},
-	)
+	scalar.Register(withVariants(func(_, dialect regex.Dialect) []*scalar.Function {
+		posix := search{dialect: dialect}
+		return []*scalar.Function{
+			{Name: "regexp_match", MayBeNull: true, Doc: "The groups of the first match, or the match itself if the pattern has no groups. NULL without a match.",
+				Overloads: posix.forms("", "flags", texts, firstMatch)},
+			{Name: "regexp_matches", SetReturning: true, Doc: "One row like regexp_match for the first match, or for each match with the flag g.",
+				Overloads: search{dialect: dialect, allowGlobal: true}.forms("", "flags", arrow.ListOf(texts), allMatches)},
+			{Name: "regexp_split_to_array", Doc: "The parts of a text between the matches.",
+				Overloads: posix.forms("", "flags", texts, split)},
+			{Name: "regexp_split_to_table", SetReturning: true, Doc: "One row for each part of a text between the matches.",
+				Overloads: posix.forms("", "flags", texts, split)},
+		}
+	})...)
+	scalar.Register(&scalar.Function{Name: "regexp_extract_all", Doc: "All matches, or the group subexpr of each.",
+		Overloads: search{}.forms("", "subexpr flags", texts, extractAll)})
 }
 
 // appendPart appends a part of the text, or NULL for a negative start.

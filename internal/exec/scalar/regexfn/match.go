@@ -13,44 +13,51 @@ import (
 )
 
 func init() {
-	posix := search{dialect: regex.POSIX}
-	firstGroup := search{dialect: regex.POSIX, group: 1}
-	similar := search{dialect: regex.POSIX, group: 1, rewrite: func(pattern, escape string) (string, string, error) {
-		source, err := regex.FromSimilar(pattern, escape)
-		return source, "", err
-	}}
-	whole := search{rewrite: anchored}
+	scalar.Register(withVariants(matchFunctions)...)
+	scalar.Extend(withVariants(substringFunction)...)
 	scalar.Register(
-		operator("~", "", true, "Whether the text matches a regular expression."),
-		operator("!~", "", false, "The negation of ~."),
-		operator("~*", "i", true, "Case-insensitive ~."),
-		operator("!~*", "i", false, "The negation of ~*."),
-		&scalar.Function{Name: "regexp_like", Total: true, Doc: "Whether the text matches a regular expression.",
-			Overloads: search{allowGlobal: true}.forms("", "flags", catalog.Boolean, test(true))},
 		&scalar.Function{Name: "regexp_full_match", Total: true, Doc: "Whether the whole text matches a regular expression.",
-			Overloads: whole.forms("", "flags", catalog.Boolean, test(true))},
-		&scalar.Function{Name: "regexp_count", Doc: "Counts the matches of a regular expression.",
-			Overloads: search{}.forms("", "start flags", catalog.Integer, count)},
-		&scalar.Function{Name: "regexp_instr", Doc: "The position of the n-th match or of its group subexpr, 0 if there is none. With endoption 1, the position behind it.",
-			Overloads: posix.forms("", "start n endoption flags subexpr", catalog.Integer, position)},
-		&scalar.Function{Name: "regexp_substr", MayBeNull: true, Doc: "The n-th match or its group subexpr, NULL if there is none.",
-			Overloads: search{}.forms("", "start n flags subexpr", catalog.Text, substring)},
+			Overloads: search{rewrite: anchored}.forms("", "flags", catalog.Boolean, test(true))},
 		&scalar.Function{Name: "regexp_extract", Total: true, Doc: "The first match or its group subexpr, an empty text if there is none.",
 			Overloads: search{}.forms("", "subexpr flags", catalog.Text, extract)},
 		&scalar.Function{Name: "similar_to_escape", Doc: "The regular expression for a SIMILAR TO pattern and its escape character.",
 			Overloads: []scalar.Overload{scalar.TextForm(fromSimilar, scalar.Text), scalar.TextForm(fromSimilar, scalar.Text, scalar.Text)}},
-		&scalar.Function{Name: "similar to", Infix: true, Internal: true, Doc: "Whether the text matches the result of similar_to_escape.",
-			Overloads: posix.forms("", "", catalog.Boolean, test(true))},
 	)
-	scalar.Extend(&scalar.Function{Name: "substring", MayBeNull: true,
-		Doc:       "With a regular expression, its first group or else its match. With an escape character, the marked part of a SIMILAR pattern.",
-		Overloads: append(firstGroup.forms("", "", catalog.Text, substring), similar.forms("escape", "", catalog.Text, substring)...)})
 }
 
-func operator(name, flags string, want bool, doc string) *scalar.Function {
-	forms := search{implied: flags}.forms("", "", catalog.Boolean, test(want))
-	forms[0].Names = nil
-	return &scalar.Function{Name: name, Infix: true, Total: true, Doc: doc, Overloads: forms}
+func matchFunctions(re2, posix regex.Dialect) []*scalar.Function {
+	operator := func(name, flags string, want bool, doc string) *scalar.Function {
+		forms := search{dialect: re2, condition: true, implied: flags}.forms("", "", catalog.Boolean, test(want))
+		forms[0].Names = nil
+		return &scalar.Function{Name: name, Infix: true, Total: true, Doc: doc, Overloads: forms}
+	}
+	return []*scalar.Function{
+		operator("~", "", true, "Whether the text matches a regular expression."),
+		operator("!~", "", false, "The negation of ~."),
+		operator("~*", "i", true, "Case-insensitive ~."),
+		operator("!~*", "i", false, "The negation of ~*."),
+		{Name: "regexp_like", Total: true, Doc: "Whether the text matches a regular expression.",
+			Overloads: search{dialect: re2, condition: true, allowGlobal: true}.forms("", "flags", catalog.Boolean, test(true))},
+		{Name: "regexp_count", Doc: "Counts the matches of a regular expression.",
+			Overloads: search{dialect: re2}.forms("", "start flags", catalog.Integer, count)},
+		{Name: "regexp_instr", Doc: "The position of the n-th match or of its group subexpr, 0 if there is none. With endoption 1, the position behind it.",
+			Overloads: search{dialect: posix}.forms("", "start n endoption flags subexpr", catalog.Integer, position)},
+		{Name: "regexp_substr", MayBeNull: true, Doc: "The n-th match or its group subexpr, NULL if there is none.",
+			Overloads: search{dialect: re2}.forms("", "start n flags subexpr", catalog.Text, substring)},
+		{Name: "similar to", Infix: true, Internal: true, Doc: "Whether the text matches the result of similar_to_escape.",
+			Overloads: search{dialect: posix, condition: true}.forms("", "", catalog.Boolean, test(true))},
+	}
+}
+
+func substringFunction(_, posix regex.Dialect) []*scalar.Function {
+	firstGroup := search{dialect: posix, group: 1}
+	similar := search{dialect: posix, group: 1, rewrite: func(pattern, escape string) (string, string, error) {
+		source, err := regex.FromSimilar(pattern, escape)
+		return source, "", err
+	}}
+	return []*scalar.Function{{Name: "substring", MayBeNull: true,
+		Doc:       "With a regular expression, its first group or else its match. With an escape character, the marked part of a SIMILAR pattern.",
+		Overloads: append(firstGroup.forms("", "", catalog.Text, substring), similar.forms("escape", "", catalog.Text, substring)...)}}
 }
 
 // anchored makes a pattern match only whole texts.

@@ -5,14 +5,19 @@ import (
 
 	"skein/catalog"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/regex"
 	"skein/internal/exec/scalar"
 )
 
 func init() {
-	s := search{allowGlobal: true}
-	scalar.Register(&scalar.Function{Name: "regexp_replace",
+	scalar.Register(withVariants(replaceFunction)...)
+}
+
+func replaceFunction(re2, _ regex.Dialect) []*scalar.Function {
+	s := search{dialect: re2, allowGlobal: true}
+	return []*scalar.Function{{Name: "regexp_replace",
 		Doc:       `Replaces the first or the n-th match. With the flag g or with n = 0, replaces all matches. \1 to \9 insert a group, and \& the whole match.`,
-		Overloads: append(s.forms("replacement", "flags", catalog.Text, replace), s.forms("replacement start", "n flags", catalog.Text, replace)...)})
+		Overloads: append(s.forms("replacement", "flags", catalog.Text, replace), s.forms("replacement start", "n flags", catalog.Text, replace)...)}}
 }
 
 func replace(s *search) error {

@@ -22,6 +22,8 @@ type search struct {
 	function string
 	params   []string
 	dialect  regex.Dialect
+	// condition says that the function only asks whether there is a match.
+	condition bool
 	// implied holds flags that precede those of the call.
 	implied string
 	// allowGlobal says that the function accepts the flag g.
@@ -60,7 +62,7 @@ func (s search) forms(required, optional string, result arrow.DataType, run func
 		forms = append(forms, scalar.Overload{Params: kinds[:n], Names: names[:n], Result: scalar.Returns(result),
 			Make: func(site *kernel.CallSite) (kernel.Func, error) {
 				own := s
-				own.function, own.params, own.nth = site.Name, names[:n], -1
+				own.function, own.params, own.nth = writtenName(site.Name), names[:n], -1
 				return func(f *kernel.Frame) error {
 					own.f, own.loaded = f, false
 					own.fixed = !slices.ContainsFunc(f.Args[1:], func(v *columnar.Vector) bool { return !v.Const }) && !slices.Contains(own.params, "start")
@@ -130,7 +132,11 @@ func (s *search) compile(pattern, option []byte) error {
 			WithHint("Use regexp_matches to get all matches.")
 	}
 	s.pattern, s.option = append(s.pattern[:0], pattern...), append(s.option[:0], option...)
-	s.re, err = regex.Compile(source, s.implied+flags, s.dialect)
+	compile := regex.Compile
+	if s.condition {
+		compile = regex.CompileCondition
+	}
+	s.re, err = compile(source, s.implied+flags, s.dialect)
 	return err
 }
 

@@ -160,7 +160,7 @@ func initcapText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 	word := false
 	return kernel.AppendMapped(dst, args[0].BytesAt(i), func(r rune) rune {
 		first := !word
-		word = unicode.IsLetter(r) || unicode.IsDigit(r)
+		word = unicode.IsLetter(r) || unicode.IsDigit(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Nl, unicode.Other_Alphabetic)
 		if first {
 			return unicode.ToUpper(r)
 		}

@@ -3,6 +3,7 @@ package timefn
 import (
 	"cmp"
 	"math"
+	"time"
 	"unicode/utf8"
 
 	"skein/catalog"
@@ -65,6 +66,13 @@ func makeToTimestamp(site *kernel.CallSite) (kernel.Func, error) {
 		if err != nil {
 			return 0, err
 		}
+		if r.zoneHistory != nil {
+			local, err := calendar.JoinDay(days, micros, calendar.MicrosPerDay)
+			if err != nil {
+				return 0, err
+			}
+			return (&casts.Zone{Location: r.zoneHistory}).Utc(local, 1e6)
+		}
 		offset := r.zoneSign * (r.values[itemZoneHour]*60 + r.values[itemZoneMinute]) * 60e6
 		t, err := calendar.JoinDay(days, micros-offset, calendar.MicrosPerDay)
 		if err != nil || r.zoneSign != 0 {
@@ -86,10 +94,11 @@ type patternReader struct {
 	values               [itemCount]int64 // 0 for absent fields
 	iso, gregorian       bool             // which kinds of date fields were read
 	clock12, hasMeridiem bool
-	shortYear            bool  // the year was read by Y or YY
-	fractionStep         int64 // microseconds to which FF rounds
-	zoneSign             int64 // 0 if the text has no zone
-	skipped              int   // separators that the text had in excess of the pattern
+	shortYear            bool           // the year was read by Y or YY
+	fractionStep         int64          // microseconds to which FF rounds
+	zoneSign             int64          // 0 if the text has no zone
+	zoneHistory          *time.Location // replaces the offset, unless nil
+	skipped              int            // separators that the text had in excess of the pattern
 }
 
 // parse returns the day and the local time. The missing fields are those of 0001-01-01 BC.
@@ -180,7 +189,8 @@ func (r *patternReader) readField(nodes []patternNode, k int) error {
 func (r *patternReader) readZone(nodes []patternNode, k int) (err error) {
 	n := &nodes[k]
 	if n.item == itemZone {
-		if seconds, ok := r.Abbreviation(); ok {
+		if seconds, history, ok := r.Abbreviation(); ok {
+			r.zoneHistory = history
 			if r.zoneSign = 1; seconds < 0 {
 				r.zoneSign, seconds = -1, -seconds
 			}

@@ -1,0 +1,272 @@
+package regex
+
+import (
+	"regexp/syntax"
+	"slices"
+)
+
+// dissector divides a match among the groups of its pattern, as PostgreSQL does. From left to right, each
+// part of the pattern takes the longest text that lets the rest match, or the shortest if it is not greedy.
+type dissector struct {
+	t       *translator
+	root    *part
+	numbers []int // of the user's groups, by the numbers in the translated pattern
+
+	text  []byte
+	match []int
+}
+
+// part is a subexpression. Its children and matchers are made when a match first needs them.
+type part struct {
+	re       *syntax.Regexp
+	children []*part
+	// rests[i] is what must match behind children[i] of a sequence, or behind i+1 rounds of a loop.
+	rests    map[int]*part
+	matchers [2]*backtracker // forward and backward
+}
+
+// ambiguous reports whether the first match in the order of the alternatives can differ from PostgreSQL's,
+// in its length or in its groups. It cannot if only single characters are repeated, and greedily.
+func ambiguous(re *syntax.Regexp) bool {
+	switch re.Op {
+	case syntax.OpAlternate:
+		return true
+	case syntax.OpStar, syntax.OpPlus, syntax.OpQuest, syntax.OpRepeat:
+		sub := re.Sub[0]
+		return re.Flags&syntax.NonGreedy != 0 || len(sub.Sub) > 0 || sub.Op == syntax.OpLiteral && len(sub.Rune) > 1
+	}
+	return slices.ContainsFunc(re.Sub, ambiguous)
+}
+
+// newDissector returns nil for a pattern without groups, or with backreferences, which tie its parts together.
+func newDissector(t *translator, re *syntax.Regexp) *dissector {
+	if !hasGroup(re) || slices.ContainsFunc(t.constraints, func(c constraint) bool { return c.group > 0 }) {
+		return nil
+	}
+	d, number := &dissector{t: t, root: &part{re: re}}, 0
+	for _, name := range re.CapNames() {
+		if d.numbers = append(d.numbers, number); name == "" {
+			number++
+		}
+	}
+	return d
+}
+
+// hasGroup reports whether a pattern has a group of the user. The groups with names are constraints.
+func hasGroup(re *syntax.Regexp) bool {
+	return re.Op == syntax.OpCapture && re.Name == "" || slices.ContainsFunc(re.Sub, hasGroup)
+}
+
+// preferenceOf returns first for a pattern whose matches have one length.
+func preferenceOf(re *syntax.Regexp) preference {
+	switch re.Op {
+	case syntax.OpAlternate:
+		return longest
+	case syntax.OpStar, syntax.OpPlus, syntax.OpQuest, syntax.OpRepeat:
+		if least, most := rounds(re); least == most {
+			break
+		} else if re.Flags&syntax.NonGreedy != 0 {
+			return shortest
+		}
+		return longest
+	}
+	for _, sub := range re.Sub {
+		if p := preferenceOf(sub); p != first {
+			return p
+		}
+	}
+	return first
+}
+
+// rounds returns the bounds of a loop. The upper one is negative if there is none.
+func rounds(re *syntax.Regexp) (least, most int) {
+	switch re.Op {
+	case syntax.OpStar:
+		return 0, -1
+	case syntax.OpPlus:
+		return 1, -1
+	case syntax.OpQuest:
+		return 0, 1
+	}
+	return re.Min, re.Max
+}
+
+// divide replaces the groups of a match.
+func (d *dissector) divide(in Interrupter, text []byte, match []int) error {
+	d.t.budget.begin(in)
+	d.text, d.match = text, match
+	for i := 2; i < len(match); i++ {
+		match[i] = -1
+	}
+	return d.assign(d.root, match[0], match[1])
+}
+
+// assign sets the groups of a part that matches the text between two offsets.
+func (d *dissector) assign(p *part, from, to int) error {
+	if !hasGroup(p.re) {
+		return nil
+	}
+	if p.children == nil {
+		p.children, p.rests = childrenOf(p.re), map[int]*part{}
+	}
+	switch p.re.Op {
+	case syntax.OpCapture:
+		at := 2 * d.numbers[p.re.Cap]
+		d.match[at], d.match[at+1] = from, to
+		return d.assign(p.children[0], from, to)
+	case syntax.OpConcat:
+		return d.sequence(p, from, to)
+	case syntax.OpAlternate:
+		return d.firstOf(p.children, from, to)
+	}
+	return d.loop(p, from, to)
+}
+
+// childrenOf joins the neighbours in a sequence that have no groups and do not differ in their preference.
+func childrenOf(re *syntax.Regexp) (children []*part) {
+	var run *syntax.Regexp
+	for _, sub := range re.Sub {
+		plain := re.Op == syntax.OpConcat && !hasGroup(sub)
+		if plain && run != nil && preferenceOf(run)|preferenceOf(sub) == longest|shortest {
+			plain = false
+		}
+		switch {
+		case !plain:
+			children, run = append(children, &part{re: sub}), nil
+		case run == nil:
+			run = &syntax.Regexp{Op: syntax.OpConcat, Sub: []*syntax.Regexp{sub}}
+			children = append(children, &part{re: run})
+		default:
+			run.Sub = append(run.Sub, sub)
+		}
+	}
+	return children
+}
+
+// firstOf assigns a text to the first of some parts that matches it, if any does.
+func (d *dissector) firstOf(parts []*part, from, to int) error {
+	for _, p := range parts {
+		ends, err := d.reach(p, false, from, to)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(ends, to) {
+			return d.assign(p, from, to)
+		}
+	}
+	return nil
+}
+
+func (d *dissector) sequence(p *part, from, to int) error {
+	last := len(p.children) - 1
+	for i, child := range p.children[:last] {
+		if p.rests[i] == nil {
+			p.rests[i] = &part{re: &syntax.Regexp{Op: syntax.OpConcat}}
+			for _, later := range p.children[i+1:] {
+				p.rests[i].re.Sub = append(p.rests[i].re.Sub, later.re)
+			}
+		}
+		end, err := d.boundary(child, p.rests[i], preferenceOf(child.re), from, to)
+		if err == nil {
+			err = d.assign(child, from, end)
+		}
+		if err != nil {
+			return err
+		}
+		from = end
+	}
+	return d.assign(p.children[last], from, to)
+}
+
+// loop assigns the last round of a loop.
+func (d *dissector) loop(p *part, from, to int) error {
+	body := p.children[0]
+	least, most := rounds(p.re)
+	switch {
+	case least > 0: // The rounds before the last one divide the text with it as one part.
+		start, err := d.boundary(p.after(1), body, preferenceOf(p.re), from, to)
+		if err != nil {
+			return err
+		}
+		return d.assign(body, start, to)
+	case from == to && (most == 0 || preferenceOf(body.re) == shortest):
+		return nil
+	case from == to:
+		return d.firstOf(p.children, from, to)
+	}
+	var starts []int
+	for round := 1; ; round++ {
+		ends, err := d.reach(body, false, from, to)
+		if err == nil && (round == 1 || most >= 0) {
+			starts, err = d.reach(p.after(round), true, from, to)
+		}
+		if err != nil {
+			return err
+		}
+		ends = slices.DeleteFunc(ends, func(end int) bool { return end == from })
+		end := choose(ends, starts, preferenceOf(body.re), to)
+		if end == to {
+			return d.assign(body, from, to)
+		}
+		from = end
+	}
+}
+
+// after returns what remains of a loop after some rounds.
+func (p *part) after(done int) *part {
+	if p.rests[done] == nil {
+		least, most := rounds(p.re)
+		if most > 0 {
+			most -= done
+		}
+		p.rests[done] = &part{re: &syntax.Regexp{Op: syntax.OpRepeat, Min: max(least-done, 0), Max: most, Sub: p.re.Sub}}
+	}
+	return p.rests[done]
+}
+
+// boundary returns the offset at which two parts meet, given that they match a text together.
+func (d *dissector) boundary(left, right *part, prefer preference, from, to int) (int, error) {
+	ends, err := d.reach(left, false, from, to)
+	if err != nil || len(ends) == 1 {
+		return choose(ends, ends, prefer, to), err
+	}
+	starts, err := d.reach(right, true, from, to)
+	return choose(ends, starts, prefer, to), err
+}
+
+// choose returns the preferred offset that two ascending lists share, or else otherwise. It may reorder ends.
+func choose(ends, starts []int, prefer preference, otherwise int) int {
+	if len(ends) > 1 && prefer != shortest {
+		slices.Reverse(ends)
+	}
+	for _, end := range ends {
+		if _, found := slices.BinarySearch(starts, end); found {
+			return end
+		}
+	}
+	return otherwise
+}
+
+// reach lists where the matches of a part end that begin at from, or, backward, where those begin
+// that end at to. The list ascends, and is valid until the next call for that part and direction.
+func (d *dissector) reach(p *part, backward bool, from, to int) (_ []int, err error) {
+	matcher := &p.matchers[0]
+	if backward {
+		matcher = &p.matchers[1]
+	}
+	if *matcher == nil {
+		if *matcher, err = d.t.compileTree(cloned(p.re), first, backward); err != nil {
+			return nil, err
+		}
+	}
+	return (*matcher).reach(d.text, from, to)
+}
+
+func cloned(re *syntax.Regexp) *syntax.Regexp {
+	out := *re
+	out.Sub = make([]*syntax.Regexp, len(re.Sub))
+	for i, sub := range re.Sub {
+		out.Sub[i] = cloned(sub)
+	}
+	return &out
+}

@@ -1,0 +1,44 @@
+package regexfn
+
+import (
+	"strings"
+
+	"skein/internal/exec/regex"
+	"skein/internal/exec/scalar"
+)
+
+// postgresPrefix begins the name of a function's variant that reads its pattern in the dialect regex.PostgreSQL.
+const postgresPrefix = "postgresql "
+
+// variants has the names of the functions with such a variant. It tells whether they return more than a boolean.
+var variants = map[string]bool{}
+
+// withVariants returns the declarations of functions that PostgreSQL has, and registers their variants.
+// declare gets the dialects of the functions that follow RE2 and of those that follow POSIX.
+func withVariants(declare func(re2, posix regex.Dialect) []*scalar.Function) []*scalar.Function {
+	for _, f := range declare(regex.PostgreSQL, regex.PostgreSQL) {
+		variants[f.Name] = !f.Infix && f.Name != "regexp_like"
+		f.Name, f.Internal, f.Infix = postgresPrefix+f.Name, true, false
+		scalar.Register(f)
+	}
+	return declare(regex.RE2, regex.POSIX)
+}
+
+// PostgresVariant returns the name of the function that gives PostgreSQL's results in place of another. It returns ""
+// if that one does so itself, for any pattern or for a constant one. Otherwise, pattern is nil.
+func PostgresVariant(function string, pattern *string) string {
+	switch finds, has := variants[function]; {
+	case !has, pattern != nil && (regex.FindsAlike(*pattern) || !finds && regex.MatchesAlike(*pattern)):
+		return ""
+	}
+	return postgresPrefix + function
+}
+
+// TakesPattern reports whether the second argument of a function of PostgreSQL is a regular expression, if it is text.
+func TakesPattern(function string) bool {
+	_, has := variants[function]
+	return has
+}
+
+// writtenName returns the name by which a statement calls a function or its variant.
+func writtenName(function string) string { return strings.TrimPrefix(function, postgresPrefix) }
