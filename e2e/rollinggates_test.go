@@ -10,7 +10,9 @@ import (
 // These statements are behind a gate of this release. Each fails with 55000 until the upgrade is
 // finalized, and succeeds afterwards, in this order. They may use the tables of changeDefinitions in the schema all_new.
 var (
-	gatedOverFlight = []string{}
+	gatedOverFlight = []string{
+		`CREATE VIEW letter AS /* skein: value_rules=postgresql */ SELECT 'é' ~ '\w' AS found`,
+	}
 
 	gatedOverPostgres = []string{}
 )
@@ -28,6 +30,8 @@ func (g gateChecks) whileMixed() {
 	for i, gateway := range g.Flights {
 		fileQueries{g.T, harness.Dial(g.T, gateway)}.expect("SELECT id FROM read_csv('sent.zip')", "1")
 		harness.NoError(g.T, execPostgres(g.T, g.postgres[i], fmt.Sprintf("CREATE SCHEMA block%[1]d; CREATE TABLE block%[1]d.t (id serial); INSERT INTO block%[1]d.t DEFAULT VALUES", i)))
+		// Until the finalization, a PostgreSQL client has Skein's value rules. Otherwise this would divide by zero.
+		harness.NoError(g.T, execPostgres(g.T, g.postgres[i], fmt.Sprintf(`SELECT 1 / (chr(232 + id) !~ '\w')::int FROM block%d.t`, i)))
 	}
 }
 
@@ -57,4 +61,5 @@ func (g gateChecks) afterFinalization() {
 	for _, statement := range gatedOverPostgres {
 		harness.NoError(g.T, execPostgres(g.T, g.postgres[0], statement))
 	}
+	harness.NoError(g.T, execPostgres(g.T, g.postgres[0], `SELECT 1 / (chr(232 + id) ~ '\w')::int FROM block0.t`))
 }

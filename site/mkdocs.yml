@@ -75,6 +75,7 @@ nav:
           - sql/numbers.md
           - sql/text.md
           - sql/datetime.md
+          - sql/value-rules.md
           - sql/arrays.md
           - sql/json.md
           - sql/enums.md
@@ -87,6 +88,7 @@ nav:
       - Changing data:
           - sql/dml.md
           - sql/transactions.md
+          - sql/locks.md
           - sql/undo.md
           - sql/changes.md
       - Definitions:

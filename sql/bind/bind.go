@@ -27,6 +27,7 @@ type binder struct {
 
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {
 	b := &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
+	b.PostgresValues = session.PostgresValues
 	b.Substitute = func(n planner.Node, now querybind.Clock, argument func(*planner.Param) (*planner.Literal, error)) (planner.Node, error) {
 		if err := cmp.Or(b.RowSecurity.Failure, querybind.CheckScan(n)); err != nil {
 			return nil, err
@@ -100,7 +101,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	}
 	b.noteTruncation(stmt, params)
 	query, _ := bound.(*Query)
-	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: session.Zone, clock: b.Scalar.Clock, present: b.History.Present, failure: b.RowSecurity.Failure}, nil
+	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: session.Zone, notes: b.Notes, clock: b.Scalar.Clock, present: b.History.Present, failure: b.RowSecurity.Failure}, nil
 }
 
 // Bound is a statement ready for planning once its parameters have values.
@@ -112,7 +113,8 @@ type Bound struct {
 	uses   []ParamUse // of Params
 	limits map[*planner.Limit]querybind.LimitExprs
 	zone   string // of the session
-	clock  bool   // the statement asks for the time of its execution
+	notes  syntax.Notes
+	clock  bool // the statement asks for the time of its execution
 
 	openFrames     bool             // a parameter decides a window frame
 	present        *planner.Literal // the time of its execution, if the binding has used that

@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/typecheck"
 )
 
 // CopyIn appends the rows that a PostgreSQL client sends to Table.
@@ -46,7 +47,11 @@ func (b *binder) copyIn(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	var fields []arrow.Field
 	for _, at := range c.Columns {
 		column := &c.Table.Columns[at]
-		names, fields = append(names, column.Name), append(fields, arrow.Field{Name: column.Name, Type: column.Type, Nullable: true})
+		field := arrow.Field{Name: column.Name, Type: column.Type, Nullable: true}
+		if b.PostgresValues {
+			field.Type = typecheck.UnroundedType(column.Type)
+		}
+		names, fields = append(names, column.Name), append(fields, field)
 	}
 	if c.Format, err = b.copyFormat(options, true, names); err != nil {
 		return nil, err
@@ -59,7 +64,10 @@ func (b *binder) copyIn(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	c.Input = arrow.NewSchema(fields, nil)
 	values := make([]planner.Expr, len(names))
 	for i, at := range c.Columns {
-		if values[i] = planner.ColumnOf(c.Input, i); c.Format.Default == nil {
+		if values[i], err = b.Types.Assign(planner.ColumnOf(c.Input, i), &c.Table.Columns[at]); err != nil {
+			return nil, err
+		}
+		if c.Format.Default == nil {
 			continue
 		}
 		fallback, err := into.defaultOf(at)
@@ -67,7 +75,7 @@ func (b *binder) copyIn(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 			return nil, err
 		}
 		asked := planner.When{Cond: planner.ColumnOf(c.Input, len(names)+i), Then: fallback}
-		values[i] = &planner.Case{Whens: []planner.When{asked}, Else: values[i], DataType: fields[i].Type}
+		values[i] = &planner.Case{Whens: []planner.When{asked}, Else: values[i], DataType: values[i].Type()}
 	}
 	if c.Row, err = into.row(values); err == nil && stmt.WhereClause != nil {
 		c.Where, err = into.condition(stmt.WhereClause, nil)

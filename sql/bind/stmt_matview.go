@@ -17,7 +17,7 @@ func init() {
 
 // createMaterializedView binds a CREATE TABLE AS whose table remembers its query.
 func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs, error) {
-	v, err := b.defineView(stmt.Into.Rel, stmt.Into.ColNames, stmt.Query, false)
+	v, err := b.defineView(stmt.Into.Rel, stmt.Into.ColNames, stmt.Query)
 	if err != nil {
 		return nil, err
 	}

@@ -108,6 +108,7 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 	checker := func() *binder {
 		c := b.checker()
 		c.Session.NumericRules, c.Types.Decimals.Rules = session.NumericRules, session.NumericRules
+		c.PostgresValues = session.PostgresValues
 		return c
 	}
 	// The first pass reports errors at their place in the statement. The second records the
@@ -117,11 +118,10 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 		Op: pgquery.SetOperation_SETOP_NONE, LimitOption: pgquery.LimitOption_LIMIT_OPTION_DEFAULT,
 	}
 	first := checker()
-	first.TrackConstants()
 	if _, err := first.SelectStmt(query, nil); err != nil {
 		return nil, err
 	}
-	text = ddltext.ConditionQuery(t, ddltext.WithOffsets(first.Reporter, text, stmt.Start+offset, session.Zone))
+	text = first.Stored(ddltext.ConditionQuery(t, ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)))
 	recorded := &querybind.ViewScope{Defining: true}
 	_, err = checker().ViewQuery(text, recorded)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok {

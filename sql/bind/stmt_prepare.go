@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"skein/exec"
 	"skein/internal/base/sqllex"
 	"skein/planner"
+	"skein/sql/internal/ddltext"
 	"skein/sql/internal/jsonbind"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
@@ -40,6 +42,8 @@ type Prepare struct {
 	Text string // of the whole PREPARE statement
 	// ParamTypes and ResultTypes are SQL names. ResultTypes is nil without a result set.
 	ParamTypes, ResultTypes, ResultNames []string
+
+	fixed string // replaces Text in executions, unless it is empty; see WithFixedTimes
 }
 
 func (p *Prepare) substitute(*substitution) (Statement, error) { return p, nil }
@@ -54,12 +58,25 @@ func (b *sessionBinder) deallocate(stmt *pgquery.DeallocateStmt) (*Deallocate, e
 }
 
 func (b *binder) prepare(*pgquery.PrepareStmt) (*Prepare, error) {
-	p, _, err := b.checkPrepare(b.Statement())
+	s := b.Statement()
+	p, bound, err := b.checkPrepare(s)
+	if err == nil && b.Session.PostgresValues {
+		p.fixed = ddltext.NewTimeFixer(b.Ctx, b.Session).Text(bound.notes, strings.Clone(s.Text[s.Start:s.End]), s.Start)
+	}
 	return p, err
 }
 
-// checkPrepare binds a PREPARE with open parameters, and also returns their types.
-func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, params []sqltype.Type, err error) {
+// WithFixedTimes returns the text from which a statement was bound, for a session that prepares it now. Under
+// PostgreSQL's value rules, the constants of a query or a change of rows no longer depend on the time zone or the clock.
+func (b *Bound) WithFixedTimes(ctx context.Context, session Session, text string) string {
+	if target, _ := (Step{Statement: b.Statement}).Target(); !session.PostgresValues || target == nil && resultFields(b.Statement) == nil {
+		return text
+	}
+	return ddltext.NewTimeFixer(ctx, session).Text(b.notes, text, 0)
+}
+
+// checkPrepare binds a PREPARE with open parameters, and also returns its statement.
+func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, _ *Bound, err error) {
 	stmt := s.Tree.GetPrepareStmt()
 	var declared []arrow.DataType
 	for _, n := range stmt.Argtypes {
@@ -79,12 +96,8 @@ func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, params []sqltype.
 		return nil, nil, err
 	}
 	p := &Prepare{Name: stmt.Name, Text: strings.Clone(strings.TrimSpace(s.Text[s.Start:s.End]))}
-	for _, dt := range bound.Params {
-		// As in PostgreSQL, a parameter has no length, precision or scale.
-		params = append(params, sqltype.Type{DataType: dt, Unbounded: sqltype.IsDecimal(dt)})
-	}
 	p.describe(bound)
-	return p, params, nil
+	return p, bound, nil
 }
 
 // PrepareOf returns the PREPARE that corresponds to a statement that a protocol has prepared.
@@ -143,14 +156,15 @@ func bindPrepared[S Statement](b *binder, stmt *pgquery.ExecuteStmt, bind func(*
 	if err != nil {
 		return none, err
 	}
-	parsed, err := parse.Parse(kept.Text)
+	parsed, err := parse.Parse(cmp.Or(kept.fixed, kept.Text))
 	if err != nil {
 		return none, kept.locate(err)
 	}
-	now, params, err := b.checkPrepare(parsed[0])
+	now, open, err := b.checkPrepare(parsed[0])
 	if err != nil {
 		return none, kept.locate(err)
 	}
+	params := open.Params
 	if !slices.Equal(now.ResultTypes, kept.ResultTypes) || !slices.Equal(now.ResultNames, kept.ResultNames) {
 		return none, sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").
 			WithHint("The result columns of %q have changed. DEALLOCATE it, and prepare it again.", stmt.Name)
@@ -160,14 +174,15 @@ func bindPrepared[S Statement](b *binder, stmt *pgquery.ExecuteStmt, bind func(*
 	}
 	args, err := b.Scalar.Constants(stmt.Params, "an argument of EXECUTE")
 	for i := 0; i < len(args) && err == nil; i++ {
-		args[i], err = b.executeArgument(args[i], i+1, params[i])
+		// As in PostgreSQL, a parameter has no length, precision or scale.
+		args[i], err = b.executeArgument(args[i], i+1, sqltype.Type{DataType: params[i], Unbounded: sqltype.IsDecimal(params[i])})
 	}
 	if err != nil {
 		return none, err
 	}
 	parsed[0].ReplacesTable = b.ReplacesTable()
 	defer b.Enter(parsed[0])()
-	b.Types.Params.Arguments = args
+	b.Types.Params.Arguments, b.PostgresValues = args, b.Session.PostgresValues
 	bound, err := bind(parsed[0].Tree.GetPrepareStmt().Query)
 	return bound, kept.locate(err)
 }

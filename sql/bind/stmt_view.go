@@ -70,12 +70,11 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 	if err != nil {
 		return nil, err
 	}
-	barrier := slices.Contains(options, AlterAction{Kind: SetBarrier, On: true})
-	v, err := b.defineView(stmt.View, stmt.Aliases, stmt.Query, barrier)
+	v, err := b.defineView(stmt.View, stmt.Aliases, stmt.Query)
 	if err != nil {
 		return nil, err
 	}
-	v.View.Barrier = barrier
+	v.View.Barrier = slices.Contains(options, AlterAction{Kind: SetBarrier, On: true})
 	v.View.Invoker = slices.Contains(options, AlterAction{Kind: SetInvoker, On: true})
 	out := &CreateView{View: v, Replace: stmt.Replace, Temporary: v.Schema == ""}
 	if out.Replace && !out.Temporary {
@@ -109,8 +108,8 @@ func (b *binder) interimView(v *catalog.Table) *catalog.Table {
 }
 
 // defineView returns the descriptor of a new view. A view that reads a temporary
-// relation is temporary too. The constants of a barrier view do not follow the reader's time zone.
-func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, query *pgquery.Node, barrier bool) (*catalog.Table, error) {
+// relation is temporary too. Its constants do not follow the reader's time zone.
+func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, query *pgquery.Node) (*catalog.Table, error) {
 	if name.Relpersistence == "u" {
 		return nil, b.Unsupported(name.Location, "an unlogged view")
 	}
@@ -128,19 +127,18 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 		return nil, b.WithLocation(err, name.Location)
 	}
 	b.Session.NumericRules, b.Types.Decimals.Rules = session.NumericRules, session.NumericRules
+	b.Session.PostgresValues, b.PostgresValues = session.PostgresValues, session.PostgresValues
 	// The first pass reports errors at their place in the statement. The second records
 	// the sources at their offsets in the stored text.
 	first := b.checker()
-	first.TrackConstants()
 	if _, err := first.SelectStmt(query.GetSelectStmt(), nil); err != nil {
 		return nil, err
 	}
-	if barrier {
-		text = ddltext.WithOffsets(first.Reporter, text, stmt.Start+offset, session.Zone)
-	}
+	text = ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)
 	if recursive {
 		text = recursiveViewQuery(name.Relname, names, text)
 	}
+	text = first.Stored(text)
 	second, recorded := b.checker(), &querybind.ViewScope{Defining: true}
 	out, err := second.ViewQuery(text, recorded)
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {

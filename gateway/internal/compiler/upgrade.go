@@ -32,6 +32,11 @@ func (c bindCatalog) checkStoredForms(s *sql.Statement) error {
 	t := s.Tree
 	stores := t.GetViewStmt() != nil || t.GetCreateFunctionStmt() != nil || t.GetCreateStmt() != nil || t.GetAlterTableStmt() != nil ||
 		t.GetIndexStmt() != nil || t.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW
+	if stores || t.GetCreatePolicyStmt() != nil || t.GetAlterPolicyStmt() != nil {
+		if err := checkValueRules(s, c.compiler.cluster.Current().Meta.Compatibility); err != nil {
+			return err
+		}
+	}
 	if stores && (c.saw.newForm || s.HasNewSyntax()) {
 		return c.RequireUpgrade("a definition with syntax that release 0.3 lacks")
 	}

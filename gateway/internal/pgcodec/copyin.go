@@ -59,8 +59,9 @@ func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) 
 	if r.readRow = r.readLine; b.Format.Binary {
 		r.readRow = r.readTuple
 	}
-	for _, at := range b.Columns {
-		c := copyColumn{Column: &b.Table.Columns[at]}
+	for i, at := range b.Columns {
+		c := copyColumn{Column: new(b.Table.Columns[at])}
+		c.Type = b.Input.Field(i).Type // A timestamp may arrive with more places than it is stored with.
 		built := catalog.Text
 		parser := newParser(c.Type, style)
 		c.parse = bind.ColumnPlaces(c.Column, catalog.PostgreSQLNumerics).Before(func(v *columnar.Vector, _ []int32) (*columnar.Vector, error) { return parser.parse(v) })

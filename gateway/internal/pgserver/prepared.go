@@ -24,7 +24,7 @@ const maxKeptText = 1 << 10
 // prepared is a statement of a Parse message.
 type prepared struct {
 	engine.Typed
-	redacted   string // the text without its password, or ""
+	source     string // the text as the client has sent it, without its password
 	parameters []uint32
 	result     *description // that the client relies on; nil for a FETCH, which follows its cursor
 
@@ -33,7 +33,7 @@ type prepared struct {
 }
 
 // Source implements session.Parsed.
-func (p *prepared) Source() string { return cmp.Or(p.redacted, p.Text) }
+func (p *prepared) Source() string { return p.source }
 
 func (c *conn) parse(ctx context.Context, m *pgproto3.Parse) error {
 	if m.Name == "" {
@@ -45,13 +45,25 @@ func (c *conn) parse(ctx context.Context, m *pgproto3.Parse) error {
 	}
 	if m.Name == "" {
 		c.statement = p
-	} else if s, err := c.engine.Session(ctx); err != nil {
-		return err
-	} else if err := s.PrepareParsed(bind.PrepareOf(m.Name, p.Text, p.stmt.Bound), p); err != nil {
+	} else if err := c.keep(ctx, m.Name, p); err != nil {
 		return err
 	}
 	c.out.send(&pgproto3.ParseComplete{})
 	return nil
+}
+
+// keep gives a statement a name in the session. Its constants keep the values that they have now.
+func (c *conn) keep(ctx context.Context, name string, p *prepared) error {
+	s, err := c.engine.Session(ctx)
+	if err != nil {
+		return err
+	}
+	st := p.stmt
+	if fixed := st.Bound.WithFixedTimes(ctx, st.Scope.Session, p.Text); fixed != p.Text {
+		p.Text, p.stmt = fixed, nil
+		p.Forget()
+	}
+	return s.PrepareParsed(bind.PrepareOf(name, p.Text, st.Bound), p)
 }
 
 // prepare compiles a text. A parameter type that is missing, or that does not determine one of Skein's, is inferred.
@@ -68,7 +80,7 @@ func (c *conn) prepare(ctx context.Context, text string, oids []uint32) (*prepar
 		return nil, sqlstate.New(sqlstate.SyntaxError, "cannot insert multiple commands into a prepared statement").
 			WithHint("Send the statements one by one, or as a simple query without parameters.")
 	}
-	p.redacted, p.parameters = st.Redacted, slices.Clone(oids)
+	p.source, p.parameters = cmp.Or(st.Redacted, text), slices.Clone(oids)
 	for i, f := range st.ParameterSchema().Fields() {
 		if i == len(p.parameters) {
 			p.parameters = append(p.parameters, 0)

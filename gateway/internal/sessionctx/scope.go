@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
+	"skein/internal/base/compat"
 	"skein/internal/base/rules"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -135,6 +136,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 		out.Zone = settings.Zone
 	}
 	meta := preview.Apply(m.cluster.Current().Meta)
+	out.PostgresValues = settings.PostgreSQL && meta.Compatibility.Open(compat.PostgresValues)
 	for _, name := range settings.SearchPath {
 		if name == session.UserSchema {
 			name = cmp.Or(settings.Role, m.cluster.Signer.Caller(ctx).User)
@@ -187,6 +189,9 @@ func (c *Scope) cacheKey() string {
 	}
 	if c.PostgreSQL {
 		parts = append(parts, "\x11")
+	}
+	if c.PostgresValues {
+		parts = append(parts, "\x1a")
 	}
 	if c.NoCopyHeader {
 		parts = append(parts, "\x12")

@@ -1,6 +1,7 @@
 package ddltext
 
 import (
+	"context"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -13,12 +14,27 @@ import (
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
 )
 
-// WithOffsets reads the TIMESTAMPTZ constants of a text in a time zone, and gives an offset to those that have
-// none. A reader's time zone then cannot move them. The text stands at an offset of a bound statement,
-// whose constants the Reporter has tracked.
-func WithOffsets(bound *syntax.Reporter, text string, offset int, zone string) string {
+// TimeFixer gives the constants of a definition the values that they have in the defining session, so that
+// no later session reads them otherwise. A TIMESTAMPTZ gets an offset. Under PostgreSQL's value rules, a word
+// such as 'today' becomes its present value.
+type TimeFixer struct {
+	session querybind.Session
+	now     *planner.Literal
+}
+
+// NewTimeFixer returns the TimeFixer of a session's present statement.
+func NewTimeFixer(ctx context.Context, s querybind.Session) TimeFixer {
+	return TimeFixer{s, querybind.NewClock(querybind.TransactionTime(ctx), nil).Now}
+}
+
+// Text replaces the constants in a text, which stands at an offset of the statement that the notes describe.
+func (f TimeFixer) Text(notes syntax.Notes, text string, offset int) string {
+	if len(notes.Times) == 0 {
+		return text
+	}
 	var out strings.Builder
 	copied, lexer := 0, sqllex.New(text)
 	for t := lexer.Next(); t.Kind != sqllex.EOF; {
@@ -26,15 +42,10 @@ func WithOffsets(bound *syntax.Reporter, text string, offset int, zone string) s
 		for t = lexer.Next(); first.Kind == sqllex.String && t.Kind == sqllex.String; t = lexer.Next() { // It goes on in another line.
 			end = t.End()
 		}
-		dt := bound.ConstantType(offset + first.Start)
-		if dt == nil || first.Kind != sqllex.String {
+		if first.Kind != sqllex.String {
 			continue
 		}
-		if leaf, _ := coltype.Leaf(dt); !typecheck.HasZone(leaf) {
-			continue
-		}
-		constant := text[first.Start:end]
-		if fixed := inUTC(constant, dt, zone); fixed != "" && inUTC(constant, dt, "Asia/Tokyo") != inUTC(constant, dt, "America/Lima") {
+		if fixed := f.Constant(notes.Times[offset+first.Start]); fixed != "" {
 			out.WriteString(text[copied:first.Start] + sqllex.QuoteString(fixed))
 			copied = end
 		}
@@ -42,18 +53,35 @@ func WithOffsets(bound *syntax.Reporter, text string, offset int, zone string) s
 	return out.String() + text[copied:]
 }
 
-// inUTC reads a quoted constant in a time zone, and prints it in UTC. It returns "" for a
-// word such as 'today', which has no fixed value.
-func inUTC(constant string, dt arrow.DataType, zone string) string {
-	_, n, err := querybind.ParseStored(constant)
+// Constant returns the text that replaces a constant, or "" if that stays.
+func (f TimeFixer) Constant(c syntax.TimeConstant) string {
+	switch {
+	case c.Type == nil, c.Relative && !f.session.PostgresValues:
+		return ""
+	case !c.Relative && f.read(c, "Asia/Tokyo", "") == f.read(c, "America/Lima", ""): // It has an offset.
+		return ""
+	}
+	return f.read(c, f.session.Zone, f.session.Zone)
+}
+
+// read reads a constant in one time zone and prints it in another, with at least 6 places. It returns "" for an
+// invalid constant, which the binder reports.
+func (f TimeFixer) read(c syntax.TimeConstant, zone, printed string) string {
+	leaf, dims := coltype.Leaf(c.Type)
+	if t, ok := leaf.(*arrow.TimestampType); ok {
+		leaf = &arrow.TimestampType{Unit: max(t.Unit, arrow.Microsecond), TimeZone: t.TimeZone}
+	}
+	report := syntax.NewReporter(&parse.Statement{})
+	types := typecheck.New(report, ir.NewBuilder(report), zone, nil)
+	types.Now = func(int32) planner.Expr { return f.now }
+	value, err := types.Convert(typecheck.UntypedString(c.Text), coltype.ArrayOf(leaf, dims))
 	if err != nil {
 		return ""
 	}
-	written := &planner.Literal{Value: n.GetAConst().GetSval().GetSval(), DataType: catalog.Text}
-	printed, err := ir.Evaluate(&planner.Cast{Arg: typecheck.CastIn(zone, written, dt), DataType: catalog.Text})
+	l, err := ir.Evaluate(typecheck.CastIn(printed, value, catalog.Text))
 	if err != nil {
 		return ""
 	}
-	text, _ := printed.Value.(string)
+	text, _ := l.Value.(string)
 	return text
 }

@@ -8,6 +8,7 @@ import (
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
 )
 
 const (
@@ -35,7 +36,8 @@ func FormatRowSecurity(t *catalog.Table, relation func(catalog.TableID) *catalog
 	}
 	condition := func(v *catalog.View) string {
 		text := conditionText(t, v, relation, object, func(t *catalog.Table) bool { return t.Temporary != nil }, func(*catalog.Object) bool { return false })
-		if v.NumericRules == catalog.PostgreSQLNumerics {
+		_, postgres := syntax.CutValueRules(v.Query)
+		if text = syntax.WithValueRules(text, postgres); v.NumericRules == catalog.PostgreSQLNumerics {
 			text = rulesOpen + catalog.NumericRulesSetting + "=" + v.NumericRules.String() + rulesClose + " " + text
 		}
 		return "(" + text + ")"
@@ -75,10 +77,11 @@ func (p PostgreSQL) PolicyCondition(t *catalog.Table, v *catalog.View) string {
 	if !enclosed(text) && !slices.Contains([]string{"true", "false"}, text) {
 		text = "(" + text + ")"
 	}
-	if !mayComputeDecimals(v) {
+	_, postgres := syntax.CutValueRules(v.Query)
+	if !postgres && !mayComputeDecimals(v) && !strings.Contains(v.Query, "~") {
 		return text
 	}
-	return withRules(querybind.Session{NumericRules: v.NumericRules}, text)
+	return withRules(querybind.Session{NumericRules: v.NumericRules}, syntax.WithValueRules(text, postgres))
 }
 
 // mayComputeDecimals reports whether the numeric rules could matter to a condition. They do not if it has no

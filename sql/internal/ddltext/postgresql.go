@@ -15,6 +15,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
@@ -101,7 +102,8 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	if err != nil {
 		return text
 	}
-	if value, ok := constantText(c, n); ok {
+	text, postgres := syntax.CutValueRules(text)
+	if value, ok := constantText(c, n); ok && !postgres {
 		return sqllex.QuoteString(value) + "::" + p.constantType(c)
 	}
 	draws := false
@@ -115,7 +117,7 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	if !isOperand(n) {
 		text = "(" + text + ")"
 	}
-	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, text, c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, syntax.WithValueRules(text, postgres), c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.DefaultValue(n, c)
 	})
 }

@@ -10,23 +10,40 @@ import (
 	"skein/exec"
 	"skein/planner"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
-// Stored SQL keeps the numeric rules and the time zone of the session that declared it. A dump runs in
+// Stored SQL keeps the numeric rules, the value rules and the time zone of the session that declared it. A dump runs in
 // one session with PostgreSQL's rules. A comment before the SQL therefore names the others, as in
 // /* skein: numeric_rules=skein time_zone=Europe/Berlin */. PostgreSQL can read such a dump too.
+// Skein's numeric rules imply its value rules, unless the comment names those.
 const (
 	rulesOpen  = "/* skein: "
 	rulesClose = " */"
+	valuesWord = "value_rules"
 	zoneWord   = "time_zone"
 )
 
-// withRules puts the comment before a text, unless the session is in UTC and has PostgreSQL's rules.
-func withRules(s querybind.Session, text string) string {
+// withRules is commented for a stored query. One that names no value rules gets those that its numeric rules imply.
+func withRules(s querybind.Session, stored string) string {
+	text, postgres := syntax.CutValueRules(stored)
+	s.PostgresValues = postgres || impliesPostgresValues(s)
+	return commented(s, text)
+}
+
+func impliesPostgresValues(s querybind.Session) bool {
+	return s.NumericRules == catalog.PostgreSQLNumerics
+}
+
+// commented puts the comment before a text, unless the session is in UTC and has PostgreSQL's rules.
+func commented(s querybind.Session, text string) string {
 	var words []string
 	if s.NumericRules != catalog.PostgreSQLNumerics {
 		words = append(words, catalog.NumericRulesSetting+"="+s.NumericRules.String())
+	}
+	if s.PostgresValues != impliesPostgresValues(s) {
+		words = append(words, valuesWord+"="+map[bool]string{false: "skein", true: "postgresql"}[s.PostgresValues])
 	}
 	if s.Zone != "" {
 		words = append(words, zoneWord+"="+s.Zone)
@@ -37,41 +54,52 @@ func withRules(s querybind.Session, text string) string {
 	return rulesOpen + strings.Join(words, " ") + rulesClose + " " + text
 }
 
-// withNeededRules is withRules for an expression, and leaves out what does not change its meaning.
+// withNeededRules is commented for a stored expression, and leaves out what does not change its meaning.
 func withNeededRules(s querybind.Session, text string, calls *catalog.Calls, bind func(*querybind.ExprBinder, *pgquery.Node) (planner.Expr, error)) string {
+	text, s.PostgresValues = syntax.CutValueRules(text)
 	means := func(other querybind.Session) bool {
 		if other == s {
 			return true
 		}
-		own, err := querybind.BindStored(context.Background(), s, text, calls, bind)
-		e, failed := querybind.BindStored(context.Background(), other, text, calls, bind)
+		own, err := querybind.BindStored(context.Background(), s, syntax.WithValueRules(text, s.PostgresValues), calls, bind)
+		e, failed := querybind.BindStored(context.Background(), other, syntax.WithValueRules(text, other.PostgresValues), calls, bind)
 		return err == nil && failed == nil && planner.EqualExpr(own, e)
 	}
 	for _, simpler := range []func(*querybind.Session){
 		func(s *querybind.Session) { s.NumericRules = catalog.PostgreSQLNumerics },
 		func(s *querybind.Session) { s.Zone = "" },
+		func(s *querybind.Session) { s.PostgresValues = impliesPostgresValues(*s) },
 	} {
 		other := s
 		if simpler(&other); means(other) {
 			s = other
 		}
 	}
-	return withRules(s, text)
+	return commented(s, text)
 }
 
 // SessionAt returns the session under which the SQL at an offset of a text is stored. That is s,
-// unless the comment stands before the SQL or its opening parentheses.
+// unless such comments stand before the SQL or its opening parentheses.
 func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Session, err error) {
 	before, closed := strings.CutSuffix(strings.TrimRight(text[:offset], "( \t\r\n"), rulesClose)
-	words, found := strings.CutPrefix(before[max(strings.LastIndex(before, "/*"), 0):], rulesOpen)
+	start := max(strings.LastIndex(before, "/*"), 0)
+	words, found := strings.CutPrefix(before[start:], rulesOpen)
 	if !closed || !found {
 		return s, nil
+	}
+	if s, err = SessionAt(text, start, s); err != nil {
+		return s, err
 	}
 	for _, word := range strings.Fields(words) {
 		switch name, value, _ := strings.Cut(word, "="); name {
 		case catalog.NumericRulesSetting:
 			if s.NumericRules, found = catalog.ParseNumericRules(value); !found {
 				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown numeric rules %q", value).WithHint("They are skein or postgresql.")
+			}
+			s.PostgresValues = s.PostgresValues && impliesPostgresValues(s)
+		case valuesWord:
+			if s.PostgresValues = value == "postgresql"; !s.PostgresValues && value != "skein" {
+				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown value rules %q", value).WithHint("They are skein or postgresql.")
 			}
 		case zoneWord:
 			if s.Zone, err = exec.CheckZone(value); err != nil {

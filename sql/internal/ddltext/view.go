@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/sql/internal/syntax"
 )
 
 // FormatViewQuery returns a query that has the result of a view, written with the
@@ -24,7 +25,8 @@ func onDefaultPath(t *catalog.Table) bool {
 func viewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table, bare func(*catalog.Table) bool) string {
 	query := currentQuery(v.View, relation, bare)
 	if list := viewColumnList(v); list != "" {
-		return "SELECT * FROM (" + query + ") AS " + QuoteIdent(v.Name) + list
+		text, postgres := syntax.CutValueRules(query)
+		return syntax.WithValueRules("SELECT * FROM ("+text+") AS "+QuoteIdent(v.Name)+list, postgres)
 	}
 	return query
 }

@@ -18,7 +18,10 @@ import (
 // registry. It returns nil for other calls.
 func (b *Binder) datetimeCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
 	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
-	var err error
+	err := b.postgresArguments(name, args, location)
+	if err != nil {
+		return nil, err
+	}
 	switch n := len(args); {
 	case name == "extract" && n == 2:
 		return b.extract(args, location)
@@ -42,7 +45,7 @@ func (b *Binder) datetimeCall(name string, args []planner.Expr, location int32) 
 	case name == "to_char" && n == 2 && args[0].Type().ID() == arrow.DATE32: // so that TZ and OF print the session's zone
 		args[0], err = b.types.Convert(args[0], catalog.TimestampTZ)
 	case name == "overlaps" && n == 4:
-		args, err = b.periods(args, location)
+		return b.overlaps(args, location)
 	case (name == "strptime" || name == "try_strptime") && n == 2:
 		if args[1], err = b.types.DefaultToText(args[1]); err == nil && readsZone(args[1]) {
 			args[1], err = b.types.Call(name, args, location)
@@ -83,6 +86,9 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 	if args[0], err = b.types.DefaultToText(args[0]); err != nil {
 		return nil, err
 	}
+	if lowerConstant(args[0]) == "julian" && args[1].Type().ID() == arrow.TIMESTAMP && b.FollowsPostgreSQL() {
+		return b.julianWithFraction(args[1], location)
+	}
 	if _, constant := args[1].(*planner.Literal); constant && lowerConstant(args[0]) == "epoch" {
 		wide, _ := b.types.Call("extract_epoch", args[1:], location) // The call below reports errors.
 		if l, ok := wide.(*planner.Literal); ok && l.Value != nil && !l.Value.(decimal128.Num).FitsInPrecision(18) {
@@ -104,8 +110,9 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 	return b.types.Convert(e, sqltype.IntegerDecimal(catalog.Integer)) // every whole field fits
 }
 
-// periods converts the operands of OVERLAPS to four bounds of one type.
-func (b *Binder) periods(args []planner.Expr, location int32) (_ []planner.Expr, err error) {
+// overlaps binds OVERLAPS as a call with four bounds of one type.
+func (b *Binder) overlaps(args []planner.Expr, location int32) (_ planner.Expr, err error) {
+	shared := b.types.Let()
 	for _, end := range []int{1, 3} {
 		if typecheck.IsUntyped(args[end-1]) && (typecheck.IsUntyped(args[3-end]) || args[end].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO) {
 			if args[end-1], err = b.types.Convert(args[end-1], catalog.TimestampTZ); err != nil {
@@ -113,11 +120,18 @@ func (b *Binder) periods(args []planner.Expr, location int32) (_ []planner.Expr,
 			}
 		}
 		if args[end].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO {
+			args[end-1] = shared.Share(args[end-1], 2)
 			if args[end], err = b.types.Operators.Arithmetic("+", args[end-1], args[end], location); err != nil {
 				return nil, err
 			}
 		}
 	}
-	args, _, err = b.types.Unify("OVERLAPS", args)
-	return args, err
+	if args, _, err = b.types.Unify("OVERLAPS", args); err != nil {
+		return nil, err
+	}
+	e, err := b.types.Call("overlaps", args, location)
+	if err != nil {
+		return nil, err
+	}
+	return shared.Around(e), nil
 }

@@ -76,6 +76,9 @@ func (b *Binder) numberSeries(count string, args []planner.Expr, dt arrow.DataTy
 
 // timeSeries builds the list of a series of timestamps.
 func (b *Binder) timeSeries(name string, args []planner.Expr, location int32) (_ planner.Expr, err error) {
+	if err := b.postgresArguments(name, args, location); err != nil {
+		return nil, err
+	}
 	if len(args) == 3 {
 		if typecheck.HasZone(args[0].Type()) || typecheck.HasZone(args[1].Type()) || typecheck.IsUntyped(args[0]) && typecheck.IsUntyped(args[1]) {
 			args = append(args, b.types.Zone())

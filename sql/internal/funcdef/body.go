@@ -22,6 +22,7 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 	s, as := b.Statement(), option(stmt.Options, "as")
 	strs := syntax.Strings(as.GetArg().GetList().GetItems())
 	var written string
+	session := b.Session
 	switch {
 	case (as == nil) == (stmt.SqlBody == nil) || len(strs) > 1:
 		return b.ErrorAt(sqlstate.InvalidFunction, -1, "a function needs exactly one body").WithHint("Write AS $$ query $$, RETURN expression, or BEGIN ATOMIC query; END.")
@@ -31,8 +32,8 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 		written = trimmed(strs[0])
 		o.Function.Body.Query = written
 		lexer := sqllex.New(strs[0])
-		session, err := ddltext.SessionAt(strs[0], lexer.Next().Start, b.Session)
-		if err != nil {
+		var err error
+		if session, err = ddltext.SessionAt(strs[0], lexer.Next().Start, session); err != nil {
 			return b.WithLocation(err, as.Location)
 		}
 		o.Function.Body.NumericRules = session.NumericRules
@@ -47,7 +48,7 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 	if as != nil { // As in PostgreSQL, RETURN and BEGIN ATOMIC are read on the session's path.
 		tables = b.onOwnPath(o.Function)
 	}
-	err := b.checkQuery(o, tables)
+	err := b.storeQuery(o, tables, session, as == nil)
 	if err == nil && as != nil { // What was trimmed may be an open comment.
 		written = strs[0]
 		_, err = parse.Parse(written)
@@ -62,20 +63,42 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 	return cause.At(s.Position(as.GetLocation())) // The string has escapes.
 }
 
+// storeQuery binds the body as it is written, and gives it the form that keeps its meaning. As in PostgreSQL, the
+// constants of a standard body are read now, and those of a quoted one by each call. Positions in errors are those of the written query.
+func (b Binder) storeQuery(o *catalog.Object, tables querybind.Catalog, session querybind.Session, standard bool) error {
+	body, written := &o.Function.Body, o.Function.Body.Query
+	body.Query = syntax.WithValueRules(written, session.PostgresValues)
+	comment := len(body.Query) - len(written)
+	notes, err := b.checkQuery(o, tables)
+	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Position > comment {
+		return cause.At(cause.Position - comment)
+	} else if err != nil {
+		return err
+	}
+	if standard {
+		written = ddltext.NewTimeFixer(b.Ctx, session).Text(notes, written, comment)
+	}
+	if stored := syntax.WithValueRules(written, session.PostgresValues && notes.NeedsRules); stored != body.Query {
+		body.Query, o.Function.Qualifiers = stored, nil
+		_, err = b.checkQuery(o, tables)
+	}
+	return err
+}
+
 // checkQuery binds the body. Positions in its errors are those of the stored query.
-func (b Binder) checkQuery(o *catalog.Object, tables querybind.Catalog) error {
+func (b Binder) checkQuery(o *catalog.Object, tables querybind.Catalog) (none syntax.Notes, _ error) {
 	statements, err := parse.Parse(o.Function.Body.Query)
 	switch {
 	case err != nil:
-		return err
+		return none, err
 	case len(statements) == 0:
-		return sqlstate.New(sqlstate.InvalidFunction, "the body of the function is empty")
+		return none, sqlstate.New(sqlstate.InvalidFunction, "the body of the function is empty")
 	case len(statements) > 1:
-		return b.Unsupported(-1, "a function with several statements").WithHint("The body is one query, which is inlined.")
+		return none, b.Unsupported(-1, "a function with several statements").WithHint("The body is one query, which is inlined.")
 	}
 	s := statements[0]
 	if s.Tree.GetSelectStmt() == nil || s.Describes != parse.Nothing || s.Verb != "" {
-		return b.Unsupported(-1, "a function whose body is not a query").WithHint("A function cannot change rows or definitions.")
+		return none, b.Unsupported(-1, "a function whose body is not a query").WithHint("A function cannot change rows or definitions.")
 	}
 	session := b.Session
 	session.NumericRules = o.Function.Body.NumericRules
@@ -86,9 +109,9 @@ func (b Binder) checkQuery(o *catalog.Object, tables querybind.Catalog) error {
 		slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](s.Tree), func(f *pgquery.FuncCall) bool {
 			return s.Position(f.Location) == cause.Position && syntax.Strings(f.Funcname)[len(f.Funcname)-1] == o.Name
 		}) {
-		return b.Unsupported(-1, "a recursive function").At(cause.Position).WithHint("Use WITH RECURSIVE in its body.")
+		return none, b.Unsupported(-1, "a recursive function").At(cause.Position).WithHint("Use WITH RECURSIVE in its body.")
 	}
-	return err
+	return checker.Entered, err
 }
 
 // standardBody returns RETURN with its expression, or what stands between BEGIN ATOMIC and END.

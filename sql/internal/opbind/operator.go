@@ -17,6 +17,9 @@ import (
 
 // Operator binds an operator expression of any kind.
 func (b *Binder) Operator(e *pgquery.A_Expr) (planner.Expr, error) {
+	if err := b.checkCollation(e); err != nil {
+		return nil, err
+	}
 	switch e.Kind {
 	case pgquery.A_Expr_Kind_AEXPR_OP:
 		return b.plainOperator(e)
@@ -37,6 +40,22 @@ func (b *Binder) Operator(e *pgquery.A_Expr) (planner.Expr, error) {
 		return b.similarTo(e)
 	}
 	return nil, b.Unsupported(e.Location, "this operator")
+}
+
+// checkCollation refuses the operators that would ignore the COLLATE clause of an operand.
+func (b *Binder) checkCollation(e *pgquery.A_Expr) error {
+	switch e.Name[len(e.Name)-1].GetString_().GetSval() {
+	case "~", "!~", "~*", "!~*":
+		if e.Kind != pgquery.A_Expr_Kind_AEXPR_SIMILAR {
+			return sqltype.CheckASCIIPattern(b.Reporter, e.Location, e.Lexpr, e.Rexpr)
+		}
+		return sqltype.CheckASCIIPattern(b.Reporter, e.Location, append([]*pgquery.Node{e.Lexpr}, e.Rexpr.GetFuncCall().GetArgs()...)...)
+	case "~~*", "!~~*":
+		if e.Kind != pgquery.A_Expr_Kind_AEXPR_ILIKE {
+			return sqltype.CheckASCIICase(b.Reporter, "this form of ILIKE", e.Location, e.Lexpr, e.Rexpr)
+		}
+	}
+	return nil
 }
 
 func (b *Binder) operatorName(e *pgquery.A_Expr) (string, error) {
@@ -164,7 +183,7 @@ func (b *Binder) between(e *pgquery.A_Expr) (planner.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if typecheck.IsUntyped(subject) {
+	if typecheck.IsUntyped(subject) && !b.readsTwice(subject, bounds[0], bounds[1]) {
 		for _, bound := range bounds {
 			if typecheck.IsUntyped(subject) && !typecheck.IsUntyped(bound) {
 				if subject, err = b.types.Infer(subject, bound.Type()); err != nil {
@@ -197,6 +216,11 @@ func (b *Binder) between(e *pgquery.A_Expr) (planner.Expr, error) {
 		op = "and"
 	}
 	return shared.Around(b.build.Combine(op, []planner.Expr{within, reverse}, e.Location)), nil
+}
+
+// readsTwice reports whether an untyped subject of BETWEEN takes the type of each bound in turn.
+func (b *Binder) readsTwice(subject, low, high planner.Expr) bool {
+	return !subject.Nullable() && !typecheck.IsUntyped(low) && !typecheck.IsUntyped(high) && !arrow.TypeEqual(low.Type(), high.Type()) && b.FollowsPostgreSQL()
 }
 
 // within is low <= e AND e <= high, or its negation.

@@ -80,7 +80,7 @@ func (b *Binder) similarTo(e *pgquery.A_Expr) (planner.Expr, error) {
 	if !sqltype.IsText(text.Type()) {
 		return nil, b.types.Operators.UndefinedOperator("SIMILAR TO", text.Type(), pattern.Type(), e.Location)
 	}
-	match, err := b.build.Predicate("similar to", e.Location, text.Nullable() || pattern.Nullable(), text, pattern)
+	match, err := b.build.Predicate(b.types.PatternFunction("similar to", []planner.Expr{text, pattern}), e.Location, text.Nullable() || pattern.Nullable(), text, pattern)
 	if err != nil || syntax.Strings(e.Name)[0] == "~" {
 		return match, err
 	}

@@ -98,6 +98,7 @@ func (c *Clause) entries(key Key) ([]Cell, error) {
 			if t.Name == "" { // The text of the value names a column, so it must not follow an enum's label.
 				for _, literal := range parse.FindAll[*pgquery.A_Const](value) {
 					c.report.NoteConstant(literal.Location, catalog.Text)
+					c.report.NoteTime(literal.Location, syntax.TimeConstant{})
 				}
 			}
 			kind := pgquery.A_Expr_Kind_AEXPR_NOT_DISTINCT

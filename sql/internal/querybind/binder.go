@@ -31,13 +31,14 @@ type Binder struct {
 	Build        *ir.Builder
 	Decorrelator *decorrelate.Decorrelator
 
-	CTEs    WithBinder
-	Joins   Joiner
-	Limits  LimitBinder
-	Files   FileBinder
-	History HistoryBinder
-	setOps  setOpBinder
-	budget  refBudget
+	CTEs     WithBinder
+	Joins    Joiner
+	Limits   LimitBinder
+	Files    FileBinder
+	History  HistoryBinder
+	setOps   setOpBinder
+	budget   refBudget
+	rowNames wholeRowNames
 
 	RowSecurity RowSecurity
 }
@@ -49,7 +50,7 @@ type queryBinder interface {
 
 // New returns a Binder for a statement. params are the declared types of its parameters.
 func New(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *Binder {
-	b := &Binder{Session: session}
+	b := &Binder{Session: session, rowNames: wholeRowNames{}}
 	scalar := newExprBinder(ctx, stmt, session, params, b.exprSubquery)
 	report, names, types, build := scalar.Reporter, scalar.names, scalar.types, scalar.build
 	b.Scalar, b.Resolver, b.Types, b.Build = scalar, names, types, build
@@ -103,6 +104,8 @@ type Session struct {
 	NoDivisionNotice bool
 	// PostgreSQL says that the client speaks PostgreSQL's protocol.
 	PostgreSQL bool
+	// PostgresValues says that the statement's own text has PostgreSQL's value rules. Stored SQL has its own.
+	PostgresValues bool
 	// NoCopyHeader turns the default of HEADER off, for COPY TO a CSV file.
 	NoCopyHeader bool
 	// NoRowSecurity makes a statement fail if policies would apply to it.

@@ -273,7 +273,7 @@ func (b *ExprBinder) nullTest(t *pgquery.NullTest, c *ExprContext) (planner.Expr
 	if t.Nulltesttype == pgquery.NullTestType_IS_NOT_NULL {
 		name, ofRow = "is not null", "fields_not_null"
 	}
-	if b.types.Constructors.IsRow(arg) {
+	if b.types.Constructors.TestsFields(arg) {
 		name = ofRow
 	}
 	return b.build.Predicate(name, t.Location, false, arg)

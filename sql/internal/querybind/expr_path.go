@@ -2,6 +2,7 @@ package querybind
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -84,6 +85,9 @@ func (b *ExprBinder) wholeRow(name []string, s *Scope, f *frame, location int32)
 	if err != nil || !r.nullExtended {
 		return row, err
 	}
+	if present, ok := presenceOf(r, s); ok {
+		values = []planner.Expr{b.Columns.Column(present, location)}
+	}
 	return b.At(typecheck.NullWith(row, values...), location), nil
 }
 
@@ -120,7 +124,34 @@ func fieldsOf(e planner.Expr, name string) (fields []Target) {
 
 // indirection binds an expression followed by subscripts and field names.
 func (b *ExprBinder) indirection(n *pgquery.A_Indirection, c *ExprContext) (planner.Expr, error) {
-	e, err := b.Expr(n.Arg, c)
+	e, err := b.parted(n, c)
+	if err != nil || e.Type().ID() != arrow.LIST {
+		return e, err
+	}
+	subscripts := 0
+	for _, step := range slices.Backward(n.Indirection) {
+		index := step.GetAIndices()
+		if index.GetIsSlice() {
+			return e, nil
+		} else if index == nil || index.Uidx.GetAConst().GetSval() != nil { // a field
+			break
+		}
+		subscripts++
+	}
+	if subscripts > 0 && b.FollowsPostgreSQL() { // PostgreSQL returns NULL.
+		return nil, b.Unsupported(b.LocationOf(e), "an element of an array with fewer subscripts than dimensions").
+			WithHint("Write one subscript for each dimension, a slice such as a[1:1], or list_extract(a, 1) for the subarray.")
+	}
+	return e, nil
+}
+
+// parted is indirection for any number of subscripts.
+func (b *ExprBinder) parted(n *pgquery.A_Indirection, c *ExprContext) (e planner.Expr, err error) {
+	if inner := n.Arg.GetAIndirection(); inner != nil {
+		e, err = b.parted(inner, c)
+	} else {
+		e, err = b.Expr(n.Arg, c)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package querybind
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -48,6 +49,11 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 		return e, cmp.Or(err, b.OnlyFields(f, "funcname", "args"))
 	}
 	e, err := b.funcCall(f, c)
+	if err == nil && name == "initcap" {
+		err = sqltype.CheckASCIICase(b.Reporter, name, f.Location, f.Args...)
+	} else if err == nil && (strings.HasPrefix(name, "regexp_") || name == "substring" && len(f.Args) > 1 && f.Args[1].GetAConst().GetSval() != nil) {
+		err = sqltype.CheckASCIIPattern(b.Reporter, f.Location, f.Args...)
+	}
 	switch fn := scalar.Lookup(name); {
 	case err != nil:
 		return nil, err

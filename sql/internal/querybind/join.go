@@ -55,5 +55,6 @@ func (b *Binder) joinEntries(j *pgquery.JoinExpr, before *Source) (*Source, erro
 		return b.semiJoin(semi, left, j)
 	}
 	b.noteJoinKindAsAlias(j, left)
+	left, right = markPresence(b, kind, left, right)
 	return b.Joins.joinSources(kind, left, right, j)
 }

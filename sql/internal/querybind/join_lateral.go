@@ -63,6 +63,7 @@ func (b *Binder) lateral(kind planner.JoinKind, left *Source, n *pgquery.Node, j
 	if err != nil {
 		return nil, err
 	}
+	left, right = markPresence(b, kind, left, right)
 	if !decorrelate.Correlated(out.Node) {
 		return b.Joins.joinSources(kind, left, right, j)
 	}

@@ -110,7 +110,9 @@ func (b *ExprBinder) CheckCondition(n *pgquery.Node, t *catalog.Table) (planner.
 
 // IndexExpr binds a part of an index's key, or its predicate.
 func (b *ExprBinder) IndexExpr(n *pgquery.Node, t *catalog.Table, predicate bool) (planner.Expr, error) {
+	b.InIndex = true
 	e, err := b.storedExpr(n, RowContext(t, "an index"))
+	b.InIndex = false
 	if err == nil && predicate {
 		e, err = b.types.ToBoolean(e, "WHERE")
 	} else if err == nil {

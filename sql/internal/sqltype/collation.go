@@ -3,11 +3,13 @@ package sqltype
 import (
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/exec/regex"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -62,6 +64,31 @@ func CasesASCII(n *pgquery.Node) bool {
 		operands = e.MinMaxExpr.Args
 	}
 	return slices.ContainsFunc(operands, CasesASCII)
+}
+
+// CheckASCIICase refuses an operation that would handle all of Unicode, although COLLATE gives one of its operands a
+// collation in which only ASCII has letters. That happens only under PostgreSQL's value rules.
+func CheckASCIICase(r *syntax.Reporter, what string, location int32, operands ...*pgquery.Node) error {
+	if !slices.ContainsFunc(operands, CasesASCII) || !r.FollowsPostgreSQL() {
+		return nil
+	}
+	return r.Unsupported(location, "%s in a collation that has only the letters of ASCII", what).
+		WithHint("Remove the COLLATE clause, or write the letters out, as in [A-Za-z].")
+}
+
+// CheckASCIIPattern is CheckASCIICase for an operation on a regular expression. It accepts a constant
+// pattern of ASCII characters without classes, which matches alike in all collations.
+func CheckASCIIPattern(r *syntax.Reporter, location int32, operands ...*pgquery.Node) error {
+	if len(operands) > 1 {
+		pattern := operands[1]
+		if clause := pattern.GetCollateClause(); clause != nil {
+			pattern = clause.Arg
+		}
+		if text := pattern.GetAConst().GetSval(); text != nil && regex.MatchesAlike(text.Sval) && len(text.Sval) == utf8.RuneCountInString(text.Sval) {
+			return nil
+		}
+	}
+	return CheckASCIICase(r, "this regular expression", location, operands...)
 }
 
 // InASCIICase returns the call that converts the ASCII letters of a text to upper or lower case.

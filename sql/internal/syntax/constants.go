@@ -26,9 +26,6 @@ func (r *Reporter) NoteConstant(location int32, dt arrow.DataType) {
 	r.constants[offset] = dt
 }
 
-// ConstantType returns the type as which the string at an offset of the text is read, or nil.
-func (r *Reporter) ConstantType(offset int) arrow.DataType { return r.constants[offset] }
-
 // EnumConstant returns the enum type as whose value or array the string at an offset of the text is
 // read, and the dimensions of the array. It returns nil if the string has any other use.
 func (r *Reporter) EnumConstant(offset int) (_ *coltype.EnumType, dims int) {

@@ -24,6 +24,13 @@ type Reporter struct {
 	// OnNewForm, unless nil, learns of each call of NoteNewForm.
 	OnNewForm func()
 
+	// PostgresValues says that the text has PostgreSQL's value rules. The binder asks FollowsPostgreSQL.
+	PostgresValues bool
+	// InIndex says that an expression of an index is being bound, which must not depend on the time zone.
+	InIndex bool
+	// Notes describe the text so far. Entered describes the statement of the last Enter, after it is left.
+	Notes, Entered Notes
+
 	stmt *parse.Statement
 	loc  map[planner.Expr]int32
 	// constants has the types of strings by their offsets, or is nil.
@@ -32,7 +39,7 @@ type Reporter struct {
 
 // NewReporter returns a Reporter for stmt.
 func NewReporter(stmt *parse.Statement) *Reporter {
-	return &Reporter{stmt: stmt, loc: make(map[planner.Expr]int32)}
+	return &Reporter{stmt: stmt, loc: make(map[planner.Expr]int32), PostgresValues: storedUnderPostgres(stmt.Text)}
 }
 
 // Statement returns the statement that locations refer to.
@@ -43,7 +50,10 @@ func (r *Reporter) Enter(stmt *parse.Statement) (leave func()) {
 	outer := *r
 	*r = *NewReporter(stmt)
 	r.FindType, r.Inspect, r.OnNewForm = outer.FindType, outer.Inspect, outer.OnNewForm
-	return func() { *r = outer }
+	return func() {
+		outer.Entered = r.Notes
+		*r = outer
+	}
 }
 
 // ErrorAt returns an error at a location.

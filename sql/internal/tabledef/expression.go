@@ -72,14 +72,14 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 		return d, err
 	}
 	column.NumericRules = catalog.SkeinNumerics
-	e, err := b.scalar.DefaultValue(n, column)
+	n, e, err := b.bindDefinition(n, func(n *pgquery.Node) (planner.Expr, error) { return b.scalar.DefaultValue(n, column) })
 	if err != nil {
 		return d, err
 	}
 	if d.calls, err = b.calls(inDefault, false, n); err != nil {
 		return d, err
 	}
-	if d.calls == nil && !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) {
+	if d.calls == nil && !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) && !b.followsWriter(n, column) {
 		l, err := ir.Evaluate(e)
 		if err != nil {
 			return d, b.WithLocation(err, syntax.Location(n))
@@ -105,6 +105,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 	b.markEnums(n)
 	b.qualifyCalls(n)
 	d.text, err = parse.FormatExpr(n)
+	d.text = b.Stored(d.text)
 	return d, err
 }
 
@@ -127,7 +128,7 @@ func (c *creation) rowSQL(n *pgquery.Node) (text string, ids []int, err error) {
 	c.markEnums(n)
 	c.qualifyCalls(n)
 	text, err = parse.FormatExpr(n)
-	return text, ids, err
+	return c.Stored(text), ids, err
 }
 
 // renameIn replaces a column's name in a stored expression, which may be "". found
@@ -145,7 +146,7 @@ func renameIn(text, from, to string) (renamed string, found bool, err error) {
 			name.Sval, found = to, true
 		}
 	}
-	renamed, err = parse.FormatExpr(n)
+	renamed, err = formatLike(n, text)
 	return renamed, found, err
 }
 
@@ -155,7 +156,9 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 	if err := c.selfContained(n, what); err != nil {
 		return err
 	}
-	e, err := c.scalar.ColumnValue(n, column, querybind.RowContext(c.table, what))
+	n, e, err := c.bindDefinition(n, func(n *pgquery.Node) (planner.Expr, error) {
+		return c.scalar.ColumnValue(n, column, querybind.RowContext(c.table, what))
+	})
 	if err != nil {
 		return err
 	}
@@ -188,7 +191,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	); err != nil {
 		return "", err
 	}
-	e, err := c.scalar.CheckCondition(k.RawExpr, c.table)
+	n, e, err := c.bindDefinition(k.RawExpr, func(n *pgquery.Node) (planner.Expr, error) { return c.scalar.CheckCondition(n, c.table) })
 	if err != nil {
 		return "", err
 	}
@@ -203,7 +206,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	if check.Calls, err = c.calls("a CHECK constraint", false, k.RawExpr); err != nil {
 		return "", err
 	}
-	if check.Expr, check.Columns, err = c.rowSQL(k.RawExpr); err != nil {
+	if check.Expr, check.Columns, err = c.rowSQL(n); err != nil {
 		return "", err
 	}
 	if check.Name == "" {

@@ -90,7 +90,7 @@ func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (c
 	var exprs []*pgquery.Node
 	store := func(n *pgquery.Node, predicate bool) (string, error) {
 		exprs = append(exprs, n)
-		e, err := c.immutable(n, predicate)
+		n, e, err := c.bindDefinition(n, func(n *pgquery.Node) (planner.Expr, error) { return c.immutable(n, predicate) })
 		if err != nil {
 			return "", err
 		}

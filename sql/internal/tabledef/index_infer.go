@@ -9,6 +9,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
@@ -46,7 +47,9 @@ func (b *Binder) InferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	}
 	bound := map[string]BoundIndex{}
 	for _, x := range candidates {
-		own, err := BindIndex(b.scalar.Ctx, t, x)
+		// The clause repeats the text of an index, whichever value rules that has.
+		alike, _ := x.Rewritten(func(text string) (string, error) { return syntax.WithValueRules(text, b.PostgresValues), nil })
+		own, err := BindIndex(b.scalar.Ctx, t, alike)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -255,7 +255,7 @@ func (p *restorer) renamed(from origin, text string) (string, error) {
 			name.Sval = p.table.Columns[from.at(from.ColumnID(at))].Name
 		}
 	}
-	return parse.FormatExpr(n)
+	return formatLike(n, text)
 }
 
 func (p *restorer) takeIndex(from origin, x catalog.Index, wanted func(ids []int) bool) {

@@ -98,7 +98,7 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		return e, err
 	}
 	e := c.report.At(&planner.Call{
-		Func: signature.Name, Args: converted, DataType: signature.Result,
+		Func: c.PatternFunction(signature.Name, converted), Args: converted, DataType: signature.Result,
 		Null: callNullable(signature, converted),
 	}, location)
 	if constant && signature.Volatility == exec.Immutable {

@@ -47,6 +47,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 	}
 	common = c.commonWithStrings(c.commonBeyondNanoseconds(adjust(common), exprs), exprs)
 	common = commonAlias(common, exprs)
+	c.Constructors.noteCommon(common, exprs)
 	widens := common.ID() == arrow.FLOAT64 && c.reals.commonIsReal(exprs)
 	if widens && c.Decimals.Rules == catalog.PostgreSQLNumerics {
 		common, widens = catalog.Real, false
@@ -122,6 +123,9 @@ func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, 
 			WithHint("Cast the expression, as in CAST(... AS %s).", catalog.TypeName(column.Type))
 	}
 	e, err := c.Places.assigned(e, column)
+	if err == nil {
+		e, err = c.roundedTime(e, column.Type, column.Declared)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +197,10 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 			return nil, err
 		}
 	}
-	converted, err := c.Convert(e, dt)
+	converted, err := c.roundedForCast(e, dt, t.Declared)
+	if err == nil {
+		converted, err = c.Convert(converted, dt)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -20,10 +20,13 @@ type Constructors struct {
 	cast   func(e planner.Expr, dt arrow.DataType, location int32) planner.Expr
 	rows   map[planner.Expr][]planner.Expr // the fields of each row constructor, as written
 	nested map[planner.Expr]bool           // the struct literals and the empty lists
+	// rowTypes has the types of the row constructors and whole rows. A column of a subquery has the very type of its expression.
+	rowTypes map[arrow.DataType]bool
 }
 
 func (c *Constructors) markNested(e planner.Expr) planner.Expr {
 	c.nested[e] = true
+	delete(c.rowTypes, e.Type())
 	return e
 }
 
@@ -37,6 +40,45 @@ func (c *Constructors) IsRow(e planner.Expr) bool {
 		e = extended.Else
 	}
 	return c.rows[e] != nil && !c.nested[e]
+}
+
+func (c *Constructors) markRowType(dt arrow.DataType) {
+	if c.rowTypes == nil {
+		c.rowTypes = map[arrow.DataType]bool{}
+	}
+	c.rowTypes[dt] = true
+}
+
+// TestsFields reports whether IS NULL tests the fields of e, and not its value. Under PostgreSQL's value
+// rules, it also does so for a row that a subquery returns.
+func (c *Constructors) TestsFields(e planner.Expr) bool {
+	return c.IsRow(e) || c.rowTypes[e.Type()] && c.report.FollowsPostgreSQL()
+}
+
+// rowsByPosition gives whole rows the field names of the first one, where their own names would move a field.
+// That happens only under PostgreSQL's value rules.
+func (c *Constructors) rowsByPosition(exprs []planner.Expr) []planner.Expr {
+	at := slices.IndexFunc(exprs, func(e planner.Expr) bool { return c.rowTypes[e.Type()] })
+	if at < 0 {
+		return exprs
+	}
+	first, out := exprs[at].Type().(*arrow.StructType), slices.Clone(exprs)
+	for i, e := range exprs {
+		if !c.rowTypes[e.Type()] || len(coltype.Parts(e.Type())) != first.NumFields() || pairsByPosition(first, e.Type()) || !c.report.FollowsPostgreSQL() {
+			continue
+		}
+		out[i] = c.report.At(renameFields(renameFields(e, constructorField), func(k int) string { return first.Field(k).Name }), c.report.LocationOf(e))
+	}
+	return out
+}
+
+// renameFields casts a row to a type with other field names.
+func renameFields(row planner.Expr, name func(i int) string) planner.Expr {
+	fields := row.Type().(*arrow.StructType).Fields()
+	for i := range fields {
+		fields[i].Name = name(i)
+	}
+	return CastIfNeeded(row, arrow.StructOf(fields...))
 }
 
 // retypeRow gives the untyped fields of a row constructor the types of the fields of dt.
@@ -77,6 +119,7 @@ func (c *Constructors) retypeRow(e planner.Expr, dt arrow.DataType) planner.Expr
 // retypeRows lets row constructors take the types of their untyped fields from the other
 // expressions.
 func (c *Constructors) retypeRows(exprs ...planner.Expr) []planner.Expr {
+	exprs = c.rowsByPosition(exprs)
 	var model arrow.DataType
 	for _, e := range exprs {
 		if e.Type().ID() != arrow.STRUCT {
@@ -115,11 +158,7 @@ func (c *Constructors) byPosition(left, right planner.Expr) planner.Expr {
 	if !c.IsRow(left) || !c.IsRow(right) || pairsByPosition(left.Type(), right.Type()) {
 		return right
 	}
-	fields := right.Type().(*arrow.StructType).Fields()
-	for i := range fields {
-		fields[i].Name = constructorField(i)
-	}
-	return CastIfNeeded(right, arrow.StructOf(fields...))
+	return renameFields(right, constructorField)
 }
 
 // checkStructLiterals refuses to combine a struct literal with a struct of other field names. They
@@ -160,4 +199,12 @@ func sameFieldNames(a, b arrow.DataType) bool {
 		_, found := other.FieldIdx(f.Name)
 		return !found
 	})
+}
+
+// noteCommon records that the common type of some expressions is that of a row, if one of them has such a type.
+func (c *Constructors) noteCommon(common arrow.DataType, exprs []planner.Expr) {
+	if common.ID() == arrow.STRUCT && slices.ContainsFunc(exprs, func(e planner.Expr) bool { return c.rowTypes[e.Type()] }) &&
+		!slices.ContainsFunc(exprs, func(e planner.Expr) bool { return e.Type() == common }) {
+		c.markRowType(common)
+	}
 }

@@ -6,9 +6,11 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
 )
 
 // castToIntervalFields casts to an interval with fields or a precision. The fields also
@@ -37,22 +39,32 @@ func (c *Checker) castToIntervalFields(e planner.Expr, t sqltype.Type, location 
 
 var relativeDays = map[string]int64{"yesterday": -1, "today": 0, "tomorrow": 1}
 
+// relativeParts splits a string such as 'now' or 'tomorrow 09:00'. It reports false for others, and for other types than those of dates and times.
+func relativeParts(text string, dt arrow.DataType) (word, clock string, ok bool) {
+	if id := dt.ID(); id != arrow.DATE32 && id != arrow.TIMESTAMP && id != arrow.TIME64 {
+		return "", "", false
+	}
+	word, clock, _ = strings.Cut(strings.ToLower(strings.TrimSpace(text)), " ")
+	_, day := relativeDays[word]
+	return word, clock, word == "now" && clock == "" || day && dt.ID() != arrow.TIME64 && strings.Trim(clock, "0123456789:. apm") == ""
+}
+
 // relativeTime binds a string such as 'now' or 'tomorrow 09:00' to the time of execution,
 // so that cached plans stay right. It returns nil for other strings and types.
+// It also notes each string whose value depends on the session.
 func (c *Checker) relativeTime(text string, dt arrow.DataType, location int32) (planner.Expr, error) {
-	if id := dt.ID(); c.Now == nil || id != arrow.DATE32 && id != arrow.TIMESTAMP && id != arrow.TIME64 {
+	word, clock, relative := relativeParts(text, dt)
+	if leaf, _ := coltype.Leaf(dt); relative || HasZone(leaf) {
+		c.report.NoteTime(location, syntax.TimeConstant{Text: text, Type: dt, Relative: relative})
+	}
+	if !relative || c.Now == nil {
 		return nil, nil
 	}
-	word, clock, _ := strings.Cut(strings.ToLower(strings.TrimSpace(text)), " ")
-	if word == "now" && clock == "" {
+	if word == "now" {
 		return c.Convert(c.Now(location), dt)
 	}
-	days, ok := relativeDays[word]
-	if !ok || dt.ID() == arrow.TIME64 || strings.Trim(clock, "0123456789:. apm") != "" {
-		return nil, nil
-	}
 	today := c.Cast(c.Now(location), catalog.Date, location)
-	e, err := c.Call("+", []planner.Expr{today, &planner.Literal{Value: days, DataType: catalog.Integer}}, location)
+	e, err := c.Call("+", []planner.Expr{today, &planner.Literal{Value: relativeDays[word], DataType: catalog.Integer}}, location)
 	if err == nil && clock != "" {
 		var at planner.Expr
 		if at, err = c.Convert(c.report.At(&untyped{text: clock}, location), catalog.Time); err == nil {

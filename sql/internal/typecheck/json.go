@@ -40,7 +40,11 @@ func (c *Checker) jsonPathArguments(function string, args []planner.Expr) error 
 		args[len(args)-1] = c.Zone()
 	}
 	if path, ok := args[0].(*planner.Literal); ok && path.Value != nil {
-		_, err := jsonpath.Parse(path.Value.(string))
+		text := path.Value.(string)
+		if strings.Contains(text, "like_regex") && strings.Contains(strings.ToLower(text), `\\b`) && c.report.FollowsPostgreSQL() {
+			return c.report.Unsupported(c.report.LocationOf(path), `\b or \B in like_regex`).WithHint(`Write \y for a word boundary, or \x08 for a backspace.`)
+		}
+		_, err := jsonpath.Parse(text)
 		return c.report.WithLocation(err, c.report.LocationOf(path))
 	}
 	return nil

@@ -39,7 +39,10 @@ func (c *Checker) castToArray(e planner.Expr, t sqltype.Type, location int32) (p
 	if !IsUntyped(e) && !exec.CanCast(e.Type(), dt, true) {
 		return nil, c.report.ErrorAt(sqlstate.CannotCoerce, location, "type %s cannot be cast to %s", catalog.TypeName(e.Type()), catalog.TypeName(dt))
 	}
-	e, err := c.Convert(e, dt)
+	e, err := c.roundedForCast(e, dt, t.Declared)
+	if err == nil {
+		e, err = c.Convert(e, dt)
+	}
 	if err != nil || t.MaxLength == 0 {
 		return e, err
 	}

@@ -34,6 +34,7 @@ func (c *Checker) Row(values []planner.Expr, names []string, location int32) (pl
 		return nil, c.report.ErrorAt(sqlstate.ProgramLimitExceeded, location, "the row has more than %d fields or %d levels of nesting", maxRowFields, maxRowDepth)
 	}
 	c.Constructors.rows[row] = values
+	c.Constructors.markRowType(row.DataType)
 	return c.report.At(row, location), nil
 }
 

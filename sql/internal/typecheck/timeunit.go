@@ -57,10 +57,19 @@ func (c *Checker) exceedsNanoseconds(e planner.Expr, dt arrow.DataType) bool {
 }
 
 // withMicroseconds converts the timestamps among the arguments of a call to microseconds,
-// if its result would drop digits of a constant argument. It returns nil otherwise.
+// if its result would drop digits of a constant argument. Under PostgreSQL's value rules, it
+// also does so for an interval that is not constant. It returns nil otherwise.
 func (c *Checker) withMicroseconds(result arrow.DataType, args []planner.Expr) (widened []planner.Expr, err error) {
 	out, ok := result.(*arrow.TimestampType)
-	if !ok || out.Unit >= arrow.Microsecond || !slices.ContainsFunc(args, func(e planner.Expr) bool { return finerThan(e, out.Unit) }) {
+	if !ok || out.Unit >= arrow.Microsecond {
+		return nil, nil
+	}
+	computedInterval := func(e planner.Expr) bool {
+		_, constant := e.(*planner.Literal)
+		return !constant && e.Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO
+	}
+	if !slices.ContainsFunc(args, func(e planner.Expr) bool { return finerThan(e, out.Unit) }) &&
+		!(slices.ContainsFunc(args, computedInterval) && c.report.FollowsPostgreSQL()) {
 		return nil, nil
 	}
 	for i, e := range args {

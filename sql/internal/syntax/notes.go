@@ -1,0 +1,41 @@
+package syntax
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+)
+
+// Notes say how the meaning of a bound text depends on its session. A definition needs them to keep that meaning.
+type Notes struct {
+	// NeedsRules says that the text means something else under the other value rules.
+	NeedsRules bool
+	// Times has the strings whose values may depend on the time zone or the clock, by their offsets.
+	Times map[int]TimeConstant
+}
+
+// TimeConstant is a string that is read as a date or a time, or as an array of them. The zero value must stay as it is written.
+type TimeConstant struct {
+	Text string
+	Type arrow.DataType
+	// Relative says that Text is a word such as now or today.
+	Relative bool
+}
+
+// NoteTime records the string at a location. A word that is read as several types counts as a TIMESTAMPTZ,
+// whose text all of them can read.
+func (r *Reporter) NoteTime(location int32, c TimeConstant) {
+	if location < 0 {
+		return
+	}
+	offset := r.stmt.Offset(location)
+	switch known, ok := r.Notes.Times[offset]; {
+	case ok && known.Type == nil:
+		return
+	case ok && c.Relative && !arrow.TypeEqual(known.Type, c.Type):
+		c.Type = catalog.TimestampTZ
+	case r.Notes.Times == nil:
+		r.Notes.Times = map[int]TimeConstant{}
+	}
+	r.Notes.Times[offset] = c
+}

@@ -1,0 +1,70 @@
+package tabledef
+
+import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ddltext"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
+	"skein/sql/parse"
+)
+
+// bindDefinition binds an expression that is going to be stored, under the value rules that it will have. It
+// returns the expression with fixed time constants. Until the next call, Stored describes that expression.
+func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (planner.Expr, error)) (*pgquery.Node, planner.Expr, error) {
+	session, err := b.sessionOf(n)
+	if err != nil {
+		return nil, nil, err
+	}
+	b.PostgresValues, b.Notes.NeedsRules = session.PostgresValues, false
+	e, err := bind(n)
+	if len(b.Notes.Times) == 0 {
+		return n, e, err
+	}
+	n = proto.CloneOf(n)
+	fixer := ddltext.NewTimeFixer(b.scalar.Ctx, session)
+	for _, constant := range parse.FindAll[*pgquery.A_Const](n) {
+		if text := constant.GetSval(); text != nil && constant.Location >= 0 {
+			if fixed := fixer.Constant(b.Notes.Times[b.Statement().Offset(constant.Location)]); fixed != "" {
+				text.Sval = fixed
+			}
+		}
+	}
+	e, err = bind(n) // The first attempt may have failed only because it read the clock.
+	return n, e, err
+}
+
+// followsWriter reports whether a default without variables is still computed by each write. PostgreSQL
+// converts between local times and instants in the writer's time zone.
+func (b *Binder) followsWriter(n *pgquery.Node, column *catalog.Column) bool {
+	if !b.PostgresValues || n.GetAConst() != nil {
+		return false
+	}
+	text, err := parse.FormatExpr(n)
+	if err != nil { // Only the value of such an expression can be stored.
+		return false
+	}
+	trial := *column
+	trial.Default, trial.NumericRules = syntax.WithValueRules(text, true), b.session.NumericRules
+	var values []planner.Expr
+	for _, zone := range []string{"Pacific/Kiritimati", "Pacific/Pago_Pago", "Europe/Berlin"} {
+		value, err := querybind.StoredDefault(b.scalar.Ctx, querybind.Session{Zone: zone}, &trial)
+		if err != nil {
+			return false
+		}
+		if values = append(values, value); !planner.EqualExpr(value, values[0]) {
+			return b.FollowsPostgreSQL()
+		}
+	}
+	return false
+}
+
+// formatLike returns the SQL of an expression with the value rules of a stored one.
+func formatLike(n *pgquery.Node, stored string) (string, error) {
+	_, postgres := syntax.CutValueRules(stored)
+	text, err := parse.FormatExpr(n)
+	return syntax.WithValueRules(text, postgres), err
+}
