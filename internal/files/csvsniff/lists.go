@@ -33,7 +33,7 @@ func ListAbove(text []byte, given Given, start Start) (line int64, continues boo
 	t := &titles{reading: r, sniffer: s, bold: start.Bold}
 	line = t.firstListed()
 	first, own := &r.rows[0], &r.rows[r.start]
-	return line, line > 0 && !t.hasEvidence() && first.filled == 1 && s.namesColumn(first.value()) && !r.rows[1].afterBlank &&
+	return line, line > 0 && t.evidence() == 0 && first.filled == 1 && s.namesColumn(first.value()) && !r.rows[1].afterBlank &&
 		own.families[first.used-1] != textcol.Missing && !t.namedByHeader(first.used-1)
 }
 
@@ -49,7 +49,8 @@ const longList = 3
 
 // firstListed returns the line of a row with one value that may be data, or 0.
 func (t *titles) firstListed() int64 {
-	evidence, single := t.hasEvidence(), t.table.columns == 1
+	signs := t.evidence()
+	evidence, single := signs > 0, t.table.columns == 1
 	apart, alike, run := t.rows[t.start].afterBlank, 0, 0
 	for i := range t.rows[:t.start] {
 		o := &t.rows[i]
@@ -76,7 +77,7 @@ func (t *titles) firstListed() int64 {
 			if like && (!apart || i > 0 || typed) {
 				return o.line
 			}
-		case t.bold || t.namedByHeader(field) && (!single || t.table.family(t.start, field) > textcol.Text):
+		case t.bold, signs > 1, t.namedByHeader(field) && (!single || t.table.family(t.start, field) > textcol.Text):
 		case !evidence && !apart && !o.isHeadline(), alike > 0 && (!apart || !evidence || single), alike > 1:
 			return o.line
 		}
@@ -84,11 +85,18 @@ func (t *titles) firstListed() int64 {
 	return 0
 }
 
-// hasEvidence reports whether anything but its place shows that the first row of the table is its header.
-func (t *titles) hasEvidence() bool {
-	header, _ := t.table.votes(t.start)
-	return t.header && (t.bold || header > 0 || t.table.naming(t.start) > 0 || slices.ContainsFunc(t.rows[t.start].fields, t.sniffer.isColumn) ||
-		slices.Max(t.rows[t.start].families) > textcol.Text)
+// evidence counts the signs, other than its place, that the first row of the table is its header.
+func (t *titles) evidence() int {
+	own := &t.rows[t.start]
+	if !t.header {
+		return 0
+	}
+	signs, _ := t.table.votes(t.start)
+	signs += countFunc(own.fields, func(name string) bool { return t.sniffer.namesColumn(strings.TrimSpace(name)) })
+	if t.bold || slices.Max(own.families) > textcol.Text { // Numbers are names only by rules of their own.
+		signs++
+	}
+	return signs
 }
 
 // namedByHeader reports whether the header's field is evidently no value of its column.
