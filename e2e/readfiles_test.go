@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -217,6 +218,12 @@ func TestStatementsSeeChangedFiles(t *testing.T) {
 	put("in/a.csv", []byte("n,x\n3,4\n"))
 	expect("2, 3,4", 2)
 	q.fails("TABLE v", "42P17", "no longer have the columns")
+
+	for _, file := range [][2]string{{"n,x\n5,6\n", "2, 5,6"}, {"x;n\n7;8\n", "7,8 ,2"}} { // of equal size and time
+		put("in/a.csv", []byte(file[0]))
+		harness.NoError(t, os.Chtimes(filepath.Join(root, "in/a.csv"), time.Time{}, time.Unix(1.7e9, 0)))
+		expect(file[1], 2)
+	}
 }
 
 func TestCopyFrom(t *testing.T) {
