@@ -322,8 +322,8 @@ def test_privileges(db, t):
 def test_read_only(db, t, start):
     db.execute(t.copy(1))
     export = f"COPY (SELECT 1 id) TO 'exported/{t.name}' (FORMAT iceberg"
-    assert "25006" not in db.cli("sql", "-c", f"{start}; {export})").stderr
-    for write in t.copy(2), f"{export}, OVERWRITE)":
+    db.execute(f"{export})")
+    for write in t.copy(2), f"{export})", f"{export}, OVERWRITE)":
         assert "25006" in db.cli("sql", "-c", f"{start}; {write}").stderr
     assert t.ids() == [1]
     assert db.rows(f"FROM read_iceberg('exported/{t.name}')") == [(1,)]

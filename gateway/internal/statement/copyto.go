@@ -11,8 +11,10 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
+	"skein/internal/base/notice"
 	"skein/internal/files/export"
 	"skein/internal/files/iceberg"
+	"skein/internal/files/store"
 	"skein/internal/files/writer"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -65,16 +67,17 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 	}
 	var job *export.Job
 	source, files := b.Source, e.files.From(caller.LocalOf(ctx).Directory)
-	if b.Target.Format.Name == string(writer.Iceberg) {
+	toTable := b.Target.Format.Name == string(writer.Iceberg)
+	if err := checkWritable(ctx, tx, e, files, b.Target.URL, toTable); err != nil {
+		return 0, err
+	}
+	if toTable {
 		var table iceberg.Target
 		if table, err = e.catalogs.Target(b.Target.URL); err != nil {
 			return 0, err
 		}
 		table.PartitionBy, table.Transforms, table.Overwrite = b.Target.PartitionBy, b.Transforms, b.Overwrite
 		table.Cluster = e.cluster.Current().Meta.Compatibility
-		if err := checkWritable(ctx, tx, e, table); err != nil {
-			return 0, err
-		}
 		if b.Overwrite { // The query must not read an older snapshot than the one that it replaces.
 			if err = table.Pin(ctx, files); err != nil {
 				return 0, err
@@ -108,15 +111,24 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 	if err := e.coordinator.WriteFiles(ctx, tx, fmt.Sprintf("%s-%d", r.ID, attempt), root, job.Plan, to); err != nil && !job.Visible() {
 		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
 	}
-	return job.Commit(ctx)
+	rows, err := job.Commit(ctx)
+	if open, _ := e.sessions.Transaction(ctx, tx); err == nil && toTable && open != nil && !open.IsImplicit() { // checkWritable has met any error.
+		notice.From(ctx).Add("the Iceberg table has its new snapshot already, and ROLLBACK does not remove it")
+	}
+	return rows, err
 }
 
-// checkWritable keeps a read-only transaction from changing a catalog, and from replacing a table's rows.
-// It may export to a folder, as in PostgreSQL.
-func checkWritable(ctx context.Context, tx *txn.Transaction, e *Executor, table iceberg.Target) error {
+// checkWritable keeps a read-only transaction from creating or changing a lake table, also by writing
+// plain files into its folder. It may export to any other path, as in PostgreSQL.
+func checkWritable(ctx context.Context, tx *txn.Transaction, e *Executor, files *store.Store, path string, toTable bool) error {
 	settings, err := e.sessions.Settings(ctx, tx)
-	if err == nil && settings.IsReadOnly() && (table.Overwrite || table.Catalog != nil) {
-		return txn.ReadOnlyError()
+	if err != nil || !settings.IsReadOnly() {
+		return err
 	}
-	return err
+	if !toTable {
+		if toTable, err = files.InTable(ctx, path); err != nil || !toTable {
+			return err
+		}
+	}
+	return txn.ReadOnlyError()
 }

@@ -57,6 +57,31 @@ func (r root) refuseTables(ctx context.Context, l *listing) error {
 			suspects = append(suspects, s)
 		}
 	}
+	return r.refuseSuspects(ctx, suspects)
+}
+
+// InTable reports whether a path is in the folder of a Delta, Iceberg or Hudi table, at any depth.
+func (s *Store) InTable(ctx context.Context, name string) (bool, error) {
+	url, r, err := s.resolve(name)
+	if err != nil {
+		return false, err
+	}
+	var suspects []suspect
+	for end := len(r.prefix); end <= len(url); end++ {
+		for _, f := range tableformat.All {
+			if url[end-1] == '/' {
+				suspects = append(suspects, suspect{url[:end], f})
+			}
+		}
+	}
+	if err = r.refuseSuspects(ctx, suspects); sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
+		return true, nil
+	}
+	return false, err
+}
+
+// refuseSuspects fails with FeatureNotSupported if one of some folders is a table.
+func (r root) refuseSuspects(ctx context.Context, suspects []suspect) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(concurrentProbes)
 	for _, s := range suspects {
