@@ -62,7 +62,7 @@ func (o *options) value(name string) string { return strings.Join(o.given[name],
 func optionsOf(r bind.FileRequest) (*options, error) {
 	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns)}, given: map[string][]string{}}
 	if r.Columns != nil {
-		o.Syntax = textcol.Copy
+		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL
 	} else {
 		o.Verify = true // A query may end before the file does.
 	}

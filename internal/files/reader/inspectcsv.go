@@ -64,19 +64,10 @@ func (in *inspection) sniff(ctx context.Context, info *fileInfo) (csvsniff.Resul
 	if in.Table != nil {
 		names := newMatcher(in.Table)
 		given.IsColumn = func(name string) bool { return names.find(name) >= 0 }
-		given.Columns = func(width int) (families []textcol.Family) {
-			for _, name := range in.positions(info, width) {
-				family := textcol.Text
-				if at := names.find(name); at >= 0 {
-					family = textcol.FamilyOfType(in.Table.Field(at).Type)
-				}
-				families = append(families, family)
-			}
-			if len(families) != width {
-				return nil
-			}
-			return families
-		}
+		given.Columns = func(width int) []textcol.Family { return in.families(info, width) }
+	}
+	if in.PostgreSQL && in.skipSpace == nil && in.Format == CSV {
+		given.SkipSpace = new(false)
 	}
 	for least := sampleBytes; ; least *= 8 {
 		sample, whole, err := readAtLeast(ctx, info.file, l, orElse(in.skip, 0), least)
@@ -92,6 +83,23 @@ func (in *inspection) sniff(ctx context.Context, info *fileInfo) (csvsniff.Resul
 			return found, prefixed(l.hinted(found.Broken.Err), "line %d", found.Broken.Line)
 		}
 	}
+}
+
+// families returns those of the table's columns that take a row of width fields by position, or nil
+// if the width is wrong.
+func (in *inspection) families(info *fileInfo, width int) (families []textcol.Family) {
+	names := newMatcher(in.Table)
+	for _, name := range in.positions(info, width) {
+		family := textcol.Text
+		if at := names.find(name); at >= 0 {
+			family = textcol.FamilyOfType(in.Table.Field(at).Type)
+		}
+		families = append(families, family)
+	}
+	if len(families) != width {
+		return nil
+	}
+	return families
 }
 
 // sniffFirst returns the layout of the first file, or nil if it has none. The inspection of
@@ -145,6 +153,7 @@ func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
 		found.Header = found.Inherited
 	}
 	l.Conventions.QuotedValues, l.Conventions.Exported = in.Table != nil, in.Syntax == textcol.Copy && in.delimiter != ""
+	found.AllQuoted = found.AllQuoted && !(in.PostgreSQL && in.Format == CSV) // There a quoted field is never NULL.
 	l.Dialect, l.Shape, l.Conventions.QuotedNulls = found.Dialect, found.Shape, found.AllQuoted
 	info.notices = append(info.notices, found.Notices...)
 	l.Conventions.QuotedEmpty = found.AllQuoted && found.Typed && l.Conventions.Nulls == nil
@@ -156,6 +165,9 @@ func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
 	}
 	profiles, err := in.surveyCSV(ctx, info)
 	if err != nil || found.Empty {
+		return err
+	}
+	if err := in.refuseTextFormat(ctx, info); err != nil {
 		return err
 	}
 	return in.nameColumns(info, found.Header, profiles)

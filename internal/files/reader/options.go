@@ -47,6 +47,8 @@ type Options struct {
 	// Alone says that the user has named one file. The folders above it then add no columns,
 	// unless the option hive is given. Those inside an archive do.
 	Alone bool
+	// PostgreSQL says that a PostgreSQL client runs COPY. Detection then changes no text that PostgreSQL would store.
+	PostgreSQL bool
 
 	// The rest is set by Set. A nil pointer or an empty value leaves it to detection.
 	conventions               textcol.Conventions

@@ -61,7 +61,9 @@ type FileRequest struct {
 	Columns []catalog.Column
 	// Listed says that Columns are the column list of the COPY, in its order.
 	Listed bool
-	Zone   string
+	// PostgreSQL says that a PostgreSQL client runs the COPY.
+	PostgreSQL bool
+	Zone       string
 	// AsOf is the time at which a Delta or Iceberg table is read, unless it is zero.
 	AsOf time.Time
 }
@@ -252,7 +254,7 @@ func (b *FileBinder) ScanFiles(r FileRequest, location int32) (*planner.Scan, er
 	if err := b.names.Require(nil, privilege.Select, location); err != nil {
 		return nil, err
 	}
-	r.Zone = b.session.Zone
+	r.Zone, r.PostgreSQL = b.session.Zone, b.session.PostgreSQL && r.Columns != nil
 	opened, err := b.openFiles(files, r)
 	if err != nil {
 		return nil, b.WithLocation(err, location)
