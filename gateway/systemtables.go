@@ -72,6 +72,10 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if owner, ok := bind.OwnerIn(ctx); ok {
 		state.Role = owner
 	}
+	if system.ShowsColumnTypes(scan.Table) {
+		state.Meta = new(*state.Meta)
+		state.Meta.Views = s.gw.compiler.WithLakeTypes(ctx, in, state.Meta.Views)
+	}
 	if system.ShowsMirrors(scan.Table) {
 		if state.Mirrors, err = s.mirrors(ctx, state.Role); err != nil {
 			return nil, err

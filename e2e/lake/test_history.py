@@ -10,7 +10,7 @@ import pytest
 import test_iceberg
 from deltalake import DeltaTable, write_deltalake
 from pyiceberg.catalog.sql import SqlCatalog
-from pyiceberg.types import StringType
+from pyiceberg.types import LongType, StringType
 from test_iceberg import folder, numbers, source
 
 create, named = test_iceberg.create, test_iceberg.named
@@ -336,3 +336,25 @@ def test_definitions_after_a_column_is_replaced(named):
         "sql", "-c", "SET ROLE reader; SELECT 'n=' || count(*) FROM guarded"
     )
     assert "n=1" in done.stdout, done.stderr
+
+
+def test_the_text_and_the_types_of_views_follow_a_catalog(named, catalog):
+    name, rows = f"t{uuid.uuid4().hex}", pa.table({"id": pa.array([1, 1], pa.int32())})
+    table = catalog.create_table(f"n.{name}", rows.schema)
+    table.append(rows)
+    queries = [
+        f"TABLE prod.n.{name}",
+        f"SELECT DISTINCT n.{name}.*, prod.n.{name}.id + 1 AS more FROM prod.n.{name}",
+        f"SELECT x::text AS id FROM prod.n.{name} AS OF SYSTEM TIME '-0s' x",
+    ]
+    for i, query in enumerate(queries):
+        named.execute(f"CREATE VIEW v{i} AS {query}")
+    with table.update_schema() as update:
+        update.add_column("note", StringType())
+        update.update_column("id", LongType())
+    table.append(pa.table({"id": [1], "note": ["new"]}))
+    for i in range(len(queries)):
+        [(text,)] = named.rows(f"SHOW CREATE VIEW v{i}")
+        named.execute(text.replace(f".v{i} ", f".again{i} ", 1))
+        assert named.rows(f"FROM again{i}") == named.rows(f"FROM v{i}")
+    assert named.connection.adbc_get_table_schema("v0").types == [pa.int64()]

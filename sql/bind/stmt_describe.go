@@ -120,22 +120,24 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 }
 
 // currentColumns returns the columns of a relation. Earlier releases gave the computed decimals
-// of a view more places than its query has now. A view that cannot be read keeps its stored types.
+// of a view more places than its query has now, and the types of files may change. A view that cannot
+// be read keeps its stored types.
 func (b *describer) currentColumns(t *catalog.Table, location int32) []catalog.Column {
 	wide := func(c catalog.Column) bool {
 		d, ok := c.Type.(*arrow.Decimal128Type)
 		return ok && d.Precision == catalog.MaxDecimalPrecision
 	}
-	if t.Kind() != catalog.KindView || !slices.ContainsFunc(t.Columns, wide) {
+	if t.Kind() != catalog.KindView {
 		return t.Columns
 	}
-	out, err := b.lookup.checker().ExpandView(t, location)
+	checker := b.lookup.checker()
+	out, err := checker.ExpandView(t, location)
 	if err != nil {
 		return t.Columns
 	}
 	columns := slices.Clone(t.Columns)
 	for i, c := range columns {
-		if wide(c) {
+		if wide(c) || checker.Files.Scans > 0 && !arrow.TypeEqual(c.Type, out.Fields[i].Type) {
 			columns[i].Type = out.Fields[i].Type
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -40,6 +41,8 @@ type Resolver struct {
 	Formats map[string]lake.Opener
 	// Compatibility returns the cluster's version. It must be set before the first use.
 	Compatibility func() compat.Cluster
+	// SlowViews has, by the id of a view, the time at which its lake tables did not answer a listing in time.
+	SlowViews sync.Map
 
 	store   *store.Store
 	memory  int64
@@ -157,9 +160,9 @@ func (r *Resolver) storeOf(ctx context.Context) *store.Store {
 // cacheKey covers all that an inspection depends on.
 func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q %q %q %t %q\n", r.Function, r.Paths, r.Format, r.Options, r.Listed, r.Zone)
+	fmt.Fprintf(h, "%q %q %q %q %t %t %q\n", r.Function, r.Paths, r.Format, r.Options, r.Listed, r.PostgreSQL, r.Zone)
 	for _, c := range r.Columns {
-		fmt.Fprintf(h, "column %q %q %t %d\n", c.Name, catalog.TypeName(c.Type), c.Nullable, c.MaxLength)
+		fmt.Fprintf(h, "column %q %q %t %d %t\n", c.Name, catalog.TypeName(c.Type), c.Nullable, c.MaxLength, c.Declared.Plain)
 	}
 	for _, e := range entries {
 		fmt.Fprintln(h, "file", e.Key())

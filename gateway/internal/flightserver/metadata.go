@@ -211,13 +211,18 @@ func (s *metadataService) DoGetTables(ctx context.Context, cmd flightsql.GetTabl
 	if err != nil {
 		return nil, nil, fail(ctx, s.engine, err)
 	}
+	schemas, names := likePattern(cmd.GetDBSchemaFilterPattern()), likePattern(cmd.GetTableNameFilterPattern())
+	tables = slices.DeleteFunc(append(tables, systemTablesFor(cmd)...), func(t *catalog.Table) bool {
+		return !wantsType(cmd, typeOfTable(t)) || !inCatalog(cmd.GetCatalog()) || !matches(schemas, t.Schema) || !matches(names, t.Name)
+	})
+	if cmd.GetIncludeSchema() {
+		if tables, err = s.engine.WithLakeTypes(ctx, tables); err != nil {
+			return nil, nil, fail(ctx, s.engine, err)
+		}
+	}
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
-	schemas, names := likePattern(cmd.GetDBSchemaFilterPattern()), likePattern(cmd.GetTableNameFilterPattern())
-	for _, t := range append(tables, systemTablesFor(cmd)...) {
-		if !wantsType(cmd, typeOfTable(t)) || !inCatalog(cmd.GetCatalog()) || !matches(schemas, t.Schema) || !matches(names, t.Name) {
-			continue
-		}
+	for _, t := range tables {
 		appendTexts(b, catalogName, t.Schema, t.Name, typeOfTable(t))
 		if cmd.GetIncludeSchema() {
 			b.Field(4).(*array.BinaryBuilder).Append(flight.SerializeSchema(listedSchema(access, t), memory.DefaultAllocator))

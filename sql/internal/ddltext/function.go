@@ -135,13 +135,18 @@ func objectEdits(view *catalog.View, object func(catalog.ObjectID) *catalog.Obje
 
 // edited returns a definition with an edited query, in which the sources keep their places.
 func edited(view catalog.View, edits []edit) *catalog.View {
-	view.Sources, view.Objects = slices.Clone(view.Sources), nil
+	view.Sources, view.Lakes, view.Objects = slices.Clone(view.Sources), slices.Clone(view.Lakes), nil
 	slices.SortFunc(edits, func(a, b edit) int { return b.at - a.at })
 	for _, e := range edits {
 		view.Query = view.Query[:e.at] + e.text + view.Query[e.at+e.length:]
 		for i := range view.Sources {
 			if view.Sources[i].Offset > e.at {
 				view.Sources[i].Offset += len(e.text) - e.length
+			}
+		}
+		for i := range view.Lakes {
+			if view.Lakes[i].Offset > e.at {
+				view.Lakes[i].Offset += len(e.text) - e.length
 			}
 		}
 	}

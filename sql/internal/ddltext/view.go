@@ -58,7 +58,7 @@ func viewColumnList(v *catalog.Table) string {
 // currentQuery replaces each name of a table or view by an equivalent FROM entry.
 func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Table, bare func(*catalog.Table) bool) string {
 	var out strings.Builder
-	last := 0
+	view, last := withLakeColumns(view), 0
 	for i := range view.Sources {
 		source := &view.Sources[i]
 		t := relation(source.Table)
