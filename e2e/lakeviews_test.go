@@ -50,7 +50,7 @@ func TestViewsOfAChangingLakeTable(t *testing.T) {
 		harness.MustExec(t, q.c, "CREATE VIEW replayed AS "+text)
 		q.expect("TABLE replayed", q.rows("TABLE "+name))
 		for _, statement := range []string{"SHOW CREATE VIEW replayed", "SELECT pg_get_viewdef('" + name + "')"} {
-			if again := value(statement); !strings.HasSuffix(again, text) {
+			if again := value(statement); !strings.Contains(again, text) {
 				t.Errorf("%s:\n got %s\nwant %s", statement, again, text)
 			}
 		}

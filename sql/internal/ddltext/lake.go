@@ -30,7 +30,7 @@ func withLakeColumns(view *catalog.View) *catalog.View {
 		if !ok {
 			continue
 		}
-		if columns, pins := visibleColumns(statements[0], lake); pins {
+		if columns, pins := visibleColumns(statements[0], lake, entry); pins {
 			edits = append(edits, subqueryEdits(view.Query, lake.Offset, entry, columns)...)
 		}
 	}
@@ -88,11 +88,14 @@ func qualifierEdits(query string, name []string) (edits []edit) {
 
 // visibleColumns returns the recorded columns of a lake table that its query may use. pins is false
 // if that query reads only this table, and names nothing but those columns.
-func visibleColumns(stmt *parse.Statement, lake catalog.LakeSource) (columns []string, pins bool) {
+func visibleColumns(stmt *parse.Statement, lake catalog.LakeSource, entry dialect.FromEntry) (columns []string, pins bool) {
 	selects := parse.FindAll[*pgquery.SelectStmt](stmt.Tree)
 	at := slices.IndexFunc(selects, func(s *pgquery.SelectStmt) bool {
 		return slices.ContainsFunc(s.FromClause, func(n *pgquery.Node) bool { return hasEntry(stmt, n, lake.Offset) })
 	})
+	if at >= 0 && entry.AliasTo == entry.AliasFrom && strings.HasPrefix(stmt.Text[entry.End:], ")") && listsColumns(selects[at], lake) {
+		return nil, false
+	}
 	if at < 0 || slices.ContainsFunc([]string{"columns", "natural", "pivot", "unpivot", "summarize", "#"}, func(word string) bool { return mentions(stmt.Text, word) }) ||
 		slices.ContainsFunc(parse.FindAll[*pgquery.Alias](selects[at]), func(a *pgquery.Alias) bool { return len(a.Colnames) > 0 }) {
 		return lake.Columns, true
@@ -120,6 +123,16 @@ func visibleColumns(stmt *parse.Statement, lake catalog.LakeSource) (columns []s
 	return slices.DeleteFunc(slices.Clone(lake.Columns), func(column string) bool {
 		return !slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, column) })
 	}), pins
+}
+
+// listsColumns reports whether a query begins like a subquery of subqueryEdits, which needs no second one.
+func listsColumns(query *pgquery.SelectStmt, lake catalog.LakeSource) bool {
+	return len(query.FromClause) == 1 && query.FromClause[0].GetJoinExpr() == nil && len(query.DistinctClause) == 0 &&
+		!slices.ContainsFunc(query.TargetList, func(n *pgquery.Node) bool {
+			value := n.GetResTarget().GetVal()
+			name := value.GetColumnRef().GetFields()
+			return value.GetAConst() == nil && (len(name) != 1 || !slices.Contains(lake.Columns, name[0].GetString_().GetSval()))
+		})
 }
 
 // hasEntry reports whether an item of FROM is or joins the entry at an offset.
