@@ -84,6 +84,7 @@ func TestLoadReadingFlags(t *testing.T) {
 		{[]string{"--format", "json"}, `{"a":1,"b":"x"}`, "1,x"},
 		{[]string{"--format=csv", "--compression", "gzip"}, gzipText(t, "a,b\n1,x\n"), "1,x"},
 		{[]string{"--member", "b.*", "--max-expansion", "500"}, zipText(t, "a.csv", "a\n1\n", "b.csv", "b\n2\n"), "2"},
+		{[]string{"--skip-footer"}, string(xlsxtest.Workbook("a|b\n1|2\n\nSource: the ledger")), "1,2"},
 		{[]string{"--sheet", "B", "--range", "B1", "--stop-at-empty"}, string(xlsxtest.Workbook("a\n0\n!sheet B\nx|a|b\nx|1|2\n\nx|3|4")), "1,2"},
 		{[]string{"--fill-merged=false", "--errors-as-null"}, string(xlsxtest.Workbook("a|b|c\n1|2|3\n4||#REF!\n!merge B2:B3")), "1,2,3 4,,"},
 		{[]string{"--encoding", "windows-1251"}, "a,b\n1,\xec\xe8\xf0\n", "1,мир"},
