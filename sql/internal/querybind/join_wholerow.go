@@ -14,8 +14,8 @@ import (
 // The whole row of a FROM entry is NULL where an outer join has found no match. A row of NULLs looks the same, unless a
 // column cannot be NULL. Under PostgreSQL's value rules, an entry without such a column gets one before the join.
 
-// presenceAlias names the relation that holds this column. SQL cannot spell the name.
-func presenceAlias(r *Relation) string { return "\x00" + r.Alias }
+// presenceAlias names the relation that holds this column. Errors may show the name.
+func presenceAlias(r *Relation) string { return r.Alias + " (whole row)" }
 
 // presenceOf returns the column that is NULL where a relation of a scope has no row, if there is one.
 func presenceOf(r *Relation, s *Scope) (ScopeColumn, bool) {
@@ -63,8 +63,8 @@ func withPresence(b *Binder, side *Source) *Source {
 	for _, r := range side.Scope.Relations {
 		if r.Alias != "" && !r.scalar && !r.nullExtended && !slices.ContainsFunc(shown(r.Columns), func(c ScopeColumn) bool { return !c.Null }) &&
 			b.rowNames.of(b.Statement())[r.Alias] && b.FollowsPostgreSQL() {
-			column := ScopeColumn{Name: presenceAlias(r), Index: side.Width, Type: catalog.Boolean}
-			marked = append(marked, &Relation{Alias: presenceAlias(r), Schema: r.Schema, Location: r.Location, Columns: []ScopeColumn{column}})
+			column := ScopeColumn{Name: "*", Index: side.Width, Type: catalog.Boolean}
+			marked = append(marked, &Relation{Alias: presenceAlias(r), Schema: r.Schema, Location: r.Location, Columns: []ScopeColumn{column}, restates: true})
 		}
 	}
 	if marked == nil {
