@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/mirrorstate"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
@@ -112,15 +113,11 @@ func (s systemTables) reader(ctx context.Context) Identity {
 }
 
 // fixedCatalog returns the metadata of a read-only transaction under REPEATABLE READ, or nil. It takes the
-// snapshot if there is none. pg_dump relies on reading definitions and rows as of one moment.
+// snapshot if there is none.
 func (s systemTables) fixedCatalog(ctx context.Context) *metastore.MetaSnapshot {
 	settings, err := s.gw.sessions.Settings(ctx, s.tx)
 	t, _ := s.gw.sessions.Transaction(ctx, s.tx) // Settings has the same error.
-	if err != nil || t == nil || cmp.Or(settings.Isolation, settings.DefaultIsolation) != session.RepeatableRead ||
-		!*cmp.Or(settings.ReadOnly, &settings.DefaultReadOnly) {
-		return nil
-	}
-	if preview, _ := t.Preview(); preview != nil { // It has changed definitions before it became read-only.
+	if err != nil || !sessionctx.FixesCatalog(t, settings) {
 		return nil
 	}
 	return t.Snapshot.Catalog()

@@ -17,8 +17,11 @@ func (c bindCatalog) Directory(ctx context.Context, class objectfn.Class) (objec
 			c.saw.directory = true
 		}
 	}
-	if class == objectfn.Signature {
-		return system.Signatures(c.state(), c.in.Schemas(""))
+	switch class { // The definitions of a dump name functions and types through these two.
+	case objectfn.Signature:
+		return system.Signatures(describedState(c), c.in.Schemas(""))
+	case objectfn.Type:
+		return system.Directory(describedState(c), class, c.in.Schemas(""))
 	}
 	return system.Directory(c.state(), class, c.in.Schemas(""))
 }

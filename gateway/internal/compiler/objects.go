@@ -74,25 +74,33 @@ func (c bindCatalog) Setting(ctx context.Context, name string) (string, error) {
 	return one.Value, err
 }
 
-func (c bindCatalog) Comments() []bind.ObjectText { return system.Comments(c.state()) }
+func (c bindCatalog) Comments() []bind.ObjectText { return system.Comments(describedState(c)) }
 
-func (c bindCatalog) ViewQueries() []bind.ObjectText { return system.ViewQueries(c.state()) }
+func (c bindCatalog) ViewQueries() []bind.ObjectText { return system.ViewQueries(describedState(c)) }
 
-func (c bindCatalog) ViewQuery(oid int64) []bind.ObjectText { return system.ViewQuery(c.state(), oid) }
+func (c bindCatalog) ViewQuery(oid int64) []bind.ObjectText {
+	return system.ViewQuery(describedState(c), oid)
+}
 
-func (c bindCatalog) RuleDefinitions() []bind.ObjectText { return system.RuleDefinitions(c.state()) }
+func (c bindCatalog) RuleDefinitions() []bind.ObjectText {
+	return system.RuleDefinitions(describedState(c))
+}
 
 func (c bindCatalog) HiddenFunctions() []int64 { return system.HiddenFunctions(c.state()) }
 
-func (c bindCatalog) StructTypes() map[int64]string { return system.StructTypes(c.state()) }
+func (c bindCatalog) StructTypes() map[int64]string { return system.StructTypes(describedState(c)) }
 
 func (c bindCatalog) ConstraintClauses() []bind.ObjectText {
-	return system.ConstraintClauses(c.state())
+	return system.ConstraintClauses(describedState(c))
 }
 
-func (c bindCatalog) IndexDefinitions() []bind.ObjectText { return system.IndexDefinitions(c.state()) }
+func (c bindCatalog) IndexDefinitions() []bind.ObjectText {
+	return system.IndexDefinitions(describedState(c))
+}
 
-func (c bindCatalog) PartitionKeys() []bind.ObjectText { return system.PartitionKeys(c.state()) }
+func (c bindCatalog) PartitionKeys() []bind.ObjectText {
+	return system.PartitionKeys(describedState(c))
+}
 
 func (c bindCatalog) VisibleRelations() []int64 {
 	return system.VisibleRelations(c.state(), c.SearchPath(true))
@@ -105,4 +113,11 @@ func (c bindCatalog) SearchPath(implicit bool) []string {
 func (c bindCatalog) state() system.State {
 	return system.State{Meta: c.in.Catalog(c.snapshot()), Path: c.SearchPath(true),
 		Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role, PostgreSQL: c.in.PostgreSQL}
+}
+
+// describedState is the state whose definitions the catalog's functions describe.
+func describedState(c bindCatalog) system.State {
+	state := c.state()
+	state.Meta = c.in.Definitions(state.Meta)
+	return state
 }

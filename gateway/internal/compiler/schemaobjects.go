@@ -53,7 +53,7 @@ func (c bindCatalog) FunctionOID(o *catalog.Object) int64 {
 }
 
 func (c bindCatalog) FunctionTexts(describer string) []bind.ObjectText {
-	return system.FunctionTexts(c.state(), describer)
+	return system.FunctionTexts(describedState(c), describer)
 }
 
 func (c bindCatalog) Compatibility() compat.Cluster {

@@ -44,6 +44,8 @@ type Scope struct {
 	temp *catalog.Temporary // the session's own; nil if it has no temporary tables
 	// preview has the uncommitted changes of the catalog, or is nil.
 	preview *metastore.Preview
+	// fixed is the metadata of the transaction's snapshot, or nil. See FixesCatalog.
+	fixed *metastore.MetaSnapshot
 	// Arguments are the values of a statement's parameters, for the times of AS OF SYSTEM TIME.
 	Arguments []*planner.Literal
 	// Key is equal for scopes in which every text binds the same way.
@@ -95,8 +97,9 @@ func (m *Manager) Scope(ctx context.Context, tx *txn.Transaction) (*Scope, error
 	if err != nil {
 		return nil, err
 	}
-	preview, changes := TransactionOf(tx, found).Preview()
-	return m.scope(ctx, found, m.SettingsOf(ctx, tx, found), preview, changes), nil
+	t, settings := TransactionOf(tx, found), m.SettingsOf(ctx, tx, found)
+	preview, changes := t.Preview()
+	return m.scope(ctx, found, settings, preview, changes).fixedBy(t, settings), nil
 }
 
 // ScopeWith is Scope for a caller that has the results of SettingsOf and of the transaction's Preview.
