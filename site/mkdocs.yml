@@ -73,6 +73,7 @@ nav:
       - Types:
           - sql/types.md
           - sql/numbers.md
+          - sql/character.md
           - sql/text.md
           - sql/datetime.md
           - sql/value-rules.md

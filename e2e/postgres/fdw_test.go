@@ -56,5 +56,5 @@ func TestForeignDataWrapper(t *testing.T) {
 		"BEGIN", "DELETE FROM sites", "ROLLBACK")
 	_, err := query(t, local, "UPDATE sites SET code = 'x' WHERE random() < 2") // PostgreSQL needs row addresses for this.
 	expectCode(t, err, "42703")
-	expectRows(t, skein, "SELECT * FROM sites ORDER BY id", "3|Bay|b", "4|new|n")
+	expectRows(t, skein, "SELECT * FROM sites ORDER BY id", "3|Bay|b  ", "4|new|n  ")
 }

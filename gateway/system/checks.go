@@ -15,6 +15,7 @@ func ConstraintClauses(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
 	for _, t := range s.Meta.Tables {
 		for _, x := range s.keyConstraints(t) {
+			x.Options.Storage = nil // PostgreSQL has these only in pg_class.
 			text := bind.FormatUnique(t, x.Index)
 			if x.primary {
 				text = bind.FormatPrimaryKey(t)

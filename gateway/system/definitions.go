@@ -121,7 +121,7 @@ func setDeclaration(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
 		modifier = structModifier(postgresText(s).TypeName(c.Type))
 	case dims > 1:
 		modifier = bind.ArrayModifier(modifier, dims)
-	case t.Kind() == catalog.KindView && decimal != nil && decimal.Precision == catalog.MaxDecimalPrecision: // such as a sum
+	case t.Kind() == catalog.KindView && decimal != nil && decimal.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise: // such as a sum
 		modifier = noLimitModes
 	}
 	r.set("atttypmod", modifier)

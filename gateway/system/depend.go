@@ -150,7 +150,7 @@ func (d dependencies) ofConstraints(t *catalog.Table) {
 		} else {
 			ordinals = t.Ordinals(x.Columns)
 		}
-		d.add(owner, follows, d.columns(t, ordinals...)...)
+		d.add(owner, follows, d.columns(t, slices.Concat(ordinals, t.Ordinals(x.Options.Include))...)...)
 	}
 	for i, check := range t.Checks {
 		d.add(catalogEntry{"pg_constraint", d.checkOID(t, i), 0}, follows, d.columns(t, t.Ordinals(check.Columns)...)...)

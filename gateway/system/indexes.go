@@ -1,7 +1,10 @@
 package system
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"skein/catalog"
@@ -15,19 +18,24 @@ type index struct {
 	oid      int64
 	ordinals []int // -1 for an expression
 	primary  bool
+	included []int // the ordinals of INCLUDE; a Flight client would take them for a part of the key
 }
 
 // indexesOf lists a table's primary key, and then its secondary indexes.
 func (s *State) indexesOf(t *catalog.Table) (list []index) {
 	if len(t.PrimaryKey) > 0 {
-		list = append(list, index{catalog.Index{Name: t.PrimaryKeyName(), Unique: true, Constraint: true, Comment: t.KeyComment}, s.keyOID(t), t.PrimaryKey, true})
+		list = append(list, index{catalog.Index{Name: t.PrimaryKeyName(), Unique: true, Constraint: true, Comment: t.KeyComment}, s.keyOID(t), t.PrimaryKey, true, nil})
 	}
 	for i, x := range t.Indexes {
 		var key []int
 		for _, element := range bind.IndexElements(t, x) {
 			key = append(key, element.Ordinal)
 		}
-		list = append(list, index{x, s.indexOID(t, i), key, false})
+		listed := index{Index: x, oid: s.indexOID(t, i), ordinals: key}
+		if s.PostgreSQL {
+			listed.included = t.Ordinals(x.Options.Include)
+		}
+		list = append(list, listed)
 	}
 	return list
 }
@@ -64,8 +72,8 @@ func fillIndex(s *State, r *rows) {
 			if x.Where != "" {
 				predicate = "(" + x.Where + ")"
 			}
-			r.add(x.oid, s.RelationOID(t), n, n, x.Unique, false, x.primary, false, true, false, !x.NotValid, true, true, false,
-				ordinals(x.ordinals, "", " ", ""), strings.TrimSuffix(strings.Repeat("0 ", n), " "), orNull(strings.Join(expressions, ", ")), predicate)
+			r.add(x.oid, s.RelationOID(t), len(x.attributes()), n, x.Unique, false, x.primary, false, true, false, !x.NotValid, true, true, false,
+				ordinals(x.attributes(), "", " ", ""), strings.Trim(fmt.Sprint(x.keyFlags()), "[]"), orNull(strings.Join(expressions, ", ")), predicate)
 			if s.PostgreSQL {
 				s.setIndexVectors(r, t, x)
 			}
@@ -77,12 +85,42 @@ func (s *State) setIndexVectors(r *rows, t *catalog.Table, x index) {
 	collations, classes := make([]int64, len(x.ordinals)), make([]int64, len(x.ordinals))
 	for part := range x.ordinals {
 		kind := s.typeOf(x.column(t, part))
-		collations[part], classes[part] = kind.collation(), operatorClassOf(kind)
+		collations[part], classes[part] = kind.collation(), operatorClassOf(kind, x.Options.Key(part).Class)
 	}
-	r.set("indkey", columnNumbers(x.ordinals))
+	r.set("indkey", columnNumbers(x.attributes()))
 	r.set("indcollation", collations)
 	r.set("indclass", classes)
-	r.set("indoption", make([]int64, len(x.ordinals)))
+	r.set("indoption", x.keyFlags())
+}
+
+// attributes are the ordinals of the key, and then those of its included columns.
+func (x index) attributes() []int {
+	return slices.Concat(x.ordinals, x.included)
+}
+
+// keyFlags is indoption.
+func (x index) keyFlags() []int64 {
+	const descending, nullsFirst = 1, 2
+	flags := make([]int64, len(x.ordinals))
+	for part, k := range x.Options.Keys {
+		if k.Descending {
+			flags[part] |= descending
+		}
+		if k.NullsFirst {
+			flags[part] |= nullsFirst
+		}
+	}
+	return flags
+}
+
+// setStorage completes the row of an index in pg_class.
+func (x index) setStorage(s *State, r *rows) {
+	if x.Options.Method == "hash" {
+		r.set("relam", amHash)
+	}
+	if s.PostgreSQL && len(x.Options.Storage) > 0 {
+		r.set("reloptions", x.Options.Storage)
+	}
 }
 
 func fillIndexes(s *State, r *rows) {
@@ -102,20 +140,20 @@ func (s *State) indexDefinition(t *catalog.Table, x index) string {
 	if x.Unique {
 		create = "CREATE UNIQUE INDEX "
 	}
-	create += sqllex.QuoteIfNeeded(x.Name) + " ON " + sqllex.QuoteIfNeeded(t.Schema) + "." + sqllex.QuoteIfNeeded(t.Name) + " USING btree "
+	create += sqllex.QuoteIfNeeded(x.Name) + " ON " + sqllex.QuoteIfNeeded(t.Schema) + "." + sqllex.QuoteIfNeeded(t.Name) + " USING " + cmp.Or(x.Options.Method, "btree") + " "
 	if x.Computed() {
 		return create + bind.FormatIndexKey(t, x.Index)
 	}
 	elements := make([]string, len(x.ordinals))
 	for part := range elements {
-		elements[part] = x.element(t, part)
+		elements[part] = x.element(t, part) + bind.FormatKeyOptions(x.Options.Key(part))
 	}
-	return create + "(" + strings.Join(elements, ", ") + ")"
+	return create + "(" + strings.Join(elements, ", ") + ")" + bind.FormatIndexOptions(t, x.Options)
 }
 
-// column describes one part of the key of an index of t.
+// column describes one of the attributes of an index of t.
 func (x index) column(t *catalog.Table, part int) *catalog.Column {
-	if at := x.ordinals[part]; at >= 0 {
+	if at := x.attributes()[part]; at >= 0 {
 		return &t.Columns[at]
 	}
 	c := &catalog.Column{Name: bind.IndexElements(t, x.Index)[part].Name, Type: catalog.Null}
@@ -125,9 +163,9 @@ func (x index) column(t *catalog.Table, part int) *catalog.Column {
 	return c
 }
 
-// element is the SQL of one part of the key of an index of t.
+// element is the SQL of one of the attributes of an index of t.
 func (x index) element(t *catalog.Table, part int) string {
-	if at := x.ordinals[part]; at >= 0 {
+	if at := x.attributes()[part]; at >= 0 {
 		return sqllex.QuoteIfNeeded(t.Columns[at].Name)
 	}
 	return bind.IndexElements(t, x.Index)[part].SQL
@@ -140,7 +178,7 @@ func IndexDefinitions(s State) (list []bind.ObjectText) {
 	for _, t := range s.Meta.Tables {
 		for _, x := range s.indexesOf(t) {
 			list = append(list, bind.ObjectText{OID: x.oid, Text: s.indexDefinition(t, x)})
-			for i := range x.ordinals {
+			for i := range x.attributes() {
 				list = append(list, bind.ObjectText{OID: x.oid, Column: int64(i + 1), Text: x.element(t, i)})
 			}
 		}

@@ -118,6 +118,9 @@ func fillInformationColumns(s *State, r *rows) {
 				nil, nil, nil, nil, nil, nil, nil, nil, nil, Catalog, cmp.Or(kind.schema, ImplicitSchema), kind.udt, nil, nil, nil, nil,
 				strconv.Itoa(i+1), "NO", yesNo(c.Identity != ""), g.identity, g.start, g.increment, g.maximum, g.minimum,
 				yesNo(g.cycle), g.generated, orNull(c.Generated), yesNo(!t.ReadOnly()))
+			if s.PostgreSQL {
+				setStandardDeclaration(r, c, kind)
+			}
 		}
 	}
 }

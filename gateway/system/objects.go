@@ -11,6 +11,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
+	"skein/sql/bind"
 )
 
 // schemas are all schemas, sorted.
@@ -74,7 +75,7 @@ var (
 // typeOf is the type of a column. A list or struct keeps our name, which says
 // more than PostgreSQL's array and record types do.
 func (s *State) typeOf(c *catalog.Column) sqlType {
-	if t, array, ok := pgtypes.Of(c.Type); ok && s.PostgreSQL && !array {
+	if t, array, ok := pgtypes.Of(c.Type); ok && s.PostgreSQL && !array && c.TextKind() == "" {
 		return builtInType(t)
 	}
 	switch t := c.Type.(type) {
@@ -93,8 +94,8 @@ func (s *State) typeOf(c *catalog.Column) sqlType {
 		}
 		return jsonType
 	case *arrow.StringType:
-		if c.MaxLength > 0 {
-			return varcharType
+		if character, ok := s.characterType(c); ok {
+			return character
 		}
 	}
 	if t, ok := typeNames[c.Type.ID()]; ok {
@@ -116,7 +117,7 @@ func (s *State) typeOf(c *catalog.Column) sqlType {
 // itemOf describes the innermost elements of a list column. Any other column is its own.
 func itemOf(c *catalog.Column) *catalog.Column {
 	if list, ok := c.Type.(*arrow.ListType); ok {
-		return itemOf(&catalog.Column{Type: list.Elem(), MaxLength: c.MaxLength})
+		return itemOf(&catalog.Column{Type: list.Elem(), MaxLength: c.MaxLength, Declared: c.Declared})
 	}
 	return c
 }
@@ -173,6 +174,9 @@ const noLimitModes = -1
 
 // typeModifier is atttypmod: a type's parameters in PostgreSQL's encoding.
 func (s *State) typeModifier(c *catalog.Column) int64 {
+	if modifier, declared := bind.TypeModifier(c); declared && s.PostgreSQL {
+		return int64(modifier)
+	}
 	switch t := itemOf(c).Type.(type) {
 	case *arrow.Decimal128Type:
 		if s.PostgreSQL && t.Precision == catalog.MaxDecimalPrecision && t.Scale == scalar.UnboundedScale {

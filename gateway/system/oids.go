@@ -18,6 +18,7 @@ const (
 	databaseOID          = 1
 	amHeap               = 2
 	amBtree              = 403
+	amHash               = 405
 	catalogOID           = 11
 	defaultOID           = 2200
 	informationSchemaOID = 13207

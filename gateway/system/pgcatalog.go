@@ -93,8 +93,9 @@ func fillClass(s *State, r *rows) {
 		}
 		for _, x := range s.indexesOf(t) {
 			r.add(x.oid, x.Name, s.SchemaOID(t.Schema), 0, 0, roleOID(t.ACL.OwnerName()), amBtree, x.oid, 0, int64(1), tuples, 0,
-				false, false, persistence(t.Temporary), "i", len(x.ordinals), 0, false, false, false, false, true, false, nil, nil, nil, false)
+				false, false, persistence(t.Temporary), "i", len(x.attributes()), 0, false, false, false, false, true, false, nil, nil, nil, false)
 			r.set("relreplident", "n")
+			x.setStorage(s, r)
 		}
 	}
 }
@@ -158,7 +159,7 @@ func fillAttribute(s *State, r *rows) {
 			}
 		}
 		for _, x := range s.indexesOf(t) {
-			for i := range x.ordinals {
+			for i := range x.attributes() {
 				c := x.column(t, i)
 				kind := s.typeOf(c)
 				r.add(x.oid, c.Name, kind.oid, kind.length, i+1, s.typeModifier(c), 0, kind.length > 0 && kind.length <= 8, false,
@@ -226,7 +227,7 @@ func fillConstraint(s *State, r *rows) {
 		for i, check := range t.Checks {
 			r.add(s.checkOID(t, i), check.Name, s.SchemaOID(t.Schema), "c", false, false, !check.NotValid, s.RelationOID(t), 0, 0, 0, 0,
 				" ", " ", " ", columnList(t.Ordinals(check.Columns)), nil, check.Expr)
-			r.set("connoinherit", false)
+			r.set("connoinherit", check.NoInherit)
 		}
 		for _, k := range s.foreignKeysOf(t) {
 			r.add(k.oid, k.Key.Name, s.SchemaOID(t.Schema), "f", false, false, !k.Key.NotValid, s.RelationOID(t), 0, k.parentKey.oid, 0, s.RelationOID(k.Parent),
@@ -296,6 +297,7 @@ func fillSessionSettings(s *State, r *rows) {
 func fillAccessMethods(_ *State, r *rows) {
 	r.add(amHeap, "heap", "t")
 	r.add(amBtree, "btree", "i")
+	r.add(amHash, "hash", "i")
 }
 
 func fillActivity(s *State, r *rows) {

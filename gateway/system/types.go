@@ -147,11 +147,16 @@ var operatorClasses = []struct {
 	{10000, "array", "anyarray"}, {10003, "bool", ""}, {10006, "bytea", ""}, {3122, "date", ""}, {10069, "enum", "anyenum"},
 	{10012, "float4", ""}, {3123, "float8", ""}, {1979, "int2", ""}, {1978, "int4", ""}, {3124, "int8", ""}, {10022, "interval", ""},
 	{10088, "jsonb", ""}, {3125, "numeric", ""}, {10034, "record", ""}, {3126, "text", ""}, {10038, "time", ""},
-	{3128, "timestamp", ""}, {3127, "timestamptz", ""}, {10065, "uuid", ""},
+	{3128, "timestamp", ""}, {3127, "timestamptz", ""}, {10065, "uuid", ""}, {10004, "bpchar", ""},
+	{10044, "varchar", "text"}, {4217, "text_pattern", "text"}, {4218, "varchar_pattern", "text"}, {4219, "bpchar_pattern", "bpchar"},
 }
 
-func operatorClassOf(t sqlType) int64 {
-	stem := cmp.Or(map[string]string{"A": "array", "E": "enum", "S": "text", "P": "record"}[t.category], t.udt)
+// operatorClassOf returns the class that a key names, or else the default one of its type.
+func operatorClassOf(t sqlType, named string) int64 {
+	if t.udt == "bpchar" {
+		named = cmp.Or(named, t.udt)
+	}
+	stem := cmp.Or(strings.TrimSuffix(named, "_ops"), map[string]string{"A": "array", "E": "enum", "S": "text", "P": "record"}[t.category], t.udt)
 	for _, class := range operatorClasses {
 		if class.stem == stem {
 			return class.oid
@@ -164,6 +169,7 @@ func fillOperatorClasses(_ *State, r *rows) {
 	for _, class := range operatorClasses {
 		over, _ := pgtypes.Named(cmp.Or(class.over, class.stem))
 		r.add(class.oid, class.stem+"_ops", class.oid, over.OID)
+		r.set("opcdefault", over.Category != 'S' || class.over == "")
 	}
 }
 

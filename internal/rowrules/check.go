@@ -85,7 +85,7 @@ func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
 	}
 	row := firstRow(b, func(row int) bool { return overlong(v, row, c.MaxLength) > 0 })
 	if row >= 0 {
-		return sqlstate.New(sqlstate.StringTooLong, "value too long for column %q of type varchar(%d)", c.Name, c.MaxLength).
+		return sqlstate.New(sqlstate.StringTooLong, "value too long for column %q of type %s(%d)", c.Name, c.TextKind(), c.MaxLength).
 			WithDetail("Row %d of the batch has %d characters.", row+1, overlong(v, row, c.MaxLength))
 	}
 	return nil

@@ -1,5 +1,5 @@
 // Package rowrules applies a table's definition to the rows that are written to it. It
-// computes generated columns, and enforces NOT NULL, lengths and CHECK constraints. It refuses a
+// trims the values of CHAR, computes generated columns, and enforces NOT NULL, lengths and CHECK constraints. It refuses a
 // row for which the expression of an index fails.
 // Every write path calls it before routing rows to tablets.
 package rowrules
@@ -7,6 +7,8 @@ package rowrules
 import (
 	"context"
 	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -21,11 +23,23 @@ import (
 type Rules struct {
 	table     *catalog.Table
 	budget    *exec.Budget
-	ordinals  []int             // of the generated columns
-	generated []*exec.Evaluator // by place in ordinals
+	fitted    computed // the columns that do not store every value as it comes
+	generated computed
 	violated  []*exec.Evaluator // true where the CHECK at the same place fails
 	keys      []*indexkey.Key   // of the indexes whose expressions can fail
 	failed    []int32           // scratch of check
+}
+
+// computed has the new values of some columns.
+type computed struct {
+	ordinals []int
+	values   []*exec.Evaluator // by place in ordinals
+}
+
+func (c *computed) add(ordinal int, e planner.Expr, schema *arrow.Schema) error {
+	compiled, err := exec.Compile(e, schema)
+	c.ordinals, c.values = append(c.ordinals, ordinal), append(c.values, compiled)
+	return err
 }
 
 // New compiles the rules of a table. The budget pays for computed text.
@@ -43,6 +57,17 @@ func New(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, er
 			r.keys = append(r.keys, key)
 		}
 	}
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		if c.Declared == (catalog.Declared{}) || c.Generated != "" {
+			continue
+		}
+		if e := bind.Fitted(&planner.Column{Index: i, Name: c.Name, DataType: c.Type, Null: true}, c); e != nil {
+			if err := r.fitted.add(i, e, t.ArrowSchema()); err != nil {
+				return nil, err
+			}
+		}
+	}
 	if !t.HasRowExpressions() {
 		return r, nil
 	}
@@ -55,11 +80,9 @@ func New(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, er
 		if err != nil {
 			return nil, err
 		}
-		compiled, err := exec.Compile(e, schema)
-		if err != nil {
+		if err := r.generated.add(i, e, schema); err != nil {
 			return nil, err
 		}
-		r.ordinals, r.generated = append(r.ordinals, i), append(r.generated, compiled)
 	}
 	for _, check := range t.Checks {
 		e, err := bind.Violates(ctx, t, check)
@@ -94,19 +117,27 @@ func GeneratedFrom(ctx context.Context, t *catalog.Table) (ordinals []int, err e
 // first columns of b are the table's, in physical types. Further ones are kept. emit
 // may be called several times, and its batch is valid during the call.
 func (r *Rules) Generate(ctx context.Context, b *columnar.Batch, emit func(*columnar.Batch) error) error {
-	if len(r.generated) == 0 {
+	if len(r.fitted.values) == 0 {
+		return r.compute(ctx, &r.generated, b, emit)
+	}
+	return r.compute(ctx, &r.fitted, b, func(b *columnar.Batch) error { return r.compute(ctx, &r.generated, b, emit) })
+}
+
+// compute passes the rows of b to emit with the new values of some columns.
+func (r *Rules) compute(ctx context.Context, c *computed, b *columnar.Batch, emit func(*columnar.Batch) error) error {
+	if len(c.values) == 0 {
 		return emit(b)
 	}
 	columns := slices.Clone(b.Cols)
 	var emitted error
-	err := exec.EvalInPieces(ctx, r.budget, r.generated, b, func(values *columnar.Batch) error {
-		for i, at := range r.ordinals {
+	err := exec.EvalInPieces(ctx, r.budget, c.values, b, func(values *columnar.Batch) error {
+		for i, at := range c.ordinals {
 			columns[at] = values.Cols[i]
 		}
 		emitted = emit(&columnar.Batch{Cols: columns, Len: values.Len, Sel: values.Sel})
 		return emitted
 	})
-	if err == nil || emitted != nil {
+	if err == nil || emitted != nil || c == &r.fitted {
 		return err
 	}
 	return blame(err, InGenerated, r.table.Name)

@@ -18,6 +18,7 @@ import (
 type resultBinder struct{ *querybind.Binder }
 
 // returnText makes a statement whose rows leave the system return enum values and references as text.
+// A PostgreSQL client gets CHAR(n) with its padding.
 func (b resultBinder) returnText(statement Statement) (err error) {
 	switch s := statement.(type) {
 	case *Query:
@@ -41,7 +42,11 @@ func (b resultBinder) returnText(statement Statement) (err error) {
 func leavesAsText(f arrow.Field) bool { return coltype.HasEnum(f.Type) || pgtypes.IsReference(f.Type) }
 
 func (b resultBinder) texts(exprs []planner.Expr) ([]planner.Expr, error) {
-	return b.Types.Aliases.AllNames(typecheck.Labels(exprs))
+	exprs, err := b.Types.Aliases.AllNames(typecheck.Labels(exprs))
+	for i := 0; i < len(exprs) && b.Session.PostgreSQL; i++ {
+		exprs[i] = typecheck.PaddedResult(exprs[i])
+	}
+	return exprs, err
 }
 
 // resultSchema has only the types that clients know. In a PostgreSQL session, a field's metadata
@@ -53,7 +58,12 @@ func (b resultBinder) resultSchema(s *arrow.Schema) *arrow.Schema {
 	fields := s.Fields()
 	for i, f := range fields {
 		if oid := pgtypes.OIDOf(f.Type); oid != 0 && b.Session.PostgreSQL {
-			fields[i].Metadata = arrow.NewMetadata([]string{pgtypes.TypeKey}, []string{strconv.Itoa(int(oid))})
+			keys, values := []string{pgtypes.TypeKey}, []string{strconv.Itoa(int(oid))}
+			if length, _ := pgtypes.CharacterLength(f.Type); length > 0 {
+				modifier, _ := TypeModifier(&catalog.Column{Type: f.Type, MaxLength: length})
+				keys, values = append(keys, pgtypes.ModifierKey), append(values, strconv.Itoa(int(modifier)))
+			}
+			fields[i].Metadata = arrow.NewMetadata(keys, values)
 		}
 		fields[i].Type = pgtypes.Plain(coltype.LabelType(f.Type))
 		if _, dims := coltype.Leaf(f.Type); pgtypes.IsReference(f.Type) {
@@ -65,7 +75,7 @@ func (b resultBinder) resultSchema(s *arrow.Schema) *arrow.Schema {
 
 // projectText converts the columns of a query, whose first ones are those of result.
 func (b resultBinder) projectText(n planner.Node, result *arrow.Schema) (_ planner.Node, _ *arrow.Schema, err error) {
-	if slices.ContainsFunc(result.Fields(), leavesAsText) {
+	if slices.ContainsFunc(result.Fields(), func(f arrow.Field) bool { return leavesAsText(f) || b.Session.PostgreSQL && typecheck.IsPadded(f.Type) }) {
 		n, err = projectColumns(n, result, b.texts)
 	}
 	return n, b.resultSchema(result), err
@@ -89,7 +99,7 @@ func projectColumns(n planner.Node, result *arrow.Schema, convert func([]planner
 	}
 	p := &planner.Project{Input: n}
 	for i, f := range n.Schema().Fields() {
-		if i < result.NumFields() && (pgtypes.IsAlias(f.Type) || pgtypes.IsAlias(result.Field(i).Type)) {
+		if i < result.NumFields() && (pgtypes.IsAlias(f.Type) || pgtypes.IsAlias(result.Field(i).Type) || typecheck.IsPadded(result.Field(i).Type)) {
 			f.Type = result.Field(i).Type
 		}
 		p.Exprs, p.Names = append(p.Exprs, &planner.Column{Index: i, Name: f.Name, DataType: f.Type, Null: f.Nullable}), append(p.Names, f.Name)

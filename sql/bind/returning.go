@@ -7,6 +7,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 )
 
 // Returning is a RETURNING clause. Its expressions are over the rows that the
@@ -34,7 +35,7 @@ func (c *change) returned(row []querybind.Target) ([]querybind.Target, *querybin
 			if i > 0 {
 				at = n + j
 			} else if at < n {
-				col.Null, col.Type = c.table.Columns[j].Nullable, c.table.Columns[j].Type
+				col.Null, col.Type = c.table.Columns[j].Nullable, typecheck.ValueType(&c.table.Columns[j])
 			}
 			col.Index = at
 			renumbered[j] = col

@@ -11,6 +11,7 @@ import (
 	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -102,7 +103,7 @@ func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectS
 	if err := queryColumns(b.Reporter, c.Table, rows, syntax.Strings(into.ColNames), into.Rel.Location); err != nil {
 		return nil, err
 	}
-	inheritLengths(c.Table, rows, query)
+	querybind.DeclareColumns(b.Binder, c.Table.Columns, rows.Schema.Fields(), rows.Node, query)
 	layout, tablets, err := b.ddl().definitions().CreateKeyless(c.Table, into.Options)
 	if err != nil {
 		return nil, err
@@ -131,22 +132,6 @@ func queryColumns(report *syntax.Reporter, t *catalog.Table, rows *Query, names 
 		t.Columns = append(t.Columns, column)
 	}
 	return nil
-}
-
-// inheritLengths copies the length limit of each VARCHAR column that a query selects
-// unchanged. A cast to TEXT shows only in the syntax tree.
-func inheritLengths(t *catalog.Table, rows *Query, query *pgquery.SelectStmt) {
-	computed := map[string]bool{}
-	for _, n := range query.TargetList {
-		if target := n.GetResTarget(); target.Val.GetColumnRef() == nil {
-			computed[cmp.Or(target.Name, syntax.ColumnName(target.Val))] = true
-		}
-	}
-	for i, from := range planner.Origins(rows.Node) {
-		if from.Table != nil && !computed[rows.Schema.Field(i).Name] {
-			t.Columns[i].MaxLength = planner.ProjectedColumn(from.Table, from.Column).MaxLength
-		}
-	}
 }
 
 // widenDecimals gives 38 digits and at least the places of plain NUMERIC to the columns that are a decimal

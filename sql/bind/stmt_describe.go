@@ -109,6 +109,9 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 	for i := range columns {
 		c := &columns[i]
 		rows[i] = []any{c.Name, ddltext.ColumnType(c), c.Nullable, nil, nil}
+		if b.lookup.Session.PostgreSQL {
+			rows[i][1] = ddltext.DeclaredType(c)
+		}
 		if value := cmp.Or(ddltext.GeneratedClause(c), c.Default); value != "" {
 			rows[i][3] = value
 		}

@@ -13,6 +13,7 @@ import (
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
 	"skein/planner"
+	"skein/sql/bind"
 )
 
 // The format codes of the protocol.
@@ -20,9 +21,6 @@ const (
 	textFormat   = 0
 	binaryFormat = 1
 )
-
-// modifierKey is the key of a field's metadata that has the type modifier, if the Arrow type lacks it.
-const modifierKey = "skein.postgresql_modifier"
 
 const (
 	charOID        = 18
@@ -76,7 +74,7 @@ func TypeOf(f arrow.Field) Type {
 	if oid, ok := numberIn(f.Metadata, pgtypes.TypeKey); ok {
 		t.OID = oid
 	}
-	if modifier, ok := numberIn(f.Metadata, modifierKey); ok {
+	if modifier, ok := numberIn(f.Metadata, pgtypes.ModifierKey); ok {
 		t.Modifier = int32(modifier)
 	}
 	if known, isArray, found := pgtypes.Find(t.OID); found && !isArray {
@@ -90,7 +88,7 @@ func numberIn(metadata arrow.Metadata, key string) (uint32, bool) {
 	if !ok {
 		return 0, false
 	}
-	n, err := strconv.ParseUint(text, 10, 32)
+	n, err := strconv.ParseInt(text, 10, 64)
 	return uint32(n), err == nil
 }
 
@@ -168,19 +166,19 @@ func isUnsigned(oid uint32, dt arrow.DataType) bool {
 func WithOrigins(schema *arrow.Schema, origins []planner.Origin) *arrow.Schema {
 	var fields []arrow.Field
 	for i, from := range origins {
-		if from.Table == nil || from.Table.Columns[from.Column].MaxLength == 0 {
+		if from.Table == nil {
+			continue
+		}
+		c, f := &from.Table.Columns[from.Column], schema.Field(i)
+		modifier, declared := bind.TypeModifier(c)
+		// A cast between character types keeps the origin. The result's type then differs from the column's.
+		if !declared || c.MaxLength > 0 && (c.TextKind() == catalog.Char || elementOID(TypeOf(f).OID, f.Type) != varcharOID && TypeOf(f).OID != varcharOID) {
 			continue
 		}
 		if fields == nil {
 			fields = schema.Fields()
 		}
-		f, oid := &fields[i], varcharOID
-		if f.Type.ID() == arrow.LIST {
-			oid = 1015
-		}
-		f.Metadata = arrow.NewMetadata(
-			append(slices.Clone(f.Metadata.Keys()), pgtypes.TypeKey, modifierKey),
-			append(slices.Clone(f.Metadata.Values()), strconv.Itoa(oid), strconv.Itoa(from.Table.Columns[from.Column].MaxLength+4)))
+		fields[i].Metadata = arrow.NewMetadata(append(slices.Clone(f.Metadata.Keys()), pgtypes.ModifierKey), append(slices.Clone(f.Metadata.Values()), strconv.Itoa(int(modifier))))
 	}
 	if fields == nil {
 		return schema
@@ -194,7 +192,7 @@ func ArrowType(oid uint32) (arrow.DataType, bool) {
 	known, isArray, _ := pgtypes.Find(oid)
 	dt := cmp.Or(ownTypes[known.OID], pgtypes.Alias(known.Name))
 	if known.OID == varcharOID || known.OID == bpcharOID {
-		dt = catalog.Text
+		dt = pgtypes.Varchar
 	}
 	if dt != nil && isArray {
 		dt = arrow.ListOf(dt)

@@ -40,7 +40,7 @@ func NewPatch(ctx context.Context, table *catalog.Table, assigned []int) (*Patch
 		if c := &rules.Columns[at]; c.Generated != "" || slices.Contains(assigned, at) {
 			p.Changed = append(p.Changed, at)
 		} else {
-			c.Nullable, c.MaxLength = true, 0
+			c.Nullable, c.MaxLength, c.Declared = true, 0, catalog.Declared{}
 		}
 	}
 	inputs, err := rowrules.GeneratedFrom(ctx, table)

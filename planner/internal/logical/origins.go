@@ -3,6 +3,7 @@ package logical
 import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
 )
 
 // Origin is the table column that an output column of a plan passes on
@@ -66,8 +67,11 @@ func origins(n Node, commons map[CommonID][]Origin) []Origin {
 }
 
 // labelsOf returns the enum column that e casts to its labels, or nil. Clients get every
-// enum column that way.
+// enum column that way. It also returns the column of CHAR(n) that e pads.
 func labelsOf(e Expr) (column *Column) {
+	if call, ok := e.(*Call); ok && (call.Func == "rpad" || call.Func == MapFunc) && pgtypes.IsCharacter(call.DataType) && pgtypes.IsCharacter(call.Args[0].Type()) {
+		column, _ = call.Args[0].(*Column)
+	}
 	if cast, ok := e.(*Cast); ok && coltype.HasEnum(cast.Arg.Type()) {
 		column, _ = cast.Arg.(*Column)
 	}

@@ -17,11 +17,14 @@ func formatColumn(c *catalog.Column) string {
 	if serial := serialType(c); serial != "" {
 		return QuoteIdent(c.Name) + " " + serial + " NOT NULL"
 	}
-	out := QuoteIdent(c.Name) + " " + ColumnType(c)
+	out := QuoteIdent(c.Name) + " " + DeclaredType(c)
 	if leaf, _ := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT {
 		out = QuoteIdent(c.Name) + " " + sqltype.FormatStruct(c.Type)
 	} else if coltype.IsEnum(leaf) {
 		out = QuoteIdent(c.Name) + " " + catalog.QualifiedTypeName(c.Type)
+	}
+	if c.Declared.Collation != "" {
+		out += " COLLATE " + sqllex.QuoteName(c.Declared.Collation)
 	}
 	if !c.Nullable {
 		out += " NOT NULL"
@@ -37,7 +40,35 @@ func formatColumn(c *catalog.Column) string {
 	return out
 }
 
-// ColumnType is the type of a column as CREATE TABLE has it.
+// DeclaredType is the type of a column as CREATE TABLE has it, in a spelling that means the same in every session.
+func DeclaredType(c *catalog.Column) string {
+	leaf, dims := coltype.Leaf(c.Type)
+	brackets := strings.Repeat("[]", dims)
+	switch d := c.Declared; {
+	case d.Text == catalog.Char && c.MaxLength > 0:
+		return fmt.Sprintf("bpchar(%d)", c.MaxLength) + brackets
+	case d.Text == catalog.Char:
+		return "bpchar" + brackets
+	case d.Text == catalog.Varchar && c.MaxLength == 0:
+		return "varchar" + brackets
+	case d.Fields != "":
+		return "interval " + IntervalSuffix(d) + brackets
+	case d.Precise && !arrow.IsDecimal(leaf.ID()):
+		name, _, _ := strings.Cut(catalog.TypeName(leaf), "(")
+		return fmt.Sprintf("%s(%d)", name, d.Digits) + brackets
+	}
+	return ColumnType(c)
+}
+
+// IntervalSuffix writes the fields and the precision of an INTERVAL.
+func IntervalSuffix(d catalog.Declared) string {
+	if d.Precise {
+		return fmt.Sprintf("%s(%d)", d.Fields, d.Digits)
+	}
+	return d.Fields
+}
+
+// ColumnType is the type of a column without its Declared, as Flight clients know it.
 func ColumnType(c *catalog.Column) string {
 	if c.MaxLength > 0 {
 		_, dims := coltype.Leaf(c.Type)

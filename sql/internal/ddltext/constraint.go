@@ -9,15 +9,19 @@ func FormatPrimaryKey(t *catalog.Table) string {
 
 // FormatCheck writes the clause that declares a CHECK constraint.
 func FormatCheck(check catalog.Check) string {
-	if check.NotValid {
-		return "CHECK (" + check.Expr + ") NOT VALID"
+	out := "CHECK (" + check.Expr + ")"
+	if check.NoInherit {
+		out += " NO INHERIT"
 	}
-	return "CHECK (" + check.Expr + ")"
+	if check.NotValid {
+		out += " NOT VALID"
+	}
+	return out
 }
 
 // FormatUnique writes the clause that declares a UNIQUE constraint.
 func FormatUnique(t *catalog.Table, x catalog.Index) string {
-	return "UNIQUE (" + ColumnNames(t, t.Ordinals(x.Columns)) + ")"
+	return "UNIQUE (" + ColumnNames(t, t.Ordinals(x.Columns)) + ")" + FormatIndexOptions(t, x.Options)
 }
 
 // FormatForeignKey writes the clause that declares a foreign key.

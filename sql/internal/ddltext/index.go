@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/sqllex"
 	"skein/sql/internal/querybind"
 )
 
@@ -43,17 +44,55 @@ func IndexElements(t *catalog.Table, x catalog.Index) (list []IndexElement) {
 	return list
 }
 
-// FormatIndexKey writes the end of a CREATE INDEX: the key, and the predicate if there is one.
+// FormatIndexKey writes the end of a CREATE INDEX: the key, its options, and the predicate if there is one.
 func FormatIndexKey(t *catalog.Table, x catalog.Index) string {
 	var list []string
-	for _, element := range IndexElements(t, x) {
-		list = append(list, element.SQL)
+	for i, element := range IndexElements(t, x) {
+		list = append(list, element.SQL+FormatKeyOptions(x.Options.Key(i)))
 	}
-	key := "(" + strings.Join(list, ", ") + ")"
+	key := "(" + strings.Join(list, ", ") + ")" + FormatIndexOptions(t, x.Options)
 	if x.Where != "" {
 		key += " WHERE (" + x.Where + ")"
 	}
 	return key
+}
+
+// FormatKeyOptions writes the clauses after one part of a key, without those that are implied.
+func FormatKeyOptions(k catalog.KeyOptions) (out string) {
+	if k.Collation != "" {
+		out += " COLLATE " + QuoteIdent(k.Collation)
+	}
+	if k.Class != "" {
+		out += " " + k.Class
+	}
+	switch {
+	case k.Descending && k.NullsFirst:
+		out += " DESC"
+	case k.Descending:
+		out += " DESC NULLS LAST"
+	case k.NullsFirst:
+		out += " NULLS FIRST"
+	}
+	return out
+}
+
+// FormatIndexOptions writes the clauses INCLUDE and WITH.
+func FormatIndexOptions(t *catalog.Table, o catalog.IndexOptions) (out string) {
+	if len(o.Include) > 0 {
+		out = " INCLUDE (" + ColumnNames(t, t.Ordinals(o.Include)) + ")"
+	}
+	var parameters []string
+	for _, parameter := range o.Storage {
+		name, value, _ := strings.Cut(parameter, "=")
+		if !sqllex.IsPlain(value) || sqllex.QuoteIfNeeded(value) != value {
+			value = sqllex.QuoteString(value)
+		}
+		parameters = append(parameters, name+"="+value)
+	}
+	if parameters != nil {
+		out += " WITH (" + strings.Join(parameters, ", ") + ")"
+	}
+	return out
 }
 
 // formatCreateIndexes writes a statement, after a semicolon, for each index that is no constraint.
@@ -63,8 +102,12 @@ func formatCreateIndexes(out *strings.Builder, t *catalog.Table, table string) {
 		if x.Unique {
 			kind = "UNIQUE INDEX"
 		}
+		method := ""
+		if x.Options.Method != "" {
+			method = "USING " + x.Options.Method + " "
+		}
 		if !x.Constraint {
-			fmt.Fprintf(out, ";\nCREATE %s %s ON %s %s", kind, QuoteIdent(x.Name), table, FormatIndexKey(t, x))
+			fmt.Fprintf(out, ";\nCREATE %s %s ON %s %s", kind, QuoteIdent(x.Name), table, method+FormatIndexKey(t, x))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package ddltext
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -94,8 +95,8 @@ func (p PostgreSQL) ForeignKey(r catalog.Reference) string {
 
 // Default writes the default of a column or a parameter, or "".
 func (p PostgreSQL) Default(c *catalog.Column) string {
-	text := c.DeclaredDefault()
-	if strings.Trim(text, "-.0123456789") == "" || text == "true" || text == "false" {
+	text := cmp.Or(c.WrittenDefault, c.DeclaredDefault())
+	if text == "" || text == "true" || text == "false" {
 		return text
 	}
 	_, n, err := querybind.ParseStored(text)
@@ -103,6 +104,17 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 		return text
 	}
 	text, postgres := syntax.CutValueRules(text)
+	if number, ok := p.numberDefault(c, n); ok {
+		return number
+	}
+	switch {
+	case n.GetSqlvalueFunction() != nil:
+		return strings.ToUpper(text)
+	case c.WrittenDefault != "" && (isOperand(n) || n.GetAArrayExpr() != nil):
+		return text
+	case c.WrittenDefault != "":
+		return "(" + text + ")"
+	}
 	if value, ok := constantText(c, n); ok && !postgres {
 		return sqllex.QuoteString(value) + "::" + p.constantType(c)
 	}
@@ -126,7 +138,9 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 func (p PostgreSQL) constantType(c *catalog.Column) string {
 	leaf, dims := coltype.Leaf(c.Type)
 	switch {
-	case c.MaxLength > 0:
+	case c.TextKind() == catalog.Char:
+		return "bpchar" + strings.Repeat("[]", dims)
+	case c.TextKind() == catalog.Varchar:
 		return "character varying" + strings.Repeat("[]", dims)
 	case arrow.IsDecimal(leaf.ID()): // Plain numeric may have too few digits.
 		return strings.Replace(catalog.TypeName(c.Type), "decimal", "numeric", 1)

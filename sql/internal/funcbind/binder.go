@@ -63,7 +63,7 @@ func (b *Binder) texts(args []planner.Expr) ([]planner.Expr, error) {
 	for i, a := range args {
 		var err error
 		boolean := a.Type().ID() == arrow.BOOL
-		if args[i], err = b.types.Convert(a, catalog.Text); err != nil {
+		if args[i], err = b.types.Convert(typecheck.Padded(a), catalog.Text); err != nil {
 			return nil, err
 		}
 		if boolean { // t and f, where a cast gives true and false

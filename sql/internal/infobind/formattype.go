@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
 )
 
@@ -27,16 +28,24 @@ func formatTypeFormula(b *Binder) string {
 	parameters := strings.ReplaceAll(`CASE WHEN $1::oid IN (1042, 1014, 1043, 1015) AND @ >= 4 THEN (@ - 4)::text
 		WHEN $1::oid IN (1700, 1231) AND @ >= 4 THEN ((@ - 4) >> 16)::text || ',' || ((@ - 4) & 65535)::text
 		WHEN $1::oid IN (1083, 1183, 1114, 1115, 1184, 1185) THEN @::text END`, "@", modifier)
+	fields := "" // An interval has no dimensions in its modifier, because its fields take those bits.
+	for _, bits := range slices.Sorted(maps.Keys(pgtypes.IntervalFields)) {
+		fields += fmt.Sprintf(" WHEN %d THEN ' %s'", bits, pgtypes.IntervalFields[bits])
+	}
+	interval := "WHEN $1::oid = 1186 AND $2::integer >= 0 THEN 'interval' || CASE $2::integer >> 16" + fields +
+		" ELSE '' END || coalesce('(' || nullif($2::integer & 65535, 65535)::text || ')', '')"
+	// Without a length, the name character would mean character(1).
+	const bpchar = " WHEN $1::oid = 1042 AND $2::integer = -1 THEN 'bpchar' WHEN $1::oid = 1014 AND $2::integer = -1 THEN 'bpchar[]'"
 	// An unknown regtype prints as its number.
 	name := fmt.Sprintf(`regexp_replace(regexp_replace($1::oid::regtype::text, '^[0-9]+$', '???'), '( with(out)? time zone)?(\[\])?$', coalesce('(' || %s || ')', '') || '\&')
 		|| repeat('[]', greatest($2::integer >> %d, 0))`, parameters, dimensionsShift)
 	c, ok := b.env.Objects.(DefinitionCatalog)
 	if !ok {
-		return name
+		return "CASE " + interval + bpchar + " ELSE " + name + " END"
 	}
 	structs, cases := c.StructTypes(), ""
 	for _, modifier := range slices.Sorted(maps.Keys(structs)) {
 		cases += fmt.Sprintf(" WHEN $2::integer = %d THEN %s", modifier, sqllex.QuoteString(structs[modifier]))
 	}
-	return "CASE WHEN $1::oid NOT IN (2249, 2287) THEN " + name + cases + " WHEN $1::oid = 2249 THEN 'record' WHEN $1::oid = 2287 THEN 'record[]' END"
+	return "CASE " + interval + bpchar + " WHEN $1::oid NOT IN (2249, 2287) THEN " + name + cases + " WHEN $1::oid = 2249 THEN 'record' WHEN $1::oid = 2287 THEN 'record[]' END"
 }

@@ -10,6 +10,7 @@ import (
 	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 )
 
@@ -96,7 +97,8 @@ func constantly(value any) func(*Binder, []planner.Expr, int32) (planner.Expr, e
 // returns nil for other functions.
 func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
 	if name == "pg_typeof" && len(args) == 1 {
-		if dt := args[0].Type(); pgtypes.IsAlias(dt) {
+		// For a Flight client, all character types are text.
+		if dt := args[0].Type(); pgtypes.IsAlias(dt) && (b.env.PostgreSQL || !typecheck.IsVarchar(dt) && !pgtypes.IsCharacter(dt)) {
 			return b.At(&planner.Literal{Value: sqltype.AliasName(dt), DataType: catalog.Text}, location), nil
 		}
 		return b.enumTypeOf(args[0], location), nil

@@ -45,6 +45,11 @@ func (b *Binder) like(e *pgquery.A_Expr) (planner.Expr, error) {
 	if args[0].Type().ID() == arrow.BINARY || args[1].Type().ID() == arrow.BINARY {
 		return b.types.Call(name, args, e.Location)
 	}
+	if len(args) == 2 {
+		args[0] = typecheck.PaddedForPattern(args[0], args[1])
+	} else {
+		args[0] = typecheck.Padded(args[0])
+	}
 	for i, a := range args {
 		if !typecheck.IsUntyped(a) && !sqltype.IsText(a.Type()) {
 			return nil, b.types.Operators.UndefinedOperator(strings.ToUpper(name), args[0].Type(), args[1].Type(), e.Location)
@@ -80,7 +85,7 @@ func (b *Binder) similarTo(e *pgquery.A_Expr) (planner.Expr, error) {
 	if !sqltype.IsText(text.Type()) {
 		return nil, b.types.Operators.UndefinedOperator("SIMILAR TO", text.Type(), pattern.Type(), e.Location)
 	}
-	match, err := b.build.Predicate(b.types.PatternFunction("similar to", []planner.Expr{text, pattern}), e.Location, text.Nullable() || pattern.Nullable(), text, pattern)
+	match, err := b.build.Predicate(b.types.PatternFunction("similar to", []planner.Expr{text, pattern}), e.Location, text.Nullable() || pattern.Nullable(), typecheck.Padded(text), pattern)
 	if err != nil || syntax.Strings(e.Name)[0] == "~" {
 		return match, err
 	}

@@ -37,7 +37,7 @@ type columnGuard struct {
 // tableColumn returns a column of a table or view as the index of its ordinal.
 func tableColumn(t *catalog.Table, ordinal int) ScopeColumn {
 	c := &t.Columns[ordinal]
-	out := ScopeColumn{Name: c.Name, Index: ordinal, Type: c.Type, Null: c.Nullable, traits: typecheck.ColumnTraits(c)}
+	out := ScopeColumn{Name: c.Name, Index: ordinal, Type: typecheck.ValueType(c), Null: c.Nullable, traits: typecheck.ColumnTraits(c)}
 	if len(t.ACL.ColumnGrants()) > 0 {
 		out.guard = &columnGuard{table: t, ordinal: ordinal}
 	}

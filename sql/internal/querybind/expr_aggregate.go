@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/aggregate"
+	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
@@ -313,6 +314,11 @@ func (b *aggregateBinder) aggregateArgument(call *aggregateCall, e planner.Expr,
 		if e, err = b.types.Aliases.Names(e); err != nil {
 			return nil, err
 		}
+	}
+	if strings.HasPrefix(name, "json") {
+		e = typecheck.Padded(e)
+	} else if (name == "min" || name == "max") && e.Type() == pgtypes.Varchar {
+		e = b.types.Aliases.Retype(e, catalog.Text)
 	}
 	dt := e.Type()
 	switch to := cmp.Or(p.Type, p.Untyped); {

@@ -14,6 +14,7 @@ import (
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -83,6 +84,9 @@ func (b *HistoryBinder) changes(r *pgquery.RangeFunction, call *pgquery.FuncCall
 	stored = slices.DeleteFunc(stored, func(at int) bool { return slices.Contains(withheld, at) })
 	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append([]int{planner.ChangeColumn, planner.CommitTimeColumn}, stored...)}
 	fields := scan.Schema().Fields()
+	for i, at := range stored {
+		fields[i+2].Type = typecheck.ValueType(&t.Columns[at])
+	}
 	for i := 2; i < len(fields); i++ { // The first two keep their names, so that a reader can rely on them.
 		if name := fields[i].Name; name == fields[0].Name || name == fields[1].Name {
 			for slices.ContainsFunc(fields, func(f arrow.Field) bool { return f.Name == name }) {

@@ -189,7 +189,10 @@ func (b *Joiner) mergedColumn(kind planner.JoinKind, out *Source, l, r ScopeColu
 		return l, nil
 	}
 	schema := out.Node.Schema()
-	args, _, err := b.types.Unify("USING", []planner.Expr{planner.ColumnOf(schema, l.Index), planner.ColumnOf(schema, r.Index)})
+	side := func(c ScopeColumn) planner.Expr {
+		return b.types.Aliases.Retype(planner.ColumnOf(schema, c.Index), c.Type)
+	}
+	args, _, err := b.types.Unify("USING", []planner.Expr{side(l), side(r)})
 	if err != nil {
 		return ScopeColumn{}, err
 	}

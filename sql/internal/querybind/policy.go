@@ -12,6 +12,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -134,7 +135,7 @@ func (p *RowPolicies) Restrict(scan *planner.Scan, commands privilege.Set) (plan
 	row := slices.Repeat([]ScopeColumn{{Index: -1}}, len(p.table.Columns))
 	for i, at := range scan.Projection {
 		if at >= 0 {
-			row[at] = ScopeColumn{Index: i, Type: p.table.Columns[at].Type, Null: p.table.Columns[at].Nullable}
+			row[at] = ScopeColumn{Index: i, Type: typecheck.ValueType(&p.table.Columns[at]), Null: p.table.Columns[at].Nullable}
 		}
 	}
 	var inScan, above []planner.Expr

@@ -29,7 +29,7 @@ func Rebind(b *Binder, query *catalog.View, relation *catalog.Table, function *c
 	if err != nil {
 		return nil, err
 	}
-	return ViewColumns(b, out), nil
+	return ViewColumns(b, out, nil), nil
 }
 
 // trialCall returns a call whose arguments are parameters.

@@ -39,6 +39,9 @@ func (o *setOperands) noteSpelling(n *pgquery.Node, e planner.Expr, operands []o
 		}
 	}
 	vanishes := len(operands) == 1 && operands[0].expr == e
+	if !vanishes && n.GetTypeCast() != nil && len(operands) == 1 && planner.EqualExpr(operands[0].expr, e) { // A cast between character types makes a copy.
+		vanishes, o.spellings[e] = true, slices.Clone(o.spellings[operands[0].expr])
+	}
 	_, folded := e.(*planner.Literal)
 	part := ""
 	switch x := n.Node.(type) {

@@ -3,8 +3,9 @@ package querybind
 import (
 	"errors"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"skein/catalog"
-	"skein/planner"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -37,16 +38,12 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	return b.SelectStmt(stmt.Tree.GetSelectStmt(), nil)
 }
 
-// ViewColumns returns the columns of a view with a bound query.
-func ViewColumns(b *Binder, out *Output) (columns []catalog.Column) {
-	origins := planner.Origins(b.Build.WithCTEs(out.Node))
-	for i, f := range out.Fields {
-		c := catalog.Column{Name: f.Name, Type: f.Type, Nullable: true}
-		if from := origins[i]; from.Table != nil {
-			c.MaxLength = from.Table.Columns[from.Column].MaxLength
-		}
-		columns = append(columns, c)
+// ViewColumns returns the columns of a view with a bound query. The query's syntax tree may be nil.
+func ViewColumns(b *Binder, out *Output, query *pgquery.SelectStmt) (columns []catalog.Column) {
+	for _, f := range out.Fields {
+		columns = append(columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
 	}
+	DeclareColumns(b, columns, out.Fields, b.Build.WithCTEs(out.Node), query)
 	return columns
 }
 

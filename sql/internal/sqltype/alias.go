@@ -1,6 +1,8 @@
 package sqltype
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -19,6 +21,12 @@ func ResolveValue(r *syntax.Reporter, t *pgquery.TypeName, references bool) (Typ
 	}
 	dt := pgtypes.Alias(parts[len(parts)-1])
 	switch {
+	case references && slices.Contains([]string{"varchar", "bpchar"}, parts[len(parts)-1]): // A parameter may have trailing spaces.
+		resolved, err := Resolve(r, t)
+		if resolved.Declared.Text != "" {
+			resolved.DataType = coltype.ArrayOf(pgtypes.Varchar, len(t.ArrayBounds))
+		}
+		return resolved, err
 	case dt == nil, dt == pgtypes.Varchar, len(t.Typmods) > 0, pgtypes.IsReference(dt) && !references,
 		len(parts) > 2, len(parts) == 2 && parts[0] != "pg_catalog", pgtypes.IsVector(dt) && len(t.ArrayBounds) > 0:
 		return Resolve(r, t)
@@ -50,7 +58,9 @@ func SameAlias(a, b arrow.DataType) bool {
 	}
 	x, _, _ := pgtypes.Of(a)
 	y, _, _ := pgtypes.Of(b)
-	return x.OID == y.OID && pgtypes.FromZero(a) == pgtypes.FromZero(b)
+	m, _ := pgtypes.CharacterLength(a)
+	n, _ := pgtypes.CharacterLength(b)
+	return x.OID == y.OID && m == n && pgtypes.FromZero(a) == pgtypes.FromZero(b)
 }
 
 // commonAlias is Common for two types of one representation.
@@ -58,6 +68,9 @@ func commonAlias(a, b arrow.DataType) arrow.DataType {
 	switch {
 	case SameAlias(a, b):
 		return a
+	case pgtypes.IsCharacter(a) && pgtypes.IsCharacter(b):
+		_, dims := coltype.Leaf(a)
+		return coltype.ArrayOf(pgtypes.Character(0), dims)
 	case a.ID() == arrow.INT64 && pgtypes.IsAlias(a) && pgtypes.IsAlias(b):
 		return pgtypes.OID
 	}

@@ -258,11 +258,9 @@ func applyModifiers(r *syntax.Reporter, name string, dt arrow.DataType, mods []i
 }
 
 func characterType(r *syntax.Reporter, name string, mods []int, location int32) (Type, error) {
-	t := Type{DataType: catalog.Text}
+	t := Type{DataType: catalog.Text, Declared: catalog.Declared{Text: catalog.Varchar}}
 	if name == "bpchar" {
 		t.Declared.Text = catalog.Char
-	} else if len(mods) == 0 {
-		t.Declared.Text = catalog.Varchar
 	}
 	if len(mods) == 0 {
 		return t, nil

@@ -145,7 +145,9 @@ func (a *alterer) drop(action AlterAction) error {
 		return a.columnError(sqlstate.FeatureNotSupported, action.Name, "is the only one and cannot be dropped").WithHint("Drop the table.")
 	}
 	t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return slices.Contains(k.Columns, t.ColumnID(at)) })
-	t.Indexes = slices.DeleteFunc(t.Indexes, func(x catalog.Index) bool { return slices.Contains(x.Columns, t.ColumnID(at)) })
+	t.Indexes = slices.DeleteFunc(t.Indexes, func(x catalog.Index) bool {
+		return slices.Contains(x.Columns, t.ColumnID(at)) || slices.Contains(x.Options.Include, t.ColumnID(at))
+	})
 	t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return slices.Contains(k.Columns, t.ColumnID(at)) })
 	t.Columns = slices.Concat(t.Columns[:at], t.Columns[at+1:])
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(&before, t.PrimaryKey), t.SameColumns(&before, t.Partitioning.Columns)

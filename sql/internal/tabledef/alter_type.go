@@ -16,7 +16,7 @@ import (
 	"skein/sqlstate"
 )
 
-// setType is ALTER COLUMN TYPE. It rewrites the table unless it only raises a length.
+// setType is ALTER COLUMN TYPE. It rewrites the table unless all values stay as they are.
 func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 	def, was := cmd.Def.GetColumnDef(), *c
 	to, err := sqltype.ResolveColumn(a.Reporter, def)
@@ -34,7 +34,11 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 		return a.Unsupported(def.Location, "giving column %q two types in one statement", c.Name)
 	}
 	c.Type, c.MaxLength, c.ArrowType = a.types.Decimals.Declared(to).DataType, to.MaxLength, ""
-	if def.RawDefault == nil && arrow.TypeEqual(was.Type, c.Type) && (c.MaxLength == 0 || was.MaxLength > 0 && was.MaxLength <= c.MaxLength) {
+	c.Declared = a.declaration(c.Name, def, to)
+	// The padding of CHAR(n) may matter to the expressions that read it.
+	repads := was.Declared.Text == catalog.Char && (a.old.HasRowExpressions() || slices.ContainsFunc(a.old.Indexes, catalog.Index.Computed)) &&
+		(c.Declared.Text != catalog.Char || c.MaxLength != was.MaxLength)
+	if keepsValues(&was, c) && !repads && (def.RawDefault == nil || a.restates(def, &was)) {
 		return nil
 	}
 	if def.RawDefault != nil || !arrow.IsSignedInteger(was.Type.ID()) || !arrow.IsSignedInteger(c.Type.ID()) {
@@ -59,6 +63,16 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 	}
 	a.later = append(a.later, func() error { return a.convertDefault(&was) })
 	return nil
+}
+
+// restates reports whether USING only casts a column of text to the new type, as migration tools write it.
+func (a *alterer) restates(def *pgquery.ColumnDef, was *catalog.Column) bool {
+	cast := def.RawDefault.GetTypeCast()
+	if fields := cast.GetArg().GetColumnRef().GetFields(); len(fields) != 1 || fields[0].GetString_().GetSval() != was.Name || was.Generated != "" {
+		return false
+	}
+	t, err := sqltype.Resolve(a.Reporter, cast.TypeName)
+	return err == nil && sqltype.IsText(was.Type) && keepsValues(was, &catalog.Column{Type: t.DataType, MaxLength: t.MaxLength, Declared: t.Declared})
 }
 
 // converted returns the new value of a column, over the old columns. using may be nil.
@@ -99,7 +113,7 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 	constant, _ := value.(*planner.Literal)
 	switch {
 	case constant != nil && constant.Value == nil && c.Calls == nil:
-		c.Default = ""
+		c.Default, c.WrittenDefault = "", ""
 		return nil
 	case !sqltype.Assignable(was.Type, c.Type):
 		return a.columnError(sqlstate.DatatypeMismatch, c.Name, "has a default that cannot be cast automatically to type %s", catalog.TypeName(c.Type)).
@@ -112,6 +126,12 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 	}
 	if constant, err = ir.Evaluate(value); err == nil {
 		c.Default = sqltype.FormatLiteral(constant)
+	}
+	if c.WrittenDefault != "" { // It stays if it means the new value too.
+		_, written, failed := querybind.ParseStored(c.WrittenDefault)
+		if c.WrittenDefault = ""; err == nil && failed == nil {
+			c.WrittenDefault = a.writtenDefault(written, c, constant)
+		}
 	}
 	return err
 }

@@ -57,7 +57,7 @@ func (c *creation) valueSource(column *catalog.Column, k *pgquery.Constraint) er
 	}
 	d, err := c.defaultSQL(k.RawExpr, column)
 	if d.constant {
-		column.Default = d.text
+		column.Default, column.WrittenDefault = d.text, d.written
 	} else {
 		d.replace(column)
 	}

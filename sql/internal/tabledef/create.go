@@ -119,7 +119,7 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 		return c.Unsupported(def.TypeName.Location, "an interval with fields or a precision as a column type")
 	}
 	c.table.Columns = append(c.table.Columns, catalog.Column{
-		Name: def.Colname, Type: c.types.Decimals.Declared(t).DataType, Nullable: true, MaxLength: t.MaxLength,
+		Name: def.Colname, Type: c.types.Decimals.Declared(t).DataType, Nullable: true, MaxLength: t.MaxLength, Declared: c.declaration(def.Colname, def, t),
 	})
 	return c.columnConstraints(def, len(c.table.Columns)-1)
 }

@@ -56,19 +56,25 @@ const inDefault = "a DEFAULT expression"
 type storedDefault struct {
 	text     string
 	calls    *catalog.Calls
-	constant bool // text is a value
+	constant bool   // text is a value
+	written  string // See catalog.Column.WrittenDefault.
 }
 
 // replace makes d the default of a column, whose stored rows keep their values.
 func (d storedDefault) replace(c *catalog.Column) {
 	c.SetDefault(d.text)
-	c.Calls = d.calls
+	c.Calls, c.WrittenDefault = d.calls, d.written
 }
 
 // defaultSQL checks a DEFAULT expression and returns its stored form. For one that is not
 // constant, the column records the numeric rules.
 func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDefault, err error) {
 	if err := b.selfContained(n, inDefault); err != nil {
+		return d, err
+	}
+	if clock, written := b.clockDefault(n); clock != nil {
+		d, err = b.defaultSQL(clock, column)
+		d.written = written
 		return d, err
 	}
 	column.NumericRules = catalog.SkeinNumerics
@@ -84,7 +90,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 		if err != nil {
 			return d, b.WithLocation(err, syntax.Location(n))
 		}
-		return storedDefault{text: sqltype.FormatLiteral(l), constant: true}, nil
+		return storedDefault{text: sqltype.FormatLiteral(l), constant: true, written: b.writtenDefault(n, column, l)}, nil
 	}
 	session, err := b.sessionOf(n)
 	if err != nil {
@@ -202,7 +208,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	check := catalog.Check{Name: k.Conname, Zone: session.Zone, NumericRules: session.NumericRules}
+	check := catalog.Check{Name: k.Conname, Zone: session.Zone, NumericRules: session.NumericRules, NoInherit: k.IsNoInherit && querybind.Declares(c.lookup)}
 	if check.Calls, err = c.calls("a CHECK constraint", false, k.RawExpr); err != nil {
 		return "", err
 	}

@@ -19,7 +19,7 @@ func tunesHeap(def *pgquery.DefElem) bool {
 	}, def.Defname))
 }
 
-// IndexOptions checks that the WITH list of an index has only such clauses.
+// IndexOptions checks that the WITH list of an index has only such clauses. A secondary index keeps them.
 func (b *Binder) IndexOptions(options []*pgquery.Node) error {
 	for _, n := range options {
 		if def := n.GetDefElem(); def.Defname != "fillfactor" && def.Defname != "deduplicate_items" {

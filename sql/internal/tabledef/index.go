@@ -10,6 +10,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -30,10 +31,11 @@ func (c *creation) unique(k *pgquery.Constraint, columns []string) error {
 	if k.NullsNotDistinct {
 		return c.Unsupported(k.Location, "NULLS NOT DISTINCT")
 	}
-	if err := cmp.Or(c.OnlyFields(k, "contype", "conname", "keys", "options"), c.IndexOptions(k.Options)); err != nil {
+	options, err := c.constraintOptions(syntax.Strings(k.Including), k.Options, k.Location)
+	if err := cmp.Or(c.OnlyFields(k, "contype", "conname", "keys", "including", "options"), err); err != nil {
 		return err
 	}
-	return c.addIndex(catalog.Index{Name: k.Conname, Unique: true, Constraint: true}, columns, k.Location)
+	return c.addIndex(catalog.Index{Name: k.Conname, Unique: true, Constraint: true, Options: options}, columns, k.Location)
 }
 
 // addIndex appends an index on the named columns.
@@ -52,12 +54,15 @@ func (c *creation) addIndex(x catalog.Index, columns []string, location int32) e
 func (c *creation) appendIndex(x catalog.Index, location int32) error {
 	t := c.table
 	elements := ddltext.IndexElements(t, x)
-	if len(t.Indexes) == maxIndexes || len(elements) > maxIndexColumns {
+	if len(t.Indexes) == maxIndexes || len(elements)+len(x.Options.Include) > maxIndexColumns {
 		return c.ErrorAt(sqlstate.ProgramLimitExceeded, location, "a table can have %d indexes of %d columns each", maxIndexes, maxIndexColumns)
 	}
 	stem, label := t.Name, "idx"
 	for _, element := range elements {
 		stem += "_" + element.Name
+	}
+	for _, at := range t.Ordinals(x.Options.Include) {
+		stem += "_" + t.Columns[at].Name
 	}
 	if x.Constraint {
 		label = "key"
@@ -100,6 +105,10 @@ func (c *creation) likeIndexes(source *catalog.Table, location int32) error {
 		for _, at := range source.Ordinals(from.Columns) {
 			columns = append(columns, source.Columns[at].Name)
 		}
+		from.Options.Include = slices.Clone(from.Options.Include)
+		for i, at := range source.Ordinals(from.Options.Include) {
+			from.Options.Include[i] = c.table.ColumnID(c.table.Column(source.Columns[at].Name))
+		}
 		from.Name, from.Columns, from.NotValid, from.Comment = "", nil, false, ""
 		if err := c.addIndex(from, columns, location); err != nil {
 			return err
@@ -110,13 +119,9 @@ func (c *creation) likeIndexes(source *catalog.Table, location int32) error {
 
 // createIndex applies the action of a CREATE INDEX.
 func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
-	for _, n := range stmt.IndexIncludingParams { // A lookup reads any column, so the index does not keep these.
-		if err := a.OnlyFields(n.GetIndexElem(), "name", "ordering", "nulls_ordering"); err != nil {
-			return a.Unsupported(-1, "anything but a column name in INCLUDE")
-		}
-		if _, err := a.ordinal(n.GetIndexElem().Name, -1); err != nil {
-			return err
-		}
+	options, err := a.indexOptions(stmt)
+	if err != nil {
+		return err
 	}
 	var columns []string
 	for _, n := range stmt.IndexParams {
@@ -126,13 +131,13 @@ func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
 		columns = append(columns, n.GetIndexElem().GetName())
 	}
 	if stmt.WhereClause == nil && !slices.Contains(columns, "") {
-		return a.indexAdded(a.addIndex(catalog.Index{Name: stmt.Idxname, Unique: stmt.Unique}, columns, -1))
+		return a.indexAdded(a.addIndex(catalog.Index{Name: stmt.Idxname, Unique: stmt.Unique, Options: options}, columns, -1))
 	}
 	x, err := a.defineIndex(stmt.IndexParams, stmt.WhereClause)
 	if err != nil {
 		return err
 	}
-	x.Name, x.Unique = stmt.Idxname, stmt.Unique
+	x.Name, x.Unique, x.Options = stmt.Idxname, stmt.Unique, options
 	return a.indexAdded(a.appendIndex(x, -1))
 }
 

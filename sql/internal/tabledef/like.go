@@ -41,7 +41,7 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 	}
 	if clause.Options&likeConstraints != 0 {
 		for _, from := range source.Checks {
-			check := catalog.Check{Name: from.Name, Expr: from.Expr, Zone: from.Zone, NumericRules: from.NumericRules, Calls: from.Calls}
+			check := catalog.Check{Name: from.Name, Expr: from.Expr, Zone: from.Zone, NumericRules: from.NumericRules, Calls: from.Calls, NoInherit: from.NoInherit}
 			for _, id := range from.Columns {
 				check.Columns = append(check.Columns, c.table.ColumnID(first+source.ColumnByID(id)))
 			}
@@ -64,12 +64,13 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 }
 
 func likeColumn(from *catalog.Column, options uint32) catalog.Column {
-	column := catalog.Column{Name: from.Name, Type: from.Type, Nullable: from.Nullable, MaxLength: from.MaxLength}
+	column := catalog.Column{Name: from.Name, Type: from.Type, Nullable: from.Nullable, MaxLength: from.MaxLength, Declared: from.Declared}
 	if options&likeComments != 0 {
 		column.Comment = from.Comment
 	}
 	if options&likeDefaults != 0 && from.DeclaredDefault() != "" {
 		column.SetDefault(from.Default)
+		column.WrittenDefault = from.WrittenDefault
 	}
 	if options&likeGenerated != 0 {
 		column.Generated, column.Zone = from.Generated, from.Zone

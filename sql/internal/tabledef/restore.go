@@ -135,6 +135,7 @@ func (p *restorer) columnDefault(c *catalog.Column, now catalog.Column, survives
 	case c.Generated != "":
 	case survives && alike && now.Generated == "" && (now.Identity == "" || !c.Nullable):
 		c.Default, c.Calls, c.NumericRules, c.Identity, c.Sequence = now.Default, now.Calls, now.NumericRules, now.Identity, now.Sequence
+		c.WrittenDefault = now.WrittenDefault
 	case c.Sequence != nil && now.Sequence != nil && (alike || c.Sequence.ID == now.Sequence.ID):
 		c.Default, c.Calls, c.Sequence = now.Default, now.Calls, now.Sequence
 	case c.Sequence != nil:

@@ -43,6 +43,9 @@ func (a *Aliases) Retype(e planner.Expr, dt arrow.DataType) planner.Expr {
 	case literal:
 		return a.types.report.At(&planner.Literal{Value: l.Value, DataType: dt}, location)
 	}
+	if same := relabeled(e, dt); same != nil {
+		return a.types.report.At(same, location)
+	}
 	return a.types.report.At(&planner.Cast{Arg: e, DataType: dt}, location)
 }
 
@@ -82,6 +85,9 @@ func (a *Aliases) leaving(e planner.Expr, dt arrow.DataType) (planner.Expr, erro
 	switch from := e.Type(); {
 	case pgtypes.IsVector(from) && sqltype.IsText(dt):
 		return a.types.Call("array_to_string", []planner.Expr{e, UntypedString(" ")}, a.types.report.LocationOf(e))
+	case pgtypes.IsCharacter(from) && from.ID() == arrow.LIST && sqltype.IsText(dt):
+		return Padded(e), nil
+	case pgtypes.IsCharacter(from) && !pgtypes.IsCharacter(dt):
 	case !pgtypes.IsReference(from) || pgtypes.IsReference(dt):
 		return e, nil
 	case sqltype.IsText(leaf):
@@ -168,6 +174,7 @@ func prefersNames(args []planner.Expr, result arrow.DataType, failure error) boo
 
 // resultType decides whether the result of a function has the alias type of its arguments.
 func resultType(function string, dt arrow.DataType, args []planner.Expr) arrow.DataType {
+	dt = characterResult(function, dt, args)
 	if choosesArgument(function) {
 		if i := slices.IndexFunc(args, func(e planner.Expr) bool { return !sqltype.SameAlias(e.Type(), args[0].Type()) }); i >= 0 {
 			return pgtypes.Plain(dt)
@@ -202,8 +209,9 @@ func listOfSameAlias(dt arrow.DataType, args []planner.Expr) arrow.DataType {
 	return coltype.ArrayOf(alias, dims)
 }
 
-// commonAlias turns "char" into text if a constant among exprs is longer.
+// commonAlias turns "char" into text if a constant among exprs is longer. CHAR loses its length beside a constant.
 func commonAlias(common arrow.DataType, exprs []planner.Expr) arrow.DataType {
+	common = characterResult("", common, exprs)
 	if common == pgtypes.Char && slices.ContainsFunc(exprs, func(e planner.Expr) bool { text, _ := constantText(e); return len(text) > 1 }) {
 		return catalog.Text
 	}

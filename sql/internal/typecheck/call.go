@@ -59,6 +59,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	if coltype.IsJSON(signature.Result) && slices.ContainsFunc(args, func(e planner.Expr) bool { return coltype.HasEnum(e.Type()) }) {
 		return c.call(resolve, Labels(args), location)
 	}
+	if padded := paddedArguments(signature.Name, signature.Result, args); padded != nil {
+		return c.call(resolve, padded, location)
+	}
 	if typed := c.withOwnDigits(args, signature.Args); typed != nil {
 		return c.call(resolve, typed, location)
 	}

@@ -115,6 +115,9 @@ func (c *Checker) Convert(e planner.Expr, dt arrow.DataType) (planner.Expr, erro
 
 // Assign converts e to the type of a column by an assignment cast.
 func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
+	if column.Declared.Text == catalog.Char {
+		return c.Aliases.assign(e, column)
+	}
 	e = c.Constructors.retypeRow(e, column.Type)
 	c.Params.noteAssignment(e, column.Type)
 	if !IsUntyped(e) && !sqltype.Assignable(e.Type(), column.Type) {
@@ -157,6 +160,9 @@ func (c *Checker) ToBoolean(e planner.Expr, what string) (planner.Expr, error) {
 
 // ExplicitCast checks and builds CAST(e AS t).
 func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
+	if t.Declared.Text != "" {
+		return c.Aliases.castToCharacters(e, t, location)
+	}
 	c.Params.noteUse(ParamMatched, e)
 	if t.Unbounded || !arrow.IsDecimal(t.ID()) {
 		c.Params.noteUse(ParamConverted, e)

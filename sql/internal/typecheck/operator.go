@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/cmpop"
+	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -42,6 +43,9 @@ func (o *Operators) Compare(op string, left, right planner.Expr, location int32)
 func (o *Operators) Comparable(op string, left, right planner.Expr, location int32) (planner.Expr, planner.Expr, error) {
 	left, right, err := o.InferOperands(left, right)
 	if err != nil {
+		return nil, nil, err
+	}
+	if left, right, err = o.types.Aliases.comparedCharacters(left, right); err != nil {
 		return nil, nil, err
 	}
 	if o.types.reals.isReal(left) && o.types.reals.isReal(right) {
@@ -214,7 +218,7 @@ func (o *Operators) Concatenate(left, right planner.Expr, location int32) (plann
 			if IsUntyped(e) && !IsUntyped(other) && other.Type().ID() == arrow.BINARY {
 				continue
 			}
-			if !IsUntyped(e) && (sqltype.IsText(e.Type()) || e.Type().ID() == arrow.BINARY) {
+			if !IsUntyped(e) && (sqltype.IsText(e.Type()) && !pgtypes.IsCharacter(e.Type()) || e.Type().ID() == arrow.BINARY) {
 				continue
 			}
 			converted, err := o.types.Convert(e, catalog.Text)
@@ -248,7 +252,7 @@ func (o *Operators) ListElement(e planner.Expr, dt arrow.DataType) (l *planner.L
 		e = settled
 	}
 	literal, ok := e.(*planner.Literal)
-	if !ok {
+	if !ok || pgtypes.IsCharacter(dt) && IsVarchar(e.Type()) { // The VARCHAR needs trimming.
 		return nil, false, nil
 	}
 	if literal.Value == nil {

@@ -35,7 +35,13 @@ func (o *Operators) QuantifiedOperands(operand, array planner.Expr, location int
 	if err == nil && IsUntyped(operand) {
 		operand, err = o.types.Infer(operand, leaf)
 	}
-	return o.types.Constructors.retypeRow(operand, leaf), array, err
+	if err == nil {
+		operand, array, err = o.types.Aliases.comparedCharacters(operand, array)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return o.types.Constructors.retypeRow(operand, leaf), array, nil
 }
 
 // Quantified builds "operand op ANY (array)" or ALL from the results of QuantifiedOperands.

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
 	"skein/planner"
@@ -71,6 +72,13 @@ func (c *Checker) settle(u *untyped, dt arrow.DataType) (planner.Expr, error) {
 		return c.Aliases.named(u, dt, location)
 	case pgtypes.IsVector(dt) && !u.Nullable() && !strings.HasPrefix(u.text, "{"):
 		return c.Aliases.vectorOf(u, dt, location)
+	case pgtypes.IsCharacter(dt) && !u.null: // A parameter may have trailing spaces, so its type is VARCHAR.
+		_, dims := coltype.Leaf(dt)
+		e, err := c.Convert(u, coltype.ArrayOf(pgtypes.Varchar, dims))
+		if err != nil {
+			return nil, err
+		}
+		return c.Aliases.asCharacter(e, 0)
 	case u.param > 0:
 		return c.report.At(&planner.Param{Ordinal: u.param, DataType: c.Params.infer(u.param, dt)}, location), nil
 	case u.null:

@@ -87,6 +87,9 @@ func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planne
 	if sqltype.IsText(dt) && c.Decimals.printsTrimmed(e.Type()) {
 		return c.report.At(&planner.Call{Func: casts.TrimmedText, Args: []planner.Expr{e}, DataType: dt, Null: e.Nullable()}, location)
 	}
+	if sqltype.IsText(dt) && e.Type().ID() == arrow.STRUCT {
+		e = Padded(e)
+	}
 	return c.report.At(CastIn(c.timeZone, e, dt), location)
 }
 

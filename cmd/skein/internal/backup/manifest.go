@@ -23,7 +23,7 @@ import (
 // infinity, ttl, functions, types, computed indexes, indexes of materialized views, SCRAM verifiers and the role pg_backup.
 // A backup that mentions none of them has format 1. Format 3 adds infinite intervals, functions in the
 // definitions of tables, row-level security, grants on columns, the search paths of functions, and the columns of lake tables in views and functions.
-// Format 4 adds declared types, written defaults and the options of indexes.
+// Format 4 adds declared types, written defaults the options of indexes, and stored SQL with PostgreSQL's rules of values.
 const format = 4
 
 // manifest describes one complete backup.
@@ -90,7 +90,7 @@ func seal(format int, body []byte) []byte {
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
 func formatOf(m *manifest, body []byte) int {
-	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), (*catalog.Table).HasDeclarations) {
+	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), (*catalog.Table).HasDeclarations) || bytes.Contains(body, []byte("value_rules=postgresql")) {
 		return format
 	}
 	if slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.Link != nil }) {

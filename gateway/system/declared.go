@@ -1,0 +1,40 @@
+package system
+
+import (
+	"strings"
+
+	"skein/catalog"
+	"skein/internal/base/pgtypes"
+	"skein/sql/bind"
+)
+
+// characterType is the type of a column of text. Flight's catalog knows VARCHAR only by its length.
+func (s *State) characterType(c *catalog.Column) (sqlType, bool) {
+	switch kind := c.TextKind(); {
+	case s.PostgreSQL && kind == catalog.Char:
+		t, _ := pgtypes.Named("bpchar")
+		return builtInType(t), true
+	case s.PostgreSQL && kind == catalog.Varchar, c.MaxLength > 0:
+		return varcharType, true
+	}
+	return sqlType{}, false
+}
+
+// setStandardDeclaration completes the row of a column in information_schema.columns, for a PostgreSQL client.
+func setStandardDeclaration(r *rows, c *catalog.Column, kind sqlType) {
+	d := c.Declared
+	if d.Collation != "" {
+		r.set("collation_catalog", Catalog)
+		r.set("collation_schema", ImplicitSchema)
+		r.set("collation_name", d.Collation)
+	}
+	switch {
+	case kind.timed && d.Precise:
+		r.set("datetime_precision", d.Digits)
+	case kind.udt == "interval":
+		r.set("datetime_precision", 6)
+	}
+	if d.Fields != "" {
+		r.set("interval_type", strings.ToUpper(bind.IntervalSuffix(d)))
+	}
+}

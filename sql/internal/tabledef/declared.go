@@ -1,0 +1,128 @@
+package tabledef
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/planner"
+	"skein/sql/internal/ddltext"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
+	"skein/sql/parse"
+)
+
+// declaration returns what a column records of its definition, which has the type t. Until the
+// upgrade is finalized, that is nothing.
+func (b *Binder) declaration(name string, def *pgquery.ColumnDef, t sqltype.Type) catalog.Declared {
+	d := t.OfColumn()
+	if !querybind.Declares(b.lookup) {
+		if client, ok := b.lookup.Tables.(interface{ Notice(text string) }); ok && b.session.PostgreSQL && d.Text != "" {
+			client.Notice(fmt.Sprintf("column %q is declared as %s, but becomes %s while the cluster's upgrade is not finalized; run skein admin upgrade finalize, then ALTER COLUMN ... TYPE",
+				name, d.Text, ddltext.ColumnType(&catalog.Column{Type: t.DataType, MaxLength: t.MaxLength})))
+		}
+		return catalog.Declared{}
+	}
+	d.Plain = t.Unbounded && b.types.Decimals.Rules == catalog.PostgreSQLNumerics
+	d.Collation = collationName(def.CollClause.GetCollname())
+	if b.session.PostgreSQL {
+		return d
+	}
+	// Over Flight, CHAR(n) means VARCHAR(n), and the precision of a timestamp is rounded up. The grammar
+	// gives a schema to the keyword CHAR, and none to the name bpchar.
+	if d.Text == catalog.Char && len(def.TypeName.Names) > 1 {
+		d.Text = ""
+	}
+	if leaf, _ := coltype.Leaf(t.DataType); leaf.ID() == arrow.TIMESTAMP {
+		d.Precise, d.Digits = false, 0
+	}
+	return d
+}
+
+// collationName returns the name in a COLLATE clause without its schema, or "" for the default.
+func collationName(names []*pgquery.Node) string {
+	if parts := syntax.Strings(names); len(parts) > 0 && parts[len(parts)-1] != "default" {
+		return parts[len(parts)-1]
+	}
+	return ""
+}
+
+// keepsValues reports whether a column's new declaration leaves all its values and their meaning as they are.
+func keepsValues(was, now *catalog.Column) bool {
+	switch {
+	case !arrow.TypeEqual(was.Type, now.Type), now.MaxLength > 0 && (was.MaxLength == 0 || was.MaxLength > now.MaxLength):
+		return false
+	case now.Declared.Text == catalog.Char:
+		return was.Declared.Text == catalog.Char
+	case now.Declared.Precise && now.Declared.Digits%3 != 0, now.Declared.Precise && now.Declared.Digits < 6 && !isDecimal(now.Type):
+		return was.Declared.Precise && was.Declared.Digits <= now.Declared.Digits && was.Declared.Fields == now.Declared.Fields
+	}
+	return true
+}
+
+func isDecimal(dt arrow.DataType) bool {
+	leaf, _ := coltype.Leaf(dt)
+	return sqltype.IsDecimal(leaf)
+}
+
+// writtenDefault returns the SQL of a constant default for the catalog of PostgreSQL's clients. It returns ""
+// if they see the same without it, or if the SQL could have another value in the session that restores a dump.
+func (b *Binder) writtenDefault(n *pgquery.Node, column *catalog.Column, value *planner.Literal) string {
+	operand := n
+	if cast := n.GetTypeCast(); cast != nil {
+		operand = cast.Arg
+	}
+	constant := operand.GetAConst()
+	if !b.session.PostgreSQL || !querybind.Declares(b.lookup) || coltype.HasEnum(column.Type) ||
+		constant.GetIsnull() || constant.GetSval() != nil && !sqltype.IsNumeric(column.Type) {
+		return ""
+	}
+	text, err := parse.FormatExpr(n)
+	if err != nil || text == sqltype.FormatLiteral(value) {
+		return ""
+	}
+	probe := *column
+	probe.Default, probe.NumericRules = text, catalog.PostgreSQLNumerics
+	for _, zone := range []string{"Asia/Tokyo", "America/Lima"} {
+		e, err := querybind.StoredDefault(b.scalar.Ctx, querybind.Session{Zone: zone}, &probe)
+		if err != nil {
+			return ""
+		}
+		if l, err := ir.Evaluate(e); err != nil || !planner.EqualExpr(l, value) {
+			return ""
+		}
+	}
+	return text
+}
+
+// clockDefault recognizes ('now'::text)::type, which old versions of PostgreSQL print for CURRENT_DATE and its
+// like, and which TypeORM writes. It returns the same cast of now(), or nil, and the text that the catalog shows.
+func (b *Binder) clockDefault(n *pgquery.Node) (clock *pgquery.Node, written string) {
+	outer := n.GetTypeCast()
+	inner := outer.GetArg().GetTypeCast()
+	if inner.GetArg().GetAConst().GetSval().GetSval() != "now" || !slices.Equal(syntax.Strings(inner.TypeName.Names), []string{"text"}) || outer.TypeName.ArrayBounds != nil {
+		return nil, ""
+	}
+	precision, names := "", syntax.Strings(outer.TypeName.Names)
+	if mods := outer.TypeName.Typmods; len(mods) == 1 {
+		precision = fmt.Sprintf("(%d)", mods[0].GetAConst().GetIval().GetIval())
+	}
+	name, ok := map[string]string{
+		"date": "date", "time": "time" + precision + " without time zone",
+		"timestamp": "timestamp" + precision + " without time zone", "timestamptz": "timestamp" + precision + " with time zone",
+	}[names[len(names)-1]]
+	if !ok {
+		return nil, ""
+	}
+	if querybind.Declares(b.lookup) {
+		written = "('now'::text)::" + name
+	}
+	now := pgquery.MakeFuncCallNode([]*pgquery.Node{pgquery.MakeStrNode("now")}, nil, inner.Location)
+	return &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: now, TypeName: outer.TypeName, Location: outer.Location}}}, written
+}
