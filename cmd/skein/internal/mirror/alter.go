@@ -182,7 +182,7 @@ func (t *table) recordAlterations(old *table, position, flushed pglogrepl.LSN) e
 // sameColumns reports whether two definitions have the same tuples, and the same table in Skein.
 func (t *table) sameColumns(old *table) bool {
 	return slices.Equal(t.root().Layout, old.root().Layout) && slices.EqualFunc(t.Columns, old.Columns, func(a, b column) bool {
-		return a.Name == b.Name && a.Target.Name == b.Target.Name && (!a.Target.Enum || slices.Equal(a.LabelOrder, b.LabelOrder))
+		return a.Name == b.Name && a.declaration() == b.declaration() && (!a.Target.Enum || slices.Equal(a.LabelOrder, b.LabelOrder))
 	})
 }
 

@@ -152,8 +152,8 @@ func columnActions(old, now *table, next map[string]*column, empty bool) ([]stri
 			first = append(first, fmt.Sprintf("RENAME COLUMN %s TO _mirror_%d", sqllex.QuoteName(was.Name), i))
 			second = append(second, fmt.Sprintf("RENAME COLUMN _mirror_%d TO %s", i, name))
 		}
-		if c.Target.Name != was.Target.Name {
-			action := fmt.Sprintf("ALTER %s TYPE %s", name, c.Target.Name)
+		if c.declaration() != was.declaration() {
+			action := fmt.Sprintf("ALTER %s TYPE %s", name, c.declaration())
 			if empty {
 				action += fmt.Sprintf(" USING %s::text::%s", name, c.Target.Name)
 			}
@@ -165,7 +165,7 @@ func columnActions(old, now *table, next map[string]*column, empty bool) ([]stri
 	}
 	for _, c := range now.Columns {
 		name := sqllex.QuoteName(c.Name)
-		switch action := fmt.Sprintf("ADD COLUMN %s %s", name, c.Target.Name); {
+		switch action := fmt.Sprintf("ADD COLUMN %s %s", name, c.declaration()); {
 		case kept[c.Name]:
 		case c.Fill == nil:
 			second = append(second, action)

@@ -180,5 +180,5 @@ func nameList(names []string) string {
 }
 
 func columnDefinitions(columns []column) string {
-	return join(columns, ", ", func(_ int, c column) string { return sqllex.QuoteName(c.Name) + " " + c.Target.Name })
+	return join(columns, ", ", func(_ int, c column) string { return sqllex.QuoteName(c.Name) + " " + c.declaration() })
 }

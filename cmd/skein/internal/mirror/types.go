@@ -70,6 +70,23 @@ func typeOf(t *table, c *column, numericScale int, native bool) sqlType {
 	return result
 }
 
+// declaration is the type in a column's definition. It has the character type of the source, which a server
+// stores as Target.Name until its upgrade from release 0.4 is finalized.
+func (c *column) declaration() string {
+	length := ""
+	if n := int(c.BaseModifier) - modifierOffset; n > 0 {
+		length = fmt.Sprintf("(%d)", n)
+	}
+	switch name := c.Target.Name; {
+	case name != "varchar"+length && (name != "text"+c.brackets() || length != "" && c.Arrays == 0): // It is stored as its text.
+	case c.Base == pgtype.VarcharOID:
+		return "varchar" + length + c.brackets()
+	case c.Base == pgtype.BPCharOID && c.Target.Trimmed:
+		return "bpchar" + length + c.brackets()
+	}
+	return c.Target.Name
+}
+
 // brackets ends the name of an array type.
 func (c *column) brackets() string {
 	return strings.Repeat("[]", min(c.Arrays, 1)*max(c.Dimensions, 1))
