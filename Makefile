@@ -227,6 +227,8 @@ test-mirror-versions: ## The same on PG_VERSIONS="14 17 18" from conda-forge; al
 	done
 
 .cache/node/postgres/installed: e2e/postgres/node/package.json
+.cache/node/migrations/installed: e2e/postgres/migrations/package.json
+.cache/node/postgres/installed .cache/node/migrations/installed:
 	mkdir -p $(@D) && cp $< $(@D)
 	npm install --silent --no-fund --no-audit --prefix $(@D)
 	touch $@
@@ -246,8 +248,8 @@ test-postgres: build postgresql $(POSTGRES_CLIENTS) ## Test PostgreSQL's protoco
 	$(POSTGRES_ENV) $(GO) test ./e2e/postgres -count=1 -short $(TEST_FLAGS)
 
 .PHONY: test-postgres-all
-test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) ## The same with the slow clients and all SQL suites; also needs a JDK, Maven and Node
-	$(POSTGRES_ENV) E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_THOROUGH=1 $(GO) test ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
+test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) .cache/node/migrations/installed ## The same with the slow clients and all SQL suites; also needs a JDK, Maven and Node
+	$(POSTGRES_ENV) E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_MIGRATIONS=$(CURDIR)/.cache/node/migrations E2E_THOROUGH=1 $(GO) test ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
 	E2E_BINARY=$(CURDIR)/bin/skein $(GO) test ./e2e -run '^TestSLTOverPostgres' -count=1 -timeout 30m
 
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
