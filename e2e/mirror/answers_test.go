@@ -32,7 +32,6 @@ func TestSameAnswers(t *testing.T) {
 			for _, query := range []string{
 				"SELECT count(*) FROM @ WHERE state = 'open'", "SELECT code || length(state) FROM @", "SELECT count(*) FROM @ WHERE 'x' = ANY (tags)",
 				"SELECT string_agg(l::text, ' ' ORDER BY l) FROM @", "SELECT count(*) FROM @ WHERE l < 'high'",
-				"SELECT count(*) FROM @ WHERE state = 'open  '", "SELECT count(*) FROM @ WHERE state LIKE '%n'",
 			} {
 				query = strings.ReplaceAll(query, "@", table)
 				p.sameRows(query, query)

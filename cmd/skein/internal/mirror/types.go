@@ -70,19 +70,11 @@ func typeOf(t *table, c *column, numericScale int, native bool) sqlType {
 	return result
 }
 
-// declaration is the type in a column's definition. It has the character type of the source, which a server
-// stores as Target.Name until its upgrade from release 0.4 is finalized.
+// declaration is the type in a column's definition. It tells a varchar without a length from text. A char(n)
+// stays a varchar(n), because the mirror matches and verifies rows by a text that has no padding.
 func (c *column) declaration() string {
-	length := ""
-	if n := int(c.BaseModifier) - modifierOffset; n > 0 {
-		length = fmt.Sprintf("(%d)", n)
-	}
-	switch name := c.Target.Name; {
-	case name != "varchar"+length && (name != "text"+c.brackets() || length != "" && c.Arrays == 0): // It is stored as its text.
-	case c.Base == pgtype.VarcharOID:
-		return "varchar" + length + c.brackets()
-	case c.Base == pgtype.BPCharOID && c.Target.Trimmed:
-		return "bpchar" + length + c.brackets()
+	if c.Base == pgtype.VarcharOID && c.BaseModifier < 0 && c.Target.Name == "text"+c.brackets() {
+		return "varchar" + c.brackets()
 	}
 	return c.Target.Name
 }
