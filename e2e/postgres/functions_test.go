@@ -67,6 +67,17 @@ func TestRefusedDifferences(t *testing.T) {
 		expectRows(t, conn, "SELECT n FROM invoice ORDER BY n", "2", "3", "4", "4")
 	})
 
+	t.Run("an effect beside SKIP LOCKED", func(t *testing.T) {
+		mustExec(t, conn, "CREATE TABLE job (id int PRIMARY KEY)")
+		refused(t, "SELECT set_config('app.job', id::text, false) FROM job LIMIT 1 FOR UPDATE SKIP LOCKED", "0A000")
+	})
+
+	t.Run("a view keeps the function of a PostgreSQL client", func(t *testing.T) {
+		mustExec(t, conn, "CREATE FUNCTION sqrt(int) RETURNS text RETURN 'own'; CREATE VIEW rooted AS SELECT sqrt(4) AS r")
+		harness.ExpectRows(t, flight, "SELECT r, sqrt(4) FROM rooted", "own,2")
+		harness.ExpectRows(t, flight, "SHOW CREATE VIEW rooted", "CREATE VIEW public.rooted AS SELECT public.sqrt(4) AS r")
+	})
+
 	t.Run("a name finds a column of another case", func(t *testing.T) {
 		const inner = "SELECT count(*) FROM member WHERE userid IN (SELECT UserId FROM banned)"
 		mustExec(t, conn, `CREATE TABLE member AS SELECT generate_series(1, 3) AS userid; CREATE TABLE banned AS SELECT 2 AS "UserId"`)

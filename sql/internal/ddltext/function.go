@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/sql/internal/inline"
 	"skein/sql/internal/sqltype"
 )
 
@@ -31,7 +32,10 @@ func unlessOwnPath[T any](o *catalog.Object, bare func(T) bool) func(T) bool {
 	return func(named T) bool { return o.Function.SearchPath == nil && bare(named) }
 }
 
-func inDefaultSchema(o *catalog.Object) bool { return o.Schema == catalog.DefaultSchema }
+// inDefaultSchema reports whether a Flight client finds an object by its name alone. A built-in function may win that.
+func inDefaultSchema(o *catalog.Object) bool {
+	return o.Schema == catalog.DefaultSchema && (o.Function == nil || !inline.IsPostgresName(o.Name))
+}
 
 // bodyOf returns the body of a function with the current names of functions and types.
 func bodyOf(o *catalog.Object, object func(catalog.ObjectID) *catalog.Object, bare func(*catalog.Object) bool) *catalog.View {

@@ -145,11 +145,12 @@ func (b *WithBinder) bindCTE(c *cte) error {
 		return nil
 	}
 	_, recursive := out.Node.(*planner.Recursive)
-	if decorrelate.Correlated(out.Node) || readsOuterRecursion(out.Node) || c.mode == pgquery.CTEMaterialize_CTEMaterializeNever && !recursive {
+	inlined := c.mode == pgquery.CTEMaterialize_CTEMaterializeNever && !recursive && !planner.IsVolatileNode(out.Node)
+	if decorrelate.Correlated(out.Node) || readsOuterRecursion(out.Node) || inlined {
 		return nil
 	}
 	c.common = b.build.NewCTE(c.name, ir.FirstColumns(out.Node, len(out.Fields)))
-	c.common.Keep = c.mode == pgquery.CTEMaterialize_CTEMaterializeAlways
+	c.common.Keep = c.mode == pgquery.CTEMaterialize_CTEMaterializeAlways || !recursive && planner.ChangesState(out.Node)
 	c.fields, c.traits = out.Fields, out.traits
 	return nil
 }

@@ -189,6 +189,7 @@ func (entry *functionEntry) expandSets(report *syntax.Reporter, input planner.No
 	if typecheck.ExpandSets(u, entry.values); slices.ContainsFunc(entry.values, typecheck.HasSet) {
 		return nil, nil, report.Unsupported(entry.rel.Location, "a set-returning function as an argument of a function in FROM")
 	}
+	node := computeVolatileRows(u, entry.values)
 	for i, e := range entry.values {
 		columns = append(columns, fieldsOf(e, entry.names[i])...)
 	}
@@ -196,7 +197,7 @@ func (entry *functionEntry) expandSets(report *syntax.Reporter, input planner.No
 		columns = append(columns, Target{planner.ColumnOf(u.Schema(), ir.Width(u.Input)), "ordinality"})
 	}
 	entry.rel.scalar = len(columns) == 1 && entry.values[0].Type().ID() != arrow.STRUCT
-	return u, columns, nil
+	return node, columns, nil
 }
 
 // joinFunctions joins a function entry to left, whose columns its arguments may read. j

@@ -23,7 +23,11 @@ func (b *Binder) SelectLocking(stmt *pgquery.SelectStmt, from *Source, location 
 	}
 	s := &Selection{Binder: b, Stmt: stmt, From: from, Node: from.Node, location: location}
 	s.Context = &ExprContext{Scope: from.Scope, aggregates: &aggregates{}, Clause: "SELECT", Subqueries: true}
-	return s.bind(wanted)
+	out, err := s.bind(wanted)
+	if err != nil {
+		return nil, err
+	}
+	return out, checkLockedEffects(s, stmt)
 }
 
 // lockingSubquery makes a query with a locking clause a step, and returns a scan of its result. A

@@ -108,7 +108,7 @@ func sortRows(input planner.Node, keys []planner.SortKey) planner.Node {
 	return after
 }
 
-// effectsAfterLimit moves a select list that calls set_config or pg_sleep above its LIMIT. It would otherwise run for a whole batch.
+// effectsAfterLimit moves a select list that has an effect above its LIMIT. It would otherwise run for a whole batch.
 func effectsAfterLimit(n planner.Node) planner.Node {
 	limit, ok := n.(*planner.Limit)
 	if !ok {

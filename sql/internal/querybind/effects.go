@@ -1,0 +1,37 @@
+package querybind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sql/internal/ir"
+)
+
+// checkLockedEffects refuses a locking query that would store a value of a row which it does not return. With
+// SKIP LOCKED, the select list runs for more rows than it locks.
+func checkLockedEffects(s *Selection, stmt *pgquery.SelectStmt) error {
+	skips := stmt.LockingClause[0].GetLockingClause().WaitPolicy == pgquery.LockWaitPolicy_LockWaitSkip
+	stores := func(x planner.Expr) bool {
+		c, ok := x.(*planner.Call)
+		return ok && (c.Func == "set_config" || c.Func == "setval") && ir.HasColumn(c)
+	}
+	if skips && slices.ContainsFunc(s.Targets, func(t Target) bool { return planner.ContainsExpr(t.Expr, stores) }) {
+		return s.Unsupported(-1, "set_config or setval of a column beside SKIP LOCKED").WithHint("Lock the rows in a subquery, and call the function outside it.")
+	}
+	return nil
+}
+
+// computeVolatileRows makes the volatile values that are rows columns of node. Each of their fields would otherwise evaluate them.
+func computeVolatileRows(node planner.Node, values []planner.Expr) planner.Node {
+	p := ir.Identity(node)
+	for i, e := range values {
+		if e.Type().ID() == arrow.STRUCT && planner.IsVolatile(e) {
+			p.Exprs, p.Names = append(p.Exprs, e), append(p.Names, "row")
+			values[i], node = &planner.Column{Index: len(p.Exprs) - 1, Name: "row", DataType: e.Type(), Null: e.Nullable()}, p
+		}
+	}
+	return node
+}
