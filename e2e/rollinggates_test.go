@@ -27,6 +27,7 @@ type gateChecks struct {
 
 // whileMixed runs while the first gateway and two workers have this build. The other gateway and worker have the release.
 func (g gateChecks) whileMixed() {
+	g.numbersWhileMixed()
 	for i, gateway := range g.Flights {
 		fileQueries{g.T, harness.Dial(g.T, gateway)}.expect("SELECT id FROM read_csv('sent.zip')", "1")
 		harness.NoError(g.T, execPostgres(g.T, g.postgres[i], fmt.Sprintf("CREATE SCHEMA block%[1]d; CREATE TABLE block%[1]d.t (id serial); INSERT INTO block%[1]d.t DEFAULT VALUES", i)))
@@ -55,6 +56,7 @@ func (g gateChecks) afterGoingBack() {
 
 // afterFinalization runs when the gates are open.
 func (g gateChecks) afterFinalization() {
+	g.numbersAfterFinalization()
 	for _, statement := range gatedOverFlight {
 		harness.MustExec(g.T, g.client(), statement)
 	}

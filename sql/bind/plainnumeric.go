@@ -1,11 +1,16 @@
 package bind
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/typecheck"
 )
 
@@ -29,4 +34,36 @@ func (b *Bound) ParamPlaces(i int) *casts.PlacesCheck {
 		return &casts.PlacesCheck{Scale: int(d.Scale)}
 	}
 	return nil
+}
+
+// writableTable binds a CREATE TABLE AS whose table takes further rows. Under PostgreSQL's rules, a decimal without a
+// declared precision gets the places of a plain NUMERIC, because its own type fits only the query's values.
+func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
+	computed, err := b.tableFromQuery(into, query, ifNotExists)
+	if err != nil || b.Types.Decimals.Rules != catalog.PostgreSQLNumerics {
+		return computed, err
+	}
+	out, table, p := *computed, *computed.Create.Table, ir.Identity(computed.Source)
+	table.Columns = slices.Clone(table.Columns)
+	for i := range table.Columns {
+		c := &table.Columns[i]
+		leaf, dims := coltype.Leaf(c.Type)
+		d, ok := leaf.(*arrow.Decimal128Type)
+		if !ok || !computed.query.IsPlainNumeric(i) {
+			continue
+		}
+		scale := max(d.Scale, scalar.UnboundedScale)
+		if d.Precision-d.Scale > catalog.MaxDecimalPrecision-scale {
+			out.Fallback = computed
+		}
+		if plain := coltype.ArrayOf(catalog.Decimal(catalog.MaxDecimalPrecision, int(scale)), dims); !arrow.TypeEqual(c.Type, plain) {
+			if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], plain); err != nil {
+				return nil, err
+			}
+			c.Type, out.Source = plain, p
+		}
+	}
+	out.Create = new(*computed.Create)
+	out.Create.Table = &table
+	return &out, nil
 }

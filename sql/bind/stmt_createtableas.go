@@ -31,6 +31,11 @@ type CreateTableAs struct {
 	Tablets int
 	// SurplusPlaces says that a refreshed view stores a decimal with more places than its query computes.
 	SurplusPlaces bool
+	// Fallback, unless nil, must run instead if a number is out of range. Its plain NUMERIC columns have the
+	// computed types, with fewer places and more digits before the point.
+	Fallback *CreateTableAs
+
+	query *querybind.Output // nil for a refresh
 }
 
 func (*CreateTableAs) explainable() {}
@@ -38,7 +43,10 @@ func (*CreateTableAs) explainable() {}
 func (c *CreateTableAs) substitute(s *substitution) (Statement, error) {
 	out := *c
 	var err error
-	out.Source, err = s.node(c.Source)
+	if out.Source, err = s.node(c.Source); err == nil && c.Fallback != nil {
+		out.Fallback = new(*c.Fallback)
+		out.Fallback.Source, err = s.node(c.Fallback.Source)
+	}
 	return &out, err
 }
 
@@ -58,7 +66,7 @@ func (b *binder) selectOrInto(stmt *pgquery.SelectStmt) (Statement, error) {
 	}
 	stmt = proto.CloneOf(stmt)
 	firstOperand(stmt).IntoClause = nil
-	return b.tableFromQuery(into, stmt, false)
+	return b.writableTable(into, stmt, false)
 }
 
 // firstOperand returns the leftmost SELECT of a set operation, which holds its INTO.
@@ -79,7 +87,7 @@ func (b *binder) createTableAs(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs,
 	if query == nil {
 		return nil, b.UnsupportedNode(stmt.Query, "CREATE TABLE AS ")
 	}
-	return b.tableFromQuery(stmt.Into, query, stmt.IfNotExists)
+	return b.writableTable(stmt.Into, query, stmt.IfNotExists)
 }
 
 func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
@@ -109,7 +117,8 @@ func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectS
 		return nil, err
 	}
 	c.setLayout(layout)
-	return &CreateTableAs{Create: c, Source: rows.Node, NoData: into.SkipData, Tablets: tablets}, nil
+	querybind.DeclareNumbers(b.Binder, c.Table.Columns, rows.output, b.Types.Decimals.Rules)
+	return &CreateTableAs{Create: c, Source: rows.Node, NoData: into.SkipData, Tablets: tablets, query: rows.output}, nil
 }
 
 // queryColumns gives a table the columns of a query. Names renames the first ones.

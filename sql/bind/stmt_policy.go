@@ -13,6 +13,7 @@ import (
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -122,6 +123,7 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 		return nil, err
 	}
 	text = first.Stored(ddltext.ConditionQuery(t, ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)))
+	text = parse.ForStorage(text)
 	recorded := &querybind.ViewScope{Defining: true}
 	_, err = checker().ViewQuery(text, recorded)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok {

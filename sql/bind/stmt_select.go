@@ -5,6 +5,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/querybind"
 )
 
 func init() {
@@ -20,6 +21,8 @@ type Query struct {
 	Schema *arrow.Schema
 	// Copy is the format of the rows of COPY TO STDOUT. It is nil for other statements.
 	Copy *CopyFormat
+
+	output *querybind.Output // nil unless the statement is a SELECT or VALUES
 }
 
 func (*Query) explainable() {}
@@ -37,5 +40,5 @@ func (b *binder) query(s *pgquery.SelectStmt) (*Query, error) {
 	if len(out.Fields) == 0 {
 		return nil, b.Unsupported(-1, "a SELECT without output columns")
 	}
-	return &Query{Node: b.Build.WithCTEs(out.Node), Schema: arrow.NewSchema(out.Fields, nil)}, nil
+	return &Query{Node: b.Build.WithCTEs(out.Node), Schema: arrow.NewSchema(out.Fields, nil), output: out}, nil
 }

@@ -16,6 +16,7 @@ import (
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/tabledef"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -138,7 +139,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	if recursive {
 		text = recursiveViewQuery(name.Relname, names, text)
 	}
-	text = first.Stored(text)
+	text = first.Stored(parse.ForStorage(text))
 	second, recorded := b.checker(), &querybind.ViewScope{Defining: true}
 	out, err := second.ViewQuery(text, recorded)
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
@@ -169,6 +170,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 		}
 		v.Columns, v.View.Outputs = append(v.Columns, c), append(v.View.Outputs, out.Fields[i].Name)
 	}
+	querybind.DeclareNumbers(second.Binder, v.Columns, out, v.View.NumericRules)
 	return v, nil
 }
 

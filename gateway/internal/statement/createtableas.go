@@ -102,6 +102,16 @@ func createFromQuery(ctx context.Context, tx *txn.Transaction, e *Executor, r dm
 		return 0, err
 	}
 	b := bound.(*bind.CreateTableAs)
+	rows, err = createAndStore(ctx, tx, e, r, b)
+	if b.Fallback != nil && sqlstate.CodeOf(err) == sqlstate.NumericOutOfRange && r.Analysis == nil {
+		r.ID += "-wide"
+		return createAndStore(ctx, tx, e, r, b.Fallback)
+	}
+	return rows, err
+}
+
+// createAndStore creates the table of b with the rows of its source.
+func createAndStore(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request, b *bind.CreateTableAs) (rows int64, err error) {
 	err = createHidden(ctx, tx, e, b.Create, func(t *catalog.Table) (err error) {
 		if err := checkReadsWhole(ctx, tx, e, t, b); err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/sql/internal/syntax"
+	"skein/sql/parse"
 )
 
 // FormatViewQuery returns a query that has the result of a view, written with the
@@ -74,7 +75,7 @@ func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Ta
 		out.WriteString(before + fromEntry(source, t, view.Query, bare(t)))
 		last = source.Offset + nameLength(view.Query[source.Offset:])
 	}
-	return out.String() + view.Query[last:]
+	return parse.FromStorage(out.String() + view.Query[last:])
 }
 
 // nameLength is the length of the qualified name with which text begins.

@@ -44,6 +44,7 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 			o.Function.Body.Query = "SELECT" + written[len("return"):] // of the same length
 		}
 	}
+	o.Function.Body.Query = parse.ForStorage(o.Function.Body.Query)
 	tables := b.Tables
 	if as != nil { // As in PostgreSQL, RETURN and BEGIN ATOMIC are read on the session's path.
 		tables = b.onOwnPath(o.Function)
@@ -87,7 +88,7 @@ func (b Binder) storeQuery(o *catalog.Object, tables querybind.Catalog, session 
 
 // checkQuery binds the body. Positions in its errors are those of the stored query.
 func (b Binder) checkQuery(o *catalog.Object, tables querybind.Catalog) (none syntax.Notes, _ error) {
-	statements, err := parse.Parse(o.Function.Body.Query)
+	statements, err := parse.Stored(o.Function.Body.Query)
 	switch {
 	case err != nil:
 		return none, err

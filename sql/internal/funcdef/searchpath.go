@@ -60,7 +60,7 @@ func (b Binder) checkPathReaders(f *catalog.Function) error {
 	if f.SearchPath == nil {
 		return nil
 	}
-	statements, err := parse.Parse(f.Body.Query)
+	statements, err := parse.Stored(f.Body.Query)
 	if err != nil {
 		return err
 	}

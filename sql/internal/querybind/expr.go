@@ -118,7 +118,7 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		return nil, err
 	}
 	first, rounded := len(b.pending), b.types.Places.Rounded
-	b.types.Places.Rounded = rounded || c.stored || roundsOperands(n)
+	b.types.Places.Rounded = rounded || roundsOperands(n)
 	b.depth++
 	e, err := b.expr(n, c)
 	b.depth--

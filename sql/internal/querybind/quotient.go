@@ -7,22 +7,28 @@ import (
 	"skein/sql/parse"
 )
 
-// ExplicitQuotients rewrites each // in a bound expression of a table's definition, if BindStored would divide
-// otherwise. n must be a copy.
+// ExplicitQuotients is RewriteQuotients for an expression that is about to be stored. It refuses one whose
+// functions would need that too.
 func (b *ExprBinder) ExplicitQuotients(n *pgquery.Node) error {
-	corrected := b.types.Quotients.Corrected
-	for site := range corrected {
+	for site := range b.types.Quotients.Corrected {
 		if site.Statement != b.Statement() {
 			return b.Unsupported(-1, "in a table's definition, a function whose // has an operand that is an integer in only one of Skein and DuckDB").
 				WithHint("Cast the operands to bigint or to double precision in the function.")
 		}
 	}
+	b.RewriteQuotients(n)
+	return nil
+}
+
+// RewriteQuotients adds casts to each // in a bound expression of a table's definition, if BindStored would divide
+// otherwise. n must be a copy.
+func (b *ExprBinder) RewriteQuotients(n *pgquery.Node) {
 	for _, part := range parse.FindAll[*pgquery.Node](n) {
 		e := part.GetAExpr()
 		if e == nil || lastName(e.Name) != "//" {
 			continue
 		}
-		truncates, found := corrected[typecheck.QuotientSite{Statement: b.Statement(), Location: e.Location}]
+		truncates, found := b.types.Quotients.Corrected[typecheck.QuotientSite{Statement: b.Statement(), Location: e.Location}]
 		if !found {
 			continue
 		}
@@ -40,5 +46,4 @@ func (b *ExprBinder) ExplicitQuotients(n *pgquery.Node) error {
 		}
 		part.Node = cast(&pgquery.Node{Node: part.Node}, "float8").Node
 	}
-	return nil
 }

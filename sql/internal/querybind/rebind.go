@@ -29,7 +29,9 @@ func Rebind(b *Binder, query *catalog.View, relation *catalog.Table, function *c
 	if err != nil {
 		return nil, err
 	}
-	return ViewColumns(b, out, nil), nil
+	columns = ViewColumns(b, out, nil)
+	DeclareNumbers(b, columns, out, query.NumericRules)
+	return columns, nil
 }
 
 // trialCall returns a call whose arguments are parameters.

@@ -64,6 +64,10 @@ func (b *ExprBinder) DefaultValue(n *pgquery.Node, column *catalog.Column) (plan
 
 // ColumnValue binds an expression and converts it to the type of a column.
 func (b *ExprBinder) ColumnValue(n *pgquery.Node, column *catalog.Column, c *ExprContext) (planner.Expr, error) {
+	defer func(checkable func() bool) { b.types.Places.Checkable = checkable }(b.types.Places.Checkable)
+	if column.Declared.Plain { // The mark shows that the gate is open, also without a catalog.
+		b.types.Places.Checkable = func() bool { return true }
+	}
 	e, err := b.storedExpr(n, c, *column)
 	if err != nil {
 		return nil, err
@@ -110,6 +114,8 @@ func (b *ExprBinder) CheckCondition(n *pgquery.Node, t *catalog.Table) (planner.
 
 // IndexExpr binds a part of an index's key, or its predicate.
 func (b *ExprBinder) IndexExpr(n *pgquery.Node, t *catalog.Table, predicate bool) (planner.Expr, error) {
+	defer func(rounded bool) { b.types.Places.Rounded = rounded }(b.types.Places.Rounded)
+	b.types.Places.Rounded = true // BindStored adds no checks, and ON CONFLICT compares with its result.
 	b.InIndex = true
 	e, err := b.storedExpr(n, RowContext(t, "an index"))
 	b.InIndex = false

@@ -48,7 +48,7 @@ func ViewColumns(b *Binder, out *Output, query *pgquery.SelectStmt) (columns []c
 }
 
 func parseQuery(text string) (*parse.Statement, error) {
-	statements, err := parse.Parse(text)
+	statements, err := parse.Stored(text)
 	if err != nil {
 		return nil, err
 	}

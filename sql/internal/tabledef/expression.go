@@ -108,6 +108,9 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 		}
 		call.Args[0] = canonical.GetFuncCall().Args[0]
 	}
+	if err := b.scalar.ExplicitQuotients(n); err != nil {
+		return d, err
+	}
 	b.markEnums(n)
 	b.qualifyCalls(n)
 	d.text, err = parse.FormatExpr(n)
@@ -130,6 +133,9 @@ func (c *creation) rowSQL(n *pgquery.Node) (text string, ids []int, err error) {
 		if id := c.table.ColumnID(at); !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
+	}
+	if err := c.scalar.ExplicitQuotients(n); err != nil {
+		return "", nil, err
 	}
 	c.markEnums(n)
 	c.qualifyCalls(n)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
 	"skein/planner"
@@ -18,6 +19,19 @@ import (
 // if one fits. Otherwise it returns the computed unique indexes that fit, without those whose rows
 // another one has too. The clause knows the table under the name alias.
 func (b *Binder) InferKey(t *catalog.Table, alias string, infer *pgquery.InferClause) (plain [][]int, computed []catalog.Index, err error) {
+	// The target is read as the text of an index is. One that a release before 0.5 has stored has // as it was written.
+	quotients := &b.types.Quotients
+	quotients.ByTypes = true
+	defer func() { quotients.ByTypes = false }()
+	if plain, computed, err = b.inferKey(t, alias, infer); err == nil || len(quotients.Corrected) == 0 {
+		return plain, computed, err
+	}
+	explicit := &pgquery.Node{Node: &pgquery.Node_InferClause{InferClause: proto.CloneOf(infer)}}
+	b.scalar.RewriteQuotients(explicit)
+	return b.inferKey(t, alias, explicit.GetInferClause())
+}
+
+func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferClause) (plain [][]int, computed []catalog.Index, err error) {
 	c := &creation{Binder: b, table: new(*t)}
 	c.table.Name = alias
 	target, err := c.conflictTarget(infer)

@@ -49,7 +49,7 @@ func (p *Places) assigned(e planner.Expr, column *catalog.Column) (planner.Expr,
 		return e, nil
 	}
 	p.types.Params.noteUse(ParamPlain, e)
-	return p.check(e, scale, !p.types.Traits.Of(e).Exact, column.Declared.Plain || p.Checkable())
+	return p.check(e, scale, !p.types.Traits.Of(e).Exact, p.Checkable())
 }
 
 // cast returns the operand of a cast to plain NUMERIC with its check.

@@ -41,11 +41,11 @@ func (o *Operators) Quotient(left, right planner.Expr, location int32) (_ planne
 		wholeTypes = wholeTypes && (whole || IsUntyped(e) || sqltype.IsInteger(e.Type()))
 		integers = integers && o.types.Traits.Of(e).Resolved(e.Type()).Number != NonInteger
 	}
-	switch {
-	case o.types.Quotients.ByTypes:
-		integers = wholeTypes
-	case integers != wholeTypes:
+	if integers != wholeTypes {
 		o.types.Quotients.Corrected[QuotientSite{o.report.Statement(), location}] = integers
+	}
+	if o.types.Quotients.ByTypes {
+		integers = wholeTypes
 	}
 	switch {
 	case integers && !wholeTypes:
