@@ -61,12 +61,12 @@ func (c bindCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, view
 		}
 	}
 	need.Columns = access.WithColumns("", t, ordinals)
-	if !c.saw.bound { // One need has all columns, so that a ticket stays short.
-		at := slices.IndexFunc(c.saw.needs, func(old privilege.Need) bool { old.Columns = need.Columns; return old == need })
+	if !c.sources.bound { // One need has all columns, so that a ticket stays short.
+		at := slices.IndexFunc(c.sources.needs, func(old privilege.Need) bool { old.Columns = need.Columns; return old == need })
 		if at < 0 {
-			at, c.saw.needs = len(c.saw.needs), append(c.saw.needs, need)
+			at, c.sources.needs = len(c.sources.needs), append(c.sources.needs, need)
 		}
-		c.saw.needs[at].Columns = access.WithColumns(c.saw.needs[at].Columns, t, ordinals)
+		c.sources.needs[at].Columns = access.WithColumns(c.sources.needs[at].Columns, t, ordinals)
 	}
 	meta := c.snapshot().Meta
 	if !need.Past { // The past is that of the committed tables.
@@ -77,8 +77,8 @@ func (c bindCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, view
 
 func (c bindCatalog) need(needs ...privilege.Need) error {
 	for _, n := range needs {
-		if !c.saw.bound && !slices.Contains(c.saw.needs, n) {
-			c.saw.needs = append(c.saw.needs, n)
+		if !c.sources.bound && !slices.Contains(c.sources.needs, n) {
+			c.sources.needs = append(c.sources.needs, n)
 		}
 	}
 	return c.in.Catalog(c.snapshot()).CheckNeeds(needs)

@@ -11,7 +11,7 @@ import (
 
 var _ bind.CallerCatalog = bindCatalog{}
 
-func (c bindCatalog) PostgresClient() bool { return c.saw.postgres }
+func (s *sources) PostgresClient() bool { return s.postgres }
 
 func (c bindCatalog) on(path []string) bindCatalog {
 	if path != nil {
@@ -41,9 +41,9 @@ type volatileRead struct {
 	source   *catalog.ViewSource
 }
 
-func (c bindCatalog) NoteVolatileRead(function *catalog.Object, source *catalog.ViewSource) {
-	if read := (volatileRead{function, source}); !c.saw.bound && !slices.Contains(c.saw.volatile, read) {
-		c.saw.volatile = append(c.saw.volatile, read)
+func (s *sources) NoteVolatileRead(function *catalog.Object, source *catalog.ViewSource) {
+	if read := (volatileRead{function, source}); !s.bound && !slices.Contains(s.volatile, read) {
+		s.volatile = append(s.volatile, read)
 	}
 }
 

@@ -63,8 +63,8 @@ func (c bindCatalog) Changes(ctx context.Context, schema, name string, after, up
 	if err != nil {
 		return nil, err
 	}
-	c.saw.past.changes = last.ChangesSince(first.AsOf)
-	return c.saw.past.changes, nil
+	c.sources.past.changes = last.ChangesSince(first.AsOf)
+	return c.sources.past.changes, nil
 }
 
 const copyAgain = "Copy the table again with AS OF SYSTEM TIME, and read the changes from that time on."

@@ -9,12 +9,12 @@ import (
 
 // Directory includes what other gateways have just created or dropped.
 func (c bindCatalog) Directory(ctx context.Context, class objectfn.Class) (objectfn.Directory, error) {
-	if !c.saw.directory {
+	if !c.sources.directory {
 		if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
 			return objectfn.Directory{}, err
 		}
-		if !c.saw.bound {
-			c.saw.directory = true
+		if !c.sources.bound {
+			c.sources.directory = true
 		}
 	}
 	switch class { // The definitions of a dump name functions and types through these two.
@@ -29,11 +29,11 @@ func (c bindCatalog) Directory(ctx context.Context, class objectfn.Class) (objec
 // Sizes asks the workers once for each statement.
 func (c bindCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
 	state := asOwner(ctx, c.state())
-	if state.Status = c.saw.status; state.Status == nil {
+	if state.Status = c.sources.status; state.Status == nil {
 		state.Status = c.compiler.cluster.Monitor.Polled(ctx).Status()
 	}
-	if !c.saw.bound {
-		c.saw.status = state.Status
+	if !c.sources.bound {
+		c.sources.status = state.Status
 	}
 	return system.Sizes(state)
 }

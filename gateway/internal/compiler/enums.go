@@ -17,11 +17,11 @@ func (c bindCatalog) EnumNames() []catalog.EnumName {
 
 // WithSnapshotLabels implements bind.BackupCatalog.
 func (c bindCatalog) WithSnapshotLabels(ctx context.Context, t *catalog.Table) (*catalog.Table, error) {
-	in, err := c.compiler.sessions.Transaction(ctx, c.saw.tx)
+	in, err := c.compiler.sessions.Transaction(ctx, c.sources.tx)
 	if len(catalog.EnumsOf(t.Columns)) == 0 {
 		return t, err
 	}
-	c.saw.settings = true // The plan holds for one transaction.
+	c.sources.settings = true // The plan holds for one transaction.
 	if in == nil {
 		return t, err
 	}

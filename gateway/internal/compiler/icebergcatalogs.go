@@ -12,7 +12,7 @@ var _ bind.IcebergCatalogs = lakes{}
 
 // CatalogNames implements bind.IcebergCatalogs.
 func (c lakes) CatalogNames() (names []string, readable bool) {
-	c.saw.files = true // The statement is bound again for each execution.
+	c.sources.files = true // The statement is bound again for each execution.
 	// The check must not become a need of the statement.
 	return c.compiler.catalogs.Names(), bindCatalog{c.compiler, c.in, new(sources)}.Require(nil, privilege.Select, nil) == nil
 }

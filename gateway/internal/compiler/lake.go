@@ -17,7 +17,7 @@ func (c bindCatalog) Lakes() bind.Lakes { return lakes(c) }
 
 // LakeHistory implements bind.Lakes.
 func (c lakes) LakeHistory(ctx context.Context, format, path, list string) ([]catalog.Column, [][]any, error) {
-	c.saw.files = true
+	c.sources.files = true
 	return c.compiler.files.LakeHistory(ctx, format, path, list)
 }
 

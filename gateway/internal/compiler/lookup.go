@@ -22,20 +22,20 @@ import (
 type bindCatalog struct {
 	compiler *Compiler
 	in       *sessionctx.Scope
-	saw      *sources
+	*sources // takes the binder's notes on the statement
 }
 
 // snapshot returns the metadata in which names are resolved.
 func (c bindCatalog) snapshot() *cluster.Snapshot {
-	if c.saw.former != nil {
-		return c.saw.former
+	if c.sources.former != nil {
+		return c.sources.former
 	}
 	return c.compiler.cluster.Current()
 }
 
 func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
-	if c.saw.former != nil {
-		if t, ok := c.in.Find(c.saw.former, schema, name); ok {
+	if c.sources.former != nil {
+		if t, ok := c.in.Find(c.sources.former, schema, name); ok {
 			return t, nil
 		}
 		return nil, UndefinedTable(schema, name)
@@ -53,20 +53,20 @@ func (c bindCatalog) ForFlight() bind.Catalog {
 }
 
 // NoteBackup implements bind.BackupCatalog.
-func (c bindCatalog) NoteBackup() { c.saw.backup = true }
+func (s *sources) NoteBackup() { s.backup = true }
 
 // Notice adds a notice of the binder to the statement.
-func (c bindCatalog) Notice(text string) {
-	if !c.saw.bound {
-		c.saw.notices = new(notice.List).Add(append(c.saw.notices, text)...)
+func (s *sources) Notice(text string) {
+	if !s.bound {
+		s.notices = new(notice.List).Add(append(s.notices, text)...)
 	}
 }
 
 func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
-	c.saw.files = true
+	c.sources.files = true
 	set, schema, err := c.compiler.files.Files(ctx, r)
-	if err == nil && !c.saw.bound {
-		c.saw.notices = new(notice.List).Add(slices.Concat(c.saw.notices, set.Notices)...)
+	if err == nil && !c.sources.bound {
+		c.sources.notices = new(notice.List).Add(slices.Concat(c.sources.notices, set.Notices)...)
 	}
 	return set, schema, err
 }

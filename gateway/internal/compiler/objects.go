@@ -58,15 +58,15 @@ func (c bindCatalog) SchemaOID(name string) (int64, error) {
 	return state.SchemaOID(name), nil
 }
 
-func (c bindCatalog) NoteSetConfig() { c.saw.setConfig = true }
+func (s *sources) NoteSetConfig() { s.setConfig = true }
 
-func (c bindCatalog) SetsConfig() bool { return c.saw.setConfig }
+func (s *sources) SetsConfig() bool { return s.setConfig }
 
-func (bindCatalog) IsCustomSetting(name string) bool { return session.IsCustom(name) }
+func (*sources) IsCustomSetting(name string) bool { return session.IsCustom(name) }
 
 func (c bindCatalog) Setting(ctx context.Context, name string) (string, error) {
-	c.saw.settings, c.saw.custom = true, c.saw.custom || session.IsCustom(name)
-	settings, err := c.compiler.sessions.Settings(ctx, c.saw.tx)
+	c.sources.settings, c.sources.custom = true, c.sources.custom || session.IsCustom(name)
+	settings, err := c.compiler.sessions.Settings(ctx, c.sources.tx)
 	if err != nil {
 		return "", err
 	}

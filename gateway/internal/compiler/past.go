@@ -37,15 +37,15 @@ type pastReads struct {
 func (st *Statement) ReadsPast() bool { return !st.reads.past.now.IsZero() }
 
 func (c bindCatalog) Now() time.Time {
-	if c.saw.past.now.IsZero() {
-		c.saw.past.now = hlc.TimeOf(c.compiler.cluster.Clock.Now())
+	if c.sources.past.now.IsZero() {
+		c.sources.past.now = hlc.TimeOf(c.compiler.cluster.Clock.Now())
 	}
-	return c.saw.past.now
+	return c.sources.past.now
 }
 
 func (c bindCatalog) Argument(ordinal int) *planner.Literal {
 	c.Now() // No cache may keep the statement.
-	c.saw.past.parameters = append(c.saw.past.parameters, ordinal)
+	c.sources.past.parameters = append(c.sources.past.parameters, ordinal)
 	if ordinal > len(c.in.Arguments) {
 		return nil
 	}
@@ -231,6 +231,6 @@ func requirePast(c bindCatalog, meta *metastore.MetaSnapshot, t *catalog.Table, 
 	for _, schema := range slices.Compact(schemas) {
 		needs = append(needs, privilege.Need{Object: privilege.Object{Kind: privilege.Schema, Name: schema}, Privileges: privilege.Usage, Role: c.in.Role})
 	}
-	c.saw.needs = append(c.saw.needs, needs...)
+	c.sources.needs = append(c.sources.needs, needs...)
 	return meta.CheckNeeds(needs)
 }

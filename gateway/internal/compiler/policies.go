@@ -32,8 +32,8 @@ func (c bindCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catalog
 	if err != nil {
 		return nil, nil, err
 	}
-	if need.Name = found.Digest(); !c.saw.bound && !slices.Contains(c.saw.needs, need) {
-		c.saw.needs = append(c.saw.needs, need)
+	if need.Name = found.Digest(); !c.sources.bound && !slices.Contains(c.sources.needs, need) {
+		c.sources.needs = append(c.sources.needs, need)
 	}
 	return found.Table, found.Policies, nil
 }

@@ -14,10 +14,10 @@ var _ bind.PreparedCatalog = bindCatalog{}
 
 // Prepared keeps the statement that is being bound out of the plan cache, as a setting does.
 func (c bindCatalog) Prepared(ctx context.Context, name string) (*bind.Prepare, error) {
-	c.saw.settings = true
+	c.sources.settings = true
 	p, err := c.compiler.prepared(ctx, name)
 	if err == nil {
-		c.saw.prepared = p.Text
+		c.sources.prepared = p.Text
 	}
 	return p, err
 }
@@ -37,7 +37,7 @@ var _ bind.CursorCatalog = bindCatalog{}
 
 // CursorSchema keeps the statement that is being bound out of the plan cache, as a setting does.
 func (c bindCatalog) CursorSchema(ctx context.Context, name string) (*arrow.Schema, error) {
-	c.saw.settings = true
+	c.sources.settings = true
 	s, err := c.compiler.sessions.Session(ctx)
 	if cursor := s.Cursor(name); cursor != nil {
 		return cursor.Info().Schema, nil

@@ -34,8 +34,8 @@ func (c bindCatalog) Object(id catalog.ObjectID) *catalog.Object {
 }
 
 func (c bindCatalog) RequireObject(o *catalog.Object, wanted privilege.Set, view *catalog.Table) error {
-	if !c.saw.bound && !slices.Contains(c.saw.relations, resolution{object: o}) {
-		c.saw.relations = append(c.saw.relations, resolution{object: o})
+	if !c.sources.bound && !slices.Contains(c.sources.relations, resolution{object: o}) {
+		c.sources.relations = append(c.sources.relations, resolution{object: o})
 	}
 	if c.in.Role == privilege.System && view == nil || wanted == 0 {
 		return nil

@@ -25,11 +25,11 @@ func (c bindCatalog) Search(ctx context.Context, query planner.Node, emit func(s
 	if err != nil {
 		return err
 	}
-	return c.compiler.Searcher(ctx, c.saw.tx, c.saw.text, func(ctx context.Context, tx *txn.Transaction, id string) error {
-		if c.saw.searchedAt == 0 {
-			c.saw.searchedAt = c.compiler.cluster.Clock.Now()
+	return c.compiler.Searcher(ctx, c.sources.tx, c.sources.text, func(ctx context.Context, tx *txn.Transaction, id string) error {
+		if c.sources.searchedAt == 0 {
+			c.sources.searchedAt = c.compiler.cluster.Clock.Now()
 		}
-		to := coordinator.Sink{Snapshot: c.saw.searchedAt, Batch: func(b *columnar.Batch) error {
+		to := coordinator.Sink{Snapshot: c.sources.searchedAt, Batch: func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				if b.Cols[0].IsNull(row) {
 					return nil
@@ -37,7 +37,7 @@ func (c bindCatalog) Search(ctx context.Context, query planner.Node, emit func(s
 				return emit(string(b.Cols[0].BytesAt(row)))
 			})
 		}}
-		return c.compiler.coordinator.Run(ctx, tx, id, &coordinator.Job{Root: root, Needs: c.saw.needs}, to)
+		return c.compiler.coordinator.Run(ctx, tx, id, &coordinator.Job{Root: root, Needs: c.sources.needs}, to)
 	})
 }
 

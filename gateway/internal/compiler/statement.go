@@ -103,7 +103,7 @@ type sources struct {
 
 // unversioned reports whether the statement holds something that can change while the
 // metadata version and the scope stay the same.
-func (s sources) unversioned() bool {
+func (s *sources) unversioned() bool {
 	return s.files || s.settings || s.directory || !s.past.now.IsZero()
 }
 

@@ -12,9 +12,9 @@ import (
 var _ bind.UpgradeCatalog = bindCatalog{}
 
 // NoteNewForm implements bind.UpgradeCatalog.
-func (c bindCatalog) NoteNewForm() {
-	if !c.saw.bound {
-		c.saw.newForm = true
+func (s *sources) NoteNewForm() {
+	if !s.bound {
+		s.newForm = true
 	}
 }
 
@@ -37,7 +37,7 @@ func (c bindCatalog) checkStoredForms(s *sql.Statement) error {
 			return err
 		}
 	}
-	if stores && (c.saw.newForm || s.HasNewSyntax()) {
+	if stores && (c.sources.newForm || s.HasNewSyntax()) {
 		return c.RequireUpgrade("a definition with syntax that release 0.3 lacks")
 	}
 	return nil

@@ -17,10 +17,10 @@ type resolution struct {
 
 // resolved records a relation for Verifier. Later timestamps of the gateway are above its definition.
 func (c bindCatalog) resolved(schema, name string, t *catalog.Table) {
-	if t == nil || t.System || c.saw.bound {
+	if t == nil || t.System || c.sources.bound {
 		return
 	}
-	c.saw.relations = append(c.saw.relations, resolution{schema, name, t, nil})
+	c.sources.relations = append(c.sources.relations, resolution{schema, name, t, nil})
 	c.compiler.cluster.Clock.Observe(t.Defined)
 	for i := range t.Columns {
 		c.compiler.cluster.Clock.Observe(t.Columns[i].Added)
