@@ -4,7 +4,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+
 	"skein/e2e/internal/harness"
+	"skein/internal/client"
 )
 
 // definedBy has definitions whose meaning depends on the value rules and on the time zone. NAME stands for a prefix.
@@ -38,6 +43,7 @@ func TestDefinitionsKeepTheirValueRules(t *testing.T) {
 		mustExec(t, conn, `ALTER TABLE wire_words ENABLE ROW LEVEL SECURITY; CREATE ROLE reader; GRANT SELECT ON wire_words TO reader`)
 		expectRows(t, conn, `SET ROLE reader; SELECT w FROM wire_words`, "abé")
 	}
+	expectRows(t, source.connect(t), `SELECT generation_expression FROM information_schema.columns WHERE table_name = 'wire_words' AND column_name = 'first'`, "regexp_substr(w, 'a|ab')")
 	t.Run("pg_dump", func(t *testing.T) {
 		plain, copied := source.dump(t), start(t)
 		copied.restore(t, plain)
@@ -98,7 +104,8 @@ func TestNamedStatementKeepsItsConstants(t *testing.T) {
 
 func TestEveryWriteRoundsTimestamps(t *testing.T) {
 	t.Parallel()
-	s := start(t)
+	root := t.TempDir()
+	s := start(t, "--file-roots", root)
 	ctx, conn := harness.Context(t), s.connect(t)
 	mustExec(t, conn, `CREATE TABLE stamps (a timestamp(2), b timestamp(0))`)
 	_, err := conn.PgConn().CopyFrom(ctx, strings.NewReader("2024-01-01 00:00:00.1249\t1999-01-01 00:00:00.5\n"), `COPY stamps FROM STDIN`)
@@ -106,5 +113,13 @@ func TestEveryWriteRoundsTimestamps(t *testing.T) {
 	_, err = conn.Exec(ctx, `INSERT INTO stamps VALUES ($1, $2)`, "2024-01-01 00:00:00.1249", "1999-01-01 00:00:00.5")
 	harness.NoError(t, err)
 	harness.MustExec(t, harness.Dial(t, s.Flight), `INSERT INTO stamps VALUES ('2024-01-01 00:00:00.1249', '1999-01-01')`)
-	expectRows(t, conn, `SELECT a, b, count(*) FROM stamps GROUP BY a, b`, "2024-01-01 00:00:00.12|1999-01-01 00:00:00|3")
+	mustExec(t, conn, `COPY (SELECT timestamp '2024-01-01 00:00:00.1249', timestamp '1999-01-01 00:00:00.5') TO '`+root+`/a.csv' (FORMAT csv)`, `COPY stamps FROM '`+root+`/a.csv' (FORMAT csv)`)
+	schema := arrow.NewSchema([]arrow.Field{{Name: "a", Type: &arrow.TimestampType{Unit: arrow.Millisecond}}, {Name: "b", Type: &arrow.TimestampType{Unit: arrow.Second}}}, nil)
+	batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, schema, strings.NewReader(`[{"a": "2024-01-01 00:00:00.124", "b": "1999-01-01"}]`))
+	harness.NoError(t, err)
+	rows, err := array.NewRecordReader(schema, []arrow.RecordBatch{batch})
+	harness.NoError(t, err)
+	_, err = harness.Dial(t, s.Flight).Ingest(ctx, client.Table{Name: "stamps"}, client.Append, rows)
+	harness.NoError(t, err)
+	expectRows(t, conn, `SELECT a, b, count(*) FROM stamps GROUP BY a, b`, "2024-01-01 00:00:00.12|1999-01-01 00:00:00|5")
 }

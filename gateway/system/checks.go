@@ -5,6 +5,9 @@ import "skein/sql/bind"
 func fillCheckConstraints(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, check := range t.Checks {
+			if s.PostgreSQL {
+				check.Expr = postgresText(s).Condition(t, check)
+			}
 			r.add(Catalog, t.Schema, check.Name, "("+check.Expr+")")
 		}
 	}

@@ -113,11 +113,15 @@ func fillInformationColumns(s *State, r *rows) {
 			case c.Type.ID() == arrow.STRING:
 				octets = int64(1 << 30)
 			}
+			var expression any
+			if c.Generated != "" {
+				expression = valueOf(s, t, c)
+			}
 			r.add(Catalog, t.Schema, t.Name, c.Name, i+1, orNull(defaultOf(s, c)), yesNo(c.Nullable), kind.name,
 				length, octets, precision, radix, scale, digits, nil, nil,
 				nil, nil, nil, nil, nil, nil, nil, nil, nil, Catalog, cmp.Or(kind.schema, ImplicitSchema), kind.udt, nil, nil, nil, nil,
 				strconv.Itoa(i+1), "NO", yesNo(c.Identity != ""), g.identity, g.start, g.increment, g.maximum, g.minimum,
-				yesNo(g.cycle), g.generated, orNull(c.Generated), yesNo(!t.ReadOnly()))
+				yesNo(g.cycle), g.generated, expression, yesNo(!t.ReadOnly()))
 			if s.PostgreSQL {
 				setStandardDeclaration(r, c, kind)
 			}

@@ -1,5 +1,5 @@
 // Package rowrules applies a table's definition to the rows that are written to it. It
-// trims the values of CHAR, computes generated columns, and enforces NOT NULL, lengths and CHECK constraints. It refuses a
+// trims the values of CHAR, rounds timestamps, computes generated columns, and enforces NOT NULL, lengths and CHECK constraints. It refuses a
 // row for which the expression of an index fails.
 // Every write path calls it before routing rows to tablets.
 package rowrules

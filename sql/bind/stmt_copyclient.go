@@ -64,8 +64,10 @@ func (b *binder) copyIn(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	c.Input = arrow.NewSchema(fields, nil)
 	values := make([]planner.Expr, len(names))
 	for i, at := range c.Columns {
-		if values[i], err = b.Types.Assign(planner.ColumnOf(c.Input, i), &c.Table.Columns[at]); err != nil {
-			return nil, err
+		if values[i] = planner.ColumnOf(c.Input, i); !arrow.TypeEqual(fields[i].Type, c.Table.Columns[at].Type) {
+			if values[i], err = b.Types.Assign(values[i], &c.Table.Columns[at]); err != nil {
+				return nil, err
+			}
 		}
 		if c.Format.Default == nil {
 			continue

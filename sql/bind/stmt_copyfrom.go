@@ -10,6 +10,7 @@ import (
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/typecheck"
 )
 
 type (
@@ -85,6 +86,9 @@ func (n *insertion) files(request FileRequest, filtered bool) (planner.Node, err
 			c.Nullable, c.MaxLength = true, 0
 		}
 		c.Declared.Plain = ColumnPlaces(&c, n.Session.NumericRules) != nil && n.Types.Places.Checkable()
+		if n.PostgresValues {
+			c.Type = typecheck.UnroundedType(c.Type)
+		}
 		request.Columns = append(request.Columns, c)
 	}
 	scan, err := n.Files.ScanFiles(request, -1)
@@ -96,8 +100,14 @@ func (n *insertion) files(request FileRequest, filtered bool) (planner.Node, err
 	}
 	found, values := scan.Schema(), make([]planner.Expr, len(n.columns))
 	for i, c := range request.Columns {
-		if at := scan.Table.Column(c.Name); at >= 0 {
-			values[i] = planner.ColumnOf(found, at)
+		at, column := scan.Table.Column(c.Name), &n.table.Columns[n.columns[i]]
+		if at < 0 {
+			continue
+		}
+		if values[i] = planner.ColumnOf(found, at); !arrow.TypeEqual(c.Type, column.Type) {
+			if values[i], err = n.Types.Assign(values[i], column); err != nil {
+				return nil, err
+			}
 		}
 	}
 	p := &planner.Project{Input: scan}

@@ -72,6 +72,10 @@ func withoutTrailingSpaces(e planner.Expr) planner.Expr {
 
 // Fitted returns what a column stores for a value of its type, or nil if that is the value itself.
 func Fitted(e planner.Expr, c *catalog.Column) planner.Expr {
+	leaf, _ := coltype.Leaf(c.Type)
+	if t, ok := leaf.(*arrow.TimestampType); ok && c.Declared.Precise && c.Declared.Digits < unitPlaces(t) {
+		return roundElements(e, c.Declared.Digits)
+	}
 	if c.Declared.Text != catalog.Char || pgtypes.IsCharacter(e.Type()) {
 		return nil
 	}
