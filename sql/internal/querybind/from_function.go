@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
@@ -127,6 +128,9 @@ func (b *Binder) recordType(defs []*pgquery.Node) (*arrow.StructType, error) {
 		}
 		if slices.ContainsFunc(fields, func(f arrow.Field) bool { return f.Name == def.Colname }) {
 			return nil, b.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q is defined more than once", def.Colname)
+		}
+		if leaf, _ := coltype.Leaf(t.DataType); leaf.ID() == arrow.TIMESTAMP && t.Declared.Precise && t.Declared.Digits != 6 && b.FollowsPostgreSQL() {
+			return nil, b.Unsupported(def.Location, "timestamp(%d) in a column definition list", t.Declared.Digits).WithHint("Declare it as timestamp, and cast the column.")
 		}
 		fields = append(fields, arrow.Field{Name: def.Colname, Type: b.Types.Decimals.Declared(t).DataType, Nullable: true})
 	}
