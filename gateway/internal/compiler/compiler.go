@@ -199,6 +199,16 @@ func (c *Compiler) BindAgain(ctx context.Context, tx *txn.Transaction, st *State
 	return fresh, nil
 }
 
+// BindUnderLocks compiles a statement again after its transaction has locked tables, which gives them new versions.
+// The statement keeps its declared parameter types.
+func (c *Compiler) BindUnderLocks(ctx context.Context, tx *txn.Transaction, st *Statement) (*Statement, error) {
+	in, err := c.sessions.Scope(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	return c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) { return c.bind(ctx, tx, in, st.Text, version, st.declared) })
+}
+
 // Optimize optimizes a tree with the current statistics, bypassing the plan cache.
 func (c *Compiler) Optimize(ctx context.Context, node planner.Node) (planner.Node, error) {
 	root, err := planner.OptimizeContext(ctx, node, c.cluster.Current())

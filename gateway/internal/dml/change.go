@@ -35,6 +35,7 @@ type change struct {
 	queries  int
 	snapshot uint64
 	w        *tablewrite.Writer
+	unlock   func() // releases the Write lock of a delegated write outside a transaction, or is nil
 	result   *RowBuffer
 	memory   int64 // bytes that the statement may hold
 	removed  int64 // rows that were deleted and not replaced

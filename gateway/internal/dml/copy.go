@@ -61,7 +61,9 @@ func (e *Executor) CopyIn(ctx context.Context, tx *txn.Transaction, r Request) (
 		if tx != nil {
 			err = load(ctx)
 		} else {
-			err = e.txns.Autocommit(ctx, w.ID(), b.Table, load)
+			var end func()
+			end, err = e.txns.Autocommit(ctx, w.ID(), b.Table, load)
+			end()
 		}
 		return done, err
 	}

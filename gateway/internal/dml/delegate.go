@@ -106,6 +106,7 @@ var errNeedsGateway = errors.New("the rows must pass the gateway")
 
 // delegate runs an INSERT whose rows go from worker to worker, and counts them.
 func (c *change) delegate(ctx context.Context, b *sql.Insert) (int64, error) {
+	defer c.releaseTable()
 	plan, err := c.executor.planInsert(ctx, c.tx, b)
 	if err == nil && plan.path == pathWorkers {
 		if err = c.stageOnWorkers(ctx, b, plan); errors.Is(err, coordinator.ErrWriteTooLarge) {
@@ -146,6 +147,7 @@ func (c *change) stageOnWorkers(ctx context.Context, b *sql.Insert, plan insertP
 			return false, nil
 		}
 		c.w.Abort()
+		c.releaseTable()
 		if errors.Is(err, tablewrite.ErrOutgrown) && !plan.expected.Outgrown {
 			plan.expected.Outgrown = true
 			return true, retry.AtOnce
@@ -162,10 +164,20 @@ func (c *change) stageOnce(ctx context.Context, attempt int, plan insertPlan) er
 	if err := c.w.Spread(ctx, plan.expected); err != nil {
 		return err
 	}
-	if c.tx == nil && !c.fills {
-		return c.executor.txns.Autocommit(ctx, c.w.ID(), c.w.Table(), func(ctx context.Context) error { return c.runOnWorkers(ctx, attempt, plan) })
+	run := func(ctx context.Context) error { return c.runOnWorkers(ctx, attempt, plan) }
+	if c.tx != nil || c.fills {
+		return run(ctx)
 	}
-	return c.runOnWorkers(ctx, attempt, plan)
+	var err error
+	c.unlock, err = c.executor.txns.Autocommit(ctx, c.w.ID(), c.w.Table(), run)
+	return err
+}
+
+func (c *change) releaseTable() {
+	if c.unlock != nil {
+		c.unlock()
+		c.unlock = nil
+	}
 }
 
 func (c *change) runOnWorkers(ctx context.Context, attempt int, plan insertPlan) error {

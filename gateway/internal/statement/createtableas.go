@@ -39,12 +39,19 @@ func createTableAs(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	if replacesItsSource(e, tx, r) == nil {
 		return createAndFill(ctx, tx, e, r)
 	}
+	if r.Analysis != nil { // It cannot be bound again under the lock.
+		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "EXPLAIN ANALYZE of a statement that replaces a table by a query of it is not supported").
+			WithHint("Analyze the query alone, or create a table of another name.")
+	}
 	// A row that another session writes after the query's snapshot would be dropped with the old table.
 	var done dml.Result
 	locked := func(ctx context.Context, tx *txn.Transaction) error {
 		return untilLocked(ctx, tx, e, func() (bool, error) {
+			if _, _, err := tableDefinition(ctx, tx, e, r.Statement.Bound.Statement.(*bind.CreateTableAs).Create); err != nil {
+				return false, err // Who may not replace the table must not hold up its writers.
+			}
 			return false, e.ddl.Exclusively(ctx, tx, txn.Exclusion{Named: replacesItsSource(e, tx, r)}, func() (err error) {
-				if r.Statement, err = e.compiler.Compile(ctx, tx, r.Statement.Text); err == nil { // A lock gives its table a new version.
+				if r.Statement, err = e.compiler.BindUnderLocks(ctx, tx, r.Statement); err == nil {
 					done, err = createAndFill(ctx, tx, e, r)
 				}
 				return err
@@ -63,7 +70,7 @@ func createTableAs(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 // replacesItsSource returns the table that a CREATE OR REPLACE TABLE AS both reads and replaces, or nil.
 func replacesItsSource(e *Executor, tx *txn.Transaction, r dml.Request) []*catalog.Table {
 	b := r.Statement.Bound.Statement.(*bind.CreateTableAs)
-	if !b.Create.Replace || b.Create.Temporary || r.Analysis != nil {
+	if !b.Create.Replace || b.Create.Temporary {
 		return nil
 	}
 	old, ok := e.txns.Catalog(tx).TableNamed(b.Create.Table.Schema, b.Create.Table.Name)

@@ -2,8 +2,11 @@ package statement
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"skein/catalog"
+	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -34,7 +37,13 @@ func defineSequence(ctx context.Context, tx *txn.Transaction, e *Executor, b *bi
 	}); err != nil {
 		return err
 	}
-	err = e.ddl.DefineSequence(ctx, tx, request)
+	var x txn.Exclusion
+	if old := e.txns.Catalog(tx).SequenceByID(q.ID); old != nil && (old.QualifiedName() != q.QualifiedName() || old.SequenceOptions != q.SequenceOptions) {
+		x.Related = tablesDrawingFrom(e.txns.Catalog(tx), q.ID)
+	}
+	err = untilLocked(ctx, tx, e, func() (bool, error) {
+		return false, e.ddl.Exclusively(ctx, tx, x, func() error { return e.ddl.DefineSequence(ctx, tx, request) })
+	})
 	if err != nil && (!b.IfNotExists || sqlstate.CodeOf(err) != sqlstate.DuplicateTable) {
 		return err
 	}
@@ -68,5 +77,31 @@ func dropSequences(ctx context.Context, tx *txn.Transaction, e *Executor, b *bin
 			}
 		}
 	}
-	return e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSequences: &metastore.DropSequences{IDs: b.IDs, Cascade: b.Cascade}})
+	var x txn.Exclusion
+	if b.Cascade {
+		x.Related = tablesDrawingFrom(e.txns.Catalog(tx), b.IDs...)
+	}
+	return untilLocked(ctx, tx, e, func() (bool, error) {
+		return false, e.ddl.Exclusively(ctx, tx, x, func() error {
+			return e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSequences: &metastore.DropSequences{IDs: b.IDs, Cascade: b.Cascade}})
+		})
+	})
+}
+
+// tablesDrawingFrom returns the tables whose defaults name one of some sequences. A change of such a
+// sequence changes their definitions, which would fail their open writers.
+func tablesDrawingFrom(meta *metastore.MetaSnapshot, sequences ...catalog.SequenceID) (ids []catalog.TableID) {
+	for _, id := range sequences {
+		q := meta.SequenceByID(id)
+		if q == nil {
+			continue
+		}
+		reference := q.Reference()
+		for _, t := range meta.Tables {
+			if ddl.HasWriters(t) && slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return strings.Contains(c.Default, reference) }) {
+				ids = append(ids, t.ID)
+			}
+		}
+	}
+	return ids
 }

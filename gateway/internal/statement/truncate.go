@@ -70,8 +70,8 @@ func truncateBound(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 func emptyTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) error {
 	tables := slices.DeleteFunc(slices.Clone(r.Statement.Bound.Statement.(*bind.Truncate).Tables), func(t *catalog.Table) bool { return !ddl.HasWriters(t) })
 	return e.ddl.Exclusively(ctx, tx, txn.Exclusion{Named: tables}, func() (err error) {
-		if tx != nil { // A lock gives its table a new version.
-			if r.Statement, err = e.compiler.Compile(ctx, tx, r.Statement.Text); err != nil {
+		if tx != nil {
+			if r.Statement, err = e.compiler.BindUnderLocks(ctx, tx, r.Statement); err != nil {
 				return err
 			}
 		}

@@ -37,14 +37,14 @@ func (m *Manager) Pause(tx *Transaction) retry.Pause {
 }
 
 // Autocommit runs f, which sends the long write with an id, under the Write lock of its table. A change of
-// the table waits for f instead of failing it.
-func (m *Manager) Autocommit(ctx context.Context, id string, table *catalog.Table, f func(context.Context) error) error {
+// the table waits for the write instead of failing it. The caller calls end after the commit or an error.
+func (m *Manager) Autocommit(ctx context.Context, id string, table *catalog.Table, f func(context.Context) error) (end func(), err error) {
 	t, end, err := m.ownerOf(ctx, id)
 	if err != nil {
-		return err
+		return func() {}, err
 	}
-	defer end()
-	return t.inTurn(ctx, func(ctx context.Context) error {
+	t.mu.do(func() { t.autocommit = true })
+	return end, t.inTurn(ctx, func(ctx context.Context) error {
 		if err := t.Locks.lock(ctx, table, LockMode{}, nil); err != nil {
 			return err
 		}
@@ -52,12 +52,9 @@ func (m *Manager) Autocommit(ctx context.Context, id string, table *catalog.Tabl
 	})
 }
 
-// ownerOf returns the transaction that holds the locks of the write with an id. It has the same id, so the
+// ownerOf begins the transaction that holds the locks of the write with an id. It has the same id, so the
 // deadlock detector takes the two for one. The caller calls end when the write has ended.
 func (m *Manager) ownerOf(ctx context.Context, id string) (t *Transaction, end func(), err error) {
-	if t = m.byID(id); t != nil && ctx.Value(turnKey{}) == t.turn {
-		return t, func() {}, nil
-	}
 	t = newTransaction(m, id, m.cluster.Signer.Caller(ctx))
 	t.Snapshot.isolation = session.ReadCommitted // It keeps no history, and is a protected writer.
 	return t, t.Rollback, m.register(t)
@@ -65,9 +62,14 @@ func (m *Manager) ownerOf(ctx context.Context, id string) (t *Transaction, end f
 
 // LockKeys is constraint.Checker.Lock.
 func (m *Manager) LockKeys(ctx context.Context, id string, writes []constraint.Prepared) (release func(), err error) {
-	t, release, err := m.ownerOf(ctx, id)
-	if err != nil {
-		return nil, err
+	t, release, begun := m.byID(id), func() {}, false
+	if t != nil {
+		t.mu.do(func() { begun = t.autocommit })
+	}
+	if !begun {
+		if t, release, err = m.ownerOf(ctx, id); err != nil {
+			return nil, err
+		}
 	}
 	err = t.inTurn(ctx, func(ctx context.Context) error {
 		for _, w := range writes {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,8 @@ const (
 	closeParallelism = 1024
 	// sealPause separates two statements that have each sealed some of the same tablets.
 	sealPause = 4 * time.Millisecond
+	// sealRenewal is well below the two seconds for which a seal lasts.
+	sealRenewal = 500 * time.Millisecond
 )
 
 // Exclusion names the tables whose Exclusive locks a statement needs.
@@ -60,7 +63,7 @@ func (m *Manager) AwaitWriters(ctx context.Context, tx *Transaction, x Exclusion
 			}
 			err := c.seal(ctx)
 			if err == nil {
-				tables, reopen = c.tables, func() { c.reopen(ctx) }
+				tables, reopen = c.tables, c.keepSealed(ctx)
 				return nil
 			}
 			if c.reopen(ctx); !cluster.IsLocked(err) {
@@ -145,6 +148,24 @@ func (c *closing) seal(ctx context.Context) error {
 		return err
 	}
 	return c.unchanged(snap)
+}
+
+// keepSealed renews the seals until the caller calls reopen.
+func (c *closing) keepSealed(ctx context.Context) (reopen func()) {
+	renewing, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var renewals sync.WaitGroup
+	if c.tx.Locks.hasModes() {
+		renewals.Go(func() {
+			for retry.Sleep(renewing, sealRenewal); renewing.Err() == nil; retry.Sleep(renewing, sealRenewal) {
+				c.ask(renewing, pb.LockRequest_SEAL, true)
+			}
+		})
+	}
+	return func() {
+		stop()
+		renewals.Wait()
+		c.reopen(ctx)
+	}
 }
 
 // isShared reports whether other sessions can write to a table.

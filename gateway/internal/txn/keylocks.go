@@ -90,6 +90,8 @@ func (l *LockSet) lockWithKeys(ctx context.Context, table *catalog.Table, how Lo
 	if len(keys) == 0 {
 		return l.lock(ctx, table, how, rows)
 	}
+	ctx, stop := withRowLockTimeout(ctx, table) // for all rounds together
+	defer stop()
 	for first, second, waited := rows, keys, false; ; first, second, waited = second, first, true {
 		savepoint, attempt := l.newSavepoint(), how
 		contended, err := l.lockTablets(ctx, table, attempt, first)
@@ -104,7 +106,7 @@ func (l *LockSet) lockWithKeys(ctx context.Context, table *catalog.Table, how Lo
 		if err != nil {
 			l.releaseSince(savepoint)
 		}
-		if err == nil || how.NoWait || sqlstate.CodeOf(err) != sqlstate.LockNotAvailable {
+		if err == nil || how.NoWait || ctx.Err() != nil || sqlstate.CodeOf(err) != sqlstate.LockNotAvailable {
 			return l.finish(ctx, table, how, contended || waited, err)
 		}
 	}

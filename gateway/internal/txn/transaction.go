@@ -48,22 +48,23 @@ type Transaction struct {
 	levels  []level
 	confirm func(context.Context) error // see twophase.Commit
 
-	mu        mutex
-	local     localSettings
-	postgres  postgresRules
-	stakes    stakes
-	readOnly  bool
-	attached  bool          // a session refers to the transaction, and ends it
-	lease     *caller.Lease // ends it instead of a session, or nil
-	failure   error         // why it was aborted
-	told      bool          // a statement has returned failure
-	ended     bool
-	running   int // statements
-	idleSince time.Time
-	idleLimit time.Duration
-	ceiling   session.Limit           // of idleLimit
-	cancel    context.CancelCauseFunc // of the statement that writes, or nil
-	writing   time.Time               // since when that runs
+	mu         mutex
+	local      localSettings
+	postgres   postgresRules
+	stakes     stakes
+	readOnly   bool
+	autocommit bool          // Autocommit has begun it, for a write with the same id
+	attached   bool          // a session refers to the transaction, and ends it
+	lease      *caller.Lease // ends it instead of a session, or nil
+	failure    error         // why it was aborted
+	told       bool          // a statement has returned failure
+	ended      bool
+	running    int // statements
+	idleSince  time.Time
+	idleLimit  time.Duration
+	ceiling    session.Limit           // of idleLimit
+	cancel     context.CancelCauseFunc // of the statement that writes, or nil
+	writing    time.Time               // since when that runs
 }
 
 // mutex is the lock that a Transaction shares with its parts.

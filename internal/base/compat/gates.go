@@ -106,7 +106,7 @@ const MergedFiles Gate = 4
 // PackedPaths gates the compressed paths in the plan of a file scan.
 const PackedPaths Gate = 4
 
-// LockModes gates the lock requests with modes that release 0.4 lacks, and the release of single locks.
+// LockModes gates the lock requests with modes that release 0.4 lacks, sets of keys, seals, and the release of locks by savepoint.
 const LockModes Gate = 5
 
 // DeclaredTypes gates what a definition records of its declaration: the spelling of types, and the options of indexes.
@@ -118,8 +118,8 @@ const NumericChecks Gate = 5
 // PostgresValues gates the functions and casts of text, times, arrays and JSON that release 0.4 lacks.
 const PostgresValues Gate = 5
 
-// DefinitionSettings gates the settings that a view or a function records from the session that creates it.
+// DefinitionSettings gates the record that a function's body was quoted, by which a call checks the names in it.
 const DefinitionSettings Gate = 5
 
-// FileIdentity gates what a plan says about a file beyond its size and time, and the options of readers that release 0.4 lacks.
+// FileIdentity gates what a plan says about a file beyond its size and time.
 const FileIdentity Gate = 5
