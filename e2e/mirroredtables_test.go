@@ -53,10 +53,6 @@ func TestMirrorStopsEarlierTransactions(t *testing.T) {
 	for _, c := range []struct{ before, after, code string }{
 		{"SELECT 1", "INSERT INTO t VALUES (2)", "55000"},
 		{"INSERT INTO t VALUES (2)", "COMMIT", "40001"},
-		{"TRUNCATE t", "COMMIT", "40001"},
-		{"DROP TABLE t", "COMMIT", "55000"},
-		{"ALTER TABLE t RENAME TO u", "COMMIT", "55000"},
-		{"CREATE OR REPLACE TABLE t (id int)", "COMMIT", "55000"},
 		{"CREATE TABLE child (id int REFERENCES t ON DELETE CASCADE)", "COMMIT", "55000"},
 		{"ALTER TYPE mood RENAME VALUE 'sad' TO 'glad'", "COMMIT", "55000"},
 	} {
@@ -70,6 +66,12 @@ func TestMirrorStopsEarlierTransactions(t *testing.T) {
 			harness.ExpectRows(t, other, "SELECT id, m::text FROM t", "1,sad")
 			harness.MustExec(t, other, "ALTER TABLE t RESET (mirror)")
 		})
+	}
+	// These hold the table's write lock, so it cannot become mirrored before they end.
+	for _, change := range []string{"TRUNCATE t", "DROP TABLE t", "ALTER TABLE t RENAME TO u", "CREATE OR REPLACE TABLE t (id int)"} {
+		harness.MustExec(t, other, "BEGIN; "+change)
+		harness.Refused(t, mirror, "ALTER TABLE t SET (mirror = 'm')", "55P03")
+		harness.MustExec(t, other, "ROLLBACK")
 	}
 }
 

@@ -151,12 +151,10 @@ func TestViolationsHideValues(t *testing.T) {
 		}
 	}
 
-	// A large write locks no keys, so only its commit meets the other row. The local role has ended after that.
-	for _, statement := range []string{"RESET ROLE", "BEGIN", "SET LOCAL ROLE bob", "INSERT INTO child (id) SELECT i FROM generate_series(10000, 110000) i"} {
-		harness.MustExec(t, c, statement)
-	}
+	// The keys of a large write are checked where they are staged.
 	harness.MustExec(t, harness.Dial(t, server.Flight), "INSERT INTO child (id) VALUES (70000)")
-	_, err := c.Exec(harness.Context(t), "COMMIT")
+	harness.MustExec(t, c, "RESET ROLE; BEGIN; SET LOCAL ROLE bob")
+	_, err := c.Exec(harness.Context(t), "INSERT INTO child (id) SELECT i FROM generate_series(10000, 110000) i")
 	expectWriteError(t, err, "23505", hidden)
 }
 

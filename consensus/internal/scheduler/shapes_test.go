@@ -75,7 +75,7 @@ func TestHashedTablesShareAGrid(t *testing.T) {
 	if s := shapes[0]; s.staysEven(0, 1) || !s.staysEven(1, 2) || s.cuts(&c.MetaSnapshot) != nil {
 		t.Errorf("only the pieces of one range may be reshaped: %+v", s)
 	}
-	c.Compatibility.Active--
+	c.Compatibility.Active = int(compat.ColocationGroups) - 1
 	if shapes := c.later(); shapes != nil {
 		t.Errorf("with the gate closed: %+v", shapes)
 	}

@@ -33,6 +33,7 @@ func copyInto(format bind.CopyFormat, types ...arrow.DataType) *bind.CopyIn {
 	for i, dt := range types {
 		c.Table.Columns, c.Columns = append(c.Table.Columns, catalog.Column{Name: string(rune('a' + i)), Type: dt}), append(c.Columns, i)
 	}
+	c.Input = c.Table.ArrowSchema()
 	for _, marks := range []*[]bool{&c.Format.ForceQuote, &c.Format.ForceNull, &c.Format.ForceNotNull} {
 		*marks = append(slices.Clone(*marks), make([]bool, len(types))...)
 	}

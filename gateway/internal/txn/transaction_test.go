@@ -13,6 +13,7 @@ import (
 	"skein/exec"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster/clustertest"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
@@ -263,4 +264,20 @@ func TestATransactionOfALateRequestEndsWithIt(t *testing.T) {
 	must(t, f.insert(1))
 	done()
 	mustFail(t, f.insert(2), sqlstate.CannotConnectNow)
+}
+
+// A commit meets a duplicate if a worker has lost its locks. The role of SET LOCAL ROLE ends with the
+// transaction, so the transaction itself must have the values hidden.
+func TestTheErrorOfACommitIsConcealedInItsTransaction(t *testing.T) {
+	f, hidden := newFixture(t), sqlstate.New(sqlstate.UniqueViolation, "hidden")
+	must(t, f.insert(1))
+	f.tx.manager.Conceal = func(_ context.Context, tx *Transaction, _ error, written ...constraint.Written) error {
+		if tx != f.tx || len(written) != 1 || written[0].Table.ID != f.table.ID {
+			t.Errorf("the error is concealed for the tables %v", written)
+		}
+		return hidden
+	}
+	if err := concealed(t.Context(), f.tx, sqlstate.New(sqlstate.UniqueViolation, "duplicate").WithDetail("Key (id)=(1) already exists.")); err != hidden {
+		t.Errorf("the client gets %v", err)
+	}
 }
