@@ -2,6 +2,7 @@ package querybind
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -10,6 +11,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -35,8 +37,11 @@ func DeclareColumns(b *Binder, columns []catalog.Column, fields []arrow.Field, n
 	for i := range columns {
 		c, f := &columns[i], fields[i]
 		length, padded := pgtypes.CharacterLength(f.Type)
+		if length > 0 && computed[f.Name].GetTypeCast() == nil && isAggregated(n, i, nil) {
+			length = 0
+		}
 		switch from, cast := origins[i], computed[f.Name].GetTypeCast(); {
-		case from.Table != nil && computed[f.Name] == nil && (padded || from.Table.Columns[from.Column].Declared.Text != catalog.Char):
+		case from.Table != nil && computed[f.Name] == nil && sqltype.SameCharacters(f.Type, typecheck.ValueType(&from.Table.Columns[from.Column])):
 			c.MaxLength, c.Declared = from.Table.Columns[from.Column].MaxLength, from.Table.Columns[from.Column].Declared
 		case !Declares(b):
 		case padded:
@@ -51,4 +56,52 @@ func DeclareColumns(b *Binder, columns []catalog.Column, fields []arrow.Field, n
 			c.Declared.Text = catalog.Varchar
 		}
 	}
+}
+
+// isAggregated reports whether a column of n may be the result of an aggregate or a window function. Such a CHAR(n)
+// is padded, but PostgreSQL declares it without a length. with has the common table expressions, and may be nil.
+func isAggregated(n planner.Node, column int, with *planner.With) bool {
+	switch n := n.(type) {
+	case *planner.With:
+		return isAggregated(n.Main, column, n)
+	case *planner.CommonScan:
+		for i := 0; with != nil && i < len(with.Commons); i++ {
+			if c := with.Commons[i]; c.ID == n.ID {
+				return isAggregated(c.Input, n.Columns[column], with)
+			}
+		}
+		return false
+	case *planner.Union:
+		return slices.ContainsFunc(n.Branches, func(branch planner.Node) bool { return isAggregated(branch, column, with) })
+	case *planner.Project:
+		return choosesAggregated(n.Exprs[column], n.Input, with)
+	case *planner.Aggregate:
+		return column >= len(n.GroupBy) || isAggregated(n.Input, n.GroupBy[column], with)
+	case *planner.Window:
+		return column >= ir.Width(n.Input) || isAggregated(n.Input, column, with)
+	case *planner.Join, *planner.Filter, *planner.Sort, *planner.Limit: // These pass the columns of their inputs on.
+		for _, input := range n.Inputs() {
+			if column < ir.Width(input) {
+				return isAggregated(input, column, with)
+			}
+			column -= ir.Width(input)
+		}
+	}
+	return false
+}
+
+// choosesAggregated is isAggregated for an expression over the columns of input.
+func choosesAggregated(e planner.Expr, input planner.Node, with *planner.With) bool {
+	chosen := func(e planner.Expr) bool {
+		return e != nil && pgtypes.IsCharacter(e.Type()) && choosesAggregated(e, input, with)
+	}
+	switch e := e.(type) {
+	case *planner.Column:
+		return isAggregated(input, e.Index, with)
+	case *planner.Call:
+		return slices.ContainsFunc(e.Args, chosen)
+	case *planner.Case:
+		return chosen(e.Else) || slices.ContainsFunc(e.Whens, func(w planner.When) bool { return chosen(w.Then) })
+	}
+	return false
 }

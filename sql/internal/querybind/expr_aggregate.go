@@ -317,7 +317,8 @@ func (b *aggregateBinder) aggregateArgument(call *aggregateCall, e planner.Expr,
 	}
 	if strings.HasPrefix(name, "json") {
 		e = typecheck.Padded(e)
-	} else if (name == "min" || name == "max") && e.Type() == pgtypes.Varchar {
+	} else if name == "string_agg" && sqltype.IsText(e.Type()) || (name == "min" || name == "max") && e.Type() == pgtypes.Varchar {
+		// These take TEXT. The type of the argument would otherwise pass to the separator and the result.
 		e = b.types.Aliases.Retype(e, catalog.Text)
 	}
 	dt := e.Type()

@@ -242,18 +242,40 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 			return nil, err
 		}
 	}
-	c.working.fields, node.Fields = fields, arrow.NewSchema(fields, nil)
-	step, err := b.queries.SelectStmt(term, typesOf(fields))
+	step, err := b.recursiveTerm(c, term, fields)
 	if err != nil {
 		return nil, err
 	}
-	if len(step.Fields) != len(fields) {
-		return nil, b.ErrorAt(sqlstate.SyntaxError, c.location, "each UNION query must have the same number of columns")
-	}
+	node.Fields = arrow.NewSchema(fields, nil)
 	if node.Step, err = b.asColumns(c, step, fields); err == nil && walk != nil {
 		node.Step, err = walk.extend(node.Step)
 	}
 	return &Output{Node: node, Fields: fields, traits: eitherTraits(seed, step)}, err
+}
+
+// recursiveTerm binds the term that reads the working table. If it puts other texts into a column of CHAR(n),
+// that column of fields gets the common type, and the term is bound again.
+func (b *WithBinder) recursiveTerm(c *cte, term *pgquery.SelectStmt, fields []arrow.Field) (*Output, error) {
+	c.working.fields = fields
+	for {
+		step, err := b.queries.SelectStmt(term, typesOf(fields))
+		if err != nil {
+			return nil, err
+		}
+		if len(step.Fields) != len(fields) {
+			return nil, b.ErrorAt(sqlstate.SyntaxError, c.location, "each UNION query must have the same number of columns")
+		}
+		widened := false
+		for i, f := range fields {
+			common, ok := sqltype.Common(f.Type, step.Fields[i].Type)
+			if ok && arrow.TypeEqual(common, f.Type) && !sqltype.SameCharacters(common, f.Type) {
+				fields[i].Type, widened = common, true
+			}
+		}
+		if !widened {
+			return step, nil
+		}
+	}
 }
 
 // recursiveType is the type of a column of a recursion that begins with a type:

@@ -6,8 +6,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -66,7 +68,7 @@ func (b *setOpBinder) setOperation(stmt *pgquery.SelectStmt, wanted []arrow.Data
 
 // combine completes a set operation whose sides have the same number of columns.
 func (b *setOpBinder) combine(stmt *pgquery.SelectStmt, name string, left, right *Output) (*Output, error) {
-	l, r, err := b.sameColumns(name, left, right)
+	l, r, err := b.sameColumns(name, stmt.All, left, right)
 	if err != nil {
 		return nil, err
 	}
@@ -227,15 +229,23 @@ func (b *setOpBinder) untypedColumns(stmt *pgquery.SelectStmt) []bool {
 
 // sameColumns projects two queries to columns of common types, under the left
 // one's names.
-func (b *setOpBinder) sameColumns(what string, left, right *Output) (l, r planner.Node, err error) {
+func (b *setOpBinder) sameColumns(what string, all bool, left, right *Output) (l, r planner.Node, err error) {
 	width := len(left.Fields)
 	projections := [2]*planner.Project{{Input: left.Node}, {Input: right.Node}}
 	changed := [2]bool{}
 	for i := range width {
 		pair := []planner.Expr{ir.Column(i, left.Fields[i]), ir.Column(i, right.Fields[i])}
-		if what == "UNION" {
+		own := [2]arrow.DataType{left.Fields[i].Type, right.Fields[i].Type}
+		if what != "UNION" || !all {
+			if pair[1], err = b.types.Aliases.MatchedWith(pair[1], own[0]); err != nil {
+				return nil, nil, err
+			}
+		}
+		switch {
+		case what == "UNION":
 			pair, _, err = b.types.UnifyBranches(what, pair, b.neededPlaces(left, i), b.neededPlaces(right, i))
-		} else { // INTERSECT and EXCEPT compare the sides, so neither is rounded.
+		case pgtypes.IsCharacter(own[0]) && arrow.TypeEqual(own[0], own[1]): // All rows come from the left side, so its length holds.
+		default: // INTERSECT and EXCEPT compare the sides, so neither is rounded.
 			pair, _, err = b.types.Unify(what, pair)
 		}
 		if err != nil {
@@ -245,7 +255,7 @@ func (b *setOpBinder) sameColumns(what string, left, right *Output) (l, r planne
 			projections[k].Exprs = append(projections[k].Exprs, e)
 			projections[k].Names = append(projections[k].Names, left.Fields[i].Name)
 			_, plain := e.(*planner.Column)
-			changed[k] = changed[k] || !plain
+			changed[k] = changed[k] || !plain || !sqltype.SameCharacters(e.Type(), own[k])
 		}
 		changed[1] = changed[1] || right.Fields[i].Name != left.Fields[i].Name
 	}

@@ -58,9 +58,17 @@ func SameAlias(a, b arrow.DataType) bool {
 	}
 	x, _, _ := pgtypes.Of(a)
 	y, _, _ := pgtypes.Of(b)
-	m, _ := pgtypes.CharacterLength(a)
-	n, _ := pgtypes.CharacterLength(b)
-	return x.OID == y.OID && m == n && pgtypes.FromZero(a) == pgtypes.FromZero(b)
+	return x.OID == y.OID && SameCharacters(a, b) && pgtypes.FromZero(a) == pgtypes.FromZero(b)
+}
+
+// SameCharacters reports whether two types, with their elements and fields, are CHAR in the same places and of the same lengths.
+func SameCharacters(a, b arrow.DataType) bool {
+	if coltype.IsNested(a) && arrow.TypeEqual(a, b) {
+		return slices.EqualFunc(coltype.Parts(a), coltype.Parts(b), SameCharacters)
+	}
+	m, x := pgtypes.CharacterLength(a)
+	n, y := pgtypes.CharacterLength(b)
+	return m == n && x == y
 }
 
 // commonAlias is Common for two types of one representation.
@@ -71,6 +79,9 @@ func commonAlias(a, b arrow.DataType) arrow.DataType {
 	case pgtypes.IsCharacter(a) && pgtypes.IsCharacter(b):
 		_, dims := coltype.Leaf(a)
 		return coltype.ArrayOf(pgtypes.Character(0), dims)
+	case coltype.IsNested(a) && !SameCharacters(a, b):
+		common, _ := coltype.CommonParts(a, b, Common)
+		return common
 	case a.ID() == arrow.INT64 && pgtypes.IsAlias(a) && pgtypes.IsAlias(b):
 		return pgtypes.OID
 	}

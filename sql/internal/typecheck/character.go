@@ -137,6 +137,15 @@ func (a *Aliases) comparedCharacters(left, right planner.Expr) (_, _ planner.Exp
 	return left, right, err
 }
 
+// MatchedWith trims a text that a set operation compares with a CHAR on its left side, whose type is left.
+// It returns other values unchanged.
+func (a *Aliases) MatchedWith(e planner.Expr, left arrow.DataType) (planner.Expr, error) {
+	if !pgtypes.IsCharacter(left) || pgtypes.IsCharacter(e.Type()) || !arrow.TypeEqual(e.Type(), left) {
+		return e, nil
+	}
+	return a.asCharacter(e, 0)
+}
+
 // IsPadded reports whether a type is CHAR(n), or has elements or fields that are.
 func IsPadded(dt arrow.DataType) bool {
 	length, _ := pgtypes.CharacterLength(dt)
