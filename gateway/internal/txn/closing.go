@@ -120,7 +120,8 @@ func (c *closing) seal(ctx context.Context) error {
 	c.tx.mu.do(func() { locks.preempt = &c.preempt })
 	defer c.tx.mu.do(func() { locks.preempt, locks.queued = nil, false })
 	if !c.patient {
-		defer time.AfterFunc(preemptionDelay(ctx)-time.Since(c.began), func() { c.preempt.Store(true) }).Stop()
+		timer := time.AfterFunc(preemptionDelay(ctx)-time.Since(c.began), func() { c.preempt.Store(true) })
+		defer timer.Stop()
 	}
 	for hasModes := open.Open(compat.LockModes); ctx.Err() == nil; {
 		preempts := c.preempt.Load()
