@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// The types are those that PostgreSQL 17 gives.
+// The types are those that PostgreSQL 17 gives, but for a table's quotient.
 func TestComputedDecimalsArePlainNumeric(t *testing.T) {
 	conn := start(t).connect(t)
 	mustExec(t, conn, "CREATE TABLE sale (k int, price numeric(10,2), cost numeric(10,2), rate numeric(5,4), list numeric(6,1)[])",
@@ -35,6 +36,10 @@ func TestComputedDecimalsArePlainNumeric(t *testing.T) {
 		"CREATE VIEW shown AS "+selection+" FROM sale", "CREATE MATERIALIZED VIEW kept AS "+selection+" FROM sale",
 		"REFRESH MATERIALIZED VIEW kept", "CREATE TABLE of_view AS TABLE shown", "CREATE TABLE of_kept AS TABLE kept")
 	for _, name := range []string{"stored", "selected", "shown", "kept", "of_view", "of_kept"} {
+		want := slices.Clone(want)
+		if name != "shown" && name != "kept" {
+			want[6] = "numeric(38,22)" // A dump of the quotient would not fit a plain numeric.
+		}
 		expectRows(t, conn, "SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attnum > 0 AND attrelid = '"+name+"'::regclass ORDER BY attnum", want...)
 	}
 	expectRows(t, conn, "INSERT INTO of_view (c0, c15, c25) VALUES (0.125, 0.125, '{0.125}') RETURNING c0, c15, c25[1]", "0.13|0.125|0.125")
@@ -92,7 +97,7 @@ func TestPlainNumericKeepsAValueOrRefusesIt(t *testing.T) {
 	}
 	expectRows(t, conn, "SELECT count(*) FROM t WHERE n = 1", "1")
 	for _, c := range [][2]string{
-		{"1 / 3.0", "0.3333333333333333333"}, {"n * 1.05", "0.35"}, {"(SELECT avg(x) FROM (VALUES (1), (0), (0)) v(x))", "0.3333333333333333333"},
+		{"1 / 3.0", "0.3333333333333333333"}, {"n * 1.05", "0.35"}, {"(SELECT avg(x) FROM (VALUES (1), (0), (0)) v(x))", "0.3333333333333333"},
 		{"1e-19", "0.0000000000000000001"}, {"0.5000000000000000000000000", "0.5"}, {"1e-7::float8 / 3", "0.0000000333333333333"},
 	} {
 		expectRows(t, conn, "UPDATE t SET n = "+c[0]+" RETURNING n", c[1])

@@ -112,9 +112,18 @@ func defaultReplicas(s *State) int {
 	return usual
 }
 
+// columnModifier is typeModifier for a column of t. A table shows a plain NUMERIC only if that declaration
+// gives the column's digits, because a dump of its rows must fit the table that the dump creates.
+func (s *State) columnModifier(t *catalog.Table, c *catalog.Column) int64 {
+	if t.View == nil && c.Declared.Plain {
+		return s.typeModifier(&catalog.Column{Type: c.Type})
+	}
+	return s.typeModifier(c)
+}
+
 // setDeclaration completes the row of a column in pg_attribute.
 func setDeclaration(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
-	modifier := s.typeModifier(c)
+	modifier := s.columnModifier(t, c)
 	leaf, dims := coltype.Leaf(c.Type)
 	switch decimal, _ := c.Type.(*arrow.Decimal128Type); {
 	case leaf.ID() == arrow.STRUCT:

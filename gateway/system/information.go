@@ -97,7 +97,7 @@ func fillInformationColumns(s *State, r *rows) {
 			kind, g := s.typeOf(c), generationOf(c)
 			var length, octets, precision, radix, scale, digits any
 			switch d, decimal := c.Type.(*arrow.Decimal128Type); {
-			case decimal && s.typeModifier(c) == noLimitModes:
+			case decimal && s.columnModifier(t, c) == noLimitModes:
 				radix = int64(10)
 			case decimal:
 				precision, radix, scale = int64(d.Precision), int64(10), int64(d.Scale)

@@ -37,7 +37,8 @@ func (b assigner) byField(value valueBinder) valueBinder {
 				return nil, err
 			}
 		}
-		return b.At(typecheck.Field(row, int(multi.Colno)-1), syntax.Location(multi.Source)), nil
+		traits, at := b.query.Types.Traits, int(multi.Colno)-1
+		return traits.Set(b.At(typecheck.Field(row, at), syntax.Location(multi.Source)), traits.Of(row).Field(at)), nil
 	}
 }
 

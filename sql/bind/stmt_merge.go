@@ -266,9 +266,11 @@ func (m *merging) value(when *pgquery.MergeWhenClause, n *pgquery.Node) (planner
 	if err != nil {
 		return nil, err
 	}
+	traits := m.Types.Traits.Of(e)
 	m.node, e, err = m.Decorrelator.AttachUnless(m.node, e, m.skips)
 	if err == nil && n.GetMultiAssignRef() != nil {
 		m.node, e = asColumn(m.node, e, m.skips)
+		m.Types.Traits.Set(e, traits)
 	}
 	return e, err
 }

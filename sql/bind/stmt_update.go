@@ -116,10 +116,12 @@ func (c *change) assignments(list []*pgquery.Node) ([]planner.Expr, error) {
 			return nil, c.ErrorAt(sqlstate.SyntaxError, syntax.Location(val), "* cannot be assigned to a column")
 		}
 		e := c.Targets[before].Expr
+		traits := c.binder.Types.Traits.Of(e)
 		var err error
 		c.Node, e, err = c.Decorrelator.Attach(c.Node, e)
 		if err == nil && val.GetMultiAssignRef() != nil {
 			c.Node, e = asColumn(c.Node, e, nil)
+			c.binder.Types.Traits.Set(e, traits)
 		}
 		return e, err
 	})

@@ -13,6 +13,7 @@ import (
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -86,7 +87,8 @@ func (a *alterer) converted(was, c *catalog.Column, using *pgquery.Node) (planne
 		return nil, a.columnError(sqlstate.DatatypeMismatch, c.Name, "cannot be cast automatically to type %s", catalog.TypeName(c.Type)).
 			WithHint("Add USING %s::%s.", ddltext.QuoteIdent(c.Name), catalog.TypeName(c.Type))
 	case using == nil:
-		return a.types.Assign(planner.ColumnOf(a.old.ArrowSchema(), a.old.ColumnByID(c.ID)), c)
+		at := a.old.ColumnByID(c.ID)
+		return a.types.Assign(a.types.Traits.Set(planner.ColumnOf(a.old.ArrowSchema(), at), typecheck.ColumnTraits(&a.old.Columns[at])), c)
 	}
 	if err := a.selfContained(using, "USING"); err != nil {
 		return nil, err

@@ -49,13 +49,16 @@ func (p *Places) assigned(e planner.Expr, column *catalog.Column) (planner.Expr,
 		return e, nil
 	}
 	p.types.Params.noteUse(ParamPlain, e)
+	if cast, ok := e.(*planner.Cast); ok && hasFloats(cast.Arg) && p.types.Traits.Of(e).Plain && arrow.TypeEqual(cast.DataType, column.Type) {
+		e = cast.Arg // The column's own cast does the same, after the check.
+	}
 	return p.check(e, scale, !p.types.Traits.Of(e).Exact, p.Checkable())
 }
 
-// cast returns the operand of a cast to plain NUMERIC with its check.
+// cast returns the operand of a cast to plain NUMERIC with its check. A float is approximate, so it is checked only when it is stored.
 func (p *Places) cast(e planner.Expr, dt arrow.DataType) (planner.Expr, error) {
 	leaf, _ := coltype.Leaf(dt)
-	if p.Rounded || p.types.Decimals.Rules != catalog.PostgreSQLNumerics || !p.Checkable() {
+	if p.Rounded || hasFloats(e) || p.types.Decimals.Rules != catalog.PostgreSQLNumerics || !p.Checkable() {
 		return e, nil
 	}
 	out, err := p.check(e, int(sqltype.AsDecimal(leaf).Scale), false, true)
@@ -91,6 +94,12 @@ func (p *Places) check(e planner.Expr, scale int, rounds, inPlan bool) (planner.
 		p.types.reals.mark(call)
 	}
 	return p.types.report.At(call, location), nil
+}
+
+// hasFloats reports whether e is a float or an array of floats.
+func hasFloats(e planner.Expr) bool {
+	leaf, _ := coltype.Leaf(e.Type())
+	return !IsUntyped(e) && sqltype.IsFloat(leaf)
 }
 
 // checkedArg returns the value that e checks, or nil if e is no check.
