@@ -13,8 +13,8 @@ import (
 
 // Bounds of the values that Keys lists.
 const (
-	maxRows  = 16 << 10
-	maxBytes = 4 << 20
+	MaxListed = 16 << 10
+	maxBytes  = 4 << 20
 )
 
 // MaxHashed bounds the values of which Keys has the hashes. They take 8 MiB, and fit into one request for locks.
@@ -61,7 +61,7 @@ func (k *Keys) Merge(other *Keys) {
 		return
 	}
 	k.batches, k.rows, k.bytes = append(k.batches, other.batches...), k.rows+other.rows, k.bytes+other.bytes
-	if k.many || other.many || k.rows > maxRows || k.bytes > maxBytes {
+	if k.many || other.many || k.rows > MaxListed || k.bytes > maxBytes {
 		*k = Keys{many: true, hashes: appendHashes(append(k.hashes, other.hashes...), k.batches...)}
 		k.boundHashes()
 	}

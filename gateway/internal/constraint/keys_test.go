@@ -19,7 +19,7 @@ func keysOf(values ...int64) *Keys {
 
 func TestKeysKeepTheirHashesBeyondTheList(t *testing.T) {
 	few, _ := keysOf(0, 1, 2, 1).Hashes()
-	for _, rows := range []int{maxRows, maxRows + 1, MaxHashed, MaxHashed + 1} {
+	for _, rows := range []int{MaxListed, MaxListed + 1, MaxHashed, MaxHashed + 1} {
 		values := make([]int64, rows)
 		for i := range values {
 			values[i] = int64(i % 3)
@@ -27,7 +27,7 @@ func TestKeysKeepTheirHashesBeyondTheList(t *testing.T) {
 		keys := keysOf(values[:rows/2]...)
 		keys.Merge(keysOf(values[rows/2:]...))
 		hashes, all := keys.Hashes()
-		if keys.Listed() != (rows <= maxRows) || all != (rows > MaxHashed) || !all && (len(hashes) != 3 || !slices.Equal(hashes, few)) {
+		if keys.Listed() != (rows <= MaxListed) || all != (rows > MaxHashed) || !all && (len(hashes) != 3 || !slices.Equal(hashes, few)) {
 			t.Errorf("%d rows: listed %t, all %t, hashes %v", rows, keys.Listed(), all, hashes)
 		}
 	}

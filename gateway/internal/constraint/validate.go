@@ -31,7 +31,8 @@ type Checker struct {
 	Query   QueryFunc
 	// Lock locks the keys of a write outside a transaction, before that prepares. It would otherwise
 	// overtake an open transaction that has locked one of them. The caller calls release after the commit.
-	Lock func(ctx context.Context, txn string, writes []Prepared) (release func(), err error)
+	// With noWait, a busy key is error 55P03, and nothing is locked.
+	Lock func(ctx context.Context, txn string, writes []Prepared, noWait bool) (release func(), err error)
 }
 
 // Prepared is what a prepared transaction has written to one table.

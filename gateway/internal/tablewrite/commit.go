@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
 	"skein/internal/metastore"
+	"skein/sqlstate"
 )
 
 // Commit makes the rows visible, all or none, and returns their number.
@@ -93,16 +94,23 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 
 // lockKeys locks the keys of the writers that have no parent transaction to do so.
 func lockKeys(ctx context.Context, cfg *Config, txn string, writers []*Writer) (release func(), err error) {
-	var writes []constraint.Prepared
-	for _, w := range writers {
-		if w.opts.ParentID == "" && w.locksKeys() {
-			writes = append(writes, w.prepared())
-		}
-	}
-	if writes == nil {
+	writers = slices.DeleteFunc(slices.Clone(writers), func(w *Writer) bool { return w.opts.ParentID != "" || !w.locksKeys() })
+	if len(writers) == 0 {
 		return func() {}, nil
 	}
-	return cfg.Checker.Lock(ctx, txn, writes)
+	if w := writers[0]; w.defersListing() { // It is the only one.
+		if release, err := cfg.Checker.Lock(ctx, txn, []constraint.Prepared{w.prepared()}, true); sqlstate.CodeOf(err) != sqlstate.LockNotAvailable {
+			return release, err
+		}
+		if err := w.listKeys(ctx); err != nil {
+			return nil, err
+		}
+	}
+	var writes []constraint.Prepared
+	for _, w := range writers {
+		writes = append(writes, w.prepared())
+	}
+	return cfg.Checker.Lock(ctx, txn, writes, false)
 }
 
 func (w *Writer) prepared() constraint.Prepared {

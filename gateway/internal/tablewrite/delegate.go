@@ -124,6 +124,9 @@ func (w *Writer) Delegate(ctx context.Context, to *planner.WriteTarget, run func
 	if w.rows == 0 {
 		w.txn.heartbeat.Stop()
 	}
+	if w.defersListing() {
+		return nil
+	}
 	return w.listKeys(ctx)
 }
 

@@ -18,6 +18,12 @@ func (w *Writer) locksKeys() bool {
 	return !w.pending.Empty() && w.snap.Meta.Compatibility.Open(compat.LockModes) && (w.collected() || ok && named.ID == w.table.ID)
 }
 
+// defersListing reports whether the write calls listKeys only if others have locked values of its keys. Outside a
+// transaction it holds its locks just for the commit, so a lock on all values does no harm while that is free.
+func (w *Writer) defersListing() bool {
+	return w.delegated && !w.collected() && w.rows > constraint.MaxListed
+}
+
 // listKeys reads the keys of the rows that workers have staged, which the gateway has not seen. Without
 // them, the write would have to lock all values of its keys.
 func (w *Writer) listKeys(ctx context.Context) error {

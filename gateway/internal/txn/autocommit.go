@@ -61,7 +61,7 @@ func (m *Manager) ownerOf(ctx context.Context, id string) (t *Transaction, end f
 }
 
 // LockKeys is constraint.Checker.Lock.
-func (m *Manager) LockKeys(ctx context.Context, id string, writes []constraint.Prepared) (release func(), err error) {
+func (m *Manager) LockKeys(ctx context.Context, id string, writes []constraint.Prepared, noWait bool) (release func(), err error) {
 	t, release, begun := m.byID(id), func() {}, false
 	if t != nil {
 		t.mu.do(func() { begun = t.autocommit })
@@ -71,14 +71,20 @@ func (m *Manager) LockKeys(ctx context.Context, id string, writes []constraint.P
 			return nil, err
 		}
 	}
-	err = t.inTurn(ctx, func(ctx context.Context) error {
+	err = t.inTurn(ctx, func(ctx context.Context) (err error) {
+		savepoint := t.Locks.newSavepoint()
+		defer func() {
+			if err != nil {
+				t.Locks.releaseSince(savepoint)
+			}
+		}()
 		for _, w := range writes {
 			wanted := claims{}
 			t.Locks.claimValues(wanted, w.Table, w.Pending.Unique)
-			if err := t.Locks.lock(ctx, w.Table, LockMode{keysOnly: true}, wanted); err != nil {
+			if err := t.Locks.lock(ctx, w.Table, LockMode{NoWait: noWait, keysOnly: true}, wanted); err != nil {
 				return err
 			}
-			err := w.Pending.References.Each(w.Catalog(), w.Table, func(c constraint.ReferenceCheck) error { return t.Locks.lockReference(ctx, c) })
+			err := w.Pending.References.Each(w.Catalog(), w.Table, func(c constraint.ReferenceCheck) error { return t.Locks.lockReference(ctx, c, noWait) })
 			if err != nil {
 				return err
 			}

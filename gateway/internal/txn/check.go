@@ -86,7 +86,7 @@ func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceC
 	if c.Hidden || !c.Removed && k.buffersParents(c) {
 		return nil
 	}
-	concurrent, err := k.checkLatest(ctx, sqlstate.ForeignKeyViolation, func() error { return k.locks.lockReference(ctx, c) }, c.Run)
+	concurrent, err := k.checkLatest(ctx, sqlstate.ForeignKeyViolation, func() error { return k.locks.lockReference(ctx, c, false) }, c.Run)
 	switch {
 	case !concurrent:
 		return err

@@ -61,13 +61,13 @@ func (l *LockSet) claimReferenced(table *catalog.Table, values constraint.Refere
 }
 
 // lockReference locks the keys of a check: in mode KeyShare for new children, and in mode KeyExclusive if they are removed.
-func (l *LockSet) lockReference(ctx context.Context, c constraint.ReferenceCheck) error {
+func (l *LockSet) lockReference(ctx context.Context, c constraint.ReferenceCheck, noWait bool) error {
 	if l.optimistic || l.catalog.created(c.Parent.ID) {
 		return nil
 	}
 	wanted := claims{}
 	l.claimKey(wanted, c.Parent, referencedValue, constraint.ColumnsName(c.Key.ParentColumns), c.Locked(), !c.Removed)
-	return l.lock(ctx, c.Parent, LockMode{keysOnly: true}, wanted)
+	return l.lock(ctx, c.Parent, LockMode{NoWait: noWait, keysOnly: true}, wanted)
 }
 
 // LockReferenced keeps new children from all rows of a table. The caller has waited for the children's writers
@@ -77,7 +77,7 @@ func (l *LockSet) LockReferenced(ctx context.Context, id catalog.TableID) error 
 		ctx = WithLockTimeout(ctx, max(limit, lockPatience))
 	}
 	for _, r := range l.catalog.present().ReferencesTo(id) {
-		if err := l.lockReference(ctx, constraint.ReferenceCheck{Reference: r, Keys: constraint.Many(), Removed: true}); err != nil {
+		if err := l.lockReference(ctx, constraint.ReferenceCheck{Reference: r, Keys: constraint.Many(), Removed: true}, false); err != nil {
 			return err
 		}
 	}
