@@ -22,9 +22,17 @@ type LockRows struct {
 	Shared bool
 	// SkipLocked leaves out the rows that cannot be locked at once. LIMIT and OFFSET count the others.
 	SkipLocked bool
-	// Referenced are the ordinals of the columns that foreign keys reference. Only FOR UPDATE has them,
-	// because it also keeps new children from its rows.
-	Referenced []int
+
+	referenced *[]int // a pointer, because released programs may compare the struct
+}
+
+// Referenced returns the ordinals of the columns that foreign keys reference. Only FOR UPDATE has them,
+// because it also keeps new children from its rows.
+func (l *LockRows) Referenced() []int {
+	if l.referenced == nil {
+		return nil
+	}
+	return *l.referenced
 }
 
 // Command returns the statement's name in EXPLAIN.
@@ -131,7 +139,7 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*L
 		return nil, b.Unsupported(-1, "a SELECT without output columns")
 	}
 	return &LockRows{
-		Table: t, Source: b.Build.WithCTEs(out.Node), Schema: schema, Referenced: referenced,
+		Table: t, Source: b.Build.WithCTEs(out.Node), Schema: schema, referenced: &referenced,
 		Shared:     clause.Strength < pgquery.LockClauseStrength_LCS_FORNOKEYUPDATE,
 		NoWait:     clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitError,
 		SkipLocked: clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitSkip,

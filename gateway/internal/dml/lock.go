@@ -83,14 +83,14 @@ type keyColumns map[string][]int
 
 // referencedKeys returns the keys whose values a query locks, so that their rows get no new children.
 func (c *change) referencedKeys(b *bind.LockRows) keyColumns {
-	if len(b.Referenced) == 0 {
+	if len(b.Referenced()) == 0 {
 		return nil
 	}
 	keys, first := keyColumns{}, b.Schema.NumFields()+2
 	for _, r := range c.executor.txns.Catalog(c.tx).ReferencesTo(b.Table.ID) {
 		var columns []int
 		for _, at := range b.Table.Ordinals(r.Key.ParentColumns) {
-			if i := slices.Index(b.Referenced, at); i >= 0 {
+			if i := slices.Index(b.Referenced(), at); i >= 0 {
 				columns = append(columns, first+i)
 			}
 		}
