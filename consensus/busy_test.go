@@ -58,7 +58,7 @@ func resolve(t *testing.T) []byte {
 // its writers once it does not apply any either, and not before.
 func TestProposalsWaitWhileOthersAreApplied(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.patience = 50 * time.Millisecond })
+	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.timeout = 50 * time.Millisecond })
 	c.start(1)
 	c.ready()
 	r, _ := c.nodes[1].Host().replicas.get(c.create(1, metastoretest.PlainTable("t", 1)).Tablets[0].ID)

@@ -62,7 +62,7 @@ func (h *Host) isBehind(ctx context.Context, id catalog.TabletID) bool {
 	case r.lone.Load():
 		return !r.isOpen()
 	}
-	ctx, cancel := context.WithTimeout(FailFast(ctx), minPatience)
+	ctx, cancel := context.WithTimeout(FailFast(ctx), minTimeout)
 	defer cancel()
 	return r.checkQuorum(ctx) == nil && r.readIndex(ctx) != nil
 }

@@ -114,7 +114,7 @@ type Config struct {
 	reshape     func(scheduler.FaultPoint) // the same for splits and merges
 	alter       func(*raftpb.Message)      // called for messages that come, for tests
 	surveyEvery time.Duration              // 0 for the default, for tests
-	patience    time.Duration              // of calls without a deadline; 0 for the default, for tests
+	timeout     time.Duration              // of calls without a deadline; 0 for the default, for tests
 }
 
 func (c *Config) setDefaults() {
@@ -128,7 +128,7 @@ func (c *Config) setDefaults() {
 	c.RestAfter = cmp.Or(c.RestAfter, defaultRest)
 	c.BalanceEvery = cmp.Or(c.BalanceEvery, defaultBalanceEvery)
 	c.ScrubBytes = cmp.Or(c.ScrubBytes, defaultScrubBytes)
-	c.patience = cmp.Or(c.patience, defaultPatience)
+	c.timeout = cmp.Or(c.timeout, defaultTimeout)
 	c.ScrubEvery = cmp.Or(c.ScrubEvery, defaultScrubEvery)
 	if c.Clock == nil {
 		c.Clock = hlc.NewClock()

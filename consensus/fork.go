@@ -108,7 +108,7 @@ func (n *Node) recordFork(ctx context.Context) error {
 }
 
 func (n *Node) submitFork(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, registerPatience)
+	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
 	current, err := n.meta.Snapshot(ctx)
 	if err != nil || !n.unrecordedFork(current) {

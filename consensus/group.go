@@ -178,7 +178,7 @@ const loneLogShare = 4
 
 // cut has the state machine synced and the log removed up to an index.
 func (g *group) cut(ctx context.Context, upTo uint64) {
-	const patience = time.Minute
+	const timeout = time.Minute
 	if g.rest.resting.Load() || g.enter(ctx) != nil {
 		return
 	}
@@ -186,7 +186,7 @@ func (g *group) cut(ctx context.Context, upTo uint64) {
 	request, err := g.host.raft.RequestSnapshot(g.id, dragonboat.SnapshotOption{
 		OverrideCompactionOverhead: true,
 		CompactionIndex:            upTo,
-	}, patience)
+	}, timeout)
 	if err != nil {
 		// Busy with another snapshot, or stopping: the next cut takes it along.
 		g.log.Debug("log cut not started", "error", err)

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// fencePatience bounds one attempt to fence a dropped tablet.
-	fencePatience = 3 * time.Second
+	// fenceTimeout bounds one attempt to fence a dropped tablet.
+	fenceTimeout = 3 * time.Second
 	// leaderHeadStart is for how long the followers of a dropped tablet leave it to the leader.
 	leaderHeadStart = 500 * time.Millisecond
 	// handOverFences bounds the tablets of one table that are fenced at a time.
@@ -125,7 +125,7 @@ func (o *handOvers) attempt(ctx context.Context, d *metastore.DroppedTable, foll
 // fence makes a tablet's commit records final: nothing is prepared any more, and the
 // transactions that it is the primary of are decided. The local replica has applied all that.
 func (o *handOvers) fence(ctx context.Context, id catalog.TabletID) error {
-	ctx, cancel := context.WithTimeout(ctx, fencePatience)
+	ctx, cancel := context.WithTimeout(ctx, fenceTimeout)
 	defer cancel()
 	if _, err := o.host.Propose(ctx, id, storage.Fence{Epoch: math.MaxUint64}); err != nil {
 		return err

@@ -19,8 +19,8 @@ const (
 	historyInterval = time.Second
 	// freeingTime is how long the space of an ended table may take to come back to the volume.
 	freeingTime = 15 * time.Second
-	// endPatience bounds one EndHistory.
-	endPatience = 10 * time.Second
+	// endTimeout bounds one EndHistory.
+	endTimeout = 10 * time.Second
 )
 
 // endHistory ends former definitions and retired tables until ctx ends. The meta group's leader
@@ -66,7 +66,7 @@ func (n *Node) endHistory(ctx context.Context) {
 }
 
 func (n *Node) submitEnd(ctx context.Context, until map[catalog.TableID]uint64) bool {
-	trying, cancel := context.WithTimeout(ctx, endPatience)
+	trying, cancel := context.WithTimeout(ctx, endTimeout)
 	defer cancel()
 	_, err := n.meta.command(trying, metastore.EndHistory{RequestID: uuid.NewString(), Until: until})
 	if err != nil && ctx.Err() == nil {

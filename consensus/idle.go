@@ -91,7 +91,7 @@ func (r *replica) restAfter() time.Duration {
 // settleDown parks an idle replica, or has it rest. A read finds out first whether all that
 // decides what readers see has been applied or is void; the rest does no harm later.
 func (r *replica) settleDown(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, minPatience)
+	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()
 	if err := r.reads.at(ctx, r.host.clock.Now()); err != nil {
 		return err

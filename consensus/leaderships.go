@@ -13,8 +13,8 @@ import (
 	"skein/consensus/internal/syncutil"
 )
 
-// handOverPatience bounds the hand-over of all groups when a host closes.
-const handOverPatience = 3 * time.Second
+// handOverTimeout bounds the hand-over of all groups when a host closes.
+const handOverTimeout = 3 * time.Second
 
 // HandOver has every group that this host leads led by another member, as far as
 // that is possible within a few seconds, while the host goes on: what stops next
@@ -33,10 +33,10 @@ type leaderships struct {
 }
 
 // handOver has every group that this host leads led by another member, as far
-// as that is possible within handOverPatience, so that stopping costs nobody an
+// as that is possible within handOverTimeout, so that stopping costs nobody an
 // election.
 func (l *leaderships) handOver(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, handOverPatience)
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	var all errgroup.Group
 	all.SetLimit(64)
@@ -56,7 +56,7 @@ func (l *leaderships) handOver(ctx context.Context) {
 
 // shed hands this node's leaderships to members with disk space whenever it is low on
 // space itself, until ctx ends. A leader that ran out of space would cost its group an election.
-// It waits lockPatience for row locks, which a transfer loses.
+// It waits lockTimeout for row locks, which a transfer loses.
 func (l *leaderships) shed(ctx context.Context) {
 	var since time.Time // when the node was last seen with space
 	for round := 0; syncutil.Sleep(ctx, l.tick); {
@@ -68,7 +68,7 @@ func (l *leaderships) shed(ctx context.Context) {
 		all.SetLimit(64)
 		for g, members := range l.led() {
 			roomy := l.space.withSpace(g, members)
-			if len(roomy) == 0 || time.Since(since) < lockPatience && l.replicas.holdsLocks(catalog.TabletID(g.id)) {
+			if len(roomy) == 0 || time.Since(since) < lockTimeout && l.replicas.holdsLocks(catalog.TabletID(g.id)) {
 				continue
 			}
 			to := roomy[(g.id+uint64(round))%uint64(len(roomy))]

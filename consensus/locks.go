@@ -11,8 +11,8 @@ import (
 
 // A change of leader loses a tablet's row locks. These bound how long a move waits for them.
 const (
-	lockPatience     = 10 * time.Second
-	evenLockPatience = 5 * time.Minute // for a move that only balances load
+	lockTimeout     = 10 * time.Second
+	evenLockTimeout = 5 * time.Minute // for a move that only balances load
 )
 
 // ObserveLocks tells the host how to find out whether open transactions hold locks in a local
@@ -27,10 +27,10 @@ func (s *replicaSet) holdsLocks(id catalog.TabletID) bool {
 // awaitsLocks reports whether the old replica should lead for longer, because it holds locks. A move
 // that only balances load gives way sooner while a node drains, because moves are limited.
 func (s *moveStep) awaitsLocks() bool {
-	patience := lockPatience
+	timeout := lockTimeout
 	draining := func(n metastore.NodeInfo) bool { return n.State == metastore.NodeDraining }
 	if placement.Reason(s.move.Cause).Optional() && !slices.ContainsFunc(s.meta.Local().Nodes, draining) {
-		patience = evenLockPatience
+		timeout = evenLockTimeout
 	}
-	return s.host.replicas.holdsLocks(s.move.Tablet) && s.leavingFor(s.move) < patience
+	return s.host.replicas.holdsLocks(s.move.Tablet) && s.leavingFor(s.move) < timeout
 }

@@ -32,7 +32,7 @@ type raftLogs struct {
 }
 
 // lookAgain has the Raft library look again whether the store of a group's log is busy,
-// unless there was a look within refusedPatience. It does not wait for it.
+// unless there was a look within refusedTimeout. It does not wait for it.
 //
 // While a store has much to flush the library refuses proposals to all groups with a log there.
 // It looks at the store after each flush, but in a goroutine for each look, and the look
@@ -42,7 +42,7 @@ type raftLogs struct {
 func (l *raftLogs) lookAgain(group uint64) {
 	last, now := &l.looked[group%logStores], time.Now().UnixNano()
 	before := last.Load()
-	if now-before < int64(refusedPatience) || !last.CompareAndSwap(before, now) {
+	if now-before < int64(refusedTimeout) || !last.CompareAndSwap(before, now) {
 		return
 	}
 	l.log.Info("writes are refused for long, looking at the Raft log's store again", "group", group)

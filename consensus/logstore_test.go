@@ -26,7 +26,7 @@ func TestLooksAtALogStoreArePaced(t *testing.T) {
 		expect("at first", 1, 1)
 		expect("for another group of the store", 1+logStores, 1)
 		expect("for another store", 2, 2)
-		time.Sleep(refusedPatience)
+		time.Sleep(refusedTimeout)
 		expect("later", 1, 3)
 	})
 }

@@ -176,7 +176,7 @@ func (r *replica) cutIdle(ctx context.Context, upTo uint64) error {
 		if err != nil {
 			return err
 		}
-		brief, cancel := context.WithTimeout(ctx, minPatience)
+		brief, cancel := context.WithTimeout(ctx, minTimeout)
 		defer cancel()
 		if _, err := r.propose(brief, entry); err != nil {
 			return err

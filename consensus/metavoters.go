@@ -20,8 +20,8 @@ import (
 const (
 	// seatsPause is between looks at the meta group's members.
 	seatsPause = time.Second
-	// seatsPatience bounds one change of them.
-	seatsPatience = 5 * time.Second
+	// seatsTimeout bounds one change of them.
+	seatsTimeout = 5 * time.Second
 	// aliveFor is how old the last heartbeat of a node may be that is given a vote,
 	// or counted on when another's vote is taken away.
 	aliveFor = 4 * metastore.HeartbeatInterval
@@ -72,7 +72,7 @@ func (s *seats) run(ctx context.Context) {
 
 // pass makes the next change, if one is due.
 func (s *seats) pass(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, seatsPatience)
+	ctx, cancel := context.WithTimeout(ctx, seatsTimeout)
 	defer cancel()
 	members, err := s.host.raft.SyncGetShardMembership(ctx, catalog.MetaGroupID)
 	if err != nil {
@@ -214,7 +214,7 @@ func (s *seats) take(ctx context.Context, step seatStep) error {
 	case seatHandOver:
 		return group.transfer(ctx, step.node)
 	default:
-		_, err = group.retry(ctx, seatsPatience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+		_, err = group.retry(ctx, seatsTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 			switch step.action {
 			case seatAdd:
 				return raft.RequestAddNonVoting(group.id, step.node, target, 0, timeout)

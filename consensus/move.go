@@ -152,7 +152,7 @@ func (m *mover) help(ctx context.Context, under metastore.Move) error {
 		return nil
 	}
 	if left := r.removed.Load(); left != 0 && under.Phase == metastore.MoveLeaving && r.replica == under.Old.ID {
-		if time.Since(time.Unix(0, left)) < removalPatience {
+		if time.Since(time.Unix(0, left)) < removalTimeout {
 			return nil // the leader says so, if it lives
 		}
 		return (&moveStep{mover: m, leader: r, move: under}).finish(ctx)
@@ -160,7 +160,7 @@ func (m *mover) help(ctx context.Context, under metastore.Move) error {
 	if syncutil.IsClosed(r.closed) {
 		if r.outOfSpace() && under.Phase == metastore.MoveLeaving && r.replica == under.Old.ID && under.Round > 0 &&
 			!slices.Contains(under.Vouched, r.replica) && m.ready(r, under) {
-			ctx, cancel := context.WithTimeout(ctx, repairPatience)
+			ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 			defer cancel()
 			return m.say(ctx, r, under) // For the old replica this only means that it is unused.
 		}
@@ -172,7 +172,7 @@ func (m *mover) help(ctx context.Context, under metastore.Move) error {
 		}
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, repairPatience)
+	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 	defer cancel()
 	if under.Round > 0 && !slices.Contains(under.Vouched, r.replica) && m.ready(r, under) {
 		if err := m.vouch(ctx, r, under); err != nil {

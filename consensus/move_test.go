@@ -166,7 +166,7 @@ func (c *testCluster) raftMembers(node catalog.NodeID, tablet catalog.TabletID) 
 	c.t.Helper()
 	c.eventually(c.nodes[node], func() (ok bool) {
 		// The question is lost where the leader that it goes to dies: nobody repeats it.
-		ctx, cancel := context.WithTimeout(context.Background(), minPatience)
+		ctx, cancel := context.WithTimeout(context.Background(), minTimeout)
 		defer cancel()
 		host := c.nodes[node].Host()
 		r, ok := host.replicas.get(tablet)
@@ -411,7 +411,7 @@ func testLastMember(t *testing.T, restarts int) {
 			_, last := log.GetRange()
 			agreed.Store(last)
 			r, _ := host.replicas.get(c.tablet)
-			if _, err := host.raft.RequestDeleteReplica(uint64(c.tablet), r.replica, 0, defaultPatience); err != nil {
+			if _, err := host.raft.RequestDeleteReplica(uint64(c.tablet), r.replica, 0, defaultTimeout); err != nil {
 				t.Error(err)
 			}
 			<-r.closed

@@ -37,7 +37,7 @@ func (s *moveStep) join(ctx context.Context) error {
 		if err := s.leader.share(ctx); err != nil {
 			return err
 		}
-		_, err := s.leader.retry(ctx, repairPatience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+		_, err := s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 			return s.host.raft.RequestAddNonVoting(s.leader.id, joins.ID, s.host.book.Target(joins.Node), 0, timeout)
 		})
 		if err != nil {
@@ -68,7 +68,7 @@ func (s *moveStep) pace() {
 	if !known || s.leader.streaming.Load() > 0 || s.leader.outOfReach(joins) || slices.Contains(s.move.Vouched, joins) {
 		s.lagging[joins] = time.Now() // Slower writes would not help.
 	} else if factor := int(time.Since(since) / catchUpTime); factor > 0 {
-		s.leader.pace.Slow(min(factor, maxPacing), repairPatience)
+		s.leader.pace.Slow(min(factor, maxPacing), repairTimeout)
 	}
 }
 
@@ -95,7 +95,7 @@ func (s *moveStep) promote(ctx context.Context) error {
 		if err := s.leader.share(ctx); err != nil {
 			return err
 		}
-		_, err := s.leader.retry(ctx, repairPatience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+		_, err := s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 			return s.host.raft.RequestAddReplica(s.leader.id, joins.ID, s.host.book.Target(joins.Node), 0, timeout)
 		})
 		if err != nil {
@@ -131,7 +131,7 @@ func (s *moveStep) leave(ctx context.Context) error {
 	if leads {
 		return s.handOver(ctx)
 	}
-	_, err = s.leader.retry(ctx, repairPatience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+	_, err = s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		return s.host.raft.RequestDeleteReplica(s.leader.id, old.ID, 0, timeout)
 	})
 	if err != nil {
@@ -165,7 +165,7 @@ func (s *moveStep) handOver(ctx context.Context) error {
 // undo removes the new replica, also where nothing is known of it: an entry that
 // adds it may be under way.
 func (s *moveStep) undo(ctx context.Context) error {
-	_, err := s.leader.retry(ctx, repairPatience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+	_, err := s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		return s.host.raft.RequestDeleteReplica(s.leader.id, s.move.New.ID, 0, timeout)
 	})
 	if err != nil {

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// registerPatience bounds one attempt to register, here or through another node.
-	registerPatience = 5 * time.Second
+	// registerTimeout bounds one attempt to register, here or through another node.
+	registerTimeout = 5 * time.Second
 	// registerPause is between attempts.
 	registerPause = time.Second
 	// missedBeats in a row make a node ask others whether it still belongs to them.
@@ -112,7 +112,7 @@ func (n *Node) announce(ctx context.Context) error {
 	if moved := ok && known.RaftAddress != request.Node.RaftAddress; moved && n.askOthers(ctx, request) == nil {
 		ok = false // now the others know where to answer
 	}
-	trying, cancel := context.WithTimeout(ctx, registerPatience)
+	trying, cancel := context.WithTimeout(ctx, registerTimeout)
 	snapshot, err := n.meta.Snapshot(trying)
 	cancel()
 	if err != nil {
@@ -165,7 +165,7 @@ func (n *Node) askOthers(ctx context.Context, request metastore.RegisterNode) er
 			return false
 		}
 		addresses[address] = true
-		asking, cancel := context.WithTimeout(ctx, registerPatience)
+		asking, cancel := context.WithTimeout(ctx, registerTimeout)
 		defer cancel()
 		_, last = n.cfg.Ask(asking, address, membership.CmdRegisterNode, body)
 		return last == nil || sqlstate.CodeOf(last) == sqlstate.ObjectNotInState
@@ -193,7 +193,7 @@ func (n *Node) beat(ctx context.Context) {
 	missed := 0
 	// A new worker of a set is not ready before the votes are given out, which takes a heartbeat.
 	for first := n.cfg.Slot != 0; first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
-		trying, cancel := context.WithTimeout(ctx, registerPatience)
+		trying, cancel := context.WithTimeout(ctx, registerTimeout)
 		_, err := n.meta.command(trying, metastore.Heartbeat{Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied()})
 		cancel()
 		// A removed node goes on while it votes, because the meta group may need it for its quorum.

@@ -15,20 +15,20 @@ import (
 )
 
 const (
-	// defaultPatience bounds a call whose context has no deadline. Proposals wait on
+	// defaultTimeout bounds a call whose context has no deadline. Proposals wait on
 	// while their group goes on applying others, for longestProposal at most.
-	defaultPatience = 30 * time.Second
+	defaultTimeout  = 30 * time.Second
 	longestProposal = 10 * time.Minute
-	// refusedPatience is for how long proposals may be refused as too many before the
+	// refusedTimeout is for how long proposals may be refused as too many before the
 	// library is made to look again whether they are. A flush takes less.
-	refusedPatience = 3 * time.Second
-	// An attempt may go unanswered for minPatience, and for a second more per
-	// patienceBytes of its entry but at most maxPatience, before it is taken for
+	refusedTimeout = 3 * time.Second
+	// An attempt may go unanswered for minTimeout, and for a second more per
+	// timeoutBytes of its entry but at most maxTimeout, before it is taken for
 	// lost and repeated. Bulk entries wait behind a slow disk, and repeating them
 	// would add to its load.
-	minPatience   = 2 * time.Second
-	maxPatience   = 10 * time.Second
-	patienceBytes = 128 << 10
+	minTimeout   = 2 * time.Second
+	maxTimeout   = 10 * time.Second
+	timeoutBytes = 128 << 10
 	// smallEntry is up to where entries do not count as in flight, so that
 	// commits do not queue behind bulk loads.
 	smallEntry = 16 << 10
@@ -59,13 +59,13 @@ func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure
 		defer g.host.inFlight.Release(weight)
 	}
 	session := g.host.raft.GetNoOPSession(g.id)
-	patience := min(minPatience+time.Duration(len(entry)/patienceBytes)*time.Second, maxPatience)
+	timeout := min(minTimeout+time.Duration(len(entry)/timeoutBytes)*time.Second, maxTimeout)
 	accepted := time.Now() // or when it was tried first
-	return g.persist(ctx, patience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+	return g.persist(ctx, timeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		request, err := g.host.raft.Propose(session, entry, timeout)
 		if !errors.Is(err, dragonboat.ErrSystemBusy) {
 			accepted = time.Now()
-		} else if time.Since(accepted) > refusedPatience {
+		} else if time.Since(accepted) > refusedTimeout {
 			g.host.logs.lookAgain(g.id)
 		}
 		return request, err
@@ -75,18 +75,18 @@ func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure
 // persist is retry for proposals: without a deadline of the caller's they fail only if
 // the group has applied nothing for as long as retry tries. Bulk loads are to be slowed
 // down by slow disks, not to fail.
-func (g *group) persist(ctx context.Context, patience time.Duration, start startFunc) (sm.Result, error) {
+func (g *group) persist(ctx context.Context, timeout time.Duration, start startFunc) (sm.Result, error) {
 	_, bounded := ctx.Deadline()
 	for began := time.Now(); ; {
 		applied := g.entries.Load()
-		result, err := g.retry(ctx, patience, start)
+		result, err := g.retry(ctx, timeout, start)
 		if bounded || !errors.Is(err, ErrUnavailable) || g.entries.Load() == applied || time.Since(began) > longestProposal {
 			if errors.Is(err, dragonboat.ErrSystemBusy) {
 				err = ErrBusy
 			}
 			return result, err
 		}
-		patience = g.host.cfg.patience // the entry is rather queued than lost: more copies would add to the queue
+		timeout = g.host.cfg.timeout // the entry is rather queued than lost: more copies would add to the queue
 	}
 }
 
@@ -101,7 +101,7 @@ func (g *group) readIndex(ctx context.Context) error {
 		return g.permanent(ctx, err)
 	}
 	defer g.leave()
-	_, err := g.retry(ctx, minPatience, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+	_, err := g.retry(ctx, minTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		return g.host.raft.ReadIndex(g.id, timeout)
 	})
 	if err == nil && g.lone.Load() {
@@ -119,7 +119,7 @@ func (g *group) checkLone(ctx context.Context) error {
 	if g.caughtUp.Load() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, minPatience)
+	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()
 	members, err := g.host.raft.SyncGetShardMembership(ctx, g.id)
 	if errors.Is(err, dragonboat.ErrTimeoutTooSmall) || errors.Is(err, dragonboat.ErrInvalidDeadline) { // less than a tick is left
@@ -140,10 +140,10 @@ type startFunc func(timeout time.Duration) (*dragonboat.RequestState, error)
 
 // retry repeats an asynchronous request until it completes, fails for good or
 // ctx ends.
-func (g *group) retry(ctx context.Context, patience time.Duration, start startFunc) (sm.Result, error) {
+func (g *group) retry(ctx context.Context, timeout time.Duration, start startFunc) (sm.Result, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, g.host.cfg.patience)
+		ctx, cancel = context.WithTimeout(ctx, g.host.cfg.timeout)
 		defer cancel()
 	}
 	if err := g.enter(ctx); err != nil {
@@ -156,7 +156,7 @@ func (g *group) retry(ctx context.Context, patience time.Duration, start startFu
 	pause.Reset()
 	for {
 		changed := g.changed.Next()
-		result, err := g.attempt(ctx, patience, start)
+		result, err := g.attempt(ctx, timeout, start)
 		if err == nil || !temporary(err) {
 			return result, g.permanent(ctx, err)
 		}
@@ -176,11 +176,11 @@ func (g *group) retry(ctx context.Context, patience time.Duration, start startFu
 }
 
 // attempt makes one request and waits for its answer.
-func (g *group) attempt(ctx context.Context, patience time.Duration, start startFunc) (sm.Result, error) {
+func (g *group) attempt(ctx context.Context, limit time.Duration, start startFunc) (sm.Result, error) {
 	if err := g.err(); err != nil {
 		return sm.Result{}, err
 	}
-	timeout := patience
+	timeout := limit
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline))
 	}

@@ -138,7 +138,7 @@ func (r *reads) arrive(f *flight, err error) {
 func (r *reads) at(ctx context.Context, timestamp uint64) error {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, defaultPatience)
+		ctx, cancel = context.WithTimeout(ctx, defaultTimeout)
 		defer cancel()
 	}
 	if r.group.lone.Load() { // once after its start: what was committed before
@@ -226,7 +226,7 @@ func (r *reads) share(ctx context.Context) error {
 
 // extend renews a lease before it ends.
 func (r *reads) extend(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, minPatience)
+	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()
 	if err := r.renew(ctx, r.clock.Now()); err != nil {
 		r.group.log.Debug("extending the lease of reads", "error", err)

@@ -131,9 +131,9 @@ func (r *reconciler) removeGone(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// readPatience is for how long the rows of a tablet that was split or merged are
+// readTimeout is for how long the rows of a tablet that was split or merged are
 // kept for those who still read them.
-const readPatience = 15 * time.Minute
+const readTimeout = 15 * time.Minute
 
 // stillRead reports whether snapshots of a tablet are open, for not too long.
 func (r *reconciler) stillRead(id catalog.TabletID) bool {
@@ -145,7 +145,7 @@ func (r *reconciler) stillRead(id catalog.TabletID) bool {
 	if _, seen := r.read[id]; !seen {
 		r.read[id] = time.Now()
 	}
-	return time.Since(r.read[id]) < readPatience
+	return time.Since(r.read[id]) < readTimeout
 }
 
 // unplaced lists the tablets that have a log or a replica on this host without

@@ -22,7 +22,7 @@ func TestReplicaIDOnTwoNodes(t *testing.T) {
 	first, second := own%3+1, (own+1)%3+1
 	const stranger = 1 << 20
 	host.registry.Add(r.id, stranger, host.book.Target(first))
-	if _, err := r.retry(consensustest.Context(t), repairPatience, func(d time.Duration) (*dragonboat.RequestState, error) {
+	if _, err := r.retry(consensustest.Context(t), repairTimeout, func(d time.Duration) (*dragonboat.RequestState, error) {
 		return host.raft.RequestAddNonVoting(r.id, stranger, host.book.Target(second), 0, d)
 	}); err != nil {
 		t.Fatal(err)

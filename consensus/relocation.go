@@ -93,7 +93,7 @@ func (r relocation) move(ctx context.Context, node metastore.NodeInfo) bool {
 	}
 	moved := metastore.SelfReported(node)
 	moved.RaftAddress, moved.FlightAddress = to.RaftAddress, to.FlightAddress
-	asking, cancel = context.WithTimeout(ctx, registerPatience)
+	asking, cancel = context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
 	_, err = r.meta.RegisterNode(asking, metastore.RegisterNode{RequestID: uuid.NewString(), Node: moved})
 	if sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {

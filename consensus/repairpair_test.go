@@ -83,7 +83,7 @@ func TestRemovalOfDamagedIsLearnt(t *testing.T) {
 			_, last := log.GetRange()
 			agreed.Store(last)
 			damaged.Store(r.replica)
-			if _, err := host.raft.RequestDeleteReplica(r.id, r.replica, 0, defaultPatience); err != nil {
+			if _, err := host.raft.RequestDeleteReplica(r.id, r.replica, 0, defaultTimeout); err != nil {
 				t.Fatal(err)
 			}
 			<-r.closed

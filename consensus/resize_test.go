@@ -111,7 +111,7 @@ func TestLateMembershipChangesHaveNoEffect(t *testing.T) {
 			})
 		}
 		for _, change := range changes {
-			if _, err := r.retry(consensustest.Context(t), repairPatience, change); err != nil && !errors.Is(err, dragonboat.ErrRejected) {
+			if _, err := r.retry(consensustest.Context(t), repairTimeout, change); err != nil && !errors.Is(err, dragonboat.ErrRejected) {
 				t.Fatal(err)
 			}
 			c.sameMembers(now)

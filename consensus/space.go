@@ -181,7 +181,7 @@ func (n *Node) reportSpace(ctx context.Context) {
 		if !syncutil.IsClosed(n.ready) || now.Total == 0 || !moved && now.Low == known.Low && now.Pressure == known.Pressure {
 			continue
 		}
-		trying, cancel := context.WithTimeout(ctx, registerPatience)
+		trying, cancel := context.WithTimeout(ctx, registerTimeout)
 		_, err := n.meta.command(trying, metastore.ReportSpace{Node: h.cfg.NodeID, Space: now})
 		cancel()
 		if reported = time.Now(); err != nil {

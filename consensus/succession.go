@@ -22,9 +22,9 @@ const (
 	// candidacyPause is the time between two attempts of a member that comes to
 	// nothing because it has entries to apply first.
 	candidacyPause = 50 * time.Millisecond
-	// candidacyPatience is how long an election gets, on a slow disk say, before
+	// candidacyTimeout is how long an election gets, on a slow disk say, before
 	// another member interferes. It doubles each time.
-	candidacyPatience = 600 * time.Millisecond
+	candidacyTimeout = 600 * time.Millisecond
 	// successionTick is how often vacancies are looked at, while there are any.
 	successionTick = 10 * time.Millisecond
 	// successionLimit is after how long only election timeouts are left.
@@ -55,7 +55,7 @@ type vacancy struct {
 	leader, led uint64 // the replica that led, and its term, 0 for none
 	term        uint64 // the last one seen
 	due, end    time.Time
-	patience    time.Duration
+	timeout     time.Duration
 	// first says that the local replica has the first turn, and that nobody has stood yet.
 	first bool
 }
@@ -127,7 +127,7 @@ func (s *succession) started(g *group, members []uint64, term uint64) {
 // taken for one that is gone. Otherwise it is 0, and the replica's last known term counts.
 func (s *succession) vacant(g *group, members []uint64, term uint64) {
 	now := time.Now()
-	v := &vacancy{term: term, due: now, end: now.Add(successionLimit), patience: candidacyPatience}
+	v := &vacancy{term: term, due: now, end: now.Add(successionLimit), timeout: candidacyTimeout}
 	if info := g.leader.Load(); info != nil && term == 0 {
 		v.leader, v.led, v.term = info.LeaderID, info.Term, info.Term
 	}
@@ -197,8 +197,8 @@ func (s *succession) candidacy(batch []raftpb.Message, g *group, v *vacancy, now
 	case led || syncutil.IsClosed(g.closed) || now.After(v.end):
 		delete(s.vacancies, g)
 	case info.Term > v.term: // somebody stands for election
-		v.term, v.due, v.first = info.Term, now.Add(v.patience), false
-		v.patience *= 2
+		v.term, v.due, v.first = info.Term, now.Add(v.timeout), false
+		v.timeout *= 2
 	case !now.Before(v.due):
 		v.due = now.Add(candidacyPause)
 		batch = append(batch, raftpb.Message{Type: raftpb.TimeoutNow, ShardID: g.id, To: g.replica, From: v.leader, Term: v.term})

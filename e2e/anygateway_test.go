@@ -33,7 +33,7 @@ func dialAny(f *harness.Cluster, first int) *anyGateway {
 func (g *anyGateway) do(ctx context.Context, f func(context.Context, *client.Client) error) error {
 	pause := &backoff.ExponentialBackOff{InitialInterval: time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: time.Second}
 	pause.Reset()
-	for end := time.Now().Add(gatewayPatience); ; {
+	for end := time.Now().Add(gatewayTimeout); ; {
 		err := f(ctx, g.clients[g.at])
 		if err == nil || harness.SQLState(err) != "" || ctx.Err() != nil {
 			return err
@@ -53,6 +53,6 @@ func (g *anyGateway) do(ctx context.Context, f func(context.Context, *client.Cli
 	}
 }
 
-// gatewayPatience is for how long a client looks for a gateway that answers: its
+// gatewayTimeout is for how long a client looks for a gateway that answers: its
 // connections wait a little, too, before they try a gateway again that was away.
-const gatewayPatience = 10 * time.Second
+const gatewayTimeout = 10 * time.Second

@@ -86,7 +86,7 @@ var cancels = map[string]func(ctx context.Context, c *cancelCase) error{
 	},
 	"procedure of another gateway": func(ctx context.Context, c *cancelCase) error {
 		return c.byID(ctx, func(id string) error {
-			n, err := harness.Dial(c.t, c.impatient).Exec(ctx, "CALL skein.cancel_query('"+id+"')")
+			n, err := harness.Dial(c.t, c.timeoutGateway).Exec(ctx, "CALL skein.cancel_query('"+id+"')")
 			if err == nil && n != 1 {
 				err = fmt.Errorf("%d queries were cancelled", n)
 			}
@@ -95,7 +95,7 @@ var cancels = map[string]func(ctx context.Context, c *cancelCase) error{
 	},
 	"skein admin cancel at another gateway": func(ctx context.Context, c *cancelCase) error {
 		return c.byID(ctx, func(id string) error {
-			if _, stderr, code := harness.Command(c.t, "", "admin", "cancel", id, "--addr", c.impatient); code != 0 {
+			if _, stderr, code := harness.Command(c.t, "", "admin", "cancel", id, "--addr", c.timeoutGateway); code != 0 {
 				return errors.New(stderr)
 			}
 			return nil
@@ -103,7 +103,7 @@ var cancels = map[string]func(ctx context.Context, c *cancelCase) error{
 	},
 	"CancelFlightInfo of another gateway": func(ctx context.Context, c *cancelCase) error {
 		return c.runInfo(ctx, func(_ *flightsql.Client, info *flight.FlightInfo) error {
-			other, err := flightsql.NewClient(c.impatient, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
+			other, err := flightsql.NewClient(c.timeoutGateway, nil, nil, grpc.WithTransportCredentials(insecure.NewCredentials()))
 			if err != nil {
 				return err
 			}
@@ -141,7 +141,7 @@ var cancels = map[string]func(ctx context.Context, c *cancelCase) error{
 		return c.runInfo(ctx, func(sql *flightsql.Client, _ *flight.FlightInfo) error { return sql.Close() })
 	},
 	"statement timeout": func(ctx context.Context, c *cancelCase) error {
-		c.flight = c.impatient
+		c.flight = c.timeoutGateway
 		err := c.run(ctx, func() {})
 		c.cancelled = time.Now()
 		return err
@@ -150,15 +150,15 @@ var cancels = map[string]func(ctx context.Context, c *cancelCase) error{
 
 // cancelCase runs one statement and has it cancelled.
 type cancelCase struct {
-	t         *testing.T
-	flight    string
-	impatient string // a gateway with a statement timeout
-	statement string
-	other     *client.Client
-	watcher   *harness.Watcher
-	stalled   bool // the client reads one batch and no more
-	gone      bool // it was the client that broke off, in whatever words
-	cancelled time.Time
+	t              *testing.T
+	flight         string
+	timeoutGateway string // a gateway with a statement timeout
+	statement      string
+	other          *client.Client
+	watcher        *harness.Watcher
+	stalled        bool // the client reads one batch and no more
+	gone           bool // it was the client that broke off, in whatever words
+	cancelled      time.Time
 }
 
 // ready waits until the statement's fragments are at work on several workers.
@@ -254,10 +254,10 @@ func TestWorkersAreIdleSoonAfterACancel(t *testing.T) {
 	for _, conn := range w.Conns {
 		workers = append(workers, conn.Address())
 	}
-	impatient := harness.FreePorts(t, 1)[0]
-	harness.Start(t, "gateway", "--workers", strings.Join(workers, ","), "--flight", impatient, "--http", "", "--statement-timeout", "3s")
+	timeoutGateway := harness.FreePorts(t, 1)[0]
+	harness.Start(t, "gateway", "--workers", strings.Join(workers, ","), "--flight", timeoutGateway, "--http", "", "--statement-timeout", "3s")
 	harness.Eventually(t, "reaching the second gateway", func(ctx context.Context) error {
-		_, err := harness.Query(ctx, harness.Dial(t, impatient), "SELECT count(*) FROM b")
+		_, err := harness.Query(ctx, harness.Dial(t, timeoutGateway), "SELECT count(*) FROM b")
 		return err
 	})
 	measure := func(name, statement string, cancel func(context.Context, *cancelCase) error) {
@@ -265,7 +265,7 @@ func TestWorkersAreIdleSoonAfterACancel(t *testing.T) {
 			ctx := harness.Context(t)
 			w := w.For(t)
 			w.Await(ctx, "getting idle", harness.AllIdle)
-			one := &cancelCase{t: t, flight: c.Flight, impatient: impatient, statement: statement, other: other, watcher: w, stalled: statement == shapes["scan"]}
+			one := &cancelCase{t: t, flight: c.Flight, timeoutGateway: timeoutGateway, statement: statement, other: other, watcher: w, stalled: statement == shapes["scan"]}
 			err := cancel(ctx, one)
 			w.Await(ctx, "ending", harness.AllIdle)
 			took := time.Since(one.cancelled)

@@ -184,7 +184,7 @@ func (f *chaosFleet) reshape(ctx context.Context, seed uint64, tables []string) 
 	for ctx.Err() == nil {
 		table := tables[random.IntN(len(tables))]
 		choice := random.IntN(4)
-		asking, cancel := context.WithTimeout(ctx, chaosPatience)
+		asking, cancel := context.WithTimeout(ctx, chaosTimeout)
 		call, err := f.nextReshape(asking, g.clients[g.at], table, choice, random)
 		if err == nil && call != "" {
 			_, err = g.clients[g.at].Exec(asking, "CALL skein."+call)

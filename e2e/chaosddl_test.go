@@ -32,7 +32,7 @@ var schemaChanges = []struct{ change, query, want string }{
 // answer is skipped. It returns the number of correct answers, and an error for a wrong one.
 func changeSchemas(ctx context.Context, round int, gateways []*client.Client) (correct int, err error) {
 	run := func(c *client.Client, statement string) ([]string, error) {
-		ctx, cancel := context.WithTimeout(ctx, chaosPatience)
+		ctx, cancel := context.WithTimeout(ctx, chaosTimeout)
 		defer cancel()
 		return harness.Query(ctx, c, strings.ReplaceAll(statement, "#", fmt.Sprint(round)))
 	}

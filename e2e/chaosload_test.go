@@ -29,8 +29,8 @@ const (
 	// A group is not used any more after so many operations, or so many that nobody
 	// knows the outcome of, which would make it hard to check.
 	chaosOperations, chaosUnknown = 100, 6
-	// chaosPatience is how long a client waits for an answer.
-	chaosPatience = 5 * time.Second
+	// chaosTimeout is how long a client waits for an answer.
+	chaosTimeout = 5 * time.Second
 )
 
 // chaosTables hold the groups in turn. One has its only replicas on nodes that come
@@ -166,7 +166,7 @@ func chaosStatement(in linear.Input) string {
 
 // do runs an operation. It answers false if nothing has happened.
 func (l *chaosLoad) do(c *client.Client, in linear.Input) (out linear.Output, happened bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), chaosPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), chaosTimeout)
 	defer cancel()
 	var err error
 	switch changes := in.Kind == linear.Append || in.Kind == linear.Delete; {

@@ -65,7 +65,7 @@ func (s *txnSession) send(statement string) ([]string, error) {
 	if s.client == nil {
 		return nil, errNoReply
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), chaosPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), chaosTimeout)
 	defer cancel()
 	rows, err := harness.Query(ctx, s.client, statement)
 	if err == nil {

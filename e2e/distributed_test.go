@@ -401,9 +401,9 @@ func TestLimitsStopTheWorkers(t *testing.T) {
 		_, err := c.Exec(ctx, "CREATE TABLE IF NOT EXISTS wide (id BIGINT, word TEXT) PARTITION BY HASH (id) WITH (tablets = 3, replicas = 1)")
 		return err
 	})
-	patient, cancel := context.WithTimeout(t.Context(), 3*harness.Timeout)
+	longCtx, cancel := context.WithTimeout(t.Context(), 3*harness.Timeout)
 	defer cancel()
-	if _, err := c.Exec(patient, fmt.Sprintf("INSERT INTO wide SELECT n, repeat('x', 40) || n FROM generate_series(1, %d) AS t(n)", rows)); err != nil {
+	if _, err := c.Exec(longCtx, fmt.Sprintf("INSERT INTO wide SELECT n, repeat('x', 40) || n FROM generate_series(1, %d) AS t(n)", rows)); err != nil {
 		t.Fatal(err)
 	}
 	for _, text := range []string{"SELECT * FROM wide LIMIT 5", "SELECT a.word FROM wide AS a WHERE a.id > 0 LIMIT 1000 OFFSET 10"} {

@@ -125,7 +125,7 @@ func (s *stage) session(name string) *scenarioSession {
 		harness.MustExec(s.t, c, "SET search_path = "+s.schema)
 		s.t.Cleanup(func() {
 			if s.t.Failed() { // its locks would fail later scenarios too
-				ctx, cancel := context.WithTimeout(context.Background(), chaosPatience)
+				ctx, cancel := context.WithTimeout(context.Background(), chaosTimeout)
 				defer cancel()
 				_, _ = c.Exec(ctx, "ROLLBACK")
 			}

@@ -19,10 +19,10 @@ import (
 const (
 	// randomRounds is how often -rapid.checks queries are drawn, a hundred by default.
 	randomRounds = 3
-	// patience is how much longer than ten times what it takes on one node a query may
+	// timeout is how much longer than ten times what it takes on one node a query may
 	// take, which is some milliseconds. Those who wait for what does not come do so for a
 	// second or more.
-	patience = 700 * time.Millisecond
+	timeout = 700 * time.Millisecond
 	// slowRuns is how often in a row a query has to take longer than that: a machine that
 	// does other things, too, holds one up now and then.
 	slowRuns = 3
@@ -72,7 +72,7 @@ func sameAnswer(cut, whole *client.Client, text string) error {
 		if got, took, err = timed(cut, text); err != nil || !slices.Equal(got, want) {
 			return fmt.Errorf("%d rows instead of %d, error %v", len(got), len(want), err)
 		}
-		if took < patience+10*alone {
+		if took < timeout+10*alone {
 			return nil
 		}
 	}

@@ -98,16 +98,16 @@ type Conn struct {
 // compatibility version is not adjacent are not sent: they fail with 57P03 and the reason Unavailable.
 // Calls to a worker that gives no sign of life for HungAfter fail with 08006 and the same reason.
 func Dial(address string, opts ...grpc.DialOption) (*Conn, error) {
-	return dial(address, usualPatience, opts)
+	return dial(address, usualTimeout, opts)
 }
 
-func dial(address string, patience func() time.Duration, opts []grpc.DialOption) (*Conn, error) {
+func dial(address string, timeout func() time.Duration, opts []grpc.DialOption) (*Conn, error) {
 	check := &versionCheck{address: address}
 	conn, err := grpc.NewClient("passthrough:///"+address, append(append(dialOptions(), grpc.WithChainStreamInterceptor(check.intercept)), opts...)...)
 	if err != nil {
 		return nil, fmt.Errorf("dialing worker %s: %w", address, err)
 	}
-	check.conn = newLiveness(conn, address, patience)
+	check.conn = newLiveness(conn, address, timeout)
 	return &Conn{address: address, client: flight.NewClientFromConn(check.conn, nil), check: check, liveness: check.conn}, nil
 }
 
@@ -555,15 +555,15 @@ type Pool struct {
 	opts  []grpc.DialOption
 	local map[string]*Local
 
-	mu       sync.Mutex
-	conns    map[string]*Conn
-	patience func() time.Duration
-	closed   bool
+	mu      sync.Mutex
+	conns   map[string]*Conn
+	timeout func() time.Duration
+	closed  bool
 }
 
 // NewPool returns an empty pool; opts go to Dial.
 func NewPool(opts ...grpc.DialOption) *Pool {
-	return &Pool{opts: opts, conns: map[string]*Conn{}, patience: usualPatience}
+	return &Pool{opts: opts, conns: map[string]*Conn{}, timeout: usualTimeout}
 }
 
 // WithLocal has the pool call workers of this process, by address, and returns it.
@@ -586,7 +586,7 @@ func (p *Pool) Conn(address string) (*Conn, error) {
 		p.conns[address] = DialLocal(address, local)
 		return p.conns[address], nil
 	}
-	c, err := dial(address, p.patience, p.opts)
+	c, err := dial(address, p.timeout, p.opts)
 	if err != nil {
 		return nil, err
 	}

@@ -35,8 +35,8 @@ const (
 // The worker may still carry out a call that was given up, as after any lost connection.
 type liveness struct {
 	*grpc.ClientConn
-	address  string
-	patience func() time.Duration // how long the worker may be silent
+	address string
+	timeout func() time.Duration // how long the worker may be silent
 
 	heard atomic.Bool // there was a sign of life since the last tick
 	hung  atomic.Bool
@@ -49,8 +49,8 @@ type liveness struct {
 	tasks    sync.WaitGroup
 }
 
-func newLiveness(conn *grpc.ClientConn, address string, patience func() time.Duration) *liveness {
-	l := &liveness{ClientConn: conn, address: address, patience: patience}
+func newLiveness(conn *grpc.ClientConn, address string, timeout func() time.Duration) *liveness {
+	l := &liveness{ClientConn: conn, address: address, timeout: timeout}
 	l.life, l.stop = context.WithCancel(context.Background())
 	return l
 }
@@ -134,7 +134,7 @@ func (l *liveness) watch() {
 			endProbe()
 			endProbe = l.probe()
 		}
-		if silence >= l.patience() {
+		if silence >= l.timeout() {
 			l.hung.Store(true)
 		}
 		if !l.visit(silence > 0) {
@@ -213,13 +213,13 @@ func (s *watchedStream) explain(err error) error {
 // Hung reports whether the worker has stopped answering. Calls to it then fail at once.
 func (c *Conn) Hung() bool { return c.liveness != nil && c.liveness.hung.Load() }
 
-// WithPatience replaces HungAfter for the pool's later connections, and returns the pool. They
-// call patience several times a second while a call waits.
-func (p *Pool) WithPatience(patience func() time.Duration) *Pool {
+// WithHungTimeout replaces HungAfter for the pool's later connections, and returns the pool. They
+// call timeout several times a second while a call waits.
+func (p *Pool) WithHungTimeout(timeout func() time.Duration) *Pool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.patience = patience
+	p.timeout = timeout
 	return p
 }
 
-func usualPatience() time.Duration { return HungAfter }
+func usualTimeout() time.Duration { return HungAfter }

@@ -96,7 +96,7 @@ func (c freezingConn) Write(p []byte) (int, error) {
 }
 
 // dialBusy returns a worker and a connection to it that has served a call. It needs a synctest bubble.
-func dialBusy(t *testing.T, patience time.Duration) (*busyWorker, *Conn) {
+func dialBusy(t *testing.T, timeout time.Duration) (*busyWorker, *Conn) {
 	w, server := &busyWorker{listener: bufconn.Listen(64 << 10)}, grpc.NewServer(ServerOptions()...)
 	flight.RegisterFlightServiceServer(server, w)
 	go func() { _ = server.Serve(w) }()
@@ -106,7 +106,7 @@ func dialBusy(t *testing.T, patience time.Duration) (*busyWorker, *Conn) {
 		_ = pool.Close()
 		server.Stop()
 	})
-	conn, err := pool.WithPatience(func() time.Duration { return patience }).Conn("worker")
+	conn, err := pool.WithHungTimeout(func() time.Duration { return timeout }).Conn("worker")
 	if err == nil {
 		err = quickCall(t.Context(), conn)
 	}

@@ -118,9 +118,9 @@ type Config struct {
 	// same process.
 	ProcessMemory *exec.Budget
 
-	hungAfter     time.Duration    // WorkerLease as the caller has set it
-	startPatience time.Duration    // see coordinator.Config.FirstRowsWait
-	now           func() time.Time // see cluster.Config.Now; nil is time.Now
+	hungAfter    time.Duration    // WorkerLease as the caller has set it
+	startTimeout time.Duration    // see coordinator.Config.FirstRowsWait
+	now          func() time.Time // see cluster.Config.Now; nil is time.Now
 }
 
 func (c *Config) setDefaults() {

@@ -184,7 +184,7 @@ func TestReadsOfThePastFallBackToLeaders(t *testing.T) {
 				}
 			}
 		}
-		f := newFixtureOn(t, workers, func(c *Config) { c.startPatience = time.Hour })
+		f := newFixtureOn(t, workers, func(c *Config) { c.startTimeout = time.Hour })
 		f.planByWorker([]catalog.NodeID{1, 2}, []catalog.NodeID{3, 2})
 		var refused atomic.Int32
 		f.Workers[lacking-1].OnGet = func(catalog.TabletID, string) (int, error) {
@@ -379,7 +379,7 @@ func TestRowsAreNotSentTwiceAfterASplit(t *testing.T) {
 		t.Run(fmt.Sprint("late ", late), func(t *testing.T) {
 			f := newFixture(t, 2, func(cfg *Config) {
 				if !late { // the rows wait until the split is known, however long that takes
-					cfg.startPatience = time.Hour
+					cfg.startTimeout = time.Hour
 				}
 			})
 			begun := make(chan struct{})

@@ -136,7 +136,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Cluster: g.cluster, Ledger: g.ledger, Registry: g.queries, Planner: cfg.planning(), Logger: log,
 		SystemTables: func(snap *cluster.Snapshot, tx *txn.Transaction) exec.TableReader { return systemTables{g, snap, tx} },
 		Budget:       g.budget, QueryMemory: cfg.QueryMemory, SpillDir: cfg.SpillDir, Files: cfg.Files,
-		StartTimeout: cfg.StartTimeout, FragmentLease: cfg.FragmentLease, FirstRowsWait: cfg.startPatience,
+		StartTimeout: cfg.StartTimeout, FragmentLease: cfg.FragmentLease, FirstRowsWait: cfg.startTimeout,
 		DirectLife: cfg.DirectLife, ClosedWorkers: cfg.ClosedWorkers,
 		AdmissionWait: m.admission, Background: &g.background,
 	})

@@ -82,7 +82,7 @@ func TestFaultsNeverChangeKeyedJoins(t *testing.T) {
 				})
 			}
 		}
-		check(heardFaults(), true, patient)
+		check(heardFaults(), true, longKeyWait)
 		check(unheardFaults(), false, func(cfg *worker.Config) { cfg.JoinKeyWait = 200 * time.Millisecond })
 	})
 }
@@ -94,7 +94,7 @@ func TestFaultsNeverChangeKeyedJoins(t *testing.T) {
 func TestFaultsOfCancels(t *testing.T) {
 	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
-		c := newClusterOn(t, over, true, 1, patient)
+		c := newClusterOn(t, over, true, 1, longKeyWait)
 		n := c.nodes[0]
 		table := c.createTable("t", nil, 0)
 		n.mustWrite(table, 0, "a", 0, 1000)
@@ -110,7 +110,7 @@ func TestFaultsOfCancels(t *testing.T) {
 					return actionOf(flightproto.ActionCancel, method, request) != nil
 				}
 				err = cancelSpoiled(t, n, p.id, &f)
-				lost := f.Kind == faultproxy.Drop && !heard // which only the caller's patience ends
+				lost := f.Kind == faultproxy.Drop && !heard // which only the caller's timeout ends
 				switch {
 				case heard && (f.Kind == faultproxy.Delay || f.Place == faultproxy.Request):
 					if err != nil {

@@ -14,7 +14,7 @@ import (
 	"skein/planner"
 )
 
-// ticketWaitShare divides a producer's patience. The result is how long a consumer's ticket waits for the keys.
+// ticketWaitShare divides a producer's timeout. The result is how long a consumer's ticket waits for the keys.
 const ticketWaitShare = 4
 
 // awaitedLocal is a localExchange whose producer waits for keys.
@@ -29,7 +29,7 @@ func (e awaitedLocal) Announce(_ context.Context, keys []exec.KeySet) {
 
 // awaitedStream is an exchange from elsewhere whose producer waits for keys. The stream opens
 // when the keys are known, so that the ticket can carry them. After a short wait it opens without
-// them, because only a claimed exchange keeps its producer's lease and starts its patience.
+// them, because only a claimed exchange keeps its producer's lease and starts its timeout.
 type awaitedStream struct {
 	service  *fragmentService
 	query    *query

@@ -349,14 +349,14 @@ func checkTopKFault(t *testing.T, c *cluster, q *topK, f faultCase, k int) {
 	at := c.nodes[0]
 	before := at.proxy.Fired()
 	at.proxy.Arm(&f.fault)
-	patience := 20 * time.Second
+	timeout := 20 * time.Second
 	// Where a whole portion is lost on a stream that goes on, both ends wait for the
 	// other one, and the caller's time is what ends it.
 	lost := f.fault.Kind == faultproxy.Drop && f.fault.Place == faultproxy.Response && f.fault.Message > 0
 	if lost {
-		patience = 2 * time.Second
+		timeout = 2 * time.Second
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	ids, err := q.answer(ctx, t)
 	// Streams that are left early may end before their fault.

@@ -79,7 +79,7 @@ func (g *keyGate) hear(output int) {
 	}
 }
 
-// These multiply a producer's patience.
+// These multiply a producer's timeout.
 const (
 	// firstKeysFactor bounds the wait for the first consumer. No consumer reads before it has sent
 	// its keys, so that wait delays nobody unless the message was lost.
@@ -89,8 +89,8 @@ const (
 )
 
 // wait returns what all consumers look for together, or nil for any row if one stays silent. After
-// the first consumer, the others get as long again, and at least patience.
-func (g *keyGate) wait(ctx context.Context, patience time.Duration) *exec.KeyUnion {
+// the first consumer, the others get as long again, and at least timeout.
+func (g *keyGate) wait(ctx context.Context, timeout time.Duration) *exec.KeyUnion {
 	await := func(heard <-chan struct{}, limit time.Duration) bool {
 		select {
 		case <-heard:
@@ -100,8 +100,8 @@ func (g *keyGate) wait(ctx context.Context, patience time.Duration) *exec.KeyUni
 		}
 		return false
 	}
-	if began := time.Now(); await(g.first, firstKeysFactor*patience) {
-		await(g.all, max(patience, time.Since(began)))
+	if began := time.Now(); await(g.first, firstKeysFactor*timeout) {
+		await(g.all, max(timeout, time.Since(began)))
 	}
 	g.mu.Lock()
 	defer g.unlock()

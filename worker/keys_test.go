@@ -19,9 +19,9 @@ import (
 	"skein/worker"
 )
 
-// patient lets producers wait for keys for longer than any test takes: what does not
+// longKeyWait lets producers wait for keys for longer than any test takes: what does not
 // come to its end waits for somebody who will say nothing.
-func patient(cfg *worker.Config) { cfg.JoinKeyWait = time.Hour }
+func longKeyWait(cfg *worker.Config) { cfg.JoinKeyWait = time.Hour }
 
 // soon ends what waits like that.
 func soon(t *testing.T) context.Context {
@@ -118,8 +118,8 @@ func (j *keyedJoin) sent(t *testing.T, c *cluster) (rows, dropped uint64) {
 // onBothSidesOfTheGate runs a test on two workers that send keys in a call, and on two that put them into tickets.
 func onBothSidesOfTheGate(t *testing.T, test func(*testing.T, *cluster)) {
 	overNetworks(t, func(t *testing.T, over network) {
-		test(t, newClusterOn(t, over, false, 2, patient))
-		c := newClusterOn(t, over, false, 2, patient)
+		test(t, newClusterOn(t, over, false, 2, longKeyWait))
+		c := newClusterOn(t, over, false, 2, longKeyWait)
 		c.finalize()
 		test(t, c)
 	})
@@ -235,7 +235,7 @@ func TestProducersDoNotWaitForEver(t *testing.T) {
 // A consumer that leaves before it has told anything is not waited for.
 func TestProducersDoNotWaitForThoseWhoLeave(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, patient)
+	c := newCluster(t, 1, longKeyWait)
 	p, ends := awaited(c, t)
 	ctx := soon(t)
 	leaving, leave := context.WithCancel(ctx)
@@ -278,7 +278,7 @@ func TestProducersDoNotWaitForThoseWhoLeave(t *testing.T) {
 // A query that is cancelled while its producers wait is over at once.
 func TestWaitingProducersCanBeCancelled(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, patient)
+	c := newCluster(t, 1, longKeyWait)
 	p, ends := awaited(c, t)
 	s, err := p.fetch(t.Context(), ends[0])
 	if err != nil {
@@ -300,7 +300,7 @@ func TestWaitingProducersCanBeCancelled(t *testing.T) {
 // Two consumers look for the same keys. The second only offers them.
 func TestEqualKeysAreSentOnce(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, patient)
+	c := newCluster(t, 1, longKeyWait)
 	p, ends := awaited(c, t)
 	ctx, digest := soon(t), make([]byte, 32)
 	sets := []exec.KeySet{
@@ -334,7 +334,7 @@ func TestEqualKeysAreSentOnce(t *testing.T) {
 func TestSmallKeysGoWithTheTicket(t *testing.T) {
 	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
-		c := newClusterOn(t, over, true, 2, patient)
+		c := newClusterOn(t, over, true, 2, longKeyWait)
 		c.finalize()
 		large, few, many := c.createTable("large", nil, 0, 1), c.createTable("few", nil, 0), c.createTable("many", nil, 0)
 		c.nodes[0].mustWrite(large, 0, "a", 0, 1000)
@@ -358,7 +358,7 @@ func TestSmallKeysGoWithTheTicket(t *testing.T) {
 // A ticket with damaged keys claims nothing.
 func TestBadKeysInATicketAreRefused(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, patient)
+	c := newCluster(t, 1, longKeyWait)
 	p, ends := awaited(c, t)
 	first := func(x *planner.Exchange, keys []exec.KeySet) (*columnar.Batch, error) {
 		ticket := p.ticket(x)
@@ -391,7 +391,7 @@ func TestBadKeysInATicketAreRefused(t *testing.T) {
 // Only the stream that leaves no exchange unclaimed spares the worker a cancel.
 func TestTrailerTellsThatAllIsClaimed(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, patient)
+	c := newCluster(t, 1, longKeyWait)
 	table, p := c.createTable("t", nil, 0), newPlan()
 	c.nodes[0].mustWrite(table, 0, "a", 0, 10)
 	var ends []*planner.Exchange

@@ -67,7 +67,7 @@ func (s *writeService) peers(id catalog.TabletID) (steps []stepFunc) {
 
 // latestMetadata returns metadata with everything that the meta group had committed at the call.
 func (s *writeService) latestMetadata(ctx context.Context) (*metastore.MetaSnapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	if _, err := s.node.DoMeta(ctx, metastore.CallVersion, []byte("{}")); err != nil {
 		return nil, err

@@ -159,7 +159,7 @@ func (r releaser) ask(ctx context.Context, id catalog.TabletID, upTo uint64, lat
 			return nil, err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	response, err := r.service.send(ctx, &pb.TransactRequest{
 		Step: pb.TransactRequest_IN_DOUBT, TransactionId: releaseSubject, TabletId: uint64(id), CommitTimestamp: upTo,
@@ -168,7 +168,7 @@ func (r releaser) ask(ctx context.Context, id catalog.TabletID, upTo uint64, lat
 }
 
 func (r releaser) release(ctx context.Context, primary catalog.TabletID, txns []string) error {
-	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	if primary != catalog.MetaGroupID {
 		_, err := r.service.node.Propose(ctx, primary, storage.Release{Txns: txns})

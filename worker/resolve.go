@@ -84,8 +84,8 @@ type sighting struct {
 	progress uint64
 }
 
-// resolvePatience bounds one attempt to resolve one transaction.
-const resolvePatience = 10 * time.Second
+// resolveTimeout bounds one attempt to resolve one transaction.
+const resolveTimeout = 10 * time.Second
 
 func newResolver(s *writeService) *resolver {
 	return &resolver{service: s, seen: map[waiting]sighting{}, kept: map[string]time.Time{}}
@@ -171,7 +171,7 @@ func (r *resolver) idle(seen map[waiting]sighting, w waiting, progress uint64, n
 // attempt resolves a transaction if it can, and reports whether its coordinator
 // lives and is still at it.
 func (r *resolver) attempt(ctx context.Context, tablet catalog.TabletID, t storage.InDoubt) (lives bool) {
-	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	lives, err := r.resolve(ctx, tablet, t)
 	if err != nil && r.service.ctx.Err() == nil {
@@ -183,7 +183,7 @@ func (r *resolver) attempt(ctx context.Context, tablet catalog.TabletID, t stora
 // drop aborts a transaction whose rows were staged and forgotten, unless it has been
 // prepared this very moment and is the primary's to decide.
 func (r *resolver) drop(ctx context.Context, tablet catalog.TabletID, txn string) {
-	ctx, cancel := context.WithTimeout(ctx, resolvePatience)
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	result, err := r.service.node.Propose(ctx, tablet, storage.Resolve{Txn: txn, Now: r.service.node.Clock().Now()})
 	switch {
@@ -246,10 +246,10 @@ func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactRespo
 // waited for as long as their coordinators live.
 func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtError, retry func() error) error {
 	started, hope := time.Now(), time.Now()
-	patience := min(r.service.cfg.resolveAfter, r.service.cfg.readDoubtWait/4)
+	timeout := min(r.service.cfg.resolveAfter, r.service.cfg.readDoubtWait/4)
 	poll := newPoll(500*time.Microsecond, 50*time.Millisecond)
 	for time.Since(hope) < r.service.cfg.readDoubtWait && poll.wait(ctx) {
-		if time.Since(started) >= patience {
+		if time.Since(started) >= timeout {
 			for _, t := range doubt.Txns {
 				if r.attempt(ctx, doubt.Tablet, t) {
 					hope = time.Now()

@@ -15,8 +15,8 @@ import (
 
 // This file has the calls by which the replicas of a tablet share its scan for one query.
 
-// pinPatience is how long a worker waits for its replica, before it leaves rows to their scan.
-const pinPatience = time.Second
+// pinTimeout is how long a worker waits for its replica, before it leaves rows to their scan.
+const pinTimeout = time.Second
 
 // steal answers skein.steal. A scan that has not been opened, or whose query has ended, gives nothing.
 func (s *fragmentService) steal(ctx context.Context, request *pb.StealRequest) (*pb.StealResponse, error) {
@@ -62,7 +62,7 @@ func (s *scanStore) Pin(ctx context.Context, ids []catalog.TabletID) []catalog.T
 		return nil
 	}
 	s.service.requestBarriers(s.query, hosted)
-	ctx, cancel := context.WithTimeout(ctx, pinPatience)
+	ctx, cancel := context.WithTimeout(ctx, pinTimeout)
 	defer cancel()
 	// A scan that is open outlasts an ALTER TABLE or a move, so these rows stay with theirs.
 	return slices.DeleteFunc(s.service.pinAll(ctx, s.query, hosted), func(id catalog.TabletID) bool {

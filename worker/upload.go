@@ -271,7 +271,7 @@ func (u *upload) fail(err error, parts []*uploadPart) error {
 	u.cancel(err)
 	began, errs := time.Now(), make([]error, len(parts))
 	_ = parallel.Each(len(parts), uploadParallelism, func(i int) error {
-		parts[i].touched = parts[i].touched && time.Since(began) < abortPatience
+		parts[i].touched = parts[i].touched && time.Since(began) < abortTimeout
 		errs[i] = parts[i].fail(err)
 		return nil
 	})

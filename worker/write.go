@@ -25,8 +25,8 @@ const (
 	smallSegmentBytes = 64 << 10
 	// builderBytes is about the memory of an empty columnar.Builder.
 	builderBytes = 256
-	// abortPatience bounds the abort of a write that failed.
-	abortPatience = 10 * time.Second
+	// abortTimeout bounds the abort of a write that failed.
+	abortTimeout = 10 * time.Second
 )
 
 // write is the rows of a transaction on their way into one tablet. Rows are gathered into
@@ -365,7 +365,7 @@ func (w *write) fail(err error) error {
 // tablet is asked for the outcome, which ends only what is not prepared for another's
 // decision.
 func (w *write) abort() {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.parent), abortPatience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.parent), abortTimeout)
 	defer cancel()
 	txn := w.header.GetTransactionId()
 	_, err := w.replicate(ctx, storage.Resolve{Txn: txn, Now: max(w.service.node.Clock().Now(), w.header.GetSince())})

@@ -48,8 +48,8 @@ func newEmbedded() *cobra.Command {
 	return cmd
 }
 
-// causePatience is how long a command that has lost its embedded server waits to learn why.
-const causePatience = 5 * time.Second
+// causeTimeout is how long a command that has lost its embedded server waits to learn why.
+const causeTimeout = 5 * time.Second
 
 // addData adds the flag --data to a command that has its RunE and the flags of addAddr. With that flag,
 // the command runs with addr set to the directory's embedded server.
@@ -98,7 +98,7 @@ func whileLeased(cmd *cobra.Command, lease *embedded.Lease, run func() error) er
 	if _, lost := errors.AsType[*client.UnreachableError](err); lost {
 		select {
 		case <-lease.Ended():
-		case <-time.After(causePatience):
+		case <-time.After(causeTimeout):
 		}
 	}
 	select {

@@ -150,7 +150,7 @@ func (c *cluster) shrinksTo(workers int, change func()) {
 		equal(c.t, "the nodes after the hook", rows, []string{fmt.Sprint(workers)})
 		return nil
 	})
-	c.api.run("kubectl", "wait", "--for=delete", fmt.Sprint("pod/skein-worker-", workers), fmt.Sprint("--timeout=", patience))
+	c.api.run("kubectl", "wait", "--for=delete", fmt.Sprint("pod/skein-worker-", workers), fmt.Sprint("--timeout=", timeout))
 	c.settled(workers)
 }
 

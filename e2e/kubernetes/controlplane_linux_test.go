@@ -38,8 +38,8 @@ const (
 const (
 	namespace   = "data"
 	inNamespace = "/api/v1/namespaces/" + namespace
-	// patience bounds each wait for the cluster.
-	patience = 4 * time.Minute
+	// timeout bounds each wait for the cluster.
+	timeout = 4 * time.Minute
 )
 
 // controllers are those that need no kubelet.
@@ -96,7 +96,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 
 func await(t *testing.T, what string, f func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	pace := time.NewTicker(300 * time.Millisecond)
 	defer pace.Stop()

@@ -73,7 +73,7 @@ func imageOf(t *testing.T, binary string) string {
 }
 
 var (
-	waitFlags    = []string{"--wait", fmt.Sprint("--timeout=", patience)}
+	waitFlags    = []string{"--wait", fmt.Sprint("--timeout=", timeout)}
 	installFlags = []string{"install", "skein", chart, "--set=image.tag=current,backup.claim=backups,backup.suspend=true,gateway.console=true"}
 	upgradeFlags = []string{"upgrade", "skein", chart, "--reuse-values"}
 )

@@ -8,8 +8,8 @@ import (
 	"skein/e2e/internal/harness"
 )
 
-// patient is far above the two seconds that the mirror may cost. The tests would keep a lock for ever.
-const patient = "SET lock_timeout = '20s'"
+// setLockTimeout is far above the two seconds that the mirror may cost. The tests would keep a lock for ever.
+const setLockTimeout = "SET lock_timeout = '20s'"
 
 // bigTable exceeds the buffers of the sockets.
 const (
@@ -29,7 +29,7 @@ func TestNoDeadlockWithMigrations(t *testing.T) {
 		t.Run(order[0], func(t *testing.T) {
 			p := startPair(t, oneTable, otherTable)
 			app := p.session()
-			app(patient)
+			app(setLockTimeout)
 			// The mirror starts between the two statements of each migration.
 			for i, flags := range [][]string{nil, nil, {"--recopy"}} {
 				app(fmt.Sprintf("ALTER TABLE t ADD u%d uuid DEFAULT gen_random_uuid()", i))
@@ -76,7 +76,7 @@ func TestNoWaitsDuringACopy(t *testing.T) {
 				p.follower = m
 				victim := map[string]*harness.Process{"skein": p.server.Process, "mirror": m}[paused]
 				halfway(func() { signal(t, victim, syscall.SIGSTOP) })
-				p.sql(patient, c.statement, "ALTER TABLE other ADD note text", "UPDATE big SET n = 7 WHERE id = 1")
+				p.sql(setLockTimeout, c.statement, "ALTER TABLE other ADD note text", "UPDATE big SET n = 7 WHERE id = 1")
 				signal(t, victim, syscall.SIGCONT)
 				p.settle("public")
 				p.sameRows(bigDigest, bigDigest)

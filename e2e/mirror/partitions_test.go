@@ -191,7 +191,7 @@ func TestPartialCopiesUnderKills(t *testing.T) {
 		return fmt.Sprintf("UPDATE events SET n = n + 1, day = (day + 3) %% 10 WHERE id = %d; UPDATE events SET n = n - 1 WHERE id = %d", n*37%1000+1, n*91%1000+1)
 	})
 	for day := 3; day < 9; day++ {
-		p.sql(patient, attachDay(day))
+		p.sql(setLockTimeout, attachDay(day))
 		// The kill comes before the copy, during it, or after its commit.
 		m.AwaitLog([]string{"of some partitions", "partitions of", "copied "}[day%3])
 		m.Kill()

@@ -110,7 +110,7 @@ func (p *postgres) migrate(m migration, step int, random *rand.Rand) bool {
 	first, second, _ := strings.Cut(candidates[random.IntN(len(candidates))], " ")
 	text := strings.NewReplacer("$1", first, "$2", second, "#", fmt.Sprint(step)).Replace(m.text)
 	p.t.Log(text)
-	p.sql(patient, text)
+	p.sql(setLockTimeout, text)
 	return true
 }
 

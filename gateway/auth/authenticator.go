@@ -437,7 +437,7 @@ func (a *Authenticator) Token(ctx context.Context, token string) (_ Identity, _ 
 	meta, now := a.cfg.Directory.Metadata(), a.cfg.Now()
 	u, ok := meta.User(opened.user)
 	if u.Credential < opened.credential && meta.Version < opened.credential { // Another gateway has just created or linked the user.
-		ctx, cancel := context.WithTimeout(ctx, renewalPatience)
+		ctx, cancel := context.WithTimeout(ctx, renewalTimeout)
 		defer cancel()
 		a.renewMetadata(ctx)
 		meta = a.cfg.Directory.Metadata()

@@ -24,8 +24,8 @@ const (
 	freeFailures = 3
 	firstDelay   = 200 * time.Millisecond
 	longestDelay = 30 * time.Second
-	// patience is how long a login waits for its turn before it is refused.
-	patience = 2 * time.Second
+	// timeout is how long a login waits for its turn before it is refused.
+	timeout = 2 * time.Second
 	// watchedPairs bounds the users and hosts whose failures are remembered.
 	watchedPairs = 10_000
 )
@@ -130,7 +130,7 @@ func (g *gate) reserve(a attempt) (time.Duration, error) {
 		g.failures.Add(a, f)
 	}
 	wait := f.until.Sub(now)
-	if wait > patience {
+	if wait > timeout {
 		return 0, sqlstate.New(sqlstate.TooManyRequests, "user %.64q has failed to log in %d times from here", a.user, f.count).
 			WithHint("Retry in %s.", wait.Round(time.Second))
 	}

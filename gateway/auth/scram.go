@@ -23,8 +23,8 @@ const (
 	ScramSHA256Plus = ScramSHA256 + "-PLUS"
 )
 
-// renewalPatience bounds how long the start of a SCRAM login waits for newer metadata.
-const renewalPatience = time.Second
+// renewalTimeout bounds how long the start of a SCRAM login waits for newer metadata.
+const renewalTimeout = time.Second
 
 // Scram is the server's side of one login by SCRAM-SHA-256 (RFC 5802 and 7677). A user who does not exist,
 // or has no verifier, goes through the same steps, and fails like one with a wrong password.
@@ -45,7 +45,7 @@ type Scram struct {
 // data of the connection, or nil if it has none.
 func (a *Authenticator) BeginScram(ctx context.Context, user, host string, binding []byte) (*Scram, error) {
 	// The salt is sent before the password is tried, so the metadata cannot be renewed after a failure.
-	renewing, cancel := context.WithTimeout(ctx, renewalPatience)
+	renewing, cancel := context.WithTimeout(ctx, renewalTimeout)
 	defer cancel()
 	a.renewMetadata(renewing)
 	meta := a.cfg.Directory.Metadata()

@@ -25,8 +25,8 @@ type SignOn struct {
 	Record func(context.Context, metastore.SignOn) (*metastore.LinkChange, error)
 }
 
-// recordPatience bounds the wait for the meta group of a login that would change nothing.
-const recordPatience = 2 * time.Second
+// recordTimeout bounds the wait for the meta group of a login that would change nothing.
+const recordTimeout = 2 * time.Second
 
 // signedOn is the outcome of a login with a provider's token that was verified.
 type signedOn struct {
@@ -180,7 +180,7 @@ func (a *Authenticator) record(ctx context.Context, s *signedOn, name string) er
 	settled := isSettled(meta, s.name, &s.account.Link)
 	if settled {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, recordPatience)
+		ctx, cancel = context.WithTimeout(ctx, recordTimeout)
 		defer cancel()
 	}
 	change, err := a.cfg.SignOn.Record(ctx, metastore.SignOn{Name: s.name, Token: s.account.Link, Create: a.cfg.SignOn.Provider.CreateUsers && !linked})

@@ -28,8 +28,8 @@ type MirrorTable struct {
 // MirrorFollowing is the State of a table that takes its mirror's stream.
 const MirrorFollowing = "following"
 
-// mirrorPatience is the lag above which such a table is behind.
-const mirrorPatience = 30 * time.Second
+// mirrorTimeout is the lag above which such a table is behind.
+const mirrorTimeout = 30 * time.Second
 
 var mirrorsTable = define("mirrors", fillMirrors, append(texts("mirror table_schema table_name source state position"),
 	moment("current_as_of"), catalog.Column{Name: "lag_seconds", Type: arrow.PrimitiveTypes.Float64, Nullable: true}, text("detail"))...)
@@ -46,7 +46,7 @@ func fillMirrors(s *State, r *rows) {
 		if !t.Current.IsZero() {
 			lag := max(now.Sub(t.Current), 0)
 			current, seconds = t.Current, float64(lag.Milliseconds())/1000
-			if t.State == MirrorFollowing && lag > mirrorPatience {
+			if t.State == MirrorFollowing && lag > mirrorTimeout {
 				t.State = "behind"
 			}
 		}

@@ -87,8 +87,8 @@ type Result struct {
 	ctx      context.Context
 }
 
-// closePatience is how long a server may take to forget a statement that was run.
-const closePatience = 5 * time.Second
+// closeTimeout is how long a server may take to forget a statement that was run.
+const closeTimeout = 5 * time.Second
 
 // Run executes one statement, whatever its kind. Rows are read as Next is
 // called; cancelling ctx ends the statement on the server.
@@ -109,7 +109,7 @@ func (c *Client) run(ctx context.Context, statement string) (*Result, error) {
 		return nil, err
 	}
 	defer func() {
-		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closePatience)
+		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 		defer cancel()
 		_ = prepared.Close(closing) // the server forgets handles by itself
 	}()

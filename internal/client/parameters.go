@@ -43,7 +43,7 @@ func (c *Client) bound(ctx context.Context, statement string, parameters arrow.R
 		return c.explain(err)
 	}
 	defer func() {
-		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closePatience)
+		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 		defer cancel()
 		_ = prepared.Close(closing) // the server forgets handles by itself
 	}()

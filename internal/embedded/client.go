@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// leasePatience bounds the attempts to get a lease from servers that stop, and leasePause is between two.
-	leasePatience = time.Minute
-	leasePause    = 10 * time.Millisecond
+	// leaseTimeout bounds the attempts to get a lease from servers that stop, and leasePause is between two.
+	leaseTimeout = time.Minute
+	leasePause   = 10 * time.Millisecond
 )
 
 // Lease keeps a server running. It is safe for concurrent use.
@@ -46,7 +46,7 @@ func Open(ctx context.Context, binary, data string) (*Lease, error) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		if time.Since(began) > leasePatience {
+		if time.Since(began) > leaseTimeout {
 			return nil, sqlstate.New(sqlstate.CannotConnectNow, "the server of %s takes no connection: %w", data, err)
 		}
 	}

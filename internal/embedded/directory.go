@@ -26,9 +26,9 @@ const (
 const (
 	// claimPause is the time between two looks at a directory whose server starts or stops.
 	claimPause = 5 * time.Millisecond
-	// claimPatience bounds the wait for such a server, and socketPatience that for a missing socket.
-	claimPatience  = 5 * time.Minute
-	socketPatience = 5 * checkEvery
+	// claimTimeout bounds the wait for such a server, and socketTimeout that for a missing socket.
+	claimTimeout  = 5 * time.Minute
+	socketTimeout = 5 * checkEvery
 )
 
 // ignored are the entries that a directory may have and still count as empty.
@@ -99,12 +99,12 @@ func claim(ctx context.Context, path, version string) (_ *directory, lease strin
 			reachable = time.Now()
 		} else if err := checkSocket(other.Lease); err == nil {
 			return nil, other.Lease, other.checkVersion(path, version)
-		} else if !errors.Is(err, fs.ErrNotExist) || time.Since(reachable) > socketPatience {
+		} else if !errors.Is(err, fs.ErrNotExist) || time.Since(reachable) > socketTimeout {
 			return nil, "", sqlstate.New(sqlstate.ObjectInUse, "the database %s is open in process %d, whose socket cannot be used: %w", path, other.PID, err).
 				WithHint("That process belongs to another user, container or machine. Close its connections, or share the database with skein dev.")
 		}
-		if time.Since(began) > claimPatience {
-			return nil, "", sqlstate.New(sqlstate.ObjectInUse, "the server of the database %s has been starting or stopping for %s", path, claimPatience).
+		if time.Since(began) > claimTimeout {
+			return nil, "", sqlstate.New(sqlstate.ObjectInUse, "the server of the database %s has been starting or stopping for %s", path, claimTimeout).
 				WithHint("See %s.", filepath.Join(path, logFile))
 		}
 		if !sleep(ctx, claimPause) {

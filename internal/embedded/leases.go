@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// firstLeasePatience is how long a server waits for its first client.
-	firstLeasePatience = 10 * time.Second
+	// firstLeaseTimeout is how long a server waits for its first client.
+	firstLeaseTimeout = 10 * time.Second
 	// checkEvery is how often a server looks for its directory and its sockets.
 	checkEvery = time.Second
 	// acceptPause follows a failure to accept a client, as for lack of descriptors.
@@ -57,7 +57,7 @@ func (s *Server) Serve(ctx context.Context, log *slog.Logger, handle Handler) (e
 	arrived, left := make(chan net.Conn), make(chan *lease)
 	s.tasks.Go(func() { s.accept(log, arrived) })
 	changed := s.watch(log)
-	first, ticker := time.After(firstLeasePatience), time.NewTicker(checkEvery)
+	first, ticker := time.After(firstLeaseTimeout), time.NewTicker(checkEvery)
 	defer ticker.Stop()
 	for {
 		var conn net.Conn

@@ -11,8 +11,8 @@ import (
 
 const (
 	pace = 50 * time.Millisecond
-	// patience bounds the wait for a marker.
-	patience = 10 * time.Minute
+	// markerTimeout bounds the wait for a marker.
+	markerTimeout = 10 * time.Minute
 )
 
 // mirror is a running `skein mirror`, which also has the table marker. The lag of a marker runs
@@ -96,7 +96,7 @@ func (m *mirror) observe(ctx context.Context) error {
 
 // catchUp writes a marker, and waits for it.
 func (m *mirror) catchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
 	defer cancel()
 	if err := m.mark(ctx); err != nil {
 		return err

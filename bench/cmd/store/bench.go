@@ -232,8 +232,8 @@ func (b *bench) ingest(ctx context.Context, client *skeinproc.Client, with strin
 	return nil
 }
 
-// diskPatience bounds the wait for background work to give space back.
-const diskPatience = 90 * time.Second
+// diskTimeout bounds the wait for background work to give space back.
+const diskTimeout = 90 * time.Second
 
 // disk waits until the data directory has stopped shrinking and reports it.
 func (b *bench) disk(ctx context.Context, server *skeinproc.Process, d *duckFigures) error {
@@ -245,7 +245,7 @@ func (b *bench) disk(ctx context.Context, server *skeinproc.Process, d *duckFigu
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	began, shrunk := time.Now(), time.Now()
-	for time.Since(shrunk) < diskPatience/4 && time.Since(began) < diskPatience {
+	for time.Since(shrunk) < diskTimeout/4 && time.Since(began) < diskTimeout {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

@@ -136,7 +136,7 @@ func reshapedLately(s *metastore.MetaSnapshot, id catalog.TabletID, match func(*
 // suggest begins a split or else a merge of tablets of a table, if one is due.
 // mayMerge takes the ordinals of two tablets.
 func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot, t *catalog.Table, mayMerge func(lower, upper int) bool) error {
-	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
 	large := uint64(snapshot.SettingInt(metastore.SettingSplitBytes))
 	for i := range t.Tablets {

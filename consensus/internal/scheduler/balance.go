@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// balancePatience bounds each step of a round.
-	balancePatience = 5 * time.Second
+	// balanceTimeout bounds each step of a round.
+	balanceTimeout = 5 * time.Second
 	// loadSpan is about how long a tablet's use is averaged over.
 	loadSpan = time.Minute
 	// movesPerNode is how many replicas go to one node at once.
@@ -175,7 +175,7 @@ func (b *balancer) report(ctx context.Context) error {
 	if slices.Equal(list, b.Meta.Local().Reports[b.NodeID]) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, balancePatience)
+	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
 	_, err := b.Meta.Submit(ctx, metastore.ReportTablets{Node: b.NodeID, Tablets: list})
 	return err
@@ -332,7 +332,7 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *metastore.MetaSnap
 	if len(until) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, balancePatience)
+	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
 	_, err := b.Meta.Submit(ctx, metastore.EndHistory{RequestID: uuid.NewString(), Until: until})
 	b.Logger.Warn("ending the history of dropped tables or of queries that cannot leave a draining node", "tables", len(until), "error", err)
@@ -388,7 +388,7 @@ func describeTablet(snapshot *metastore.MetaSnapshot, tablet *catalog.Tablet, re
 
 // move starts a move.
 func (b *balancer) move(ctx context.Context, m placement.Move) {
-	ctx, cancel := context.WithTimeout(ctx, balancePatience)
+	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
 	var err error
 	if id, now := uuid.NewString(), time.Now().UnixMilli(); m.Reason == placement.Resize {
@@ -420,7 +420,7 @@ func (b *balancer) giveUp(ctx context.Context, snapshot *metastore.MetaSnapshot)
 		default:
 			continue
 		}
-		trying, cancel := context.WithTimeout(ctx, balancePatience)
+		trying, cancel := context.WithTimeout(ctx, balanceTimeout)
 		_, err := b.Meta.Submit(trying, metastore.AbortMove{RequestID: uuid.NewString(), Tablet: m.Tablet, Cause: why, AtUnixMS: time.Now().UnixMilli()})
 		cancel()
 		if err != nil && sqlstate.CodeOf(err) != sqlstate.ObjectNotInState && ctx.Err() == nil {

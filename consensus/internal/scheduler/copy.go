@@ -82,7 +82,7 @@ func (d *reshape) catchUp(ctx context.Context) error {
 // open opens sources that an earlier epoch has sealed, which at once keeps that
 // from sealing again and lets writers go on, and then waits for the targets.
 func (d *reshape) open(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
 	for i := range d.detail.Sources {
 		id := d.detail.Sources[i].ID
@@ -178,7 +178,7 @@ func (d *reshape) stage(ctx context.Context, target catalog.TabletID, txn string
 }
 
 func (d *reshape) propose(ctx context.Context, target catalog.TabletID, command storage.Command, want storage.Outcome) error {
-	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
 	result, err := d.Host.Propose(ctx, target, command)
 	switch {
@@ -197,7 +197,7 @@ func (d *reshape) advance(ctx context.Context, phase, note string) error {
 	if d.job.Phase == phase && d.job.Note == note {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
 	reply, err := d.Meta.Submit(ctx, metastore.AdvanceJob{
 		RequestID: uuid.NewString(), ID: d.job.ID, Epoch: d.job.Epoch, From: d.job.Phase, To: phase, Note: note, AtUnixMS: time.Now().UnixMilli(),

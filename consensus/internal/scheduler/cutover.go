@@ -20,7 +20,7 @@ import (
 // again then.
 func (d *reshape) takeOver(ctx context.Context) (job metastore.Job, done bool, err error) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
 	sealed, err := d.seal(ctx)
 	if err == nil && sealed != 0 {
@@ -70,7 +70,7 @@ func (d *reshape) seal(ctx context.Context) (sealed uint64, err error) {
 			return 0, fmt.Errorf("sealing tablet %d: %w", id, err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, drainPatience)
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
 	for {
 		busy := false
@@ -117,7 +117,7 @@ func (d *reshape) publish(ctx context.Context, sealed uint64, began time.Time) (
 // if there is none, and false if it does not get to know: as long as that is so
 // nobody may write to the sources.
 func (d *reshape) wasPublished(ctx context.Context) (published *metastore.Job, known bool) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reshapePatience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reshapeTimeout)
 	defer cancel()
 	// With a claim that succeeds this epoch is over; one that is refused tells that
 	// it was over, or the job.

@@ -65,7 +65,7 @@ func (r *reshaper) even(ctx context.Context, snapshot *metastore.MetaSnapshot, s
 	}) {
 		return false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
 	cuts := s.cuts(snapshot)
 	for i := range t.Tablets {

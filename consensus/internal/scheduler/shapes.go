@@ -39,9 +39,9 @@ type shape struct {
 
 // observer follows the reports over time. It is for one goroutine.
 type observer struct {
-	patience time.Duration // in which every node reports
-	reports  map[catalog.TabletID]metastore.TabletReport
-	trends   map[catalog.TableID]trend
+	timeout time.Duration // in which every node reports
+	reports map[catalog.TabletID]metastore.TabletReport
+	trends  map[catalog.TableID]trend
 }
 
 // trend is since when a table has had about so many rows.
@@ -51,7 +51,7 @@ type trend struct {
 	skewed bool // when it was last steady
 }
 
-func newObserver(cfg Config) *observer { return &observer{patience: cfg.BalanceEvery * 8 / 5} }
+func newObserver(cfg Config) *observer { return &observer{timeout: cfg.BalanceEvery * 8 / 5} }
 
 // observe returns the shapes of the visible and hidden tables, except those that are one small tablet.
 // It returns none while the gate compat.ColocationGroups is closed.
@@ -97,7 +97,7 @@ func (o *observer) observe(snapshot *metastore.MetaSnapshot, gone map[catalog.No
 		if !seen || !same && complete && !metastore.HasSplitOrMerge(snapshot, t.ID) { // whose targets report while they are filled
 			last.rows, last.since = s.size.Rows, now
 		}
-		s.steady = len(t.Tablets) == 1 || same && now.Sub(last.since) >= o.patience
+		s.steady = len(t.Tablets) == 1 || same && now.Sub(last.since) >= o.timeout
 		s.skewed = last.skewed
 		shapes, trends[t.ID] = append(shapes, s), last
 	}

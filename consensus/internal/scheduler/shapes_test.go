@@ -21,7 +21,7 @@ type reported struct {
 }
 
 func newReported(workers int) *reported {
-	c := &reported{observer: observer{patience: time.Second}}
+	c := &reported{observer: observer{timeout: time.Second}}
 	c.Compatibility, c.Reports = compat.Cluster{Active: compat.Version}, map[catalog.NodeID][]metastore.TabletReport{}
 	for id := range workers {
 		c.Nodes = append(c.Nodes, metastore.NodeInfo{ID: catalog.NodeID(id + 1)})
@@ -44,9 +44,9 @@ func (c *reported) add(rows int64, bounds ...uint32) *catalog.Table {
 	return t
 }
 
-// later observes after the patience has passed.
+// later observes after the timeout has passed.
 func (c *reported) later() []*shape {
-	c.now = c.now.Add(c.observer.patience)
+	c.now = c.now.Add(c.observer.timeout)
 	return c.observer.observe(&c.MetaSnapshot, nil, c.now)
 }
 

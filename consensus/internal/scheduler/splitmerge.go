@@ -23,11 +23,11 @@ const (
 	reshapeEvery = time.Second
 	// reshapeEpochs is how often a job is begun before it is given up.
 	reshapeEpochs = 12
-	// reshapePatience bounds each step of a job.
-	reshapePatience = 20 * time.Second
-	// drainPatience is for how long a sealed tablet waits for the transactions that
+	// reshapeTimeout bounds each step of a job.
+	reshapeTimeout = 20 * time.Second
+	// drainTimeout is for how long a sealed tablet waits for the transactions that
 	// it knows. Writers wait as long, so it is short, and tried again later.
-	drainPatience = 120 * time.Millisecond
+	drainTimeout = 120 * time.Millisecond
 	// sealAhead is how far ahead of the clock a seal lies, so that readers go on
 	// while the targets take over.
 	sealAhead = 250 * time.Millisecond
@@ -188,7 +188,7 @@ func (r *reshaper) openForgotten(ctx context.Context, snapshot *metastore.MetaSn
 }
 
 func (r *reshaper) release(ctx context.Context, id catalog.TabletID, job, number uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
 	result, err := r.Host.Propose(ctx, id, storage.Seal{Job: job, Number: number, Release: true})
 	if err == nil && result.Err != nil {

@@ -33,7 +33,7 @@ func splitParts(p metastore.SpreadPolicy, t *catalog.Table, tablet, total metast
 // too much of its table. It reports whether it tried one. It is the form of even
 // while the gate compat.ColocationGroups is closed.
 func (r *reshaper) spread(ctx context.Context, snapshot *metastore.MetaSnapshot, t *catalog.Table, policy metastore.SpreadPolicy, total metastore.Size) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, reshapePatience)
+	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
 	for i := range t.Tablets {
 		tablet := &t.Tablets[i]

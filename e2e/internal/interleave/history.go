@@ -20,8 +20,8 @@ const (
 const (
 	// wakeTime is the time that a statement gets to notice that its lock is free.
 	wakeTime = 25 * time.Millisecond
-	// stepPatience is the time after which the next step is sent, although a statement neither ends nor shows as waiting.
-	stepPatience = time.Second
+	// stepTimeout is the time after which the next step is sent, although a statement neither ends nor shows as waiting.
+	stepTimeout = time.Second
 )
 
 func (c *call) isVictim() bool { return c.code == deadlockDetected || c.code == serializationFailure }
@@ -115,7 +115,7 @@ func openBlock(r *run, session int) (calls []*call) {
 // comeToRest lets the statements run until those that are left wait.
 func comeToRest(r *run) error {
 	for seen := len(r.ended) - 1; seen < len(r.ended); {
-		if err := r.settle(stepPatience); err != nil && !errors.Is(err, errStuck) {
+		if err := r.settle(stepTimeout); err != nil && !errors.Is(err, errStuck) {
 			return err
 		}
 		if seen = len(r.ended); len(r.busy()) == 0 || r.db.postgres || !mayHaveFreedLocks(r) {

@@ -97,8 +97,8 @@ func (r *run) busy() (sessions []int) {
 }
 
 // receive takes the next answer, and reports whether one has come in time.
-func (r *run) receive(patience time.Duration) (bool, error) {
-	timer := time.NewTimer(patience)
+func (r *run) receive(timeout time.Duration) (bool, error) {
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case a := <-r.answers:
@@ -121,8 +121,8 @@ func (r *run) awaitAnswer() error {
 	return errStuck
 }
 
-// settle returns when each statement has ended or waits for a lock. It fails with errStuck after patience.
-func (r *run) settle(patience time.Duration) error {
+// settle returns when each statement has ended or waits for a lock. It fails with errStuck after timeout.
+func (r *run) settle(timeout time.Duration) error {
 	const firstPoll, lastPoll = 2 * time.Millisecond, 32 * time.Millisecond
 	for began, poll := time.Now(), firstPoll; len(r.busy()) > 0; poll = min(2*poll, lastPoll) {
 		if came, err := r.receive(poll); err != nil {
@@ -139,7 +139,7 @@ func (r *run) settle(patience time.Duration) error {
 			}
 			return nil
 		}
-		if time.Since(began) > patience {
+		if time.Since(began) > timeout {
 			return errStuck
 		}
 	}

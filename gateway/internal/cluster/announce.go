@@ -12,8 +12,8 @@ import (
 
 const (
 	announceEvery = metastore.GatewayLife / 8
-	// leavePatience bounds the last announcement. Without it, the gateway's record expires.
-	leavePatience = time.Second
+	// leaveTimeout bounds the last announcement. Without it, the gateway's record expires.
+	leaveTimeout = time.Second
 )
 
 // errUnannounced keeps a gateway from being ready before a finalization would know of it.
@@ -41,7 +41,7 @@ func (c *Client) announce(ctx context.Context) {
 		c.awaitNextAnnouncement(ctx, request.Gateway.Compatibility)
 	}
 	if request.Stops = true; c.announced.Load() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leavePatience)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 		defer cancel()
 		if err := c.announceOnce(ctx, &request); err != nil {
 			c.log.Info("the record of this gateway is left to expire", "err", err)

@@ -105,7 +105,7 @@ func New(cfg Config) *Client {
 		hungAfter: max(cfg.HungAfter, flightproto.HungAfter), log: c.log, tasks: &c.running, afterRound: c.checkVersions,
 		kick: make(chan struct{}, 1), reports: reports{latest: map[catalog.NodeID]*tracked{}},
 	}
-	cfg.Pool.WithPatience(c.Monitor.patience)
+	cfg.Pool.WithHungTimeout(c.Monitor.timeout)
 	c.Monitor.statuses = newCoalescer(ctx, c.Monitor.askWorkers)
 	return c
 }

@@ -24,7 +24,7 @@ func (c *Client) Refusal() error {
 // Only status rounds call it.
 func (c *Client) checkVersions(ctx context.Context) {
 	if len(c.Current().Meta.Nodes) == 0 {
-		ctx, cancel := context.WithTimeout(ctx, statusPatience)
+		ctx, cancel := context.WithTimeout(ctx, slowStatusTimeout)
 		defer cancel()
 		var all sync.WaitGroup
 		for _, addr := range c.seeds {

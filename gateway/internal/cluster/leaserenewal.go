@@ -56,7 +56,7 @@ func (l *Lease) renewLease(ctx context.Context) (err error) {
 
 // readVersion closes the catalog up to a timestamp, and brings Current up to the quorum's version.
 // If a worker is slow, it asks the next
-// one too, and takes the first answer. A busy cluster may need longer than leasePatience.
+// one too, and takes the first answer. A busy cluster may need longer than leaseHedgeDelay.
 func (l *Lease) readVersion(ctx context.Context, until uint64) (err error) {
 	addresses := l.group.addresses()
 	if at := slices.Index(addresses, l.answered); at >= 0 {
@@ -68,14 +68,14 @@ func (l *Lease) readVersion(ctx context.Context, until uint64) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
-	answers, patience := make(chan answer, len(addresses)), time.NewTimer(leasePatience)
-	defer patience.Stop()
+	answers, timeout := make(chan answer, len(addresses)), time.NewTimer(leaseHedgeDelay)
+	defer timeout.Stop()
 	for pending := 0; pending+len(addresses) > 0; {
 		if len(addresses) > 0 {
 			addr := addresses[0]
 			addresses, pending = addresses[1:], pending+1
 			l.tasks.Go(func() { answers <- answer{addr, l.readVersionAt(ctx, addr, until)} })
-			patience.Reset(leasePatience)
+			timeout.Reset(leaseHedgeDelay)
 		}
 		select {
 		case a := <-answers:
@@ -83,7 +83,7 @@ func (l *Lease) readVersion(ctx context.Context, until uint64) (err error) {
 				l.answered = a.addr
 				return nil
 			}
-		case <-patience.C:
+		case <-timeout.C:
 		}
 	}
 	return err

@@ -94,9 +94,9 @@ func (m *Monitor) silence(addr string) time.Duration {
 	return 0
 }
 
-// patience returns how long calls wait for a worker that gives no sign of life. If no worker answers,
+// timeout returns how long calls wait for a worker that gives no sign of life. If no worker answers,
 // the calls have nowhere else to go, and the gateway's own machine may be at fault.
-func (m *Monitor) patience() time.Duration {
+func (m *Monitor) timeout() time.Duration {
 	reports := m.snapshots.current().reports
 	if len(reports) > 0 && !slices.ContainsFunc(reports, func(r report) bool { return !r.silent }) {
 		return max(m.hungAfter, m.leases.life)

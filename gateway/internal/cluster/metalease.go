@@ -22,10 +22,10 @@ const (
 	// closeAhead is how far ahead a gateway closes the catalog. It exceeds the lease, so that a
 	// write which is sent at the lease's end still commits below the closed timestamp.
 	closeAhead = metadataLease + 20*time.Millisecond
-	// leasePatience is the wait before a further worker is asked. leaseTimeout bounds the wait
+	// leaseHedgeDelay is the wait before a further worker is asked. leaseTimeout bounds the wait
 	// for a quorum, and outlasts an election.
-	leasePatience = 500 * time.Millisecond
-	leaseTimeout  = 5 * time.Second
+	leaseHedgeDelay = 500 * time.Millisecond
+	leaseTimeout    = 5 * time.Second
 )
 
 // metaGroup is how a Lease reaches the meta group and the gateway's copy of its state.
@@ -207,11 +207,11 @@ func (l *Lease) requireRenewal(ctx context.Context) error {
 	if err := l.group.Refusal(); err != nil {
 		return err
 	}
-	patience := leaseTimeout + quorumPatience
+	timeout := leaseTimeout + quorumReturnTimeout
 	if l.noQuorum.Load() {
-		patience = max(patience-(l.clock.monotonic()-time.Duration(l.lost.Load())), quorumPatience)
+		timeout = max(timeout-(l.clock.monotonic()-time.Duration(l.lost.Load())), quorumReturnTimeout)
 	}
-	waiting, cancel := context.WithTimeout(ctx, patience)
+	waiting, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if l.awaitRenewal(waiting) {
 		return nil

@@ -19,9 +19,9 @@ const (
 	statusPause = 250 * time.Millisecond
 	// statusTimeout leaves time for the whole status of thousands of tablets.
 	statusTimeout = 30 * time.Second
-	// statusPatience is for how long a round waits for workers that are slow to
+	// slowStatusTimeout is for how long a round waits for workers that are slow to
 	// answer; what they say counts when it comes.
-	statusPatience = 500 * time.Millisecond
+	slowStatusTimeout = 500 * time.Millisecond
 	// polledTimeout bounds the wait of Polled.
 	polledTimeout = 2 * time.Second
 )
@@ -118,13 +118,13 @@ func (m *Monitor) askWorkers(ctx context.Context) error {
 			}
 		})
 	}
-	patience := time.NewTimer(statusPatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(slowStatusTimeout)
+	defer timeout.Stop()
 	for waiting > 0 {
 		select {
 		case <-answers:
 			waiting--
-		case <-patience.C:
+		case <-timeout.C:
 			waiting = 0
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"skein/sqlstate"
 )
 
-// quorumPatience is how long a write waits for a lost quorum to return.
-const quorumPatience = 3 * time.Second
+// quorumReturnTimeout is how long a write waits for a lost quorum to return.
+const quorumReturnTimeout = 3 * time.Second
 
 // reportOf returns the last report of the worker at an address, or nil.
 func (s *Snapshot) reportOf(addr string) *report {
@@ -88,7 +88,7 @@ func (c *Client) AwaitQuorum(ctx context.Context, table *catalog.Table, id catal
 			return nil
 		case ctx.Err() != nil:
 			return retry.Cause(ctx, ctx.Err())
-		case time.Since(began) > quorumPatience:
+		case time.Since(began) > quorumReturnTimeout:
 			return sqlstate.New(sqlstate.ConnectionFailure, "tablet %d of table %s has no quorum: its replicas on nodes %v are down or stopped",
 				id, table.QualifiedName(), away).
 				WithHint("Start those workers or free their disks, and run the statement again. skein.replicas shows the state of each replica.")

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// lakePatience bounds how long a listing waits for the metadata of lake tables.
-	lakePatience = 3 * time.Second
+	// lakeTimeout bounds how long a listing waits for the metadata of lake tables.
+	lakeTimeout = 3 * time.Second
 	// lakePause is how long listings then do without the views that have not answered. A tool sends
 	// many of them, and a store that is down must not delay each.
 	lakePause = time.Minute
@@ -35,7 +35,7 @@ func (c *Compiler) WithLakeTypes(ctx context.Context, in *sessionctx.Scope, rela
 	if len(readsLake) == 0 {
 		return relations
 	}
-	limited, cancel := context.WithTimeout(ctx, lakePatience)
+	limited, cancel := context.WithTimeout(ctx, lakeTimeout)
 	defer cancel()
 	var group errgroup.Group
 	group.SetLimit(concurrentViews)

@@ -66,7 +66,7 @@ type Coordinator struct {
 
 // New returns a Coordinator. Its background tasks stop retrying when life ends.
 func New(life context.Context, cfg Config) *Coordinator {
-	cfg.FirstRowsWait = cmp.Or(cfg.FirstRowsWait, defaultStartPatience)
+	cfg.FirstRowsWait = cmp.Or(cfg.FirstRowsWait, defaultStartTimeout)
 	return &Coordinator{cfg: cfg, cluster: cfg.Cluster, log: cfg.Logger, life: life}
 }
 

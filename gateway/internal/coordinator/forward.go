@@ -51,8 +51,8 @@ func (r *run) passOn(ctx context.Context, emit func(*flightproto.Message) error)
 	return group.Wait()
 }
 
-// defaultStartPatience is for how long the first rows wait for other producers.
-const defaultStartPatience = 250 * time.Millisecond
+// defaultStartTimeout is for how long the first rows wait for other producers.
+const defaultStartTimeout = 250 * time.Millisecond
 
 // startingLine holds the first rows back until all producers have begun, or for some
 // time. A tablet that turns out to be split, or a worker that is gone, is
@@ -64,10 +64,10 @@ type startingLine struct {
 	timer   *time.Timer
 }
 
-func newStartingLine(producers int, patience time.Duration) *startingLine {
+func newStartingLine(producers int, timeout time.Duration) *startingLine {
 	l := &startingLine{open: make(chan struct{})}
 	l.missing.Store(int32(producers))
-	l.timer = time.AfterFunc(patience, l.start)
+	l.timer = time.AfterFunc(timeout, l.start)
 	return l
 }
 

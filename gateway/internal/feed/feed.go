@@ -30,8 +30,8 @@ type Request struct {
 
 const (
 	defaultIntervalMS, minIntervalMS, maxIntervalMS = 250, 10, 60_000
-	// endPatience is how long a cancelled stream may take to finish its message.
-	endPatience = 100 * time.Millisecond
+	// endTimeout is how long a cancelled stream may take to finish its message.
+	endTimeout = 100 * time.Millisecond
 )
 
 func (r Request) check() error {
@@ -111,7 +111,7 @@ func (s *Service) Follow(ctx context.Context, r Request, to flight.DataStreamWri
 	case <-ctx.Done():
 		select {
 		case <-ended:
-		case <-time.After(endPatience):
+		case <-time.After(endTimeout):
 		}
 	}
 	return context.Cause(ctx)

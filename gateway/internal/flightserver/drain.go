@@ -13,8 +13,8 @@ const (
 	linger = 250 * time.Millisecond
 	// A stopping gateway expects the fetch of a result for so long after the request. Some clients
 	// never fetch an empty one.
-	rowsPatience, emptyPatience = 30 * time.Second, time.Second
-	fetchPoll                   = 10 * time.Millisecond
+	rowsTimeout, emptyTimeout = 30 * time.Second, time.Second
+	fetchPoll                 = 10 * time.Millisecond
 )
 
 // Drain precedes the stop of the gRPC server, which refuses the further calls of a transaction.
@@ -33,9 +33,9 @@ func (s *Service) Drain(ctx context.Context) {
 // expectFetch makes Drain wait for the fetch of a ticket whose request may have committed. A client
 // that cannot fetch the result takes the request for failed, and repeats it.
 func (s *results) expectFetch(t *ticket, hasRows bool) {
-	patience := emptyPatience
+	timeout := emptyTimeout
 	if hasRows {
-		patience = rowsPatience
+		timeout = rowsTimeout
 	}
-	s.unfetched.put(t.id, "", time.Now().Add(patience), 0)
+	s.unfetched.put(t.id, "", time.Now().Add(timeout), 0)
 }

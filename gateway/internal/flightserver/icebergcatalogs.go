@@ -61,7 +61,7 @@ func (s *metadataService) listIceberg(ctx context.Context, cmd flightsql.GetDBSc
 		group.Go(func() error {
 			limit := limit
 			if named == nil && !isOneName(cmd.GetDBSchemaFilterPattern()) { // Skein's own tables are waiting.
-				limit = s.patience.limit(name, time.Now())
+				limit = s.timeout.limit(name, time.Now())
 			}
 			bounded, cancel := context.WithTimeoutCause(ctx, limit,
 				sqlstate.New(sqlstate.IOError, "the Iceberg catalog %q was not listed within %v", name, limit).WithHint("List one namespace at a time."))
@@ -69,7 +69,7 @@ func (s *metadataService) listIceberg(ctx context.Context, cmd flightsql.GetDBSc
 			namespaces, err := s.catalogs.List(bounded, name, filter)
 			if err != nil && named == nil && ctx.Err() == nil {
 				if bounded.Err() != nil {
-					s.patience.exceeded(name, limit, time.Now())
+					s.timeout.exceeded(name, limit, time.Now())
 				}
 				s.log.Warn("a listing omits an Iceberg catalog", "catalog", name, "err", err)
 				return nil

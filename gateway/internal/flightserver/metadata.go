@@ -37,7 +37,7 @@ type metadataService struct {
 	log      *slog.Logger
 	// The SqlInfo for clients that are not told of transactions, and for those that are.
 	plain, announcing flightsql.BaseServer
-	patience          patience
+	timeout           timeout
 }
 
 // The types of tables, as SQL clients name them.

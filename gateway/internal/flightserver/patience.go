@@ -13,11 +13,11 @@ const (
 	lateListingTime, latePeriod = 100 * time.Millisecond, time.Minute
 )
 
-// patience keeps a slow catalog from delaying every listing of Skein's own tables. The zero value is ready for use.
-type patience struct{ lateAt sync.Map }
+// timeout keeps a slow catalog from delaying every listing of Skein's own tables. The zero value is ready for use.
+type timeout struct{ lateAt sync.Map }
 
 // limit returns the time for a catalog in a listing that does not name it.
-func (p *patience) limit(catalog string, now time.Time) time.Duration {
+func (p *timeout) limit(catalog string, now time.Time) time.Duration {
 	if at, ok := p.lateAt.Load(catalog); ok && now.Sub(at.(time.Time)) < latePeriod {
 		return lateListingTime
 	}
@@ -25,7 +25,7 @@ func (p *patience) limit(catalog string, now time.Time) time.Duration {
 }
 
 // exceeded notes that a catalog has used up its limit.
-func (p *patience) exceeded(catalog string, limit time.Duration, now time.Time) {
+func (p *timeout) exceeded(catalog string, limit time.Duration, now time.Time) {
 	if limit == unnamedListingTime {
 		p.lateAt.Store(catalog, now)
 	}

@@ -45,7 +45,7 @@ func newResults(cfg *Config, signer *signer) *results {
 		planned:   newHandles[*statement.Query]("query", cfg.MaxHandles, cfg.HandleTTL),
 		queries:   newCache[*statement.Query](cfg.MaxHandles, 0, cfg.HandleTTL),
 		tickets:   newCache[ticketState](cfg.MaxHandles, 0, cfg.HandleTTL),
-		unfetched: newCache[time.Time](cfg.MaxHandles, 0, rowsPatience),
+		unfetched: newCache[time.Time](cfg.MaxHandles, 0, rowsTimeout),
 	}
 	s.planned.lost = func(q *statement.Query) { q.Close() }
 	return s

@@ -29,9 +29,9 @@ const (
 	// loginTimeout bounds the time from a connection's start to its session.
 	loginTimeout = 30 * time.Second
 	// maxPending bounds the connections that have not logged in. At the bound, a new connection waits
-	// until the oldest is pendingPatience old, and then takes its place.
-	maxPending      = 1024
-	pendingPatience = 2 * time.Second
+	// until the oldest is pendingTimeout old, and then takes its place.
+	maxPending     = 1024
+	pendingTimeout = 2 * time.Second
 	// farewellTimeout bounds the write of the error that ends a connection.
 	farewellTimeout = 500 * time.Millisecond
 	// acceptPause is the wait after a failed accept, and between looks for a free place.
@@ -54,8 +54,8 @@ type Config struct {
 type Server struct {
 	cfg Config
 	// The constants of the same names. Tests lower them.
-	loginTimeout, pendingPatience time.Duration
-	maxPending                    int
+	loginTimeout, pendingTimeout time.Duration
+	maxPending                   int
 
 	life    context.Context // ends when Stop is called
 	stop    context.CancelFunc
@@ -96,7 +96,7 @@ func (c *client) setIdle(idle bool) error {
 
 // New returns a Server that does not listen yet.
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg, loginTimeout: loginTimeout, pendingPatience: pendingPatience, maxPending: maxPending, clients: map[uint32]*client{}}
+	s := &Server{cfg: cfg, loginTimeout: loginTimeout, pendingTimeout: pendingTimeout, maxPending: maxPending, clients: map[uint32]*client{}}
 	s.life, s.stop = context.WithCancel(context.Background())
 	return s
 }
@@ -129,7 +129,7 @@ func (s *Server) admit(socket net.Conn, secure *tls.Config) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for s.life.Err() == nil && s.pending.Len() >= s.maxPending {
-		if oldest := s.pending.Front(); time.Since(oldest.Value.(*arrival).since) >= s.pendingPatience {
+		if oldest := s.pending.Front(); time.Since(oldest.Value.(*arrival).since) >= s.pendingTimeout {
 			_ = s.pending.Remove(oldest).(*arrival).socket.Close() // Its goroutine then fails.
 			continue
 		}

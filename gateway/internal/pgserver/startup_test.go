@@ -115,7 +115,7 @@ func TestBeforeTheLogin(t *testing.T) {
 func TestSilentConnectionsEnd(t *testing.T) {
 	answerTo(t, listenWithoutEngine(t, func(s *Server) { s.loginTimeout = time.Millisecond })(), "\x00\x00")
 
-	dial := listenWithoutEngine(t, func(s *Server) { s.loginTimeout, s.maxPending, s.pendingPatience = time.Hour, 2, 0 })
+	dial := listenWithoutEngine(t, func(s *Server) { s.loginTimeout, s.maxPending, s.pendingTimeout = time.Hour, 2, 0 })
 	oldest, second, third := dial(), dial(), dial()
 	answerTo(t, oldest, "")
 	for _, socket := range []net.Conn{second, third} {

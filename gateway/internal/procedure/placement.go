@@ -18,8 +18,8 @@ import (
 // placementWait is one long poll while a procedure waits for what it has started.
 const placementWait = 5 * time.Second
 
-// votePatience is how long a removal waits for the node's vote in the meta group to move.
-const votePatience = 30 * time.Second
+// voteTimeout is how long a removal waits for the node's vote in the meta group to move.
+const voteTimeout = 30 * time.Second
 
 // callPlacement runs a procedure that changes where replicas are. One that takes
 // time waits for the end; a statement that is cancelled before leaves it going on.
@@ -165,7 +165,7 @@ func (e *Executor) removeNode(ctx context.Context, node catalog.NodeID) error {
 
 // awaitVote waits until the meta group does without a removed node, which may then be stopped.
 func (e *Executor) awaitVote(ctx context.Context, node catalog.NodeID) error {
-	waiting, cancel := context.WithTimeout(ctx, votePatience)
+	waiting, cancel := context.WithTimeout(ctx, voteTimeout)
 	defer cancel()
 	err := e.awaitMeta(waiting, func(snap *metastore.MetaSnapshot) (bool, error) {
 		n, _ := snap.Node(node)

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// finalizePatience bounds the wait for the workers to note a finalized upgrade.
-	finalizePatience = 30 * time.Second
-	finalizePoll     = 20 * time.Millisecond
+	// finalizeTimeout bounds the wait for the workers to note a finalized upgrade.
+	finalizeTimeout = 30 * time.Second
+	finalizePoll    = 20 * time.Millisecond
 )
 
 // callFinalizeUpgrade returns 1 when the new version is active, and 0 if there is no upgrade.
@@ -36,7 +36,7 @@ func (e *Executor) callFinalizeUpgrade(ctx context.Context) (int64, error) {
 	}
 }
 
-// awaitAnnouncements waits until all nodes have announced a version above the active one, or until the patience ends.
+// awaitAnnouncements waits until all nodes have announced a version above the active one, or until the timeout ends.
 // The next finalization then names those that have not.
 func (e *Executor) awaitAnnouncements(ctx context.Context) error {
 	for began := time.Now(); ; retry.Sleep(ctx, finalizePoll) {
@@ -47,7 +47,7 @@ func (e *Executor) awaitAnnouncements(ctx context.Context) error {
 		active := meta.Compatibility.Active
 		behind := slices.ContainsFunc(meta.InUse(), func(n metastore.NodeInfo) bool { return n.Compatibility <= active }) ||
 			slices.ContainsFunc(meta.Gateways, func(g metastore.GatewayInfo) bool { return g.Compatibility <= active && !g.Gone(time.Now()) })
-		if !behind || time.Since(began) > finalizePatience {
+		if !behind || time.Since(began) > finalizeTimeout {
 			return nil
 		}
 	}
@@ -70,7 +70,7 @@ func (e *Executor) finalizeNextVersion(ctx context.Context, before compat.Cluste
 			return 0, nil
 		case now.Active == now.Required:
 			return 1, nil
-		case time.Since(began) > finalizePatience:
+		case time.Since(began) > finalizeTimeout:
 			var awaited []catalog.NodeID
 			for _, n := range meta.AwaitedByUpgrade() {
 				awaited = append(awaited, n.ID)

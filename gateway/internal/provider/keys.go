@@ -20,8 +20,8 @@ import (
 const (
 	// gapsPerRefresh is the time between two regular fetches, in multiples of Config.FetchGap: a minute.
 	gapsPerRefresh = 30
-	// keyPatience bounds a login's wait for a key.
-	keyPatience = 5 * time.Second
+	// keyTimeout bounds a login's wait for a key.
+	keyTimeout = 5 * time.Second
 	// maxKeys bounds the keys that a token without a key id is tried with.
 	maxKeys = 100
 )
@@ -162,7 +162,7 @@ func (k *keyring) verify(ctx context.Context, text string) ([]byte, keyPrint, er
 		return nil, keyPrint{}, refused("is malformed")
 	}
 	header, asked := token.Signatures[0].Header, time.Now()
-	ctx, cancel := context.WithTimeout(ctx, keyPatience)
+	ctx, cancel := context.WithTimeout(ctx, keyTimeout)
 	defer cancel()
 	for set := k.current.Load(); ctx.Err() == nil; set = k.current.Load() {
 		named := false

@@ -55,13 +55,13 @@ func lockTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bind.
 			return err
 		}
 	}
-	x := txn.Exclusion{Named: []*catalog.Table{t}, Patient: true}
+	x := txn.Exclusion{Named: []*catalog.Table{t}, NoPreempt: true}
 	children := e.ddl.Children(tx, t.ID)
 	if !keys || len(children) == 0 {
 		return e.ddl.Exclusively(ctx, tx, x, func() error { return nil })
 	}
 	// The writers of the children end first. One that has a key may yet write to the table, and the other way round.
-	_, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Named: x.Named, Related: children, Patient: true})
+	_, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Named: x.Named, Related: children, NoPreempt: true})
 	if err != nil {
 		return err
 	}

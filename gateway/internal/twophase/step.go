@@ -83,7 +83,7 @@ func (c *Client) stepOnce(ctx context.Context, snap *cluster.Snapshot, tablet ca
 	if err != nil {
 		return nil, addr, err
 	}
-	asking, cancel := patience(ctx, req.GetStep())
+	asking, cancel := timeout(ctx, req.GetStep())
 	defer cancel()
 	resp, err := conn.TransactIn(asking, snap.Meta.Compatibility, req)
 	if err != nil && asking.Err() != nil && ctx.Err() == nil {
@@ -95,10 +95,10 @@ func (c *Client) stepOnce(ctx context.Context, snap *cluster.Snapshot, tablet ca
 	return resp, addr, err
 }
 
-// patience bounds one attempt of a step that decides or asks for an outcome to a third of
+// timeout bounds one attempt of a step that decides or asks for an outcome to a third of
 // the time that is left, so that others can be asked when a worker hangs; asking again is
 // harmless if it was only slow. Other steps last as long as there is something to check.
-func patience(ctx context.Context, step pb.TransactRequest_Step) (context.Context, context.CancelFunc) {
+func timeout(ctx context.Context, step pb.TransactRequest_Step) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
 		switch step {
 		case pb.TransactRequest_COMMIT, pb.TransactRequest_ABORT, pb.TransactRequest_END:

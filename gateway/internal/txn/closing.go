@@ -44,8 +44,8 @@ type Exclusion struct {
 	Named []*catalog.Table
 	// Related are further tables, in any version.
 	Related []catalog.TableID
-	// Patient preempts no writer, except in a deadlock.
-	Patient bool
+	// NoPreempt preempts no writer, except in a deadlock.
+	NoPreempt bool
 }
 
 // AwaitWriters keeps new writers out of tables, and waits until no other transaction holds a lock on one. It
@@ -56,7 +56,7 @@ func (m *Manager) AwaitWriters(ctx context.Context, tx *Transaction, x Exclusion
 		return nil, reopen, nil
 	}
 	err = m.Waiting(ctx, tx, func(ctx context.Context, tx *Transaction) error {
-		c := &closing{manager: m, tx: tx, patient: x.Patient, began: time.Now()}
+		c := &closing{manager: m, tx: tx, noPreempt: x.NoPreempt, began: time.Now()}
 		for {
 			if err := c.awaitUnlocked(ctx, x); err != nil {
 				return err
@@ -76,12 +76,12 @@ func (m *Manager) AwaitWriters(ctx context.Context, tx *Transaction, x Exclusion
 
 // closing is one statement's wait for the writers of some tables.
 type closing struct {
-	manager *Manager
-	tx      *Transaction
-	patient bool
-	began   time.Time
-	tables  []*catalog.Table
-	preempt atomic.Bool
+	manager   *Manager
+	tx        *Transaction
+	noPreempt bool
+	began     time.Time
+	tables    []*catalog.Table
+	preempt   atomic.Bool
 }
 
 // awaitUnlocked sets the tables once none of them has an Exclusive lock.
@@ -119,7 +119,7 @@ func (c *closing) seal(ctx context.Context) error {
 	locks := &c.tx.Locks
 	c.tx.mu.do(func() { locks.preempt = &c.preempt })
 	defer c.tx.mu.do(func() { locks.preempt, locks.queued = nil, false })
-	if !c.patient {
+	if !c.noPreempt {
 		timer := time.AfterFunc(preemptionDelay(ctx)-time.Since(c.began), func() { c.preempt.Store(true) })
 		defer timer.Stop()
 	}
@@ -128,7 +128,7 @@ func (c *closing) seal(ctx context.Context) error {
 		if hasModes && !c.ask(ctx, pb.LockRequest_SEAL, preempts) || !hasModes && preempts {
 			break
 		}
-		if err := CheckLockTimeout(ctx, c.tables[0], time.Since(c.began)); err != nil && (preempts || c.patient) {
+		if err := CheckLockTimeout(ctx, c.tables[0], time.Since(c.began)); err != nil && (preempts || c.noPreempt) {
 			return err
 		}
 		admission.Pause(ctx)

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// unusedPatience is for how long Drain expects the first statement of a transaction. A driver
+	// unusedTimeout is for how long Drain expects the first statement of a transaction. A driver
 	// without autocommit always has one open.
-	unusedPatience = time.Second
-	drainPoll      = 10 * time.Millisecond
+	unusedTimeout = time.Second
+	drainPoll     = 10 * time.Millisecond
 )
 
 // Drain refuses new transactions. It returns when the admitted requests and the clients' transactions have ended, or ctx does.
@@ -83,5 +83,5 @@ func (t *Transaction) worthWaiting() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	used := t.Snapshot.at != 0 || t.running > 0 || t.collector.written > 0 || t.Catalog.preview != nil
-	return (named || t.attached) && t.failure == nil && (used || time.Since(t.idleSince) < unusedPatience)
+	return (named || t.attached) && t.failure == nil && (used || time.Since(t.idleSince) < unusedTimeout)
 }

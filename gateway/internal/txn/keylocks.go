@@ -74,7 +74,7 @@ func (l *LockSet) lockReference(ctx context.Context, c constraint.ReferenceCheck
 // within its lock timeout, so that must not run out during the request itself.
 func (l *LockSet) LockReferenced(ctx context.Context, id catalog.TableID) error {
 	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); limit > 0 {
-		ctx = WithLockTimeout(ctx, max(limit, lockPatience))
+		ctx = WithLockTimeout(ctx, max(limit, lockTimeout))
 	}
 	for _, r := range l.catalog.present().ReferencesTo(id) {
 		if err := l.lockReference(ctx, constraint.ReferenceCheck{Reference: r, Keys: constraint.Many(), Removed: true}, false); err != nil {

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// lockPatience bounds one request for locks, which a worker answers within two seconds.
-	lockPatience = 5 * time.Second
+	// lockTimeout bounds one request for locks, which a worker answers within two seconds.
+	lockTimeout = 5 * time.Second
 	// leaderSearches bounds the search for a tablet's leader. Any replica then takes the locks,
 	// so that a gateway that cannot reach the leader can still write.
 	leaderSearches = 6
@@ -245,7 +245,7 @@ func (m *Manager) askForLocks(ctx context.Context, request *pb.LockRequest) (*pb
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !request.GetCheckStaged() { // which takes as long as there are rows
-		defer time.AfterFunc(lockPatience, cancel).Stop()
+		defer time.AfterFunc(lockTimeout, cancel).Stop()
 	}
 	response, err := conn.Lock(asking, request)
 	if err != nil && asking.Err() != nil && ctx.Err() == nil {

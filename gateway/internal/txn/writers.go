@@ -18,10 +18,10 @@ import (
 // locks there. One tablet keeps that lock. A statement that needs the Exclusive lock asks them all.
 
 const (
-	// closedPatience is how long a transaction that holds locks waits at a closed table. A writer
+	// closedTimeout is how long a transaction that holds locks waits at a closed table. A writer
 	// for which the change waits may need those locks.
-	closedPatience = 250 * time.Millisecond
-	closedPoll     = 10 * time.Millisecond
+	closedTimeout = 250 * time.Millisecond
+	closedPoll    = 10 * time.Millisecond
 )
 
 // joinedTable is the Write lock on one version of a table.
@@ -48,7 +48,7 @@ func (l *LockSet) requestAsWriter(ctx context.Context, table *catalog.Table, req
 		case !ok || !writable(table, now):
 			return nil, cluster.TabletsChanged(table)
 		case !l.manager.cluster.Current().Meta.Compatibility.Open(compat.TableWriters):
-		case holdsLocks && time.Since(began) > closedPatience:
+		case holdsLocks && time.Since(began) > closedTimeout:
 			request.Join = pb.LockRequest_ANYWAY
 		default:
 			request.Join = pb.LockRequest_IF_OPEN

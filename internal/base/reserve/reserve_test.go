@@ -132,7 +132,7 @@ func TestPrioritiesLeaveTheirShare(t *testing.T) {
 	onFullVolume(t, func(t *testing.T, v *fakeVolume, r *Reserve) {
 		done := make(chan error)
 		go func() { done <- v.write(Deferrable, 5*mib) }()
-		time.Sleep(2 * patience)
+		time.Sleep(2 * timeout)
 		if v.reserved() != 8*mib || r.Stalled() != nil {
 			t.Errorf("a compaction that cannot fit leaves %d bytes, and the state %v", v.reserved(), r.Stalled())
 		}

@@ -29,9 +29,9 @@ const (
 	overhead = 16 << 10
 )
 
-// patience is how long a write waits before it counts as stalled. Files that were deleted a
+// timeout is how long a write waits before it counts as stalled. Files that were deleted a
 // moment ago may still take space.
-const patience = 2 * time.Second
+const timeout = 2 * time.Second
 
 func init() {
 	hook.Write = func(path string, bytes int64, attempt func() error) error {
@@ -55,7 +55,7 @@ func Write(path string, p Priority, bytes int64, attempt func() error) error {
 		if err = r.draw(p, bytes, attempt); !IsFull(err) {
 			return err
 		}
-		if !stalled && time.Since(began) >= patience {
+		if !stalled && time.Since(began) >= timeout {
 			stalled = true
 			r.log.Error("a write waits for disk space", "file", path, "bytes", bytes, "error", r.exhausted())
 			if p == Essential {

@@ -44,9 +44,9 @@ type Fanout struct {
 	serial bool // one goroutine routes the union of the parts
 	spare  spareBuffers
 
-	env      *operator.Env // what is put aside is charged to its budget and spilled as it says
-	limit    int           // of each queue
-	patience time.Duration // with a consumer that does not read while another waits
+	env     *operator.Env // what is put aside is charged to its budget and spilled as it says
+	limit   int           // of each queue
+	timeout time.Duration // with a consumer that does not read while another waits
 
 	mu       sync.Mutex
 	senders  []*sender
@@ -135,7 +135,7 @@ func NewPartitioner(ctx context.Context, input operator.Operator, by Partitionin
 	}
 	f.serial = by.RunRows > 0 // Runs are counted over all rows.
 	if by.Independent {
-		f.patience = math.MaxInt64 / unreadPatience
+		f.timeout = math.MaxInt64 / unreadTimeout
 	}
 	return f, nil
 }
@@ -161,7 +161,7 @@ func newFanout(ctx context.Context, input operator.Operator, name string, n, que
 	if _, err := rowstore.New(input.Schema(), &mem.Account{}); err != nil {
 		return nil, err
 	}
-	f := &Fanout{input: input, schema: input.Schema(), name: name, open: n, env: env.Shared(), limit: max(1, queue), patience: spillAfter}
+	f := &Fanout{input: input, schema: input.Schema(), name: name, open: n, env: env.Shared(), limit: max(1, queue), timeout: spillAfter}
 	f.ctx, f.cancel = context.WithCancelCause(ctx)
 	mem.Register(env.Budget, mem.Queues, n)
 	for range n {

@@ -45,7 +45,7 @@ func TestPartsRouteTheirOwnRows(t *testing.T) {
 	// The second consumer reads after the first, so all parts put its rows aside.
 	env := &operator.Env{Budget: mem.NewBudget("query", 0, nil), Parallelism: 8}
 	tee := vectest.Must(NewTee(t.Context(), input(), 2, 1, env))
-	tee.patience = 0
+	tee.timeout = 0
 	for _, out := range tee.Outputs() {
 		vectest.EqualTexts(t, vectest.SortedTexts(exectest.Drain(t, out)), want)
 	}

@@ -18,11 +18,11 @@ import (
 
 // spillAfter is how long a consumer may leave its full queue alone while another
 // waits for rows of the same input, until what comes for it is put aside. One that
-// has read nothing yet gets unreadPatience times that: a join loads its stored side
+// has read nothing yet gets unreadTimeout times that: a join loads its stored side
 // first, and what it probes with is not worth copying meanwhile.
 const (
-	spillAfter     = 20 * time.Millisecond
-	unreadPatience = 10
+	spillAfter    = 20 * time.Millisecond
+	unreadTimeout = 10
 )
 
 // minMessageBytes is the least that a repartition gathers for one consumer.
@@ -72,16 +72,16 @@ func (s *sender) await(o *fanoutOutput, b *ownedBatch) error {
 	seen := 0
 	for !o.offer(b) {
 		starving, taken, stalled := f.starving(o)
-		patience := f.patience
+		timeout := f.timeout
 		if taken == 0 {
-			patience *= unreadPatience
+			timeout *= unreadTimeout
 		}
 		switch {
 		case starving && stalled:
 			return o.putAside(b)
 		case starving && timer == nil:
 			seen = taken
-			timer = time.NewTimer(patience)
+			timer = time.NewTimer(timeout)
 			defer timer.Stop()
 			expired = timer.C
 		}
@@ -91,7 +91,7 @@ func (s *sender) await(o *fanoutOutput, b *ownedBatch) error {
 			if !f.stall(o, seen) {
 				_, seen, _ = f.starving(o)
 			}
-			timer.Reset(patience)
+			timer.Reset(timeout)
 		case <-s.ctx.Done():
 			return execerr.Canceled(s.ctx)
 		}

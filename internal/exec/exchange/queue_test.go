@@ -139,7 +139,7 @@ func TestFanoutWaitsForReaders(t *testing.T) {
 	key := keysOfPartitions()[0]
 	budget := mem.NewBudget("query", 0, nil)
 	f := vectest.Must(NewPartitioner(context.Background(), &exectest.Source{Output: schema, Batches: oneKeyBatches(key, 0, 60)}, Partitioning{Keys: []int{0}, Partitions: 2}, 2, &operator.Env{Budget: budget}))
-	f.patience = time.Hour
+	f.timeout = time.Hour
 	parts, errs := exectest.Consume(f.Outputs())
 	if errs[0] != nil || errs[1] != nil || len(parts[0]) != 60*columnar.BatchRows || len(parts[1]) != 0 {
 		t.Errorf("%d and %d rows, errors %v", len(parts[0]), len(parts[1]), errs)

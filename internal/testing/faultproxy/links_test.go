@@ -70,14 +70,14 @@ func hears(t *testing.T, conn net.Conn, text string, within time.Duration) bool 
 // direction, and connections of the named processes end.
 func TestLinks(t *testing.T) {
 	t.Parallel()
-	const soon, patience = 50 * time.Millisecond, 20 * time.Second
+	const soon, timeout = 50 * time.Millisecond, 20 * time.Second
 	links, address := echoing(t)
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }() // broken below
-	if !says(t, conn, "open", patience) {
+	if !says(t, conn, "open", timeout) {
 		t.Fatal("nothing passes")
 	}
 	for _, way := range [][2]string{{"test", "server"}, {"server", "test"}} {
@@ -86,21 +86,21 @@ func TestLinks(t *testing.T) {
 			t.Errorf("%v is open", way)
 		}
 		links.Mend(way[0], way[1])
-		if !hears(t, conn, "held", patience) {
+		if !hears(t, conn, "held", timeout) {
 			t.Errorf("what was held back from %s to %s is lost", way[0], way[1])
 		}
 	}
 	links.Cut("other", "server")
-	if !says(t, conn, "mine", patience) {
+	if !says(t, conn, "mine", timeout) {
 		t.Error("what is done to another process's connections holds up this one's")
 	}
 	links.Slow("test", "server", soon)
 	began := time.Now()
-	if !says(t, conn, "late", patience) || time.Since(began) < soon {
+	if !says(t, conn, "late", timeout) || time.Since(began) < soon {
 		t.Errorf("a slow link took %v", time.Since(began))
 	}
 	links.Break("server", "test")
-	if says(t, conn, "gone", patience) {
+	if says(t, conn, "gone", timeout) {
 		t.Error("the connection is not broken")
 	}
 }

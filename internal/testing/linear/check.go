@@ -17,9 +17,9 @@ import (
 
 // Check reports whether every group's operations could have happened one after the
 // other. The error tells of the first group for which they could not, with a
-// drawing of its history in dir. Groups that are not decided within patience each
+// drawing of its history in dir. Groups that are not decided within timeout each
 // are an error, too.
-func (r *Recorder) Check(dir string, patience time.Duration) error {
+func (r *Recorder) Check(dir string, timeout time.Duration) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var wrong atomic.Pointer[groupError]
@@ -30,7 +30,7 @@ func (r *Recorder) Check(dir string, patience time.Duration) error {
 			if wrong.Load() != nil {
 				return nil
 			}
-			if result := porcupine.CheckOperationsTimeout(model, r.groups[group], patience); result != porcupine.Ok {
+			if result := porcupine.CheckOperationsTimeout(model, r.groups[group], timeout); result != porcupine.Ok {
 				wrong.CompareAndSwap(nil, &groupError{group, result})
 			}
 			return nil
@@ -42,7 +42,7 @@ func (r *Recorder) Check(dir string, patience time.Duration) error {
 		return nil
 	}
 	operations := r.groups[found.group]
-	_, info := porcupine.CheckOperationsVerbose(model, operations, patience)
+	_, info := porcupine.CheckOperationsVerbose(model, operations, timeout)
 	drawing, err := draw(info, dir)
 	if err != nil {
 		return fmt.Errorf("%w; drawing it: %w", found, err)

@@ -120,7 +120,7 @@ const recoveryTime = 2 * time.Minute
 
 // checkEnd takes a last backup, and compares all snapshots with the outcomes of the writes.
 func (s *simulation) checkEnd() {
-	c := &session{sim: s, name: "audit", patience: recoveryTime}
+	c := &session{sim: s, name: "audit", timeout: recoveryTime}
 	defer c.close()
 	time.Sleep(s.history.staleness)
 	s.eventually(func() (err error) {

@@ -28,19 +28,19 @@ import (
 // session is a Flight SQL client. It connects to its home or to any gateway, and stays there until a call
 // gets no answer.
 type session struct {
-	sim      *simulation
-	name     string
-	patience time.Duration // per statement
-	home     *gatewayNode  // may be nil
-	conn     *flightsql.Client
-	gateway  *process
+	sim     *simulation
+	name    string
+	timeout time.Duration // per statement
+	home    *gatewayNode  // may be nil
+	conn    *flightsql.Client
+	gateway *process
 	// warned says that a result has had the notice of a gateway without a quorum.
 	warned bool
 }
 
-func (s *simulation) newSession(home *gatewayNode, patience time.Duration) *session {
+func (s *simulation) newSession(home *gatewayNode, timeout time.Duration) *session {
 	s.started++
-	return &session{sim: s, name: fmt.Sprint("c", s.started), patience: patience, home: home}
+	return &session{sim: s, name: fmt.Sprint("c", s.started), timeout: timeout, home: home}
 }
 
 // row is a row of a table or a result. All columns are BIGINT.
@@ -83,7 +83,7 @@ func (c *session) close() {
 func (c *session) call(text string, request func(context.Context) (any, error)) error {
 	s := c.sim
 	s.tracef("%s > %s %s", c.name, c.gateway.name, text)
-	ctx, cancel := context.WithTimeout(context.Background(), c.patience)
+	ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
 	defer cancel()
 	result, err := request(ctx)
 	if err == nil && !c.gateway.dead {
@@ -176,8 +176,8 @@ func (c *session) rollBack() {
 	if c.gateway.dead {
 		return
 	}
-	defer func(patience time.Duration) { c.patience = patience }(c.patience)
-	if c.patience = time.Minute; c.exec("ROLLBACK") != nil {
+	defer func(timeout time.Duration) { c.timeout = timeout }(c.timeout)
+	if c.timeout = time.Minute; c.exec("ROLLBACK") != nil {
 		c.close()
 	}
 }

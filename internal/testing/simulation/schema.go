@@ -88,7 +88,7 @@ func (s *simulation) createTables() error {
 	if s.topics = topics; s.chance(0.9) {
 		s.topics = []topic{pick(s.scheduler, bank, bank, bank, shop, shop, keys, keys, inbox, inbox)}
 	}
-	c := &session{sim: s, name: "setup", patience: time.Minute}
+	c := &session{sim: s, name: "setup", timeout: time.Minute}
 	c.connect()
 	defer c.close()
 	for _, t := range s.topics {

@@ -54,16 +54,16 @@ var (
 // runClients returns when all clients have ended, including those that faults have started.
 func (s *simulation) runClients() {
 	for range clientCount {
-		// An impatient client cancels statements, and goes on while a worker is away.
-		patience := pick(s.scheduler, 300*time.Millisecond, 300*time.Millisecond, time.Second, 40*time.Second)
-		s.startClient(0, patience, s.knobs.Operations, s.chooseOperation)
+		// A client with a short timeout cancels statements, and goes on while a worker is away.
+		timeout := pick(s.scheduler, 300*time.Millisecond, 300*time.Millisecond, time.Second, 40*time.Second)
+		s.startClient(0, timeout, s.knobs.Operations, s.chooseOperation)
 	}
 	s.clients.Wait()
 }
 
 // startClient starts a client that waits, and then does some operations.
-func (s *simulation) startClient(wait, patience time.Duration, operations int, choose func(topic) operation) {
-	c := s.newSession(nil, patience)
+func (s *simulation) startClient(wait, timeout time.Duration, operations int, choose func(topic) operation) {
+	c := s.newSession(nil, timeout)
 	s.clients.Go(func() { c.work(wait, operations, choose) })
 }
 

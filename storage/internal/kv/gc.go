@@ -31,8 +31,8 @@ const (
 	// That bounds the extra disk space that a pass needs.
 	roundFiles = 2
 	roundShare = 64
-	// readerPatience is how long a pass waits for readers of old versions.
-	readerPatience = time.Second
+	// readerTimeout is how long a pass waits for readers of old versions.
+	readerTimeout = time.Second
 )
 
 // valueFile is a value log file that Badger no longer appends to.
@@ -343,7 +343,7 @@ func (r *Collector) removeObsolete() error {
 		return nil
 	}
 	db := r.db
-	ctx, cancel := context.WithTimeout(context.Background(), readerPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), readerTimeout)
 	defer cancel()
 	if err := valuelog.WaitForReaders(ctx, db.badger, r.version); err != nil {
 		return err

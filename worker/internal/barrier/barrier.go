@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// askPatience bounds the wait for a leader's answer.
-	askPatience = 500 * time.Millisecond
+	// askTimeout bounds the wait for a leader's answer.
+	askTimeout = 500 * time.Millisecond
 	// A follower looks so many times whether it has applied the index, and pauses in between.
 	looks, pause = 20, time.Millisecond
 )
@@ -56,7 +56,7 @@ func (s *Set) Request(leader catalog.NodeID, tablets []catalog.TabletID, ask Ask
 		if len(wanted) == 0 {
 			return
 		}
-		ctx, cancel := context.WithTimeout(ctx, askPatience)
+		ctx, cancel := context.WithTimeout(ctx, askTimeout)
 		defer cancel()
 		if indexes, err := ask(ctx, leader, wanted); err == nil && len(indexes) == len(answers) {
 			for i, a := range answers {

@@ -20,8 +20,8 @@ const (
 	offeredTablets = 32
 	// longRest is the time to its end from which a scan is behind, however much it has read.
 	longRest = 500 * time.Millisecond
-	// askPatience bounds the wait for the answer of the first step.
-	askPatience = 2 * time.Second
+	// askTimeout bounds the wait for the answer of the first step.
+	askTimeout = 2 * time.Second
 )
 
 // Peers reaches the other scans of a stage.
@@ -93,7 +93,7 @@ func (t *thief) steal(ctx context.Context) (err error) {
 	victim := t.victims[0]
 	if t.spare == nil {
 		// A peer that has finished may be gone, or hang. One that has not is missed by its consumers.
-		asking, cancel := context.WithTimeout(ctx, askPatience)
+		asking, cancel := context.WithTimeout(ctx, askTimeout)
 		_, t.spare, _ = t.peers.Steal(asking, victim, nil)
 		cancel()
 	}

@@ -33,7 +33,7 @@ _PROTOCOL = 1
 _UNABLE_TO_CONNECT = "08001"
 _KILLED = "was killed or has crashed"
 # The seconds that a server has to grant or to end a lease.
-_PATIENCE = 60
+_TIMEOUT_SECONDS = 60
 _RETRY_PAUSE = 0.01
 # The seconds by which a dying server's lease may end after its Flight connection.
 _LAST_WORDS = 1
@@ -64,7 +64,7 @@ class _Link(socket.socket):
         """Close it, after the server has ended the lease."""
         with self, suppress(OSError):  # It is closed, or the server is gone.
             self.shutdown(socket.SHUT_WR)
-            self.settimeout(_PATIENCE)
+            self.settimeout(_TIMEOUT_SECONDS)
             while self.recv(4096):
                 pass
 
@@ -90,7 +90,7 @@ class Lease:
     @classmethod
     def acquire(cls, path: str) -> Lease:
         """Lease the server of a resolved path. It is started unless it runs."""
-        deadline = time.monotonic() + _PATIENCE
+        deadline = time.monotonic() + _TIMEOUT_SECONDS
         while not (lease := cls._request(path, _start(path))):
             if time.monotonic() > deadline:
                 raise _unable(f"the embedded server of {path} accepts no connection")
@@ -116,7 +116,7 @@ class Lease:
             return None
         link = _Link(socket.AF_UNIX)
         try:
-            link.settimeout(_PATIENCE)
+            link.settimeout(_TIMEOUT_SECONDS)
             line = b""
             with suppress(ConnectionError, FileNotFoundError):
                 link.connect(address)

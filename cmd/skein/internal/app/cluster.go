@@ -22,8 +22,8 @@ import (
 	"skein/sqlstate"
 )
 
-// askPatience bounds one question to a worker by a tool or before the start.
-const askPatience = 5 * time.Second
+// askTimeout bounds one question to a worker by a tool or before the start.
+const askTimeout = 5 * time.Second
 
 // operator is the user in whose name tools ask.
 const operator = "operator"
@@ -159,7 +159,7 @@ func newAsker(c config.NodeTLS, node uint64, secret string, logger *slog.Logger)
 // ask has the worker at an address run a meta command. Where the cluster has no
 // secret, the key to sign with comes with its metadata.
 func (a *asker) ask(ctx context.Context, address, command string, request, reply any) error {
-	ctx, cancel := context.WithTimeout(ctx, askPatience)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	authority := a.authority
 	if a.secret == "" && command != metastore.CallSnapshot && command != consensus.MetaJoin && command != callVacancy {

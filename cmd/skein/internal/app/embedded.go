@@ -28,8 +28,8 @@ import (
 // nowhere is the address of an embedded server's worker, to which nobody can connect.
 const nowhere = "127.0.0.1:0"
 
-// tidyPatience bounds how long the last client waits while disk space is freed.
-const tidyPatience = 2 * time.Second
+// tidyTimeout bounds how long the last client waits while disk space is freed.
+const tidyTimeout = 2 * time.Second
 
 // RunEmbedded serves a database to the clients that hold leases on it, until the last one has gone or ctx
 // ends. If another embedded server has the database, it only refers the starter to that one.
@@ -117,7 +117,7 @@ func (p *process) startEmbedded(ctx context.Context, server *embedded.Server, id
 	}
 	if c.Data != embedded.InMemory {
 		p.onStop("tidying", func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, min(tidyPatience, c.Grace/4))
+			ctx, cancel := context.WithTimeout(ctx, min(tidyTimeout, c.Grace/4))
 			defer cancel()
 			if err := node.Tidy(ctx); err != nil {
 				p.logger.Warn("freeing disk space failed", "error", err)

@@ -58,7 +58,7 @@ func (p *process) createFirstUsers(node *consensus.Node, c config.FirstUsers) (p
 
 // ensureUsers never changes a password. Several workers may run it at once.
 func (p *process) ensureUsers(ctx context.Context, meta *consensus.Meta, c config.FirstUsers) error {
-	ctx, cancel := context.WithTimeout(ctx, askPatience)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	snapshot, err := meta.Snapshot(ctx)
 	if err != nil {

@@ -56,7 +56,7 @@ func awaitFounder(ctx context.Context, c config.Worker, logger *slog.Logger) err
 		if heard, err := a.askFounders(ctx, c, others); heard || err != nil {
 			return err
 		}
-		if !told && time.Since(began) > askPatience {
+		if !told && time.Since(began) > askTimeout {
 			told = true
 			logger.Warn("the data directory is empty: waiting for another member, to know whether the cluster is new", "members", others)
 		}
@@ -71,7 +71,7 @@ func awaitFounder(ctx context.Context, c config.Worker, logger *slog.Logger) err
 // askFounders asks all others at once and reports whether one has answered. It
 // fails if one knows this worker.
 func (a *asker) askFounders(ctx context.Context, c config.Worker, others []string) (heard bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, askPatience/2)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout/2)
 	defer cancel()
 	type answer struct{ heard, known bool }
 	answers := make(chan answer, len(others))

@@ -230,11 +230,11 @@ func stopGRPC(ctx context.Context, server *grpc.Server) {
 		server.GracefulStop()
 		close(finished)
 	}()
-	patience := time.Duration(0)
+	timeout := time.Duration(0)
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = time.Until(deadline) / 2
+		timeout = time.Until(deadline) / 2
 	}
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-finished:

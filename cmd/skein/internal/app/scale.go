@@ -21,8 +21,8 @@ import (
 
 const (
 	scalePause = 500 * time.Millisecond
-	// growthPatience is how long a scaling that removes no worker waits for the cluster.
-	growthPatience = 10 * time.Second
+	// growthTimeout is how long a scaling that removes no worker waits for the cluster.
+	growthTimeout = 10 * time.Second
 )
 
 // Scaling describes a change of the number of workers in a set.
@@ -62,9 +62,9 @@ func Scale(ctx context.Context, tools config.NodeTools, s Scaling, logger *slog.
 			return err
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case mayBeNew && !run.answered && unanswered(err) && time.Since(began) > min(growthPatience, s.Timeout):
+		case mayBeNew && !run.answered && unanswered(err) && time.Since(began) > min(growthTimeout, s.Timeout):
 			return s.skip(err)
-		case grows && !run.recorded && !run.removes && (!waits || time.Since(began) > min(growthPatience, s.Timeout)):
+		case grows && !run.recorded && !run.removes && (!waits || time.Since(began) > min(growthTimeout, s.Timeout)):
 			// The change of the deployment may be what repairs the cluster.
 			logger.Warn("the new size was not recorded; if workers are not admitted, run this command again", "error", err)
 			return nil

@@ -103,7 +103,7 @@ func (m *setMember) await(ctx context.Context, report func(error), step func(con
 		return err
 	}
 	defer stop()
-	remind := time.Now().Add(askPatience) // A short wait is usual.
+	remind := time.Now().Add(askTimeout) // A short wait is usual.
 	for pause := firstPause; ; pause = min(pause*3/2, longestPause) {
 		err := step(ctx)
 		if !errors.As(err, new(waiting)) {
@@ -175,7 +175,7 @@ func (m *setMember) survey(ctx context.Context) (s survey) {
 
 // askPeer returns the metadata of a worker that runs a node. Both results are nil for an empty worker.
 func (m *setMember) askPeer(ctx context.Context, ordinal int) (*metastore.MetaSnapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, askPatience/2)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout/2)
 	defer cancel()
 	var snapshot metastore.MetaSnapshot
 	var v vacancy

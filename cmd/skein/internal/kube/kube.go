@@ -22,7 +22,7 @@ import (
 const ZoneLabel = "topology.kubernetes.io/zone"
 
 const (
-	patience     = 5 * time.Second
+	timeout      = 5 * time.Second
 	maxNodeBytes = 4 << 20
 )
 
@@ -63,7 +63,7 @@ func (a API) get(ctx context.Context, path string, object any) (err error) {
 	if !roots.AppendCertsFromPEM(authority) {
 		return errors.New("the service account's ca.crt holds no certificate")
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+net.JoinHostPort(a.Host, a.Port)+path, nil)
 	if err != nil {

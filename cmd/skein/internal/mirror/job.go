@@ -162,7 +162,7 @@ func (c *coordinator) takeBack(e *entry, j *job) {
 	case j.err != nil:
 		c.suspend(e, j.err)
 	}
-	pause := min(max(2*c.retries[e.ID].pause, time.Second/2), patience)
+	pause := min(max(2*c.retries[e.ID].pause, time.Second/2), timeout)
 	if e.State == failed {
 		pause = max(min(2*c.retries[e.ID].pause, longestPause), 2*time.Second, 2*time.Since(j.began))
 	}

@@ -15,8 +15,8 @@ import (
 	"skein/sqlstate"
 )
 
-// patience bounds short waits, and the steps that clean up after a failure.
-const patience = 5 * time.Second
+// timeout bounds short waits, and the steps that clean up after a failure.
+const timeout = 5 * time.Second
 
 // source is a connection to PostgreSQL, with the names of the mirror's objects there.
 type source struct {
@@ -96,7 +96,7 @@ var errLate = errors.New("PostgreSQL is not ready")
 
 // await gives a condition some time to become true.
 func await(ctx context.Context, condition func() (bool, error)) error {
-	for began, pause := time.Now(), time.Millisecond; time.Since(began) < patience; pause = min(2*pause, 50*time.Millisecond) {
+	for began, pause := time.Now(), time.Millisecond; time.Since(began) < timeout; pause = min(2*pause, 50*time.Millisecond) {
 		if holds, err := condition(); err != nil || holds {
 			return err
 		}

@@ -84,7 +84,7 @@ func undefined(err error) bool {
 }
 
 func (t *target) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	_ = t.rollback(ctx) // otherwise the transaction ends after idleTimeout
 	_ = t.Close()

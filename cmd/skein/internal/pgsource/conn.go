@@ -18,8 +18,8 @@ const (
 	oldestVersion = 13_00_00
 	// silenceLimit is how long the server may leave a request unanswered.
 	silenceLimit = time.Minute
-	// lockPatience is how long a read tries again while its table is locked.
-	lockPatience = 5 * time.Second
+	// lockTimeout is how long a read tries again while its table is locked.
+	lockTimeout = 5 * time.Second
 )
 
 // settings fix the text forms of values, and override the defaults of the role. The server ends the
@@ -181,7 +181,7 @@ type Statement struct {
 }
 
 // transact sends the start of a read-only transaction and its statements at once, and returns their results in text form.
-// It tries again for lockPatience while a table is locked.
+// It tries again for lockTimeout while a table is locked.
 func (c *Conn) transact(ctx context.Context, statements ...Statement) (results []*pgconn.Result, _ error) {
 	start := []Statement{{SQL: "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"}, {SQL: "SET LOCAL lock_timeout = 1"}}
 	if c.snapshot != "" {
@@ -201,7 +201,7 @@ func (c *Conn) transact(ctx context.Context, statements ...Statement) (results [
 		if err == nil {
 			return results[len(start):], nil
 		}
-		if !Locked(err) || time.Since(began) > lockPatience || Sleep(ctx, pause) != nil {
+		if !Locked(err) || time.Since(began) > lockTimeout || Sleep(ctx, pause) != nil {
 			return nil, err
 		}
 	}

@@ -16,8 +16,8 @@ var (
 	endsTransaction = regexp.MustCompile(`(?i)^(commit|end|rollback|abort)(\s+(work|transaction))?\s*$`)
 )
 
-// rollBackPatience bounds the wait for the server when the shell ends.
-const rollBackPatience = 5 * time.Second
+// rollBackTimeout bounds the wait for the server when the shell ends.
+const rollBackTimeout = 5 * time.Second
 
 // followTransaction notes whether a transaction may be open after a statement that ended with err.
 func (s *Shell) followTransaction(statement string, err error) {
@@ -36,7 +36,7 @@ func (s *Shell) RollBack(ctx context.Context) error {
 	if !s.began {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollBackPatience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollBackTimeout)
 	defer cancel()
 	// ROLLBACK alone would also succeed after a COMMIT whose answer was lost.
 	_, err := s.client.Exec(ctx, "SAVEPOINT skein_shell")

@@ -16,8 +16,8 @@ import (
 	"skein/internal/base/signon"
 )
 
-// lockPatience exceeds the two requests of another process's refresh.
-const lockPatience = 30 * time.Second
+// lockTimeout exceeds the two requests of another process's refresh.
+const lockTimeout = 30 * time.Second
 
 // Login is what `skein login` stores for a gateway. The Python package reads its fields tls and tls_ca.
 type Login struct {
@@ -74,7 +74,7 @@ func (f File) locked(ctx context.Context, change func() error) error {
 	if err := os.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
 		return fmt.Errorf("making the directory of logins: %w", err)
 	}
-	waiting, cancel := context.WithTimeout(ctx, lockPatience)
+	waiting, cancel := context.WithTimeout(ctx, lockTimeout)
 	defer cancel()
 	lock := flock.New(f.path + ".lock")
 	if _, err := lock.TryLockContext(waiting, 20*time.Millisecond); err != nil {

@@ -4,7 +4,7 @@ import { badge, count, el, errorBox, grid, note } from "./dom.js";
 
 const pageRows = 50;
 // The rows of a panel are marked as outdated when a load has taken this long, or starts this long after it was due.
-const patience = 3000;
+const answerTimeoutMs = 3000;
 
 // panel returns {node, refresh, poll}. load({page, filter}) returns the rows. page is a LIMIT
 // clause. If the rows have the column total, the panel gets buttons for paging. filter is
@@ -36,7 +36,7 @@ export function panel({ id, title, columns, load, empty, search, controls = [], 
 
   async function refresh() {
     const mine = ++latest;
-    if (!loading) overdue = setTimeout(markOutdated, patience);
+    if (!loading) overdue = setTimeout(markOutdated, answerTimeoutMs);
     loading = true;
     try {
       const rows = await load({ page: `LIMIT ${pageRows} OFFSET ${offset}`, filter: field?.value ?? "" });
@@ -63,7 +63,7 @@ export function panel({ id, title, columns, load, empty, search, controls = [], 
   // poll is the refresh that repeats at an interval. It leaves a running load alone.
   function poll(interval) {
     if (loading || Date.now() - loaded < every) return;
-    if (Date.now() - loaded > every + interval + patience) markOutdated(); // The view was hidden.
+    if (Date.now() - loaded > every + interval + answerTimeoutMs) markOutdated(); // The view was hidden.
     refresh();
   }
 

@@ -15,7 +15,7 @@ public final class Cancel {
   private static final String SLOW =
       "SELECT x.id, y.v FROM cancel_java AS x JOIN cancel_java AS y ON x.v <> y.v";
   private static final String RUNNING = "SELECT count(*) FROM skein.queries WHERE statement = ?";
-  private static final long PATIENCE_SECONDS = 30;
+  private static final long TIMEOUT_SECONDS = 30;
 
   public static void main(String[] args) throws Exception {
     try (Connection connection = DriverManager.getConnection(args[0]);
@@ -64,11 +64,11 @@ public final class Cancel {
             });
     reader.setDaemon(true);
     reader.start();
-    if (!reading.await(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
+    if (!reading.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
       throw new IllegalStateException("the statement brought no rows: " + end.get());
     }
     statement.cancel();
-    reader.join(TimeUnit.SECONDS.toMillis(PATIENCE_SECONDS));
+    reader.join(TimeUnit.SECONDS.toMillis(TIMEOUT_SECONDS));
     if (reader.isAlive() || !(end.get() instanceof SQLException)) {
       throw new IllegalStateException("the cancelled statement ended with " + end.get());
     }
@@ -76,7 +76,7 @@ public final class Cancel {
   }
 
   private static void awaitIdle(Connection watch) throws Exception {
-    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
     while (true) {
       try (PreparedStatement running = watch.prepareStatement(RUNNING)) {
         running.setString(1, SLOW);

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-func TestPatienceReturns(t *testing.T) {
-	var p patience
+func TestTimeoutReturns(t *testing.T) {
+	var p timeout
 	now := time.Unix(0, 0)
 	for _, want := range []time.Duration{unnamedListingTime, lateListingTime, unnamedListingTime} {
 		if got := p.limit("slow", now); got != want || p.limit("other", now) != unnamedListingTime {
