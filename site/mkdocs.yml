@@ -128,6 +128,7 @@ nav:
   - Internals:
       - internals/README.md
       - architecture.md
+      - glossary.md
       - Planning:
           - internals/planner.md
           - internals/distributed-plans.md
@@ -156,6 +157,7 @@ nav:
           - internals/metadata.md
           - internals/tablets.md
           - internals/security.md
+      - internals/extending.md
       - testing.md
       - dependencies.md
       - benchmarks.md
