@@ -165,7 +165,7 @@ func (s *fileScan) explain(err error) error {
 	switch {
 	case e.Code == sqlstate.UndefinedFile && s.table != nil:
 		return sqlstate.New(e.Code, "worker %d cannot read a file of the table: %s", s.service.node.ID(), e.Message).WithHint("%s %s", e.Hint, sameFiles)
-	case e.Code == sqlstate.InsufficientPrivilege && s.table != nil && s.table.Loan != nil:
+	case e.Code == sqlstate.InsufficientPrivilege && s.table != nil && s.table.Credentials != nil:
 		return sqlstate.New(e.Code, "worker %d: %s", s.service.node.ID(), e.Message).WithHint("%s", e.Hint)
 	case e.Code == sqlstate.UndefinedFile, e.Code == sqlstate.InsufficientPrivilege:
 		return sqlstate.New(e.Code, "worker %d cannot read a file that the gateway has listed: %s", s.service.node.ID(), e.Message).WithHint(sameFiles)
@@ -193,7 +193,7 @@ type fileScanOp struct {
 // Next returns the next batch of the current task, or of a new one.
 func (o *fileScanOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if o.table != nil {
-		ctx = o.table.Loan.Context(ctx)
+		ctx = o.table.Credentials.Context(ctx)
 	}
 	batch, err := o.next(ctx)
 	if ctx.Err() != nil {

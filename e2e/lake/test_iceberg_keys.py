@@ -1,4 +1,4 @@
-"""A mock catalog lends keys for a mock object store, which checks their signatures."""
+"""A mock catalog vends credentials for a mock object store, which checks their signatures."""
 
 import hashlib
 import hmac
@@ -130,17 +130,17 @@ def google_token(key, _):
     return {"config": {"gcs.oauth2.token": key}}
 
 
-class Lender(Handler):
+class VendingCatalog(Handler):
     def route(self, path, query, body):
         rest = self.server
         asked = self.headers["X-Iceberg-Access-Delegation"] == "vended-credentials"
-        if asked and isinstance(rest.lend, int):
-            return rest.lend
+        if asked and isinstance(rest.vend, int):
+            return rest.vend
         answer = super().route(path, query, body)
         if asked and isinstance(answer, dict):
             key, location = SECRET + uuid.uuid4().hex, answer["metadata"]["location"]
             rest.keys[key] = urlsplit(location).path + "/"
-            answer |= rest.lend(key, location)
+            answer |= rest.vend(key, location)
             answer["config"]["s3.endpoint"] = f"http://127.0.0.1:{rest.server_port}"
         return answer
 
@@ -148,7 +148,7 @@ class Lender(Handler):
 @pytest.fixture(scope="module")
 def rest(tmp_path_factory):
     with (
-        ThreadingHTTPServer(("127.0.0.1", 0), Lender) as rest,
+        ThreadingHTTPServer(("127.0.0.1", 0), VendingCatalog) as rest,
         ThreadingHTTPServer(("127.0.0.1", 0), Store) as store,
     ):
         store.rest, rest.endpoint = rest, f"http://127.0.0.1:{store.server_port}"
@@ -199,7 +199,7 @@ def locate(rest, location):
 @pytest.fixture
 def t(db, rest):
     """A new name. rest.keys maps each valid key to a part of the paths that it reaches."""
-    rest.lend, rest.keys, rest.requests = in_config, {}, []
+    rest.vend, rest.keys, rest.requests = in_config, {}, []
     locate(rest, "s3://bucket/in")
     table = Table(db, rest.catalog)
     rest.table = table.name
@@ -207,15 +207,15 @@ def t(db, rest):
 
 
 @pytest.mark.parametrize(
-    ("lend", "location", "to"),
+    ("vend", "location", "to"),
     [
         (in_config, "s3://bucket/in", "cat/n"),
         (by_prefix, "s3://bucket/in", "direct/n"),
         (google_token, "gs://google", "cat/n"),
     ],
 )
-def test_create_append_overwrite(db, rest, t, lend, location, to):
-    rest.lend = lend
+def test_create_append_overwrite(db, rest, t, vend, location, to):
+    rest.vend = vend
     locate(rest, location)
     db.execute(t.copy("generate_series(1, 3)", "(PARTITION_BY id)", to))
     copy = (
@@ -261,7 +261,7 @@ def test_keys_serve_only_their_table(db, rest, t):
             query = f"TABLE cat.n.{t.name} UNION ALL SELECT * FROM {source}"
             assert "42501" in db.error(query)
             assert "42501" in db.error(f"COPY ({query}) TO 'iceberg://cat/n/{t.name}'")
-    rest.lend = 403
+    rest.vend = 403
     assert "42501" in db.error(f"TABLE cat.n.{t.name}")
 
 
@@ -272,9 +272,9 @@ def test_roots_apply(db, rest, t):
     assert rest.requests == []
 
 
-@pytest.mark.parametrize("lend", [400, 403, lambda *_: in_config("unknown", "")])
-def test_own_key_keeps_working(db, rest, t, lend):
-    rest.lend, rest.keys["own"] = lend, "/"
+@pytest.mark.parametrize("vend", [400, 403, lambda *_: in_config("unknown", "")])
+def test_own_key_keeps_working(db, rest, t, vend):
+    rest.vend, rest.keys["own"] = vend, "/"
     db.execute(t.copy(1))
     db.execute(t.copy(2))
     assert t.ids() == [1, 2]
@@ -285,14 +285,14 @@ def test_expiry(db, rest, t):
         return {"config": s3_key(SECRET) | {"s3.session-token-expires-at-ms": "1000"}}
 
     def expired_once(*_):
-        rest.lend = in_config
+        rest.vend = in_config
         return expired()
 
     db.execute(t.copy(1))
-    rest.lend = expired
+    rest.vend = expired
     error = db.error(f"TABLE cat.n.{t.name}")
     assert "expired at 1970" in error and SECRET not in error
-    rest.lend = expired_once
+    rest.vend = expired_once
     assert t.ids() == [1]
 
 

@@ -20,7 +20,7 @@ type statementKey struct{}
 // ForStatement returns the context in which one goroutine binds one statement. All calls of
 // Files in it read a table at the same current snapshot.
 func ForStatement(ctx context.Context) context.Context {
-	return context.WithValue(withLentSets(ctx), statementKey{}, currentTables{})
+	return context.WithValue(withVendedSets(ctx), statementKey{}, currentTables{})
 }
 
 // find opens a snapshot of a table, unless the statement has already found it.

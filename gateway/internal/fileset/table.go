@@ -44,10 +44,10 @@ func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planne
 	if err != nil {
 		return nil, nil, err
 	}
-	if table.Loan != nil {
-		table.Loan.Gate(r.Compatibility())
+	if table.Credentials != nil {
+		table.Credentials.Gate(r.Compatibility())
 	}
-	ctx, scope := table.Loan.Context(ctx), table.Loan.Scope()
+	ctx, scope := table.Credentials.Context(ctx), table.Credentials.Scope()
 	key := sha256.Sum256(fmt.Appendf(nil, "%x %q %q %s", cacheKey(request, nil), scope, caller.LocalOf(ctx).Directory, table.Key))
 	found, err := r.once(ctx, key, nil, func() (*inspection, int, error) {
 		snapshot, err := table.Load(ctx)
@@ -72,7 +72,7 @@ func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planne
 		}
 		return &inspection{set: &t.set, schema: t.Schema}, t.bytes, nil
 	})
-	return withLoan(ctx, found.set), found.schema, err
+	return withCredentials(ctx, found.set), found.schema, err
 }
 
 // lakeTable is a snapshot whose files are not listed yet.

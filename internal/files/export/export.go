@@ -65,8 +65,8 @@ type Job struct {
 	files *store.Store
 	old   []string // files to remove at the end
 	parts []part
-	table *iceberg.Append // nil unless the target is an Iceberg table
-	loan  *store.Loan     // nil unless that table is in a catalog
+	table *iceberg.Append          // nil unless the target is an Iceberg table
+	creds *store.VendedCredentials // nil unless that table is in a catalog
 	// committed says that the table has the parts, or may have them.
 	committed bool
 }
@@ -188,7 +188,7 @@ func (j *Job) Visible() bool { return !isFolder(j.Plan) && len(j.parts) > 0 }
 // Commit makes the recorded files visible and returns their row count. If that fails, it
 // hides them again.
 func (j *Job) Commit(ctx context.Context) (rows int64, err error) {
-	ctx = j.loan.Context(ctx)
+	ctx = j.creds.Context(ctx)
 	for _, p := range j.parts {
 		rows += p.rows
 	}
@@ -247,7 +247,7 @@ func (j *Job) Commit(ctx context.Context) (rows int64, err error) {
 
 // Close removes the statement's files that are not part of its result, even if ctx has ended.
 func (j *Job) Close(ctx context.Context) error {
-	ctx = j.loan.Context(ctx)
+	ctx = j.creds.Context(ctx)
 	if !isFolder(j.Plan) {
 		return nil
 	}

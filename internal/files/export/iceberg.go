@@ -29,11 +29,11 @@ func hasFinalNames(plan *planner.FileWrite) bool { return len(plan.TableFields) 
 // BeginIceberg is Begin for a plan whose target is an Iceberg table. It also returns the query
 // to run in place of rows.
 func BeginIceberg(ctx context.Context, files *store.Store, to iceberg.Target, plan planner.FileWrite, rows planner.Node) (*Job, planner.Node, error) {
-	var loan *store.Loan
+	var creds *store.VendedCredentials
 	if to.Catalog != nil {
-		loan = to.Catalog.Loan()
-		loan.Gate(to.Cluster)
-		ctx = loan.Context(ctx)
+		creds = to.Catalog.Credentials()
+		creds.Gate(to.Cluster)
+		ctx = creds.Context(ctx)
 	}
 	table, err := iceberg.BeginAppend(ctx, files, to, rows, plan.Schema)
 	if err != nil {
@@ -43,7 +43,7 @@ func BeginIceberg(ctx context.Context, files *store.Store, to iceberg.Target, pl
 	if err != nil {
 		return nil, nil, err
 	}
-	if plan.Loan, err = loan.Encode(ctx); err != nil {
+	if plan.Loan, err = creds.Encode(ctx); err != nil {
 		return nil, nil, err
 	}
 	plan.URL, plan.PartitionBy = table.DataFolder(), table.PartitionBy
@@ -55,7 +55,7 @@ func BeginIceberg(ctx context.Context, files *store.Store, to iceberg.Target, pl
 	if err != nil {
 		return nil, nil, err
 	}
-	j.table, j.loan = table, loan
+	j.table, j.creds = table, creds
 	return j, table.Rows, nil
 }
 

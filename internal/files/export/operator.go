@@ -36,21 +36,21 @@ func Writer(files *store.Store, node string, parallelism int) func(operator.Oper
 		if err := execerr.CheckOrdinals("PARTITION_BY", plan.PartitionBy, plan.Schema); err != nil {
 			return nil, err
 		}
-		var loan *store.Loan
+		var creds *store.VendedCredentials
 		if len(plan.Loan) > 0 {
-			loan = new(store.Loan)
-			if err := loan.UnmarshalJSON(plan.Loan); err != nil {
+			creds = new(store.VendedCredentials)
+			if err := creds.UnmarshalJSON(plan.Loan); err != nil {
 				return nil, err
 			}
 		}
-		return &fileWriteOp{fileSet: newFileSet(files, plan, parallelism), loan: loan, node: node, input: input, env: env}, nil
+		return &fileWriteOp{fileSet: newFileSet(files, plan, parallelism), creds: creds, node: node, input: input, env: env}, nil
 	}
 }
 
 // fileWriteOp runs a planner.FileWrite.
 type fileWriteOp struct {
 	*fileSet
-	loan    *store.Loan // may be nil
+	creds   *store.VendedCredentials // may be nil
 	node    string
 	input   operator.Operator
 	env     *operator.Env
@@ -66,7 +66,7 @@ func (o *fileWriteOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if !o.written {
 		o.written = true
 		if err := operator.LoadInTurn(ctx, o.env, o.writeAll); err != nil {
-			o.discard(o.loan.Context(ctx))
+			o.discard(o.creds.Context(ctx))
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
 			}
@@ -77,7 +77,7 @@ func (o *fileWriteOp) Next(ctx context.Context) (*columnar.Batch, error) {
 }
 
 func (o *fileWriteOp) writeAll(query context.Context) error {
-	ctx := o.loan.Context(query) // The input must not read with the target's keys.
+	ctx := o.creds.Context(query) // The input must not read with the target's keys.
 	defer o.abort()
 	account := o.env.Budget.Account("COPY TO")
 	defer account.Close()

@@ -16,8 +16,8 @@ import (
 // CatalogTable is a table's name in a REST catalog. The maps are messages of that protocol.
 type CatalogTable interface {
 	String() string
-	// Loan has the keys that came with the last Load or Create. It may be nil.
-	Loan() *store.Loan
+	// Credentials returns the vended credentials that came with the last Load or Create. It may be nil.
+	Credentials() *store.VendedCredentials
 	// Load returns the metadata, or fails with UndefinedTable.
 	Load(ctx context.Context) ([]byte, error)
 	// Create returns the metadata of a new table. A staged one exists only after Commit. If Create

@@ -1,6 +1,6 @@
 // Package icebergrest finds, lists and commits to Iceberg tables in the REST catalogs that an operator has configured.
 //
-// A catalog supplies a table's metadata, and may lend keys for its files. Files are read through the server's own store,
+// A catalog supplies a table's metadata, and may vend credentials for its files. Files are read through the server's own store,
 // so that its roots and endpoints apply.
 package icebergrest
 
@@ -129,7 +129,7 @@ func (c *Catalogs) Open(ctx context.Context, s *store.Store, r lake.Request) (*l
 	if err != nil {
 		return nil, err
 	}
-	found.Loan = t.loan
+	found.Credentials = t.creds
 	return found, nil
 }
 
@@ -157,7 +157,7 @@ func (c *Catalogs) table(path string) (*table, error) {
 	}
 	t := &table{catalog: c.byName[parts[0]], namespace: parts[1 : len(parts)-1], name: parts[len(parts)-1]}
 	if wanted := t.catalog.VendedCredentials; wanted == nil || *wanted {
-		t.loan = store.NewLoan(scheme+strings.Join(parts, "/"), func(ctx context.Context) {
+		t.creds = store.NewVendedCredentials(scheme+strings.Join(parts, "/"), func(ctx context.Context) {
 			_, _ = t.Load(ctx) // The old keys serve until they expire, which the store then reports.
 		})
 	}

@@ -29,7 +29,7 @@ func (t *table) Create(ctx context.Context, definition map[string]any, check fun
 			return err
 		}
 		var answer loaded
-		answer, status, err = t.borrow(ctx, r)
+		answer, status, err = t.callForMetadata(ctx, r)
 		metadata = answer.Metadata
 		return err
 	}

@@ -48,32 +48,32 @@ func (p properties) expiry(name string) time.Time {
 var hadoopScheme = regexp.MustCompile(`^s3[an]\b`)
 
 // keys ignores the endpoint and the region among the properties, because those are the operator's choice.
-func (p properties) keys(prefix string) (keys []store.LentKey) {
+func (p properties) keys(prefix string) (keys []store.VendedKey) {
 	prefix = hadoopScheme.ReplaceAllString(prefix, "s3")
 	if token := p.text("gcs.oauth2.token"); token != "" {
-		keys = append(keys, store.LentKey{Prefix: prefix, Token: token, Expires: p.expiry("gcs.oauth2.token-expires-at")})
+		keys = append(keys, store.VendedKey{Prefix: prefix, Token: token, Expires: p.expiry("gcs.oauth2.token-expires-at")})
 	}
 	if id, secret := p.text("s3.access-key-id"), p.text("s3.secret-access-key"); id != "" && secret != "" {
-		keys = append(keys, store.LentKey{Prefix: prefix, ID: id, Secret: secret, Token: p.text("s3.session-token"), Expires: p.expiry("s3.session-token-expires-at-ms")})
+		keys = append(keys, store.VendedKey{Prefix: prefix, ID: id, Secret: secret, Token: p.text("s3.session-token"), Expires: p.expiry("s3.session-token-expires-at-ms")})
 	}
 	return keys
 }
 
-// Loan implements iceberg.CatalogTable.
-func (t *table) Loan() *store.Loan { return t.loan }
+// Credentials implements iceberg.CatalogTable.
+func (t *table) Credentials() *store.VendedCredentials { return t.creds }
 
-// borrow sends a request that loads or creates the table, and puts the keys of its answer into the table's loan.
-func (t *table) borrow(ctx context.Context, r *request) (answer loaded, status int, err error) {
-	r.answer, r.wantsKeys, r.secrets = &answer, t.loan != nil, t.lentSecrets()
+// callForMetadata sends a request that loads or creates the table, and stores the vended credentials of the response.
+func (t *table) callForMetadata(ctx context.Context, r *request) (answer loaded, status int, err error) {
+	r.answer, r.wantsKeys, r.secrets = &answer, t.creds != nil, t.vendedSecrets()
 	status, err = t.catalog.call(ctx, r)
 	if r.wantsKeys && mayRefuseKeys(status) && !(r.changes && r.inDoubt) {
 		r.wantsKeys = false
 		status, err = t.catalog.call(ctx, r)
 	}
-	if status != http.StatusOK || t.loan == nil {
+	if status != http.StatusOK || t.creds == nil {
 		return answer, status, err
 	}
-	var keys []store.LentKey
+	var keys []store.VendedKey
 	for _, c := range answer.Credentials {
 		keys = append(keys, c.Config.keys(c.Prefix)...)
 	}
@@ -83,19 +83,19 @@ func (t *table) borrow(ctx context.Context, r *request) (answer loaded, status i
 		bytes += len(k.Prefix) + len(k.ID) + len(k.Secret) + len(k.Token)
 	}
 	if bytes > maxKeyBytes {
-		return answer, status, sqlstate.New(sqlstate.ProgramLimitExceeded, "the Iceberg catalog lends more than %d bytes of keys for table %q", maxKeyBytes, t).
+		return answer, status, sqlstate.New(sqlstate.ProgramLimitExceeded, "the Iceberg catalog vends more than %d bytes of credentials for table %q", maxKeyBytes, t).
 			WithHint("Add vended_credentials: false to its entry in the gateway's setting iceberg_catalogs.")
 	}
-	if len(keys) > 0 { // Earlier keys outlast a failure to lend new ones.
-		t.loan.Set(keys)
-		t.lent.Store(&keys)
+	if len(keys) > 0 { // If the catalog vends no new keys, the earlier keys stay in use.
+		t.creds.Set(keys)
+		t.vended.Store(&keys)
 	}
 	return answer, status, nil
 }
 
-// lentSecrets returns the parts of the keys that the catalog has lent last.
-func (t *table) lentSecrets() (secrets []string) {
-	if keys := t.lent.Load(); keys != nil {
+// vendedSecrets returns the secret parts of the keys that the catalog vended last.
+func (t *table) vendedSecrets() (secrets []string) {
+	if keys := t.vended.Load(); keys != nil {
 		for _, k := range *keys {
 			secrets = append(secrets, k.ID, k.Secret, k.Token)
 		}
@@ -103,7 +103,7 @@ func (t *table) lentSecrets() (secrets []string) {
 	return secrets
 }
 
-// mayRefuseKeys reports whether a catalog may answer with a status only because it cannot or may not lend keys.
+// mayRefuseKeys reports whether a catalog may answer with a status only because it cannot or may not vend credentials.
 func mayRefuseKeys(status int) bool {
 	switch status {
 	case http.StatusUnauthorized, http.StatusNotFound, http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests:

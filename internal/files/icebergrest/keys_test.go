@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-func TestKeysOutlastAFailureToLend(t *testing.T) {
-	var lent atomic.Bool
+func TestKeysOutlastAFailureToVend(t *testing.T) {
+	var vended atomic.Bool
 	c, _ := serve(t, Config{}, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.Header.Get("X-Iceberg-Access-Delegation") == "":
 			fmt.Fprint(w, `{"metadata": {}}`)
-		case lent.Swap(true):
+		case vended.Swap(true):
 			w.WriteHeader(http.StatusForbidden)
 		default:
 			fmt.Fprint(w, `{"metadata": {}, "config": {"s3.access-key-id": "first", "s3.secret-access-key": "s"}}`)
@@ -27,7 +27,7 @@ func TestKeysOutlastAFailureToLend(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if keys, _ := table.loan.Encode(t.Context()); !bytes.Contains(keys, []byte("first")) {
-		t.Errorf("the loan has %s", keys)
+	if keys, _ := table.creds.Encode(t.Context()); !bytes.Contains(keys, []byte("first")) {
+		t.Errorf("the credentials have %s", keys)
 	}
 }

@@ -28,7 +28,7 @@ type request struct {
 	address, token, contentType string
 	body                        []byte
 	answer                      any  // receives the JSON of status 200
-	wantsKeys                   bool // asks the catalog to lend storage keys
+	wantsKeys                   bool // asks the catalog to vend credentials
 	// changes says that the request is repeated only if the catalog asks for that.
 	changes bool
 	// inDoubt is set once the catalog may have carried out an attempt.

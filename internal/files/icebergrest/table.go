@@ -17,8 +17,8 @@ type table struct {
 	catalog   *client
 	namespace []string
 	name      string
-	loan      *store.Loan // nil if no keys are wanted
-	lent      atomic.Pointer[[]store.LentKey]
+	creds     *store.VendedCredentials // nil if no keys are wanted
+	vended    atomic.Pointer[[]store.VendedKey]
 }
 
 func (t *table) String() string {
@@ -32,7 +32,7 @@ func (t *table) Load(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	r := &request{address: s.tables(t.namespace) + "/" + escape(t.name)}
-	answer, status, err := t.borrow(ctx, r)
+	answer, status, err := t.callForMetadata(ctx, r)
 	if status != http.StatusOK {
 		t.catalog.settings.Store(nil) // The prefix may have changed.
 	}
@@ -56,7 +56,7 @@ func (t *table) change(ctx context.Context, path string, message any) (*request,
 		return nil, err
 	}
 	body, err := json.Marshal(message)
-	return &request{address: s.tables(t.namespace) + path, contentType: "application/json", body: body, answer: new(struct{}), changes: true, secrets: t.lentSecrets()}, err
+	return &request{address: s.tables(t.namespace) + path, contentType: "application/json", body: body, answer: new(struct{}), changes: true, secrets: t.vendedSecrets()}, err
 }
 
 func (t *table) conflict(r *request) error {

@@ -23,7 +23,7 @@ func NewCache(capacity int) *Cache {
 	return &Cache{entries: lru.New[any, any](capacity/entryBytes, int64(capacity)), capacity: capacity}
 }
 
-// In returns the part of the cache for a store.Loan's scope. All parts share the bound.
+// In returns the part of the cache for a scope of store.VendedCredentials. All parts share the bound.
 func (c *Cache) In(scope string) *Cache { return &Cache{c.entries, c.capacity, scope} }
 
 // Capacity returns the most bytes that the Cache keeps.

@@ -31,8 +31,8 @@ type Table struct {
 	// usually has the URL, size and version of the metadata files.
 	Key  string
 	Load func(ctx context.Context) (*Snapshot, error)
-	// Loan has a catalog's keys for the table's files. It may be nil.
-	Loan *store.Loan
+	// Credentials are those that a catalog vended for the table's files, or nil.
+	Credentials *store.VendedCredentials
 	// History returns the list "snapshots", "history" or "refs" of the table. Delta has only one list.
 	History func(ctx context.Context, list string) (*History, error)
 }

@@ -29,9 +29,9 @@ const headerMark = "lake1"
 // HasHeader reports whether a layout starts with a Plan.Header.
 func HasHeader(layout []byte) bool { return bytes.HasPrefix(layout, []byte(headerMark)) }
 
-// WithLoan returns a Plan.Header that also has the keys of a loan. It must not be cached or shown.
-func WithLoan(ctx context.Context, encoded []byte, loan *store.Loan) ([]byte, error) {
-	keys, err := loan.Encode(ctx)
+// WithCredentials returns a Plan.Header that also has vended credentials. It must not be cached or shown.
+func WithCredentials(ctx context.Context, encoded []byte, creds *store.VendedCredentials) ([]byte, error) {
+	keys, err := creds.Encode(ctx)
 	if keys == nil {
 		return encoded, err
 	}
@@ -41,7 +41,7 @@ func WithLoan(ctx context.Context, encoded []byte, loan *store.Loan) ([]byte, er
 
 // header is what the files of a snapshot share.
 type header struct {
-	Loan *store.Loan `json:",omitempty"` // See WithLoan.
+	Credentials *store.VendedCredentials `json:"Loan,omitempty"` // See WithCredentials.
 	// Fields has the columns of the table, which are Width, and then the dropped ones.
 	Fields     []field
 	Width      int

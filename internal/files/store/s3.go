@@ -234,8 +234,8 @@ func s3Error(ctx context.Context, verb, url string, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if lent, ok := errors.AsType[*sqlstate.Error](err); ok {
-		return sqlstate.New(lent.Code, "cannot %s %s: %s", verb, url, lent.Message).WithHint("%s", lent.Hint)
+	if cause, ok := errors.AsType[*sqlstate.Error](err); ok {
+		return sqlstate.New(cause.Code, "cannot %s %s: %s", verb, url, cause.Message).WithHint("%s", cause.Hint)
 	}
 	if refused, ok := errors.AsType[credentialsError](err); ok {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot %s %s: %v", verb, url, refused).

@@ -110,7 +110,7 @@ func (c S3) open(text string, client *http.Client, identity aws.CredentialsProvi
 		Retryer:                    c.retryer(),
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
 		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
-		APIOptions:                 []func(*middleware.Stack) error{c.adjustRequests(name), useLoans(bucketURL, region)},
+		APIOptions:                 []func(*middleware.Stack) error{c.adjustRequests(name), useVendedCredentials(bucketURL, region)},
 	}
 	if c.Endpoint != "" {
 		options.BaseEndpoint = &c.Endpoint

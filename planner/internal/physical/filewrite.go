@@ -19,7 +19,7 @@ type FileWrite struct {
 	// The input is sorted by them.
 	PartitionBy []int
 	Format      FileFormat
-	// Loan has the encoded keys that a catalog has lent for the folder. It must not be shown.
+	// Loan has the encoded credentials that a catalog vended for the folder. They are secret.
 	Loan []byte
 	// TableFields has the encoded Parquet fields of an Iceberg table in an object store. If it is
 	// set, the files are not hidden, and get their final names at once.

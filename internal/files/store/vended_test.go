@@ -15,15 +15,15 @@ import (
 
 func anonymous(c *store.S3) { c.AccessKeyID, c.SecretAccessKey = "", "" }
 
-func loanOf(id string) *store.Loan {
-	loan := store.NewLoan("t", nil)
-	loan.Set([]store.LentKey{{Prefix: s3Root, ID: id, Secret: "hunter2"}})
-	return loan
+func vended(id string) *store.VendedCredentials {
+	creds := store.NewVendedCredentials("t", nil)
+	creds.Set([]store.VendedKey{{Prefix: s3Root, ID: id, Secret: "hunter2"}})
+	return creds
 }
 
-func TestLoanServesMultipartUploads(t *testing.T) {
+func TestVendedCredentialsServeMultipartUploads(t *testing.T) {
 	s, server := s3Store(t, anonymous)
-	ctx, content := loanOf(s3test.AccessKeyID).Context(t.Context()), strings.Repeat("x", 17<<20)
+	ctx, content := vended(s3test.AccessKeyID).Context(t.Context()), strings.Repeat("x", 17<<20)
 	check(write(ctx, s, "a", content))
 	if must(read(ctx, s, "a")) != content {
 		t.Error("the object differs")
@@ -34,15 +34,15 @@ func TestLoanServesMultipartUploads(t *testing.T) {
 		}
 		return f
 	})
-	wantCode(t, write(ctx, s, "b", content), sqlstate.InsufficientPrivilege, "has lent")
+	wantCode(t, write(ctx, s, "b", content), sqlstate.InsufficientPrivilege, "the catalog vended")
 	if server.OpenUploads() != 0 {
 		t.Error("the upload was not aborted")
 	}
 }
 
-func TestRefusedLoanCostsOneRequest(t *testing.T) {
+func TestRefusedVendedCredentialsCostOneRequest(t *testing.T) {
 	s, server := s3Store(t)
-	ctx := loanOf("unknown").Context(t.Context())
+	ctx := vended("unknown").Context(t.Context())
 	check(write(ctx, s, "a", "first"))
 	check(write(ctx, s, "b", "second"))
 	if got := server.Requests(); len(got) != 3 || string(server.Get("data/a")) != "first" {
@@ -50,11 +50,11 @@ func TestRefusedLoanCostsOneRequest(t *testing.T) {
 	}
 }
 
-func TestLoanDuringUpgrade(t *testing.T) {
-	loan := loanOf(s3test.AccessKeyID)
-	loan.Gate(compat.Cluster{Active: int(compat.LentKeys) - 1})
-	ctx := loan.Context(t.Context())
-	if must(loan.Encode(ctx)) != nil {
+func TestVendedCredentialsDuringUpgrade(t *testing.T) {
+	creds := vended(s3test.AccessKeyID)
+	creds.Gate(compat.Cluster{Active: int(compat.LentKeys) - 1})
+	ctx := creds.Context(t.Context())
+	if must(creds.Encode(ctx)) != nil {
 		t.Error("workers get the keys")
 	}
 	s, _ := s3Store(t)
@@ -63,18 +63,18 @@ func TestLoanDuringUpgrade(t *testing.T) {
 	wantCode(t, write(ctx, s, "a", ""), sqlstate.ObjectNotInState, "not finalized")
 }
 
-func TestLoanIsRenewedForWorkers(t *testing.T) {
-	var loan *store.Loan
+func TestVendedCredentialsAreRenewedForWorkers(t *testing.T) {
+	var creds *store.VendedCredentials
 	renewals := 0
-	loan = store.NewLoan("t", func(context.Context) {
+	creds = store.NewVendedCredentials("t", func(context.Context) {
 		renewals++
-		loan.Set([]store.LentKey{{ID: s3test.AccessKeyID, Secret: "new", Expires: time.Now().Add(time.Hour)}})
+		creds.Set([]store.VendedKey{{ID: s3test.AccessKeyID, Secret: "new", Expires: time.Now().Add(time.Hour)}})
 	})
-	loan.Set([]store.LentKey{{ID: "old", Secret: "old", Expires: time.Unix(1, 0)}})
+	creds.Set([]store.VendedKey{{ID: "old", Secret: "old", Expires: time.Unix(1, 0)}})
 	s, _ := s3Store(t, anonymous)
 	for range 2 {
-		var received store.Loan
-		check(received.UnmarshalJSON(must(loan.Encode(t.Context()))))
+		var received store.VendedCredentials
+		check(received.UnmarshalJSON(must(creds.Encode(t.Context()))))
 		check(write(received.Context(t.Context()), s, "a", ""))
 	}
 	if renewals != 1 {
