@@ -153,7 +153,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Budget: g.budget, RowsWritten: m.rowsWrote, Logger: log,
 	})
 	g.checker.Lock = txns.LockKeys
-	g.checker.Query, txns.Queries, txns.Conceal = rows.Queries(nil), rows.Queries, g.sessions.Conceal
+	g.checker.Query, txns.Queries, txns.Redact = rows.Queries(nil), rows.Queries, g.sessions.Redact
 	g.expiry = expiry.New(expiry.Config{Cluster: g.cluster, Transactions: txns, Query: rows.Queries(nil), Rows: m.expired, Passes: m.passes, Logger: log})
 	g.history = queryhistory.New(queryhistory.Config{Cluster: g.cluster, Writes: g.writes, Query: rows.Queries(nil), Logger: log})
 	loader := ingest.New(ingest.Config{

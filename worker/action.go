@@ -115,7 +115,7 @@ func surfaced(ctx context.Context, err error) error {
 	if ctx.Err() != nil && isCancellation(err) {
 		return context.Cause(ctx)
 	}
-	return edge(err)
+	return toWireError(err)
 }
 
 // What gateways can be told is four times what tables take when no more are made: they grow,

@@ -67,7 +67,7 @@ func (r *registry) cancelQuery(id string, cause error) int {
 func (r *registry) cancelStatement(statement string, cause error) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.bury(statement, cause)
+	r.markDeleted(statement, cause)
 	n := 0
 	for id := range r.queries {
 		if flightproto.StatementOf(id) == statement {

@@ -77,9 +77,9 @@ type Snapshot interface {
 // Source yields batches, nil at the end; a batch is valid until the next call.
 type Source = tabletscan.Source
 
-// edge translates errors of the consensus layer into what peers understand: a
+// toWireError translates errors of the consensus layer into what peers understand: a
 // SQLSTATE and what a gateway may do about it.
-func edge(err error) error {
+func toWireError(err error) error {
 	if err == nil || flightproto.ReasonOf(err) != flightproto.NoReason {
 		return err
 	}

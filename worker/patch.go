@@ -47,7 +47,7 @@ func (w *write) patching(changed []int, replicas replicaCounts) (*patchWrite, er
 		ReadIndex(context.Context, catalog.TabletID) error
 	}); ok {
 		if err := node.ReadIndex(w.ctx, w.tablet); err != nil {
-			return nil, edge(err)
+			return nil, toWireError(err)
 		}
 	}
 	tablet, _ := w.service.node.Tablet(w.tablet)

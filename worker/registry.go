@@ -355,7 +355,7 @@ func (r *registry) fail(q *query, cause error) {
 }
 
 func (r *registry) cancel(id string, cause error) int {
-	r.bury(id, cause)
+	r.markDeleted(id, cause)
 	q, ok := r.queries[id]
 	if !ok {
 		return 0
@@ -376,7 +376,7 @@ func (r *registry) stop(q *query, cause error) int {
 	return n
 }
 
-func (r *registry) bury(id string, cause error) {
+func (r *registry) markDeleted(id string, cause error) {
 	now := r.now()
 	if _, ok := r.cancelled[id]; !ok {
 		r.order = append(r.order, id)

@@ -52,7 +52,7 @@ func mayRelay(err error) bool {
 
 // undecided reports whether a proposal may take effect in spite of its error.
 func undecided(err error) bool {
-	return flightproto.ReasonOf(unsettled(err)) == flightproto.Unavailable
+	return flightproto.ReasonOf(markAmbiguous(err)) == flightproto.Unavailable
 }
 
 // relay proposes a command of a write that another worker receives. It never passes it on.
@@ -71,12 +71,12 @@ func (s *writeService) relay(ctx context.Context, request *pb.TransactRequest) (
 	tablet := catalog.TabletID(request.GetTabletId())
 	if _, commits := command.(storage.Commit); commits {
 		if err := s.fenceRetired(ctx, tablet); err != nil {
-			return nil, unsettled(err)
+			return nil, markAmbiguous(err)
 		}
 	}
 	result, err := s.node.Propose(ctx, tablet, command)
 	if err != nil {
-		return nil, unsettled(err)
+		return nil, markAmbiguous(err)
 	}
 	s.unlock(tablet, request.GetTransactionId(), result.Outcome)
 	return &pb.TransactResponse{Result: storage.EncodeResult(result), Clock: s.node.Clock().Now()}, nil

@@ -193,11 +193,11 @@ func (s *writeService) listInDoubt(ctx context.Context, request *pb.TransactRequ
 		return nil, err
 	}
 	if err := s.node.ReadAt(ctx, id, timestamp); err != nil {
-		return nil, edge(err)
+		return nil, toWireError(err)
 	}
 	tablet, ok := s.node.Tablet(id)
 	if !ok {
-		return nil, edge(consensus.ErrTabletNotHere)
+		return nil, toWireError(consensus.ErrTabletNotHere)
 	}
 	response := &pb.TransactResponse{Clock: s.node.Clock().Now()}
 	for _, t := range tablet.InDoubt() {

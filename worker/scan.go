@@ -57,7 +57,7 @@ func (s *scanStore) Open(ctx context.Context, tablet *catalog.Tablet, options st
 		err = s.current(ctx, tablet)
 	}
 	if err != nil {
-		return nil, edge(err)
+		return nil, toWireError(err)
 	}
 	return s.OpenPinned(ctx, tablet, options)
 }
@@ -74,7 +74,7 @@ func (s *scanStore) current(ctx context.Context, tablet *catalog.Tablet) error {
 func (s *scanStore) OpenPinned(ctx context.Context, tablet *catalog.Tablet, options storage.ScanOptions) ([]Source, error) {
 	pinned, err := s.service.pinFor(ctx, s.query, s.table, tablet)
 	if err != nil {
-		return nil, edge(err)
+		return nil, toWireError(err)
 	}
 	sources, err := openSources(pinned, options)
 	if err != nil {

@@ -36,18 +36,18 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 	if subs := decodeSubtransactions(request.GetSubtransactions()); subs != nil {
 		// If this aborts the transaction, the command that follows tells why.
 		if _, err := s.node.Propose(ctx, tablet, storage.Absorb{Txn: request.GetTransactionId(), Subtransactions: subs}); err != nil {
-			return nil, unsettled(err)
+			return nil, markAmbiguous(err)
 		}
 	}
 	switch command.(type) {
 	case storage.Prepare, storage.Commit, storage.Truncate:
 		if err := s.fenceRetired(ctx, tablet); err != nil {
-			return nil, unsettled(err)
+			return nil, markAmbiguous(err)
 		}
 	}
 	result, err := s.node.Propose(ctx, tablet, command)
 	if err != nil {
-		return nil, unsettled(err)
+		return nil, markAmbiguous(err)
 	}
 	s.unlock(tablet, request.GetTransactionId(), result.Outcome)
 	if result.Outcome == storage.Forgotten {
@@ -96,10 +96,10 @@ func (s *writeService) fenceRetired(ctx context.Context, id catalog.TabletID) er
 	return err
 }
 
-// unsettled gives the error of a proposal that is no refusal, and not known otherwise,
+// markAmbiguous gives the error of a proposal that is no refusal, and not known otherwise,
 // the reason Unavailable: the group may have applied it, and says so if asked again.
-func unsettled(err error) error {
-	known := edge(err)
+func markAmbiguous(err error) error {
+	known := toWireError(err)
 	if flightproto.ReasonOf(known) != flightproto.NoReason || errors.As(known, new(*sqlstate.Error)) {
 		return known
 	}

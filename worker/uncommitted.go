@@ -66,7 +66,7 @@ func whenStaged(ctx context.Context, f func() error) error {
 func (s *writeService) transactionalTablet(id catalog.TabletID) (transactionalTablet, error) {
 	tablet, ok := s.node.Tablet(id)
 	if !ok {
-		return nil, edge(consensus.ErrTabletNotHere)
+		return nil, toWireError(consensus.ErrTabletNotHere)
 	}
 	return transactional(tablet)
 }

@@ -315,14 +315,14 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {
 	command.Txn, command.Epoch = w.header.GetTransactionId(), w.table.WriteEpoch
 	if err := w.service.fenceRetired(w.parent, w.tablet); err != nil {
-		return nil, unsettled(err)
+		return nil, markAmbiguous(err)
 	}
 	command.Since, command.Timestamp = w.header.GetSince(), w.service.node.Clock().Now()
 	result, err := w.replicate(w.parent, command)
 	if err != nil {
 		// Whether it happened only the tablet can tell; whoever repeats the
 		// write or asks for its abort gets to know, so nothing is done here.
-		return nil, unsettled(err)
+		return nil, markAmbiguous(err)
 	}
 	w.service.unlock(w.tablet, command.Txn, result.Outcome)
 	if result.Outcome != storage.Committed && result.Outcome != storage.Aborted {

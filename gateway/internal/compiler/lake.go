@@ -20,7 +20,7 @@ func (c bindCatalog) Lakes() bind.Lakes { return lakes(c) }
 func (c lakes) LakeHistory(ctx context.Context, format, path, list string) ([]catalog.Column, [][]any, error) {
 	c.sources.files = true
 	columns, rows, err := c.compiler.files.LakeHistory(ctx, format, path, list)
-	if concealsFiles(bindCatalog(c)) {
+	if redactsFiles(bindCatalog(c)) {
 		err = planner.WithoutFileContents(err)
 	}
 	return columns, rows, err

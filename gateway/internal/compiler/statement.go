@@ -98,8 +98,8 @@ type sources struct {
 	relations  []resolution
 	former     *cluster.Snapshot // replaces the present metadata, unless nil; it has only Meta
 	tx         *txn.Transaction  // of the call that binds; nil afterwards, because the statement outlives it
-	// concealed has the copies of the file sets for a role that may not read files.
-	concealed     map[*planner.FileSet]*planner.FileSet
+	// redacted has the copies of the file sets for a role that may not read files.
+	redacted      map[*planner.FileSet]*planner.FileSet
 	warnsOfAccess bool
 	bound         bool // The statement may be shared, so nothing is recorded any more.
 }

@@ -133,7 +133,7 @@ func (c *Coordinator) altered(root planner.Node) bool {
 // moved on since that was made. leadersOnly keeps optional work from followers.
 func (c *Coordinator) template(ctx context.Context, j *Job, snap *cluster.Snapshot, public *arrow.Schema, leadersOnly bool) (*Template, error) {
 	if t := j.Template; t != nil && t.plan.MetadataVersion == snap.Version() {
-		return c.suited(ctx, j, snap, leadersOnly)
+		return c.currentTemplate(ctx, j, snap, leadersOnly)
 	}
 	if leadersOnly {
 		ctx = rules.With(ctx, withLeadersOnly(rules.From(ctx)))

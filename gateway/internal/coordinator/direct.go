@@ -55,7 +55,7 @@ func (t *Template) direct() bool {
 		for _, op := range t.plan.Fragments[x.Producer].Operators {
 			switch op := op.(type) {
 			case *planner.FileScan:
-				if op.Summary.Set.Concealed { // The errors of the workers may quote the files.
+				if op.Summary.Set.Redacted { // The errors of the workers may quote the files.
 					return false
 				}
 			case *planner.TabletScan, *planner.FilterOp, *planner.ProjectOp, *planner.ExchangeSink:
@@ -134,7 +134,7 @@ func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema
 	c.cfg.Background.Go(func() {
 		defer c.cfg.Ledger.Users.Release(user)
 		defer p.Release()
-		end(q.outcome(c.attend(q)))
+		end(q.outcome(c.awaitFetches(q)))
 	})
 	return endpoints, nil
 }
@@ -240,10 +240,10 @@ func (c *Coordinator) workerAt(locations []*flight.Location) (string, error) {
 		WithHint("Send it as it came in the FlightInfo, with its location.")
 }
 
-// attend waits until the workers hold nothing of a query, which they drop unless
+// awaitFetches waits until the workers hold nothing of a query, which they drop unless
 // it is fetched or renewed before the tickets expire, or the gateway closes. What takes longer
-// than the statement may is cancelled, and attend returns that cause.
-func (c *Coordinator) attend(q *directRun) (cause error) {
+// than the statement may is cancelled, and awaitFetches returns that cause.
+func (c *Coordinator) awaitFetches(q *directRun) (cause error) {
 	answered := make(map[string]time.Time, len(q.workers))
 	for _, addr := range q.workers {
 		answered[addr] = time.Now()

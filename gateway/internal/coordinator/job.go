@@ -36,8 +36,8 @@ type Job struct {
 	write  *pb.WriteHeader
 	// files is set if the rows go to files.
 	files *planner.FileWrite
-	// concealed says that Root has values or errors from files that the role may not read.
-	concealed bool
+	// redacted says that Root has values or errors from files that the role may not read.
+	redacted bool
 }
 
 // Binder returns the binder that substitutes Values, or nil if there are none.

@@ -55,9 +55,9 @@ func (c *Coordinator) Writers(ctx context.Context, tablets int) int {
 	return min(tablets, len(snap.Meta.Nodes))
 }
 
-// suited returns a job's cached template. If leaders, live workers or sizes have changed since that
+// currentTemplate returns a job's cached template. If leaders, live workers or sizes have changed since that
 // was planned, it returns a successor, which later jobs find too.
-func (c *Coordinator) suited(ctx context.Context, j *Job, snap *cluster.Snapshot, leadersOnly bool) (*Template, error) {
+func (c *Coordinator) currentTemplate(ctx context.Context, j *Job, snap *cluster.Snapshot, leadersOnly bool) (*Template, error) {
 	t := j.Template
 	slot, switches := &t.successor, t.switches
 	if leadersOnly && t.layout != nil {

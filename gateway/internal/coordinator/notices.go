@@ -19,7 +19,7 @@ func awaitsNotices(ctx context.Context, plan *planner.Plan, to Sink) bool {
 	return slices.ContainsFunc(plan.Fragments, func(f *planner.Fragment) bool {
 		return slices.ContainsFunc(f.Operators, func(op planner.Operator) bool {
 			scan, ok := op.(*planner.FileScan)
-			return ok && len(scan.Files) > 0 && !scan.Summary.Set.RowGroups && !scan.Summary.Set.Concealed
+			return ok && len(scan.Files) > 0 && !scan.Summary.Set.RowGroups && !scan.Summary.Set.Redacted
 		})
 	})
 }

@@ -66,7 +66,7 @@ func (c *Coordinator) runSubqueries(ctx context.Context, tx *txn.Transaction, id
 		return j, to, nil // The whole query runs at a new timestamp.
 	}
 	rest := *j
-	rest.Root, rest.concealed = root, planner.ReadsConcealedFiles(j.Root)
+	rest.Root, rest.redacted = root, planner.ReadsRedactedFiles(j.Root)
 	return &rest, pinned, nil
 }
 

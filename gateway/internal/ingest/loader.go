@@ -117,7 +117,7 @@ func (l *Loader) Append(ctx context.Context, tx *txn.Transaction, schema, name s
 func (l *Loader) ingest(ctx context.Context, tx *txn.Transaction, target *ingestTarget, r Reader) (int64, error) {
 	rows, err := l.ingestRows(ctx, tx, target, r)
 	if !target.created {
-		err = l.sessions.Conceal(ctx, tx, err, constraint.Written{Table: target.table, Supplied: target.supplied})
+		err = l.sessions.Redact(ctx, tx, err, constraint.Written{Table: target.table, Supplied: target.supplied})
 	}
 	if !target.inDoubt { // That could give 40001, after which a client stores the rows under a new write id.
 		err = l.cluster.ReportDropped(ctx, err, target.table)

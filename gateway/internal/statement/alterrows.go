@@ -81,7 +81,7 @@ func rewriteRows(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bi
 	}
 	// A transaction checks the foreign keys once the copy is its own.
 	if _, err = e.dml.Fill(ctx, tx, dml.Request{ID: cluster.NewID()}, target, rows); err != nil || len(plan.ForeignKeys) == 0 || tx != nil {
-		return e.sessions.Conceal(ctx, tx, err, constraint.Written{Table: plan.Table})
+		return e.sessions.Redact(ctx, tx, err, constraint.Written{Table: plan.Table})
 	}
 	if target, err = e.cluster.LatestTable(ctx, target); err != nil {
 		return err

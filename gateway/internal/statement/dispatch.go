@@ -122,7 +122,7 @@ func (h *handler[S]) runUpdate(ctx context.Context, tx *txn.Transaction, e *Exec
 	}
 	done, err := h.runChecked(ctx, tx, e, r)
 	if err != nil {
-		err = e.sessions.Conceal(ctx, tx, err, writtenBy(r.Statement.Bound.Statement, r.Statement.Target)...)
+		err = e.sessions.Redact(ctx, tx, err, writtenBy(r.Statement.Bound.Statement, r.Statement.Target)...)
 	} else if before != nil {
 		noteLostPolicies(ctx, before, e.txns.Catalog(tx))
 	}

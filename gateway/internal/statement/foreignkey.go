@@ -40,7 +40,7 @@ func findOrphans(ctx context.Context, tx *txn.Transaction, e *Executor, plan, co
 			})
 		})
 		if err != nil {
-			return e.sessions.Conceal(ctx, tx, err, constraint.Written{Table: plan.Table})
+			return e.sessions.Redact(ctx, tx, err, constraint.Written{Table: plan.Table})
 		}
 	}
 	return nil

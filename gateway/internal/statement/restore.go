@@ -249,7 +249,7 @@ func (r *restoration) checkReferences(ctx context.Context, t *catalog.Table, che
 			})
 		})
 		if err != nil {
-			return r.sessions.Conceal(ctx, r.tx, err, constraint.Written{Table: ref.Child})
+			return r.sessions.Redact(ctx, r.tx, err, constraint.Written{Table: ref.Child})
 		}
 	}
 	return nil

@@ -102,7 +102,7 @@ func findDuplicates(ctx context.Context, tx *txn.Transaction, e *Executor, plan 
 			})
 		})
 		if err != nil {
-			return e.sessions.Conceal(ctx, tx, err, constraint.Written{Table: plan.Table})
+			return e.sessions.Redact(ctx, tx, err, constraint.Written{Table: plan.Table})
 		}
 	}
 	return nil

@@ -26,9 +26,9 @@ func (t *Transaction) Commit(ctx context.Context) error {
 			WithDetail("%s", describeCause(cause)).WithHint("Run the transaction again.")
 	}
 	err := t.inTurn(ctx, func(ctx context.Context) error {
-		t.mu.do(func() { t.stakes.list = nil }) // The commit changes tables itself, and must not be cancelled for that.
+		t.mu.do(func() { t.writtenVersions.list = nil }) // The commit changes tables itself, and must not be cancelled for that.
 		t.merge(1)
-		err := concealed(ctx, t, t.commit(ctx))
+		err := redactCommitError(ctx, t, t.commit(ctx))
 		if !twophase.MustAbort(err) {
 			t.Writes.handOver()
 			t.Catalog.handOver(err == nil)
@@ -84,9 +84,9 @@ func (t *Transaction) commit(ctx context.Context) error {
 	return err
 }
 
-// concealed returns the error of a commit as the transaction's role may see it. SET LOCAL ROLE ends
+// redactCommitError returns the error of a commit as the transaction's role may see it. SET LOCAL ROLE ends
 // with the transaction, so the caller of Commit cannot decide that.
-func concealed(ctx context.Context, t *Transaction, err error) error {
+func redactCommitError(ctx context.Context, t *Transaction, err error) error {
 	if !constraint.QuotesValues(err) {
 		return err
 	}
@@ -94,7 +94,7 @@ func concealed(ctx context.Context, t *Transaction, err error) error {
 	for _, writes := range t.Writes.lastLayers() {
 		written = append(written, constraint.Written{Table: writes.table})
 	}
-	return t.manager.Conceal(ctx, t, err, written...)
+	return t.manager.Redact(ctx, t, err, written...)
 }
 
 // addWriter gives a group the writes to a table.

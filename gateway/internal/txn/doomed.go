@@ -11,37 +11,37 @@ import (
 // A transaction is doomed once another one has locked, altered, dropped or split a table that it has
 // written. Its commit would fail, so it is aborted as soon as the gateway knows, and frees its locks.
 
-// stake is a version of a table that the transaction has written, with one of the tablets or 0.
-// Stakes can be checked without the turn, and so while a statement waits.
-type stake struct {
+// writtenVersion is a table version that the transaction has written to, with one of the written tablets or 0.
+// It can be checked without holding the turn, and so also while a statement waits.
+type writtenVersion struct {
 	table  *catalog.Table
 	tablet catalog.TabletID
 }
 
-// stakes are those of the statements that have ended. The transaction's mutex guards them.
-type stakes struct {
-	list    []stake
+// writtenVersions lists what the finished statements have written to. The transaction's mutex guards it.
+type writtenVersions struct {
+	list    []writtenVersion
 	checked uint64 // against this metadata version, or 0
 }
 
-// note replaces the stakes by those of some layers, except in the tables that a preview drops. That may be nil.
-func (s *stakes) note(layers map[catalog.TableID][]*tableWrites, preview *metastore.Preview) {
+// note rebuilds the list from the write layers, without the tables that preview drops. preview may be nil.
+func (s *writtenVersions) note(layers map[catalog.TableID][]*tableWrites, preview *metastore.Preview) {
 	s.list, s.checked = s.list[:0], 0
 	for id, stack := range layers {
 		if preview != nil && slices.Contains(preview.Dropped, id) {
 			continue
 		}
 		for _, writes := range stack {
-			s.list = append(s.list, stake{writes.table, 0})
+			s.list = append(s.list, writtenVersion{writes.table, 0})
 			for tablet := range writes.tablets {
-				s.list = append(s.list, stake{writes.table, tablet})
+				s.list = append(s.list, writtenVersion{writes.table, tablet})
 			}
 		}
 	}
 }
 
 // doom returns why the transaction with an id cannot commit, or nil. It checks each metadata version once.
-func (s *stakes) doom(snap *cluster.Snapshot, id string) error {
+func (s *writtenVersions) doom(snap *cluster.Snapshot, id string) error {
 	if s.checked == snap.Version() {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (s *stakes) doom(snap *cluster.Snapshot, id string) error {
 func (t *Transaction) WillFence(id catalog.TableID) {
 	if t != nil {
 		t.mu.do(func() {
-			t.stakes.list = slices.DeleteFunc(t.stakes.list, func(s stake) bool { return s.table.ID == id })
+			t.writtenVersions.list = slices.DeleteFunc(t.writtenVersions.list, func(s writtenVersion) bool { return s.table.ID == id })
 		})
 	}
 }
@@ -80,7 +80,7 @@ func (t *Transaction) abortIfDoomed() {
 	if t.failure != nil {
 		return
 	}
-	if err := t.stakes.doom(t.manager.cluster.Current(), t.id); err != nil {
+	if err := t.writtenVersions.doom(t.manager.cluster.Current(), t.id); err != nil {
 		t.failSoon(err, false)
 	}
 }

@@ -32,8 +32,8 @@ type Config struct {
 type Manager struct {
 	// Queries returns what runs the queries of checks in a transaction, or in none. It is set before the first write.
 	Queries func(*Transaction) constraint.QueryFunc
-	// Conceal takes the values that its role may not see from the error of a commit. It is set with Queries.
-	Conceal func(context.Context, *Transaction, error, ...constraint.Written) error
+	// Redact takes the values that its role may not see from the error of a commit. It is set with Queries.
+	Redact func(context.Context, *Transaction, error, ...constraint.Written) error
 
 	cluster    *cluster.Client
 	commits    *twophase.Client

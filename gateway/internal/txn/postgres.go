@@ -67,7 +67,7 @@ func (t *Transaction) StatementFailed(cause error) {
 		t.discard()
 	} else {
 		t.rollbackTo(at)
-		t.mu.do(func() { t.stakes.note(t.Writes.layers, t.Catalog.preview) })
+		t.mu.do(func() { t.writtenVersions.note(t.Writes.layers, t.Catalog.preview) })
 	}
 }
 

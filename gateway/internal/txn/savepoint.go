@@ -84,7 +84,7 @@ func (t *Transaction) undo(at int) {
 	t.Outcomes.settle(at, outcomeRolledBack)
 	t.mu.do(func() {
 		t.local.cut(at)
-		t.stakes.list = t.stakes.list[:0] // They may name a draft that is about to go. The end of the turn notes them again.
+		t.writtenVersions.list = t.writtenVersions.list[:0] // They may name a draft that is about to go. The end of the turn notes them again.
 	})
 	t.levels = t.levels[:at]
 	t.Writes.undo(at)

@@ -48,23 +48,23 @@ type Transaction struct {
 	levels  []level
 	confirm func(context.Context) error // see twophase.Commit
 
-	mu         mutex
-	local      localSettings
-	postgres   postgresRules
-	stakes     stakes
-	readOnly   bool
-	autocommit bool          // Autocommit has begun it, for a write with the same id
-	attached   bool          // a session refers to the transaction, and ends it
-	lease      *caller.Lease // ends it instead of a session, or nil
-	failure    error         // why it was aborted
-	told       bool          // a statement has returned failure
-	ended      bool
-	running    int // statements
-	idleSince  time.Time
-	idleLimit  time.Duration
-	ceiling    session.Limit           // of idleLimit
-	cancel     context.CancelCauseFunc // of the statement that writes, or nil
-	writing    time.Time               // since when that runs
+	mu              mutex
+	local           localSettings
+	postgres        postgresRules
+	writtenVersions writtenVersions
+	readOnly        bool
+	autocommit      bool          // Autocommit has begun it, for a write with the same id
+	attached        bool          // a session refers to the transaction, and ends it
+	lease           *caller.Lease // ends it instead of a session, or nil
+	failure         error         // why it was aborted
+	told            bool          // a statement has returned failure
+	ended           bool
+	running         int // statements
+	idleSince       time.Time
+	idleLimit       time.Duration
+	ceiling         session.Limit           // of idleLimit
+	cancel          context.CancelCauseFunc // of the statement that writes, or nil
+	writing         time.Time               // since when that runs
 }
 
 // mutex is the lock that a Transaction shares with its parts.
@@ -194,7 +194,7 @@ func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error)
 	t.mu.Unlock()
 	defer t.mu.do(func() {
 		t.cancel, t.Locks.blocked = nil, false
-		t.stakes.note(t.Writes.layers, t.Catalog.preview)
+		t.writtenVersions.note(t.Writes.layers, t.Catalog.preview)
 	})
 	if err == nil {
 		err = retry.Cause(ctx, admission.Resume(ctx))
@@ -293,7 +293,7 @@ func (t *Transaction) discard() {
 	t.undo(0)
 	t.beginLevel("")
 	t.Locks.unlock()
-	t.mu.do(func() { t.Snapshot.at, t.stakes.list = 0, nil })
+	t.mu.do(func() { t.Snapshot.at, t.writtenVersions.list = 0, nil })
 }
 
 func (t *Transaction) end() {

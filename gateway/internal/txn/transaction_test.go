@@ -268,16 +268,16 @@ func TestATransactionOfALateRequestEndsWithIt(t *testing.T) {
 
 // A commit meets a duplicate if a worker has lost its locks. The role of SET LOCAL ROLE ends with the
 // transaction, so the transaction itself must have the values hidden.
-func TestTheErrorOfACommitIsConcealedInItsTransaction(t *testing.T) {
+func TestTheErrorOfACommitIsRedactedInItsTransaction(t *testing.T) {
 	f, hidden := newFixture(t), sqlstate.New(sqlstate.UniqueViolation, "hidden")
 	must(t, f.insert(1))
-	f.tx.manager.Conceal = func(_ context.Context, tx *Transaction, _ error, written ...constraint.Written) error {
+	f.tx.manager.Redact = func(_ context.Context, tx *Transaction, _ error, written ...constraint.Written) error {
 		if tx != f.tx || len(written) != 1 || written[0].Table.ID != f.table.ID {
-			t.Errorf("the error is concealed for the tables %v", written)
+			t.Errorf("the error is redacted for the tables %v", written)
 		}
 		return hidden
 	}
-	if err := concealed(t.Context(), f.tx, sqlstate.New(sqlstate.UniqueViolation, "duplicate").WithDetail("Key (id)=(1) already exists.")); err != hidden {
+	if err := redactCommitError(t.Context(), f.tx, sqlstate.New(sqlstate.UniqueViolation, "duplicate").WithDetail("Key (id)=(1) already exists.")); err != hidden {
 		t.Errorf("the client gets %v", err)
 	}
 }

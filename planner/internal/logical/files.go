@@ -21,8 +21,8 @@ type FileSet struct {
 	RowGroups bool
 	// Notices are the reader's remarks on what it inferred.
 	Notices []string
-	// Concealed says that the statement's role may not read the files, so no notice or error may quote them.
-	Concealed bool
+	// Redacted says that the statement's role may not read the files, so no notice or error may quote them.
+	Redacted bool
 	// MayMatch reports for each part, in the order of Files, whether a scan's filter may
 	// accept one of its rows.
 	MayMatch func(projection []int, filter Expr) []bool

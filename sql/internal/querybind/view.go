@@ -91,7 +91,7 @@ func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	out, err := storedViewQuery(b, &ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, Lakes: v.View.Lakes, View: v})
 	// The error may name the columns of the files. One about a privilege or a missing object names only what the view does.
 	aboutCatalog := slices.Contains([]sqlstate.Code{sqlstate.InsufficientPrivilege, sqlstate.UndefinedTable, sqlstate.UndefinedObject}, sqlstate.CodeOf(err))
-	if opened := b.Files.Opened; err != nil && !aboutCatalog && b.Files.Scans > before && opened[len(opened)-1].set.Concealed {
+	if opened := b.Files.Opened; err != nil && !aboutCatalog && b.Files.Scans > before && opened[len(opened)-1].set.Redacted {
 		err = planner.WithoutFileContents(err)
 	}
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {

@@ -46,12 +46,12 @@ func WithoutValues(cause *sqlstate.Error, reason string) error {
 	return cause.WithDetail("The values are hidden, because %s.", reason)
 }
 
-// Conceal removes the values from an error that QuotesValues, unless the role may see those values.
+// Redact removes the values from an error that QuotesValues, unless the role may see those values.
 // The error is that of a write to some tables, or of a referential action that the write has caused.
 //
 // Workers raise such errors too, and know no role. So the constraint is found by its name in the
 // error. If none has that name, the role must be able to read all the tables.
-func Conceal(err error, meta *metastore.MetaSnapshot, access metastore.Access, written ...Written) error {
+func Redact(err error, meta *metastore.MetaSnapshot, access metastore.Access, written ...Written) error {
 	if access.Superuser || !QuotesValues(err) {
 		return err
 	}

@@ -19,7 +19,7 @@ func (r *run) execute(ctx context.Context, t *Template, j *Job, to Sink) error {
 		}
 	}
 	err := r.stream(ctx, t, j, to)
-	if err == nil || errors.Is(err, refused) || !j.concealed && !planner.ReadsConcealedFiles(j.Root) {
+	if err == nil || errors.Is(err, refused) || !j.redacted && !planner.ReadsRedactedFiles(j.Root) {
 		return err
 	}
 	return planner.WithoutFileContents(err)

@@ -12,33 +12,33 @@ import (
 // A view can show a part of some files to a role that may not read them. The remarks and the errors of
 // the readers quote any part, and so do those of expressions that run on the rows which the view leaves out.
 
-// ConcealFiles returns a copy of a set for such a role. It has no notices, and its errors quote nothing.
-func ConcealFiles(set *FileSet) *FileSet {
+// RedactFiles returns a copy of a set for such a role. It has no notices, and its errors quote nothing.
+func RedactFiles(set *FileSet) *FileSet {
 	out := *set
-	out.Concealed, out.Notices = true, nil
-	conceal := func(found *FileSet, err error) (*FileSet, error) {
+	out.Redacted, out.Notices = true, nil
+	redact := func(found *FileSet, err error) (*FileSet, error) {
 		if err != nil {
 			return nil, WithoutFileContents(err)
 		}
-		return ConcealFiles(found), nil
+		return RedactFiles(found), nil
 	}
 	if set.Select != nil {
 		out.Select = func(ctx context.Context, projection []int, filter Expr, demand FileDemand) (*FileSet, error) {
-			return conceal(set.Select(ctx, projection, filter, demand))
+			return redact(set.Select(ctx, projection, filter, demand))
 		}
 	}
 	if set.Measure != nil {
-		out.Measure = func(ctx context.Context) (*FileSet, error) { return conceal(set.Measure(ctx)) }
+		out.Measure = func(ctx context.Context) (*FileSet, error) { return redact(set.Measure(ctx)) }
 	}
 	return &out
 }
 
-// ReadsConcealedFiles reports whether a tree scans a result of ConcealFiles.
-func ReadsConcealedFiles(n Node) bool {
+// ReadsRedactedFiles reports whether a tree scans a result of RedactFiles.
+func ReadsRedactedFiles(n Node) bool {
 	if scan, ok := n.(*Scan); ok {
-		return scan.Files != nil && scan.Files.Concealed
+		return scan.Files != nil && scan.Files.Redacted
 	}
-	return slices.ContainsFunc(n.Inputs(), ReadsConcealedFiles)
+	return slices.ContainsFunc(n.Inputs(), ReadsRedactedFiles)
 }
 
 // quoteNoFile has the classes and SQLSTATEs of the errors that never quote a file: those of connections, constraints,

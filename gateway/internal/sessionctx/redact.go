@@ -10,8 +10,8 @@ import (
 	"skein/sqlstate"
 )
 
-// Conceal is constraint.Conceal for the caller's role. The error may be nil.
-func (m *Manager) Conceal(ctx context.Context, tx *txn.Transaction, err error, written ...constraint.Written) error {
+// Redact is constraint.Redact for the caller's role. The error may be nil.
+func (m *Manager) Redact(ctx context.Context, tx *txn.Transaction, err error, written ...constraint.Written) error {
 	if len(written) == 0 || !constraint.QuotesValues(err) {
 		return err
 	}
@@ -21,5 +21,5 @@ func (m *Manager) Conceal(ctx context.Context, tx *txn.Transaction, err error, w
 		cause, _ := errors.AsType[*sqlstate.Error](err)
 		return constraint.WithoutValues(cause, "the session has ended")
 	}
-	return constraint.Conceal(err, in.Catalog(snap), in.Access(snap), written...)
+	return constraint.Redact(err, in.Catalog(snap), in.Access(snap), written...)
 }
