@@ -14,7 +14,7 @@ type Check struct {
 	Zone string `json:"zone,omitempty"`
 	// NumericRules are the rules under which Expr is evaluated.
 	NumericRules NumericRules `json:"numeric_rules,omitempty"`
-	// Calls has the SQL functions of Expr. It needs the gate compat.TableFunctions.
+	// Calls has the SQL functions of Expr.
 	Calls *Calls `json:"calls,omitempty"`
 	// Columns are the ids of the columns that Expr reads.
 	Columns []int `json:"columns,omitempty"`

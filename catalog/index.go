@@ -21,7 +21,7 @@ type Index struct {
 	// Zone and NumericRules apply to Parts and Where, as they do in a Check.
 	Zone         string       `json:"zone,omitempty"`
 	NumericRules NumericRules `json:"numeric_rules,omitempty"`
-	// Calls has the SQL functions of Parts and Where. It needs the gate compat.TableFunctions.
+	// Calls has the SQL functions of Parts and Where.
 	Calls *Calls `json:"calls,omitempty"`
 	// Digest is a hash of the five fields above and the table's enum types at the index's creation. A rename keeps it.
 	Digest string `json:"digest,omitempty"`

@@ -54,7 +54,7 @@ type Function struct {
 	Body View `json:"body"`
 	// Qualifiers are the offsets in Body at which the function's name qualifies a parameter.
 	Qualifiers []int `json:"qualifiers,omitempty"`
-	// SearchPath is the value of SET search_path, or nil. It needs the gate compat.TableFunctions.
+	// SearchPath is the value of SET search_path, or nil.
 	SearchPath []string `json:"search_path,omitempty"`
 	// Quoted says that the body was a string that names relations, functions or types. PostgreSQL looks those up
 	// for each call. It needs the gate compat.DefinitionSettings.

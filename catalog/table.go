@@ -146,7 +146,7 @@ type Column struct {
 	Zone string
 	// NumericRules are the rules under which Default or Generated is evaluated.
 	NumericRules NumericRules
-	// Calls has the SQL functions of Default or Generated. It needs the gate compat.TableFunctions.
+	// Calls has the SQL functions of Default or Generated.
 	Calls *Calls
 	// Identity is set for an identity column. Its Default draws from Sequence.
 	Identity Identity

@@ -26,7 +26,7 @@ type View struct {
 	Invoker bool `json:"invoker,omitempty"`
 	// RowColumns has the offsets at which the condition of a policy names a column of its first source, in order.
 	RowColumns []int `json:"row_columns,omitempty"`
-	// Lakes has one entry for each mention of a Delta or Iceberg table. It needs the gate compat.LakeHistory.
+	// Lakes has one entry for each mention of a Delta or Iceberg table.
 	Lakes []LakeSource `json:"lakes,omitempty"`
 }
 

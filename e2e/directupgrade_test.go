@@ -32,29 +32,32 @@ func TestGatesOfASkippedRelease(t *testing.T) {
 	harness.MustExec(t, c, "COPY (SELECT 1 AS n) TO 'lake' (FORMAT iceberg); CREATE VIEW lake AS SELECT * FROM read_iceberg('lake')")
 	files.expect("SELECT n FROM lake AS OF SYSTEM TIME now(), iceberg_snapshots('lake')", "1")
 	files.expect("SELECT sum(n // 2 == 3) FROM VALUES (7) v(n)", "1")
+	files.expect("SELECT id FROM read_csv('sent.zip')", "1")
+	for _, statement := range []string{
+		"CREATE VIEW lake_then AS FROM read_iceberg('lake') AS OF SYSTEM TIME now()", "CREATE VIEW lake_refs AS FROM iceberg_refs('lake')",
+		"CREATE VIEW lake_main AS FROM read_iceberg('lake', snapshot => 'main')",
+		"CREATE VIEW halves AS SELECT 7 // 2 AS n", "CREATE FUNCTION trues() RETURNS bigint RETURN (SELECT sum(true))", "CREATE TABLE odd (n int CHECK (n ** 2 > 0))",
+		"CREATE TABLE products AS SELECT product(2) AS n", "CREATE TABLE pivoted AS PIVOT (SELECT 'a' AS k) ON k",
+		"CREATE VIEW members AS SELECT * FROM JSON_TABLE('{}', '$' COLUMNS (a int))",
+		"CREATE INDEX ON wide (doubled(id))", "ALTER FUNCTION doubled SET search_path = ''",
+	} {
+		harness.MustExec(t, c, statement)
+	}
 
-	const gatedScan = "SELECT id FROM read_csv('sent.zip')"
 	const gatedBlock = "CREATE SCHEMA block; CREATE TABLE block.t (id serial); INSERT INTO block.t DEFAULT VALUES"
 	gated := []string{
 		"ALTER ROLE analyst SET skein.division_notice = off", "ALTER ROLE analyst SET default_transaction_read_only = on",
 		"ALTER USER ann PASSWORD 'SCRAM-SHA-256$4096:c2FsdHNhbHQ=$" + zeroKey + ":" + zeroKey + "'",
 		`SECURITY LABEL FOR oidc ON ROLE analyst IS '{"issuer": "https://id.example", "subject": "1"}'`,
-		"CREATE VIEW lake_then AS FROM read_iceberg('lake') AS OF SYSTEM TIME now()", "CREATE VIEW lake_refs AS FROM iceberg_refs('lake')",
-		"CREATE VIEW lake_main AS FROM read_iceberg('lake', snapshot => 'main')",
-		"CREATE VIEW halves AS SELECT 7 // 2 AS n", "CREATE FUNCTION trues() RETURNS bigint RETURN (SELECT sum(true))", "CREATE TABLE odd (n int CHECK (n ** 2 > 0))",
-		"CREATE TABLE products AS SELECT product(2) AS n", "CREATE TABLE pivoted AS PIVOT (SELECT 'a' AS k) ON k",
 		"SET skein.mirror = 'm'; CREATE TABLE mirrored (id int) WITH (mirror = 'm'); RESET skein.mirror",
 		"GRANT SELECT (name) ON people TO PUBLIC",
-		"CREATE VIEW members AS SELECT * FROM JSON_TABLE('{}', '$' COLUMNS (a int))",
-		"CREATE INDEX ON wide (doubled(id))", "ALTER FUNCTION doubled SET search_path = ''",
 		"ALTER TABLE wide ENABLE ROW LEVEL SECURITY", "CREATE POLICY few ON wide USING (id < 3)",
 		"CREATE VIEW guarded WITH (security_barrier) AS SELECT 1 AS n", "CREATE ROLE auditor BYPASSRLS", "ALTER ROLE analyst BYPASSRLS",
 		"SELECT count(DISTINCT CASE WHEN id > 0 THEN timestamp 'infinity' END - timestamp '2024-01-01') FROM people",
 	}
-	for _, statement := range append(gated, `CALL skein.stage_definition('{"table": {"view": {"lakes": [{}]}}}')`) {
+	for _, statement := range gated {
 		harness.Refused(t, c, statement, "55000")
 	}
-	files.fails(gatedScan, "55000", "upgrade finalize")
 	if err := execPostgres(t, postgres, gatedBlock); !strings.Contains(fmt.Sprint(err), "55000") {
 		t.Errorf("%s: %v, want 55000", gatedBlock, err)
 	}
@@ -63,7 +66,6 @@ func TestGatesOfASkippedRelease(t *testing.T) {
 	for _, statement := range gated {
 		harness.MustExec(t, c, statement)
 	}
-	files.expect(gatedScan, "1")
 	harness.NoError(t, execPostgres(t, postgres, gatedBlock))
 }
 

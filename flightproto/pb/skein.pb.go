@@ -2280,7 +2280,7 @@ type File struct {
 	Version     []byte                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
 	LayoutBytes uint32                 `protobuf:"varint,4,opt,name=layout_bytes,json=layoutBytes,proto3" json:"layout_bytes,omitempty"` // its length in FileScan.layouts, before compression
 	Parts       []*FilePart            `protobuf:"bytes,5,rep,name=parts,proto3" json:"parts,omitempty"`
-	// If it is not 0, the URL precedes the layout in FileScan.layouts. It needs compat.PackedPaths.
+	// If it is not 0, the URL precedes the layout in FileScan.layouts.
 	UrlBytes      uint32 `protobuf:"varint,6,opt,name=url_bytes,json=urlBytes,proto3" json:"url_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2519,7 +2519,7 @@ type FileWrite struct {
 	Delimiter     string                 `protobuf:"bytes,7,opt,name=delimiter,proto3" json:"delimiter,omitempty"`
 	Null          string                 `protobuf:"bytes,8,opt,name=null,proto3" json:"null,omitempty"`
 	NoHeader      bool                   `protobuf:"varint,9,opt,name=no_header,json=noHeader,proto3" json:"no_header,omitempty"`
-	Loan          []byte                 `protobuf:"bytes,10,opt,name=loan,proto3" json:"loan,omitempty"`                                  // secret; gated by compat.LentKeys
+	Loan          []byte                 `protobuf:"bytes,10,opt,name=loan,proto3" json:"loan,omitempty"`                                  // secret
 	TableFields   []byte                 `protobuf:"bytes,11,opt,name=table_fields,json=tableFields,proto3" json:"table_fields,omitempty"` // gated by compat.FinalFileNames
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

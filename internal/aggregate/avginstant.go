@@ -13,8 +13,7 @@ import (
 // The binder chooses avg_instant for avg of dates and timestamps.
 func init() {
 	register(Func{
-		Name:  "avg_instant",
-		Gated: true,
+		Name: "avg_instant",
 		Params: []Param{{
 			Accepts: func(dt arrow.DataType) bool { return dt.ID() == arrow.DATE32 || dt.ID() == arrow.TIMESTAMP },
 			Untyped: catalog.Timestamp,

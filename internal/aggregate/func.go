@@ -28,8 +28,6 @@ type Func struct {
 	// KeepsNulls means that rows count even if their first argument is NULL. In a plan, the
 	// condition of FILTER is then one more argument, which the operator applies.
 	KeepsNulls bool
-	// Gated means that plans may have the function only once compat.DuckDBForms is open.
-	Gated bool
 	// Result returns the SQL type of the result.
 	Result TypeRule
 	// Decimal, if not nil, replaces Result under PostgreSQL's numeric rules when the one

@@ -21,7 +21,6 @@ func ofFloats[S any](name string, add func(*S, float64), merge func(s, other *S)
 	return Func{
 		Name:    name,
 		Aliases: aliases,
-		Gated:   true,
 		Params:  []Param{doubleParam},
 		Result:  always(catalog.Double),
 		State:   opaqueState,

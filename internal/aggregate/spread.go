@@ -12,8 +12,8 @@ import (
 
 func init() {
 	result := always(catalog.Double)
-	register(Func{Name: "entropy", Gated: true, Params: []Param{orderedParam}, Sorted: true, Result: result, Holistic: &Holistic{Supports: resultIs(result), Emit: emitEntropies}})
-	register(Func{Name: "mad", Gated: true, Params: []Param{doubleParam}, Sorted: true, Result: result, Holistic: &Holistic{Supports: resultIs(result), Emit: emitDeviations}})
+	register(Func{Name: "entropy", Params: []Param{orderedParam}, Sorted: true, Result: result, Holistic: &Holistic{Supports: resultIs(result), Emit: emitEntropies}})
+	register(Func{Name: "mad", Params: []Param{doubleParam}, Sorted: true, Result: result, Holistic: &Holistic{Supports: resultIs(result), Emit: emitDeviations}})
 }
 
 // emitEntropies writes the entropy of each group's values in bits.

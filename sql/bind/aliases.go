@@ -53,7 +53,12 @@ type ViewCatalog = querybind.ViewCatalog
 type SearchCatalog = querybind.SearchCatalog
 
 // UpgradeCatalog is a Catalog whose cluster may still have nodes of release 0.3.
-type UpgradeCatalog = querybind.UpgradeCatalog
+//
+// Deprecated: The binder does not call these methods, because no such node can join a cluster of this release.
+type UpgradeCatalog interface {
+	NoteNewForm()
+	RequireUpgrade(what string) error
+}
 
 // BackupCatalog is a Catalog that wants to know whether a statement reads skein.stored_rows.
 type BackupCatalog = querybind.BackupCatalog

@@ -6,7 +6,6 @@ import (
 	"skein/internal/base/compat"
 	"skein/sql/internal/funcdef"
 	"skein/sql/internal/syntax"
-	"skein/sql/internal/tabledef"
 )
 
 func init() {
@@ -38,7 +37,7 @@ func (b *ddlBinder) alterFunction(stmt *pgquery.AlterFunctionStmt) (*DefineObjec
 	return out, b.functions().Alter(&out.Object, stmt.Actions)
 }
 
-// CheckFunctionsGate refuses a feature that is behind compat.TableFunctions, while that is closed.
-func CheckFunctionsGate(cluster compat.Cluster, feature string) error {
-	return tabledef.CheckFunctionsGate(cluster, feature)
-}
+// CheckFunctionsGate returns nil.
+//
+// Deprecated: Every cluster of this release allows SQL functions in the definition of a table.
+func CheckFunctionsGate(compat.Cluster, string) error { return nil }

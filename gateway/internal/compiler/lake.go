@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -27,6 +26,4 @@ func (c lakes) LakeHistory(ctx context.Context, format, path, list string) ([]ca
 }
 
 // StoresLakeSources implements bind.Lakes.
-func (c lakes) StoresLakeSources() bool {
-	return c.compiler.cluster.Current().Meta.Compatibility.Open(compat.LakeHistory)
-}
+func (lakes) StoresLakeSources() bool { return true }

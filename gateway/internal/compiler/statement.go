@@ -93,7 +93,6 @@ type sources struct {
 	// searchedAt is when the binder has first read rows, or 0. Outside a transaction, it is their snapshot.
 	searchedAt uint64
 	text       string // under which it reads them
-	newForm    bool   // see bind.UpgradeCatalog
 	needs      []privilege.Need
 	relations  []resolution
 	former     *cluster.Snapshot // replaces the present metadata, unless nil; it has only Meta

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -119,10 +118,6 @@ func (r *Resolver) Files(ctx context.Context, request bind.FileRequest) (*planne
 	}
 	if err != nil {
 		return nil, nil, err
-	}
-	if at := slices.IndexFunc(data.Layouts, (*reader.Layout).Gated); at >= 0 && !r.Compatibility().Open(compat.FileFormats) {
-		return nil, nil, sqlstate.New(sqlstate.ObjectNotInState, "workers cannot read the format of %s while the cluster's upgrade is not finalized", entries[at].URL).
-			WithHint("Use skein load, or run skein admin upgrade finalize.")
 	}
 	if r.Compatibility().Open(compat.FileIdentity) {
 		if err := r.shareVersions(ctx, entries); err != nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/gateway/internal/caller"
-	"skein/internal/base/compat"
 	"skein/internal/files/lake"
 	"skein/internal/files/lakescan"
 	"skein/planner"
@@ -43,9 +42,6 @@ func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planne
 	table, err := r.find(ctx, request.Format, wanted)
 	if err != nil {
 		return nil, nil, err
-	}
-	if table.Credentials != nil {
-		table.Credentials.Gate(r.Compatibility())
 	}
 	ctx, scope := table.Credentials.Context(ctx), table.Credentials.Scope()
 	key := sha256.Sum256(fmt.Appendf(nil, "%x %q %q %s", cacheKey(request, nil), scope, caller.LocalOf(ctx).Directory, table.Key))
@@ -104,7 +100,7 @@ func (t *lakeTable) measure(ctx context.Context) (*planner.FileSet, error) {
 func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter planner.Expr, wanted planner.FileDemand) (*planner.FileSet, error) {
 	demand := lake.Demand{
 		Counts: wanted.Counts, Rows: wanted.Rows, MaxFiles: int(min(t.resolver.memory/scannedFileBytes, maxScanned)),
-		Merges: t.resolver.Compatibility().Open(compat.MergedFiles),
+		Merges: true,
 	}
 	name := fmt.Appendf(nil, "%x %v %v %v", t.key, demand, projection, filter)
 	found, err := t.resolver.once(ctx, sha256.Sum256(name), filter, func() (*inspection, int, error) {
@@ -114,14 +110,14 @@ func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter pl
 		}
 		splits := t.Splits(selected, demand, projection)
 		footers := !slices.ContainsFunc(selected.Files, func(f lake.DataFile) bool { return !splits(&f) })
-		plan, err := t.Plan(ctx, t.resolver.store, selected, splits, t.resolver.Compatibility().Open(compat.DeleteRuns))
+		plan, err := t.Plan(ctx, t.resolver.store, selected, splits)
 		if err != nil {
 			return nil, 0, err
 		}
 		set := &planner.FileSet{
 			Source: t.set.Source, Header: plan.Header, Files: plan.Files, Skipped: selected.Skipped, RowGroups: footers,
 			Notices: t.set.Notices, Stats: plan.Zones.Stats(), MayMatch: plan.Zones.MayMatch, Snapshot: fmt.Sprintf("%x", t.key),
-			PacksPaths: t.resolver.Compatibility().Open(compat.PackedPaths),
+			PacksPaths: true,
 		}
 		const filterFactor = 16 // estimates the memory of a filter from its text
 		bytes := filterFactor*len(name) + len(plan.Header) + plan.Zones.Bytes()

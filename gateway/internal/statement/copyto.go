@@ -3,14 +3,12 @@ package statement
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"skein/gateway/internal/caller"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/compat"
 	"skein/internal/base/notice"
 	"skein/internal/files/export"
 	"skein/internal/files/iceberg"
@@ -60,10 +58,6 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 		existing = export.Append
 	} else if b.Overwrite {
 		existing = export.Overwrite
-	}
-	if b.Target.Format.Name == string(writer.XLSX) && strings.HasSuffix(b.Target.URL, "/") && !e.cluster.Current().Meta.Compatibility.Open(compat.FileFormats) {
-		return 0, sqlstate.New(sqlstate.ObjectNotInState, "workers cannot write workbooks while the cluster's upgrade is not finalized").
-			WithHint("Write a single file, or run skein admin upgrade finalize.")
 	}
 	var job *export.Job
 	source, files := b.Source, e.files.From(caller.LocalOf(ctx).Directory)

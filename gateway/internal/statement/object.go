@@ -16,11 +16,6 @@ func init() {
 }
 
 func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DefineObject) error {
-	if f := b.Object.Function; f != nil && f.SearchPath != nil {
-		if err := bind.CheckFunctionsGate(e.cluster.Current().Meta.Compatibility, "SET search_path on a function"); err != nil {
-			return err
-		}
-	}
 	in, err := e.sessions.Scope(ctx, tx)
 	if err != nil {
 		return err

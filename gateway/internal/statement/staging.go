@@ -28,10 +28,6 @@ func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Ca
 	var r staging.Request
 	text, _ := call.Args[0].(*planner.Literal).Value.(string)
 	err := json.Unmarshal([]byte(text), &r)
-	if staging.HasLakeSources(r.Table, r.Object) && !e.cluster.Current().Meta.Compatibility.Open(compat.LakeHistory) {
-		return sqlstate.New(sqlstate.ObjectNotInState, "this definition over a lake table cannot be restored while the cluster's upgrade is not finalized").
-			WithHint("Run skein admin upgrade finalize.")
-	}
 	if r.Table != nil && r.Table.HasDeclarations() && !e.cluster.Current().Meta.Compatibility.Open(compat.DeclaredTypes) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the declared types and index options of %q cannot be restored while the cluster's upgrade is not finalized", r.Table.Name).
 			WithHint("Run skein admin upgrade finalize.")
@@ -238,7 +234,7 @@ func withCurrentIDs(meta *metastore.MetaSnapshot, r staging.Request) (_ *catalog
 // withCurrentFunctions returns a copy of the request's table whose copies of functions have their ids in
 // this cluster. The meta group compares the definitions, and renames the calls.
 func withCurrentFunctions(meta *metastore.MetaSnapshot, r staging.Request) (*catalog.Table, error) {
-	err := bind.CheckFunctionsGate(meta.Compatibility, "a SQL function in a table's definition")
+	var err error
 	current := func(id *catalog.ObjectID) {
 		if o, missing := currentObject(meta, r, *id); missing != nil {
 			err = missing

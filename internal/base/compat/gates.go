@@ -52,24 +52,14 @@ const DeleteSets Gate = 4
 // ChangeQueries gates StartRequest.for_change.
 const ChangeQueries Gate = 4
 
-// FileFormats gates scans of workbooks, Avro files, members of ZIP archives, bzip2 and xz.
-const FileFormats Gate = 4
-
 // InfiniteIntervals gates the intervals infinity and -infinity, which an older release takes for long ones.
 const InfiniteIntervals Gate = 4
-
-// TableFunctions gates calls of SQL functions in the definition of a table, and the settings of a function.
-const TableFunctions Gate = 4
 
 // RoleDefaults gates a role's defaults of the settings that release 0.3 lacks or holds fixed. It would ignore them.
 const RoleDefaults Gate = 4
 
 // ScramVerifiers gates the SCRAM verifier in a user's stored password, which an older gateway cannot read.
 const ScramVerifiers Gate = 4
-
-// DuckDBForms gates the aggregates that release 0.3 lacks, and the views, functions and table definitions
-// with forms of DuckDB that it cannot bind.
-const DuckDBForms Gate = 4
 
 // TransactionalDefinitions gates a transaction's changes of schemas, sequences and roles, and their previews.
 const TransactionalDefinitions Gate = 4
@@ -90,21 +80,6 @@ const ManagedWorkers Gate = 4
 // MirroredTables gates the setting skein.mirror, and with it the table option mirror and the requests of a
 // mirror's session. An older gateway would let everybody write to such a table.
 const MirroredTables Gate = 4
-
-// LentKeys gates the storage keys of a catalog in the plan of a scan or a write.
-const LentKeys Gate = 4
-
-// LakeHistory gates the columns of lake tables that a view or a function records.
-const LakeHistory Gate = 4
-
-// DeleteRuns gates the runs of delete files in the layouts of a lake table's scan.
-const DeleteRuns Gate = 4
-
-// MergedFiles gates a lake table's file that stands for many in a plan. An older worker would open it.
-const MergedFiles Gate = 4
-
-// PackedPaths gates the compressed paths in the plan of a file scan.
-const PackedPaths Gate = 4
 
 // LockModes gates the lock requests with modes that release 0.4 lacks, sets of keys, seals, and the release of locks by savepoint.
 const LockModes Gate = 5

@@ -32,7 +32,6 @@ func BeginIceberg(ctx context.Context, files *store.Store, to iceberg.Target, pl
 	var creds *store.VendedCredentials
 	if to.Catalog != nil {
 		creds = to.Catalog.Credentials()
-		creds.Gate(to.Cluster)
 		ctx = creds.Context(ctx)
 	}
 	table, err := iceberg.BeginAppend(ctx, files, to, rows, plan.Schema)

@@ -6,7 +6,6 @@ import (
 
 	"skein/internal/files/lake"
 	"skein/internal/files/lakescan"
-	"skein/sqlstate"
 )
 
 // Each commit replaces the key 1. The files have no bounds.
@@ -33,20 +32,9 @@ func TestLayoutsOfUpsertsAreLinear(test *testing.T) {
 	s, err = s.Select(t.Context(), lake.Selection{})
 	t.check(err)
 	splits := func(*lake.DataFile) bool { return false }
-	plan, err := table.Plan(t.Context(), t.store, s, splits, true)
+	plan, err := table.Plan(t.Context(), t.store, s, splits)
 	t.check(err)
 	if l := plan.Files[0].Layout; !bytes.Contains(l, []byte(`"Positions":[0,-1500],"Equalities":[0,-1498]`)) {
-		t.Errorf("got the layout %s", l)
-	}
-
-	// Release 0.3 reads no runs.
-	if _, err = table.Plan(t.Context(), t.store, s, splits, false); sqlstate.CodeOf(err) != sqlstate.ObjectNotInState {
-		t.Errorf("got %v for too many pairs", err)
-	}
-	s.Files = s.Files[commits-3:]
-	plan, err = table.Plan(t.Context(), t.store, s, splits, false)
-	t.check(err)
-	if l := plan.Files[0].Layout; !bytes.Contains(l, []byte(`"Positions":[0,1,2,3],"Equalities":[0,1]`)) {
 		t.Errorf("got the layout %s", l)
 	}
 }

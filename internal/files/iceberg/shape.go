@@ -7,7 +7,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/exec/scalar"
 	"skein/internal/files/writer"
 	"skein/planner"
@@ -161,12 +160,8 @@ func (a *Append) shape(rows planner.Node, columns *arrow.Schema) (err error) {
 		}
 		column := &a.schema.Fields[at]
 		value, avroType := transformed(p.Transform, column, out.Exprs[at])
-		switch {
-		case avroType == nil:
+		if avroType == nil {
 			return unsupported(a.name, "writing %s partitions of column %q of the Iceberg type %s", p.Transform, column.Name, column.Type)
-		case p.Transform != identity && !a.to.Cluster.Open(compat.FileFormats):
-			return sqlstate.New(sqlstate.ObjectNotInState, "workers cannot compute %s partitions while the cluster's upgrade is not finalized", p.Transform).
-				WithHint("Run skein admin upgrade finalize.")
 		}
 		if named, ok := avroType.(object); ok && named["type"] == "fixed" {
 			named["name"] = fmt.Sprintf("fixed_%d", p.ID) // A column may be in several partition fields.

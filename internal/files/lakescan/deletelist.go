@@ -5,14 +5,10 @@ import (
 	"fmt"
 
 	"skein/internal/files/lake"
-	"skein/sqlstate"
 )
 
-// maxPairs bounds the entries of a plan's deleteLists while they must not have runs.
-const maxPairs = 2_000_000
-
 // deleteList names delete files by their ascending indexes in a list of the header. A negative
-// number -n stands for the next n files, and needs compat.DeleteRuns.
+// number -n stands for the next n files.
 type deleteList []int32
 
 // runs decodes the list, for a header with n files.
@@ -36,8 +32,7 @@ func (l deleteList) runs(n int) (lake.Runs, error) {
 
 // deleteLister writes the deleteLists of a plan.
 type deleteLister struct {
-	withRuns bool
-	pairs    int
+	withRuns bool // false only for PlanOfRelease03
 	// These map the indexes of the snapshot to those of the header.
 	positions, equalities []int32
 }
@@ -82,13 +77,8 @@ func subset[T any](all []T, wanted lake.Runs) (some []T, moved []int32) {
 }
 
 // fill names the delete files of a data file in its layout.
-func (d *deleteLister) fill(l *layout, f *lake.DataFile) error {
+func (d *deleteLister) fill(l *layout, f *lake.DataFile) {
 	l.Path, l.Positions, l.Equalities = f.Path, d.list(f.Positions, d.positions), d.list(f.Equalities, d.equalities)
-	if d.pairs += len(l.Positions) + len(l.Equalities); d.pairs > maxPairs && !d.withRuns {
-		return sqlstate.New(sqlstate.ObjectNotInState, "a scan cannot have more than %d pairs of a data file and a delete file while the cluster's upgrade is not finalized", maxPairs).
-			WithHint("Run skein admin upgrade finalize, or compact the table.")
-	}
-	return nil
 }
 
 func (d *deleteLister) list(runs lake.Runs, moved []int32) (l deleteList) {

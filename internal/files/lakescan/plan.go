@@ -48,14 +48,17 @@ func NewPlan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, foote
 	if snapshot, err = t.Select(ctx, lake.Demand{}, upTo(len(snapshot.Fields)), nil); err != nil {
 		return nil, err
 	}
-	return t.Plan(ctx, s, snapshot, func(*lake.DataFile) bool { return footers }, true)
+	return t.Plan(ctx, s, snapshot, func(*lake.DataFile) bool { return footers })
 }
 
 // Plan checks the paths in a result of Select against the roots, and plans its scan. It opens the
 // data files that splits accepts, whose parts are their row groups. Any other file is one part.
-// deleteRuns says that compat.DeleteRuns is open.
-func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, splits func(*lake.DataFile) bool, deleteRuns bool) (*Plan, error) {
-	p := &planning{table: t, store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, lister: deleteLister{withRuns: deleteRuns}}
+func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, splits func(*lake.DataFile) bool) (*Plan, error) {
+	return t.plan(ctx, s, snapshot, splits, deleteLister{withRuns: true})
+}
+
+func (t *Table) plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, splits func(*lake.DataFile) bool, lister deleteLister) (*Plan, error) {
+	p := &planning{table: t, store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, lister: lister}
 	var err error
 	if p.Fields, err = resolvedFields(slices.Concat(snapshot.Fields, snapshot.Dropped)); err != nil {
 		return nil, err
@@ -134,9 +137,7 @@ func (p *planning) layOut(ctx context.Context, f *lake.DataFile) (_ *layout, err
 	if f.Vector != nil && f.Vector.Inline == nil {
 		named = append(named, f.Vector.File.URL)
 	}
-	if err := p.lister.fill(l, f); err != nil {
-		return nil, err
-	}
+	p.lister.fill(l, f)
 	return l, p.checkPaths(named)
 }
 

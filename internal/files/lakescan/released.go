@@ -32,7 +32,7 @@ func PlanOfRelease03(ctx context.Context, s *store.Store, snapshot *lake.Snapsho
 		}
 	}
 	out.Positions, out.Equalities = positions.used, equalities.used
-	return t.Plan(ctx, s, &out, func(*lake.DataFile) bool { return false }, false)
+	return t.plan(ctx, s, &out, func(*lake.DataFile) bool { return false }, deleteLister{})
 }
 
 // byFirstUse orders delete files by the first data file that they apply to.

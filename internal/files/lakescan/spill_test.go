@@ -97,7 +97,7 @@ func (r *randomTable) plan(random *rand.Rand, footers bool) (_ []planner.File, l
 	if err != nil {
 		r.Fatal(err)
 	}
-	plan, err := table.Plan(r.Context(), r.store, r.snapshot, func(*lake.DataFile) bool { return footers }, random.IntN(2) == 0)
+	plan, err := table.Plan(r.Context(), r.store, r.snapshot, func(*lake.DataFile) bool { return footers })
 	if err != nil {
 		r.Fatal(err)
 	}

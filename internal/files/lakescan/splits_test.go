@@ -34,7 +34,7 @@ func TestSnapshotsOfATableShareFooters(t *testing.T) {
 		snapshot := &lake.Snapshot{TableID: id, ByID: true, Fields: columns, Files: []lake.DataFile{{File: data, Rows: 1}}}
 		table, err := lakescan.NewTable(snapshot, cache)
 		if err == nil {
-			_, err = table.Plan(t.Context(), s, snapshot, func(*lake.DataFile) bool { return true }, true)
+			_, err = table.Plan(t.Context(), s, snapshot, func(*lake.DataFile) bool { return true })
 		}
 		return err == nil
 	}

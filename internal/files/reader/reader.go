@@ -15,7 +15,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -65,12 +64,6 @@ type Layout struct {
 	Form textrows.JSONForm `json:",omitempty"`
 	// Table is set for a workbook that has values. Shape then has its width.
 	Table *xlsxtable.Table `json:",omitempty"`
-}
-
-// Gated reports whether a worker needs compat.FileFormats to read by the layout.
-func (l *Layout) Gated() bool {
-	return l.Member != nil || !slices.Contains([]Format{CSV, JSON, Parquet, Arrow}, l.Format) ||
-		!slices.Contains([]string{"", unpack.Gzip, unpack.Zstd}, l.Compression)
 }
 
 // limit returns the limit on the file's expansion.

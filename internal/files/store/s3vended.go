@@ -77,13 +77,6 @@ func (c *vendedCall) tryKeys(ctx context.Context, in middleware.FinalizeInput, n
 		return next.HandleFinalize(ctx, in)
 	}
 	creds, request := VendedCredentialsOf(ctx), in.Request.(*smithyhttp.Request)
-	if creds.withheld.Load() {
-		if out, m, err = next.HandleFinalize(ctx, in); refusal(err) != "" {
-			err = sqlstate.New(sqlstate.ObjectNotInState, "the server's own key has failed (%s), and vended credentials are not used while the cluster's upgrade is not finalized", refusal(err)).
-				WithHint("Run skein admin upgrade finalize.")
-		}
-		return out, m, err
-	}
 	reasons, ownFirst := map[bool]string{}, creds.ownFirst.Load()
 	for _, c.vended = range []bool{!ownFirst, ownFirst} {
 		in.Request = request.Clone()

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -25,9 +24,8 @@ func (VendedKey) String() string { return "a vended key" }
 // VendedCredentials holds the storage keys that an Iceberg catalog vended to one statement for one table.
 // The keys change neither the allowed roots nor their endpoints. A nil value has no keys. It is safe for concurrent use.
 type VendedCredentials struct {
-	table    string
-	renew    func(context.Context) // nil on a worker
-	withheld atomic.Bool
+	table string
+	renew func(context.Context) // nil on a worker
 	// ownFirst is set if the last successful request used the root's own key, which is then tried first.
 	ownFirst atomic.Bool
 
@@ -63,17 +61,10 @@ func (v *VendedCredentials) Set(keys []VendedKey) {
 	v.current.Store(next)
 }
 
-// Gate keeps the keys from being used in a cluster whose workers may not understand them.
-func (v *VendedCredentials) Gate(cluster compat.Cluster) {
-	if v != nil {
-		v.withheld.Store(!cluster.Open(compat.LentKeys))
-	}
-}
-
 // Scope must be part of the key of whatever is cached from a read with these credentials, so that no
 // other reader gets it. It stays the same when the keys change, and is "" if none are used.
 func (v *VendedCredentials) Scope() string {
-	if v == nil || v.withheld.Load() || len(v.current.Load().Keys) == 0 {
+	if v == nil || len(v.current.Load().Keys) == 0 {
 		return ""
 	}
 	return v.table

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"skein/internal/base/compat"
 	"skein/internal/files/s3test"
 	"skein/internal/files/store"
 	"skein/sqlstate"
@@ -48,19 +47,6 @@ func TestRefusedVendedCredentialsCostOneRequest(t *testing.T) {
 	if got := server.Requests(); len(got) != 3 || string(server.Get("data/a")) != "first" {
 		t.Errorf("sent %q, and stored %q", got, server.Get("data/a"))
 	}
-}
-
-func TestVendedCredentialsDuringUpgrade(t *testing.T) {
-	creds := vended(s3test.AccessKeyID)
-	creds.Gate(compat.Cluster{Active: int(compat.LentKeys) - 1})
-	ctx := creds.Context(t.Context())
-	if must(creds.Encode(ctx)) != nil {
-		t.Error("workers get the keys")
-	}
-	s, _ := s3Store(t)
-	check(write(ctx, s, "a", ""))
-	s, _ = s3Store(t, anonymous)
-	wantCode(t, write(ctx, s, "a", ""), sqlstate.ObjectNotInState, "not finalized")
 }
 
 func TestVendedCredentialsAreRenewedForWorkers(t *testing.T) {

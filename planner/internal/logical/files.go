@@ -14,7 +14,7 @@ type FileSet struct {
 	// Snapshot identifies the state of a table, whose files the workers cache. It travels as
 	// the version of the first file in each fragment. It is empty for plain files.
 	Snapshot string
-	// PacksPaths says that all workers read compressed paths.
+	// PacksPaths has the paths of the files compressed in the plans that workers receive.
 	PacksPaths bool
 	Stats      TableStats
 	// RowGroups says that the parts are Parquet row groups. Otherwise each file is one part.

@@ -58,9 +58,6 @@ func (d *Decorrelator) pairUp(node planner.Node, s *subqueryRef, g guard, u use)
 		return d.deferErrors(p.node)
 	}
 	draws := DrawsPerRow(s.plan)
-	if draws {
-		d.report.NoteNewForm()
-	}
 	if !correlated && u != forRows {
 		d.drawnOnce[s.plan] = true
 	}

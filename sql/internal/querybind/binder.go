@@ -62,9 +62,6 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 	if session.PostgreSQL {
 		types.Aliases.References = scalar.info(&ExprContext{})
 	}
-	if cluster, ok := tables.(UpgradeCatalog); ok {
-		report.OnNewForm = cluster.NoteNewForm
-	}
 	scalar.inliner = &inliner{Binder: b}
 
 	b.Decorrelator = decorrelate.New(ctx, report, build, func(n *planner.Limit) bool {

@@ -137,11 +137,6 @@ func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall,
 			fn = aggregate.Get(name)
 		}
 	}
-	if fn.Gated {
-		if err := b.columns.names.RequireUpgrade("the aggregate "+fn.Name, f.Location); err != nil {
-			return nil, err
-		}
-	}
 	call := &aggregateCall{fn: fn, distinct: f.AggDistinct}
 	var order []aggregateOrder
 	if f.AggWithinGroup {
@@ -227,9 +222,6 @@ func (b *aggregateBinder) orderAggregate(call *aggregateCall, written []planner.
 		call.operands = append(call.operands, o.expr)
 		same := func(a planner.Expr) bool { return planner.EqualExpr(a, o.expr) }
 		if fn.Name == "string_agg" && b.isTextOf(call.args[0], o.expr) {
-			if call.distinct {
-				b.NoteNewForm()
-			}
 			continue // Its text has another order.
 		}
 		if at := max(slices.IndexFunc(written, same), slices.IndexFunc(call.args, same)); at >= 0 {

@@ -9,7 +9,6 @@ import (
 
 // jsonTableEntry binds the document and the variables of JSON_TABLE over the columns of s.
 func (b *Binder) jsonTableEntry(t *pgquery.JsonTable, s *Scope) (*functionEntry, error) {
-	b.NoteNewForm()
 	table, operands, err := b.Scalar.json(&ExprContext{Scope: s, Clause: "JSON_TABLE", Subqueries: true}).Table(t)
 	if err != nil {
 		return nil, err

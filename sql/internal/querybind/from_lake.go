@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -49,11 +48,6 @@ func (b *FileBinder) setTime(r *FileRequest, at *pgquery.Node, location int32) (
 	if !r.isLake() {
 		return b.readsPresent(r.Function, location)
 	}
-	for _, o := range r.Options {
-		if _, err := strconv.ParseInt(strings.Join(o.Values, ","), 10, 64); err != nil || o.Name != "version" && o.Name != "snapshot" {
-			b.NoteNewForm()
-		}
-	}
 	if at != nil {
 		r.AsOf, err = b.lakeTime(at)
 	} else if b.viewTime != nil {
@@ -71,7 +65,6 @@ func (b *FileBinder) lakeTime(at *pgquery.Node) (time.Time, error) {
 	if b.viewTime != nil {
 		return time.Time{}, b.twoTimes(at)
 	}
-	b.NoteNewForm()
 	when, err := b.history.systemTime(history, at, asOfClause)
 	return when, b.WithLocation(err, syntax.Location(at))
 }

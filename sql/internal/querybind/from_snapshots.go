@@ -24,7 +24,7 @@ type LakeCatalog interface{ Lakes() Lakes }
 type Lakes interface {
 	// LakeHistory returns a table's snapshots, history or refs. The values are those of literals, with text for JSON.
 	LakeHistory(ctx context.Context, format, path, list string) ([]catalog.Column, [][]any, error)
-	// StoresLakeSources reports whether all nodes know catalog.View.Lakes.
+	// StoresLakeSources reports whether a new view or function records the columns of its lake tables in catalog.View.Lakes.
 	StoresLakeSources() bool
 }
 
@@ -68,7 +68,6 @@ func (b *FileBinder) snapshots(r *pgquery.RangeFunction, call *pgquery.FuncCall)
 	if err := b.readsPresent(name, call.Location); err != nil {
 		return nil, err
 	}
-	b.NoteNewForm()
 	format, list, _ := strings.Cut(name, "_")
 	path := paths[0]
 	if parts := sqllex.SplitName(path); format == "iceberg" && len(parts) == 3 && !strings.Contains(path, "/") {

@@ -11,7 +11,6 @@ import (
 // nameJoin gives a bound join the names of (a JOIN b) AS alias and of USING (...) AS alias. The
 // scope of the join begins with that of before, which may be nil.
 func (b *Joiner) nameJoin(j *pgquery.JoinExpr, joined, before *Source) (*Source, error) {
-	b.NoteNewForm()
 	outside := &Scope{}
 	if before != nil {
 		outside = before.Scope

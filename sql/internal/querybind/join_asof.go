@@ -56,9 +56,6 @@ func (b *Binder) noteJoinKindAsAlias(j *pgquery.JoinExpr, left *Source) {
 // asOfJoin binds the right input and the condition of an ASOF JOIN.
 func (b *Binder) asOfJoin(kind planner.JoinKind, left *Source, j *pgquery.JoinExpr) (*Source, error) {
 	location, _ := parse.AsOfWord(j)
-	if kind != planner.InnerJoin && kind != planner.LeftJoin {
-		b.NoteNewForm()
-	}
 	if j.Rarg.GetRangeSubselect().GetLateral() || j.Rarg.GetRangeFunction().GetLateral() {
 		return nil, b.Unsupported(location, "LATERAL in an ASOF JOIN").WithHint("Use a lateral subquery with ORDER BY and LIMIT 1.")
 	}

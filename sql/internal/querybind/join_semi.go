@@ -28,7 +28,6 @@ func (b *Binder) meansSemiJoin(j *pgquery.JoinExpr, left, right *Source) (pgquer
 			continue
 		}
 		if _, err := b.Scalar.reference(ref, &ExprContext{Scope: both}); sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
-			b.NoteNewForm()
 			last := left.Scope.Relations[len(left.Scope.Relations)-1]
 			if last.Alias = name; last.table != nil && b.view != nil && b.view.Defining {
 				b.view.source(b.Statement().Offset(last.Location)).Aliased = false

@@ -26,7 +26,6 @@ func variesByRow(e planner.Expr) bool {
 // byRowNumber applies computed bounds as a filter on the numbers of the rows, in the order of input.
 // An expression in open takes the place of count or offset.
 func (b *LimitBinder) byRowNumber(stmt *pgquery.SelectStmt, input planner.Node, count, offset int64, open LimitExprs) (planner.Node, error) {
-	b.NoteNewForm()
 	rows, keys, err := b.build.OrderOf(input, true).Keyed(input)
 	if err != nil {
 		return nil, err

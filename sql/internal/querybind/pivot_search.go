@@ -96,9 +96,6 @@ func (s pivotBinder) search(query planner.Node, location int32, emit func(string
 	if planner.NeedsSession(query) || readsStep(query) {
 		return refuse("over changed rows, locked rows or a sequence function")
 	}
-	if err := s.RequireUpgrade("a PIVOT without a list of values", location); err != nil {
-		return err
-	}
 	s.History.Present = &planner.Literal{Value: cluster.Now().UnixMicro(), DataType: catalog.TimestampTZ}
 	query, err := s.Substitute(query, NewClock(TransactionTime(s.Ctx), s.History.Present), func(p *planner.Param) (*planner.Literal, error) {
 		if value := cluster.Argument(p.Ordinal); value != nil {

@@ -40,7 +40,6 @@ func (b *WithBinder) traversal(c *cte, fields []arrow.Field) (_ *traversal, err 
 	if c.query.Rarg.Op != pgquery.SetOperation_SETOP_NONE {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, c.location, "with SEARCH or CYCLE, the right side of the UNION must be a SELECT")
 	}
-	b.NoteNewForm()
 	t := &traversal{WithBinder: b, search: c.search, cycle: c.cycle}
 	for _, f := range fields {
 		t.own = append(t.own, f.Name)

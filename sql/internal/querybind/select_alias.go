@@ -65,7 +65,6 @@ func (b *ExprBinder) hidingAlias(ref *pgquery.ColumnRef, c *ExprContext) (planne
 	}
 	e, err := b.Columns.ownColumn(ref, c.Scope)
 	if column, ok := e.(*planner.Column); ok && c.ungrouped(column) || sqlstate.CodeOf(err) == sqlstate.AmbiguousColumn {
-		b.NoteNewForm()
 		return b.selectAlias(ref, c)
 	}
 	return nil, nil

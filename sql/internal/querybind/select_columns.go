@@ -45,7 +45,6 @@ func (s columnsBinder) columnsCalls(n *pgquery.Node) (calls []*pgquery.FuncCall,
 
 // eachColumn calls bind once for each column that some calls of COLUMNS stand for.
 func (s columnsBinder) eachColumn(calls []*pgquery.FuncCall, bind func(pick) error) error {
-	s.NoteNewForm()
 	lists := make([][]pick, len(calls))
 	for i, f := range calls {
 		var err error

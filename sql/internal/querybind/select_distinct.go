@@ -38,9 +38,6 @@ func (s *Selection) bindDistinctOn() error {
 			s.on = append(s.on, at)
 		}
 	}
-	if s.sortsWithinGroups(min(len(s.on), len(s.keys))) {
-		s.NoteNewForm()
-	}
 	return nil
 }
 

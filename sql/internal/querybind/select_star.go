@@ -46,7 +46,6 @@ func (s *Selection) modifyStar(t *pgquery.ResTarget, star *pgquery.Node, first i
 		if clause == "REPLACE" {
 			ref = &pgquery.ColumnRef{Fields: []*pgquery.Node{pgquery.MakeStrNode(entry.Name)}, Location: entry.Location}
 			if table, name, ok := strings.Cut(entry.Name, "."); ok && !slices.ContainsFunc(columns, func(c Target) bool { return strings.EqualFold(c.Name, entry.Name) }) {
-				s.NoteNewForm()
 				ref.Fields = []*pgquery.Node{pgquery.MakeStrNode(table), pgquery.MakeStrNode(name)}
 			}
 		}
@@ -56,7 +55,6 @@ func (s *Selection) modifyStar(t *pgquery.ResTarget, star *pgquery.Node, first i
 		matches, err := s.starColumns(ref, columns, clause)
 		if key, sides := s.hiddenKey(ref, star); err != nil && key != nil {
 			// The star has one column for all sides. It goes with the last of them, and is changed through the first.
-			s.NoteNewForm()
 			excluded[key.Index], err = true, nil
 			if clause == "EXCLUDE" && !slices.ContainsFunc(sides, func(c ScopeColumn) bool { return !excluded[c.Index] }) || clause != "EXCLUDE" && key.Index == sides[0].Index {
 				matches, err = s.starColumns(&pgquery.ColumnRef{Fields: ref.Fields[len(ref.Fields)-1:], Location: ref.Location}, columns, clause)

@@ -21,7 +21,7 @@ type Reporter struct {
 	FindType func(name []string, location int32) (arrow.DataType, error)
 	// Inspect, unless nil, gets each expression that is given a location.
 	Inspect func(e planner.Expr, location int32)
-	// OnNewForm, unless nil, learns of each call of NoteNewForm.
+	// OnNewForm, unless nil, is called by NoteNewForm.
 	OnNewForm func()
 
 	// PostgresValues says that the text has PostgreSQL's value rules. The binder asks FollowsPostgreSQL.
@@ -107,7 +107,8 @@ func Suggest(name string, candidates []string) string {
 // ReplacesTable reports whether the statement is a CREATE OR REPLACE TABLE.
 func (r *Reporter) ReplacesTable() bool { return r.stmt.ReplacesTable }
 
-// NoteNewForm records that the statement has a form which release 0.3 parses, but cannot bind.
+// NoteNewForm records that a call was bound as one of DuckDB's forms, such as max(x, n).
+// A user's function that fits the same arguments takes precedence over such a form.
 func (r *Reporter) NoteNewForm() {
 	if r.OnNewForm != nil {
 		r.OnNewForm()

@@ -7,16 +7,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/sql/internal/infobind"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
-
-// VersionCatalog is a Catalog that knows the cluster's compatibility version.
-type VersionCatalog interface {
-	Compatibility() compat.Cluster
-}
 
 // calls returns the copies of the SQL functions that some bound expressions need, or nil. With immutable,
 // their bodies must not read the session or the catalog. As in PostgreSQL, which inlines them too, their
@@ -56,18 +50,7 @@ func (b *Binder) calls(what string, immutable bool, exprs ...*pgquery.Node) (*ca
 	if out.Named == nil {
 		return nil, nil
 	}
-	if cluster, ok := b.lookup.Tables.(VersionCatalog); ok {
-		return out, CheckFunctionsGate(cluster.Compatibility(), "a SQL function in "+what)
-	}
 	return out, nil
-}
-
-// CheckFunctionsGate refuses a feature that is behind compat.TableFunctions, while that is closed.
-func CheckFunctionsGate(cluster compat.Cluster, feature string) error {
-	if cluster.Open(compat.TableFunctions) {
-		return nil
-	}
-	return sqlstate.New(sqlstate.ObjectNotInState, "%s needs a finalized upgrade", feature).WithHint("Run skein admin upgrade finalize.")
 }
 
 // checkCallable refuses a function that cannot be bound without a catalog.
