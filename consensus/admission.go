@@ -130,7 +130,7 @@ func (a *admission) spareReserve(id catalog.TabletID, commands []storage.Command
 // halt is group.fail for a caller outside the state machine. It records the failure after the
 // stop, so that the state machine passes over no entry.
 func (r *replica) halt(ctx context.Context, what string, cause error) {
-	if err := r.end(ctx); err != nil {
+	if err := r.stop(ctx); err != nil {
 		r.log.Debug("stopping a replica", "error", err)
 		return
 	}

@@ -125,7 +125,7 @@ func (c *Config) setDefaults() {
 	c.LogEntries = cmp.Or(c.LogEntries, 10_000)
 	c.InFlightBytes = cmp.Or(c.InFlightBytes, defaultInFlight)
 	c.Drain = cmp.Or(c.Drain, defaultDrain)
-	c.RestAfter = cmp.Or(c.RestAfter, defaultRest)
+	c.RestAfter = cmp.Or(c.RestAfter, defaultQuiesceAfter)
 	c.BalanceEvery = cmp.Or(c.BalanceEvery, defaultBalanceEvery)
 	c.ScrubBytes = cmp.Or(c.ScrubBytes, defaultScrubBytes)
 	c.timeout = cmp.Or(c.timeout, defaultTimeout)

@@ -46,8 +46,8 @@ type group struct {
 	// a vote; it is the only voter but may get company.
 	learner, first bool
 
-	rest   rest
-	waking atomic.Bool // the replica rested and does not lead again yet
+	quiescence  quiescence
+	unquiescing atomic.Bool // the replica rested and does not lead again yet
 
 	// yield, if not nil, is called before the leadership is handed over. paused is
 	// until when (in Unix nanoseconds) proposals wait for that, and pausedBy the
@@ -71,7 +71,7 @@ type group struct {
 func newGroup(h *Host, id, replica uint64, log *slog.Logger) *group {
 	g := &group{
 		host: h, id: id, replica: replica, log: log,
-		opened: make(chan struct{}), closed: make(chan struct{}), rest: rest{door: make(chan struct{}, 1)},
+		opened: make(chan struct{}), closed: make(chan struct{}), quiescence: quiescence{lockCh: make(chan struct{}, 1)},
 	}
 	g.leaderless.Store(&leaderless{since: time.Now()})
 	return g
@@ -124,9 +124,9 @@ func (g *group) fail(what string, cause error) {
 	g.log.Error("replica stops: its state machine failed", "during", what, "error", cause)
 	g.notify()
 	g.host.background(func(ctx context.Context) {
-		if g.rest.lock(ctx) == nil { // Otherwise the host is closing.
+		if g.quiescence.lock(ctx) == nil { // Otherwise the host is closing.
 			g.unpark(ctx) // It is not parked again, because it has failed.
-			g.rest.unlock()
+			g.quiescence.unlock()
 		}
 		if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {
 			g.log.Debug("stopping failed replica", "error", err)
@@ -179,10 +179,10 @@ const loneLogShare = 4
 // cut has the state machine synced and the log removed up to an index.
 func (g *group) cut(ctx context.Context, upTo uint64) {
 	const timeout = time.Minute
-	if g.rest.resting.Load() || g.enter(ctx) != nil {
+	if g.quiescence.quiesced.Load() || g.acquire(ctx) != nil {
 		return
 	}
-	defer g.leave()
+	defer g.release()
 	request, err := g.host.raft.RequestSnapshot(g.id, dragonboat.SnapshotOption{
 		OverrideCompactionOverhead: true,
 		CompactionIndex:            upTo,

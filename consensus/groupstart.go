@@ -62,11 +62,11 @@ func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied
 	if known && !found.strict {
 		members, join = nil, false // as recorded, and changed since
 	}
-	if err := g.rest.lock(ctx); err != nil {
+	if err := g.quiescence.lock(ctx); err != nil {
 		return err
 	}
-	defer g.rest.unlock()
-	next := newShift(machine)
+	defer g.quiescence.unlock()
+	next := newRun(machine)
 	if !known && h.starter != nil {
 		if next.dirSynced, err = h.starter.MakeDir(g.id, g.replica); err != nil {
 			return err
@@ -99,12 +99,12 @@ func (h *Host) first(g *group, found founding, known bool) {
 }
 
 // launch has the library run a replica. The caller holds the door of g.rest.
-func (h *Host) launch(ctx context.Context, g *group, members map[uint64]dragonboat.Target, join bool, next *shift) error {
+func (h *Host) launch(ctx context.Context, g *group, members map[uint64]dragonboat.Target, join bool, next *run) error {
 	factory := func(uint64, uint64) sm.IOnDiskStateMachine { return next }
 	for {
 		err := h.raft.StartOnDiskReplica(members, join, factory, h.groupConfig(g))
 		if err == nil {
-			g.rest.shift, g.rest.left = next, time.Now()
+			g.quiescence.run, g.quiescence.lastUsed = next, time.Now()
 			return nil
 		}
 		if !errors.Is(err, dragonboat.ErrShardAlreadyExist) {

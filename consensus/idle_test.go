@@ -10,7 +10,7 @@ import (
 	"skein/storage"
 )
 
-func TestIdleReplicasAreParkedBeforeTheyRest(t *testing.T) {
+func TestIdleReplicasAreParkedBeforeTheyQuiesce(t *testing.T) {
 	store, err := storage.Open(storage.Options{Dir: t.TempDir(), ReserveBytes: -1})
 	if err != nil {
 		t.Fatal(err)
@@ -36,11 +36,11 @@ func TestIdleReplicasAreParkedBeforeTheyRest(t *testing.T) {
 			t.Errorf("%s: %d replicas are idle, want %d", when, len(got), len(want))
 		}
 	}
-	expect("soon after a write", defaultRest/parkShare)
-	expect("when parking is due", defaultRest/parkShare+1, sole)
-	sole.rest.parked.Store(new(nodehost.Parked))
-	expect("while parked", defaultRest)
-	expect("when the rest is due", defaultRest+1, sole)
-	sole.rest.untrimmed.Store(true)
+	expect("soon after a write", defaultQuiesceAfter/parkDivisor)
+	expect("when parking is due", defaultQuiesceAfter/parkDivisor+1, sole)
+	sole.quiescence.parked.Store(new(nodehost.Parked))
+	expect("while parked", defaultQuiesceAfter)
+	expect("when the rest is due", defaultQuiesceAfter+1, sole)
+	sole.quiescence.truncationPending.Store(true)
 	expect("before the log is cut", time.Hour)
 }

@@ -25,12 +25,12 @@ func (l *leaderEvents) LeaderUpdated(info raftio.LeaderInfo) {
 	if !ok || g.replica != info.ReplicaID {
 		return
 	}
-	if info.LeaderID != 0 || !g.waking.Load() { // nobody else can lead a group that rested
+	if info.LeaderID != 0 || !g.unquiescing.Load() { // nobody else can lead a group that rested
 		if former := g.leaderReplica(); former != 0 && info.LeaderID == 0 {
 			g.leaderless.Store(&leaderless{former, time.Now()})
 		}
-		woke := g.waking.Swap(false)
-		if before := g.leader.Swap(&info); info.LeaderID == g.replica && !woke && (before == nil || *before != info) {
+		unquiesced := g.unquiescing.Swap(false)
+		if before := g.leader.Swap(&info); info.LeaderID == g.replica && !unquiesced && (before == nil || *before != info) {
 			l.elections.Add(1)
 		}
 		g.notify()

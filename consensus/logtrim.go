@@ -113,7 +113,9 @@ func (t *logTrimmer) round(ctx context.Context) {
 	}
 }
 
-func (r *replica) trimmable() bool { return r.isOpen() && r.err() == nil && !r.rest.resting.Load() }
+func (r *replica) trimmable() bool {
+	return r.isOpen() && r.err() == nil && !r.quiescence.quiesced.Load()
+}
 
 // trimLog cuts the entries that were applied in the last round if they take more
 // than the replica's allowance. With postpone it only notes that a look is due.
@@ -128,7 +130,7 @@ func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, p
 		old, allowed = now.applied, 0 // nobody catches up, and a resting replica cannot be cut
 	}
 	due := old != last.checked || allowed < last.allowed
-	if r.rest.untrimmed.Store(due && postpone); !due || postpone {
+	if r.quiescence.truncationPending.Store(due && postpone); !due || postpone {
 		return now, 0
 	}
 	exceeds, err := r.logExceeds(old, max(allowed, smallEntry))

@@ -53,7 +53,7 @@ func TestIdleLogsAreTrimmed(t *testing.T) {
 
 func TestSmallTabletsTakeTurns(t *testing.T) {
 	const cuts = smallBudget / cutCost
-	const large, resting = 100, 3 // positions
+	const large, quiesced = 100, 3 // positions
 	for name, c := range map[string]struct {
 		replicas, cost int
 		served         int // small ones, in each round
@@ -73,7 +73,7 @@ func TestSmallTabletsTakeTurns(t *testing.T) {
 				if at == large {
 					return smallTablet, true
 				}
-				return smallTablet - 1, at != resting
+				return smallTablet - 1, at != quiesced
 			}, func(at int, postpone bool) int {
 				if visited++; postpone {
 					return 0
@@ -87,16 +87,16 @@ func TestSmallTabletsTakeTurns(t *testing.T) {
 				t.Fatalf("%s: round %d visits %d replicas and serves %d small ones", name, round, visited, served)
 			}
 		}
-		if counts[large] != rounds || counts[resting] != 0 || slices.Contains(slices.Delete(slices.Clone(counts), resting, resting+1), 0) {
+		if counts[large] != rounds || counts[quiesced] != 0 || slices.Contains(slices.Delete(slices.Clone(counts), quiesced, quiesced+1), 0) {
 			t.Errorf("%s: the turns in %d rounds are %v", name, rounds, counts)
 		}
 	}
 }
 
 // A replica whose cut is postponed must not rest, because a round passes over resting ones.
-func TestPostponedLogIsCutBeforeItRests(t *testing.T) {
+func TestPostponedLogIsTruncatedBeforeQuiescence(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = defaultRest })
+	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = defaultQuiesceAfter })
 	c.start(1)
 	c.ready()
 	tablet := c.create(1, metastoretest.PlainTable("t", 1)).Tablets[0].ID
@@ -104,10 +104,10 @@ func TestPostponedLogIsCutBeforeItRests(t *testing.T) {
 	ctx := consensustest.Context(t)
 	r, _ := c.nodes[1].Host().replicas.get(tablet)
 	position, cost := r.trimLog(ctx, logPosition{}, 0, true)
-	if exceeds, err := r.logExceeds(position.applied, smallEntry); cost != 0 || !exceeds || err != nil || r.restAfter() <= defaultRest {
-		t.Fatalf("postponed: cost %d, log kept %t, rests after %v, error %v", cost, exceeds, r.restAfter(), err)
+	if exceeds, err := r.logExceeds(position.applied, smallEntry); cost != 0 || !exceeds || err != nil || r.quiesceAfter() <= defaultQuiesceAfter {
+		t.Fatalf("postponed: cost %d, log kept %t, rests after %v, error %v", cost, exceeds, r.quiesceAfter(), err)
 	}
-	if _, cost := r.trimLog(ctx, position, 0, false); cost != cutCost || r.restAfter() != defaultRest {
-		t.Errorf("in its turn: cost %d, rests after %v", cost, r.restAfter())
+	if _, cost := r.trimLog(ctx, position, 0, false); cost != cutCost || r.quiesceAfter() != defaultQuiesceAfter {
+		t.Errorf("in its turn: cost %d, rests after %v", cost, r.quiesceAfter())
 	}
 }

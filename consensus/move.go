@@ -182,10 +182,10 @@ func (m *mover) help(ctx context.Context, under metastore.Move) error {
 	if !r.leads() {
 		return nil
 	}
-	if err := r.enter(ctx); err != nil {
+	if err := r.acquire(ctx); err != nil {
 		return err
 	}
-	defer r.leave()
+	defer r.release()
 	members, err := m.host.raft.SyncGetShardMembership(ctx, r.id)
 	if err != nil {
 		return fmt.Errorf("reading the members: %w", err)

@@ -170,10 +170,10 @@ func (c *testCluster) raftMembers(node catalog.NodeID, tablet catalog.TabletID) 
 		defer cancel()
 		host := c.nodes[node].Host()
 		r, ok := host.replicas.get(tablet)
-		if !ok || r.enter(ctx) != nil { // the library does not know one that rests
+		if !ok || r.acquire(ctx) != nil { // the library does not know one that rests
 			return false
 		}
-		defer r.leave()
+		defer r.release()
 		var err error
 		members, err = host.raft.SyncGetShardMembership(ctx, uint64(tablet))
 		return err == nil

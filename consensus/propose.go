@@ -97,10 +97,10 @@ func (g *group) readIndex(ctx context.Context) error {
 	if g.lone.Load() && g.caughtUp.Load() && !syncutil.IsClosed(g.closed) {
 		return g.err()
 	}
-	if err := g.enter(ctx); err != nil { // until the members are read
+	if err := g.acquire(ctx); err != nil { // until the members are read
 		return g.permanent(ctx, err)
 	}
-	defer g.leave()
+	defer g.release()
 	_, err := g.retry(ctx, minTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		return g.host.raft.ReadIndex(g.id, timeout)
 	})
@@ -146,10 +146,10 @@ func (g *group) retry(ctx context.Context, timeout time.Duration, start startFun
 		ctx, cancel = context.WithTimeout(ctx, g.host.cfg.timeout)
 		defer cancel()
 	}
-	if err := g.enter(ctx); err != nil {
+	if err := g.acquire(ctx); err != nil {
 		return sm.Result{}, g.permanent(ctx, err)
 	}
-	defer g.leave()
+	defer g.release()
 	pause := &backoff.ExponentialBackOff{
 		InitialInterval: 5 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: 500 * time.Millisecond,
 	}

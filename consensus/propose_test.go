@@ -19,10 +19,10 @@ func TestMembersAreReadWithLittleTimeLeft(t *testing.T) {
 	n := c.nodes[1]
 	r, _ := n.Host().replicas.get(c.create(1, metastoretest.PlainTable("t", 1)).Tablets[0].ID)
 	g := r.group
-	if err := g.enter(consensustest.Context(t)); err != nil {
+	if err := g.acquire(consensustest.Context(t)); err != nil {
 		t.Fatal(err)
 	}
-	defer g.leave()
+	defer g.release()
 	late := errors.New("late")
 	ctx, cancel := context.WithTimeoutCause(consensustest.Context(t), time.Millisecond, late)
 	defer cancel()

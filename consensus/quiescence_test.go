@@ -17,18 +17,18 @@ import (
 	"skein/internal/metastore/metastoretest"
 )
 
-func (c *testCluster) rests(on catalog.NodeID, tablet catalog.TabletID) {
+func (c *testCluster) awaitQuiesced(on catalog.NodeID, tablet catalog.TabletID) {
 	c.t.Helper()
 	r, ok := c.nodes[on].Host().replicas.get(tablet)
 	if !ok {
 		c.t.Fatalf("node %d has no tablet %d", on, tablet)
 	}
-	c.eventually(c.nodes[on], r.rest.resting.Load, "tablet %d does not rest", tablet)
+	c.eventually(c.nodes[on], r.quiescence.quiesced.Load, "tablet %d does not rest", tablet)
 }
 
-func TestTabletOfADroppedTableRestsSoon(t *testing.T) {
+func TestTabletOfADroppedTableQuiescesSoon(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = defaultRest })
+	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = defaultQuiesceAfter })
 	c.start(1)
 	c.ready()
 	definition := metastoretest.PlainTable("t", 1)
@@ -39,16 +39,16 @@ func TestTabletOfADroppedTableRestsSoon(t *testing.T) {
 	if _, err := c.nodes[1].meta.command(consensustest.Context(t), metastore.DropTable{RequestID: "drop", ID: table.ID}); err != nil {
 		t.Fatal(err)
 	}
-	c.rests(1, tablet)
-	if r, _ := c.nodes[1].Host().replicas.get(tablet); r.restAfter() >= defaultRest {
-		t.Errorf("it rests after %v", r.restAfter())
+	c.awaitQuiesced(1, tablet)
+	if r, _ := c.nodes[1].Host().replicas.get(tablet); r.quiesceAfter() >= defaultQuiesceAfter {
+		t.Errorf("it rests after %v", r.quiesceAfter())
 	}
 	c.expectRows(tablet, 1)
 }
 
-// TestIdleTabletRests: reads go on meanwhile, a write wakes it, and it may be stopped
+// TestIdleTabletQuiesces: reads go on meanwhile, a write wakes it, and it may be stopped
 // or removed as it is.
-func TestIdleTabletRests(t *testing.T) {
+func TestIdleTabletQuiesces(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = 50 * time.Millisecond })
 	c.start(1)
@@ -57,7 +57,7 @@ func TestIdleTabletRests(t *testing.T) {
 	tablet := table.Tablets[0].ID
 	for round := range 3 {
 		for key := range 3 {
-			c.rests(1, tablet)
+			c.awaitQuiesced(1, tablet)
 			c.expectRows(tablet, 4*round+key)
 			if h := c.nodes[1].Host(); !h.IsLeader(tablet) || h.ReadAt(consensustest.Context(t), tablet, h.Clock().Now()) != nil {
 				t.Fatal("a tablet that rests is not led, or not read")
@@ -67,7 +67,7 @@ func TestIdleTabletRests(t *testing.T) {
 			t.Logf("the first write took %v", time.Since(began))
 		}
 		if round == 1 {
-			c.rests(1, tablet)
+			c.awaitQuiesced(1, tablet)
 			if err := c.nodes[1].Host().StopTablet(consensustest.Context(t), tablet); err != nil {
 				t.Fatal(err)
 			}
@@ -75,7 +75,7 @@ func TestIdleTabletRests(t *testing.T) {
 				t.Fatal("a stopped tablet is served")
 			}
 		} else {
-			c.rests(1, tablet)
+			c.awaitQuiesced(1, tablet)
 		}
 		c.stop(1)
 		c.start(1)
@@ -83,15 +83,15 @@ func TestIdleTabletRests(t *testing.T) {
 		c.expectRows(tablet, 4*round+3)
 		c.commit(1, table, tablet, int64(4*round+3))
 	}
-	c.rests(1, tablet)
+	c.awaitQuiesced(1, tablet)
 	h := c.nodes[1].Host()
 	if err := h.RemoveTablet(consensustest.Context(t), tablet, table.Tablets[0].Replicas[0].ID); err != nil || len(h.logs.tablets()) != 0 {
 		t.Fatalf("removing a tablet that rests: %v, logs %v", err, h.logs.tablets())
 	}
 }
 
-// TestTabletsRestAndWork at the same moments, and lose nothing.
-func TestTabletsRestAndWork(t *testing.T) {
+// TestTabletsQuiesceUnderLoad at the same moments, and lose nothing.
+func TestTabletsQuiesceUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Millisecond })
 	c.start(1)
@@ -114,7 +114,7 @@ func TestTabletsRestAndWork(t *testing.T) {
 					return err
 				}
 				syncutil.Sleep(consensustest.Context(t), time.Duration(random.IntN(60))*time.Millisecond)
-				if r, ok := n.Host().replicas.get(tablet); ok && r.rest.resting.Load() {
+				if r, ok := n.Host().replicas.get(tablet); ok && r.quiescence.quiesced.Load() {
 					naps.Add(1)
 				}
 			}
@@ -134,12 +134,12 @@ func TestTabletsRestAndWork(t *testing.T) {
 	c.expectRows(tablet, 3*each)
 }
 
-// TestRestingTabletMoves to another node, with all that it has.
-func TestRestingTabletMoves(t *testing.T) {
+// TestQuiescedTabletMoves to another node, with all that it has.
+func TestQuiescedTabletMoves(t *testing.T) {
 	t.Parallel()
 	c := newMoveCase(t, 2, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = 50 * time.Millisecond })
 	from, to := c.hosts()[0], c.free()
-	c.rests(from, c.tablet)
+	c.awaitQuiesced(from, c.tablet)
 	if err := c.ask(from, to); err != nil {
 		t.Fatal(err)
 	}
@@ -159,8 +159,8 @@ func TestParkedTabletWorks(t *testing.T) {
 		t.Helper()
 		h := c.nodes[1].Host()
 		r, _ := h.replicas.get(tablet)
-		for ctx := consensustest.Context(t); r.rest.parked.Load() == nil; syncutil.Sleep(ctx, time.Millisecond) {
-			if err := cmp.Or(ctx.Err(), r.mayRest(ctx, 0, time.Hour)); err != nil {
+		for ctx := consensustest.Context(t); r.quiescence.parked.Load() == nil; syncutil.Sleep(ctx, time.Millisecond) {
+			if err := cmp.Or(ctx.Err(), r.maybeQuiesce(ctx, 0, time.Hour)); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"skein/consensus/internal/nodehost"
 )
 
-// rest lets the library stop the replica of a group that has no work, and start it
+// quiescence lets the library stop the replica of a group that has no work, and start it
 // for the next request. The library looks at each replica that it runs several times
 // a second, used or not: thousands of idle tablets would take a core.
 //
@@ -26,35 +26,35 @@ import (
 //
 // The invariant: the library runs the replica while a request is inside, and no commit
 // of unknown fate is left in the log of one that rests.
-type rest struct {
-	door    chan struct{} // has room for the one who uses what follows
-	inside  int           // requests under way
-	left    time.Time     // when the last one ended
-	resting atomic.Bool   // written by who holds the door
-	ended   bool          // the replica was stopped for good
-	shift   *shift
+type quiescence struct {
+	lockCh   chan struct{} // has room for the one who uses what follows
+	inFlight int           // requests under way
+	lastUsed time.Time     // when the last one ended
+	quiesced atomic.Bool   // written by who holds the door
+	stopped  bool          // the replica was stopped for good
+	run      *run
 	// parked is not nil while the replica is parked. It is written by who holds the door.
 	parked atomic.Pointer[nodehost.Parked]
-	// untrimmed says that the log waits for its turn to be cut, which a resting replica would miss.
-	untrimmed atomic.Bool
+	// truncationPending says that the log waits for its turn to be cut, which a resting replica would miss.
+	truncationPending atomic.Bool
 }
 
-// shift is a state machine from one start by the library to the stop after it.
-type shift struct {
+// run is a state machine from one start by the library to the stop after it.
+type run struct {
 	sm.IOnDiskStateMachine
-	rests bool          // the machine is needed again; set before the stop
-	over  chan struct{} // closed when the library has let go of the machine
+	keepOpen bool          // the machine is needed again; set before the stop
+	closed   chan struct{} // closed when the library has let go of the machine
 	// dirSynced, if not nil, waits until the snapshot directory of a new replica is durable.
 	dirSynced func() error
 }
 
-func newShift(machine sm.IOnDiskStateMachine) *shift {
-	return &shift{IOnDiskStateMachine: machine, over: make(chan struct{})}
+func newRun(machine sm.IOnDiskStateMachine) *run {
+	return &run{IOnDiskStateMachine: machine, closed: make(chan struct{})}
 }
 
 // Open implements part of statemachine.IOnDiskStateMachine. The log records no snapshot before it
 // has returned. An error ends the process, like any failed sync of the log.
-func (s *shift) Open(stopc <-chan struct{}) (uint64, error) {
+func (s *run) Open(stopc <-chan struct{}) (uint64, error) {
 	if s.dirSynced != nil {
 		if err := s.dirSynced(); err != nil {
 			return 0, fmt.Errorf("syncing the snapshot directory: %w", err)
@@ -64,67 +64,67 @@ func (s *shift) Open(stopc <-chan struct{}) (uint64, error) {
 }
 
 // Close implements part of statemachine.IOnDiskStateMachine.
-func (s *shift) Close() (err error) {
-	defer close(s.over)
-	if !s.rests {
+func (s *run) Close() (err error) {
+	defer close(s.closed)
+	if !s.keepOpen {
 		err = s.IOnDiskStateMachine.Close()
 	}
 	return err
 }
 
 // lock opens the door for one at a time.
-func (r *rest) lock(ctx context.Context) error {
+func (r *quiescence) lock(ctx context.Context) error {
 	select {
-	case r.door <- struct{}{}:
+	case r.lockCh <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("waiting for a replica that starts or stops: %w", unavailable(ctx))
 	}
 }
 
-func (r *rest) unlock() { <-r.door }
+func (r *quiescence) unlock() { <-r.lockCh }
 
-// enter has the library run the replica until leave is called.
-func (g *group) enter(ctx context.Context) error {
-	if err := g.rest.lock(ctx); err != nil {
+// acquire has the library run the replica until leave is called.
+func (g *group) acquire(ctx context.Context) error {
+	if err := g.quiescence.lock(ctx); err != nil {
 		return err
 	}
-	defer g.rest.unlock()
-	if g.rest.ended {
+	defer g.quiescence.unlock()
+	if g.quiescence.stopped {
 		return dragonboat.ErrShardClosed
 	}
-	if g.rest.resting.Load() {
-		if err := g.wake(ctx); err != nil {
+	if g.quiescence.quiesced.Load() {
+		if err := g.unquiesce(ctx); err != nil {
 			return fmt.Errorf("starting a replica that rested: %w", err)
 		}
 	}
 	g.unpark(ctx)
-	g.rest.inside++
+	g.quiescence.inFlight++
 	return nil
 }
 
-// leave ends what enter began.
-func (g *group) leave() {
-	g.rest.door <- struct{}{} // nobody holds it for longer than a start takes
-	defer g.rest.unlock()
-	g.rest.inside--
-	g.rest.left = time.Now()
+// release ends what enter began.
+func (g *group) release() {
+	g.quiescence.lockCh <- struct{}{} // nobody holds it for longer than a start takes
+	defer g.quiescence.unlock()
+	g.quiescence.inFlight--
+	g.quiescence.lastUsed = time.Now()
 }
 
-// wake starts a resting replica, which leads again after a moment. The caller holds
+// unquiesce starts a resting replica, which leads again after a moment. The caller holds
 // the door.
-func (g *group) wake(ctx context.Context) error {
+func (g *group) unquiesce(ctx context.Context) error {
 	select {
-	case <-g.rest.shift.over:
+	case <-g.quiescence.run.closed:
 	case <-ctx.Done():
 		return fmt.Errorf("waiting until it has stopped: %w", unavailable(ctx))
 	}
-	g.waking.Store(true)
-	if err := g.host.launch(ctx, g, nil, false, newShift(g.rest.shift.IOnDiskStateMachine)); err != nil {
-		g.waking.Store(false)
+	g.unquiescing.Store(true)
+	if err := g.host.launch(ctx, g, nil, false, newRun(g.quiescence.run.IOnDiskStateMachine)); err != nil {
+		g.unquiescing.Store(false)
 		return err
 	}
-	g.rest.resting.Store(false)
+	g.quiescence.quiesced.Store(false)
 	g.host.succession.started(g, []uint64{g.replica}, 0)
 	g.log.Debug("the replica works again")
 	return nil
@@ -132,32 +132,32 @@ func (g *group) wake(ctx context.Context) error {
 
 // unpark has the library run the replica if it is parked. The caller holds the door.
 func (g *group) unpark(ctx context.Context) {
-	if parked := g.rest.parked.Load(); parked != nil {
+	if parked := g.quiescence.parked.Load(); parked != nil {
 		g.host.parking.Unpark(ctx, parked)
-		g.rest.parked.Store(nil)
+		g.quiescence.parked.Store(nil)
 	}
 }
 
 // logReader reads the log of a replica that runs or is parked.
 func (g *group) logReader() (dragonboat.ReadonlyLogReader, error) {
-	if parked := g.rest.parked.Load(); parked != nil {
+	if parked := g.quiescence.parked.Load(); parked != nil {
 		return parked.Log, nil
 	}
 	return g.host.raft.GetLogReader(g.id)
 }
 
-// mayRest lets the library stop the replica if no request was inside for restAfter. After
+// maybeQuiesce lets the library stop the replica if no request was inside for restAfter. After
 // parkAfter it parks the replica.
-func (g *group) mayRest(ctx context.Context, parkAfter, restAfter time.Duration) error {
-	if err := g.rest.lock(ctx); err != nil {
+func (g *group) maybeQuiesce(ctx context.Context, parkAfter, quiesceAfter time.Duration) error {
+	if err := g.quiescence.lock(ctx); err != nil {
 		return err
 	}
-	defer g.rest.unlock()
-	r := &g.rest
-	if r.resting.Load() || r.ended || r.inside > 0 || !g.lone.Load() || !g.leads() || g.err() != nil {
+	defer g.quiescence.unlock()
+	r := &g.quiescence
+	if r.quiesced.Load() || r.stopped || r.inFlight > 0 || !g.lone.Load() || !g.leads() || g.err() != nil {
 		return nil
 	}
-	if idle := time.Since(r.left); idle < restAfter {
+	if idle := time.Since(r.lastUsed); idle < quiesceAfter {
 		if idle < parkAfter || r.parked.Load() != nil {
 			return nil
 		}
@@ -166,27 +166,27 @@ func (g *group) mayRest(ctx context.Context, parkAfter, restAfter time.Duration)
 		return err
 	}
 	g.unpark(ctx)
-	r.shift.rests = true
+	r.run.keepOpen = true
 	if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {
-		r.shift.rests = false
+		r.run.keepOpen = false
 		return fmt.Errorf("putting a replica to rest: %w", err)
 	}
-	r.resting.Store(true)
+	r.quiesced.Store(true)
 	g.log.Debug("the replica rests")
 	return nil
 }
 
-// end stops the replica for good. It returns before the state machine is closed.
-func (g *group) end(ctx context.Context) error {
-	if err := g.rest.lock(ctx); err != nil {
+// stop stops the replica for good. It returns before the state machine is closed.
+func (g *group) stop(ctx context.Context) error {
+	if err := g.quiescence.lock(ctx); err != nil {
 		return err
 	}
-	defer g.rest.unlock()
-	g.rest.ended = true
+	defer g.quiescence.unlock()
+	g.quiescence.stopped = true
 	g.unpark(ctx)
-	if g.rest.resting.Load() {
+	if g.quiescence.quiesced.Load() {
 		select {
-		case <-g.rest.shift.over:
+		case <-g.quiescence.run.closed:
 			return g.Close() // for the library, which has forgotten it
 		case <-ctx.Done():
 			return context.Cause(ctx)
