@@ -40,7 +40,7 @@ func (a *admission) tick() { a.recentBulk.Add(-a.recentBulk.Load() / 8) }
 
 // admitRows is Host.AdmitRows.
 func (a *admission) admitRows(id catalog.TabletID) error {
-	if r, ok := a.replicas.get(id); ok && !r.sole() && a.space.anyLow(r) {
+	if r, ok := a.replicas.get(id); ok && !r.unreplicated() && a.space.anyLow(r) {
 		if roomy, low := a.space.membersBySpace(r); len(low) > 0 && len(roomy) <= len(r.memberNodes())/2 {
 			var nodes []string
 			for _, node := range low {

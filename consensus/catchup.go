@@ -59,7 +59,7 @@ func (h *Host) isBehind(ctx context.Context, id catalog.TabletID) bool {
 		return ok && metastore.HasReplica(tablet, h.cfg.NodeID)
 	case r.health() != nil:
 		return false
-	case r.lone.Load():
+	case r.singleReplica.Load():
 		return !r.isOpen()
 	}
 	ctx, cancel := context.WithTimeout(FailFast(ctx), minTimeout)

@@ -17,12 +17,12 @@ func (h *Host) ReportDamage(id catalog.TabletID, cause error) bool {
 }
 
 func (h *Host) damaged(r *replica, cause error) bool {
-	lonely := r.sole()
+	unreplicated := r.unreplicated()
 	err := fmt.Errorf("%w: %w", ErrReplicaDamaged, cause)
 	if !r.damage.CompareAndSwap(nil, &err) {
-		return !lonely
+		return !unreplicated
 	}
-	if lonely {
+	if unreplicated {
 		r.log.Error("the only replica of this tablet is damaged: there is nothing to rebuild it from", "error", cause)
 		return false
 	}

@@ -56,7 +56,7 @@ func (h *fakeHost) addReplica(id catalog.TabletID, members int, leader uint64) *
 		h.registry.Add(r.id, uint64(node), h.book.Target(node))
 	}
 	r.setMembers(tablet, tablet)
-	r.lone.Store(members == 1)
+	r.singleReplica.Store(members == 1)
 	r.leader.Store(&raftio.LeaderInfo{LeaderID: leader})
 	r.open(nil, 0)
 	h.replicas.add(r)

@@ -37,14 +37,14 @@ type group struct {
 	failure atomic.Pointer[error]
 	removed atomic.Int64 // since when the group does without this replica, in Unix nanoseconds; 0 if it does not
 
-	// lone is set where the replica is the group's only one with a vote, until
+	// singleReplica is set where the replica is the group's only one with a vote, until
 	// another is about to join, and caughtUp once it has applied all that was
 	// committed before it started. After a start lone may be wrong until then.
-	lone     atomic.Bool
-	caughtUp atomic.Bool
+	singleReplica atomic.Bool
+	caughtUp      atomic.Bool
 	// learner and first are set before the start: the replica joined its group without
 	// a vote; it is the only voter but may get company.
-	learner, first bool
+	learner, onlyVoter bool
 
 	quiescence  quiescence
 	unquiescing atomic.Bool // the replica rested and does not lead again yet
@@ -159,8 +159,8 @@ func (g *group) grew(index uint64, bytes int) {
 	limit := g.host.cfg.LogBytes
 	g.logged += int64(bytes)
 	switch {
-	case g.lone.Load():
-		limit /= loneLogShare
+	case g.singleReplica.Load():
+		limit /= singleReplicaLogDivisor
 		g.mark = index
 	case g.mark == 0 && g.logged >= limit/2:
 		g.mark = index
@@ -173,8 +173,8 @@ func (g *group) grew(index uint64, bytes int) {
 	g.host.background(func(ctx context.Context) { g.cut(ctx, keepAfter) })
 }
 
-// loneLogShare divides the log's bound for groups of one replica.
-const loneLogShare = 4
+// singleReplicaLogDivisor divides the log's bound for groups of one replica.
+const singleReplicaLogDivisor = 4
 
 // cut has the state machine synced and the log removed up to an index.
 func (g *group) cut(ctx context.Context, upTo uint64) {

@@ -93,7 +93,7 @@ func (h *Host) first(g *group, found founding, known bool) {
 	case !known && found.members != nil:
 		h.succession.started(g, slices.Sorted(maps.Keys(found.members)), transport.FoundingTerm)
 		h.transport.DeliverEarly(g.id)
-	case g.lone.Load() || g.first:
+	case g.singleReplica.Load() || g.onlyVoter:
 		h.succession.started(g, []uint64{g.replica}, 0)
 	}
 }
@@ -128,7 +128,7 @@ func (h *Host) groupConfig(g *group) config.Config {
 		ReplicaID:          g.replica,
 		ShardID:            g.id,
 		IsNonVoting:        g.learner,
-		CheckQuorum:        !g.lone.Load(),
+		CheckQuorum:        !g.singleReplica.Load(),
 		PreVote:            true, // also where there is nobody to ask: members that differ in it end the process
 		HeartbeatRTT:       ticks(h.cfg.Heartbeat),
 		ElectionRTT:        ticks(h.cfg.Election),

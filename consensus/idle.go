@@ -43,14 +43,14 @@ func (d idleReplicas) run(ctx context.Context) {
 // list returns the replicas that may be parked or rest by what is known without asking them.
 func (d idleReplicas) list(now time.Time) (list []*replica) {
 	for _, r := range d.replicas.all() {
-		if r.quiescence.quiesced.Load() || !r.lone.Load() {
+		if r.quiescence.quiesced.Load() || !r.singleReplica.Load() {
 			continue
 		}
 		after := r.quiesceAfter()
 		if r.quiescence.parked.Load() == nil {
 			after = min(after, d.after/parkDivisor)
 		}
-		if now.Sub(time.Unix(0, r.proposed.Load())) > after && r.sole() && r.leads() && r.isOpen() && r.health() == nil {
+		if now.Sub(time.Unix(0, r.proposed.Load())) > after && r.unreplicated() && r.leads() && r.isOpen() && r.health() == nil {
 			list = append(list, r)
 		}
 	}

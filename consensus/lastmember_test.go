@@ -111,7 +111,7 @@ func TestOnlyTheOtherMembersRemovalIsHeard(t *testing.T) {
 	}
 }
 
-func TestOnlySoleReplicasWithoutALeaderAreStuck(t *testing.T) {
+func TestOnlyLeaderlessSingleReplicasAreStuck(t *testing.T) {
 	h := newFakeHost(t)
 	stuck := h.addReplica(1, 1, 0)
 	h.addReplica(2, 1, 1)

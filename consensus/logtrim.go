@@ -126,7 +126,7 @@ func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, p
 		return now, 0 // the receiver of a snapshot needs the entries that follow it
 	}
 	old, allowed := last.applied, share+r.sm.tablet.Bytes()/tabletLogShare
-	if r.lone.Load() {
+	if r.singleReplica.Load() {
 		old, allowed = now.applied, 0 // nobody catches up, and a resting replica cannot be cut
 	}
 	due := old != last.checked || allowed < last.allowed

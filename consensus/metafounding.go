@@ -56,8 +56,8 @@ func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(
 	}
 	g.learner = found.Founders == nil
 	alone := found.Standalone && len(found.Founders) == 1
-	g.lone.Store(alone)
-	g.first = !alone && len(found.Founders) == 1 && countVoters(local) <= 1
+	g.singleReplica.Store(alone)
+	g.onlyVoter = !alone && len(found.Founders) == 1 && countVoters(local) <= 1
 	if err := h.startGroup(ctx, g, group, records.Applied(), machine); err != nil {
 		return nil, fmt.Errorf("starting the meta group: %w", err)
 	}

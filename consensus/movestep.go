@@ -34,7 +34,7 @@ func (s *moveStep) join(ctx context.Context) error {
 		if !s.host.book.Known(joins.Node) {
 			return fmt.Errorf("adding replica %d: %w: the Raft address of node %d is unknown", joins.ID, ErrNotReady, joins.Node)
 		}
-		if err := s.leader.share(ctx); err != nil {
+		if err := s.leader.leaveSingleReplicaMode(ctx); err != nil {
 			return err
 		}
 		_, err := s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
@@ -92,7 +92,7 @@ func (s *moveStep) interruptsWrite() bool {
 func (s *moveStep) promote(ctx context.Context) error {
 	joins := s.move.New
 	if _, votes := s.members.Nodes[joins.ID]; !votes {
-		if err := s.leader.share(ctx); err != nil {
+		if err := s.leader.leaveSingleReplicaMode(ctx); err != nil {
 			return err
 		}
 		_, err := s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
@@ -117,7 +117,7 @@ func (s *moveStep) leave(ctx context.Context) error {
 	}
 	// A group of one waits with its leadership until the old replica can go: it is
 	// quicker to elect itself than others are to lead it.
-	if leads && !s.leader.sole() {
+	if leads && !s.leader.unreplicated() {
 		return s.handOver(ctx)
 	}
 	remain := s.voters(old.ID)
@@ -230,14 +230,14 @@ func (r *replica) unused() bool {
 		time.Since(time.Unix(0, r.proposed.Load())) > quietTime
 }
 
-// share prepares the only replica of a group for others: from now on the log
+// leaveSingleReplicaMode prepares the only replica of a group for others: from now on the log
 // knows of the reads that it serves, and of those that it has served.
-func (r *replica) share(ctx context.Context) error {
-	if !r.sole() {
+func (r *replica) leaveSingleReplicaMode(ctx context.Context) error {
+	if !r.unreplicated() {
 		return nil
 	}
-	r.lone.Store(false)
-	if err := r.reads.share(ctx); err != nil {
+	r.singleReplica.Store(false)
+	if err := r.reads.coverServedReads(ctx); err != nil {
 		return fmt.Errorf("preparing the only replica for another: %w", err)
 	}
 	return nil

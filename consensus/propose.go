@@ -94,7 +94,7 @@ func (g *group) persist(ctx context.Context, timeout time.Duration, start startF
 // acknowledged before the call. The only replica of a group acknowledges what
 // it has applied itself, so that it need ask only once, after it has started.
 func (g *group) readIndex(ctx context.Context) error {
-	if g.lone.Load() && g.caughtUp.Load() && !syncutil.IsClosed(g.closed) {
+	if g.singleReplica.Load() && g.caughtUp.Load() && !syncutil.IsClosed(g.closed) {
 		return g.err()
 	}
 	if err := g.acquire(ctx); err != nil { // until the members are read
@@ -104,8 +104,8 @@ func (g *group) readIndex(ctx context.Context) error {
 	_, err := g.retry(ctx, minTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		return g.host.raft.ReadIndex(g.id, timeout)
 	})
-	if err == nil && g.lone.Load() {
-		err = g.checkLone(ctx)
+	if err == nil && g.singleReplica.Load() {
+		err = g.verifySingleReplica(ctx)
 	}
 	if err == nil {
 		g.caughtUp.Store(true)
@@ -113,9 +113,9 @@ func (g *group) readIndex(ctx context.Context) error {
 	return err
 }
 
-// checkLone looks, once the replica has applied all that was committed before it
+// verifySingleReplica looks, once the replica has applied all that was committed before it
 // started, whether it is the only one: the metadata that said so may have been old.
-func (g *group) checkLone(ctx context.Context) error {
+func (g *group) verifySingleReplica(ctx context.Context) error {
 	if g.caughtUp.Load() {
 		return nil
 	}
@@ -130,7 +130,7 @@ func (g *group) checkLone(ctx context.Context) error {
 		return fmt.Errorf("reading the members: %w", g.permanent(ctx, err))
 	}
 	if len(members.Nodes)+len(members.NonVotings) > 1 {
-		g.lone.Store(false)
+		g.singleReplica.Store(false)
 	}
 	return nil
 }

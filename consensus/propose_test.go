@@ -29,14 +29,14 @@ func TestMembersAreReadWithLittleTimeLeft(t *testing.T) {
 	var err error
 	for range 100 { // A read in the background may note again that the replica has caught up.
 		g.caughtUp.Store(false)
-		if err = g.checkLone(ctx); err != nil {
+		if err = g.verifySingleReplica(ctx); err != nil {
 			break
 		}
 	}
 	if !errors.Is(err, late) {
 		t.Errorf("got %v", err)
 	}
-	if err := g.checkLone(consensustest.Context(t)); err != nil {
+	if err := g.verifySingleReplica(consensustest.Context(t)); err != nil {
 		t.Error(err)
 	}
 }

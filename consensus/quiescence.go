@@ -154,7 +154,7 @@ func (g *group) maybeQuiesce(ctx context.Context, parkAfter, quiesceAfter time.D
 	}
 	defer g.quiescence.unlock()
 	r := &g.quiescence
-	if r.quiesced.Load() || r.stopped || r.inFlight > 0 || !g.lone.Load() || !g.leads() || g.err() != nil {
+	if r.quiesced.Load() || r.stopped || r.inFlight > 0 || !g.singleReplica.Load() || !g.leads() || g.err() != nil {
 		return nil
 	}
 	if idle := time.Since(r.lastUsed); idle < quiesceAfter {

@@ -89,7 +89,7 @@ func (r *reads) depart(c storage.Command) (storage.Command, *flight) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	bounds := storage.Bounds{After: r.served, Ordered: true}
-	if !r.group.lone.Load() {
+	if !r.group.singleReplica.Load() {
 		bounds.Session = r.session
 	}
 	var timestamp uint64
@@ -141,13 +141,13 @@ func (r *reads) at(ctx context.Context, timestamp uint64) error {
 		ctx, cancel = context.WithTimeout(ctx, defaultTimeout)
 		defer cancel()
 	}
-	if r.group.lone.Load() { // once after its start: what was committed before
+	if r.group.singleReplica.Load() { // once after its start: what was committed before
 		if err := r.group.readIndex(ctx); err != nil {
 			return err
 		}
 	}
 	for {
-		if closed, _ := r.tablet.Promised(0); closed >= timestamp && !r.group.lone.Load() {
+		if closed, _ := r.tablet.Promised(0); closed >= timestamp && !r.group.singleReplica.Load() {
 			return nil
 		}
 		session, err := r.land(ctx, timestamp)
@@ -193,7 +193,7 @@ func (r *reads) covers(session, timestamp uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case r.group.lone.Load():
+	case r.group.singleReplica.Load():
 		return r.losses == r.settled
 	case r.session != session || until < timestamp:
 		return false
@@ -205,9 +205,9 @@ func (r *reads) covers(session, timestamp uint64) bool {
 	return true
 }
 
-// share has the log know of all reads served so far, by a lease that covers them.
+// coverServedReads has the log know of all reads served so far, by a lease that covers them.
 // The group must not count as lone any more.
-func (r *reads) share(ctx context.Context) error {
+func (r *reads) coverServedReads(ctx context.Context) error {
 	r.mu.Lock()
 	served := r.served
 	r.mu.Unlock()
@@ -276,7 +276,7 @@ func (r *reads) renew(ctx context.Context, timestamp uint64) error {
 func (r *reads) request(timestamp uint64) storage.Hold {
 	now := max(timestamp, r.clock.Now())
 	switch {
-	case r.group.lone.Load():
+	case r.group.singleReplica.Load():
 		return storage.Hold{}
 	case !r.group.leads():
 		return storage.Hold{Closed: now}
@@ -307,7 +307,7 @@ func (r *reads) applied(c storage.Command) {
 		return
 	}
 	commit, ok := c.(storage.Commit)
-	if !ok || r.group.lone.Load() || !r.group.leads() {
+	if !ok || r.group.singleReplica.Load() || !r.group.leads() {
 		return
 	}
 	r.mu.Lock()

@@ -35,9 +35,9 @@ type replica struct {
 // members are those of a tablet's group as the metadata knows them.
 type members struct {
 	nodes map[uint64]catalog.NodeID // by Raft replica id
-	// sole says that the tablet is to have one replica. While that moves there are
+	// unreplicated says that the tablet is to have one replica. While that moves there are
 	// two.
-	sole bool
+	unreplicated bool
 	// listed says that the tablet's description has the local replica.
 	listed bool
 }
@@ -45,11 +45,11 @@ type members struct {
 // memberNodes are the group's members by Raft replica id. Do not modify it.
 func (r *replica) memberNodes() map[uint64]catalog.NodeID { return r.members.Load().nodes }
 
-// sole reports whether the tablet is to have one replica.
-func (r *replica) sole() bool { return r.members.Load().sole }
+// unreplicated reports whether the tablet is to have one replica.
+func (r *replica) unreplicated() bool { return r.members.Load().unreplicated }
 
 func (r *replica) setMembers(running, described *catalog.Tablet) {
-	m := &members{nodes: make(map[uint64]catalog.NodeID, len(running.Replicas)), sole: len(described.Replicas) == 1}
+	m := &members{nodes: make(map[uint64]catalog.NodeID, len(running.Replicas)), unreplicated: len(described.Replicas) == 1}
 	for _, member := range running.Replicas {
 		m.nodes[member.ID] = member.Node
 	}
@@ -62,7 +62,7 @@ func (r *replica) health() error {
 	if err := r.err(); err != nil {
 		return err
 	}
-	if cause := r.damage.Load(); cause != nil && !r.sole() {
+	if cause := r.damage.Load(); cause != nil && !r.unreplicated() {
 		return *cause
 	}
 	return nil

@@ -154,7 +154,7 @@ func (s *replicaSet) damages() []damage {
 		list = append(list, d)
 	}
 	for id, r := range s.started {
-		if cause := r.damage.Load(); cause != nil && !r.sole() {
+		if cause := r.damage.Load(); cause != nil && !r.unreplicated() {
 			list = append(list, damage{tablet: id, table: r.table, replica: r.replica, cause: *cause})
 		}
 	}

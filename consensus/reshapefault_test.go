@@ -89,14 +89,14 @@ func TestNodeDiesReshaping(t *testing.T) {
 				}
 				t.Run(fmt.Sprintf("%s %s, given up %t", kind, point, cancel), func(t *testing.T) {
 					t.Parallel()
-					loneNodeDies(t, kind, point, cancel, fmt.Sprint("boot", run%2))
+					singleNodeDies(t, kind, point, cancel, fmt.Sprint("boot", run%2))
 				})
 			}
 		}
 	}
 }
 
-func loneNodeDies(t *testing.T, kind metastore.JobKind, point scheduler.FaultPoint, cancel bool, revived string) {
+func singleNodeDies(t *testing.T, kind metastore.JobKind, point scheduler.FaultPoint, cancel bool, revived string) {
 	boot := "boot"
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Store.Boot = func() string { return boot } })
 	w := childWork{

@@ -42,7 +42,7 @@ func (t *logTrimmer) trimAll(ctx context.Context) error {
 			}
 			if now, cost := r.trimLog(ctx, logPosition{}, 0, false); cost == cutCost {
 				cut.Store(true)
-			} else if r.lone.Load() && r.sm.tablet.Bytes() >= smallTablet && r.cutIdle(ctx, now.applied) == nil {
+			} else if r.singleReplica.Load() && r.sm.tablet.Bytes() >= smallTablet && r.cutIdle(ctx, now.applied) == nil {
 				// An earlier process may have ended between a cut and its compaction. Only another cut frees those entries.
 				cut.Store(true)
 			}
