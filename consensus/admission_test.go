@@ -21,7 +21,7 @@ func TestSnapshotThatDoesNotFitIsRefused(t *testing.T) {
 	tablet := table.Tablets[0].ID
 	c.stop(3)
 	c.commit(1, table, tablet, 1)
-	c.cutLogs(tablet)
+	c.truncateLogs(tablet)
 	free[3].Store(128<<20 + 100)
 	c.start(3)
 	c.awaitOutOfSpace(3, tablet)

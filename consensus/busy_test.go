@@ -18,14 +18,14 @@ import (
 	"skein/storage"
 )
 
-// toldBusy is what the library calls with each look at a log store.
+// reportBusy is what the library calls with each look at a log store.
 //
-//go:linkname toldBusy github.com/lni/dragonboat/v4.(*NodeHost).handleLogDBInfo
-func toldBusy(raft *dragonboat.NodeHost, look config.LogDBInfo)
+//go:linkname reportBusy github.com/lni/dragonboat/v4.(*NodeHost).handleLogDBInfo
+func reportBusy(raft *dragonboat.NodeHost, look config.LogDBInfo)
 
-// TestWritesGoOnAfterALateLookAtTheLog: the library comes to act on a look that found a
+// TestWritesContinueAfterAStaleBusySignal: the library comes to act on a look that found a
 // log store busy when all is flushed and nobody writes any more.
-func TestWritesGoOnAfterALateLookAtTheLog(t *testing.T) {
+func TestWritesContinueAfterAStaleBusySignal(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Hour })
@@ -38,7 +38,7 @@ func TestWritesGoOnAfterALateLookAtTheLog(t *testing.T) {
 		if ctx.Err() != nil {
 			t.Fatalf("writes are not refused: %v", refused)
 		}
-		toldBusy(raft, config.LogDBInfo{Shard: uint64(tablet) % logStores, Busy: true})
+		reportBusy(raft, config.LogDBInfo{Shard: uint64(tablet) % logStores, Busy: true})
 		<-time.After(10 * time.Millisecond) // the replica hears of it with its next tick
 		_, refused = raft.Propose(raft.GetNoOPSession(uint64(tablet)), entry, time.Minute)
 	}

@@ -290,7 +290,7 @@ func TestNodeDiesInstallingASnapshot(t *testing.T) {
 	c.agree(tablet)
 	c.stop(3)
 	c.commit(1, table, tablet, 2)
-	c.cutLogs(tablet)
+	c.truncateLogs(tablet)
 	w := childWork{Members: c.members, Node: 3, Dir: c.config(3).DataDir, Boot: "boot", Hit: 1}
 	for _, w.Point = range []storage.FaultPoint{
 		storage.FaultInstallFrame, storage.FaultInstallStaged, storage.FaultInstallHead, storage.FaultInstalled,
@@ -373,7 +373,7 @@ func (tc repairDeath) run(t *testing.T, revived string) error {
 	tablet := table.Tablets[0].ID
 	old := c.replicaID(repairVictim, tablet)
 	if tc.point != "" {
-		c.cutLogs(tablet)
+		c.truncateLogs(tablet)
 	}
 	c.stop(repairVictim)
 	c.damageRecords(repairVictim, tablet, 'm', func(value []byte) { value[9] ^= 4 })

@@ -63,9 +63,9 @@ type group struct {
 	streaming atomic.Int64
 	streams   atomic.Uint64
 
-	// logged and mark measure the log's growth; only Update touches them.
-	logged int64
-	mark   uint64
+	// logBytes and mark measure the log's growth; only Update touches them.
+	logBytes      int64
+	truncateIndex uint64
 }
 
 func newGroup(h *Host, id, replica uint64, log *slog.Logger) *group {
@@ -150,34 +150,34 @@ const (
 	resultFailed  = 2
 )
 
-// grew accounts for applied entries and, each time the log has grown by the
+// recordApplied accounts for applied entries and, each time the log has grown by the
 // configured bytes, asks for a cut that keeps about half of that for followers
 // that lag. Without followers it cuts more often and keeps nothing. Cuts by
 // number of entries are the library's own.
-func (g *group) grew(index uint64, bytes int) {
+func (g *group) recordApplied(index uint64, bytes int) {
 	g.entries.Add(1)
 	limit := g.host.cfg.LogBytes
-	g.logged += int64(bytes)
+	g.logBytes += int64(bytes)
 	switch {
 	case g.singleReplica.Load():
 		limit /= singleReplicaLogDivisor
-		g.mark = index
-	case g.mark == 0 && g.logged >= limit/2:
-		g.mark = index
+		g.truncateIndex = index
+	case g.truncateIndex == 0 && g.logBytes >= limit/2:
+		g.truncateIndex = index
 	}
-	if g.logged < limit {
+	if g.logBytes < limit {
 		return
 	}
-	keepAfter := g.mark
-	g.logged, g.mark = 0, 0
-	g.host.background(func(ctx context.Context) { g.cut(ctx, keepAfter) })
+	keepAfter := g.truncateIndex
+	g.logBytes, g.truncateIndex = 0, 0
+	g.host.background(func(ctx context.Context) { g.truncateLog(ctx, keepAfter) })
 }
 
 // singleReplicaLogDivisor divides the log's bound for groups of one replica.
 const singleReplicaLogDivisor = 4
 
-// cut has the state machine synced and the log removed up to an index.
-func (g *group) cut(ctx context.Context, upTo uint64) {
+// truncateLog has the state machine synced and the log removed up to an index.
+func (g *group) truncateLog(ctx context.Context, upTo uint64) {
 	const timeout = time.Minute
 	if g.quiescence.quiesced.Load() || g.acquire(ctx) != nil {
 		return

@@ -28,10 +28,10 @@ type raftLogs struct {
 	log        *slog.Logger
 	background func(func(context.Context)) // see Host.background
 
-	looked [logStores]atomic.Int64 // when lookAgain last began a look, in Unix nanoseconds
+	rechecked [logStores]atomic.Int64 // when lookAgain last began a look, in Unix nanoseconds
 }
 
-// lookAgain has the Raft library look again whether the store of a group's log is busy,
+// recheckBusy has the Raft library look again whether the store of a group's log is busy,
 // unless there was a look within refusedTimeout. It does not wait for it.
 //
 // While a store has much to flush the library refuses proposals to all groups with a log there.
@@ -39,8 +39,8 @@ type raftLogs struct {
 // that ends last counts, not the one that began last: on a busy machine the store may
 // stay busy in its eyes although all is flushed. As nothing is written then, nothing is
 // flushed, and without a further look writers would be refused for good.
-func (l *raftLogs) lookAgain(group uint64) {
-	last, now := &l.looked[group%logStores], time.Now().UnixNano()
+func (l *raftLogs) recheckBusy(group uint64) {
+	last, now := &l.rechecked[group%logStores], time.Now().UnixNano()
 	before := last.Load()
 	if now-before < int64(refusedTimeout) || !last.CompareAndSwap(before, now) {
 		return

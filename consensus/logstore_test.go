@@ -13,13 +13,13 @@ import (
 	"skein/catalog"
 )
 
-func TestLooksAtALogStoreArePaced(t *testing.T) {
+func TestRechecksOfALogStoreArePaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		looks := 0
 		logs := &raftLogs{log: slog.New(slog.DiscardHandler), background: func(func(context.Context)) { looks++ }}
 		expect := func(when string, group uint64, want int) {
 			t.Helper()
-			if logs.lookAgain(group); looks != want {
+			if logs.recheckBusy(group); looks != want {
 				t.Errorf("%s: %d looks, want %d", when, looks, want)
 			}
 		}

@@ -16,8 +16,8 @@ const (
 	trimEvery = 25 * time.Second
 	// Old entries may take sharedLogBytes over all tablets of a node, plus one part
 	// in tabletLogShare of each tablet's size.
-	sharedLogBytes = 16 << 20
-	tabletLogShare = 32
+	sharedLogBytes   = 16 << 20
+	tabletLogDivisor = 32
 	// smallLogStore is the size up to which a log store is left alone.
 	smallLogStore = 8 << 20
 )
@@ -26,20 +26,20 @@ const (
 // the tablets below smallTablet bytes therefore take turns. A round spends about smallBudget on
 // them: 1 for a look at a log, and cutCost for a cut.
 const (
-	manyReplicas = 256
-	smallTablet  = 1 << 20
-	smallBudget  = 96
-	cutCost      = 16
+	manyReplicas   = 256
+	smallTablet    = 1 << 20
+	smallBudget    = 96
+	truncationCost = 16
 )
 
-// cutTurns paces the cuts of small tablets.
-type cutTurns struct {
+// truncationPacer paces the cuts of small tablets.
+type truncationPacer struct {
 	first int // the position at which the next round begins
 }
 
 // round calls trim for each of n replicas that has a size, and postpones small ones beyond the budget.
 // The next round begins after the last small replica that was served.
-func (t *cutTurns) round(n int, size func(at int) (bytes uint64, ok bool), trim func(at int, postpone bool) (cost int)) {
+func (t *truncationPacer) round(n int, size func(at int) (bytes uint64, ok bool), trim func(at int, postpone bool) (cost int)) {
 	first, budget := t.first, smallBudget
 	for i := range n {
 		at := (first + i) % n
@@ -60,7 +60,7 @@ type logTrimmer struct {
 	logs     *raftLogs
 
 	seen  map[*replica]logPosition // in the last round
-	turns cutTurns
+	pacer truncationPacer
 	sizes [logStores]int64 // after the last shrinking
 }
 
@@ -91,7 +91,7 @@ func (t *logTrimmer) run(ctx context.Context) {
 func (t *logTrimmer) round(ctx context.Context) {
 	replicas := t.replicas.all()
 	seen := make(map[*replica]logPosition, len(replicas))
-	t.turns.round(len(replicas), func(at int) (uint64, bool) {
+	t.pacer.round(len(replicas), func(at int) (uint64, bool) {
 		r := replicas[at]
 		if ctx.Err() != nil || !r.trimmable() {
 			return 0, false
@@ -125,7 +125,7 @@ func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, p
 	if r.streaming.Load() > 0 || now.streams != last.streams {
 		return now, 0 // the receiver of a snapshot needs the entries that follow it
 	}
-	old, allowed := last.applied, share+r.sm.tablet.Bytes()/tabletLogShare
+	old, allowed := last.applied, share+r.sm.tablet.Bytes()/tabletLogDivisor
 	if r.singleReplica.Load() {
 		old, allowed = now.applied, 0 // nobody catches up, and a resting replica cannot be cut
 	}
@@ -135,7 +135,7 @@ func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, p
 	}
 	exceeds, err := r.logExceeds(old, max(allowed, smallEntry))
 	if cost = 1; exceeds {
-		cost, err = cutCost, r.cutIdle(ctx, old)
+		cost, err = truncationCost, r.truncateIdleLog(ctx, old)
 	} else if err == nil {
 		now.checked, now.allowed = old, allowed
 	}
@@ -167,9 +167,9 @@ func (g *group) logExceeds(upTo, limit uint64) (bool, error) {
 	return size > limit, nil
 }
 
-// cutIdle cuts a log that may not have grown since its last cut. The library cuts
+// truncateIdleLog cuts a log that may not have grown since its last cut. The library cuts
 // only below a new snapshot's index, so an entry without effect goes first.
-func (r *replica) cutIdle(ctx context.Context, upTo uint64) error {
+func (r *replica) truncateIdleLog(ctx context.Context, upTo uint64) error {
 	if r.sm.tablet.Applied() == upTo {
 		if r.leaderReplica() == 0 {
 			return ErrUnavailable
@@ -184,7 +184,7 @@ func (r *replica) cutIdle(ctx context.Context, upTo uint64) error {
 			return err
 		}
 	}
-	r.cut(ctx, upTo)
+	r.truncateLog(ctx, upTo)
 	return nil
 }
 

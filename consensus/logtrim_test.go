@@ -52,19 +52,19 @@ func TestIdleLogsAreTrimmed(t *testing.T) {
 }
 
 func TestSmallTabletsTakeTurns(t *testing.T) {
-	const cuts = smallBudget / cutCost
+	const cuts = smallBudget / truncationCost
 	const large, quiesced = 100, 3 // positions
 	for name, c := range map[string]struct {
 		replicas, cost int
 		served         int // small ones, in each round
 	}{
-		"few replicas": {manyReplicas, cutCost, manyReplicas - 2},
-		"cuts":         {manyReplicas + 1, cutCost, cuts},
+		"few replicas": {manyReplicas, truncationCost, manyReplicas - 2},
+		"cuts":         {manyReplicas + 1, truncationCost, cuts},
 		"looks":        {manyReplicas + 1, 1, smallBudget},
-		"thousands":    {4096, cutCost, cuts},
+		"thousands":    {4096, truncationCost, cuts},
 	} {
 		// Every log is due in every round, so a round that began at the same place would starve most.
-		var turns cutTurns
+		var turns truncationPacer
 		counts := make([]int, c.replicas)
 		rounds := (c.replicas - 2 + c.served - 1) / c.served
 		for round := range rounds {
@@ -107,7 +107,7 @@ func TestPostponedLogIsTruncatedBeforeQuiescence(t *testing.T) {
 	if exceeds, err := r.logExceeds(position.applied, smallEntry); cost != 0 || !exceeds || err != nil || r.quiesceAfter() <= defaultQuiesceAfter {
 		t.Fatalf("postponed: cost %d, log kept %t, rests after %v, error %v", cost, exceeds, r.quiesceAfter(), err)
 	}
-	if _, cost := r.trimLog(ctx, position, 0, false); cost != cutCost || r.quiesceAfter() != defaultQuiesceAfter {
+	if _, cost := r.trimLog(ctx, position, 0, false); cost != truncationCost || r.quiesceAfter() != defaultQuiesceAfter {
 		t.Errorf("in its turn: cost %d, rests after %v", cost, r.quiesceAfter())
 	}
 }

@@ -99,7 +99,7 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	case journal.StatusChanged:
 		m.current.Store(m.state.Snapshot()) // nobody waits for those
 	}
-	m.grew(last, size)
+	m.recordApplied(last, size)
 	return entries, nil
 }
 

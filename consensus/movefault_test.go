@@ -101,7 +101,7 @@ func (tc moveDeath) run(t *testing.T, revived string) error {
 		leader = from
 	}
 	if tc.fault != "" {
-		c.cutLogs(c.tablet)
+		c.truncateLogs(c.tablet)
 	}
 	c.stop(victim)
 	if tc.abort {

@@ -66,7 +66,7 @@ func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure
 		if !errors.Is(err, dragonboat.ErrSystemBusy) {
 			accepted = time.Now()
 		} else if time.Since(accepted) > refusedTimeout {
-			g.host.logs.lookAgain(g.id)
+			g.host.logs.recheckBusy(g.id)
 		}
 		return request, err
 	})

@@ -64,7 +64,7 @@ func (g *group) saveSnapshot(view any, w io.Writer, stopc <-chan struct{}, repor
 func (g *group) recovered(err error, stopc <-chan struct{}) error {
 	switch {
 	case err == nil:
-		g.logged, g.mark = 0, 0
+		g.logBytes, g.truncateIndex = 0, 0
 		g.installed.Add(1)
 		return nil
 	case syncutil.IsClosed(stopc):
@@ -74,20 +74,20 @@ func (g *group) recovered(err error, stopc <-chan struct{}) error {
 	return sm.ErrSnapshotStopped
 }
 
-// cutVoid ends a cut of the log that was under way when its replica failed. The cut would
+// truncationAborted ends a cut of the log that was under way when its replica failed. The cut would
 // cover entries that were not applied.
-type cutVoid struct{ error }
+type truncationAborted struct{ error }
 
 // Is matches the only error at which the library drops a cut and does not end the process.
 // The library does not export it.
-func (cutVoid) Is(target error) bool { return target.Error() == "snapshot out of date" }
+func (truncationAborted) Is(target error) bool { return target.Error() == "snapshot out of date" }
 
 // sync makes applied entries durable ahead of a cut of the log. The library
 // ends the process when this fails, which is right: the store is shared by all
 // replicas of the node, and after a failed sync none of them can trust it.
 func (g *group) sync(flush func() error) error {
 	if err := g.err(); err != nil {
-		return cutVoid{err}
+		return truncationAborted{err}
 	}
 	if err := flush(); err != nil {
 		g.log.Error("syncing the store failed: this process must not go on", "error", err)

@@ -35,7 +35,7 @@ func TestSnapshotFailuresAbort(t *testing.T) {
 	}
 }
 
-func TestCutOfAFailedReplicaIsDropped(t *testing.T) {
+func TestTruncationOfAFailedReplicaIsDropped(t *testing.T) {
 	t.Parallel()
 	c, _ := newClusterWithVolumes(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Hour })
 	table := c.create(1, metastoretest.PlainTable("t", 1))

@@ -211,7 +211,7 @@ func TestFollowerCatchesUpBySnapshot(t *testing.T) {
 	if !ok {
 		t.Fatal("tablet not on node 1")
 	}
-	c.cutLogs(tablet)
+	c.truncateLogs(tablet)
 	t.Logf("log of node 1 starts at %d of %d", c.firstLogged(1, tablet), missed.sm.tablet.Applied())
 	c.start(3)
 	c.ready()
@@ -221,9 +221,9 @@ func TestFollowerCatchesUpBySnapshot(t *testing.T) {
 	c.agree(tablet)
 }
 
-// cutLogs writes to a tablet until nodes 1 and 2 have cut their logs, so that a
+// truncateLogs writes to a tablet until nodes 1 and 2 have cut their logs, so that a
 // replica that has nothing needs a snapshot.
-func (c *testCluster) cutLogs(tablet catalog.TabletID) {
+func (c *testCluster) truncateLogs(tablet catalog.TabletID) {
 	c.t.Helper()
 	for i := 0; i < 40 || c.firstLogged(1, tablet) < 10 || c.firstLogged(2, tablet) < 10; i++ {
 		if i > 400 {

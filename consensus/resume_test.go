@@ -38,9 +38,9 @@ func TestStoppedReplicaResumes(t *testing.T) {
 	c.expectRows(tablet, 1)
 
 	stop(2)
-	c.cutLogs(tablet) // The others do not keep their logs for it.
+	c.truncateLogs(tablet) // The others do not keep their logs for it.
 	for first := c.status(3, tablet).Applied + 2; min(c.firstLogged(1, tablet), c.firstLogged(2, tablet)) <= first; {
-		c.cutLogs(tablet)
+		c.truncateLogs(tablet)
 	}
 	c.commit(1, table, tablet, 3)
 	c.setFree(free, 3, plenty)

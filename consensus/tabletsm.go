@@ -49,7 +49,7 @@ func (t *tabletSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 			failEntries(entries[done:])
 			return entries, nil
 		}
-		t.grew(entries[end-1].Index, size)
+		t.recordApplied(entries[end-1].Index, size)
 		done = end
 	}
 	return entries, nil

@@ -12,8 +12,8 @@ import (
 const (
 	// tidyLogBytes is the size of all log stores up to which Tidy leaves them alone.
 	tidyLogBytes = 4 << 20
-	// tidyCuts run at a time. They share syncs and compactions.
-	tidyCuts = 16
+	// tidyTruncations run at a time. They share syncs and compactions.
+	tidyTruncations = 16
 )
 
 // Tidy frees the disk space that periodic work would free later. It is for a standalone node that is about to
@@ -32,26 +32,26 @@ func (t *logTrimmer) trimAll(ctx context.Context) error {
 	if size, err := t.size(); err != nil || size <= tidyLogBytes {
 		return err
 	}
-	var cuts errgroup.Group
-	var cut atomic.Bool
-	cuts.SetLimit(tidyCuts)
+	var truncations errgroup.Group
+	var truncated atomic.Bool
+	truncations.SetLimit(tidyTruncations)
 	for _, r := range t.replicas.all() {
-		cuts.Go(func() error {
+		truncations.Go(func() error {
 			if ctx.Err() != nil || !r.trimmable() {
 				return nil
 			}
-			if now, cost := r.trimLog(ctx, logPosition{}, 0, false); cost == cutCost {
-				cut.Store(true)
-			} else if r.singleReplica.Load() && r.sm.tablet.Bytes() >= smallTablet && r.cutIdle(ctx, now.applied) == nil {
+			if now, cost := r.trimLog(ctx, logPosition{}, 0, false); cost == truncationCost {
+				truncated.Store(true)
+			} else if r.singleReplica.Load() && r.sm.tablet.Bytes() >= smallTablet && r.truncateIdleLog(ctx, now.applied) == nil {
 				// An earlier process may have ended between a cut and its compaction. Only another cut frees those entries.
-				cut.Store(true)
+				truncated.Store(true)
 			}
 			return nil
 		})
 	}
-	err := cuts.Wait()
+	err := truncations.Wait()
 	// The library compacts after each cut, in the background. A flush takes its turn among those compactions.
-	for last := int64(math.MaxInt64); cut.Load() && err == nil; {
+	for last := int64(math.MaxInt64); truncated.Load() && err == nil; {
 		for number := range logStores {
 			err = errors.Join(err, t.flushStore(ctx, number))
 		}
