@@ -74,11 +74,11 @@ func TestProposalsWaitWhileOthersAreApplied(t *testing.T) {
 			}
 			return nil, refusal
 		}
-		if _, err := r.persist(context.Background(), time.Minute, refuse); err != nil {
+		if _, err := r.retryWhileApplying(context.Background(), time.Minute, refuse); err != nil {
 			t.Errorf("%v while others were served: %v", refusal, err)
 		}
 		moving = false
-		_, err := r.persist(context.Background(), time.Minute, refuse)
+		_, err := r.retryWhileApplying(context.Background(), time.Minute, refuse)
 		if busy := refusal == dragonboat.ErrSystemBusy; !errors.Is(err, ErrUnavailable) || errors.Is(err, ErrBusy) != busy {
 			t.Errorf("%v for good: %v", refusal, err)
 		} else if told := SQLState(err); told.Code != sqlstate.ConnectionFailure || strings.Contains(told.Hint, "majority") == busy {

@@ -49,13 +49,13 @@ type group struct {
 	quiescence  quiescence
 	unquiescing atomic.Bool // the replica rested and does not lead again yet
 
-	// yield, if not nil, is called before the leadership is handed over. paused is
+	// releaseLease, if not nil, is called before the leadership is handed over. paused is
 	// until when (in Unix nanoseconds) proposals wait for that, and pausedBy the
 	// leader then.
-	yield    func(context.Context) error
-	paused   atomic.Int64
-	entries  atomic.Uint64 // groups of entries applied since the start
-	pausedBy atomic.Uint64
+	releaseLease func(context.Context) error
+	paused       atomic.Int64
+	entries      atomic.Uint64 // groups of entries applied since the start
+	pausedBy     atomic.Uint64
 
 	// installed counts the snapshots that brought this replica up to date.
 	installed atomic.Uint64

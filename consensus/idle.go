@@ -93,7 +93,7 @@ func (r *replica) quiesceAfter() time.Duration {
 func (r *replica) quiesceIfIdle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()
-	if err := r.reads.at(ctx, r.host.clock.Now()); err != nil {
+	if err := r.reads.awaitReadable(ctx, r.host.clock.Now()); err != nil {
 		return err
 	}
 	return r.maybeQuiesce(ctx, r.host.cfg.RestAfter/parkDivisor, r.quiesceAfter())

@@ -18,7 +18,7 @@ const (
 	// defaultTimeout bounds a call whose context has no deadline. Proposals wait on
 	// while their group goes on applying others, for longestProposal at most.
 	defaultTimeout  = 30 * time.Second
-	longestProposal = 10 * time.Minute
+	maxProposalTime = 10 * time.Minute
 	// refusedTimeout is for how long proposals may be refused as too many before the
 	// library is made to look again whether they are. A flush takes less.
 	refusedTimeout = 3 * time.Second
@@ -61,7 +61,7 @@ func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure
 	session := g.host.raft.GetNoOPSession(g.id)
 	timeout := min(minTimeout+time.Duration(len(entry)/timeoutBytes)*time.Second, maxTimeout)
 	accepted := time.Now() // or when it was tried first
-	return g.persist(ctx, timeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+	return g.retryWhileApplying(ctx, timeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		request, err := g.host.raft.Propose(session, entry, timeout)
 		if !errors.Is(err, dragonboat.ErrSystemBusy) {
 			accepted = time.Now()
@@ -72,15 +72,15 @@ func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure
 	})
 }
 
-// persist is retry for proposals: without a deadline of the caller's they fail only if
+// retryWhileApplying is retry for proposals: without a deadline of the caller's they fail only if
 // the group has applied nothing for as long as retry tries. Bulk loads are to be slowed
 // down by slow disks, not to fail.
-func (g *group) persist(ctx context.Context, timeout time.Duration, start startFunc) (sm.Result, error) {
+func (g *group) retryWhileApplying(ctx context.Context, timeout time.Duration, start startFunc) (sm.Result, error) {
 	_, bounded := ctx.Deadline()
 	for began := time.Now(); ; {
 		applied := g.entries.Load()
 		result, err := g.retry(ctx, timeout, start)
-		if bounded || !errors.Is(err, ErrUnavailable) || g.entries.Load() == applied || time.Since(began) > longestProposal {
+		if bounded || !errors.Is(err, ErrUnavailable) || g.entries.Load() == applied || time.Since(began) > maxProposalTime {
 			if errors.Is(err, dragonboat.ErrSystemBusy) {
 				err = ErrBusy
 			}
@@ -98,7 +98,7 @@ func (g *group) readIndex(ctx context.Context) error {
 		return g.err()
 	}
 	if err := g.acquire(ctx); err != nil { // until the members are read
-		return g.permanent(ctx, err)
+		return g.callerError(ctx, err)
 	}
 	defer g.release()
 	_, err := g.retry(ctx, minTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
@@ -127,7 +127,7 @@ func (g *group) verifySingleReplica(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("reading the members: %w", g.permanent(ctx, err))
+		return fmt.Errorf("reading the members: %w", g.callerError(ctx, err))
 	}
 	if len(members.Nodes)+len(members.NonVotings) > 1 {
 		g.singleReplica.Store(false)
@@ -147,7 +147,7 @@ func (g *group) retry(ctx context.Context, timeout time.Duration, start startFun
 		defer cancel()
 	}
 	if err := g.acquire(ctx); err != nil {
-		return sm.Result{}, g.permanent(ctx, err)
+		return sm.Result{}, g.callerError(ctx, err)
 	}
 	defer g.release()
 	pause := &backoff.ExponentialBackOff{
@@ -158,7 +158,7 @@ func (g *group) retry(ctx context.Context, timeout time.Duration, start startFun
 		changed := g.changed.Next()
 		result, err := g.attempt(ctx, timeout, start)
 		if err == nil || !temporary(err) {
-			return result, g.permanent(ctx, err)
+			return result, g.callerError(ctx, err)
 		}
 		if err := g.checkQuorum(ctx); err != nil {
 			return sm.Result{}, err
@@ -169,7 +169,7 @@ func (g *group) retry(ctx context.Context, timeout time.Duration, start startFun
 		case <-changed:
 		case <-ctx.Done():
 			timer.Stop()
-			return sm.Result{}, g.permanent(ctx, err)
+			return sm.Result{}, g.callerError(ctx, err)
 		}
 		timer.Stop()
 	}
@@ -241,8 +241,8 @@ func temporary(err error) bool {
 		errors.Is(err, dragonboat.ErrTimeout) || errors.Is(err, dragonboat.ErrAborted)
 }
 
-// permanent translates the last attempt's error for the caller.
-func (g *group) permanent(ctx context.Context, err error) error {
+// callerError translates the last attempt's error for the caller.
+func (g *group) callerError(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return nil

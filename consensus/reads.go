@@ -12,13 +12,13 @@ import (
 	"skein/storage"
 )
 
-// leaseSpan is how far beyond the clock a lease reaches. A tablet that is read
+// leaseDuration is how far beyond the clock a lease reaches. A tablet that is read
 // all the time costs two small log entries per span; after a change of leaders
 // the commits of the new one may lie up to a span ahead of its clock, and gateways
 // wait that out before they acknowledge them.
-const leaseSpan = 500 * time.Millisecond
+const leaseDuration = 500 * time.Millisecond
 
-// reads decides when the local replica of a tablet may answer reads at a
+// readTracker decides when the local replica of a tablet may answer reads at a
 // timestamp, and from where the proposals of this node take theirs.
 //
 // The invariant, for every replica and whatever node proposes: once a read at
@@ -54,38 +54,38 @@ const leaseSpan = 500 * time.Millisecond
 //
 // The only replica of a group needs no lease, having no others to fear. Where
 // the fate of a proposal is unknown it sends another one behind.
-type reads struct {
+type readTracker struct {
 	group  *group
 	tablet *storage.Tablet
 	clock  *hlc.Clock
 
-	mu        sync.Mutex
-	session   uint64
-	served    uint64               // greatest timestamp of a read
-	flights   map[*flight]struct{} // proposals under way
-	losses    uint64               // of a lone replica: proposals whose fate is unknown
-	settled   uint64               // of those, how many were before one that was applied
-	renewal   chan struct{}        // closed when the Hold under way is over; nil for none
-	extending bool                 // a lease is being extended ahead of need
-	brief     time.Time            // until when leases reach no further than asked for
+	mu         sync.Mutex
+	session    uint64
+	served     uint64                     // greatest timestamp of a read
+	pending    map[*pendingWrite]struct{} // proposals under way
+	ambiguous  uint64                     // of a lone replica: proposals whose fate is unknown
+	resolved   uint64                     // of those, how many were before one that was applied
+	renewal    chan struct{}              // closed when the Hold under way is over; nil for none
+	extending  bool                       // a lease is being extended ahead of need
+	shortUntil time.Time                  // until when leases reach no further than asked for
 }
 
-// flight is a proposal under way that commits at or above a timestamp.
-type flight struct {
-	least uint64
-	done  chan struct{} // closed when it has been applied, or lost
+// pendingWrite is a proposal under way that commits at or above a timestamp.
+type pendingWrite struct {
+	minTimestamp uint64
+	done         chan struct{} // closed when it has been applied, or lost
 }
 
-func newReads(g *group, tablet *storage.Tablet, clock *hlc.Clock) *reads {
-	return &reads{group: g, tablet: tablet, clock: clock, session: newSession(), flights: map[*flight]struct{}{}}
+func newReadTracker(g *group, tablet *storage.Tablet, clock *hlc.Clock) *readTracker {
+	return &readTracker{group: g, tablet: tablet, clock: clock, session: newSession(), pending: map[*pendingWrite]struct{}{}}
 }
 
 // newSession returns a number that no other session has, and that is not 0.
 func newSession() uint64 { return rand.Uint64() | 1 }
 
-// depart bounds a command's timestamp by the reads served so far and keeps
+// beginWrite bounds a command's timestamp by the reads served so far and keeps
 // account of it until arrive is called.
-func (r *reads) depart(c storage.Command) (storage.Command, *flight) {
+func (r *readTracker) beginWrite(c storage.Command) (storage.Command, *pendingWrite) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	bounds := storage.Bounds{After: r.served, Ordered: true}
@@ -112,30 +112,30 @@ func (r *reads) depart(c storage.Command) (storage.Command, *flight) {
 	if timestamp == 0 {
 		return c, nil
 	}
-	f := &flight{least: max(timestamp, r.served+1), done: make(chan struct{})}
-	r.flights[f] = struct{}{}
+	f := &pendingWrite{minTimestamp: max(timestamp, r.served+1), done: make(chan struct{})}
+	r.pending[f] = struct{}{}
 	return c, f
 }
 
-// arrive ends a flight. An error means that the entry may or may not be applied
+// endWrite ends a flight. An error means that the entry may or may not be applied
 // at any later time.
-func (r *reads) arrive(f *flight, err error) {
+func (r *readTracker) endWrite(f *pendingWrite, err error) {
 	if f == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.flights, f)
+	delete(r.pending, f)
 	if err != nil {
 		r.session = newSession()
-		r.losses++
+		r.ambiguous++
 	}
 	close(f.done)
 }
 
-// at returns once the local replica may answer reads at a timestamp, which the
+// awaitReadable returns once the local replica may answer reads at a timestamp, which the
 // node's clock has observed.
-func (r *reads) at(ctx context.Context, timestamp uint64) error {
+func (r *readTracker) awaitReadable(ctx context.Context, timestamp uint64) error {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, defaultTimeout)
@@ -150,7 +150,7 @@ func (r *reads) at(ctx context.Context, timestamp uint64) error {
 		if closed, _ := r.tablet.Promised(0); closed >= timestamp && !r.group.singleReplica.Load() {
 			return nil
 		}
-		session, err := r.land(ctx, timestamp)
+		session, err := r.awaitWrites(ctx, timestamp)
 		if err != nil {
 			return err
 		}
@@ -163,15 +163,15 @@ func (r *reads) at(ctx context.Context, timestamp uint64) error {
 	}
 }
 
-// land registers a read and waits until the proposals under way at or below its
+// awaitWrites registers a read and waits until the proposals under way at or below its
 // timestamp are applied. It returns the session that they were of.
-func (r *reads) land(ctx context.Context, timestamp uint64) (session uint64, err error) {
+func (r *readTracker) awaitWrites(ctx context.Context, timestamp uint64) (session uint64, err error) {
 	r.mu.Lock()
 	r.served = max(r.served, timestamp)
 	session = r.session
-	var ahead []*flight
-	for f := range r.flights {
-		if f.least <= timestamp {
+	var ahead []*pendingWrite
+	for f := range r.pending {
+		if f.minTimestamp <= timestamp {
 			ahead = append(ahead, f)
 		}
 	}
@@ -188,17 +188,17 @@ func (r *reads) land(ctx context.Context, timestamp uint64) (session uint64, err
 
 // covers reports whether nothing can be missing at a timestamp to a reader that
 // has waited for the proposals of a session.
-func (r *reads) covers(session, timestamp uint64) bool {
+func (r *readTracker) covers(session, timestamp uint64) bool {
 	_, until := r.tablet.Promised(session)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
 	case r.group.singleReplica.Load():
-		return r.losses == r.settled
+		return r.ambiguous == r.resolved
 	case r.session != session || until < timestamp:
 		return false
 	}
-	if !r.extending && r.group.leads() && until < hlc.Add(timestamp, leaseSpan/2) && time.Now().After(r.brief) {
+	if !r.extending && r.group.leads() && until < hlc.Add(timestamp, leaseDuration/2) && time.Now().After(r.shortUntil) {
 		r.extending = true
 		r.group.host.background(r.extend)
 	}
@@ -207,7 +207,7 @@ func (r *reads) covers(session, timestamp uint64) bool {
 
 // coverServedReads has the log know of all reads served so far, by a lease that covers them.
 // The group must not count as lone any more.
-func (r *reads) coverServedReads(ctx context.Context) error {
+func (r *readTracker) coverServedReads(ctx context.Context) error {
 	r.mu.Lock()
 	served := r.served
 	r.mu.Unlock()
@@ -225,7 +225,7 @@ func (r *reads) coverServedReads(ctx context.Context) error {
 }
 
 // extend renews a lease before it ends.
-func (r *reads) extend(ctx context.Context) {
+func (r *readTracker) extend(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()
 	if err := r.renew(ctx, r.clock.Now()); err != nil {
@@ -238,12 +238,12 @@ func (r *reads) extend(ctx context.Context) {
 
 // renew has a promise made that covers reads at a timestamp, or waits for one
 // that another reader has asked for. The caller looks what it is good for.
-func (r *reads) renew(ctx context.Context, timestamp uint64) error {
+func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 	r.mu.Lock()
-	if under := r.renewal; under != nil {
+	if running := r.renewal; running != nil {
 		r.mu.Unlock()
 		select {
-		case <-under:
+		case <-running:
 			return r.group.err()
 		case <-ctx.Done():
 			return fmt.Errorf("waiting for a lease of reads: %w", unavailable(ctx))
@@ -251,8 +251,8 @@ func (r *reads) renew(ctx context.Context, timestamp uint64) error {
 	}
 	done := make(chan struct{})
 	r.renewal = done
-	losses := r.losses
-	entry, err := storage.EncodeCommand(r.request(timestamp))
+	ambiguous := r.ambiguous
+	entry, err := storage.EncodeCommand(r.holdFor(timestamp))
 	r.mu.Unlock()
 	if err == nil {
 		r.group.gate(ctx)
@@ -262,7 +262,7 @@ func (r *reads) renew(ctx context.Context, timestamp uint64) error {
 	r.renewal = nil
 	if err == nil {
 		// Entries of one node are applied in the order in which it proposes them.
-		r.settled = max(r.settled, losses)
+		r.resolved = max(r.resolved, ambiguous)
 	}
 	r.mu.Unlock()
 	close(done)
@@ -272,8 +272,8 @@ func (r *reads) renew(ctx context.Context, timestamp uint64) error {
 	return nil
 }
 
-// request is the Hold that reads at a timestamp need. The caller holds r.mu.
-func (r *reads) request(timestamp uint64) storage.Hold {
+// holdFor is the Hold that reads at a timestamp need. The caller holds r.mu.
+func (r *readTracker) holdFor(timestamp uint64) storage.Hold {
 	now := max(timestamp, r.clock.Now())
 	switch {
 	case r.group.singleReplica.Load():
@@ -282,26 +282,26 @@ func (r *reads) request(timestamp uint64) storage.Hold {
 		return storage.Hold{Closed: now}
 	}
 	hold := storage.Hold{Session: r.session, Until: now}
-	if time.Now().After(r.brief) {
+	if time.Now().After(r.shortUntil) {
 		// Not beyond the wall clock's span: leases that follow each other must not
 		// carry the cluster into the future.
-		hold.Until = max(timestamp, hlc.Add(hlc.Physical(r.clock), leaseSpan))
+		hold.Until = max(timestamp, hlc.Add(hlc.Physical(r.clock), leaseDuration))
 	}
 	// What is over for everybody lets followers answer without an entry.
 	hold.Closed = r.clock.Now()
-	for f := range r.flights {
-		hold.Closed = min(hold.Closed, f.least-1)
+	for f := range r.pending {
+		hold.Closed = min(hold.Closed, f.minTimestamp-1)
 	}
 	r.served = max(r.served, hold.Closed)
 	return hold
 }
 
-// briefly is for how long leases stay short for a reason.
-const briefly = 10 * time.Second
+// shortLeasePeriod is for how long leases stay short for a reason.
+const shortLeasePeriod = 10 * time.Second
 
 // applied looks at a command that was applied, for commits by others and for
 // leaders that step down.
-func (r *reads) applied(c storage.Command) {
+func (r *readTracker) applied(c storage.Command) {
 	if hold, ok := c.(storage.Hold); ok && hold.Release {
 		r.group.pause()
 		return
@@ -313,17 +313,17 @@ func (r *reads) applied(c storage.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if commit.Session != r.session {
-		r.brief = time.Now().Add(briefly)
+		r.shortUntil = time.Now().Add(shortLeasePeriod)
 	}
 }
 
 // release gives the lease up, as far as it was not needed, and has all nodes
 // hold their proposals back for a moment.
-func (r *reads) release(ctx context.Context) error {
+func (r *readTracker) release(ctx context.Context) error {
 	r.mu.Lock()
 	last := storage.Hold{Session: r.session, Until: r.served, Release: true}
 	r.session = newSession()
-	r.brief = time.Now().Add(briefly)
+	r.shortUntil = time.Now().Add(shortLeasePeriod)
 	entry, err := storage.EncodeCommand(last)
 	r.mu.Unlock()
 	if err == nil {

@@ -228,12 +228,12 @@ func TestLostProposalsCommitAboveReads(t *testing.T) {
 	if _, err := readAt(consensustest.Context(t), n, tablet, n.Clock().Now()); err != nil {
 		t.Fatal(err)
 	}
-	command, flight := r.reads.depart(insert(t, n, table, 1))
+	command, write := r.reads.beginWrite(insert(t, n, table, 1))
 	entry, err := storage.EncodeCommand(command)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.reads.arrive(flight, ErrUnavailable) // and yet the entry is on its way
+	r.reads.endWrite(write, ErrUnavailable) // and yet the entry is on its way
 	timestamp := n.Clock().Now()
 	if rows, err := readAt(consensustest.Context(t), n, tablet, timestamp); err != nil || rows != 0 {
 		t.Fatalf("%d rows, %v", rows, err)
@@ -278,7 +278,7 @@ func TestLeasedReadsNeedNoQuorum(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(consensustest.Context(t), 300*time.Millisecond)
 	defer cancel()
-	beyond := n.Clock().Now() + 2*hlc.Add(0, leaseSpan)
+	beyond := n.Clock().Now() + 2*hlc.Add(0, leaseDuration)
 	if _, err := readAt(ctx, n, tablet, beyond); !errors.Is(err, ErrUnavailable) {
 		t.Fatalf("beyond the lease, without a quorum: %v", err)
 	}

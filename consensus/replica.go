@@ -16,7 +16,7 @@ type replica struct {
 	table    catalog.TableID
 	members  atomic.Pointer[members]
 	sm       *tabletSM
-	reads    *reads
+	reads    *readTracker
 	damage   atomic.Pointer[error] // why the replica must be rebuilt
 
 	pace syncutil.Pacer // of writes, while a new replica cannot keep up

@@ -95,14 +95,14 @@ func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command sto
 	}()
 	defer r.pace.Done(r.pace.Wait(ctx))
 	r.gate(ctx)
-	command, flight := r.reads.depart(command)
+	command, write := r.reads.beginWrite(command)
 	entry, err := storage.EncodeCommandIn(h.clusterVersion(), command)
 	if err != nil {
-		r.reads.arrive(flight, err)
+		r.reads.endWrite(write, err)
 		return storage.Result{}, fmt.Errorf("proposing to tablet %d: %w", id, err)
 	}
 	result, err := r.propose(ctx, entry)
-	r.reads.arrive(flight, err)
+	r.reads.endWrite(write, err)
 	if err != nil {
 		return storage.Result{}, fmt.Errorf("proposing to tablet %d: %w", id, err)
 	}
@@ -136,7 +136,7 @@ func (h *Host) ReadAt(ctx context.Context, id catalog.TabletID, timestamp uint64
 		return err
 	}
 	r.uses.Add(1)
-	if err := r.reads.at(ctx, timestamp); err != nil {
+	if err := r.reads.awaitReadable(ctx, timestamp); err != nil {
 		return fmt.Errorf("reading tablet %d: %w", id, err)
 	}
 	return nil

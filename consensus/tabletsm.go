@@ -16,7 +16,7 @@ type tabletSM struct {
 	*group
 	tablet *storage.Tablet
 	clock  *hlc.Clock
-	reads  *reads
+	reads  *readTracker
 }
 
 var _ sm.IOnDiskStateMachine = (*tabletSM)(nil)
