@@ -36,11 +36,11 @@ func (h *Host) damaged(r *replica, cause error) bool {
 
 // stepDown moves the leadership of a damaged replica's group to another one.
 func (r *replica) stepDown(ctx context.Context) {
-	others := r.othersInReach()
+	others := r.reachablePeers()
 	if len(others) == 0 {
 		return
 	}
-	if err := r.handOver(ctx, others); err != nil {
+	if err := r.transferToAny(ctx, others); err != nil {
 		r.log.Warn("damaged replica leads: no other member took over", "error", err)
 	}
 }

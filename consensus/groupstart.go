@@ -83,18 +83,18 @@ func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied
 		}
 		return err
 	}
-	h.first(g, found, known)
+	h.startFirstElection(g, found, known)
 	return nil
 }
 
-// first has a group that was just started elect a leader, where there can be none yet.
-func (h *Host) first(g *group, found founding, known bool) {
+// startFirstElection has a group that was just started elect a leader, where there can be none yet.
+func (h *Host) startFirstElection(g *group, found founding, known bool) {
 	switch {
 	case !known && found.members != nil:
-		h.succession.started(g, slices.Sorted(maps.Keys(found.members)), transport.FoundingTerm)
+		h.campaigner.started(g, slices.Sorted(maps.Keys(found.members)), transport.FoundingTerm)
 		h.transport.DeliverEarly(g.id)
 	case g.singleReplica.Load() || g.onlyVoter:
-		h.succession.started(g, []uint64{g.replica}, 0)
+		h.campaigner.started(g, []uint64{g.replica}, 0)
 	}
 }
 

@@ -13,13 +13,13 @@ import (
 	"skein/consensus/internal/syncutil"
 )
 
-// handOverTimeout bounds the hand-over of all groups when a host closes.
-const handOverTimeout = 3 * time.Second
+// transferAllTimeout bounds the hand-over of all groups when a host closes.
+const transferAllTimeout = 3 * time.Second
 
 // HandOver has every group that this host leads led by another member, as far as
 // that is possible within a few seconds, while the host goes on: what stops next
 // then costs nobody an election. Close does it, too.
-func (h *Host) HandOver(ctx context.Context) { h.leaderships.handOver(ctx) }
+func (h *Host) HandOver(ctx context.Context) { h.leaderships.transferAll(ctx) }
 
 // leaderships knows who leads the groups of a host, the meta group included. It gives the
 // host's own leaderships away before the host stops, and while it is low on disk space.
@@ -32,20 +32,20 @@ type leaderships struct {
 	tick, election time.Duration
 }
 
-// handOver has every group that this host leads led by another member, as far
+// transferAll has every group that this host leads led by another member, as far
 // as that is possible within handOverTimeout, so that stopping costs nobody an
 // election.
-func (l *leaderships) handOver(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+func (l *leaderships) transferAll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, transferAllTimeout)
 	defer cancel()
 	var all errgroup.Group
 	all.SetLimit(64)
 	for g, members := range l.led() {
 		all.Go(func() error {
-			if roomy := l.space.withSpace(g, members); len(roomy) > 0 {
-				members = roomy
+			if withSpace := l.space.withSpace(g, members); len(withSpace) > 0 {
+				members = withSpace
 			}
-			if err := g.handOver(ctx, members); err != nil {
+			if err := g.transferToAny(ctx, members); err != nil {
 				g.log.Info("stopping while leading: no other member took over", "error", err)
 			}
 			return nil
@@ -67,11 +67,11 @@ func (l *leaderships) shed(ctx context.Context) {
 		var all errgroup.Group
 		all.SetLimit(64)
 		for g, members := range l.led() {
-			roomy := l.space.withSpace(g, members)
-			if len(roomy) == 0 || time.Since(since) < lockTimeout && l.replicas.holdsLocks(catalog.TabletID(g.id)) {
+			withSpace := l.space.withSpace(g, members)
+			if len(withSpace) == 0 || time.Since(since) < lockTimeout && l.replicas.holdsLocks(catalog.TabletID(g.id)) {
 				continue
 			}
-			to := roomy[(g.id+uint64(round))%uint64(len(roomy))]
+			to := withSpace[(g.id+uint64(round))%uint64(len(withSpace))]
 			all.Go(func() error { return g.transfer(ctx, to) })
 		}
 		if err := all.Wait(); err != nil {
@@ -93,10 +93,10 @@ func (l *leaderships) led() map[*group][]uint64 {
 		}
 	}
 	for _, r := range l.replicas.all() {
-		add(r.group, r.othersInReach())
+		add(r.group, r.reachablePeers())
 	}
 	if m := l.meta(); m != nil {
-		add(m.sm.group, m.sm.others(m.members()))
+		add(m.sm.group, m.sm.reachableAmong(m.members()))
 	}
 	return found
 }

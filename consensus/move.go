@@ -32,15 +32,15 @@ const (
 
 // Places in a move where a node may die.
 const (
-	moveAdded    changePoint = "move added"    // without a vote, by the leader's node, as all up to finished but vouched
-	moveAsked    changePoint = "move asked"    // whether the replicas are well
-	moveVouched  changePoint = "move vouched"  // for its own replica
-	moveDecided  changePoint = "move decided"  // to promote
-	movePromoted changePoint = "move promoted" // in the Raft group
-	moveSwitched changePoint = "move switched" // in the tablet's description
-	moveHanded   changePoint = "move handed"   // the leadership, by the node that the replica leaves
-	moveRemoved  changePoint = "move removed"  // the old replica from its group
-	moveFinished changePoint = "move finished"
+	moveAdded       changePoint = "move added"    // without a vote, by the leader's node, as all up to finished but vouched
+	moveAsked       changePoint = "move asked"    // whether the replicas are well
+	moveVouched     changePoint = "move vouched"  // for its own replica
+	moveDecided     changePoint = "move decided"  // to promote
+	movePromoted    changePoint = "move promoted" // in the Raft group
+	moveSwitched    changePoint = "move switched" // in the tablet's description
+	moveTransferred changePoint = "move handed"   // the leadership, by the node that the replica leaves
+	moveRemoved     changePoint = "move removed"  // the old replica from its group
+	moveFinished    changePoint = "move finished"
 )
 
 // mover moves replicas from one node to another. Each node runs one, and together

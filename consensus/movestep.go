@@ -65,7 +65,7 @@ func (s *moveStep) pace() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	since, known := s.lagging[joins]
-	if !known || s.leader.streaming.Load() > 0 || s.leader.outOfReach(joins) || slices.Contains(s.move.Vouched, joins) {
+	if !known || s.leader.streaming.Load() > 0 || s.leader.unreachable(joins) || slices.Contains(s.move.Vouched, joins) {
 		s.lagging[joins] = time.Now() // Slower writes would not help.
 	} else if factor := int(time.Since(since) / catchUpTime); factor > 0 {
 		s.leader.pace.Slow(min(factor, maxPacing), repairTimeout)
@@ -118,18 +118,18 @@ func (s *moveStep) leave(ctx context.Context) error {
 	// A group of one waits with its leadership until the old replica can go: it is
 	// quicker to elect itself than others are to lead it.
 	if leads && !s.leader.unreplicated() {
-		return s.handOver(ctx)
+		return s.transferLeader(ctx)
 	}
 	remain := s.voters(old.ID)
 	well, err := s.well(ctx, remain)
 	if err != nil || !well {
 		return err
 	}
-	if !slices.Contains(s.move.Vouched, old.ID) && !s.leader.outOfReach(old.ID) && s.leavingFor(s.move) < s.host.cfg.Drain+vouchLife {
+	if !slices.Contains(s.move.Vouched, old.ID) && !s.leader.unreachable(old.ID) && s.leavingFor(s.move) < s.host.cfg.Drain+vouchLife {
 		return nil // it is being used
 	}
 	if leads {
-		return s.handOver(ctx)
+		return s.transferLeader(ctx)
 	}
 	_, err = s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		return s.host.raft.RequestDeleteReplica(s.leader.id, old.ID, 0, timeout)
@@ -141,12 +141,12 @@ func (s *moveStep) leave(ctx context.Context) error {
 	return s.finish(ctx)
 }
 
-// handOver has another member lead, the new one if it can. It does nothing while the move awaits locks.
-func (s *moveStep) handOver(ctx context.Context) error {
+// transferLeader has another member lead, the new one if it can. It does nothing while the move awaits locks.
+func (s *moveStep) transferLeader(ctx context.Context) error {
 	if s.awaitsLocks() {
 		return nil
 	}
-	others := s.leader.others(s.voters(s.move.Old.ID))
+	others := s.leader.reachableAmong(s.voters(s.move.Old.ID))
 	if i := slices.Index(others, s.move.New.ID); i > 0 {
 		others = slices.Insert(slices.Delete(others, i, i+1), 0, s.move.New.ID)
 	}
@@ -154,7 +154,7 @@ func (s *moveStep) handOver(ctx context.Context) error {
 	for _, id := range others {
 		err := s.leader.transfer(ctx, id)
 		if err == nil || !s.leader.leads() {
-			s.host.reached(moveHanded)
+			s.host.reached(moveTransferred)
 			return nil
 		}
 		errs = append(errs, err)

@@ -125,7 +125,7 @@ func (g *group) unquiesce(ctx context.Context) error {
 		return err
 	}
 	g.quiescence.quiesced.Store(false)
-	g.host.succession.started(g, []uint64{g.replica}, 0)
+	g.host.campaigner.started(g, []uint64{g.replica}, 0)
 	g.log.Debug("the replica works again")
 	return nil
 }

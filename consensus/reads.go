@@ -255,7 +255,7 @@ func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 	entry, err := storage.EncodeCommand(r.holdFor(timestamp))
 	r.mu.Unlock()
 	if err == nil {
-		r.group.gate(ctx)
+		r.group.awaitTransfer(ctx)
 		_, err = r.group.propose(ctx, entry)
 	}
 	r.mu.Lock()
@@ -303,7 +303,7 @@ const shortLeasePeriod = 10 * time.Second
 // leaders that step down.
 func (r *readTracker) applied(c storage.Command) {
 	if hold, ok := c.(storage.Hold); ok && hold.Release {
-		r.group.pause()
+		r.group.pauseProposals()
 		return
 	}
 	commit, ok := c.(storage.Commit)

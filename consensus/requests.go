@@ -94,7 +94,7 @@ func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command sto
 		r.proposals.Add(-1)
 	}()
 	defer r.pace.Done(r.pace.Wait(ctx))
-	r.gate(ctx)
+	r.awaitTransfer(ctx)
 	command, write := r.reads.beginWrite(command)
 	entry, err := storage.EncodeCommandIn(h.clusterVersion(), command)
 	if err != nil {

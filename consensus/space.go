@@ -103,7 +103,7 @@ func (s *diskSpace) membersBySpace(r *replica) (roomy []uint64, low []catalog.No
 func (s *diskSpace) isAway(r *replica, member uint64, node catalog.NodeID) bool {
 	m := s.metadata()
 	if m == nil || r.leads() && r.err() == nil {
-		return r.outOfReach(member)
+		return r.unreachable(member)
 	}
 	seen := m.Seen
 	beat, ok := seen[node]

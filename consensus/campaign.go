@@ -15,23 +15,23 @@ import (
 )
 
 const (
-	// candidacyTurn is by how much a member lets the one before it go first. That one
+	// campaignStagger is by how much a member lets the one before it go first. That one
 	// may have noticed later, on a busy machine, and two that stand at once split the
 	// votes and are stuck for an election timeout.
-	candidacyTurn = 400 * time.Millisecond
-	// candidacyPause is the time between two attempts of a member that comes to
+	campaignStagger = 400 * time.Millisecond
+	// campaignRetryInterval is the time between two attempts of a member that comes to
 	// nothing because it has entries to apply first.
-	candidacyPause = 50 * time.Millisecond
-	// candidacyTimeout is how long an election gets, on a slow disk say, before
+	campaignRetryInterval = 50 * time.Millisecond
+	// campaignTimeout is how long an election gets, on a slow disk say, before
 	// another member interferes. It doubles each time.
-	candidacyTimeout = 600 * time.Millisecond
-	// successionTick is how often vacancies are looked at, while there are any.
-	successionTick = 10 * time.Millisecond
-	// successionLimit is after how long only election timeouts are left.
-	successionLimit = 20 * time.Second
+	campaignTimeout = 600 * time.Millisecond
+	// campaignTick is how often vacancies are looked at, while there are any.
+	campaignTick = 10 * time.Millisecond
+	// campaignLimit is after how long only election timeouts are left.
+	campaignLimit = 20 * time.Second
 )
 
-// succession spares groups the wait for an election timeout where it is certain
+// campaigner spares groups the wait for an election timeout where it is certain
 // that nobody leads them: when the process that led has died, and when a group is
 // new. Timeouts have to be long, for a slow disk must not cost anybody the
 // leadership; so they are left to what does not show otherwise, such as a machine
@@ -41,32 +41,32 @@ const (
 // leader asks for its own replacement: here it comes in the name of the leader that
 // is gone. Members take turns, so that they do not split the votes. All that Raft
 // asks of an election holds, and one too many costs a moment.
-type succession struct {
+type campaigner struct {
 	host *Host
 
 	mu        sync.Mutex
-	vacancies map[*group]*vacancy
+	campaigns map[*group]*campaign
 	running   bool            // run is
 	probing   map[string]bool // addresses that are being looked at
 }
 
-// vacancy is a group without a leader.
-type vacancy struct {
-	leader, led uint64 // the replica that led, and its term, 0 for none
-	term        uint64 // the last one seen
-	due, end    time.Time
-	timeout     time.Duration
+// campaign is a group without a leader.
+type campaign struct {
+	leader, leaderTerm uint64 // the replica that led, and its term, 0 for none
+	term               uint64 // the last one seen
+	due, end           time.Time
+	timeout            time.Duration
 	// first says that the local replica has the first turn, and that nobody has stood yet.
 	first bool
 }
 
-func newSuccession(h *Host) *succession {
-	return &succession{host: h, vacancies: map[*group]*vacancy{}, probing: map[string]bool{}}
+func newCampaigner(h *Host) *campaigner {
+	return &campaigner{host: h, campaigns: map[*group]*campaign{}, probing: map[string]bool{}}
 }
 
-// lost is called when a node has ended a connection. It finds out whether the node's
+// onDisconnect is called when a node has ended a connection. It finds out whether the node's
 // process has ended, and then has what it led elect others.
-func (s *succession) lost(address string) {
+func (s *campaigner) onDisconnect(address string) {
 	s.mu.Lock()
 	known := s.probing[address]
 	s.probing[address] = true
@@ -83,24 +83,24 @@ func (s *succession) lost(address string) {
 			return
 		}
 		for _, node := range s.host.book.NodesAt(address) {
-			s.succeed(node)
+			s.failOver(node)
 		}
 	})
 }
 
-// succeed has all groups that a node led elect another leader.
-func (s *succession) succeed(node catalog.NodeID) {
+// failOver has all groups that a node led elect another leader.
+func (s *campaigner) failOver(node catalog.NodeID) {
 	led := s.host.leaderships.ledBy(node)
 	s.host.log.Info("the process of a node has ended, others take over what it led", "peer", uint64(node), "groups", len(led))
 	for g, members := range led {
-		s.vacant(g, members, 0)
+		s.schedule(g, members, 0)
 	}
 }
 
 // started is vacant for a replica that the library has just begun to run. If it has the first
 // turn, it stands as soon as it can.
-func (s *succession) started(g *group, members []uint64, term uint64) {
-	s.vacant(g, members, term)
+func (s *campaigner) started(g *group, members []uint64, term uint64) {
+	s.schedule(g, members, term)
 	starter := s.host.starter
 	if starter == nil {
 		return
@@ -111,9 +111,9 @@ func (s *succession) started(g *group, members []uint64, term uint64) {
 		}
 		s.mu.Lock()
 		var batch []raftpb.Message
-		if v := s.vacancies[g]; v != nil && v.first {
+		if v := s.campaigns[g]; v != nil && v.first {
 			v.due = time.Now()
-			batch = s.candidacy(batch, g, v, v.due)
+			batch = s.appendIfDue(batch, g, v, v.due)
 		}
 		s.mu.Unlock()
 		if len(batch) > 0 {
@@ -122,14 +122,14 @@ func (s *succession) started(g *group, members []uint64, term uint64) {
 	})
 }
 
-// vacant has the local replica of a group without a leader stand for election when
+// schedule has the local replica of a group without a leader stand for election when
 // it is its turn among the members. term is that of a new group, whose leader must not be
 // taken for one that is gone. Otherwise it is 0, and the replica's last known term counts.
-func (s *succession) vacant(g *group, members []uint64, term uint64) {
+func (s *campaigner) schedule(g *group, members []uint64, term uint64) {
 	now := time.Now()
-	v := &vacancy{term: term, due: now, end: now.Add(successionLimit), timeout: candidacyTimeout}
+	v := &campaign{term: term, due: now, end: now.Add(campaignLimit), timeout: campaignTimeout}
 	if info := g.leader.Load(); info != nil && term == 0 {
-		v.leader, v.led, v.term = info.LeaderID, info.Term, info.Term
+		v.leader, v.leaderTerm, v.term = info.LeaderID, info.Term, info.Term
 	}
 	// The leader is gone, unless it is the local replica of a group that rested.
 	members = slices.DeleteFunc(members, func(id uint64) bool { return id == v.leader && id != g.replica })
@@ -143,10 +143,10 @@ func (s *succession) vacant(g *group, members []uint64, term uint64) {
 	if v.leader != 0 {
 		turn = (at + int(g.id%uint64(len(members)))) % len(members)
 	}
-	v.due, v.first = v.due.Add(time.Duration(turn)*candidacyTurn), turn == 0
+	v.due, v.first = v.due.Add(time.Duration(turn)*campaignStagger), turn == 0
 	s.mu.Lock()
 	running := s.running
-	s.vacancies[g], s.running = v, true
+	s.campaigns[g], s.running = v, true
 	s.mu.Unlock()
 	if !running {
 		s.host.background(s.run)
@@ -154,15 +154,15 @@ func (s *succession) vacant(g *group, members []uint64, term uint64) {
 }
 
 // run sends members to elections until all groups have leaders.
-func (s *succession) run(ctx context.Context) {
-	ticker := time.NewTicker(successionTick)
+func (s *campaigner) run(ctx context.Context) {
+	ticker := time.NewTicker(campaignTick)
 	defer ticker.Stop()
 	for {
-		if batch := s.candidacies(time.Now()); len(batch) > 0 {
+		if batch := s.dueMessages(time.Now()); len(batch) > 0 {
 			s.host.transport.Deliver(batch...)
 		}
 		s.mu.Lock()
-		s.running = len(s.vacancies) > 0
+		s.running = len(s.campaigns) > 0
 		over := !s.running
 		s.mu.Unlock()
 		if over {
@@ -176,31 +176,31 @@ func (s *succession) run(ctx context.Context) {
 	}
 }
 
-// candidacies are the messages that are due, and forgets groups that are led.
-func (s *succession) candidacies(now time.Time) (batch []raftpb.Message) {
+// dueMessages are the messages that are due, and forgets groups that are led.
+func (s *campaigner) dueMessages(now time.Time) (batch []raftpb.Message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for g, v := range s.vacancies {
-		batch = s.candidacy(batch, g, v, now)
+	for g, v := range s.campaigns {
+		batch = s.appendIfDue(batch, g, v, now)
 	}
 	return batch
 }
 
-// candidacy appends the message of one vacancy if it is due. The caller holds s.mu.
-func (s *succession) candidacy(batch []raftpb.Message, g *group, v *vacancy, now time.Time) []raftpb.Message {
+// appendIfDue appends the message of one vacancy if it is due. The caller holds s.mu.
+func (s *campaigner) appendIfDue(batch []raftpb.Message, g *group, v *campaign, now time.Time) []raftpb.Message {
 	var info raftio.LeaderInfo
 	if known := g.leader.Load(); known != nil {
 		info = *known
 	}
-	led := info.LeaderID != 0 && (info.LeaderID != v.leader || info.Term != v.led)
+	led := info.LeaderID != 0 && (info.LeaderID != v.leader || info.Term != v.leaderTerm)
 	switch {
 	case led || syncutil.IsClosed(g.closed) || now.After(v.end):
-		delete(s.vacancies, g)
+		delete(s.campaigns, g)
 	case info.Term > v.term: // somebody stands for election
 		v.term, v.due, v.first = info.Term, now.Add(v.timeout), false
 		v.timeout *= 2
 	case !now.Before(v.due):
-		v.due = now.Add(candidacyPause)
+		v.due = now.Add(campaignRetryInterval)
 		batch = append(batch, raftpb.Message{Type: raftpb.TimeoutNow, ShardID: g.id, To: g.replica, From: v.leader, Term: v.term})
 	}
 	return batch

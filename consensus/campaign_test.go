@@ -10,9 +10,9 @@ import (
 	"skein/storage"
 )
 
-// TestDeadLeaderIsSucceededAtOnce kills the process that leads a tablet: writers wait
+// TestDeadLeaderFailsOverAtOnce kills the process that leads a tablet: writers wait
 // for much less than an election timeout, and so do those of a new table.
-func TestDeadLeaderIsSucceededAtOnce(t *testing.T) {
+func TestDeadLeaderFailsOverAtOnce(t *testing.T) {
 	t.Parallel()
 	const election = 12 * time.Second
 	began := time.Now()
@@ -65,18 +65,18 @@ func TestFirstReplicasLeadNewGroups(t *testing.T) {
 	now := time.Now()
 	for id := range uint64(6) {
 		for at, member := range []uint64{4, 5, 6} {
-			s := &succession{vacancies: map[*group]*vacancy{}, running: true}
-			s.vacant(&group{id: id, replica: member, closed: make(chan struct{})}, []uint64{4, 5, 6}, 1)
-			if stands := len(s.candidacies(now.Add(candidacyTurn/2))) == 1; stands != (at == 0) {
+			s := &campaigner{campaigns: map[*group]*campaign{}, running: true}
+			s.schedule(&group{id: id, replica: member, closed: make(chan struct{})}, []uint64{4, 5, 6}, 1)
+			if stands := len(s.dueMessages(now.Add(campaignStagger/2))) == 1; stands != (at == 0) {
 				t.Errorf("group %d, member %d: it stands: %v", id, member, stands)
 			}
 		}
 	}
 }
 
-// TestMembersStandInTurn checks when a member that follows another one stands for
+// TestMembersCampaignInTurn checks when a member that follows another one stands for
 // election, and when it leaves that to others.
-func TestMembersStandInTurn(t *testing.T) {
+func TestMembersCampaignInTurn(t *testing.T) {
 	now := time.Now()
 	for _, tc := range []struct {
 		name   string
@@ -88,25 +88,25 @@ func TestMembersStandInTurn(t *testing.T) {
 	}{
 		{name: "its turn", id: 2, stands: true},
 		{name: "not yet its turn", id: 3},
-		{name: "nobody has stood", id: 3, after: 2 * candidacyTurn, stands: true},
-		{name: "another one stands", id: 3, after: 2 * candidacyTurn, heard: &raftio.LeaderInfo{Term: 8}},
+		{name: "nobody has stood", id: 3, after: 2 * campaignStagger, stands: true},
+		{name: "another one stands", id: 3, after: 2 * campaignStagger, heard: &raftio.LeaderInfo{Term: 8}},
 		{name: "another one leads", id: 2, heard: &raftio.LeaderInfo{LeaderID: 6, Term: 8}, over: true},
 		{name: "the former leader was elected again", id: 2, heard: &raftio.LeaderInfo{LeaderID: 4, Term: 8}, over: true},
-		{name: "too late", id: 2, after: 2 * successionLimit, over: true},
+		{name: "too late", id: 2, after: 2 * campaignLimit, over: true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			g := &group{id: tc.id, replica: 5, closed: make(chan struct{})}
 			g.leader.Store(&raftio.LeaderInfo{LeaderID: 4, Term: 7})
-			s := &succession{vacancies: map[*group]*vacancy{}, running: true}
-			s.vacant(g, []uint64{4, 5, 6}, 0) // 5 and 6 are left, of which 5 begins where the id is even
+			s := &campaigner{campaigns: map[*group]*campaign{}, running: true}
+			s.schedule(g, []uint64{4, 5, 6}, 0) // 5 and 6 are left, of which 5 begins where the id is even
 			if tc.heard != nil {
 				g.leader.Store(tc.heard)
 			}
-			batch := s.candidacies(now.Add(tc.after + successionTick))
+			batch := s.dueMessages(now.Add(tc.after + campaignTick))
 			if stands := len(batch) == 1; stands != tc.stands {
 				t.Errorf("it stands: %v", stands)
 			}
-			if over := len(s.vacancies) == 0; over != tc.over {
+			if over := len(s.campaigns) == 0; over != tc.over {
 				t.Errorf("the vacancy is forgotten: %v", over)
 			}
 			if tc.stands && (batch[0].From != 4 || batch[0].To != 5 || batch[0].Term != 7) {
