@@ -110,7 +110,7 @@ type Config struct {
 	outdated func(refusal error)
 
 	files       config.IFS                 // of the Raft log; nil for the operating system's
-	repair      func(changePoint)          // called in the middle of repairs and moves, for tests
+	repair      func(faultPoint)           // called in the middle of repairs and moves, for tests
 	reshape     func(scheduler.FaultPoint) // the same for splits and merges
 	alter       func(*raftpb.Message)      // called for messages that come, for tests
 	surveyEvery time.Duration              // 0 for the default, for tests

@@ -42,7 +42,7 @@ type childWork struct {
 	Boot    string // run of the machine
 	Point   storage.FaultPoint
 	Hit     int64 // dies when it has come to the point so often
-	Repair  changePoint
+	Repair  faultPoint
 	Drain   time.Duration
 	// Election is the timeout, 0 for a short one.
 	Election time.Duration
@@ -69,7 +69,7 @@ func (w childWork) config() NodeConfig {
 			die()
 		}
 	}
-	cfg.Host.repair = func(p changePoint) {
+	cfg.Host.repair = func(p faultPoint) {
 		if p == w.Repair {
 			die()
 		}
@@ -356,7 +356,7 @@ const (
 // repairDeath is the death of a node at a step of a repair.
 type repairDeath struct {
 	node   catalog.NodeID // that dies
-	repair changePoint
+	repair faultPoint
 	point  storage.FaultPoint
 }
 

@@ -74,7 +74,7 @@ func TestNextChangeOfMembers(t *testing.T) {
 // A leader that dies right after it had the only other member removed may not know
 // when it is back that this was agreed on. Here the old replica, while it leads, has
 // itself removed, and the new one never hears that it may count on that.
-func TestLastMemberGoesOnAlone(t *testing.T) {
+func TestLastMemberContinuesAlone(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	for _, restarts := range []int{0, 2} {
@@ -85,7 +85,7 @@ func TestLastMemberGoesOnAlone(t *testing.T) {
 	}
 }
 
-func TestOnlyTheOtherMembersRemovalIsHeard(t *testing.T) {
+func TestOnlyTheOtherMembersRemovalIsCommitted(t *testing.T) {
 	two, three := map[uint64]string{1: "a", 2: "b"}, map[uint64]string{1: "a", 2: "b", 3: "c"}
 	for name, tc := range map[string]struct {
 		members map[uint64]string
@@ -103,7 +103,7 @@ func TestOnlyTheOtherMembersRemovalIsHeard(t *testing.T) {
 		h.fakeRaft.log = logOf{{Index: 1}, {Index: 2, Type: raftpb.ConfigChangeEntry, Cmd: raftpb.MustMarshal(&tc.next)}, {Index: 3}}
 		var told []raftpb.Message
 		h.lastMembers.deliver = func(m ...raftpb.Message) { told = append(told, m...) }
-		if err := h.lastMembers.hearRemoval(r.group, 2); err != nil || (told != nil) != tc.told {
+		if err := h.lastMembers.commitRemoval(r.group, 2); err != nil || (told != nil) != tc.told {
 			t.Errorf("%s: told %v, %v", name, told, err)
 		} else if tc.told && (told[0].Commit != 2 || told[0].From != 2 || told[0].To != 1) {
 			t.Errorf("%s: told %+v, want the commit of the removal and of nothing after it", name, told[0])

@@ -18,18 +18,18 @@ import (
 )
 
 const (
-	// seatsPause is between looks at the meta group's members.
-	seatsPause = time.Second
-	// seatsTimeout bounds one change of them.
-	seatsTimeout = 5 * time.Second
-	// aliveFor is how old the last heartbeat of a node may be that is given a vote,
+	// membershipInterval is between looks at the meta group's members.
+	membershipInterval = time.Second
+	// membershipTimeout bounds one change of them.
+	membershipTimeout = 5 * time.Second
+	// maxHeartbeatAge is how old the last heartbeat of a node may be that is given a vote,
 	// or counted on when another's vote is taken away.
-	aliveFor = 4 * metastore.HeartbeatInterval
-	// lagForVote is how many entries a node may be behind that is given a vote.
-	lagForVote = 1000
+	maxHeartbeatAge = 4 * metastore.HeartbeatInterval
+	// maxPromotionLag is how many entries a node may be behind that is given a vote.
+	maxPromotionLag = 1000
 )
 
-// seats keeps the meta group's members what the metadata asks for. Each node runs
+// metaMembership keeps the meta group's members what the metadata asks for. Each node runs
 // one, and the one whose node leads the group acts, one change at a time, each of
 // which may be repeated or interrupted:
 //
@@ -40,16 +40,18 @@ const (
 //   - a node that was removed loses its vote and its membership when a majority of the
 //     other voters is there, after another has got a vote in its stead. A leader that
 //     was removed hands over first.
-type seats struct {
+type metaMembership struct {
 	host *Host
 	meta *Meta
 	now  func() time.Time
 }
 
-func newSeats(h *Host, m *Meta) *seats { return &seats{host: h, meta: m, now: time.Now} }
+func newMetaMembership(h *Host, m *Meta) *metaMembership {
+	return &metaMembership{host: h, meta: m, now: time.Now}
+}
 
 // run works until ctx ends.
-func (s *seats) run(ctx context.Context) {
+func (s *metaMembership) run(ctx context.Context) {
 	for {
 		changed := s.meta.sm.changed.Next()
 		if s.meta.IsLeader() {
@@ -64,15 +66,15 @@ func (s *seats) run(ctx context.Context) {
 				return
 			}
 		}
-		if !syncutil.Sleep(ctx, seatsPause/2+rand.N(seatsPause)) {
+		if !syncutil.Sleep(ctx, membershipInterval/2+rand.N(membershipInterval)) {
 			return
 		}
 	}
 }
 
 // pass makes the next change, if one is due.
-func (s *seats) pass(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, seatsTimeout)
+func (s *metaMembership) pass(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, membershipTimeout)
 	defer cancel()
 	members, err := s.host.raft.SyncGetShardMembership(ctx, catalog.MetaGroupID)
 	if err != nil {
@@ -85,12 +87,12 @@ func (s *seats) pass(ctx context.Context) error {
 	if err := s.record(ctx, snapshot, members); err != nil {
 		return err
 	}
-	step := nextSeat(snapshot, members, s.alive(ctx, snapshot), uint64(s.host.cfg.NodeID))
-	return s.take(ctx, step)
+	step := nextMemberChange(snapshot, members, s.alive(ctx, snapshot), uint64(s.host.cfg.NodeID))
+	return s.apply(ctx, step)
 }
 
 // record writes down who votes, which the Raft group has decided.
-func (s *seats) record(ctx context.Context, snapshot *metastore.MetaSnapshot, members *dragonboat.Membership) error {
+func (s *metaMembership) record(ctx context.Context, snapshot *metastore.MetaSnapshot, members *dragonboat.Membership) error {
 	for _, n := range snapshot.Nodes {
 		_, votes := members.Nodes[uint64(n.ID)]
 		if n.Voter == votes {
@@ -105,10 +107,10 @@ func (s *seats) record(ctx context.Context, snapshot *metastore.MetaSnapshot, me
 
 // alive are the nodes that were heard of lately and have caught up. While a voter leaves, they
 // must also answer now. That is all that is asked of a removed voter, which gives no heartbeats.
-func (s *seats) alive(ctx context.Context, snapshot *metastore.MetaSnapshot) map[uint64]bool {
+func (s *metaMembership) alive(ctx context.Context, snapshot *metastore.MetaSnapshot) map[uint64]bool {
 	alive := map[uint64]bool{uint64(s.host.cfg.NodeID): true}
 	for id, beat := range snapshot.Seen {
-		if s.now().Sub(time.UnixMilli(beat.UnixMS)) < aliveFor && beat.Applied+lagForVote >= s.meta.Applied() {
+		if s.now().Sub(time.UnixMilli(beat.UnixMS)) < maxHeartbeatAge && beat.Applied+maxPromotionLag >= s.meta.Applied() {
 			alive[uint64(id)] = true
 		}
 	}
@@ -127,53 +129,53 @@ func (s *seats) alive(ctx context.Context, snapshot *metastore.MetaSnapshot) map
 
 // majorityWithout reports whether most voters besides one are alive.
 func majorityWithout(id uint64, members *dragonboat.Membership, alive map[uint64]bool) bool {
-	well := 0
+	healthy := 0
 	for other := range members.Nodes {
 		if other != id && alive[other] {
-			well++
+			healthy++
 		}
 	}
-	return well > (len(members.Nodes)-1)/2
+	return healthy > (len(members.Nodes)-1)/2
 }
 
-// seatAction is a change of the meta group's members.
-type seatAction int
+// memberAction is a change of the meta group's members.
+type memberAction int
 
 const (
-	seatNone seatAction = iota
-	seatAdd
-	seatPromote
-	seatRemove
-	seatHandOver // the leadership, to node
+	memberNone memberAction = iota
+	memberAdd
+	memberPromote
+	memberRemove
+	memberTransfer // the leadership, to node
 )
 
-type seatStep struct {
-	action seatAction
+type memberChange struct {
+	action memberAction
 	node   uint64
 }
 
-// nextSeat decides on the next change. It depends on its arguments only.
-func nextSeat(snapshot *metastore.MetaSnapshot, members *dragonboat.Membership, alive map[uint64]bool, leader uint64) seatStep {
+// nextMemberChange decides on the next change. It depends on its arguments only.
+func nextMemberChange(snapshot *metastore.MetaSnapshot, members *dragonboat.Membership, alive map[uint64]bool, leader uint64) memberChange {
 	var removed, candidates []uint64
 	voters := 0 // of the nodes that stay
 	for _, n := range snapshot.Nodes {
 		id := uint64(n.ID)
 		_, votes := members.Nodes[id]
-		_, follows := members.NonVotings[id]
+		_, learner := members.NonVotings[id]
 		_, gone := members.Removed[id]
 		switch {
 		case n.State == metastore.NodeRemoved:
-			if votes || follows {
+			if votes || learner {
 				removed = append(removed, id)
 			}
 		case votes:
 			voters++
-		case follows:
+		case learner:
 			if alive[id] && n.State != metastore.NodeDraining && n.State != metastore.NodeJoining {
 				candidates = append(candidates, id)
 			}
 		case !gone:
-			return seatStep{seatAdd, id}
+			return memberChange{memberAdd, id}
 		}
 	}
 	want := min(int(snapshot.SettingInt(metastore.SettingMetaVoters)), voters+len(candidates))
@@ -181,7 +183,7 @@ func nextSeat(snapshot *metastore.MetaSnapshot, members *dragonboat.Membership, 
 		want--
 	}
 	if voters < want {
-		return seatStep{seatPromote, candidates[0]}
+		return memberChange{memberPromote, candidates[0]}
 	}
 	for _, id := range removed {
 		_, votes := members.Nodes[id]
@@ -193,32 +195,32 @@ func nextSeat(snapshot *metastore.MetaSnapshot, members *dragonboat.Membership, 
 				_, votes := members.Nodes[uint64(n.ID)]
 				return votes && n.State != metastore.NodeRemoved && alive[uint64(n.ID)]
 			}); to >= 0 {
-				return seatStep{seatHandOver, uint64(snapshot.Nodes[to].ID)}
+				return memberChange{memberTransfer, uint64(snapshot.Nodes[to].ID)}
 			}
 			continue
 		}
-		return seatStep{seatRemove, id}
+		return memberChange{memberRemove, id}
 	}
-	return seatStep{}
+	return memberChange{}
 }
 
-// take makes a change.
-func (s *seats) take(ctx context.Context, step seatStep) error {
+// apply makes a change.
+func (s *metaMembership) apply(ctx context.Context, step memberChange) error {
 	raft, group := s.host.raft, s.meta.sm.group
 	target := s.host.book.Target(catalog.NodeID(step.node))
-	what := map[seatAction]string{seatAdd: "added to", seatPromote: "given a vote in", seatRemove: "removed from"}[step.action]
+	what := map[memberAction]string{memberAdd: "added to", memberPromote: "given a vote in", memberRemove: "removed from"}[step.action]
 	var err error
 	switch step.action {
-	case seatNone:
+	case memberNone:
 		return nil
-	case seatHandOver:
+	case memberTransfer:
 		return group.transfer(ctx, step.node)
 	default:
-		_, err = group.retry(ctx, seatsTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+		_, err = group.retry(ctx, membershipTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 			switch step.action {
-			case seatAdd:
+			case memberAdd:
 				return raft.RequestAddNonVoting(group.id, step.node, target, 0, timeout)
-			case seatPromote:
+			case memberPromote:
 				return raft.RequestAddReplica(group.id, step.node, target, 0, timeout)
 			}
 			return raft.RequestDeleteReplica(group.id, step.node, 0, timeout)

@@ -10,8 +10,8 @@ import (
 	"skein/internal/metastore"
 )
 
-// TestSeatsSettle plays the rules of seats against groups that do as they say.
-func TestSeatsSettle(t *testing.T) {
+// TestMetaMembershipConverges plays the rules of seats against groups that do as they say.
+func TestMetaMembershipConverges(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := &metastore.MetaSnapshot{Settings: map[string]string{metastore.SettingMetaVoters: rapid.SampledFrom([]string{"1", "3", "5"}).Draw(r, "voters")}}
 		m := &dragonboat.Membership{Nodes: map[uint64]string{}, NonVotings: map[uint64]string{}, Removed: map[uint64]struct{}{}}
@@ -34,9 +34,9 @@ func TestSeatsSettle(t *testing.T) {
 		alive[leader] = true
 		before := len(m.Nodes)
 		for step := range 50 {
-			next := nextSeat(s, m, alive, leader)
+			next := nextMemberChange(s, m, alive, leader)
 			switch next.action {
-			case seatNone:
+			case memberNone:
 				staying, allAlive := 0, true // besides those that cannot be taken out yet
 				for id := range m.Nodes {
 					if allAlive = allAlive && alive[id]; s.Nodes[id-1].State != metastore.NodeRemoved {
@@ -50,17 +50,17 @@ func TestSeatsSettle(t *testing.T) {
 					r.Fatalf("%d vote", staying)
 				}
 				return
-			case seatAdd:
+			case memberAdd:
 				m.NonVotings[next.node] = ""
-			case seatPromote:
+			case memberPromote:
 				if !alive[next.node] || s.Nodes[next.node-1].State != metastore.NodeActive {
 					r.Fatalf("node %d got a vote", next.node)
 				}
 				delete(m.NonVotings, next.node)
 				m.Nodes[next.node] = ""
-			case seatHandOver:
+			case memberTransfer:
 				leader = next.node
-			case seatRemove:
+			case memberRemove:
 				if _, votes := m.Nodes[next.node]; votes {
 					well := 0
 					for id := range m.Nodes {

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// movesAtOnce is how many moves a node looks at side by side.
-	movesAtOnce = 8
+	// concurrentMoves is how many moves a node looks at side by side.
+	concurrentMoves = 8
 	// quietTime is how long nobody must have written through a replica that leaves.
 	quietTime = time.Second
 	// catchUpTime is how long a new replica may lag before writes pause for it, and maxPacing
@@ -32,15 +32,15 @@ const (
 
 // Places in a move where a node may die.
 const (
-	moveAdded       changePoint = "move added"    // without a vote, by the leader's node, as all up to finished but vouched
-	moveAsked       changePoint = "move asked"    // whether the replicas are well
-	moveVouched     changePoint = "move vouched"  // for its own replica
-	moveDecided     changePoint = "move decided"  // to promote
-	movePromoted    changePoint = "move promoted" // in the Raft group
-	moveSwitched    changePoint = "move switched" // in the tablet's description
-	moveTransferred changePoint = "move handed"   // the leadership, by the node that the replica leaves
-	moveRemoved     changePoint = "move removed"  // the old replica from its group
-	moveFinished    changePoint = "move finished"
+	moveAdded       faultPoint = "move added"    // without a vote, by the leader's node, as all up to finished but vouched
+	moveAsked       faultPoint = "move asked"    // whether the replicas are well
+	moveVouched     faultPoint = "move vouched"  // for its own replica
+	moveDecided     faultPoint = "move decided"  // to promote
+	movePromoted    faultPoint = "move promoted" // in the Raft group
+	moveSwitched    faultPoint = "move switched" // in the tablet's description
+	moveTransferred faultPoint = "move handed"   // the leadership, by the node that the replica leaves
+	moveRemoved     faultPoint = "move removed"  // the old replica from its group
+	moveFinished    faultPoint = "move finished"
 )
 
 // mover moves replicas from one node to another. Each node runs one, and together
@@ -86,7 +86,7 @@ type mover struct {
 
 func newMover(h *Host, m *Meta) *mover {
 	return &mover{
-		host: h, meta: m, asked: syncutil.NewThrottle(vouchLife),
+		host: h, meta: m, asked: syncutil.NewThrottle(confirmationTTL),
 		leaving: map[uint64]time.Time{}, lagging: map[uint64]time.Time{}, staged: map[uint64][]storage.StagedTxn{},
 	}
 }
@@ -114,12 +114,12 @@ func (m *mover) pass(ctx context.Context) bool {
 	moves := m.meta.Local().Moves
 	m.forget(moves)
 	var all errgroup.Group
-	all.SetLimit(movesAtOnce)
-	for _, under := range moves {
+	all.SetLimit(concurrentMoves)
+	for _, move := range moves {
 		all.Go(func() error {
-			if err := m.help(ctx, under); err != nil && ctx.Err() == nil {
-				m.host.log.Info("a move does not advance, will retry", "tablet", uint64(under.Tablet),
-					"from", uint64(under.Old.Node), "to", uint64(under.New.Node), "phase", under.Phase, "error", err)
+			if err := m.advanceMove(ctx, move); err != nil && ctx.Err() == nil {
+				m.host.log.Info("a move does not advance, will retry", "tablet", uint64(move.Tablet),
+					"from", uint64(move.Old.Node), "to", uint64(move.New.Node), "phase", move.Phase, "error", err)
 			}
 			return nil
 		})
@@ -132,37 +132,37 @@ func (m *mover) pass(ctx context.Context) bool {
 func (m *mover) forget(moves []metastore.Move) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	over := func(joins uint64) bool {
-		return !slices.ContainsFunc(moves, func(under metastore.Move) bool { return under.New.ID == joins })
+	over := func(newReplica uint64) bool {
+		return !slices.ContainsFunc(moves, func(move metastore.Move) bool { return move.New.ID == newReplica })
 	}
-	maps.DeleteFunc(m.staged, func(joins uint64, _ []storage.StagedTxn) bool { return over(joins) })
-	maps.DeleteFunc(m.lagging, func(joins uint64, _ time.Time) bool { return over(joins) })
-	maps.DeleteFunc(m.leaving, func(joins uint64, _ time.Time) bool {
-		if over(joins) {
-			m.asked.Reset(joins)
+	maps.DeleteFunc(m.staged, func(newReplica uint64, _ []storage.StagedTxn) bool { return over(newReplica) })
+	maps.DeleteFunc(m.lagging, func(newReplica uint64, _ time.Time) bool { return over(newReplica) })
+	maps.DeleteFunc(m.leaving, func(newReplica uint64, _ time.Time) bool {
+		if over(newReplica) {
+			m.asked.Reset(newReplica)
 		}
-		return over(joins)
+		return over(newReplica)
 	})
 }
 
-// help does what this node has to do in a move.
-func (m *mover) help(ctx context.Context, under metastore.Move) error {
-	r, ok := m.host.replicas.get(under.Tablet)
+// advanceMove does what this node has to do in a move.
+func (m *mover) advanceMove(ctx context.Context, move metastore.Move) error {
+	r, ok := m.host.replicas.get(move.Tablet)
 	if !ok || !r.isOpen() {
 		return nil
 	}
-	if left := r.removed.Load(); left != 0 && under.Phase == metastore.MoveLeaving && r.replica == under.Old.ID {
+	if left := r.removed.Load(); left != 0 && move.Phase == metastore.MoveLeaving && r.replica == move.Old.ID {
 		if time.Since(time.Unix(0, left)) < removalTimeout {
 			return nil // the leader says so, if it lives
 		}
-		return (&moveStep{mover: m, leader: r, move: under}).finish(ctx)
+		return (&moveStep{mover: m, leader: r, move: move}).finish(ctx)
 	}
 	if syncutil.IsClosed(r.closed) {
-		if r.outOfSpace() && under.Phase == metastore.MoveLeaving && r.replica == under.Old.ID && under.Round > 0 &&
-			!slices.Contains(under.Vouched, r.replica) && m.ready(r, under) {
+		if r.outOfSpace() && move.Phase == metastore.MoveLeaving && r.replica == move.Old.ID && move.Round > 0 &&
+			!slices.Contains(move.Vouched, r.replica) && m.mayConfirm(r, move) {
 			ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 			defer cancel()
-			return m.say(ctx, r, under) // For the old replica this only means that it is unused.
+			return m.submitConfirmation(ctx, r, move) // For the old replica this only means that it is unused.
 		}
 		return nil
 	}
@@ -174,8 +174,8 @@ func (m *mover) help(ctx context.Context, under metastore.Move) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 	defer cancel()
-	if under.Round > 0 && !slices.Contains(under.Vouched, r.replica) && m.ready(r, under) {
-		if err := m.vouch(ctx, r, under); err != nil {
+	if move.Round > 0 && !slices.Contains(move.Vouched, r.replica) && m.mayConfirm(r, move) {
+		if err := m.confirmHealth(ctx, r, move); err != nil {
 			return err
 		}
 	}
@@ -190,8 +190,8 @@ func (m *mover) help(ctx context.Context, under metastore.Move) error {
 	if err != nil {
 		return fmt.Errorf("reading the members: %w", err)
 	}
-	step := moveStep{mover: m, leader: r, move: under, members: members}
-	switch under.Phase {
+	step := moveStep{mover: m, leader: r, move: move, members: members}
+	switch move.Phase {
 	case metastore.MoveJoining:
 		return step.join(ctx)
 	case metastore.MovePromoting:
@@ -202,40 +202,40 @@ func (m *mover) help(ctx context.Context, under metastore.Move) error {
 	return step.undo(ctx)
 }
 
-// ready reports whether the local replica may be vouched for.
-func (m *mover) ready(r *replica, under metastore.Move) bool {
-	if under.Phase != metastore.MoveLeaving || r.replica != under.Old.ID {
+// mayConfirm reports whether the local replica may be vouched for.
+func (m *mover) mayConfirm(r *replica, move metastore.Move) bool {
+	if move.Phase != metastore.MoveLeaving || r.replica != move.Old.ID {
 		return true
 	}
-	return r.unused() || m.leavingFor(under) > m.host.cfg.Drain
+	return r.unused() || m.leavingFor(move) > m.host.cfg.Drain
 }
 
 // leavingFor is how long this node has known that the old replica leaves.
-func (m *mover) leavingFor(under metastore.Move) time.Duration {
+func (m *mover) leavingFor(move metastore.Move) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	since, ok := m.leaving[under.New.ID]
+	since, ok := m.leaving[move.New.ID]
 	if !ok {
 		since = time.Now()
-		m.leaving[under.New.ID] = since
+		m.leaving[move.New.ID] = since
 	}
 	return time.Since(since)
 }
 
-// vouch says that the local replica is in touch with its group and has all that
+// confirmHealth says that the local replica is in touch with its group and has all that
 // was committed when it asked.
-func (m *mover) vouch(ctx context.Context, r *replica, under metastore.Move) error {
+func (m *mover) confirmHealth(ctx context.Context, r *replica, move metastore.Move) error {
 	if err := r.readIndex(ctx); err != nil {
 		return fmt.Errorf("vouching for replica %d: %w", r.replica, err)
 	}
-	return m.say(ctx, r, under)
+	return m.submitConfirmation(ctx, r, move)
 }
 
-// say vouches for the local replica.
-func (m *mover) say(ctx context.Context, r *replica, under metastore.Move) error {
+// submitConfirmation vouches for the local replica.
+func (m *mover) submitConfirmation(ctx context.Context, r *replica, move metastore.Move) error {
 	_, err := m.meta.VouchMove(ctx, metastore.VouchMove{
-		RequestID: fmt.Sprintf("vouch-move-%d-%d-%d", under.New.ID, under.Round, r.replica),
-		Tablet:    under.Tablet, New: under.New.ID, Round: under.Round, Replica: r.replica,
+		RequestID: fmt.Sprintf("vouch-move-%d-%d-%d", move.New.ID, move.Round, r.replica),
+		Tablet:    move.Tablet, New: move.New.ID, Round: move.Round, Replica: r.replica,
 	})
 	m.host.reached(moveVouched)
 	return ignoreGone(err)

@@ -397,7 +397,7 @@ func testLastMember(t *testing.T, restarts int) {
 	var agreed atomic.Uint64 // what the new replica may hear of
 	var removes sync.Once
 	var c *moveCase
-	remove := func(p changePoint) {
+	remove := func(p faultPoint) {
 		if p != moveSwitched {
 			return
 		}

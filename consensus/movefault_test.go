@@ -26,7 +26,7 @@ const (
 type moveDeath struct {
 	role     string
 	replicas int
-	point    changePoint
+	point    faultPoint
 	fault    storage.FaultPoint
 	abort    bool // while the node that is moved to is away
 }

@@ -27,21 +27,21 @@ type moveStep struct {
 
 // join adds the new replica without a vote and waits for it to catch up.
 func (s *moveStep) join(ctx context.Context) error {
-	joins := s.move.New
-	_, learns := s.members.NonVotings[joins.ID]
-	_, votes := s.members.Nodes[joins.ID]
-	if !learns && !votes {
-		if !s.host.book.Known(joins.Node) {
-			return fmt.Errorf("adding replica %d: %w: the Raft address of node %d is unknown", joins.ID, ErrNotReady, joins.Node)
+	newReplica := s.move.New
+	_, learner := s.members.NonVotings[newReplica.ID]
+	_, votes := s.members.Nodes[newReplica.ID]
+	if !learner && !votes {
+		if !s.host.book.Known(newReplica.Node) {
+			return fmt.Errorf("adding replica %d: %w: the Raft address of node %d is unknown", newReplica.ID, ErrNotReady, newReplica.Node)
 		}
 		if err := s.leader.leaveSingleReplicaMode(ctx); err != nil {
 			return err
 		}
 		_, err := s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
-			return s.host.raft.RequestAddNonVoting(s.leader.id, joins.ID, s.host.book.Target(joins.Node), 0, timeout)
+			return s.host.raft.RequestAddNonVoting(s.leader.id, newReplica.ID, s.host.book.Target(newReplica.Node), 0, timeout)
 		})
 		if err != nil {
-			return fmt.Errorf("adding replica %d: %w", joins.ID, err)
+			return fmt.Errorf("adding replica %d: %w", newReplica.ID, err)
 		}
 		s.host.reached(moveAdded)
 	}
@@ -49,8 +49,8 @@ func (s *moveStep) join(ctx context.Context) error {
 		return nil
 	}
 	s.pace()
-	well, err := s.well(ctx, append(s.voters(0), joins.ID))
-	if err != nil || !well || !slices.Contains(s.move.Vouched, joins.ID) {
+	majorityHealthy, err := s.majorityHealthy(ctx, append(s.voters(0), newReplica.ID))
+	if err != nil || !majorityHealthy || !slices.Contains(s.move.Vouched, newReplica.ID) {
 		return err
 	}
 	err = s.advance(ctx, metastore.MovePromoting)
@@ -61,12 +61,12 @@ func (s *moveStep) join(ctx context.Context) error {
 // pace slows the writes down, the more the longer the new replica lags. A commit does not wait
 // for a replica without a vote, so such a replica would never catch up with a saturated leader.
 func (s *moveStep) pace() {
-	joins := s.move.New.ID
+	newReplica := s.move.New.ID
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	since, known := s.lagging[joins]
-	if !known || s.leader.streaming.Load() > 0 || s.leader.unreachable(joins) || slices.Contains(s.move.Vouched, joins) {
-		s.lagging[joins] = time.Now() // Slower writes would not help.
+	since, known := s.lagging[newReplica]
+	if !known || s.leader.streaming.Load() > 0 || s.leader.unreachable(newReplica) || slices.Contains(s.move.Vouched, newReplica) {
+		s.lagging[newReplica] = time.Now() // Slower writes would not help.
 	} else if factor := int(time.Since(since) / catchUpTime); factor > 0 {
 		s.leader.pace.Slow(min(factor, maxPacing), repairTimeout)
 	}
@@ -90,16 +90,16 @@ func (s *moveStep) interruptsWrite() bool {
 
 // promote gives the new replica its vote and makes it known.
 func (s *moveStep) promote(ctx context.Context) error {
-	joins := s.move.New
-	if _, votes := s.members.Nodes[joins.ID]; !votes {
+	newReplica := s.move.New
+	if _, votes := s.members.Nodes[newReplica.ID]; !votes {
 		if err := s.leader.leaveSingleReplicaMode(ctx); err != nil {
 			return err
 		}
 		_, err := s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
-			return s.host.raft.RequestAddReplica(s.leader.id, joins.ID, s.host.book.Target(joins.Node), 0, timeout)
+			return s.host.raft.RequestAddReplica(s.leader.id, newReplica.ID, s.host.book.Target(newReplica.Node), 0, timeout)
 		})
 		if err != nil {
-			return fmt.Errorf("giving replica %d a vote: %w", joins.ID, err)
+			return fmt.Errorf("giving replica %d a vote: %w", newReplica.ID, err)
 		}
 		s.host.reached(movePromoted)
 	}
@@ -121,11 +121,11 @@ func (s *moveStep) leave(ctx context.Context) error {
 		return s.transferLeader(ctx)
 	}
 	remain := s.voters(old.ID)
-	well, err := s.well(ctx, remain)
-	if err != nil || !well {
+	majorityHealthy, err := s.majorityHealthy(ctx, remain)
+	if err != nil || !majorityHealthy {
 		return err
 	}
-	if !slices.Contains(s.move.Vouched, old.ID) && !s.leader.unreachable(old.ID) && s.leavingFor(s.move) < s.host.cfg.Drain+vouchLife {
+	if !slices.Contains(s.move.Vouched, old.ID) && !s.leader.unreachable(old.ID) && s.leavingFor(s.move) < s.host.cfg.Drain+confirmationTTL {
 		return nil // it is being used
 	}
 	if leads {
@@ -186,9 +186,9 @@ func (s *moveStep) voters(without uint64) []uint64 {
 	return list
 }
 
-// well reports whether a majority of members was found well just now, and asks
+// majorityHealthy reports whether a majority of members was found well just now, and asks
 // them where that is not so.
-func (s *moveStep) well(ctx context.Context, members []uint64) (bool, error) {
+func (s *moveStep) majorityHealthy(ctx context.Context, members []uint64) (bool, error) {
 	fresh, err := s.asked.Do(ctx, s.move.New.ID, func(ctx context.Context) error {
 		_, err := s.meta.AskMove(ctx, metastore.AskMove{
 			RequestID: uuid.NewString(), Tablet: s.move.Tablet, New: s.move.New.ID, Round: s.move.Round,

@@ -271,7 +271,7 @@ func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 	n.loops.Go(func() { n.host.leaderships.shed(ctx) })
 	n.loops.Go(func() { newResumer(n.host, reconcile.changed).run(ctx) })
 	if !n.cfg.Standalone {
-		n.loops.Go(func() { newSeats(n.host, n.meta).run(ctx) })
+		n.loops.Go(func() { newMetaMembership(n.host, n.meta).run(ctx) })
 	}
 }
 

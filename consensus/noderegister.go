@@ -26,8 +26,8 @@ const (
 	registerTimeout = 5 * time.Second
 	// registerPause is between attempts.
 	registerPause = time.Second
-	// missedBeats in a row make a node ask others whether it still belongs to them.
-	missedBeats = 3
+	// maxMissedHeartbeats in a row make a node ask others whether it still belongs to them.
+	maxMissedHeartbeats = 3
 )
 
 // register announces this node until it succeeds, then goes on saying that it is
@@ -50,7 +50,7 @@ func (n *Node) register(ctx context.Context) {
 		n.log.Warn("the new formats of this release stay off until skein admin upgrade finalize is run", "active_version", active, "version", compat.Version)
 	}
 	if !n.cfg.Standalone {
-		n.loops.Go(func() { n.beat(ctx) })
+		n.loops.Go(func() { n.heartbeat(ctx) })
 		n.loops.Go(func() { n.catchUp(ctx) })
 	}
 	n.loops.Go(func() { n.followVersion(ctx) })
@@ -109,14 +109,14 @@ func (n *Node) refuse(err error) bool {
 func (n *Node) announce(ctx context.Context) error {
 	request := n.registration()
 	known, ok := n.meta.Local().Node(request.Node.ID)
-	if moved := ok && known.RaftAddress != request.Node.RaftAddress; moved && n.askOthers(ctx, request) == nil {
+	if moved := ok && known.RaftAddress != request.Node.RaftAddress; moved && n.registerViaPeer(ctx, request) == nil {
 		ok = false // now the others know where to answer
 	}
 	trying, cancel := context.WithTimeout(ctx, registerTimeout)
 	snapshot, err := n.meta.Snapshot(trying)
 	cancel()
 	if err != nil {
-		if asked := n.askOthers(ctx, request); asked != nil {
+		if asked := n.registerViaPeer(ctx, request); asked != nil {
 			return errors.Join(err, asked)
 		}
 		return err // told, so that the next attempt should do
@@ -146,20 +146,20 @@ func (n *Node) announce(ctx context.Context) error {
 	return err
 }
 
-// errNobodyAsked says that no other node could be asked to register this one.
-var errNobodyAsked = errors.New("no other node of the cluster could be asked")
+// errNoPeer says that no other node could be asked to register this one.
+var errNoPeer = errors.New("no other node of the cluster could be asked")
 
-// askOthers has another node register this one.
-func (n *Node) askOthers(ctx context.Context, request metastore.RegisterNode) error {
+// registerViaPeer has another node register this one.
+func (n *Node) registerViaPeer(ctx context.Context, request metastore.RegisterNode) error {
 	if n.cfg.Ask == nil {
-		return errNobodyAsked
+		return errNoPeer
 	}
 	body, err := json.Marshal(request)
 	if err != nil {
 		return fmt.Errorf("encoding a registration: %w", err)
 	}
 	addresses := map[string]bool{n.own.FlightAddress: true, "": true}
-	last := errNobodyAsked
+	last := errNoPeer
 	ask := func(id catalog.NodeID, address string) bool {
 		if addresses[address] || n.host.book.IsLost(id) {
 			return false
@@ -188,8 +188,8 @@ func (n *Node) askOthers(ctx context.Context, request metastore.RegisterNode) er
 	return last
 }
 
-// beat says that the node is there until ctx ends or the cluster has removed it.
-func (n *Node) beat(ctx context.Context) {
+// heartbeat says that the node is there until ctx ends or the cluster has removed it.
+func (n *Node) heartbeat(ctx context.Context) {
 	missed := 0
 	// A new worker of a set is not ready before the votes are given out, which takes a heartbeat.
 	for first := n.cfg.Slot != 0; first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
@@ -206,8 +206,8 @@ func (n *Node) beat(ctx context.Context) {
 			continue
 		}
 		// A node that was removed is no member of the meta group and hears nothing.
-		if missed++; missed >= missedBeats && ctx.Err() == nil {
-			if asked := n.askOthers(ctx, n.registration()); asked != nil {
+		if missed++; missed >= maxMissedHeartbeats && ctx.Err() == nil {
+			if asked := n.registerViaPeer(ctx, n.registration()); asked != nil {
 				err = asked
 			}
 		}

@@ -82,7 +82,7 @@ func (r *reconciler) pass(ctx context.Context) error {
 		for i := range t.Tablets {
 			if tablet := snapshot.Running(&t.Tablets[i]); metastore.HasReplica(tablet, r.host.cfg.NodeID) {
 				// What a replica is stopped for is logged where it happened.
-				if err := r.host.startTablet(ctx, t, *tablet, &t.Tablets[i]); err != nil && !outOfOrder(err) {
+				if err := r.host.startTablet(ctx, t, *tablet, &t.Tablets[i]); err != nil && !permanentFailure(err) {
 					errs = append(errs, err)
 				}
 			}
@@ -101,9 +101,9 @@ func (r *reconciler) pass(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// outOfOrder reports whether a replica does not run for a reason that another
+// permanentFailure reports whether a replica does not run for a reason that another
 // attempt does not mend.
-func outOfOrder(err error) bool {
+func permanentFailure(err error) bool {
 	return errors.Is(err, ErrReplicaFailed) || errors.Is(err, ErrReplicaDamaged) || sqlstate.CodeOf(err) == sqlstate.DataCorrupted
 }
 

@@ -18,7 +18,7 @@ import (
 func TestNodeDiesDuringRepairOfTwo(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	for _, point := range []changePoint{repairAsked, repairVouched, repairRemoved, repairAdded, repairFinished} {
+	for _, point := range []faultPoint{repairAsked, repairVouched, repairRemoved, repairAdded, repairFinished} {
 		t.Run(string(point), func(t *testing.T) {
 			t.Parallel()
 			c := newMoveCase(t, 3, 2, nil)
@@ -53,9 +53,9 @@ func (c *moveCase) replaced(leader, victim catalog.NodeID, old uint64) {
 	c.sameMembers(tablet)
 }
 
-// TestRemovalOfDamagedIsLearnt: a damaged replica knows that its removal was agreed on,
+// TestSurvivorCommitsRemovalOfDamagedReplica: a damaged replica knows that its removal was agreed on,
 // and stops; the only other one, which had to agree, never hears of it from the group.
-func TestRemovalOfDamagedIsLearnt(t *testing.T) {
+func TestSurvivorCommitsRemovalOfDamagedReplica(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	for _, tc := range []struct {

@@ -47,7 +47,7 @@ func TestLeaderDiesDuringResize(t *testing.T) {
 	t.Parallel()
 	cases := []struct {
 		from, to int
-		point    changePoint
+		point    faultPoint
 	}{{1, 3, movePromoted}, {2, 1, moveRemoved}, {1, 3, moveAdded}, {1, 2, moveSwitched}, {3, 1, moveRemoved}}
 	if testtier.Reduced(t) {
 		cases = cases[:1]

@@ -107,7 +107,7 @@ func (s *diskSpace) isAway(r *replica, member uint64, node catalog.NodeID) bool 
 	}
 	seen := m.Seen
 	beat, ok := seen[node]
-	return ok && seen[s.node].UnixMS-beat.UnixMS > aliveFor.Milliseconds()
+	return ok && seen[s.node].UnixMS-beat.UnixMS > maxHeartbeatAge.Milliseconds()
 }
 
 // anyLow reports whether a member of a replica's group is low on space.

@@ -164,7 +164,7 @@ func TestMembersBySpace(t *testing.T) {
 	r := h.addReplica(7, 5, 2)
 	h.metadata.Space[1] = metastore.NodeSpace{Low: true} // The node's own measurement counts.
 	h.metadata.Space[3] = metastore.NodeSpace{Low: true}
-	h.metadata.Seen[1], h.metadata.Seen[4] = metastore.Heartbeat{UnixMS: aliveFor.Milliseconds() + 1}, metastore.Heartbeat{}
+	h.metadata.Seen[1], h.metadata.Seen[4] = metastore.Heartbeat{UnixMS: maxHeartbeatAge.Milliseconds() + 1}, metastore.Heartbeat{}
 	expect := func(role string, want []uint64, needed bool) {
 		t.Helper()
 		roomy, low := h.space.membersBySpace(r)
