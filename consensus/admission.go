@@ -41,18 +41,18 @@ func (a *admission) tick() { a.recentBulk.Add(-a.recentBulk.Load() / 8) }
 // admitRows is Host.AdmitRows.
 func (a *admission) admitRows(id catalog.TabletID) error {
 	if r, ok := a.replicas.get(id); ok && !r.unreplicated() && a.space.anyLow(r) {
-		if roomy, low := a.space.membersBySpace(r); len(low) > 0 && len(roomy) <= len(r.memberNodes())/2 {
+		if withSpace, low := a.space.membersBySpace(r); len(low) > 0 && len(withSpace) <= len(r.memberNodes())/2 {
 			var nodes []string
 			for _, node := range low {
 				nodes = append(nodes, fmt.Sprintf("worker %d has %d MiB free", node, a.space.of(node).Free>>20))
 			}
 			space := a.space.of(low[0])
 			return sqlstate.New(sqlstate.DiskFull, "%w: tablet %d takes no rows, because only %d of its %d replicas are on reachable workers with space (%s)",
-				ErrNoRoom, id, len(roomy), len(r.memberNodes()), strings.Join(nodes, ", ")).
+				ErrNoRoom, id, len(withSpace), len(r.memberNodes()), strings.Join(nodes, ", ")).
 				WithHint("Leave at least %d MiB free on the data volumes of these workers, or add workers. DELETE, TRUNCATE, DROP TABLE and VACUUM still work.", (space.Free-space.Room)>>20)
 		}
 	}
-	return a.space.volume.CheckSpaceFor(lowBytes)
+	return a.space.volume.CheckSpaceFor(lowWatermark)
 }
 
 // bulkMessage is the size from which a message with log entries is part of a bulk load.
@@ -80,7 +80,7 @@ func (a *admission) refuseEntries(m *raftpb.Message) bool {
 	if !ok || a.space.volume.CheckSpaceFor(bulkMargin+2*recent) == nil {
 		return false
 	}
-	if roomy, _ := a.space.membersBySpace(r); len(roomy) <= len(r.memberNodes())/2 {
+	if withSpace, _ := a.space.membersBySpace(r); len(withSpace) <= len(r.memberNodes())/2 {
 		return false // Its group needs it.
 	}
 	a.recentBulk.Add(-size)
@@ -111,9 +111,9 @@ func (a *admission) admitChunk(chunk *raftpb.Chunk) bool {
 	return cause == nil
 }
 
-// spareReserve returns error 53100 for rows that a replica could apply only with the node's
+// protectReserve returns error 53100 for rows that a replica could apply only with the node's
 // reserve, if its group has a majority with space. The reserve is for the other groups.
-func (a *admission) spareReserve(id catalog.TabletID, commands []storage.Command) error {
+func (a *admission) protectReserve(id catalog.TabletID, commands []storage.Command) error {
 	if storage.RowBytes(commands) == 0 {
 		return nil
 	}

@@ -61,7 +61,7 @@ func TestRowsNeedAMajorityWithSpace(t *testing.T) {
 		t.Errorf("with two of three low: %v", err)
 	}
 	clear(h.metadata.Space)
-	h.setFree(lowBytes - 1)
+	h.setFree(lowWatermark - 1)
 	if err := h.AdmitRows(7); !errors.Is(err, errVolumeFull) {
 		t.Errorf("with only this node low: %v", err)
 	}

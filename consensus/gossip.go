@@ -43,7 +43,7 @@ func (g *gossip) run(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
 	g.round(ctx, g.peers(), true)
-	g.guard.note(g.guard.Flush())
+	g.guard.logWriteError(g.guard.Flush())
 }
 
 func (g *gossip) peers() []metastore.NodeInfo {
@@ -87,7 +87,7 @@ func (g *gossip) greet(ctx context.Context, n metastore.NodeInfo, leaving bool) 
 			continue
 		}
 		// Whoever is there may belong to a copy, so it learns nothing, and cannot stop this node.
-		if peer, ok := ask(address, generation.Greeting{}); ok && !peer.Removed && g.guard.Judge(g.guard.address, sent, peer) == nil {
+		if peer, ok := ask(address, generation.Greeting{}); ok && !peer.Removed && g.guard.Verify(g.guard.address, sent, peer) == nil {
 			g.guard.log.Warn("found a worker at its configured address instead of the stored one", "peer", uint64(n.ID), "raft", address, "stored", known)
 			g.book.Set(n.ID, address)
 			return

@@ -75,15 +75,15 @@ func (n *Node) submitEnd(ctx context.Context, until map[catalog.TableID]uint64) 
 	return err == nil
 }
 
-// past is a retired table or a dropped column. A column counts as no bytes.
-type past struct {
+// historyItem is a retired table or a dropped column. A column counts as no bytes.
+type historyItem struct {
 	table        catalog.TableID
 	retention    time.Duration
 	ended, bytes uint64
 }
 
 // endable lists the retired tables and dropped columns with replicas on a node. local returns the rows of those.
-func endable(snapshot *metastore.MetaSnapshot, node catalog.NodeID, local func(catalog.TabletID) (*storage.Tablet, bool)) (all []past) {
+func endable(snapshot *metastore.MetaSnapshot, node catalog.NodeID, local func(catalog.TabletID) (*storage.Tablet, bool)) (all []historyItem) {
 	metastore.EachTable(snapshot, func(t *catalog.Table) {
 		retired, isRetired := snapshot.RetiredByID(t.ID)
 		columns := snapshot.DroppedColumns(t)
@@ -91,10 +91,10 @@ func endable(snapshot *metastore.MetaSnapshot, node catalog.NodeID, local func(c
 			return
 		}
 		for _, c := range columns {
-			all = append(all, past{table: t.ID, retention: snapshot.HistoryRetention(t), ended: c.Dropped})
+			all = append(all, historyItem{table: t.ID, retention: snapshot.HistoryRetention(t), ended: c.Dropped})
 		}
 		if isRetired {
-			whole := past{table: t.ID, retention: snapshot.HistoryRetention(t), ended: retired.At}
+			whole := historyItem{table: t.ID, retention: snapshot.HistoryRetention(t), ended: retired.At}
 			for i := range t.Tablets {
 				if tablet, ok := local(t.Tablets[i].ID); ok {
 					whole.bytes += tablet.Bytes() + tablet.HistoryBytes()
@@ -111,7 +111,7 @@ func endable(snapshot *metastore.MetaSnapshot, node catalog.NodeID, local func(c
 //
 // Rows has recent values of Store.RowHistory. The store gives up those bytes by itself, and their space takes
 // time to return, so the largest value counts before any longer retention.
-func firstToEnd(all []past, rows []map[time.Duration]uint64, wanted uint64) (until map[catalog.TableID]uint64, bytes uint64) {
+func firstToEnd(all []historyItem, rows []map[time.Duration]uint64, wanted uint64) (until map[catalog.TableID]uint64, bytes uint64) {
 	shorter := func(than time.Duration) (most uint64) {
 		for _, sample := range rows {
 			sum := uint64(0)
@@ -124,7 +124,7 @@ func firstToEnd(all []past, rows []map[time.Duration]uint64, wanted uint64) (unt
 		}
 		return most
 	}
-	slices.SortFunc(all, func(a, b past) int {
+	slices.SortFunc(all, func(a, b historyItem) int {
 		return cmp.Or(cmp.Compare(a.retention, b.retention), cmp.Compare(a.ended, b.ended))
 	})
 	until = map[catalog.TableID]uint64{}

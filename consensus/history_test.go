@@ -11,7 +11,7 @@ import (
 
 func TestShortestRetentionEndsFirstForSpace(t *testing.T) {
 	const month = 720 * time.Hour
-	all := []past{{1, month, 10, 100}, {2, time.Hour, 30, 100}, {3, time.Hour, 20, 100}}
+	all := []historyItem{{1, month, 10, 100}, {2, time.Hour, 30, 100}, {3, time.Hour, 20, 100}}
 	for _, c := range []struct {
 		wanted uint64
 		rows   []map[time.Duration]uint64

@@ -9,15 +9,15 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// contradiction returns an error if a leader's message shows that the local log, or the leader's, has lost entries.
+// detectLostEntries returns an error if a leader's message shows that the local log, or the leader's, has lost entries.
 // That is what the generations miss: a snapshot of the last second, and peers of release 0.4. dragonboat would
 // panic at such a message, or let the replica go on with other rows than its group.
-func (h *Host) contradiction(m *raftpb.Message) error {
+func (h *Host) detectLostEntries(m *raftpb.Message) error {
 	if m.Type != raftpb.Heartbeat && m.Type != raftpb.Replicate {
 		return nil
 	}
 	if log := h.logOf(m.ShardID, m.To); log != nil {
-		return contradictionIn(log, m)
+		return lostEntriesIn(log, m)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func limitCommitTo(log dragonboat.ReadonlyLogReader, m *raftpb.Message) {
 	m.Commit = min(m.Commit, stored)
 }
 
-func contradictionIn(log dragonboat.ReadonlyLogReader, m *raftpb.Message) error {
+func lostEntriesIn(log dragonboat.ReadonlyLogReader, m *raftpb.Message) error {
 	// This is the state at the replica's start. A leader of its term or a later one has all that it had committed.
 	start, _ := log.NodeState()
 	first, last := log.GetRange()

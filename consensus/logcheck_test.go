@@ -21,7 +21,7 @@ func (fixedLog) Entries(low, _, _ uint64) ([]raftpb.Entry, error) {
 	return []raftpb.Entry{{Index: low, Term: 3, Key: 100 + low}}, nil
 }
 
-func TestContradictionsOfALog(t *testing.T) {
+func TestLostEntriesAreDetected(t *testing.T) {
 	replicate := func(term, after, afterTerm uint64, entries ...raftpb.Entry) raftpb.Message {
 		return raftpb.Message{Type: raftpb.Replicate, Term: term, LogIndex: after, LogTerm: afterTerm, Entries: entries}
 	}
@@ -39,7 +39,7 @@ func TestContradictionsOfALog(t *testing.T) {
 		"another term of an entry":          {replicate(5, 6, 3, raftpb.Entry{Term: 5}), ErrOverwritten},
 		"another proposal in the same term": {replicate(4, 7, 3, raftpb.Entry{Term: 3, Key: 1}), ErrOverwritten},
 	} {
-		if err := contradictionIn(fixedLog{}, &c.Message); !errors.Is(err, c.want) {
+		if err := lostEntriesIn(fixedLog{}, &c.Message); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
 	}

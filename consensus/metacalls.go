@@ -31,7 +31,7 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, m.closeCatalog)
 	case membership.CmdRegisterNode:
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.RegisterNode) (metastore.TableReply, error) {
-			if err := m.checkMove(ctx, r.Node); err != nil {
+			if err := m.checkAddressChange(ctx, r.Node); err != nil {
 				return metastore.TableReply{}, err
 			}
 			return m.RegisterNode(ctx, r)

@@ -126,7 +126,7 @@ func (n *Node) announce(ctx context.Context) error {
 	}
 	request = n.registration()
 	if known, ok = snapshot.Node(request.Node.ID); !ok || metastore.SelfReported(known) != request.Node || known.State == metastore.NodeJoining || snapshot.ClusterID == "" {
-		if err := n.meta.checkMove(ctx, request.Node); err != nil {
+		if err := n.meta.checkAddressChange(ctx, request.Node); err != nil {
 			if n.meta.relocating.Load() { // The original has started meanwhile.
 				n.stopFor(withRemedy(fmt.Errorf("%w: node %d runs at %s", ErrCopy, known.ID, known.RaftAddress)))
 			}

@@ -111,7 +111,7 @@ func (n *Node) admitVolume(ctx context.Context, stored *metastore.MetaSnapshot, 
 	}
 	peers = slices.DeleteFunc(peers, func(address string) bool { return address == "" })
 	for logged := false; ; logged = true {
-		err := n.vetVolume(ctx, file, identify, former, peers)
+		err := n.tryAdmitVolume(ctx, file, identify, former, peers)
 		if !errors.Is(err, ErrCopy) || n.cfg.Waiting == nil {
 			return cmp.Or(err, context.Cause(ctx))
 		}
@@ -124,8 +124,8 @@ func (n *Node) admitVolume(ctx context.Context, stored *metastore.MetaSnapshot, 
 	}
 }
 
-// vetVolume makes one attempt of admitVolume, and sets n.guard.
-func (n *Node) vetVolume(ctx context.Context, file generation.File, identify identifyFunc, former string, peers []string) error {
+// tryAdmitVolume makes one attempt of admitVolume, and sets n.guard.
+func (n *Node) tryAdmitVolume(ctx context.Context, file generation.File, identify identifyFunc, former string, peers []string) error {
 	if err := checkFence(file, former != n.own.RaftAddress); err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (n *Node) vetVolume(ctx context.Context, file generation.File, identify ide
 		return err
 	}
 	n.guard = &volumeGuard{Tracker: tracker, node: n.identity.Node, address: n.own.RaftAddress, log: n.log, stop: n.stopFor}
-	return n.guard.vet(ctx, identify, former, n.provisionedPeers()[n.identity.Node].RaftAddress, peers)
+	return n.guard.checkAtStart(ctx, identify, former, n.provisionedPeers()[n.identity.Node].RaftAddress, peers)
 }
 
 // stopFor takes a running node out of its cluster.
@@ -162,9 +162,9 @@ func (n *Node) startGossip(ctx context.Context) {
 	n.loops.Go(func() { n.gossip.run(ctx) })
 }
 
-// checkMove refuses to give a node another Raft address while a process of it runs at the present one,
+// checkAddressChange refuses to give a node another Raft address while a process of it runs at the present one,
 // or if the process at the new one has a stale data directory.
-func (m *Meta) checkMove(ctx context.Context, moving metastore.NodeInfo) error {
+func (m *Meta) checkAddressChange(ctx context.Context, moving metastore.NodeInfo) error {
 	known, ok := m.Local().Node(moving.ID)
 	if !ok || known.State == metastore.NodeRemoved || known.RaftAddress == moving.RaftAddress {
 		return nil
@@ -185,7 +185,7 @@ func (m *Meta) checkMove(ctx context.Context, moving metastore.NodeInfo) error {
 		ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 		defer cancel()
 		sent := guard.Vector()
-		if peer, err := m.host.identify(ctx, moving.RaftAddress, generation.Greeting{}); err == nil && guard.Judge(guard.address, sent, peer) != nil {
+		if peer, err := m.host.identify(ctx, moving.RaftAddress, generation.Greeting{}); err == nil && guard.Verify(guard.address, sent, peer) != nil {
 			return sqlstate.New(sqlstate.ObjectInUse, "node %d cannot move to %s, where a copy of its data directory runs", moving.ID, moving.RaftAddress).
 				WithHint("Start all workers of the copy with --fork NAME.")
 		}

@@ -101,7 +101,7 @@ func TestResumptionsPauseLongerEachTime(t *testing.T) {
 			}
 			return nil // It stays, as if it had stopped again at once.
 		}
-		h.setFree(lowBytes - 1)
+		h.setFree(lowWatermark - 1)
 		if s.pass(t.Context()); resumed != nil {
 			t.Fatal("a replica that its group does not need resumes on a low node")
 		}

@@ -18,8 +18,8 @@ const (
 	defaultScrubEvery = 6 * time.Hour
 )
 
-// scrubbed is what a scrubber needs of a Host.
-type scrubbed interface {
+// scrubHost is what a scrubber needs of a Host.
+type scrubHost interface {
 	Tablets() []TabletStatus
 	Tablet(catalog.TabletID) (*storage.Tablet, bool)
 	ReportDamage(catalog.TabletID, error) bool
@@ -28,7 +28,7 @@ type scrubbed interface {
 // scrubber reads all that the local replicas hold, slowly and over and over, so
 // that damage is found and repaired while the other replicas are well.
 type scrubber struct {
-	host  scrubbed
+	host  scrubHost
 	rate  int64         // Config.ScrubBytes
 	every time.Duration // Config.ScrubEvery
 	log   *slog.Logger

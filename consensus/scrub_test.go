@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// TestDamageFoundBySearching: nobody reads what is damaged but the search for it.
-func TestDamageFoundBySearching(t *testing.T) {
+// TestDamageFoundByScrubbing: nobody reads what is damaged but the search for it.
+func TestDamageFoundByScrubbing(t *testing.T) {
 	t.Parallel()
 	c, table, sum := repairCase(t, func(cfg *NodeConfig) {
 		cfg.Host.ScrubEvery, cfg.Host.ScrubBytes = 100*time.Millisecond, 1<<20

@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	// lowBytes must be free beyond the store's reserve, or the node is low on space. A
+	// lowWatermark must be free beyond the store's reserve, or the node is low on space. A
 	// replica that reaches the reserve stops. So a node refuses rows while the entries under
 	// way still fit, which are on disk twice: in the log and in the store.
-	lowBytes = 128 << 20
-	// ampleBytes must be free beyond the reserve for a node to stop being low. The distance
+	lowWatermark = 128 << 20
+	// highWatermark must be free beyond the reserve for a node to stop being low. The distance
 	// to lowBytes is what one cut of a log frees.
-	ampleBytes = lowBytes + defaultLogBytes
+	highWatermark = lowWatermark + defaultLogBytes
 	// A node reports its free space again when that has changed by one part in spaceShare.
-	spaceShare = 32
+	spaceReportDivisor = 32
 )
 
 // volume is what diskSpace and admission need of the node's store.
@@ -60,9 +60,9 @@ func (s *diskSpace) measure() {
 	if !ok {
 		return
 	}
-	was, room := s.own().Low, volume.Spare(ampleBytes)
+	was, room := s.own().Low, volume.Spare(highWatermark)
 	now := metastore.NodeSpace{
-		Free: volume.Free, Total: volume.Total, Room: room, Low: volume.Spare(lowBytes) < 0 || was && room < 0,
+		Free: volume.Free, Total: volume.Total, Room: room, Low: volume.Spare(lowWatermark) < 0 || was && room < 0,
 		Pressure: s.volume.Shortage(uint64(volume.Free), uint64(volume.Total)) > 0,
 	}
 	s.measured.Store(&now)
@@ -86,21 +86,21 @@ func (s *diskSpace) isLow(node catalog.NodeID) bool { return s.of(node).Low }
 
 // membersBySpace returns the members of a replica's group that are within reach and not low on
 // space, and the nodes of those that are low.
-func (s *diskSpace) membersBySpace(r *replica) (roomy []uint64, low []catalog.NodeID) {
+func (s *diskSpace) membersBySpace(r *replica) (withSpace []uint64, low []catalog.NodeID) {
 	for id, node := range r.memberNodes() {
 		if s.isLow(node) {
 			low = append(low, node)
-		} else if id == r.replica || !s.isAway(r, id, node) {
-			roomy = append(roomy, id)
+		} else if id == r.replica || !s.isUnreachable(r, id, node) {
+			withSpace = append(withSpace, id)
 		}
 	}
 	slices.Sort(low)
-	return roomy, low
+	return withSpace, low
 }
 
-// isAway reports whether a member of a replica's group is out of reach. Only a leader sends to all
+// isUnreachable reports whether a member of a replica's group is out of reach. Only a leader sends to all
 // members. Other replicas go by the heartbeats in the metadata.
-func (s *diskSpace) isAway(r *replica, member uint64, node catalog.NodeID) bool {
+func (s *diskSpace) isUnreachable(r *replica, member uint64, node catalog.NodeID) bool {
 	m := s.metadata()
 	if m == nil || r.leads() && r.err() == nil {
 		return r.unreachable(member)
@@ -122,8 +122,8 @@ func (s *diskSpace) anyLow(r *replica) bool {
 
 // mayBeNeeded reports whether the other members with space are no majority of a replica's group.
 func (s *diskSpace) mayBeNeeded(r *replica) bool {
-	roomy, _ := s.membersBySpace(r)
-	others := slices.DeleteFunc(roomy, func(id uint64) bool { return id == r.replica })
+	withSpace, _ := s.membersBySpace(r)
+	others := slices.DeleteFunc(withSpace, func(id uint64) bool { return id == r.replica })
 	return len(others) <= len(r.memberNodes())/2
 }
 
@@ -177,7 +177,7 @@ func (n *Node) reportSpace(ctx context.Context) {
 	var reported time.Time
 	for syncutil.Sleep(ctx, h.cfg.RTT) {
 		now, known := h.Space(), n.meta.Local().Space[h.cfg.NodeID]
-		moved := max(now.Free-known.Free, known.Free-now.Free) > known.Free/spaceShare && time.Since(reported) >= h.cfg.BalanceEvery
+		moved := max(now.Free-known.Free, known.Free-now.Free) > known.Free/spaceReportDivisor && time.Since(reported) >= h.cfg.BalanceEvery
 		if !syncutil.IsClosed(n.ready) || now.Total == 0 || !moved && now.Low == known.Low && now.Pressure == known.Pressure {
 			continue
 		}

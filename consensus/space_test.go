@@ -139,18 +139,18 @@ func TestStoppedReplicaLeavesALowNode(t *testing.T) {
 	}
 }
 
-func TestNodeStaysLowUntilSpaceIsAmple(t *testing.T) {
+func TestNodeStaysLowUntilTheHighWatermark(t *testing.T) {
 	h := newFakeHost(t)
 	for _, step := range []struct {
 		free     int64
 		low      bool
 		shortage uint64
 	}{
-		{lowBytes, false, 0},
-		{lowBytes - 1, true, ampleBytes - lowBytes + 1},
-		{ampleBytes - 1, true, 1},
-		{ampleBytes, false, 0},
-		{ampleBytes - 1, false, 0},
+		{lowWatermark, false, 0},
+		{lowWatermark - 1, true, highWatermark - lowWatermark + 1},
+		{highWatermark - 1, true, 1},
+		{highWatermark, false, 0},
+		{highWatermark - 1, false, 0},
 	} {
 		h.setFree(step.free)
 		if low, shortage := h.space.isLow(1), h.space.shortage(); low != step.low || shortage != step.shortage {

@@ -78,7 +78,7 @@ func (t *tabletSM) apply(entries []sm.Entry, commands []storage.Command) error {
 		}
 		commands = append(commands, command)
 	}
-	if err := t.host.admission.spareReserve(t.tablet.ID(), commands); err != nil {
+	if err := t.host.admission.protectReserve(t.tablet.ID(), commands); err != nil {
 		return err
 	}
 	results, err := t.tablet.Apply(entries[len(entries)-1].Index, commands...)

@@ -98,7 +98,7 @@ func TestWrongCertificateKeepsANodeOut(t *testing.T) {
 	}
 }
 
-func TestExpelledNodeMayNotConnect(t *testing.T) {
+func TestRemovedNodeMayNotConnect(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, certified(t, func(id catalog.NodeID) catalog.NodeID { return id }))
 	c.start(1, 2)

@@ -139,7 +139,7 @@ func TestAShortLogIsNoticedWithoutGenerations(t *testing.T) {
 	}
 }
 
-func TestAWitnessReportsTheLoss(t *testing.T) {
+func TestALatePeerReportsTheLoss(t *testing.T) {
 	t.Parallel()
 	c := readyCluster(t)
 	c.stop(1)

@@ -46,9 +46,9 @@ type volumeGuard struct {
 	stop func(reason error)
 	halt func() // ends its Raft traffic; the host sets it
 	// confirmed says that the process has reached a quorum, so that it may advance the generation.
-	confirmed atomic.Bool
-	failed    atomic.Bool // see fail
-	accused   sync.Map    // the ids of the stale peers that were logged
+	confirmed   atomic.Bool
+	failed      atomic.Bool // see fail
+	loggedStale sync.Map    // the ids of the stale peers that were logged
 }
 
 // Confirmed implements transport.Witness.
@@ -56,7 +56,7 @@ func (v *volumeGuard) Confirmed() bool { return v.confirmed.Load() }
 
 // Greeted implements transport.Witness.
 func (v *volumeGuard) Greeted(told generation.Greeting) {
-	if v.note(v.Learn(told.Vector)); told.Leaving {
+	if v.logWriteError(v.Learn(told.Vector)); told.Leaving {
 		v.advance()
 	}
 }
@@ -64,14 +64,14 @@ func (v *volumeGuard) Greeted(told generation.Greeting) {
 // advance makes the next generation durable, if the process may. It also stores those of the peers.
 func (v *volumeGuard) advance() {
 	if v.confirmed.Load() {
-		v.note(v.Advance(time.Now()))
+		v.logWriteError(v.Advance(time.Now()))
 	} else {
-		v.note(v.Flush())
+		v.logWriteError(v.Flush())
 	}
 }
 
-// note logs a failed write. The next round tries again, and a full disk is reported elsewhere.
-func (v *volumeGuard) note(err error) {
+// logWriteError logs a failed write. The next round tries again, and a full disk is reported elsewhere.
+func (v *volumeGuard) logWriteError(err error) {
 	if err != nil {
 		v.log.Debug("storing the generations", "error", err)
 	}
@@ -79,12 +79,12 @@ func (v *volumeGuard) note(err error) {
 
 // Check implements transport.Witness.
 func (v *volumeGuard) Check(sent generation.Vector, peer generation.Report) error {
-	err := v.Judge(v.address, sent, peer)
+	err := v.Verify(v.address, sent, peer)
 	switch {
 	case err == nil:
-		v.note(v.Learn(peer.Vector))
+		v.logWriteError(v.Learn(peer.Vector))
 	case errors.Is(err, generation.ErrStalePeer):
-		if _, logged := v.accused.LoadOrStore(peer.Node, true); !logged {
+		if _, logged := v.loggedStale.LoadOrStore(peer.Node, true); !logged {
 			v.log.Error("refusing a worker whose data directory contradicts the cluster", "peer", uint64(peer.Node), "error", err)
 		}
 	default:
@@ -136,9 +136,9 @@ func checkFence(file generation.File, moved bool) error {
 	return withRemedy(reason)
 }
 
-// vet asks a node's former address and its peers before any replica starts. Nobody learns anything from that.
+// checkAtStart asks a node's former address and its peers before any replica starts. Nobody learns anything from that.
 // first is the address that the directory was provisioned with.
-func (v *volumeGuard) vet(ctx context.Context, identify identifyFunc, former, first string, peers []string) error {
+func (v *volumeGuard) checkAtStart(ctx context.Context, identify identifyFunc, former, first string, peers []string) error {
 	timeout := greetTimeout
 	if former != v.address {
 		timeout *= 2 // A move is rare, and a busy original must not be missed.
@@ -163,7 +163,7 @@ func (v *volumeGuard) vet(ctx context.Context, identify identifyFunc, former, fi
 					verdicts[i] = runs[i]
 				}
 			default:
-				verdicts[i] = v.Judge(v.address, nil, peer)
+				verdicts[i] = v.Verify(v.address, nil, peer)
 			}
 		})
 	}

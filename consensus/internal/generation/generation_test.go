@@ -74,7 +74,7 @@ func (m *machine) advance() {
 func (m *machine) dial(peer *machine, address string) error {
 	sent := m.Vector()
 	m.must(peer.Learn(sent))
-	err := m.Judge(address, sent, Report{Node: peer.id, Caller: "home", Vector: peer.Vector()})
+	err := m.Verify(address, sent, Report{Node: peer.id, Caller: "home", Vector: peer.Vector()})
 	if err == nil {
 		m.must(m.Learn(peer.Vector()))
 	}
@@ -124,7 +124,7 @@ func TestACurrentDirectoryMoves(t *testing.T) {
 	all[0].expect(all[1], "elsewhere", nil)
 }
 
-func TestAWitnessThatReturnsLateIsOverwritten(t *testing.T) {
+func TestALatePeerFindsItsLogOverwritten(t *testing.T) {
 	all := machines(t, 3)
 	lagging, witness, restored := all[0], all[1], all[2]
 	snapshot := restored.file.data
@@ -141,7 +141,7 @@ func TestAWitnessThatReturnsLateIsOverwritten(t *testing.T) {
 	lagging.expect(restored, "home", nil)
 }
 
-func TestACopyThatHasRunTeachesTheOriginalNothing(t *testing.T) {
+func TestOriginalIgnoresACopyThatHasRun(t *testing.T) {
 	all := machines(t, 2)
 	original, peer := all[0], all[1]
 	copied := &machine{t: t, id: original.id, file: &memoryFile{data: original.file.data}, now: original.now}
@@ -155,7 +155,7 @@ func TestACopyThatHasRunTeachesTheOriginalNothing(t *testing.T) {
 }
 
 // Crashes lose what was not flushed, and disks fill up. Neither may look like a rollback.
-func TestHealthyNodesAreNeverAccused(t *testing.T) {
+func TestHealthyNodesAreNeverRefused(t *testing.T) {
 	for seed := range uint64(50) {
 		r, all := rand.New(rand.NewPCG(seed, 0)), machines(t, 4)
 		for range 600 {

@@ -32,7 +32,7 @@ var entrySliceSize uint64
 var entrySliceFree uint64
 
 // The library's sizes, up to which Queues grows the queues.
-var mostMessages, mostProposals, mostReads = receiveQueueLen, proposalQueueLen, readQueueLen
+var maxMessages, maxProposals, maxReads = receiveQueueLen, proposalQueueLen, readQueueLen
 
 // sizesFound is false if a variable is missing in this revision, which leaves it 0 here.
 var sizesFound = min(receiveQueueLen, proposalQueueLen, readQueueLen, proposalShards, entrySliceSize, entrySliceFree) > 0
@@ -54,7 +54,7 @@ type Queues struct {
 type queueLayout struct {
 	at            int     // field of the replica that points to it
 	mu, size, idx uintptr // offsets
-	most          uint64
+	limit         uint64
 }
 
 // queue is a locked queue.
@@ -73,14 +73,14 @@ func NewQueues(host *dragonboat.NodeHost) (*Queues, error) {
 		}
 		q.replicas = field(host, "mu", "shards").Addr().Interface().(*sync.Map)
 		replica := field(host, "engine", "wp", "nodes").Type().Elem().Elem()
-		q.messages = layoutOf(replica, "mq", mostMessages)
-		q.proposals = layoutOf(replica, "incomingProposals", mostProposals)
-		q.reads = layoutOf(replica, "incomingReadIndexes", mostReads)
+		q.messages = layoutOf(replica, "mq", maxMessages)
+		q.proposals = layoutOf(replica, "incomingProposals", maxProposals)
+		q.reads = layoutOf(replica, "incomingReadIndexes", maxReads)
 		return nil
 	})
 }
 
-func layoutOf(replica reflect.Type, name string, most uint64) queueLayout {
+func layoutOf(replica reflect.Type, name string, limit uint64) queueLayout {
 	find := func(in reflect.Type, name string, fits func(reflect.Type) bool) reflect.StructField {
 		f, ok := in.FieldByName(name)
 		if !ok || !fits(f.Type) {
@@ -97,7 +97,7 @@ func layoutOf(replica reflect.Type, name string, most uint64) queueLayout {
 	find(of, "right", is(reflect.Slice))
 	find(of, "leftInWrite", is(reflect.Bool))
 	return queueLayout{
-		at: pointer.Index[0], most: most, mu: find(of, "mu", func(t reflect.Type) bool { return t == reflect.TypeFor[sync.Mutex]() }).Offset,
+		at: pointer.Index[0], limit: limit, mu: find(of, "mu", func(t reflect.Type) bool { return t == reflect.TypeFor[sync.Mutex]() }).Offset,
 		size: find(of, "size", is(reflect.Uint64)).Offset, idx: find(of, "idx", is(reflect.Uint64)).Offset,
 	}
 }
@@ -116,8 +116,8 @@ func (l *queueLayout) fit(replica any, n uint64) {
 	q := l.lock(replica)
 	defer q.mu.Unlock()
 	size := *q.size
-	for size < 2*(*q.idx+n) && size < l.most {
-		size = min(2*size, l.most)
+	for size < 2*(*q.idx+n) && size < l.limit {
+		size = min(2*size, l.limit)
 	}
 	if size == *q.size {
 		return

@@ -26,8 +26,8 @@ func TestQueueGrowsAndKeepsItsElements(t *testing.T) {
 	}
 }
 
-func TestLibrarySizesAreFound(t *testing.T) {
-	if !sizesFound || mostMessages <= receiveQueueLen || mostProposals <= proposalQueueLen || mostReads <= readQueueLen {
-		t.Errorf("the library's queues have room for %d messages, %d proposals and %d reads", mostMessages, mostProposals, mostReads)
+func TestDragonboatSizesAreFound(t *testing.T) {
+	if !sizesFound || maxMessages <= receiveQueueLen || maxProposals <= proposalQueueLen || maxReads <= readQueueLen {
+		t.Errorf("the library's queues have room for %d messages, %d proposals and %d reads", maxMessages, maxProposals, maxReads)
 	}
 }

@@ -16,7 +16,7 @@ const FoundingTerm = 1
 const (
 	maxEarly      = 1024
 	maxEarlyBytes = 4 << 10 // of one message
-	earlyLife     = 5 * time.Second
+	earlyTTL      = 5 * time.Second
 )
 
 // earlyMessages remembers the messages of first elections: the request for a vote, and the
@@ -33,8 +33,8 @@ type earlyMessage struct {
 	at     time.Time
 }
 
-// note remembers those of a batch's messages that belong to a first election.
-func (e *earlyMessages) note(source string, messages []raftpb.Message) {
+// record remembers those of a batch's messages that belong to a first election.
+func (e *earlyMessages) record(source string, messages []raftpb.Message) {
 	for i := range messages {
 		m := &messages[i]
 		if m.Term != FoundingTerm+1 || m.LogTerm != FoundingTerm ||
@@ -57,7 +57,7 @@ func (e *earlyMessages) take(group uint64, now time.Time) (taken []earlyMessage)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.list = slices.DeleteFunc(e.list, func(m earlyMessage) bool {
-		old := now.Sub(m.at) > earlyLife
+		old := now.Sub(m.at) > earlyTTL
 		if !old && m.ShardID == group {
 			taken = append(taken, m)
 		}
@@ -70,7 +70,7 @@ func (e *earlyMessages) take(group uint64, now time.Time) (taken []earlyMessage)
 func (t *Transport) DeliverEarly(group uint64) {
 	for _, m := range t.early.take(group, time.Now()) {
 		batch := raftpb.MessageBatch{SourceAddress: m.source, Requests: []raftpb.Message{m.Message}}
-		t.registry.screen(&batch)
+		t.registry.filter(&batch)
 		t.Deliver(batch.Requests...)
 	}
 }

@@ -10,7 +10,7 @@ import (
 func TestOnlyRecentMessagesOfFirstElectionsAreKept(t *testing.T) {
 	vote := raftpb.Message{Type: raftpb.RequestVote, ShardID: 7, Term: 2, LogTerm: 1}
 	var e earlyMessages
-	e.note("a", []raftpb.Message{
+	e.record("a", []raftpb.Message{
 		vote,
 		{Type: raftpb.Replicate, ShardID: 7, Term: 2, LogTerm: 1, Entries: []raftpb.Entry{{Term: 2}}},
 		{Type: raftpb.Replicate, ShardID: 7, Term: 2, LogTerm: 1, Entries: []raftpb.Entry{{Cmd: make([]byte, maxEarlyBytes)}}},
@@ -25,11 +25,11 @@ func TestOnlyRecentMessagesOfFirstElectionsAreKept(t *testing.T) {
 	if got := e.take(7, now); len(got) != 0 {
 		t.Errorf("group 7 gets again %+v", got)
 	}
-	if got := e.take(8, time.Now().Add(2*earlyLife)); len(got) != 0 || len(e.list) != 0 {
+	if got := e.take(8, time.Now().Add(2*earlyTTL)); len(got) != 0 || len(e.list) != 0 {
 		t.Errorf("group 8 gets old messages: %+v", got)
 	}
 	for range 2 * maxEarly {
-		e.note("a", []raftpb.Message{vote})
+		e.record("a", []raftpb.Message{vote})
 	}
 	if len(e.list) != maxEarly {
 		t.Errorf("%d messages are kept", len(e.list))

@@ -43,8 +43,8 @@ func (h hello) report() generation.Report {
 	return generation.Report{Node: h.Node, Address: h.Address, Caller: h.Caller, Removed: h.Removed, Confirmed: h.Confirmed, Vector: h.Generations}
 }
 
-// Witness compares what this node and its peers remember of each other's data directories.
-type Witness interface {
+// GenerationChecker compares what this node and its peers remember of each other's data directories.
+type GenerationChecker interface {
 	// Vector is what a hello tells.
 	Vector() generation.Vector
 	// Confirmed reports whether the node has reached a quorum since its start.

@@ -44,16 +44,16 @@ type hello struct {
 	Confirmed   bool              `json:"confirmed,omitempty"` // see generation.Report
 }
 
-// greetTime bounds Greet, and the connection of a removed node.
-const greetTime = time.Second
+// greetTimeout bounds Greet, and the connection of a removed node.
+const greetTimeout = time.Second
 
 // errRefused ends a connection whose refusal was logged already.
 var errRefused = errors.New("the peer is refused")
 
 func (t *Transport) hello() hello {
 	h := hello{Version: compat.Version, Cluster: t.cluster, Node: t.node, Address: t.book.Address(t.node), Required: int(t.required.Load())}
-	if t.witness != nil {
-		h.Generations, h.Confirmed = t.witness.Vector(), t.witness.Confirmed()
+	if t.checker != nil {
+		h.Generations, h.Confirmed = t.checker.Vector(), t.checker.Confirmed()
 	}
 	return h
 }
@@ -90,8 +90,8 @@ func sendHello(conn net.Conn, h hello) error {
 // admit answers the hello of an accepted connection and returns the peer. certified is the
 // node in the peer's certificate, 0 without TLS and for a shared one.
 func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.NodeID, error) {
-	if certified != 0 && t.book.isExpelled(certified) { // It may stay only to be told so.
-		defer time.AfterFunc(greetTime, func() { _ = conn.Close() }).Stop()
+	if certified != 0 && t.book.isRemoved(certified) { // It may stay only to be told so.
+		defer time.AfterFunc(greetTimeout, func() { _ = conn.Close() }).Stop()
 	}
 	var buffer []byte
 	kind, payload, err := readFrame(conn, &buffer)
@@ -124,10 +124,10 @@ func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.Node
 	}
 	answer.Caller = t.book.Registered(peer.Node)
 	answer.Lost = t.book.IsLost(peer.Node)
-	answer.Removed = answer.Lost || t.certs != nil && t.book.isExpelled(peer.Node)
-	if t.witness != nil && !answer.Removed {
-		t.witness.Greeted(generation.Greeting{Vector: peer.Generations, Leaving: peer.Leaving})
-		answer.Generations = t.witness.Vector()
+	answer.Removed = answer.Lost || t.certs != nil && t.book.isRemoved(peer.Node)
+	if t.checker != nil && !answer.Removed {
+		t.checker.Greeted(generation.Greeting{Vector: peer.Generations, Leaving: peer.Leaving})
+		answer.Generations = t.checker.Vector()
 	}
 	if err := sendHello(conn, answer); err != nil {
 		return 0, err
@@ -141,7 +141,7 @@ func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.Node
 		return 0, errors.Join(errRefused, err)
 	}
 	if peer.Address != "" {
-		t.book.introduce(peer.Node, peer.Address)
+		t.book.setIfUnknown(peer.Node, peer.Address)
 	}
 	return peer.Node, nil
 }
@@ -156,7 +156,7 @@ func (t *Transport) connect(ctx context.Context, address string) (*connection, e
 	if hungUp(err) {
 		// Release 0.1 hangs up at a hello, but so does a process that exits. Only the
 		// release keeps a silent connection open first.
-		if conn, peer, err = t.exchange(ctx, address, own, probeTime); hungUp(err) {
+		if conn, peer, err = t.exchange(ctx, address, own, probeWait); hungUp(err) {
 			return nil, t.mismatch(address, compat.Unannounced)
 		}
 	}
@@ -180,8 +180,8 @@ func (t *Transport) checkAnswer(address string, own, peer hello) error {
 	case !peer.Removed && len(expected) > 0 && !slices.Contains(expected, peer.Node): // A name may still lead to a reused IP address.
 		return fmt.Errorf("node %d answers at %s, where nodes %v should be", peer.Node, address, expected)
 	}
-	if t.witness != nil {
-		if err := t.witness.Check(own.Generations, peer.report()); err != nil {
+	if t.checker != nil {
+		if err := t.checker.Check(own.Generations, peer.report()); err != nil {
 			return err
 		}
 	}
@@ -207,7 +207,7 @@ func (t *Transport) exchange(ctx context.Context, address string, own hello, sil
 	if err != nil {
 		return nil, peer, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, partTime)
+	ctx, cancel := context.WithTimeout(ctx, partTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() }) // interrupts the reads
 	peer, err = greet(conn, own, silence)
@@ -266,7 +266,7 @@ func (t *Transport) Incompatible() error { return t.others.Err(t.name()) }
 // Greet exchanges hellos with all other nodes that answer within greetTime. A node that
 // starts thus learns of incompatible peers, and of its own removal by a recovery.
 func (t *Transport) Greet(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, greetTime)
+	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, address := range t.book.addressesBesides(t.node) {
@@ -279,12 +279,12 @@ func (t *Transport) Greet(ctx context.Context) {
 	all.Wait()
 }
 
-// answerTime bounds Absent.
-const answerTime = 2 * time.Second
+// absentTimeout bounds Absent.
+const absentTimeout = 2 * time.Second
 
 // Absent exchanges hellos with other nodes, and lists those that do not answer within answerTime.
 func (t *Transport) Absent(ctx context.Context, nodes []metastore.NodeInfo) (absent []catalog.NodeID) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	ctx, cancel := context.WithTimeout(ctx, absentTimeout)
 	defer cancel()
 	answers := make([]bool, len(nodes))
 	var all sync.WaitGroup

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	// awayPause is the time between two looks for a node whose process is away, and
+	// refusedBackoff is the time between two looks for a node whose process is away, and
 	// strangePause that where something else is wrong: a network without an answer, a
 	// certificate, a peer that hangs up.
-	awayPause    = 50 * time.Millisecond
-	strangePause = time.Second
-	// silenceTime is how long a peer's system may acknowledge nothing.
-	silenceTime = 5 * time.Second
+	refusedBackoff = 50 * time.Millisecond
+	errorBackoff   = time.Second
+	// userTimeout is how long a peer's system may acknowledge nothing.
+	userTimeout = 5 * time.Second
 )
 
 // link carries messages to an address for as long as the library wants. What is
@@ -36,11 +36,11 @@ type link struct {
 	ctx       context.Context // of the library's attempts to connect
 	address   string
 
-	conn     *connection   // nil for none
-	made     time.Time     // when conn was
-	ended    chan struct{} // closed when conn is at its end
-	watching sync.WaitGroup
-	next     time.Time // when the node may be looked for again
+	conn        *connection   // nil for none
+	connectedAt time.Time     // when conn was
+	ended       chan struct{} // closed when conn is at its end
+	watching    sync.WaitGroup
+	next        time.Time // when the node may be looked for again
 }
 
 var _ raftio.IConnection = (*link)(nil)
@@ -76,16 +76,16 @@ func (l *link) connect() bool {
 		return false
 	}
 	conn, err := l.transport.connect(l.ctx, l.address)
-	l.transport.note(l.address, err)
+	l.transport.recordReachability(l.address, err)
 	if err != nil {
-		l.next = time.Now().Add(strangePause)
+		l.next = time.Now().Add(errorBackoff)
 		if errors.Is(err, syscall.ECONNREFUSED) {
-			l.next = time.Now().Add(awayPause)
+			l.next = time.Now().Add(refusedBackoff)
 		}
 		return false
 	}
 	ended := make(chan struct{})
-	l.conn, l.ended, l.made = conn, ended, time.Now()
+	l.conn, l.ended, l.connectedAt = conn, ended, time.Now()
 	l.watching.Go(func() {
 		// The peer says nothing after its hello: this returns when the connection ends.
 		_, err := conn.conn.Read(make([]byte, 1))
@@ -102,8 +102,8 @@ func (l *link) Close() {
 	if l.conn == nil {
 		return
 	}
-	if time.Since(l.made) < strangePause { // the peer may refuse this node
-		l.next = l.made.Add(strangePause)
+	if time.Since(l.connectedAt) < errorBackoff { // the peer may refuse this node
+		l.next = l.connectedAt.Add(errorBackoff)
 	}
 	l.conn.Close()
 	l.watching.Wait()

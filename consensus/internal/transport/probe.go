@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// probeTime is how long a connection to a node must last to prove that it lives,
+	// probeWait is how long a connection to a node must last to prove that it lives,
 	// and probes how often that is tried.
-	probeTime  = 100 * time.Millisecond
+	probeWait  = 100 * time.Millisecond
 	probes     = 20
 	probePause = 10 * time.Millisecond // between two probes
 )
@@ -22,13 +22,13 @@ const (
 // probes repeatedly, because an exiting process may still accept a connection and
 // then close it.
 func ProcessGone(ctx context.Context, address string) bool {
-	dialer := net.Dialer{Timeout: handshakeTime}
+	dialer := net.Dialer{Timeout: handshakeTimeout}
 	for range probes {
 		conn, err := dialer.DialContext(ctx, "tcp", address)
 		if err != nil {
 			return errors.Is(err, syscall.ECONNREFUSED)
 		}
-		err = conn.SetReadDeadline(time.Now().Add(probeTime))
+		err = conn.SetReadDeadline(time.Now().Add(probeWait))
 		if err == nil {
 			_, err = conn.Read(make([]byte, 1)) // a node says nothing before it is spoken to
 		}

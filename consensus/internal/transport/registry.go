@@ -117,10 +117,10 @@ func (r *Registry) tracks(group uint64) bool {
 	return tracked
 }
 
-// screen records the senders of an incoming batch. It removes the messages of a replica that
+// filter records the senders of an incoming batch. It removes the messages of a replica that
 // is a member on another node, because Raft would count them as that member's. It clears the
 // source address, so that the library does not report the senders as members.
-func (r *Registry) screen(batch *raftpb.MessageBatch) {
+func (r *Registry) filter(batch *raftpb.MessageBatch) {
 	source := batch.SourceAddress
 	batch.SourceAddress = ""
 	batch.Requests = slices.DeleteFunc(batch.Requests, func(m raftpb.Message) bool {

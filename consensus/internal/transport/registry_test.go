@@ -28,7 +28,7 @@ func newTestRegistry(t *testing.T) *testRegistry {
 // passes reports whether the library gets a message of a replica on a node.
 func (r *testRegistry) passes(node catalog.NodeID, group, replica uint64) bool {
 	batch := raftpb.MessageBatch{SourceAddress: r.book.Target(node), Requests: []raftpb.Message{{ShardID: group, From: replica}}}
-	if r.screen(&batch); batch.SourceAddress != "" {
+	if r.filter(&batch); batch.SourceAddress != "" {
 		r.t.Error("the library would record the source as a member")
 	}
 	return len(batch.Requests) == 1

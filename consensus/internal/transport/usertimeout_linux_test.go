@@ -9,7 +9,7 @@ import (
 )
 
 // A link's connection ends soon where nobody acknowledges what is sent.
-func TestSilenceIsBounded(t *testing.T) {
+func TestUserTimeoutIsSet(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +27,7 @@ func TestSilenceIsBounded(t *testing.T) {
 	milliseconds := 0
 	if cerr := raw.Control(func(fd uintptr) {
 		milliseconds, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
-	}); cerr != nil || err != nil || int64(milliseconds) != silenceTime.Milliseconds() {
+	}); cerr != nil || err != nil || int64(milliseconds) != userTimeout.Milliseconds() {
 		t.Errorf("%d ms, %v, %v", milliseconds, cerr, err)
 	}
 }

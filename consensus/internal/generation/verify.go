@@ -41,12 +41,12 @@ type Report struct {
 	Vector Vector `json:"vector"`
 }
 
-// Judge compares the tracker's knowledge with the answer of a peer that this node has dialed. A caller's
+// Verify compares the tracker's knowledge with the answer of a peer that this node has dialed. A caller's
 // word does not count, because anybody's copy may call. address is this node's Raft address.
 //
 // sent is what Vector returned before the greeting. All of it was durable by then, so the peer
 // cannot seem stale only because it has advanced meanwhile.
-func (t *Tracker) Judge(address string, sent Vector, peer Report) error {
+func (t *Tracker) Verify(address string, sent Vector, peer Report) error {
 	if peer.Vector == nil {
 		return nil
 	}
