@@ -43,7 +43,7 @@ func (p *plan) report() string {
 	var broken, empty []*group
 	for _, g := range p.groups() {
 		switch {
-		case !g.broken():
+		case !g.lostQuorum():
 		case g.empty():
 			empty = append(empty, g)
 		default:
@@ -78,9 +78,9 @@ func (p *plan) report() string {
 		}
 		line("  %s\t%s", g, action)
 	}
-	healthy := len(slices.DeleteFunc(slices.Clone(p.tablets), (*group).broken))
+	healthy := len(slices.DeleteFunc(slices.Clone(p.tablets), (*group).lostQuorum))
 	line("\nTablets that still have a majority: %d of %d.", healthy, len(p.tablets))
-	if !p.meta.broken() {
+	if !p.meta.lostQuorum() {
 		line("The meta group still has a majority.")
 	}
 	line("\nWhat may be lost:")

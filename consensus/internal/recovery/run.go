@@ -79,7 +79,7 @@ func Run(ctx context.Context, o Options, configure RaftConfig, out io.Writer) (e
 			return fmt.Errorf("%w; stop that process first", err)
 		}
 		defer func() { err = errors.Join(err, lock.Release()) }()
-		if s.note, err = readNote(dir); err != nil {
+		if s.journal, err = readJournal(dir); err != nil {
 			return err
 		}
 	}
@@ -104,7 +104,7 @@ type run struct {
 	out       io.Writer
 }
 
-func (r *run) say(format string, args ...any) error {
+func (r *run) printf(format string, args ...any) error {
 	_, err := fmt.Fprintf(r.out, format+"\n", args...)
 	return err
 }
@@ -122,14 +122,14 @@ func (r *run) start(ctx context.Context) error {
 		return err
 	}
 	if err = p.choose(r.Meta, r.Tablets); errors.Is(err, errNothing) && len(p.pending) > 0 {
-		return r.say("The recovery is complete already. %s", nextSteps)
+		return r.printf("The recovery is complete already. %s", nextSteps)
 	} else if err != nil {
 		return err
 	}
-	if err := r.say("%s", p.report()); err != nil {
+	if err := r.printf("%s", p.report()); err != nil {
 		return err
 	}
-	if err := cmp.Or(p.obstacle(), r.probe(ctx, p.metadata), r.warnOfAbsent(ctx, p)); err != nil {
+	if err := cmp.Or(p.checkRecoverable(), r.probe(ctx, p.metadata), r.warnOfAbsent(ctx, p)); err != nil {
 		return err
 	}
 	w, err := p.work()
@@ -137,7 +137,7 @@ func (r *run) start(ctx context.Context) error {
 		return err
 	}
 	if !r.Confirm {
-		return r.say("Nothing was changed. Copy the directories, then repeat the command with --confirm.")
+		return r.printf("Nothing was changed. Copy the directories, then repeat the command with --confirm.")
 	}
 	if at := slices.IndexFunc(p.tablets, func(g *group) bool { return g.selected && g.empty() }); at >= 0 && !r.ReplaceLostTablets {
 		return fmt.Errorf("%s has no surviving replica, and nothing was changed; add --replace-lost-tablets to go on without the rows of such tablets, "+
@@ -150,7 +150,7 @@ func (r *run) start(ctx context.Context) error {
 		}
 	}
 	for _, s := range r.survivors {
-		s.note = Note{Commands: p.pending, Unfinished: w}
+		s.journal = Journal{Commands: p.pending, Unfinished: w}
 		if err := save(ctx, s); err != nil {
 			return err
 		}
@@ -178,7 +178,7 @@ func (r *run) warnOfAbsent(ctx context.Context, p *plan) error {
 	if len(absent) == 0 {
 		return nil
 	}
-	return r.say("WARNING: nothing listens at the Raft address of %s. The cluster may stay down until it runs again.", nodeList(absent))
+	return r.printf("WARNING: nothing listens at the Raft address of %s. The cluster may stay down until it runs again.", nodeList(absent))
 }
 
 func listens(ctx context.Context, address string) bool {
@@ -192,38 +192,38 @@ func listens(ctx context.Context, address string) bool {
 // resume completes an interrupted recovery. It returns false if there is none, or if the
 // interruption came in phase 1: no log has changed then, and a new plan replaces the old one.
 func (r *run) resume(ctx context.Context) (bool, error) {
-	at := slices.IndexFunc(r.survivors, func(s *survivor) bool { return s.note.Unfinished != nil })
+	at := slices.IndexFunc(r.survivors, func(s *survivor) bool { return s.journal.Unfinished != nil })
 	if at < 0 {
 		return false, nil
 	}
-	w, noted := r.survivors[at].note.Unfinished, 0
+	w, journaled := r.survivors[at].journal.Unfinished, 0
 	for _, node := range w.Nodes {
 		s := r.survivors.find(node)
 		if s == nil {
 			return false, fmt.Errorf("an interrupted recovery involves %s; give the directories of all of them", nodeList(w.Nodes))
 		}
 		if s.unfinished(w) {
-			noted++
+			journaled++
 		}
 	}
 	extensions := w.Extensions
-	if noted < len(w.Nodes) {
+	if journaled < len(w.Nodes) {
 		if r.survivors.find(w.Nodes[0]).unfinished(w) {
 			return false, nil
 		}
 		extensions = nil // phase 3 has begun
 	}
-	if err := r.say("A confirmed recovery from the loss of %s was interrupted. Its plan still applies.", nodeList(w.Commands[0].Lost)); err != nil {
+	if err := r.printf("A confirmed recovery from the loss of %s was interrupted. Its plan still applies.", nodeList(w.Commands[0].Lost)); err != nil {
 		return true, err
 	}
 	if !r.Confirm {
-		return true, r.say("Nothing was changed. Repeat the command with --confirm to complete it.")
+		return true, r.printf("Nothing was changed. Repeat the command with --confirm to complete it.")
 	}
 	return true, r.complete(ctx, w, extensions)
 }
 
 func (s *survivor) unfinished(w *work) bool {
-	return s.note.Unfinished != nil && s.note.Unfinished.id() == w.id()
+	return s.journal.Unfinished != nil && s.journal.Unfinished.id() == w.id()
 }
 
 // complete runs phases 2 and 3.
@@ -259,19 +259,19 @@ func (r *run) complete(ctx context.Context, w *work, extensions []extension) err
 	}
 	for _, s := range r.survivors {
 		if s.unfinished(w) {
-			s.note = Note{Commands: slices.Concat(s.note.Commands, w.Commands)}
+			s.journal = Journal{Commands: slices.Concat(s.journal.Commands, w.Commands)}
 			if err := save(ctx, s); err != nil {
 				return err
 			}
 		}
 	}
-	return r.say("The recovery is complete. %s", nextSteps)
+	return r.printf("The recovery is complete. %s", nextSteps)
 }
 
 func save(ctx context.Context, s *survivor) error {
 	err := ctx.Err()
 	if err == nil {
-		err = writeNote(s.dir, s.note)
+		err = writeJournal(s.dir, s.journal)
 	}
 	if err != nil {
 		return fmt.Errorf("noting the recovery in %s: %w; remove the cause and run the command again", s.dir, err)

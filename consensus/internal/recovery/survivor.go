@@ -17,9 +17,9 @@ import (
 
 // survivor is the data directory of a worker that was not lost.
 type survivor struct {
-	dir  string
-	id   datadir.Identity
-	note Note
+	dir     string
+	id      datadir.Identity
+	journal Journal
 
 	// The following are set by read.
 	store *storage.Summary
@@ -48,13 +48,13 @@ func (s *survivor) read(configure RaftConfig) (err error) {
 	if s.store, err = storage.Summarize(filepath.Join(s.dir, "store"), catalog.MetaGroupID, s.state.Load); err != nil {
 		return err
 	}
-	twin, err := os.MkdirTemp("", "skein-recover-")
+	shadow, err := os.MkdirTemp("", "skein-recover-")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(twin)) }()
-	if err = mirror(s.raftDir(), twin); err == nil {
-		err = withLogs(configure(s.id, twin), s.readLogs)
+	defer func() { err = errors.Join(err, os.RemoveAll(shadow)) }()
+	if err = shadowCopy(s.raftDir(), shadow); err == nil {
+		err = withLogs(configure(s.id, shadow), s.readLogs)
 	}
 	if err != nil {
 		return fmt.Errorf("reading the Raft logs in %s through a copy in %s, which TMPDIR sets: %w", s.raftDir(), os.TempDir(), err)

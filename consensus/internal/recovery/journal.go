@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	noteFile   = "skein-recovery.json"
-	noteFormat = 1
+	journalFile   = "skein-recovery.json"
+	journalFormat = 1
 )
 
-// Note is a file in a data directory. It exists from the start of a recovery until the
+// Journal is a file in a data directory. It exists from the start of a recovery until the
 // meta group has recorded that recovery.
-type Note struct {
+type Journal struct {
 	Format int `json:"format"`
 	// Commands are for the worker to submit, in order.
 	Commands []metastore.Recover `json:"commands,omitempty"`
@@ -42,44 +42,44 @@ func (w *work) id() string { return w.Commands[0].RequestID }
 // Pending returns the commands that a starting worker must submit. It refuses the
 // directory of an interrupted recovery.
 func Pending(dir string) ([]metastore.Recover, error) {
-	note, err := readNote(dir)
-	if err == nil && note.Unfinished != nil {
+	journal, err := readJournal(dir)
+	if err == nil && journal.Unfinished != nil {
 		err = fmt.Errorf("a recovery of %s was interrupted; run the same skein admin recover command again", dir)
 	}
-	return note.Commands, err
+	return journal.Commands, err
 }
 
 // Done deletes the note after the meta group has applied its commands. A note that
 // returns after a crash is harmless.
-func Done(dir string) error { return os.Remove(filepath.Join(dir, noteFile)) }
+func Done(dir string) error { return os.Remove(filepath.Join(dir, journalFile)) }
 
-// readNote returns the zero Note if there is none.
-func readNote(dir string) (note Note, err error) {
-	path := filepath.Join(dir, noteFile)
+// readJournal returns the zero Note if there is none.
+func readJournal(dir string) (journal Journal, err error) {
+	path := filepath.Join(dir, journalFile)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return note, nil
+		return journal, nil
 	}
 	if err == nil {
-		err = strictjson.Unmarshal(data, &note)
+		err = strictjson.Unmarshal(data, &journal)
 	}
-	switch w := note.Unfinished; {
-	case note.Format > noteFormat:
-		err = fmt.Errorf("it has format %d, this release reads up to %d", note.Format, noteFormat)
-	case err == nil && (note.Format == 0 || w != nil && (len(w.Nodes) == 0 || len(w.Commands) == 0)):
+	switch w := journal.Unfinished; {
+	case journal.Format > journalFormat:
+		err = fmt.Errorf("it has format %d, this release reads up to %d", journal.Format, journalFormat)
+	case err == nil && (journal.Format == 0 || w != nil && (len(w.Nodes) == 0 || len(w.Commands) == 0)):
 		err = errors.New("it is incomplete")
 	}
 	if err != nil {
-		return Note{}, fmt.Errorf("reading %s: %w", path, err)
+		return Journal{}, fmt.Errorf("reading %s: %w", path, err)
 	}
-	return note, nil
+	return journal, nil
 }
 
-func writeNote(dir string, note Note) error {
-	note.Format = noteFormat
-	data, err := json.Marshal(note)
+func writeJournal(dir string, journal Journal) error {
+	journal.Format = journalFormat
+	data, err := json.Marshal(journal)
 	if err != nil {
 		return err
 	}
-	return raftdir.ReplaceFile(filepath.Join(dir, noteFile), append(data, '\n'))
+	return raftdir.ReplaceFile(filepath.Join(dir, journalFile), append(data, '\n'))
 }
