@@ -124,8 +124,8 @@ func TestUnitsComeTogether(t *testing.T) {
 		together()
 		list[0].Takes, list[0].Keeps = false, false
 		together()
-		if carries, _ := counts(tablets); carries[1] > 0 {
-			t.Fatalf("the drained node has %d replicas", carries[1])
+		if replicaCost, _ := counts(tablets); replicaCost[1] > 0 {
+			t.Fatalf("the drained node has %d replicas", replicaCost[1])
 		}
 	})
 }

@@ -114,35 +114,35 @@ type Plan struct {
 	Stuck []Move
 }
 
-// share is what a tablet counts for among all, in millionths: its bytes, its load
+// costScale is what a tablet counts for among all, in millionths: its bytes, its load
 // and itself.
-const share = 1_000_000
+const costScale = 1_000_000
 
-// worth divides what a tablet counts for: a gain below that is not worth its move.
-const worth = 5
+// minGainDivisor divides what a tablet counts for: a gain below that is not worth its move.
+const minGainDivisor = 5
 
 // A cluster with less than this per tablet counts as having so much: what is little
 // differs by chance, and must not have replicas moved about.
 const (
-	leastBytes = 16 << 20
-	leastLoad  = 100
+	minBytes = 16 << 20
+	minLoad  = 100
 )
 
-// carrier is a node in the making of a plan.
-type carrier struct {
+// nodeState is a node in the making of a plan.
+type nodeState struct {
 	Node
-	bytes   int64
-	carries int64 // shares of its replicas
-	leads   int64 // shares of what it leads
+	bytes       int64
+	replicaCost int64 // shares of its replicas
+	leaderCost  int64 // shares of what it leads
 }
 
 // mayLead reports whether a node, which may be nil, could be given a leadership.
-func (n *carrier) mayLead() bool { return n != nil && n.Takes && n.Keeps && !n.Low }
+func (n *nodeState) mayLead() bool { return n != nil && n.Takes && n.Keeps && !n.Low }
 
 type planner struct {
 	limits  Limits
-	nodes   []*carrier // by id
-	tablets []*Tablet  // by id, copies
+	nodes   []*nodeState // by id
+	tablets []*Tablet    // by id, copies
 	cost    map[catalog.TabletID]int64
 	plan    Plan
 
@@ -174,9 +174,9 @@ func newPlanner(nodes []Node, tablets []Tablet, limits Limits) *planner {
 		sets: map[catalog.TabletID]*set{}, units: map[*Tablet][]*Tablet{}, anchors: map[*Tablet]*Tablet{},
 	}
 	for _, n := range nodes {
-		p.nodes = append(p.nodes, &carrier{Node: n})
+		p.nodes = append(p.nodes, &nodeState{Node: n})
 	}
-	slices.SortFunc(p.nodes, func(a, b *carrier) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(p.nodes, func(a, b *nodeState) int { return cmp.Compare(a.ID, b.ID) })
 	var bytes, load int64
 	for _, t := range tablets {
 		t.Replicas = slices.Clone(t.Replicas)
@@ -184,25 +184,25 @@ func newPlanner(nodes []Node, tablets []Tablet, limits Limits) *planner {
 		bytes += max(t.Bytes, 0)
 		load += max(t.Load, 0)
 	}
-	bytes, load = max(bytes, leastBytes*int64(len(tablets))), max(load, leastLoad*int64(len(tablets)))
+	bytes, load = max(bytes, minBytes*int64(len(tablets))), max(load, minLoad*int64(len(tablets)))
 	slices.SortFunc(p.tablets, func(a, b *Tablet) int { return cmp.Compare(a.ID, b.ID) })
 	for _, t := range p.tablets {
-		p.cost[t.ID] = share/int64(len(tablets)) + part(t.Bytes, bytes) + part(t.Load, load)
+		p.cost[t.ID] = costScale/int64(len(tablets)) + part(t.Bytes, bytes) + part(t.Load, load)
 	}
 	p.gatherUnits()
 	p.gatherSets()
 	for _, t := range p.tablets {
 		cost := p.cost[t.ID]
-		p.led.shift(t, 0, t.Leader)
+		p.led.reassign(t, 0, t.Leader)
 		for _, id := range t.Replicas {
-			p.held.shift(t, 0, id)
+			p.held.reassign(t, 0, id)
 			if n := p.node(id); n != nil {
-				n.carries += cost
+				n.replicaCost += cost
 				n.bytes += max(t.Bytes, 0)
 			}
 		}
 		if n := p.node(t.Leader); n != nil {
-			n.leads += cost
+			n.leaderCost += cost
 		}
 	}
 	return p
@@ -213,20 +213,20 @@ func part(one, all int64) int64 {
 	if all <= 0 || one <= 0 {
 		return 0
 	}
-	return int64(float64(one) / float64(all) * share)
+	return int64(float64(one) / float64(all) * costScale)
 }
 
-func (p *planner) node(id catalog.NodeID) *carrier {
-	at, ok := slices.BinarySearchFunc(p.nodes, id, func(n *carrier, id catalog.NodeID) int { return cmp.Compare(n.ID, id) })
+func (p *planner) node(id catalog.NodeID) *nodeState {
+	at, ok := slices.BinarySearchFunc(p.nodes, id, func(n *nodeState, id catalog.NodeID) int { return cmp.Compare(n.ID, id) })
 	if !ok {
 		return nil
 	}
 	return p.nodes[at]
 }
 
-// crowded counts the pairs of a tablet's replicas that share a zone, with one
+// zoneConflicts counts the pairs of a tablet's replicas that share a zone, with one
 // replica elsewhere: from from to to, if those are not 0.
-func (p *planner) crowded(t *Tablet, from, to catalog.NodeID) int {
+func (p *planner) zoneConflicts(t *Tablet, from, to catalog.NodeID) int {
 	zones := map[string]int{}
 	for _, id := range t.Replicas {
 		if id != from {
@@ -250,16 +250,16 @@ func (p *planner) addZone(zones map[string]int, id catalog.NodeID) {
 // target finds the best node for a tablet's replica that leaves another: the one
 // that shares zones least, then has the tablet's unit, then has least of its set, then
 // carries least. It returns nil if the unit's node can take the replica only later.
-func (p *planner) target(t *Tablet, from catalog.NodeID) *carrier {
-	var best *carrier
+func (p *planner) target(t *Tablet, from catalog.NodeID) *nodeState {
+	var best *nodeState
 	fewest := 0
 	for _, n := range p.nodes {
-		if !p.mayTakeLater(n, t) || !p.mayTake(n, t) && p.attraction(t, n.ID) == 0 {
+		if !p.mayTakeLater(n, t) || !p.mayTake(n, t) && p.affinity(t, n.ID) == 0 {
 			continue
 		}
-		pairs := p.crowded(t, from, n.ID)
-		if best == nil || cmp.Or(pairs-fewest, p.attraction(t, best.ID)-p.attraction(t, n.ID), cmp.Compare(p.held.excess(t, n.ID, best.ID), 0),
-			cmp.Compare(n.carries, best.carries)) < 0 {
+		pairs := p.zoneConflicts(t, from, n.ID)
+		if best == nil || cmp.Or(pairs-fewest, p.affinity(t, best.ID)-p.affinity(t, n.ID), cmp.Compare(p.held.excess(t, n.ID, best.ID), 0),
+			cmp.Compare(n.replicaCost, best.replicaCost)) < 0 {
 			best, fewest = n, pairs
 		}
 	}
@@ -270,32 +270,32 @@ func (p *planner) target(t *Tablet, from catalog.NodeID) *carrier {
 }
 
 // mayTake reports whether a node could have a replica of a tablet.
-func (p *planner) mayTake(n *carrier, t *Tablet) bool {
+func (p *planner) mayTake(n *nodeState, t *Tablet) bool {
 	return n.Arriving < p.limits.PerNode && p.mayTakeLater(n, t)
 }
 
 // mayTakeLater is mayTake but for the replicas that are on their way to the node.
-func (p *planner) mayTakeLater(n *carrier, t *Tablet) bool {
+func (p *planner) mayTakeLater(n *nodeState, t *Tablet) bool {
 	return n.Takes && n.Keeps && p.fits(n, t) && !slices.Contains(t.Replicas, n.ID)
 }
 
 // fits reports whether a node has room for a tablet, leaving a tenth.
-func (p *planner) fits(n *carrier, t *Tablet) bool {
+func (p *planner) fits(n *nodeState, t *Tablet) bool {
 	return n.hasRoom(t, 0) && (n.Capacity <= 0 || n.bytes+t.Bytes <= n.Capacity/10*9)
 }
 
 // move plans a move and goes on from there. It reports whether more may follow.
-func (p *planner) move(t *Tablet, from, to *carrier, id catalog.NodeID, why Reason) bool {
+func (p *planner) move(t *Tablet, from, to *nodeState, id catalog.NodeID, why Reason) bool {
 	p.plan.Moves = append(p.plan.Moves, Move{Tablet: t.ID, From: id, To: to.ID, Reason: why})
 	if from != nil {
-		from.carries -= p.cost[t.ID]
+		from.replicaCost -= p.cost[t.ID]
 		from.bytes -= t.Bytes
 	}
-	to.carries += p.cost[t.ID]
+	to.replicaCost += p.cost[t.ID]
 	to.bytes += t.Bytes
 	to.Room -= t.Needs
 	to.Arriving++
-	p.held.shift(t, id, to.ID)
+	p.held.reassign(t, id, to.ID)
 	for i := range t.Replicas {
 		if t.Replicas[i] == id {
 			t.Replicas[i] = to.ID
@@ -309,7 +309,7 @@ func (p *planner) move(t *Tablet, from, to *carrier, id catalog.NodeID, why Reas
 }
 
 // transfer plans a transfer and goes on from there.
-func (p *planner) transfer(t *Tablet, to *carrier) {
+func (p *planner) transfer(t *Tablet, to *nodeState) {
 	p.plan.Transfers = append(p.plan.Transfers, Move{Tablet: t.ID, From: t.Leader, To: to.ID, Reason: Lead})
 	p.setLeader(t, to.ID)
 	t.Fixed = true
@@ -317,10 +317,10 @@ func (p *planner) transfer(t *Tablet, to *carrier) {
 
 func (p *planner) setLeader(t *Tablet, id catalog.NodeID) {
 	if from := p.node(t.Leader); from != nil {
-		from.leads -= p.cost[t.ID]
+		from.leaderCost -= p.cost[t.ID]
 	}
-	p.node(id).leads += p.cost[t.ID]
-	p.led.shift(t, t.Leader, id)
+	p.node(id).leaderCost += p.cost[t.ID]
+	p.led.reassign(t, t.Leader, id)
 	t.Leader = id
 }
 
@@ -339,7 +339,7 @@ func (p *planner) evacuate() {
 			}
 			to := p.target(t, id)
 			if to == nil {
-				if !p.later(t) {
+				if !p.hasTargetLater(t) {
 					p.plan.Stuck = append(p.plan.Stuck, Move{Tablet: t.ID, From: id, Reason: Evacuate})
 				}
 				break
@@ -353,10 +353,10 @@ func (p *planner) evacuate() {
 	}
 }
 
-// later reports whether a node could take a tablet's replica but for those that
+// hasTargetLater reports whether a node could take a tablet's replica but for those that
 // are on their way to it.
-func (p *planner) later(t *Tablet) bool {
-	return slices.ContainsFunc(p.nodes, func(n *carrier) bool { return p.mayTakeLater(n, t) })
+func (p *planner) hasTargetLater(t *Tablet) bool {
+	return slices.ContainsFunc(p.nodes, func(n *nodeState) bool { return p.mayTakeLater(n, t) })
 }
 
 // spread moves replicas to zones that have none of their tablet.
@@ -365,12 +365,12 @@ func (p *planner) spread() {
 		if t.Busy || p.full() || p.anchors[t] != nil {
 			continue
 		}
-		now := p.crowded(t, 0, 0)
+		now := p.zoneConflicts(t, 0, 0)
 		if now == 0 {
 			continue
 		}
 		for _, id := range t.Replicas {
-			if to := p.target(t, id); to != nil && to.hasHeadroom(t) && p.crowded(t, id, to.ID) < now {
+			if to := p.target(t, id); to != nil && to.hasHeadroom(t) && p.zoneConflicts(t, id, to.ID) < now {
 				p.move(t, p.node(id), to, id, Spread)
 				break
 			}
@@ -386,22 +386,22 @@ func (p *planner) even() {
 		var best struct {
 			gain     int64
 			tablet   *Tablet
-			from, to *carrier
+			from, to *nodeState
 		}
 		for _, t := range p.tablets {
 			if !p.optional(t) {
 				continue
 			}
-			crowded := p.crowded(t, 0, 0)
+			zoneConflicts := p.zoneConflicts(t, 0, 0)
 			for _, id := range t.Replicas {
 				from := p.node(id)
 				if from == nil {
 					continue
 				}
 				for _, to := range p.nodes {
-					gain := p.weigh(p.held, len(t.Replicas), from.carries-to.carries-p.cost[t.ID], t, id, to.ID)
-					if gain > best.gain && gain > max(slack, p.cost[t.ID]/worth) && p.mayTake(to, t) && p.roomForUnit(to, t) && !p.upsets(t, id, to.ID) &&
-						p.crowded(t, id, to.ID) <= crowded {
+					gain := p.weigh(p.held, len(t.Replicas), from.replicaCost-to.replicaCost-p.cost[t.ID], t, id, to.ID)
+					if gain > best.gain && gain > max(slack, p.cost[t.ID]/minGainDivisor) && p.mayTake(to, t) && p.roomForUnit(to, t) && !p.unbalancesLeaders(t, id, to.ID) &&
+						p.zoneConflicts(t, id, to.ID) <= zoneConflicts {
 						best.gain, best.tablet, best.from, best.to = gain, t, from, to
 					}
 				}
@@ -419,7 +419,7 @@ func (p *planner) even() {
 func (p *planner) slack() int64 {
 	var all, keep int64
 	for _, n := range p.nodes {
-		all += n.carries
+		all += n.replicaCost
 		if n.Keeps {
 			keep++
 		}
@@ -432,14 +432,14 @@ func (p *planner) slack() int64 {
 func (p *planner) lead() {
 	var all int64
 	for _, n := range p.nodes {
-		all += n.leads
+		all += n.leaderCost
 	}
 	slack := all / max(int64(len(p.nodes)), 1) / 20 // see there
 	for len(p.plan.Transfers) < p.limits.Transfers {
 		var best struct {
 			gain   int64
 			tablet *Tablet
-			to     *carrier
+			to     *nodeState
 		}
 		for _, t := range p.tablets {
 			from := p.node(t.Leader)
@@ -451,7 +451,7 @@ func (p *planner) lead() {
 				if !to.mayLead() || to == from {
 					continue
 				}
-				if gain := p.weigh(p.led, 1, from.leads-to.leads-p.cost[t.ID], t, from.ID, id); gain > best.gain && gain > max(slack, p.cost[t.ID]/worth) {
+				if gain := p.weigh(p.led, 1, from.leaderCost-to.leaderCost-p.cost[t.ID], t, from.ID, id); gain > best.gain && gain > max(slack, p.cost[t.ID]/minGainDivisor) {
 					best.gain, best.tablet, best.to = gain, t, to
 				}
 			}

@@ -76,25 +76,25 @@ func settle(t interface{ Fatalf(string, ...any) }, list []Node, tablets []Tablet
 	return nil
 }
 
-func counts(tablets []Tablet) (carries, leads map[catalog.NodeID]int) {
-	carries, leads = map[catalog.NodeID]int{}, map[catalog.NodeID]int{}
+func counts(tablets []Tablet) (replicaCost, leads map[catalog.NodeID]int) {
+	replicaCost, leads = map[catalog.NodeID]int{}, map[catalog.NodeID]int{}
 	for _, t := range tablets {
 		leads[t.Leader]++
 		for _, id := range t.Replicas {
-			carries[id]++
+			replicaCost[id]++
 		}
 	}
-	return carries, leads
+	return replicaCost, leads
 }
 
 // TestAFourthNode: 24 tablets on three nodes, one leading all, and a new node.
 func TestAFourthNode(t *testing.T) {
 	moves := 0
 	tablets := settle(t, nodes(4), tabletsOn(24, 1, 2, 3), func(p Plan) { moves += len(p.Moves) })
-	carries, leads := counts(tablets)
+	replicaCost, leads := counts(tablets)
 	for id := catalog.NodeID(1); id <= 4; id++ {
-		if carries[id] < 17 || carries[id] > 19 || leads[id] < 5 || leads[id] > 7 {
-			t.Errorf("node %d carries %d and leads %d", id, carries[id], leads[id])
+		if replicaCost[id] < 17 || replicaCost[id] > 19 || leads[id] < 5 || leads[id] > 7 {
+			t.Errorf("node %d carries %d and leads %d", id, replicaCost[id], leads[id])
 		}
 	}
 	if moves > 19 {
@@ -187,7 +187,7 @@ func TestPlansConverge(t *testing.T) {
 			if len(plan.Moves) > 0 && onlyEven {
 				now := 0.0
 				for _, n := range p().nodes {
-					now += float64(n.carries) * float64(n.carries)
+					now += float64(n.replicaCost) * float64(n.replicaCost)
 				}
 				if potential >= 0 && now >= potential {
 					t.Fatalf("evening out does not: %v after %v", now, potential)
@@ -210,7 +210,7 @@ func TestPlansConverge(t *testing.T) {
 					t.Fatalf("tablet %d is left on node %d", tablet.ID, id)
 				}
 				for _, to := range state.nodes {
-					if state.mayTake(to, tablet) && state.crowded(tablet, id, to.ID) < state.crowded(tablet, 0, 0) {
+					if state.mayTake(to, tablet) && state.zoneConflicts(tablet, id, to.ID) < state.zoneConflicts(tablet, 0, 0) {
 						t.Fatalf("tablet %d on %v could spread to node %d", tablet.ID, tablet.Replicas, to.ID)
 					}
 				}

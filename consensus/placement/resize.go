@@ -21,10 +21,10 @@ func (p *planner) resize() {
 			id := p.surplus(t)
 			p.plan.Moves = append(p.plan.Moves, Move{Tablet: t.ID, From: id, Reason: Resize})
 			if from := p.node(id); from != nil {
-				from.carries -= p.cost[t.ID]
+				from.replicaCost -= p.cost[t.ID]
 				from.bytes -= t.Bytes
 			}
-			p.held.shift(t, id, 0)
+			p.held.reassign(t, id, 0)
 			t.Busy = true
 		}
 	}
@@ -34,7 +34,7 @@ func (p *planner) resize() {
 // first, so that the rest keep their quorum. Then come nodes that drain or are low on
 // space, shared zones, followers, nodes without the anchor, and the nodes with the most of the tablet's set.
 func (p *planner) surplus(t *Tablet) catalog.NodeID {
-	health := func(n *carrier) int {
+	health := func(n *nodeState) int {
 		switch {
 		case n == nil || n.Unreachable:
 			return 0
@@ -49,7 +49,7 @@ func (p *planner) surplus(t *Tablet) catalog.NodeID {
 		if order := cmp.Compare(health(x), health(y)); order != 0 || health(x) == 0 {
 			return order
 		}
-		return cmp.Or(cmp.Compare(p.crowded(t, a, 0), p.crowded(t, b, 0)), leads[a]-leads[b], p.attraction(t, a)-p.attraction(t, b),
-			cmp.Compare(p.held.excess(t, b, a), 0), cmp.Compare(y.carries, x.carries))
+		return cmp.Or(cmp.Compare(p.zoneConflicts(t, a, 0), p.zoneConflicts(t, b, 0)), leads[a]-leads[b], p.affinity(t, a)-p.affinity(t, b),
+			cmp.Compare(p.held.excess(t, b, a), 0), cmp.Compare(y.replicaCost, x.replicaCost))
 	})
 }

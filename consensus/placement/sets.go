@@ -19,8 +19,8 @@ type setOnNode struct {
 // weight is what a tablet counts for in its set.
 func (t *Tablet) weight() int64 { return max(t.Weight, 1) }
 
-// shift counts a tablet on another node. Node 0 stands for none.
-func (c setCounts) shift(t *Tablet, from, to catalog.NodeID) {
+// reassign counts a tablet on another node. Node 0 stands for none.
+func (c setCounts) reassign(t *Tablet, from, to catalog.NodeID) {
 	if t.Set != 0 {
 		c[setOnNode{t.Set, from}] -= t.weight()
 		c[setOnNode{t.Set, to}] += t.weight()
@@ -52,10 +52,10 @@ func (s *set) matters(t *Tablet) bool { return t.weight()*negligible*int64(len(s
 
 // gatherSets fills p.sets.
 func (p *planner) gatherSets() {
-	takers := int64(0)
+	eligible := int64(0)
 	for _, n := range p.nodes {
 		if n.mayLead() {
-			takers++
+			eligible++
 		}
 	}
 	for _, t := range p.tablets {
@@ -68,7 +68,7 @@ func (p *planner) gatherSets() {
 			p.sets[t.Set] = s
 		}
 		s.tablets, s.total = append(s.tablets, t), s.total+t.Weight
-		s.slack = s.total / max(takers, 1) / negligible
+		s.slack = s.total / max(eligible, 1) / negligible
 	}
 }
 
@@ -87,8 +87,8 @@ func (p *planner) weigh(c setCounts, copies int, gain int64, t *Tablet, from, to
 	return gain
 }
 
-// upsets reports whether a move would make the leaders of a set less even. The new replica leads for the old.
-func (p *planner) upsets(t *Tablet, from, to catalog.NodeID) bool {
+// unbalancesLeaders reports whether a move would make the leaders of a set less even. The new replica leads for the old.
+func (p *planner) unbalancesLeaders(t *Tablet, from, to catalog.NodeID) bool {
 	return from == t.Leader && p.sets[t.Set] != nil && p.led.gain(t, from, to) < 0
 }
 
@@ -107,26 +107,26 @@ func (p *planner) level() {
 type leveling struct {
 	*planner
 	*set
-	takers []*carrier                   // the nodes that may lead, from the one that leads least
-	free   map[catalog.NodeID][]*Tablet // the tablets that may take a step, by leader
+	eligible []*nodeState                 // the nodes that may lead, from the one that leads least
+	free     map[catalog.NodeID][]*Tablet // the tablets that may take a step, by leader
 }
 
 // levelOnce plans a step for the busiest node that has one.
 func (p *planner) levelOnce(s *set) bool {
 	l := leveling{planner: p, set: s, free: map[catalog.NodeID][]*Tablet{}}
 	nodes, first := slices.Clone(p.nodes), s.tablets[0]
-	slices.SortStableFunc(nodes, func(a, b *carrier) int {
-		return cmp.Or(cmp.Compare(p.led.excess(first, a.ID, b.ID), 0), cmp.Compare(a.leads, b.leads))
+	slices.SortStableFunc(nodes, func(a, b *nodeState) int {
+		return cmp.Or(cmp.Compare(p.led.excess(first, a.ID, b.ID), 0), cmp.Compare(a.leaderCost, b.leaderCost))
 	})
-	l.takers = slices.DeleteFunc(slices.Clone(nodes), func(n *carrier) bool { return !n.mayLead() })
+	l.eligible = slices.DeleteFunc(slices.Clone(nodes), func(n *nodeState) bool { return !n.mayLead() })
 	for _, t := range s.tablets {
 		if n := p.node(t.Leader); n != nil && !n.Unreachable && p.optional(t) && s.matters(t) && slices.Contains(t.Replicas, t.Leader) {
 			l.free[t.Leader] = append(l.free[t.Leader], t)
 		}
 	}
-	for _, step := range []func(*carrier) bool{l.transferFrom, l.relayFrom, l.moveFrom} {
+	for _, step := range []func(*nodeState) bool{l.transferFrom, l.relayFrom, l.moveFrom} {
 		for _, from := range slices.Backward(nodes) {
-			if len(l.takers) == 0 || p.led.excess(first, from.ID, l.takers[0].ID) <= s.slack+1 {
+			if len(l.eligible) == 0 || p.led.excess(first, from.ID, l.eligible[0].ID) <= s.slack+1 {
 				break
 			}
 			if step(from) {
@@ -146,9 +146,9 @@ func (l leveling) worth(t *Tablet, to catalog.NodeID) float64 {
 }
 
 // transferFrom plans the best transfer of one of a node's leaderships.
-func (l leveling) transferFrom(from *carrier) bool {
+func (l leveling) transferFrom(from *nodeState) bool {
 	var best *Tablet
-	var to *carrier
+	var to *nodeState
 	most := 0.0
 	for _, t := range l.free[from.ID] {
 		for _, id := range t.Replicas {
@@ -165,13 +165,13 @@ func (l leveling) transferFrom(from *carrier) bool {
 }
 
 // relayFrom plans a chain of transfers from a node to one that leads less but has no replica of its tablets.
-func (l leveling) relayFrom(from *carrier) bool {
+func (l leveling) relayFrom(from *nodeState) bool {
 	type hop struct {
 		tablet *Tablet
-		to     *carrier
+		to     *nodeState
 	}
-	chains := map[*carrier][]hop{from: nil}
-	for queue := []*carrier{from}; len(queue) > 0; queue = queue[1:] {
+	chains := map[*nodeState][]hop{from: nil}
+	for queue := []*nodeState{from}; len(queue) > 0; queue = queue[1:] {
 		for _, t := range l.free[queue[0].ID] {
 			for _, id := range t.Replicas {
 				to := l.node(id)
@@ -199,8 +199,8 @@ func (l leveling) relayFrom(from *carrier) bool {
 
 // moveFrom plans the best move of one of a node's tablets to the node that leads least. Of equal
 // steps it takes the one with the fewest bytes on the node.
-func (l leveling) moveFrom(from *carrier) bool {
-	for _, to := range l.takers {
+func (l leveling) moveFrom(from *nodeState) bool {
+	for _, to := range l.eligible {
 		var best *Tablet
 		var leaves catalog.NodeID
 		most := 0.0
@@ -209,7 +209,7 @@ func (l leveling) moveFrom(from *carrier) bool {
 			if worth == 0 || worth < most || slices.Contains(t.Replicas, to.ID) || !l.fits(to, t) || !l.roomForUnit(to, t) {
 				continue
 			}
-			if id := l.givesWay(t, to); id != 0 && (worth > most || l.bytesOn(t, from.ID) < l.bytesOn(best, from.ID)) {
+			if id := l.replicaToMove(t, to); id != 0 && (worth > most || l.bytesOn(t, from.ID) < l.bytesOn(best, from.ID)) {
 				best, leaves, most = t, id, worth
 			}
 		}
@@ -226,11 +226,11 @@ func (l leveling) moveFrom(from *carrier) bool {
 	return false
 }
 
-// givesWay chooses the replica that moves so that a node can lead a tablet: the leader's, if zones
+// replicaToMove chooses the replica that moves so that a node can lead a tablet: the leader's, if zones
 // allow. It returns 0 if they allow none.
-func (p *planner) givesWay(t *Tablet, to *carrier) catalog.NodeID {
+func (p *planner) replicaToMove(t *Tablet, to *nodeState) catalog.NodeID {
 	for _, id := range slices.Concat([]catalog.NodeID{t.Leader}, t.Replicas) {
-		if p.crowded(t, id, to.ID) <= p.crowded(t, 0, 0) {
+		if p.zoneConflicts(t, id, to.ID) <= p.zoneConflicts(t, 0, 0) {
 			return id
 		}
 	}

@@ -11,12 +11,12 @@ import (
 const headroom = 256 << 20
 
 // hasRoom reports whether a node has the free space for a replica and some bytes more.
-func (n *carrier) hasRoom(t *Tablet, more int64) bool {
+func (n *nodeState) hasRoom(t *Tablet, more int64) bool {
 	return !n.Low && (!n.Measured || t.Needs+more <= n.Room)
 }
 
 // hasHeadroom reports whether a node has the free space for a move that is not necessary.
-func (n *carrier) hasHeadroom(t *Tablet) bool { return n.hasRoom(t, min(headroom, n.Capacity/8)) }
+func (n *nodeState) hasHeadroom(t *Tablet) bool { return n.hasRoom(t, min(headroom, n.Capacity/8)) }
 
 // relieve moves replicas away from nodes that are low on space, the largest first. A replica
 // stays if no other node has room for it.

@@ -26,7 +26,7 @@ func (p *planner) gatherUnits() {
 func (p *planner) optional(t *Tablet) bool { return !t.Busy && !t.Fixed && p.anchors[t] == nil }
 
 // roomForUnit reports whether a node has the free space for a move that is not necessary, and for those that follow it.
-func (p *planner) roomForUnit(n *carrier, t *Tablet) bool {
+func (p *planner) roomForUnit(n *nodeState, t *Tablet) bool {
 	whole := Tablet{Needs: t.Needs, Bytes: t.Bytes}
 	for _, member := range p.units[t] {
 		whole.Needs, whole.Bytes = whole.Needs+member.Needs, whole.Bytes+member.Bytes
@@ -45,8 +45,8 @@ func (p *planner) bytesOn(anchor *Tablet, node catalog.NodeID) int64 {
 	return bytes
 }
 
-// attraction is 2 for a node with a replica of t's anchor, 1 for one with another tablet of its unit, and else 0.
-func (p *planner) attraction(t *Tablet, node catalog.NodeID) int {
+// affinity is 2 for a node with a replica of t's anchor, 1 for one with another tablet of its unit, and else 0.
+func (p *planner) affinity(t *Tablet, node catalog.NodeID) int {
 	anchor := cmp.Or(p.anchors[t], t)
 	switch {
 	case slices.Contains(anchor.Replicas, node):
@@ -68,9 +68,9 @@ func (p *planner) follow(begun bool) {
 		var best Move
 		rank := func(m Move) int { // A leader that moves stays one.
 			if (m.From == t.Leader) == (m.To == anchor.Leader) {
-				return 2 * p.crowded(t, m.From, m.To)
+				return 2 * p.zoneConflicts(t, m.From, m.To)
 			}
-			return 2*p.crowded(t, m.From, m.To) + 1
+			return 2*p.zoneConflicts(t, m.From, m.To) + 1
 		}
 		for _, from := range t.Replicas {
 			for _, to := range anchor.Replicas {

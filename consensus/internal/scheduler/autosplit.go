@@ -18,9 +18,9 @@ const (
 	surveyEvery = 5 * time.Second
 	// busySurveys in a row make a tablet busy.
 	busySurveys = 6
-	// mergeShare of split_bytes, and of split_load, is what two tablets may have
+	// mergeDivisor of split_bytes, and of split_load, is what two tablets may have
 	// together to be merged: far from what would split them again.
-	mergeShare = 8
+	mergeDivisor = 8
 	// autoTablets bounds, by their number per node, the tablets that load makes.
 	autoTablets = 4
 )
@@ -191,7 +191,7 @@ func (r *reshaper) small(snapshot *metastore.MetaSnapshot, lower, upper *catalog
 		}
 	}
 	busy, bytes := uint64(snapshot.SettingInt(metastore.SettingSplitLoad)), r.bytes(lower.ID)+r.bytes(upper.ID)
-	return r.loads[lower.ID] != nil && bytes <= large/mergeShare && (busy == 0 || rate <= busy/mergeShare) && r.checkCopy(snapshot, lower, upper) == nil
+	return r.loads[lower.ID] != nil && bytes <= large/mergeDivisor && (busy == 0 || rate <= busy/mergeDivisor) && r.checkCopy(snapshot, lower, upper) == nil
 }
 
 // filling reports whether an ingest may be filling a tablet.

@@ -28,12 +28,12 @@ const (
 	movesPerNode = 2
 	// transfersPerRound is how many leaderships a node hands over in one round.
 	transfersPerRound = 3
-	// transferRest is how long a tablet's leadership is left alone after an attempt to transfer it:
+	// minTransferBackoff is how long a tablet's leadership is left alone after an attempt to transfer it:
 	// each holds its writers up for a moment. It doubles with each failure, up to longestRest.
-	transferRest = 5 * time.Second
-	longestRest  = time.Minute
-	// briskRounds is how many times as often rounds follow each other while tablets move.
-	briskRounds = 5
+	minTransferBackoff = 5 * time.Second
+	maxTransferBackoff = time.Minute
+	// fastRoundFactor is how many times as often rounds follow each other while tablets move.
+	fastRoundFactor = 5
 	// manualRounds is for how many rounds a table is left as a user has arranged it.
 	manualRounds = 2
 	// rowBits are the significant bits of a reported row count, whose unit is rowUnit.
@@ -48,38 +48,38 @@ const (
 type balancer struct {
 	Config
 
-	heard    map[catalog.NodeID]heard
-	used     map[uint64]used // by replica
-	reported time.Time       // when that was
-	resting  map[catalog.TabletID]rest
+	lastSeen map[catalog.NodeID]lastSeen
+	usage    map[uint64]usage // by replica
+	reported time.Time        // when that was
+	backoffs map[catalog.TabletID]backoff
 	observer *observer
-	// awaits says that the last round has changed the node's leaderships, or found that it gets new ones.
-	awaits bool
+	// transferring says that the last round has changed the node's leaderships, or found that it gets new ones.
+	transferring bool
 }
 
-// used is how often a replica had been used at the last report, and how often per
+// usage is how often a replica had been used at the last report, and how often per
 // second it was in the last minute or so.
-type used struct {
+type usage struct {
 	uses int64
 	load float64
 }
 
-// rest is the pause after an attempt to transfer a leadership.
-type rest struct {
+// backoff is the pause after an attempt to transfer a leadership.
+type backoff struct {
 	since  time.Time
 	length time.Duration
 }
 
-// heard is when a node gave its last sign of life, as seen from here.
-type heard struct {
+// lastSeen is when a node gave its last sign of life, as seen from here.
+type lastSeen struct {
 	at     time.Time
 	unixMS int64 // of its heartbeat
 }
 
 func newBalancer(cfg Config) *balancer {
 	return &balancer{
-		Config: cfg, heard: map[catalog.NodeID]heard{}, used: map[uint64]used{}, reported: time.Now(),
-		resting: map[catalog.TabletID]rest{}, observer: newObserver(cfg),
+		Config: cfg, lastSeen: map[catalog.NodeID]lastSeen{}, usage: map[uint64]usage{}, reported: time.Now(),
+		backoffs: map[catalog.TabletID]backoff{}, observer: newObserver(cfg),
 	}
 }
 
@@ -101,14 +101,14 @@ func (b *balancer) run(ctx context.Context) {
 func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
-	for end, brisk := time.Now().Add(d), false; ; {
+	for end, fast := time.Now().Add(d), false; ; {
 		changed := b.Meta.Changed()
-		if !brisk && (b.awaits || b.progressing(b.Meta.Local())) {
-			brisk = true
-			timer.Reset(min(d/briskRounds, time.Until(end)))
+		if !fast && (b.transferring || b.progressing(b.Meta.Local())) {
+			fast = true
+			timer.Reset(min(d/fastRoundFactor, time.Until(end)))
 		}
 		if snapshot := b.Meta.Local(); b.Meta.IsLeader() && (slices.ContainsFunc(snapshot.Tables, resizing) || slices.ContainsFunc(snapshot.Internal, resizing)) {
-			b.listen(snapshot)
+			b.updateLiveness(snapshot)
 			plan, _ := b.plan(snapshot)
 			for _, m := range plan.Moves {
 				if m.Reason == placement.Resize {
@@ -145,7 +145,7 @@ func (b *balancer) plan(snapshot *metastore.MetaSnapshot) (plan placement.Plan, 
 	plan = placement.Make(nodes, tablets, placement.Limits{
 		Moves: int(snapshot.SettingInt(metastore.SettingRebalanceMoves)) - len(snapshot.Moves), PerNode: movesPerNode, Transfers: len(tablets),
 	})
-	return plan, snapshot.SettingBool(metastore.SettingRebalance) && known(tablets)
+	return plan, snapshot.SettingBool(metastore.SettingRebalance) && allReported(tablets)
 }
 
 // report tells the meta group what this node leads, if that is not what it knows.
@@ -156,22 +156,22 @@ func (b *balancer) report(ctx context.Context) error {
 	seconds := max(time.Since(b.reported).Seconds(), 0.001)
 	b.reported = time.Now()
 	replicas, withRows := b.Host.Replicas(), b.Meta.Local().Compatibility.Open(compat.ColocationGroups)
-	list, now := []metastore.TabletReport{}, make(map[uint64]used, len(replicas))
+	list, now := []metastore.TabletReport{}, make(map[uint64]usage, len(replicas))
 	for _, r := range replicas {
-		last, this := b.used[r.ID], used{uses: r.Operations}
+		last, this := b.usage[r.ID], usage{uses: r.Operations}
 		this.load = last.load + (float64(this.uses-last.uses)/seconds-last.load)*min(seconds/loadSpan.Seconds(), 1)
 		now[r.ID] = this
 		if !r.Leader || !r.Healthy {
 			continue
 		}
 		bytes, stored := int64(r.Data.Bytes()), int64(r.Data.LiveBytes()+r.Data.HistoryBytes())
-		report := metastore.TabletReport{Tablet: r.Tablet, Bytes: rough(bytes), History: rough(stored - bytes), Load: rough(int64(this.load))}
+		report := metastore.TabletReport{Tablet: r.Tablet, Bytes: coarse(bytes), History: coarse(stored - bytes), Load: coarse(int64(this.load))}
 		if withRows {
 			report.Rows = upperBits(int64(r.Data.Rows())/rowUnit, rowBits) * rowUnit
 		}
 		list = append(list, report)
 	}
-	b.used = now
+	b.usage = now
 	if slices.Equal(list, b.Meta.Local().Reports[b.NodeID]) {
 		return nil
 	}
@@ -184,10 +184,10 @@ func (b *balancer) report(ctx context.Context) error {
 // round makes a plan and carries this node's part of it out.
 func (b *balancer) round(ctx context.Context) {
 	snapshot := b.Meta.Local()
-	b.listen(snapshot)
+	b.updateLiveness(snapshot)
 	leads := b.Meta.IsLeader()
 	if leads {
-		b.giveUp(ctx, snapshot)
+		b.abortMoves(ctx, snapshot)
 	}
 	plan, even := b.plan(snapshot)
 	if leads {
@@ -201,31 +201,31 @@ func (b *balancer) round(ctx context.Context) {
 			}
 		}
 	}
-	b.awaits = even && (b.transfer(ctx, plan.Transfers) || slices.ContainsFunc(plan.Transfers, func(m placement.Move) bool { return m.To == b.NodeID }))
+	b.transferring = even && (b.transfer(ctx, plan.Transfers) || slices.ContainsFunc(plan.Transfers, func(m placement.Move) bool { return m.To == b.NodeID }))
 }
 
-// known reports whether the sizes of all tablets are: a leader that was elected just
+// allReported reports whether the sizes of all tablets are: a leader that was elected just
 // now has not told yet. To even out by half of them would move things back and forth.
-func known(tablets []placement.Tablet) bool {
+func allReported(tablets []placement.Tablet) bool {
 	return !slices.ContainsFunc(tablets, func(t placement.Tablet) bool { return !t.Busy && t.Leader == 0 })
 }
 
-// listen notes which nodes have given a sign of life since the last round: a
+// updateLiveness notes which nodes have given a sign of life since the last round: a
 // heartbeat, or, where none was ever heard, a connection that stands. Only the own
 // clock counts, and only while this node was there to hear.
-func (b *balancer) listen(snapshot *metastore.MetaSnapshot) {
+func (b *balancer) updateLiveness(snapshot *metastore.MetaSnapshot) {
 	now := time.Now()
 	for _, n := range snapshot.Nodes {
-		last, known := b.heard[n.ID]
+		last, known := b.lastSeen[n.ID]
 		beat, beats := snapshot.Seen[n.ID]
 		if !known || n.ID == b.NodeID || beats && beat.UnixMS != last.unixMS || !beats && !b.Host.Unreachable(n.RaftAddress) {
-			b.heard[n.ID] = heard{at: now, unixMS: beat.UnixMS}
+			b.lastSeen[n.ID] = lastSeen{at: now, unixMS: beat.UnixMS}
 		}
 	}
 }
 
-// silent is for how long nothing was heard of a node.
-func (b *balancer) silent(node catalog.NodeID) time.Duration { return time.Since(b.heard[node].at) }
+// silence is for how long nothing was heard of a node.
+func (b *balancer) silence(node catalog.NodeID) time.Duration { return time.Since(b.lastSeen[node].at) }
 
 // describe turns the metadata into what plans are made from.
 func (b *balancer) describe(snapshot *metastore.MetaSnapshot) ([]placement.Node, []placement.Tablet) {
@@ -236,8 +236,8 @@ func (b *balancer) describe(snapshot *metastore.MetaSnapshot) ([]placement.Node,
 			gone[n.ID] = true // After a recovery, tablets may still list it.
 			continue
 		}
-		lost := b.silent(n.ID) >= snapshot.SettingDuration(metastore.SettingRepairAfter)
-		quiet := b.silent(n.ID) >= metastore.LivenessTimeout || b.Host.Unreachable(n.RaftAddress)
+		lost := b.silence(n.ID) >= snapshot.SettingDuration(metastore.SettingRepairAfter)
+		quiet := b.silence(n.ID) >= metastore.LivenessTimeout || b.Host.Unreachable(n.RaftAddress)
 		gone[n.ID] = lost || quiet
 		space, measured := snapshot.Space[n.ID]
 		nodes = append(nodes, placement.Node{
@@ -312,7 +312,7 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *metastore.MetaSnap
 			draining, alive := false, 0
 			for _, r := range tablet.Replicas {
 				n, _ := snapshot.Node(r.Node)
-				if draining = draining || n.State == metastore.NodeDraining; b.silent(r.Node) < metastore.LivenessTimeout {
+				if draining = draining || n.State == metastore.NodeDraining; b.silence(r.Node) < metastore.LivenessTimeout {
 					alive++
 				}
 			}
@@ -403,8 +403,8 @@ func (b *balancer) move(ctx context.Context, m placement.Move) {
 	b.Logger.Info("moving a replica", "tablet", uint64(m.Tablet), "from", uint64(m.From), "to", uint64(m.To), "because", m.Reason)
 }
 
-// giveUp aborts the moves to nodes that take no replicas any more.
-func (b *balancer) giveUp(ctx context.Context, snapshot *metastore.MetaSnapshot) {
+// abortMoves aborts the moves to nodes that take no replicas any more.
+func (b *balancer) abortMoves(ctx context.Context, snapshot *metastore.MetaSnapshot) {
 	for _, m := range snapshot.Moves {
 		to, ok := snapshot.Node(m.New.Node)
 		var why string
@@ -413,7 +413,7 @@ func (b *balancer) giveUp(ctx context.Context, snapshot *metastore.MetaSnapshot)
 			continue
 		case !ok || to.Status() != metastore.NodeActive:
 			why = fmt.Sprintf("node %d is %s", m.New.Node, to.Status())
-		case b.silent(m.New.Node) >= metastore.LivenessTimeout:
+		case b.silence(m.New.Node) >= metastore.LivenessTimeout:
 			why = fmt.Sprintf("node %d is out of reach", m.New.Node)
 		case snapshot.Space[m.New.Node].Low:
 			why = fmt.Sprintf("node %d is low on disk space", m.New.Node)
@@ -432,17 +432,17 @@ func (b *balancer) giveUp(ctx context.Context, snapshot *metastore.MetaSnapshot)
 // transfer carries out a few of the planned transfers of this node's leaderships. It leaves out
 // the leaders that hold locks, which a transfer would lose. It reports whether it tried one.
 func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) bool {
-	maps.DeleteFunc(b.resting, func(_ catalog.TabletID, r rest) bool { return time.Since(r.since) > 2*longestRest })
+	maps.DeleteFunc(b.backoffs, func(_ catalog.TabletID, r backoff) bool { return time.Since(r.since) > 2*maxTransferBackoff })
 	left := transfersPerRound
 	for _, m := range transfers {
-		last := b.resting[m.Tablet]
+		last := b.backoffs[m.Tablet]
 		if time.Since(last.since) < last.length || m.From != b.NodeID || !b.Host.Replica(m.Tablet).Leader || b.Host.HoldsLocks(m.Tablet) {
 			continue
 		}
-		b.resting[m.Tablet] = rest{time.Now(), transferRest}
+		b.backoffs[m.Tablet] = backoff{time.Now(), minTransferBackoff}
 		err := b.Host.TransferLeader(ctx, m.Tablet, m.To)
 		if err != nil && ctx.Err() == nil {
-			b.resting[m.Tablet] = rest{time.Now(), min(max(2*last.length, transferRest), longestRest)}
+			b.backoffs[m.Tablet] = backoff{time.Now(), min(max(2*last.length, minTransferBackoff), maxTransferBackoff)}
 			b.Logger.Info("a planned change of leaders did not come about", "tablet", uint64(m.Tablet), "to", uint64(m.To), "error", err)
 		}
 		if left--; left == 0 {
@@ -452,8 +452,8 @@ func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) boo
 	return left < transfersPerRound
 }
 
-// rough keeps the upper two bits of a number.
-func rough(n int64) int64 { return upperBits(n, 2) }
+// coarse keeps the upper two bits of a number.
+func coarse(n int64) int64 { return upperBits(n, 2) }
 
 func upperBits(n int64, keep int) int64 {
 	if n <= 0 {

@@ -21,14 +21,14 @@ import (
 // reshape is one epoch of a job.
 type reshape struct {
 	*reshaper
-	job     metastore.Job
-	detail  metastore.Reshape
-	sources []*storage.Tablet
-	copies  []*storage.Copy
-	adopts  int
-	seals   uint64               // Seals proposed
-	younger map[string]time.Time // transactions on the sources, when they were first seen
-	paused  time.Duration        // for which writers had to wait
+	job       metastore.Job
+	detail    metastore.Reshape
+	sources   []*storage.Tablet
+	copies    []*storage.Copy
+	adopts    int
+	seals     uint64               // Seals proposed
+	firstSeen map[string]time.Time // transactions on the sources, when they were first seen
+	paused    time.Duration        // for which writers had to wait
 }
 
 // build does all up to the publication and returns the job then.
@@ -58,7 +58,7 @@ func (d *reshape) build(ctx context.Context) (metastore.Job, error) {
 			if err := d.advance(ctx, metastore.PhaseCatching, waits); err != nil {
 				return d.job, err
 			}
-		} else if job, done, err := d.takeOver(ctx); done || err != nil {
+		} else if job, done, err := d.cutOver(ctx); done || err != nil {
 			return job, err
 		}
 		if !syncutil.Sleep(ctx, pause/2+rand.N(pause)) {
@@ -70,13 +70,13 @@ func (d *reshape) build(ctx context.Context) (metastore.Job, error) {
 
 // catchUp copies until little is left.
 func (d *reshape) catchUp(ctx context.Context) error {
-	for range mostRounds {
+	for range maxRounds {
 		if changes, err := d.rounds(ctx); err != nil || changes <= smallRound {
 			return err
 		}
 	}
 	return sqlstate.New(sqlstate.ProgramLimitExceeded, "after %d rounds of copying there were still more than %d changes since the last",
-		mostRounds, smallRound).WithHint("Try again when less is written to the table.")
+		maxRounds, smallRound).WithHint("Try again when less is written to the table.")
 }
 
 // open opens sources that an earlier epoch has sealed, which at once keeps that
@@ -214,7 +214,7 @@ func (d *reshape) advance(ctx context.Context, phase, note string) error {
 func (d *reshape) waitsFor() string {
 	now, seen, old := time.Now(), map[string]time.Time{}, ""
 	look := func(txn string) {
-		first, known := d.younger[txn]
+		first, known := d.firstSeen[txn]
 		if !known {
 			first = now
 		}
@@ -231,7 +231,7 @@ func (d *reshape) waitsFor() string {
 			look(t.Txn)
 		}
 	}
-	d.younger = seen
+	d.firstSeen = seen
 	if old != "" {
 		return fmt.Sprintf("waits for transaction %s to end", old)
 	}

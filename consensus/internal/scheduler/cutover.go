@@ -15,10 +15,10 @@ import (
 	"skein/storage"
 )
 
-// takeOver seals the sources, copies the rest and publishes the targets. It
+// cutOver seals the sources, copies the rest and publishes the targets. It
 // answers false if known transactions did not end in time; the sources are open
 // again then.
-func (d *reshape) takeOver(ctx context.Context) (job metastore.Job, done bool, err error) {
+func (d *reshape) cutOver(ctx context.Context) (job metastore.Job, done bool, err error) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// steadyShare divides a table's rows: a smaller change leaves its size steady.
-	steadyShare = 32
+	// steadyDivisor divides a table's rows: a smaller change leaves its size steady.
+	steadyDivisor = 32
 	// sharedSkew is how many shares of a table one of its grid's ranges may hold before the table gives up its colocation.
 	sharedSkew = 1.75
 )
@@ -93,7 +93,7 @@ func (o *observer) observe(snapshot *metastore.MetaSnapshot, gone map[catalog.No
 			continue
 		}
 		last, seen := o.trends[t.ID]
-		same := complete && seen && max(s.size.Rows, last.rows)-min(s.size.Rows, last.rows) <= last.rows/steadyShare
+		same := complete && seen && max(s.size.Rows, last.rows)-min(s.size.Rows, last.rows) <= last.rows/steadyDivisor
 		if !seen || !same && complete && !metastore.HasSplitOrMerge(snapshot, t.ID) { // whose targets report while they are filled
 			last.rows, last.since = s.size.Rows, now
 		}

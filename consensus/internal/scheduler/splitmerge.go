@@ -36,8 +36,8 @@ const (
 	longTransaction = time.Second
 	// smallRound is how many changes are left for the time when writers wait.
 	smallRound = 4096
-	// mostRounds without little being left end a job: writes outrun the copy.
-	mostRounds = 500
+	// maxRounds without little being left end a job: writes outrun the copy.
+	maxRounds = 500
 	// reshapeSpace must be free on the driver's disk beyond the store's own reserve.
 	reshapeSpace = 256 << 20
 	// retireAfter is how long the sources of a published job stay for readers that
@@ -139,7 +139,7 @@ func (r *reshaper) pass(ctx context.Context) {
 			}
 		})
 	}
-	r.openForgotten(ctx, snapshot)
+	r.releaseStaleSeals(ctx, snapshot)
 	r.survey(ctx, snapshot)
 }
 
@@ -170,9 +170,9 @@ func (r *reshaper) end(id uint64, err error) {
 	}
 }
 
-// openForgotten ends the seals of tablets whose job is over without having taken
+// releaseStaleSeals ends the seals of tablets whose job is over without having taken
 // effect.
-func (r *reshaper) openForgotten(ctx context.Context, snapshot *metastore.MetaSnapshot) {
+func (r *reshaper) releaseStaleSeals(ctx context.Context, snapshot *metastore.MetaSnapshot) {
 	for _, status := range r.Host.Replicas() {
 		if !status.Healthy || !status.Leader {
 			continue
@@ -208,17 +208,17 @@ func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 	reply, err := r.Meta.Submit(ctx, metastore.ClaimJob{
 		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, Owner: r.NodeID, AtUnixMS: time.Now().UnixMilli(),
 	})
-	if hopeless(err) {
+	if permanent(err) {
 		return r.abort(ctx, job, err)
 	}
 	if err != nil {
 		return fmt.Errorf("claiming it: %w", err)
 	}
-	d := &reshape{reshaper: r, job: *reply.Job, younger: map[string]time.Time{}}
+	d := &reshape{reshaper: r, job: *reply.Job, firstSeen: map[string]time.Time{}}
 	d.detail, _ = d.job.Reshape()
 	r.reached(FaultClaimed)
 	published, err := d.build(ctx)
-	if err != nil && hopeless(err) {
+	if err != nil && permanent(err) {
 		return r.abort(ctx, d.job, err)
 	}
 	if err != nil {
@@ -229,8 +229,8 @@ func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 	return r.retire(ctx, published)
 }
 
-// hopeless reports whether an error would come again.
-func hopeless(err error) bool {
+// permanent reports whether an error would come again.
+func permanent(err error) bool {
 	switch sqlstate.CodeOf(err) {
 	case sqlstate.FeatureNotSupported, sqlstate.InvalidParameter, sqlstate.UndefinedObject, sqlstate.DataCorrupted, sqlstate.ProgramLimitExceeded, sqlstate.DiskFull:
 		return true
