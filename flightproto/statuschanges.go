@@ -11,7 +11,7 @@ import (
 	"skein/flightproto/internal/wire"
 )
 
-// ActionStatusChanges is ActionStatus for what has changed, behind the gate compat.StatusChanges.
+// ActionStatusChanges is ActionStatus for what has changed.
 // Its body is a StatusRequest as JSON. Its results are the pieces of a StatusChanges as JSON.
 const ActionStatusChanges = "skein.status_changes"
 

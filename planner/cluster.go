@@ -6,7 +6,7 @@ import (
 )
 
 // Cluster says where tablets can be read now. With a Cluster, a stage has one fragment for each
-// worker, and plans may use all that compat.WorkerFragments gates. Its answers steer plans, and never results.
+// worker, and plans may have shared scans, exchanges to several ranges and nearest joins. Its answers steer plans, and never results.
 type Cluster interface {
 	Tablet(id catalog.TabletID) TabletState
 }

@@ -7,7 +7,6 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto/pb"
-	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -16,7 +15,7 @@ type logPosition interface{ Applied() uint64 }
 
 // requestBarriers asks the leaders of the tablets that a query reads here from followers.
 func (s *fragmentService) requestBarriers(q *query, tablets []tabletOf) {
-	if len(q.uncommitted) > 0 || !s.node.Metadata().Compatibility.Open(compat.WorkerFragments) {
+	if len(q.uncommitted) > 0 {
 		return
 	}
 	led := map[catalog.NodeID][]catalog.TabletID{}

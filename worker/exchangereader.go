@@ -8,7 +8,6 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -47,9 +46,6 @@ func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.Excha
 		return fetch(ctx, nil)
 	}
 	awaited := &awaitedStream{service: r.service, query: q, exchange: end.exchange, schema: end.stream.Schema(), life: ctx, fetch: fetch}
-	if !r.service.node.Metadata().Compatibility.Open(compat.LargeKeyFilters) {
-		awaited.open(ctx, nil)
-	}
 	awaited.timer = time.AfterFunc(r.service.cfg.joinKeyWait/ticketWaitShare, func() { awaited.open(ctx, nil) })
 	return awaited, nil
 }

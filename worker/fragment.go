@@ -15,7 +15,6 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/flightproto"
-	"skein/internal/base/compat"
 	"skein/internal/base/growstack"
 	"skein/internal/exec/operator"
 	"skein/planner"
@@ -35,6 +34,8 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 		MaxSpill:    spillLimit(f.plan, s.cfg.spillLimit),
 		Spilled:     &s.spilled,
 		WriteFiles:  s.cfg.writeFiles,
+
+		LargeKeyFilters: true,
 	}
 	env.Files = func(scan *planner.FileScan, parallelism int) []exec.Operator {
 		return s.openFiles(f.query, scan, parallelism)
@@ -48,7 +49,6 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 			return newWriter(s.resolver.service, f.query, plan, input, env.Shared())
 		}
 	}
-	env.LargeKeyFilters = s.node.Metadata().Compatibility.Open(compat.LargeKeyFilters)
 	if f.keys != nil {
 		env.Keys = func(ctx context.Context) *exec.KeyUnion { return f.keys.wait(ctx, s.cfg.joinKeyWait) }
 	}

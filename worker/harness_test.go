@@ -20,7 +20,6 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/base/compat"
 	"skein/internal/base/fingerprint"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
@@ -76,13 +75,6 @@ type node struct {
 func newCluster(t *testing.T, nodes int, configure func(*worker.Config)) *cluster {
 	t.Helper()
 	return newClusterOn(t, tcp{}, false, nodes, configure)
-}
-
-// finalize opens the gates of this build.
-func (c *cluster) finalize() {
-	next := *c.metadata.Load()
-	next.Compatibility = compat.Cluster{Active: int(compat.LargeKeyFilters)}
-	c.metadata.Store(&next)
 }
 
 // newClusterOn makes workers on a network, with a fault proxy before each if

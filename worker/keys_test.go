@@ -115,21 +115,16 @@ func (j *keyedJoin) sent(t *testing.T, c *cluster) (rows, dropped uint64) {
 	return rows, dropped
 }
 
-// onBothSidesOfTheGate runs a test on two workers that send keys in a call, and on two that put them into tickets.
-func onBothSidesOfTheGate(t *testing.T, test func(*testing.T, *cluster)) {
-	overNetworks(t, func(t *testing.T, over network) {
-		test(t, newClusterOn(t, over, false, 2, longKeyWait))
-		c := newClusterOn(t, over, false, 2, longKeyWait)
-		c.finalize()
-		test(t, c)
-	})
+// onTwoWorkers runs a test on two workers that wait long for keys, over each network.
+func onTwoWorkers(t *testing.T, test func(*testing.T, *cluster)) {
+	overNetworks(t, func(t *testing.T, over network) { test(t, newClusterOn(t, over, false, 2, longKeyWait)) })
 }
 
 // Producers that await keys drop other rows where they read them, and the join is the
 // same. With one stored row a fragment has none: it says so, too.
 func TestProducersDropWhatNobodyLooksFor(t *testing.T) {
 	t.Parallel()
-	onBothSidesOfTheGate(t, func(t *testing.T, c *cluster) {
+	onTwoWorkers(t, func(t *testing.T, c *cluster) {
 		const each = 30_000
 		large := c.createTable("large", nil, 0, 1)
 		c.nodes[0].mustWrite(large, 0, "a", 0, each)
@@ -159,7 +154,7 @@ func TestProducersDropWhatNobodyLooksFor(t *testing.T) {
 // may leave before the producers have heard of it.
 func TestProducersDoNotWaitForThoseWithNothingToFind(t *testing.T) {
 	t.Parallel()
-	onBothSidesOfTheGate(t, func(t *testing.T, c *cluster) {
+	onTwoWorkers(t, func(t *testing.T, c *cluster) {
 		large, small := c.createTable("large", nil, 0, 1), c.createTable("small", nil, 0, 1)
 		for i, n := range c.nodes {
 			n.mustWrite(large, i, "a", 1000*i, 1000)
@@ -335,7 +330,6 @@ func TestSmallKeysGoWithTheTicket(t *testing.T) {
 	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 2, longKeyWait)
-		c.finalize()
 		large, few, many := c.createTable("large", nil, 0, 1), c.createTable("few", nil, 0), c.createTable("many", nil, 0)
 		c.nodes[0].mustWrite(large, 0, "a", 0, 1000)
 		c.nodes[1].mustWrite(large, 1, "b", 1000, 1000)
@@ -421,7 +415,6 @@ func TestSlowConsumersClaimWithoutKeys(t *testing.T) {
 	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
 		c := newClusterOn(t, over, true, 3, func(cfg *worker.Config) { cfg.JoinKeyWait = 20 * time.Millisecond })
-		c.finalize()
 		table, p := c.createTable("t", nil, 0, 1), newPlan()
 		consumer, schema := p.fragment(c.nodes[2], 0), table.ArrowSchema()
 		var inputs []*planner.Exchange

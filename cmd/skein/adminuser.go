@@ -85,15 +85,7 @@ func (u *userTarget) put(cmd *cobra.Command, file, statement string, request met
 	if err != nil {
 		return err
 	}
-	cluster, err := app.Compatibility(cmd.Context(), tools, u.worker, logger)
-	if err != nil {
-		return err
-	}
-	stored, err := secret.In(cluster)
-	if err != nil {
-		return err
-	}
-	request.RequestID, request.PasswordHash = uuid.NewString(), &stored
+	request.RequestID, request.PasswordHash = uuid.NewString(), new(string(secret))
 	return app.ChangeUsers(cmd.Context(), tools, u.worker, metastore.CmdPutUser, request, logger)
 }
 

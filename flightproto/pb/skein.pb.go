@@ -5130,7 +5130,7 @@ type KeySet struct {
 	Low   int64    `protobuf:"zigzag64,3,opt,name=low,proto3" json:"low,omitempty"`
 	Words []uint64 `protobuf:"fixed64,4,rep,packed,name=words,proto3" json:"words,omitempty"`
 	// Replaces the words of an exact set: each key's distance from the one before as a varint,
-	// beginning at low. This field and the next are behind the gate LargeKeyFilters.
+	// beginning at low.
 	List []byte `protobuf:"bytes,5,opt,name=list,proto3" json:"list,omitempty"`
 	// The SHA-256 of a large set. With neither words nor a list, the set is only offered.
 	Digest        []byte `protobuf:"bytes,6,opt,name=digest,proto3" json:"digest,omitempty"`

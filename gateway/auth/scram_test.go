@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -142,18 +141,15 @@ func TestSecrets(t *testing.T) {
 	w, a, _ := scramWorld(t)
 	both := w.meta.Users[0].PasswordHash
 	hashed, scram := Secret(both).parts()
-	for i, c := range []struct{ text, upgrading string }{{both, hashed}, {hashed, hashed}, {scram, ""}} {
-		secret, err := a.SecretOf(t.Context(), c.text)
-		if stored, _ := secret.In(compat.Cluster{Active: compat.Version}); err != nil || stored != c.text {
-			t.Errorf("%d: %q, %v", i, stored, err)
-		}
-		if stored, err := secret.In(compat.Cluster{Active: 3}); stored != c.upgrading || (err != nil) != (stored == "") {
-			t.Errorf("%d, during an upgrade: %q, %v", i, stored, err)
+	for i, text := range []string{both, hashed, scram} {
+		secret, err := a.SecretOf(t.Context(), text)
+		if err != nil || string(secret) != text {
+			t.Errorf("%d: %q, %v", i, secret, err)
 		}
 		w.change(func(m *metastore.MetaSnapshot) {
-			m.Users[0].PasswordHash, m.Users[0].Credential = c.text, uint64(100+i)
+			m.Users[0].PasswordHash, m.Users[0].Credential = text, uint64(100+i)
 		})
-		for password, want := range map[string]sqlstate.Code{"right": "", c.text: sqlstate.InvalidPassword} {
+		for password, want := range map[string]sqlstate.Code{"right": "", text: sqlstate.InvalidPassword} {
 			if _, _, err := a.Password(t.Context(), "ann", password, "h"); sqlstate.CodeOf(err) != want {
 				t.Errorf("%d: %q: %v", i, password, err)
 			}

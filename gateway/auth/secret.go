@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"skein/internal/base/compat"
-	"skein/sqlstate"
 )
 
 // Secret is what the cluster stores of a password: an Argon2id hash, a SCRAM verifier, or both with a
@@ -74,14 +73,7 @@ func (s Secret) Hash() string {
 	return hashed
 }
 
-// In returns what a cluster may store of the Secret. During a rolling upgrade, that is the hash alone.
-func (s Secret) In(cluster compat.Cluster) (string, error) {
-	switch {
-	case cluster.Open(compat.ScramVerifiers) || !s.HasVerifier():
-		return string(s), nil
-	case s.Hash() != "":
-		return s.Hash(), nil
-	}
-	return "", sqlstate.New(sqlstate.ObjectNotInState, "a SCRAM verifier cannot be stored before the upgrade is finalized").
-		WithHint("Give the password itself, or run skein admin upgrade finalize.")
-}
+// In returns the Secret as a string.
+//
+// Deprecated: Every cluster of this release stores the whole Secret. Use a conversion.
+func (s Secret) In(compat.Cluster) (string, error) { return string(s), nil }

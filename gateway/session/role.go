@@ -12,6 +12,8 @@ var notForRoles = []string{disabledRules.name, mirror.name, "skein.arrow_types",
 	ReadOnlySetting, AuthorizationSetting, transactionRules.name}
 
 // NeedsFinalizing reports whether release 0.3 would ignore a default that RoleSetting has returned.
+//
+// Deprecated: No node of that release can join a cluster of this release.
 func NeedsFinalizing(d privilege.Setting) bool {
 	var s Settings
 	_ = s.Set(d.Name, d.Values...) // It fails for a limit, and then changes nothing.

@@ -51,7 +51,7 @@ func (s *intervalSum) quotient(n int64) (arrow.MonthDayNanoInterval, error) {
 	if s.months == undefinedMonths {
 		return arrow.MonthDayNanoInterval{}, calendar.IntervalRangeError()
 	} else if !s.finite() {
-		return calendar.InfiniteInterval(s.months)
+		return calendar.InfiniteInterval(s.months), nil
 	}
 	months, days, nanos := s.months, s.days, s.nanos
 	if n > 1 {

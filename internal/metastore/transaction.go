@@ -121,7 +121,7 @@ type CommitTransaction struct {
 	// outcome of that time or later, it answers 40003 instead of committing.
 	Since uint64 `json:"since,omitempty"`
 	// Written has the qualified names of the tables that take the rows. The commit is refused if one
-	// of them has lost its name. It needs the gate compat.WrittenTables.
+	// of them has lost its name.
 	Written map[catalog.TableID]string `json:"written,omitempty"`
 }
 

@@ -13,7 +13,7 @@ type UndropTable struct {
 	Name      string          `json:"name"`
 	// Actor becomes the owner if the table's own was dropped.
 	Actor string `json:"actor,omitempty"`
-	// Checked makes the command add the foreign keys too. It is behind the gate compat.KeptHistory.
+	// Checked makes the command add the foreign keys too. It is nil only in the log entries of earlier releases.
 	Checked *CheckedKeys `json:"checked,omitempty"`
 }
 

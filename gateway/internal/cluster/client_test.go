@@ -11,7 +11,6 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
-	"skein/internal/base/compat"
 )
 
 // connect returns a client that has heard of all workers.
@@ -154,18 +153,4 @@ func TestLateStatusMarksNoWorkerDown(t *testing.T) {
 	}
 	close(release)
 	f.Eventually("the status counts when it comes", func() bool { return c.Current().Status()[0].Queries == 1 })
-}
-
-func TestChangesAreAskedForBehindTheGate(t *testing.T) {
-	t.Parallel()
-	for _, active := range []int{int(compat.StatusChanges) - 1, int(compat.StatusChanges)} {
-		f := gatewaytest.NewCluster(t, 1)
-		meta := *f.Metadata.Load()
-		meta.Compatibility.Active = active
-		f.Metadata.Store(&meta)
-		connect(t, f)
-		if asked := f.Workers[0].ChangeRequests.Load() > 0; asked != meta.Compatibility.Open(compat.StatusChanges) {
-			t.Errorf("asked for changes at version %d: %t", active, asked)
-		}
-	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/planner"
 )
 
@@ -16,11 +15,8 @@ type Layout struct {
 	told    map[catalog.TabletID]planner.TabletState
 }
 
-// Layout returns the layout for one plan, or nil while the cluster needs a fragment for each tablet.
+// Layout returns the layout for one plan.
 func (w *Workers) Layout(snap *Snapshot) *Layout {
-	if !snap.Meta.Compatibility.Open(compat.WorkerFragments) {
-		return nil
-	}
 	return &Layout{workers: w, snap: snap, told: map[catalog.TabletID]planner.TabletState{}}
 }
 

@@ -9,7 +9,6 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/internal/retry"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
@@ -165,10 +164,6 @@ func (m *Monitor) readStatus(ctx context.Context, addr string, known mirror) (*f
 	envelope, err := m.signer.SignOwn(flightproto.SubjectStatus)
 	if err != nil {
 		return nil, known, err
-	}
-	if !m.snapshots.current().Meta.Compatibility.Open(compat.StatusChanges) {
-		status, err := conn.Status(ctx, envelope)
-		return status, mirror{}, err
 	}
 	changes, err := conn.StatusChanges(ctx, flightproto.StatusRequest{Authorization: envelope, Since: known.version})
 	if err != nil {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"slices"
 
 	"skein/catalog"
 	"skein/gateway/internal/retry"
@@ -50,12 +49,6 @@ func (l *Lease) PermitWrite(ctx context.Context, tables ...*catalog.Table) (Perm
 		}
 	}
 	return p, nil
-}
-
-// Without returns a Permit that lacks a table.
-func (p Permit) Without(id catalog.TableID) Permit {
-	p.tables = slices.DeleteFunc(slices.Clone(p.tables), func(t *catalog.Table) bool { return t.ID == id })
-	return p
 }
 
 // Names returns the qualified names of the tables.

@@ -27,7 +27,7 @@ type tableSum struct {
 	table   *catalog.Table
 	tablets []tabletColumns
 	// sketches are those of the workers that have described tablets. A worker's is nil
-	// while the gate compat.StatusChanges is closed.
+	// if that worker has sent none for the table.
 	sketches map[catalog.NodeID]*tableSketches
 
 	columns []planner.ColumnStats

@@ -10,13 +10,10 @@ import (
 	"skein/planner"
 )
 
-// describe returns what the planner distributes a tree from, and the layout in it, which may be nil.
+// describe returns what the planner distributes a tree from, and the layout in it.
 func (c *Coordinator) describe(root planner.Node, bind planner.Binder, snap *cluster.Snapshot) (planner.Description, *cluster.Layout) {
-	d, layout := planner.Description{Root: root, Options: c.cfg.Planner, Bind: bind}, c.cluster.Workers().Layout(snap)
-	if layout != nil {
-		d.Cluster = layout
-	}
-	return d, layout
+	layout := c.cluster.Workers().Layout(snap)
+	return planner.Description{Root: root, Options: c.cfg.Planner, Bind: bind, Cluster: layout}, layout
 }
 
 // withinLimits calls distribute. If admission would refuse the plan, it tries one in which only the
@@ -48,11 +45,10 @@ func readsOneTablet(plan *planner.Plan) bool {
 
 // Writers returns the most fragments that write to a table with so many tablets.
 func (c *Coordinator) Writers(ctx context.Context, tablets int) int {
-	snap := c.cluster.Current()
-	if c.cluster.Workers().Layout(snap) == nil || !rules.From(ctx).On(rules.WorkerFragments) {
+	if !rules.From(ctx).On(rules.WorkerFragments) {
 		return tablets
 	}
-	return min(tablets, len(snap.Meta.Nodes))
+	return min(tablets, len(c.cluster.Current().Meta.Nodes))
 }
 
 // currentTemplate returns a job's cached template. If leaders, live workers or sizes have changed since that

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"skein/exec"
-	"skein/internal/base/compat"
 	"skein/internal/exec/mem"
 	"skein/internal/files/export"
 	"skein/planner"
@@ -39,8 +38,9 @@ func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 		SpillDir:    r.owner.cfg.SpillDir,
 		MaxSpill:    f.MaxSpill,
 		Profile:     r.profile(f),
+
+		LargeKeyFilters: true,
 	}
-	env.LargeKeyFilters = r.snap.Meta.Compatibility.Open(compat.LargeKeyFilters)
 	if env.Budget == nil {
 		env.Budget = r.newBudget(ctx)
 	}

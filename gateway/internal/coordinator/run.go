@@ -16,7 +16,6 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/compat"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/threshold"
 	"skein/planner"
@@ -194,7 +193,7 @@ func (r *run) startAt(ctx context.Context, addr string, request *pb.StartRequest
 func (r *run) request(s *start) *pb.StartRequest {
 	req := r.newRequest(r.id, r.authorization, r.plan.MetadataVersion)
 	req.Write, req.Measure = r.job.write, req.Measure || r.listens
-	req.ForChange = r.job.ForChange && r.snap.Meta.Compatibility.Open(compat.ChangeQueries)
+	req.ForChange = r.job.ForChange
 	if s.program == nil {
 		req.Fragments, req.Exchanges = s.fragments, s.exchanges
 		return req

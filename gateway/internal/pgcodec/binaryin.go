@@ -161,7 +161,7 @@ func readInterval(p []byte) (arrow.MonthDayNanoInterval, error) {
 	micros := int64(order.Uint64(p))
 	iv := arrow.MonthDayNanoInterval{Nanoseconds: micros, Days: int32(order.Uint32(p[8:])), Months: int32(order.Uint32(p[12:]))}
 	if sign := calendar.IntervalSign(iv); sign != 0 {
-		return calendar.InfiniteInterval(sign)
+		return calendar.InfiniteInterval(sign), nil
 	}
 	var ok bool
 	if iv.Nanoseconds, ok = i128.Mul64(micros, 1000).Int64(); !ok {

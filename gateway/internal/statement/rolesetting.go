@@ -8,12 +8,9 @@ import (
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
-	"skein/gateway/session"
-	"skein/internal/base/compat"
 	"skein/internal/base/notice"
 	"skein/internal/privilege"
 	"skein/sql/bind"
-	"skein/sqlstate"
 )
 
 func init() {
@@ -48,11 +45,6 @@ func setForRole(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.S
 		if setting, err = settings.RoleSetting(setting.Role, b.Name, values); err != nil {
 			return err
 		}
-	}
-	if gates := e.cluster.Current().Meta.Compatibility; !b.Reset &&
-		(setting.Name == "skein.division_notice" && !gates.Open(compat.DivisionNotice) || session.NeedsFinalizing(setting) && !gates.Open(compat.RoleDefaults)) {
-		return sqlstate.New(sqlstate.ObjectNotInState, "a role can have no default of %s while the cluster's upgrade is not finalized", setting.Name).
-			WithHint("Use SET in each session, or run skein admin upgrade finalize.")
 	}
 	if err := changeAccess(ctx, tx, e, &bind.ChangeAccess{Change: privilege.Change{Action: privilege.OnSettings, Revoke: b.Reset, Setting: &setting}}); err != nil || b.Reset {
 		return err

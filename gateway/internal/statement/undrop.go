@@ -3,15 +3,12 @@ package statement
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
-	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/compat"
 	"skein/internal/base/notice"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -47,12 +44,7 @@ func undropTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	if err := cmp.Or(access.Own("dropped table "+t.QualifiedName(), snap.Meta.PresentACL(dropped)), access.Schema(request.Schema, privilege.Create)); err != nil {
 		return err
 	}
-	var reply metastore.TableReply
-	if snap.Meta.Compatibility.Open(compat.KeptHistory) {
-		reply, err = undropWithKeys(ctx, tx, e, access, request)
-	} else {
-		err = e.cluster.Meta(ctx, request, &reply)
-	}
+	reply, err := undropWithKeys(ctx, tx, e, access, request)
 	if err != nil {
 		return err
 	}
@@ -62,15 +54,6 @@ func undropTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	e.cluster.Monitor.RequestStatus() // for the statistics of its columns
 	notice.From(ctx).Add(reply.Undropped.Notices...)
 	noteMissingRules(ctx, snap.Meta, dropped, reply.Table)
-	for _, k := range reply.Undropped.Keys { // While the gate is closed, they follow as new constraints.
-		err := addForeignKey(ctx, tx, e, k)
-		if err != nil && (ctx.Err() != nil || sqlstate.CodeOf(err) == sqlstate.LockNotAvailable) {
-			return retry.AfterCommit(fmt.Errorf("table %s is back, but may lack foreign keys: %w", reply.Table.QualifiedName(), err))
-		}
-		if err != nil {
-			notice.From(ctx).Add(fmt.Sprintf("foreign key %q did not come back: %v", k.Key.Name, err))
-		}
-	}
 	return nil
 }
 
@@ -126,23 +109,4 @@ func latestDropped(e *Executor, in *sessionctx.Scope, snap *cluster.Snapshot, na
 	return metastore.RetiredTable{}, missing.
 		WithDetail("No table of that name was dropped, or its history is gone: history_retention, VACUUM, a lack of disk space or very many later drops with the same owner and retention end it.").
 		WithHint("skein.table_history lists what can be brought back.")
-}
-
-// addForeignKey runs the statements that define a foreign key, with the caller's privileges.
-func addForeignKey(ctx context.Context, tx *txn.Transaction, e *Executor, k metastore.ChildKey) error {
-	meta := e.cluster.Current().Meta
-	r := catalog.Reference{Key: k.Key, Child: meta.Relation(k.Child), Parent: meta.Relation(k.Key.Parent)}
-	if r.Child == nil || r.Parent == nil || !r.Fits() {
-		return sqlstate.New(sqlstate.UndefinedObject, "its columns, or the key that it references, are gone or have other types")
-	}
-	for _, text := range bind.ForeignKeyStatements(r) {
-		st, err := e.compiler.Compile(ctx, tx, text)
-		if err == nil {
-			_, err = e.runUnread(ctx, tx, st)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -174,8 +174,5 @@ func passwordHash(ctx context.Context, e *Executor, password bind.Password) (str
 		return "", nil
 	}
 	secret, err := e.auth.SecretOf(ctx, string(password))
-	if err != nil {
-		return "", err
-	}
-	return secret.In(e.cluster.Current().Meta.Compatibility)
+	return string(secret), err
 }

@@ -13,17 +13,10 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/twophase"
-	"skein/internal/base/batchsize"
-	"skein/internal/base/compat"
 	"skein/internal/base/parallel"
 	"skein/internal/rowid"
 	"skein/planner"
 )
-
-// deletedSchema is what a stream of rows to delete holds.
-func deletedSchema() *arrow.Schema {
-	return arrow.NewSchema([]arrow.Field{{Name: planner.RowIDName, Type: catalog.BigInt}}, nil)
-}
 
 // deletedSetSchema is what a stream of sets of rows to delete holds.
 func deletedSetSchema() *arrow.Schema {
@@ -72,30 +65,25 @@ func (w *Writer) Delete(b *columnar.Batch) error {
 // sendDeletes stages the rows to delete of a large write, by uploads of their own. Every worker makes
 // the same lists of the same sets, so those of a lost worker can be sent to another one.
 func (w *Writer) sendDeletes(ctx context.Context) error {
-	sets := w.snap.Meta.Compatibility.Open(compat.DeleteSets)
 	return retry.Keeping.Do(ctx, w.cluster.Pause(nil), func(a retry.Attempt) (bool, error) {
-		err := w.sendDeletesOnce(ctx, sets)
-		return sets && retry.IsInterrupted(err) && a.N <= retry.MaxRestarts, err
+		err := w.sendDeletesOnce(ctx)
+		return retry.IsInterrupted(err) && a.N <= retry.MaxRestarts, err
 	})
 }
 
 // sendDeletesOnce sends the rows to delete that are not staged yet.
-func (w *Writer) sendDeletesOnce(ctx context.Context, sets bool) error {
+func (w *Writer) sendDeletesOnce(ctx context.Context) error {
 	parts := w.partsWith(func(p *writePart) bool { return !p.deletes.IsEmpty() })
 	lists, from := make([]*writePart, len(parts)), make(map[*writePart]*writePart, len(parts))
 	for i, p := range parts {
 		lists[i] = &writePart{tablet: p.tablet}
 		from[lists[i]] = p
 	}
-	send := (*writePart).sendRowIDs
-	if sets {
-		send = (*writePart).sendRowSets
-	}
 	var all uploads
 	defer all.close()
 	err := all.open(ctx, w, lists, func(header *pb.WriteHeader, parts []*writePart) {
 		sentOnce(header, parts)
-		header.Deletes, header.DeleteSets = true, sets
+		header.Deletes, header.DeleteSets = true, true
 	})
 	if err != nil {
 		return err
@@ -105,7 +93,7 @@ func (w *Writer) sendDeletesOnce(ctx context.Context, sets bool) error {
 	}
 	err = parallel.Each(len(all), twophase.Parallelism, func(i int) error {
 		for _, list := range all[i].parts {
-			if err := send(list, from[list].deletes.Set()); err != nil {
+			if err := list.sendRowSets(from[list].deletes.Set()); err != nil {
 				return err
 			}
 		}
@@ -127,18 +115,6 @@ func (p *writePart) sendRowSets(set *roaring64.Bitmap) error {
 	for piece := range rowid.Pieces(set) {
 		v := &columnar.Vector{Type: arrow.BinaryTypes.Binary, Len: 1, Data: piece, Offsets: []int32{0, int32(len(piece))}}
 		if err := p.send(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: 1}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (p *writePart) sendRowIDs(set *roaring64.Bitmap) error {
-	for rows, left := set.ManyIterator(), int(set.GetCardinality()); left > 0; left -= batchsize.HeldRows {
-		ids := make([]uint64, min(left, batchsize.HeldRows))
-		rows.NextMany(ids)
-		v := &columnar.Vector{Type: catalog.BigInt, Len: len(ids), Data: columnar.Bytes(ids)}
-		if err := p.send(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: len(ids)}); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/internal/base/batchsize"
 	"skein/internal/rowrules"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -87,7 +88,7 @@ type patching struct {
 
 // StartPatch prepares the writer for WritePatch, which then replaces Write. Assigned must be set.
 func (w *Writer) StartPatch(ctx context.Context, p *Patch) (err error) {
-	fields := deletedSchema().Fields()
+	fields := []arrow.Field{{Name: planner.RowIDName, Type: catalog.BigInt}}
 	for _, at := range p.Changed {
 		fields = append(fields, w.schema.Field(at))
 	}

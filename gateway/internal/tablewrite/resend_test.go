@@ -9,7 +9,6 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
 	"skein/internal/base/batchsize"
-	"skein/internal/base/compat"
 )
 
 // A worker dies when it has received its rows. The write sends all rows under a new id if it has them.
@@ -24,7 +23,7 @@ func TestRowsOfALostWorkerAreSentAgain(t *testing.T) {
 		"a stream that has no copy": {batchsize.HeldRows, 1, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newCluster(t, 3, int(compat.WorkerUploads))
+			f := newCluster(t, 3)
 			var mu sync.Mutex
 			received, lostID := map[string]int{}, ""
 			for _, w := range f.Workers {

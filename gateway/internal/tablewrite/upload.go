@@ -16,8 +16,7 @@ import (
 	"skein/sqlstate"
 )
 
-// upload is a stream to one worker. It carries the rows of all parts that are placed there. While
-// compat.WorkerUploads is closed, it carries those of one part.
+// upload is a stream to one worker. It carries the rows of all parts that are placed there.
 type upload struct {
 	writer   *Writer
 	addr     string
@@ -70,7 +69,6 @@ func (w *Writer) header() *pb.WriteHeader {
 func (all *uploads) open(ctx context.Context, w *Writer, parts []*writePart, complete headerFunc) error {
 	var added uploads
 	defer added.close() // Only those that have not started are left.
-	several := w.snap.Meta.Compatibility.Open(compat.WorkerUploads)
 	for _, p := range parts {
 		addr, err := w.place(ctx, p.tablet)
 		if err != nil {
@@ -81,7 +79,7 @@ func (all *uploads) open(ctx context.Context, w *Writer, parts []*writePart, com
 			u = added.sharedTo(addr)
 		}
 		if u == nil {
-			u = &upload{writer: w, addr: addr, several: several}
+			u = &upload{writer: w, addr: addr, several: true}
 			added = append(added, u)
 		}
 		p.upload, p.result, u.parts = u, nil, append(u.parts, p)
@@ -124,10 +122,8 @@ func (u *upload) start(ctx context.Context, complete headerFunc) error {
 		return err
 	}
 	schema := w.schema
-	if header.GetDeleteSets() {
+	if header.GetDeletes() {
 		schema = deletedSetSchema()
-	} else if header.GetDeletes() {
-		schema = deletedSchema()
 	} else if w.patch != nil {
 		schema = w.patch.schema
 		for _, at := range w.patch.Changed {

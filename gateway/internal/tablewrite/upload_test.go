@@ -23,11 +23,11 @@ import (
 	"skein/internal/exec/vectest"
 )
 
-// newCluster returns fake workers of a compatibility version, which accept every step of a transaction.
-func newCluster(t *testing.T, workers, version int) *gatewaytest.Cluster {
+// newCluster returns fake workers that accept every step of a transaction.
+func newCluster(t *testing.T, workers int) *gatewaytest.Cluster {
 	f := gatewaytest.NewCluster(t, workers)
 	meta := *f.Metadata.Load()
-	meta.Compatibility = compat.Cluster{Active: version, Required: version}
+	meta.Compatibility = compat.Cluster{Active: compat.Version, Required: compat.Version}
 	f.Metadata.Store(&meta)
 	for _, w := range f.Workers {
 		w.OnTransact = func(*pb.TransactRequest) (*pb.TransactResponse, error) { return &pb.TransactResponse{}, nil }
@@ -54,13 +54,9 @@ func idBatch(first, rows int) *columnar.Batch {
 	return &columnar.Batch{Len: rows, Cols: []*columnar.Vector{{Type: catalog.BigInt, Len: rows, Data: columnar.Bytes(ids)}}}
 }
 
-// A write has one upload per worker. While the gate is closed it has one per tablet, without any new field.
-func TestUploadsFollowTheGate(t *testing.T) {
-	for _, tc := range []struct{ version, rows, uploads int }{
-		{int(compat.WorkerUploads), 100, 2}, {int(compat.WorkerUploads), batchsize.HeldRows, 2},
-		{int(compat.WorkerUploads) - 1, 100, 3}, {int(compat.WorkerUploads) - 1, batchsize.HeldRows, 3},
-	} {
-		f := newCluster(t, 2, tc.version)
+func TestWriteHasOneUploadPerWorker(t *testing.T) {
+	for _, rows := range []int{100, batchsize.HeldRows} {
+		f := newCluster(t, 2)
 		meta := f.Metadata.Load()
 		table := meta.Tables[0]
 		router, err := catalog.NewRouter(table)
@@ -74,8 +70,8 @@ func TestUploadsFollowTheGate(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				uploads++
-				if gated := header.GetSeveralTablets() || header.GetSentOnce() || len(header.GetTabletDeletes()) > 0; gated != meta.Compatibility.Open(compat.WorkerUploads) {
-					t.Errorf("%+v: header %v", tc, header)
+				if !header.GetSeveralTablets() {
+					t.Errorf("%d rows: header %v", rows, header)
 				}
 				for _, b := range batches {
 					ordinals, _ := router.Route(b.Batch.Cols, b.Batch.Len, nil)
@@ -91,12 +87,12 @@ func TestUploadsFollowTheGate(t *testing.T) {
 			}
 		}
 		w := beginOn(t, f)
-		if err := w.Write(t.Context(), idBatch(0, tc.rows)); err != nil {
+		if err := w.Write(t.Context(), idBatch(0, rows)); err != nil {
 			t.Fatal(err)
 		}
 		staged, err := w.Stage(t.Context())
-		if err != nil || len(staged) != len(table.Tablets) || uploads != tc.uploads || received != tc.rows {
-			t.Errorf("%+v: %d uploads have brought %d rows to their tablets, staged %v, error %v", tc, uploads, received, staged, err)
+		if err != nil || len(staged) != len(table.Tablets) || uploads != len(f.Workers) || received != rows {
+			t.Errorf("%d rows: %d uploads have brought %d rows to their tablets, staged %v, error %v", rows, uploads, received, staged, err)
 		}
 	}
 }
@@ -109,7 +105,7 @@ func TestCutsOfLargeRowsIgnoreOtherTablets(t *testing.T) {
 	}
 	b.Cols = append(b.Cols, texts.Finish())
 	cutsOn := func(workers int) map[catalog.TabletID][]int {
-		f := newCluster(t, workers, compat.Version)
+		f := newCluster(t, workers)
 		f.ChangeTable(func(table *catalog.Table) {
 			table.Columns = append(slices.Clone(table.Columns), catalog.Column{ID: 2, Name: "s", Type: catalog.Text})
 		})
@@ -140,7 +136,7 @@ func TestCutsOfLargeRowsIgnoreOtherTablets(t *testing.T) {
 
 // The rows that a write to many tablets gathers keep its transaction alive, and are sent at its end.
 func TestGatheredRowsRenewAndArrive(t *testing.T) {
-	f := newCluster(t, 1, compat.Version)
+	f := newCluster(t, 1)
 	f.ChangeTable(func(table *catalog.Table) {
 		replicas := table.Tablets[0].Replicas
 		table.Tablets, table.Partitioning.Buckets = nil, gatherTablets

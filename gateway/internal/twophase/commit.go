@@ -9,7 +9,6 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
-	"skein/internal/base/compat"
 	"skein/internal/base/parallel"
 	"skein/internal/metastore"
 	"skein/sqlstate"
@@ -232,14 +231,7 @@ func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, er
 		request.Timestamp, request.Since = t.timestamp, t.Since
 	}
 	// The commit lies above every closed timestamp, and so beyond the permit. The meta group checks the names in its place.
-	if c.cluster.Current().Meta.Compatibility.Open(compat.WrittenTables) {
-		request.Written, t.permit = t.permit.Names(), cluster.Permit{}
-	}
-	for _, change := range t.Catalog {
-		if change.Rename != nil { // It loses its name with this commit, which fails if the table is gone.
-			t.permit = t.permit.Without(change.Rename.ID)
-		}
-	}
+	request.Written, t.permit = t.permit.Names(), cluster.Permit{}
 	for _, p := range t.Participants {
 		request.Participants = append(request.Participants, p.Tablet)
 	}

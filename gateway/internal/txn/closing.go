@@ -112,8 +112,7 @@ func (c *closing) awaitUnlocked(ctx context.Context, x Exclusion) error {
 
 // seal returns once the tables are sealed. It fails with cluster.Locked if one has changed.
 func (c *closing) seal(ctx context.Context) error {
-	open := c.manager.cluster.Current().Meta.Compatibility
-	if !open.Open(compat.TableWriters) || !slices.ContainsFunc(c.tables, isShared) {
+	if !slices.ContainsFunc(c.tables, isShared) {
 		return c.unchanged(c.manager.cluster.Current())
 	}
 	locks := &c.tx.Locks
@@ -123,7 +122,7 @@ func (c *closing) seal(ctx context.Context) error {
 		timer := time.AfterFunc(preemptionDelay(ctx)-time.Since(c.began), func() { c.preempt.Store(true) })
 		defer timer.Stop()
 	}
-	for hasModes := open.Open(compat.LockModes); ctx.Err() == nil; {
+	for hasModes := c.manager.cluster.Current().Meta.Compatibility.Open(compat.LockModes); ctx.Err() == nil; {
 		preempts := c.preempt.Load()
 		if hasModes && !c.ask(ctx, pb.LockRequest_SEAL, preempts) || !hasModes && preempts {
 			break
@@ -194,11 +193,9 @@ func preemptionDelay(ctx context.Context) time.Duration {
 }
 
 func (c *closing) reopen(ctx context.Context) {
-	if c.manager.cluster.Current().Meta.Compatibility.Open(compat.TableWriters) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepTimeout)
-		defer cancel()
-		c.ask(ctx, pb.LockRequest_REOPEN, false)
-	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepTimeout)
+	defer cancel()
+	c.ask(ctx, pb.LockRequest_REOPEN, false)
 }
 
 // ask sends a request to the tablets of the tables that have not changed, and reports whether one is busy.

@@ -1,10 +1,6 @@
 package txn
 
-import (
-	"slices"
-
-	"skein/internal/base/compat"
-)
+import "slices"
 
 // waitGraph has the transactions that each one waits for.
 type waitGraph map[string][]string
@@ -30,14 +26,11 @@ func (g waitGraph) isVictim(id string, spared []string) bool {
 	return false
 }
 
-// migrations returns the transactions that hold the write lock of a table. Gateways of the previous
-// release choose victims without regard to that, and all gateways must agree.
+// migrations returns the transactions that hold the write lock of a table.
 func (m *Manager) migrations() (ids []string) {
-	if snap := m.cluster.Current(); snap.Meta.Compatibility.Open(compat.TableWriters) {
-		for _, table := range snap.Tables() {
-			if table.Lock != nil {
-				ids = append(ids, table.Lock.Holder)
-			}
+	for _, table := range m.cluster.Current().Tables() {
+		if table.Lock != nil {
+			ids = append(ids, table.Lock.Holder)
 		}
 	}
 	return ids

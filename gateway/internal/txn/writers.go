@@ -11,7 +11,6 @@ import (
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
-	"skein/internal/base/compat"
 )
 
 // A transaction joins a table's writers, and so takes the table's Write lock, with its first request for
@@ -47,7 +46,6 @@ func (l *LockSet) requestAsWriter(ctx context.Context, table *catalog.Table, req
 			return nil, cluster.Locked(now)
 		case !ok || !writable(table, now):
 			return nil, cluster.TabletsChanged(table)
-		case !l.manager.cluster.Current().Meta.Compatibility.Open(compat.TableWriters):
 		case holdsLocks && time.Since(began) > closedTimeout:
 			request.Join = pb.LockRequest_ANYWAY
 		default:
@@ -87,7 +85,7 @@ func Join(ctx context.Context, tx *Transaction, table *catalog.Table) error {
 // join joins the writers of a table in which the statement has needed no lock. The statement does not
 // depend on the tablet that keeps the entry, so it goes on if that is unavailable.
 func (l *LockSet) join(ctx context.Context, table *catalog.Table) error {
-	if !l.mustJoin(table) || !l.manager.cluster.Current().Meta.Compatibility.Open(compat.TableWriters) {
+	if !l.mustJoin(table) {
 		return nil
 	}
 	first := table.Tablets[0].ID

@@ -11,55 +11,12 @@ const Rehearsal Gate = 6
 // whether the gate is open, because the writer may have learned that first.
 func (g Gate) Known() bool { return Version >= int(g) }
 
-// MetaFormat6 gates format 6 of the meta group's log entries.
-const MetaFormat6 Gate = 4
-
 // KeptHistory gates the meta group's bounds of history by owner and retention, the seals that close
 // ended tables to later grants, and an UNDROP that brings its foreign keys.
 const KeptHistory Gate = 4
 
-// WrittenTables gates CommitTransaction.Written, with which the meta group checks the names of the tables that take rows.
-const WrittenTables Gate = 4
-
-// DivisionNotice gates a role's default of skein.division_notice, which an older release cannot restore or reset.
-const DivisionNotice Gate = 4
-
-// TableWriters gates the lock requests by which a change of a table waits for its writers, and the
-// choice of a deadlock's victim that spares the holders of tables' write locks.
-const TableWriters Gate = 4
-
-// WorkerFragments gates plans with one fragment per stage and worker: scans and writes of several
-// tablets, scans that replicas share, and exchanges to several ranges of buckets or keys. Only such
-// plans have nearest joins.
-const WorkerFragments Gate = 4
-
-// LargeKeyFilters gates the lists, digests and large sets of keys that a join sends to its probe side,
-// and the keys in a ticket.
-const LargeKeyFilters Gate = 4
-
-// StatusChanges gates the worker status that has only what changed, and the sketches in it.
-const StatusChanges Gate = 4
-
 // ColocationGroups gates the meta group's placement of tables that are partitioned alike, and its even spread.
 const ColocationGroups Gate = 4
-
-// WorkerUploads gates the upload that carries the rows of several tablets of one worker.
-const WorkerUploads Gate = 4
-
-// DeleteSets gates the rows to delete as compressed sets: in uploads, log entries and the records of transactions.
-const DeleteSets Gate = 4
-
-// ChangeQueries gates StartRequest.for_change.
-const ChangeQueries Gate = 4
-
-// InfiniteIntervals gates the intervals infinity and -infinity, which an older release takes for long ones.
-const InfiniteIntervals Gate = 4
-
-// RoleDefaults gates a role's defaults of the settings that release 0.3 lacks or holds fixed. It would ignore them.
-const RoleDefaults Gate = 4
-
-// ScramVerifiers gates the SCRAM verifier in a user's stored password, which an older gateway cannot read.
-const ScramVerifiers Gate = 4
 
 // TransactionalDefinitions gates a transaction's changes of schemas, sequences and roles, and their previews.
 const TransactionalDefinitions Gate = 4

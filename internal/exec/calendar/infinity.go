@@ -2,12 +2,10 @@ package calendar
 
 import (
 	"math"
-	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/coltype"
-	"skein/internal/base/compat"
 	"skein/internal/exec/i128"
 	"skein/sqlstate"
 )
@@ -72,22 +70,12 @@ func IntervalSign(iv arrow.MonthDayNanoInterval) int64 {
 	return 0
 }
 
-var intervalGate atomic.Pointer[func() compat.Cluster]
-
-// GateInfiniteIntervals makes InfiniteInterval fail in this process while the cluster has not passed
-// compat.InfiniteIntervals. No plan shows whether it will compute an infinite interval.
-func GateInfiniteIntervals(cluster func() compat.Cluster) { intervalGate.Store(&cluster) }
-
 // InfiniteInterval returns the infinite interval that has the sign of x.
-func InfiniteInterval(x int64) (arrow.MonthDayNanoInterval, error) {
-	if cluster := intervalGate.Load(); cluster != nil && !(*cluster)().Open(compat.InfiniteIntervals) {
-		return arrow.MonthDayNanoInterval{}, sqlstate.New(sqlstate.ObjectNotInState, "an infinite interval needs a finalized upgrade").
-			WithHint("Run skein admin upgrade finalize, or test the values with isfinite first.")
-	}
+func InfiniteInterval(x int64) arrow.MonthDayNanoInterval {
 	if x < 0 {
-		return minusInfiniteInterval, nil
+		return minusInfiniteInterval
 	}
-	return infiniteInterval, nil
+	return infiniteInterval
 }
 
 // InfiniteSum returns the sum of two intervals, given the signs of their infinities. One is not 0.
@@ -95,7 +83,7 @@ func InfiniteSum(a, b int64) (arrow.MonthDayNanoInterval, error) {
 	if a*b < 0 {
 		return arrow.MonthDayNanoInterval{}, IntervalRangeError()
 	}
-	return InfiniteInterval(a + b)
+	return InfiniteInterval(a + b), nil
 }
 
 // TimestampSign is IntervalSign for a timestamp of a resolution.

@@ -35,7 +35,7 @@ func infiniteProduct(x float64) (arrow.MonthDayNanoInterval, error) {
 	if x == 0 || math.IsNaN(x) {
 		return arrow.MonthDayNanoInterval{}, IntervalRangeError()
 	}
-	return InfiniteInterval(int64(math.Copysign(1, x)))
+	return InfiniteInterval(int64(math.Copysign(1, x))), nil
 }
 
 func microsOf(iv arrow.MonthDayNanoInterval) float64 {

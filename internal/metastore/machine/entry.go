@@ -51,12 +51,9 @@ func EncodeEntry(command string, request any, clock uint64) ([]byte, error) {
 
 // EncodeEntryIn is EncodeEntry in the newest format that a cluster allows.
 func EncodeEntryIn(cluster compat.Cluster, command string, request any, clock uint64) ([]byte, error) {
-	format := byte(metaFormat5)
-	switch {
-	case cluster.Open(compat.DeclaredTypes):
+	format := byte(metaFormat6)
+	if cluster.Open(compat.DeclaredTypes) {
 		format = metaFormat7
-	case cluster.Open(compat.MetaFormat6):
-		format = metaFormat6
 	}
 	body, err := json.Marshal(request)
 	if err != nil {

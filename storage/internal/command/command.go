@@ -73,7 +73,6 @@ type StageDelete struct {
 	// Rows are RowIDs, at most MaxDeleteRows; ascending ones encode smallest.
 	Rows []uint64
 	// Set, unless it is empty, takes the place of Rows. It is a result of rowid.Pieces.
-	// The proposer must have asked compat.DeleteSets.
 	Set []byte
 }
 

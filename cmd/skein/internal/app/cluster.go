@@ -84,16 +84,6 @@ func ChangeUsers(ctx context.Context, tools config.NodeTools, worker, command st
 	return a.ask(ctx, worker, command, request, &metastore.TableReply{})
 }
 
-// Compatibility asks the worker at an address which formats its cluster may write.
-func Compatibility(ctx context.Context, tools config.NodeTools, worker string, logger *slog.Logger) (compat.Cluster, error) {
-	var snapshot metastore.MetaSnapshot
-	a, err := newAsker(tools.NodeTLS, 0, tools.ClusterSecret, logger)
-	if err == nil {
-		err = a.ask(ctx, worker, metastore.CallSnapshot, metastore.SnapshotRequest{}, &snapshot)
-	}
-	return snapshot.Compatibility, err
-}
-
 // Join has a worker admitted to the cluster of a token and provisions its data
 // directory. Repeating it after a failure is safe.
 func Join(ctx context.Context, c config.Worker, token string, logger *slog.Logger) (consensus.Identity, error) {

@@ -104,11 +104,7 @@ func (p *process) createUser(ctx context.Context, meta *consensus.Meta, name, pa
 	if err != nil {
 		return fmt.Errorf("the password in %s: %w", passwordFile, err)
 	}
-	stored, err := secret.In(meta.Local().Compatibility)
-	if err != nil {
-		return err
-	}
-	err = submit(ctx, meta, metastore.PutUser{RequestID: uuid.NewString(), Name: name, Create: true, Superuser: &superuser, PasswordHash: &stored})
+	err = submit(ctx, meta, metastore.PutUser{RequestID: uuid.NewString(), Name: name, Create: true, Superuser: &superuser, PasswordHash: new(string(secret))})
 	if known, _ := meta.Local().User(name); sqlstate.CodeOf(err) == sqlstate.DuplicateObject && known.Superuser == superuser && known.CanLogIn() {
 		return nil // Another worker was first.
 	}

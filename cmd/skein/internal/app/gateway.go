@@ -19,7 +19,6 @@ import (
 	"skein/gateway"
 	"skein/internal/base/certfiles"
 	"skein/internal/config"
-	"skein/internal/exec/calendar"
 )
 
 // Endpoints are the addresses that a process serves.
@@ -186,7 +185,6 @@ func (p *process) newGateway(address string, workers []string, statements config
 		return nil, nil, err
 	}
 	started.Store(g)
-	calendar.GateInfiniteIntervals(g.Compatibility)
 	p.onStop("gateway", g.Close)
 	rpc, err := ops.NewRPC(p.registry, "gateway", p.logger.With("role", "gateway"))
 	return g, rpc, err

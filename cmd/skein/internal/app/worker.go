@@ -16,10 +16,8 @@ import (
 	"skein/cmd/skein/internal/ops"
 	"skein/consensus"
 	"skein/flightproto"
-	"skein/internal/base/compat"
 	"skein/internal/base/hlc"
 	"skein/internal/config"
-	"skein/internal/exec/calendar"
 	"skein/internal/metastore"
 	"skein/storage"
 	"skein/worker"
@@ -213,7 +211,6 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 	if err != nil {
 		return nil, nil, err
 	}
-	calendar.GateInfiniteIntervals(func() compat.Cluster { return metadata().Compatibility })
 	p.onStop("worker", w.Close)
 	p.drain = func(ctx context.Context) error {
 		node.Host().HandOver(ctx)

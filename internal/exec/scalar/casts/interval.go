@@ -141,7 +141,7 @@ func parseInterval(text []byte) (arrow.MonthDayNanoInterval, error) {
 func ParseInterval(text []byte, last Unit, minutesFirst bool) (iv arrow.MonthDayNanoInterval, err error) {
 	p := intervalParser{Scanner: Scanner{trimSpace(text)}}
 	if sign := infinitySign(text); sign != 0 {
-		return calendar.InfiniteInterval(sign)
+		return calendar.InfiniteInterval(sign), nil
 	}
 	ok := len(p.Rest) <= maxDatetimeText
 	if ok && p.AcceptWord("p") {

@@ -201,7 +201,7 @@ func addIntervals(sign int64) func(*kernel.CallSite) (kernel.Func, error) {
 func makeNegateInterval(*kernel.CallSite) (kernel.Func, error) {
 	return kernel.PerRow(func(a monthDayNano) (monthDayNano, error) {
 		if sign := calendar.IntervalSign(a); sign != 0 {
-			return calendar.InfiniteInterval(-sign)
+			return calendar.InfiniteInterval(-sign), nil
 		}
 		s := casts.IntervalSum{Months: i128.From64(-int64(a.Months)), Days: i128.From64(-int64(a.Days)), Nanos: i128.From64(a.Nanoseconds).Neg()}
 		return s.Value()
