@@ -125,6 +125,7 @@ nav:
       - Configuration: operations/configuration.md
       - limits.md
       - performance.md
+      - changelog.md
   - Internals:
       - internals/README.md
       - architecture.md
