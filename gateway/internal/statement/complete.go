@@ -10,9 +10,10 @@ import (
 // Complete runs a query to its end, and returns a query that has its rows. Fetching those repeats no effect.
 // Rows beyond the first MiB wait on disk.
 func (e *Executor) Complete(ctx context.Context, q *Query) (*Query, error) {
-	done := &Query{ID: q.ID, Text: q.Text, script: q.script, stored: e.coordinator.NewSpool(q.stmt.Schema(), true)}
+	spool := e.coordinator.NewSpool(q.stmt.Schema(), true)
+	done := &Query{ID: q.ID, Text: q.Text, script: q.script, source: spooledRows{spool}}
 	q.script, q.unsent = nil, true // The caller tells what has become of a script.
-	if err := e.Fetch(ctx, q.ID, q, &storingWriter{to: done}); err != nil {
+	if err := e.Fetch(ctx, q.ID, q, &storingWriter{to: done, spool: spool}); err != nil {
 		done.Close()
 		return nil, err
 	}
@@ -22,6 +23,7 @@ func (e *Executor) Complete(ctx context.Context, q *Query) (*Query, error) {
 // storingWriter is the ResultWriter of Complete.
 type storingWriter struct {
 	to        *Query
+	spool     *coordinator.Spool
 	statement context.Context
 }
 
@@ -31,45 +33,25 @@ func (w *storingWriter) Begin(ctx context.Context, schema *coordinator.ResultSch
 }
 
 func (w *storingWriter) Write(b *columnar.Batch) error {
-	return w.to.stored.Put(w.statement, b.Clone())
+	return w.spool.Put(w.statement, b.Clone())
 }
 
 func (w *storingWriter) Close() error {
-	w.to.stored.End(nil)
+	w.spool.End(nil)
 	return nil
 }
 
 // InMemory returns the rows of a statement that has run. It reports false if some are on disk. A fetch then uses them up.
 func (q *Query) InMemory() ([]*columnar.Batch, bool) {
-	if q.stored != nil {
-		return q.stored.InMemory()
+	if rows, ok := q.source.(bufferedSource); ok {
+		return rows.InMemory()
 	}
-	return q.held.Batches(), true
+	return nil, true
 }
 
 // Evict moves the rows of Complete to disk, because their client may never come.
 func (q *Query) Evict() {
-	if q.stored != nil {
-		q.stored.Evict()
+	if rows, ok := q.source.(spooledRows); ok {
+		rows.Evict()
 	}
-}
-
-// sendKept passes on the rows of a statement that has run.
-func (q *Query) sendKept(ctx context.Context, send coordinator.BatchFunc) error {
-	batches, all := q.InMemory()
-	for _, b := range batches {
-		if err := send(b); err != nil {
-			return err
-		}
-	}
-	for !all {
-		b, err := q.stored.Next(ctx)
-		if err != nil || b == nil {
-			return err
-		}
-		if err := send(b); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -226,10 +226,14 @@ func (w *cursorWriter) keep(b *columnar.Batch) error {
 	return w.spool.Put(w.statement, b)
 }
 
-// cursorFetch is the work of a FETCH.
+// cursorFetch is the resultSource of a FETCH.
 type cursorFetch struct {
 	cursor *Cursor
 	*bind.Fetch
+}
+
+func (f *cursorFetch) send(ctx context.Context, _ *txn.Transaction, e *Executor, _ *Query, to coordinator.Sink) error {
+	return e.advance(ctx, f, to.Batch)
 }
 
 // Resume returns the query that fetches so many rows from a started cursor.
@@ -238,7 +242,7 @@ func (e *Executor) Resume(ctx context.Context, c *Cursor, count int64) (*Query, 
 	in, err := e.sessions.Transaction(ctx, nil)
 	return &Query{
 		ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchema(), Repeated: true, stmt: st, in: in,
-		fetch: &cursorFetch{c, &bind.Fetch{Count: count}},
+		source: &cursorFetch{c, &bind.Fetch{Count: count}},
 	}, err
 }
 

@@ -85,7 +85,7 @@ func planFetch(ctx context.Context, _ *txn.Transaction, e *Executor, q *Query, b
 	if c.info.Schema != b.Schema {
 		return sqlstate.New(sqlstate.InvalidCursorState, "cursor %q was declared again while FETCH was being planned", b.Name)
 	}
-	q.fetch = &cursorFetch{c, b}
+	q.source = &cursorFetch{c, b}
 	return nil
 }
 

@@ -37,16 +37,20 @@ func planExplain(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query
 	}
 	stmt := bound.(*bind.Explain)
 	if stmt.Analyze {
-		q.analyze = append(q.analyze, stmt)
+		earlier, _ := q.source.(analyzedStatements)
+		q.source = append(earlier, stmt)
 		return nil
 	}
+	var lines []string
 	if stmt.Rules {
-		names, err := explainRules(ctx, tx, e, q.stmt, set)
-		q.lines = append(q.lines, names...)
-		return err
+		lines, err = explainRules(ctx, tx, e, q.stmt, set)
+	} else {
+		lines, err = explainPlan(ctx, q.in, e, stmt)
 	}
-	lines, err := explainPlan(ctx, q.in, e, stmt)
-	q.lines = append(q.lines, lines...)
+	if earlier, ok := q.source.(textColumns); ok {
+		lines = append(earlier[0], lines...)
+	}
+	q.source = textColumns{lines}
 	return err
 }
 

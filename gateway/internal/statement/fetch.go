@@ -7,7 +7,6 @@ import (
 
 	"skein/columnar"
 	"skein/flightproto"
-	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
@@ -79,38 +78,10 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 			return to.Forward(m)
 		}
 	}
-	lines := q.lines
-	for _, x := range q.analyze {
-		more, err := explainAnalyze(ctx, tx, e, q.ID, q.Text, x)
-		if err != nil {
+	if q.source != nil {
+		if err := q.source.send(ctx, tx, e, q, sink); err != nil {
 			return err
 		}
-		lines = append(slices.Clip(lines), more...)
-	}
-	if lines != nil {
-		b, err := batchutil.FromStrings(lines)
-		if err != nil {
-			return err
-		}
-		if err := send(b); err != nil {
-			return err
-		}
-	}
-	if q.ready != nil {
-		if err := send(q.ready); err != nil {
-			return err
-		}
-	}
-	if q.fetch != nil {
-		if err := e.advance(ctx, q.fetch, send); err != nil {
-			return err
-		}
-	}
-	if err := q.sendKept(ctx, send); err != nil {
-		return err
-	}
-	if err := e.runJobs(ctx, tx, q, sink); err != nil {
-		return err
 	}
 	if err := out.begin(ctx); err != nil {
 		return err

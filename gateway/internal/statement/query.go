@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"skein/columnar"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
@@ -19,7 +18,6 @@ import (
 	"skein/internal/base/notice"
 	"skein/internal/metastore"
 	"skein/planner"
-	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -35,20 +33,8 @@ type Query struct {
 	Registered func()
 	// Repeated says that the gateway runs it all the time. The history of statements keeps it only if it fails.
 	Repeated bool
-	// jobs run one after the other: one for each set of parameters.
-	jobs []*coordinator.Job
-	// lines, instead of jobs, is the ready text result of an EXPLAIN.
-	lines []string
-	// analyze, instead of jobs, are run and described, one after the other.
-	analyze []*bind.Explain
-	// held, instead of jobs, are the rows of a RETURNING.
-	held *dml.RowBuffer
-	// stored, instead of jobs, are the rows that Complete has kept.
-	stored *coordinator.Spool
-	// ready, instead of jobs, are rows that are there already.
-	ready *columnar.Batch
-	// fetch, instead of jobs, takes the rows from a cursor.
-	fetch *cursorFetch
+	// source produces the rows. It is nil if the statement has no parameter set.
+	source resultSource
 	// ahead says that the query fills a cursor. CursorIn is that cursor in its transaction, or nil.
 	ahead    bool
 	cursorIn *txn.Cursor
@@ -74,7 +60,7 @@ type Query struct {
 // ResultOf returns a query that streams the RETURNING rows of a committed
 // statement. The query takes ownership of the rows. Its schema has the notices of ctx.
 func ResultOf(ctx context.Context, st *compiler.Statement, done dml.Result) *Query {
-	return &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchemaWith(notice.From(ctx).All()), held: done.Returning}
+	return &Query{ID: cluster.NewID(), Text: st.Text, Schema: st.EncodedSchemaWith(notice.From(ctx).All()), source: returnedRows{done.Returning}}
 }
 
 // HasEffect reports whether the query has yet to run, and its statement has HasEffect set.
@@ -94,9 +80,15 @@ func (q *Query) Retained() bool { return q.kept.Load() }
 
 // Close frees the query's buffered rows. It may be called more than once.
 func (q *Query) Close() {
-	if q.held.Close(); q.stored != nil {
-		q.stored.Close()
+	if rows, ok := q.source.(bufferedSource); ok {
+		rows.Close()
 	}
+}
+
+// jobs returns the plans of a SELECT, and nil for any other query.
+func (q *Query) jobs() plannedJobs {
+	jobs, _ := q.source.(plannedJobs)
+	return jobs
 }
 
 // Plan plans a statement for each parameter set. The statement must have IsQuery
@@ -141,7 +133,7 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 // stillPermitted checks the privileges of a query again, because its ticket may be older than a
 // REVOKE. If a relation has been replaced since, or other policies apply, it returns the query planned anew.
 func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Query) (*Query, error) {
-	if q.stmt == nil || q.fetch != nil {
+	if _, fetch := q.source.(*cursorFetch); q.stmt == nil || fetch {
 		return q, nil
 	}
 	err := e.compiler.Recheck(ctx, q.stmt)
@@ -187,11 +179,11 @@ func (e *Executor) runJobs(ctx context.Context, tx *txn.Transaction, q *Query, t
 			if err != nil {
 				return false, err
 			}
-			q = &Query{ID: fmt.Sprintf("%s-again%d", asked, a.N-1), Text: q.Text, Schema: q.Schema, jobs: again.jobs, stmt: stmt, args: q.args, list: q.list}
+			q = &Query{ID: fmt.Sprintf("%s-again%d", asked, a.N-1), Text: q.Text, Schema: q.Schema, source: again.source, stmt: stmt, args: q.args, list: q.list}
 		}
-		for i, job := range q.jobs {
+		for i, job := range q.jobs() {
 			id := q.ID
-			if len(q.jobs) > 1 {
+			if len(q.jobs()) > 1 {
 				id = fmt.Sprintf("%s-%d", q.ID, i+1)
 			}
 			if to.Verify = e.compiler.Verifier(q.stmt); q.stmt != nil {
@@ -213,14 +205,14 @@ func (e *Executor) runJobs(ctx context.Context, tx *txn.Transaction, q *Query, t
 // result has one endpoint per tablet. It returns nil if the session has not asked
 // for direct endpoints or the query does not qualify.
 func (e *Executor) StartDirect(ctx context.Context, in *session.Session, q *Query) (*coordinator.Direct, error) {
-	if in == nil || len(q.jobs) != 1 || q.Schema.Ingested != nil {
+	if in == nil || len(q.jobs()) != 1 || q.Schema.Ingested != nil {
 		return nil, nil
 	}
 	settings := e.sessions.SettingsOf(ctx, q.in, in)
 	if !settings.Direct {
 		return nil, nil
 	}
-	if ok, err := e.coordinator.PrepareDirect(ctx, q.jobs[0], q.Schema); !ok {
+	if ok, err := e.coordinator.PrepareDirect(ctx, q.jobs()[0], q.Schema); !ok {
 		return nil, err
 	}
 	q.direct = new(coordinator.Direct)

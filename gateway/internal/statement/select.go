@@ -27,6 +27,6 @@ func planSelect(ctx context.Context, _ *txn.Transaction, e *Executor, q *Query, 
 		return err
 	}
 	j.Needs, j.Background = q.stmt.Needs(), q.stmt.ReadsForBackup()
-	q.jobs = append(q.jobs, j)
+	q.source = append(q.jobs(), j)
 	return nil
 }

@@ -63,7 +63,7 @@ func splitEffects(root planner.Node) (list []*planner.Project, rest planner.Node
 // deferSelectList takes the select list out of a planned query, and sets q.list. It leaves the query
 // as it is unless that list has all its effects.
 func deferSelectList(ctx context.Context, e *Executor, q *Query) error {
-	if _, query := q.stmt.Bound.Statement.(*bind.Query); !query || len(q.jobs) != 1 {
+	if _, query := q.stmt.Bound.Statement.(*bind.Query); !query || len(q.jobs()) != 1 {
 		return nil
 	}
 	bound, err := q.stmt.Substitute(q.in.WithClock(ctx), q.stmt.ParameterSets(q.args)[0])
@@ -89,7 +89,7 @@ func deferSelectList(ctx context.Context, e *Executor, q *Query) error {
 	if err != nil {
 		return err
 	}
-	q.jobs[0], q.list = &coordinator.Job{Root: root, Args: q.jobs[0].Args, Needs: q.jobs[0].Needs}, list
+	q.source, q.list = plannedJobs{{Root: root, Args: q.jobs()[0].Args, Needs: q.jobs()[0].Needs}}, list
 	return nil
 }
 

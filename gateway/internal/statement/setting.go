@@ -6,8 +6,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/columnar"
-	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
@@ -49,11 +47,6 @@ func describeShow(b *bind.Show) (compiler.Description, error) {
 	return compiler.Description{Result: arrow.NewSchema(fields, nil)}, nil
 }
 
-func planShow(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, b *bind.Show, _ []*planner.Literal) (err error) {
-	q.ready, err = showSettings(ctx, tx, e, b)
-	return err
-}
-
 // setSetting runs SET and RESET.
 func setSetting(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Set) error {
 	what := "SET"
@@ -76,24 +69,23 @@ func setSetting(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.S
 	return err
 }
 
-// showSettings makes the rows of a SHOW.
-func showSettings(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Show) (*columnar.Batch, error) {
+// planShow produces the rows of a SHOW.
+func planShow(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, b *bind.Show, _ []*planner.Literal) error {
 	settings, err := e.sessions.Settings(ctx, tx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if b.Name != "" {
 		one, err := settings.Show(b.Name)
-		if err != nil {
-			return nil, err
-		}
-		return batchutil.FromStrings([]string{one.Value})
+		q.source = textColumns{{one.Value}}
+		return err
 	}
-	columns := make([][]string, 3)
+	columns := make(textColumns, 3)
 	for _, v := range settings.All() {
 		for i, text := range []string{v.Name, v.Value, v.Doc} {
 			columns[i] = append(columns[i], text)
 		}
 	}
-	return batchutil.FromStrings(columns...)
+	q.source = columns
+	return nil
 }

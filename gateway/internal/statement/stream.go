@@ -33,8 +33,9 @@ func (e *Executor) Stream(ctx context.Context, q *Query, limit int64, emit coord
 	if q.Close(); errors.Is(err, errEnough) {
 		err = nil
 	}
-	if err = cmp.Or(s.finish(err), err); err != nil && q.fetch != nil {
-		q.fetch.cursor.fail() // It has moved past rows that the client may lack.
+	err = cmp.Or(s.finish(err), err)
+	if fetch, ok := q.source.(*cursorFetch); ok && err != nil {
+		fetch.cursor.fail() // It has moved past rows that the client may lack.
 	}
 	return s.rows, err
 }
@@ -122,10 +123,8 @@ func (s *streamer) keep(b *columnar.Batch) error {
 
 // send passes all rows to emit.
 func (s *streamer) send() error {
-	for _, b := range s.first {
-		if err := s.emit(b); err != nil {
-			return err
-		}
+	if err := sendAll(s.first, s.emit); err != nil {
+		return err
 	}
 	for s.spool != nil {
 		b, err := s.spool.Next(s.caller)

@@ -77,13 +77,15 @@ type tracking struct {
 
 // trackQuery is Track for a query. It runs in the transaction that it was planned in, or in none.
 func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *int64, f func(ctx context.Context) error) error {
-	how := tracking{autocommit: q.in == nil, planned: len(q.jobs)+len(q.analyze) == 0, registered: q.Registered, direct: q.direct}
-	how.ahead, how.cursor, how.monitoring = q.ahead, q.cursorIn, q.Repeated && q.fetch != nil
+	_, analyzes := q.source.(analyzedStatements)
+	_, fetches := q.source.(*cursorFetch)
+	how := tracking{autocommit: q.in == nil, planned: q.jobs() == nil && !analyzes, registered: q.Registered, direct: q.direct}
+	how.ahead, how.cursor, how.monitoring = q.ahead, q.cursorIn, q.Repeated && fetches
 	if q.stmt != nil {
 		how.prepared = q.stmt.Prepared()
 	}
-	if len(q.jobs) == 1 && !q.stmt.ReadsFiles() {
-		tables := coordinator.ScannedTables(q.jobs[0].Root, nil)
+	if len(q.jobs()) == 1 && !q.stmt.ReadsFiles() {
+		tables := coordinator.ScannedTables(q.jobs()[0].Root, nil)
 		how.monitoring = q.Repeated || len(tables) > 0 && !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return !t.System })
 	}
 	return e.track(ctx, q.in, how, id, "query", q.Text, rows, func(ctx context.Context, _ *txn.Transaction) error { return f(ctx) })
