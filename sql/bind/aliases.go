@@ -9,7 +9,6 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/ddltext"
-	"skein/sql/internal/infobind"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/tabledef"
@@ -24,33 +23,9 @@ func CastIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
 // MaxTableRefs bounds how many FROM entries one statement may expand to.
 const MaxTableRefs = querybind.MaxTableRefs
 
-// Catalog answers what the binder asks about tables.
-type Catalog = querybind.Catalog
-
 // Session is what binding takes from the client's session. The zero value is that of
 // a client that has set nothing.
 type Session = querybind.Session
-
-// ObjectCatalog is a Catalog that knows objects by their identifiers in pg_catalog.
-type ObjectCatalog = infobind.ObjectCatalog
-
-// SettingCatalog is a Catalog that knows the session's settings.
-type SettingCatalog = infobind.SettingCatalog
-
-// SetConfigCatalog is a SettingCatalog whose statements can change and read settings while they run.
-type SetConfigCatalog = infobind.SetConfigCatalog
-
-// ObjectText is a text that belongs to an object.
-type ObjectText = infobind.ObjectText
-
-// PostgresCatalog is a Catalog whose system tables depend on the session's protocol.
-type PostgresCatalog = querybind.PostgresCatalog
-
-// ViewCatalog is a Catalog that has views.
-type ViewCatalog = querybind.ViewCatalog
-
-// SearchCatalog is a Catalog that runs the queries whose rows decide the columns of a statement.
-type SearchCatalog = querybind.SearchCatalog
 
 // UpgradeCatalog is a Catalog whose cluster may still have nodes of release 0.3.
 //
@@ -59,15 +34,6 @@ type UpgradeCatalog interface {
 	NoteNewForm()
 	RequireUpgrade(what string) error
 }
-
-// BackupCatalog is a Catalog that wants to know whether a statement reads skein.stored_rows.
-type BackupCatalog = querybind.BackupCatalog
-
-// AccessCatalog is a Catalog that enforces privileges.
-type AccessCatalog = querybind.AccessCatalog
-
-// PrivilegeQuestion is a call of a function such as has_table_privilege.
-type PrivilegeQuestion = infobind.PrivilegeQuestion
 
 // ParseType returns the public type that a SQL type name such as numeric(9,2) stands for.
 // It ignores the length of a VARCHAR.
@@ -173,12 +139,6 @@ type AlterPlan = tabledef.AlterPlan
 
 // Validation is a query that must have no rows.
 type Validation = tabledef.Validation
-
-// ReferenceCatalog is a Catalog that has foreign keys.
-type ReferenceCatalog = tabledef.ReferenceCatalog
-
-// IndexCatalog is a Catalog that has indexes.
-type IndexCatalog = tabledef.IndexCatalog
 
 // What can be altered.
 const (

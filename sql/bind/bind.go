@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/tabledef"
@@ -23,10 +24,13 @@ type binder struct {
 	*querybind.Binder
 	// locks has the subqueries that lock rows. It is nil unless the statement may have steps.
 	locks map[*pgquery.SelectStmt]*LockRows
+	// prepared may be nil. It is not part of the Env, because its interface names a type of this package.
+	prepared PreparedCatalog
 }
 
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {
 	b := &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
+	b.prepared, _ = tables.(PreparedCatalog)
 	b.PostgresValues = session.PostgresValues
 	b.Substitute = func(n planner.Node, now querybind.Clock, argument func(*planner.Param) (*planner.Literal, error)) (planner.Node, error) {
 		if err := cmp.Or(b.RowSecurity.Failure, querybind.CheckScan(n)); err != nil {
@@ -128,7 +132,7 @@ type Styled = querybind.Styled
 
 // WithTransactionTime returns a context in which now() is a given time. That holds for Bind, Bound.In, defaults and checks.
 func WithTransactionTime(ctx context.Context, t time.Time) context.Context {
-	return querybind.WithTransactionTime(ctx, t)
+	return bindenv.WithTransactionTime(ctx, t)
 }
 
 // In returns the statement with the time of WithTransactionTime, if ctx has one.
@@ -137,7 +141,7 @@ func (b *Bound) In(ctx context.Context) *Bound {
 		return b
 	}
 	out := *b
-	out.transaction = querybind.TransactionTime(ctx)
+	out.transaction = bindenv.TransactionTime(ctx)
 	return &out
 }
 

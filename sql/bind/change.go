@@ -10,7 +10,6 @@ import (
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
-	"skein/sql/internal/tabledef"
 )
 
 // change is an UPDATE or DELETE while it is bound: a selection over the table
@@ -129,5 +128,5 @@ func asColumn(node planner.Node, e planner.Expr, skips []planner.Expr) (planner.
 
 // referenced is catalog.Table.Referenced for all foreign keys.
 func (b *binder) referenced(t *catalog.Table, assigned []int) []int {
-	return t.Referenced(tabledef.ReferencesTo(b.Tables, t), assigned)
+	return t.Referenced(b.Env.Relations.ReferencesTo(t), assigned)
 }

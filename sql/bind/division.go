@@ -3,7 +3,6 @@ package bind
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/sql/internal/querybind"
 	"skein/sql/parse"
 )
 
@@ -13,11 +12,11 @@ const divisionNotice = "an integer division drops the fraction that PostgreSQL k
 
 // noteTruncation gives a notice if the bound statement divides integers where PostgreSQL divides decimals.
 func (b *binder) noteTruncation(stmt *parse.Statement, params []arrow.DataType) {
-	client, ok := b.Tables.(querybind.NoticeCatalog)
-	if !ok || b.Session.NoDivisionNotice || !b.Types.Divisions.Suspect() {
+	client := b.Env.Session.Notices
+	if client == nil || b.Session.NoDivisionNotice || !b.Types.Divisions.Suspect() {
 		return
 	}
-	trial := newBinder(b.Ctx, stmt, b.Session, b.Tables, params)
+	trial := newBinder(b.Ctx, stmt, b.Session, b.Env.Catalog, params)
 	trial.Types.Divisions, trial.Files.Known = b.Types.Divisions.Trial(), b.Files.Opened
 	_, _ = trial.statement(stmt.Tree) // PostgreSQL's types need not suit the statement. The divisions before an error count.
 	if trial.Types.Divisions.Truncates {

@@ -110,7 +110,7 @@ func IngestCheck(ctx context.Context, session Session, tables Catalog, t *catalo
 	if err = cmp.Or(err, b.Denied(), b.RowSecurity.Failure); err != nil {
 		return nil, err
 	}
-	now := &substitution{zone: session.Zone, now: querybind.NewClock(querybind.TransactionTime(ctx), nil)}
+	now := &substitution{zone: session.Zone, now: querybind.NewClock(b.Env.Session.TransactionTime, nil)}
 	err = now.rowChecks(&check)
 	return check, err
 }

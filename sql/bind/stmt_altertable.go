@@ -29,7 +29,7 @@ func (a *AlterTable) substitute(*substitution) (Statement, error) { return a, ni
 
 // Plan applies the actions to a copy of a table's description.
 func (a *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, error) {
-	b := newBinder(ctx, a.origin.Statement(), a.origin.Session, a.origin.Tables, nil)
+	b := newBinder(ctx, a.origin.Statement(), a.origin.Session, a.origin.Env.Catalog, nil)
 	return b.ddl().definitions().Plan(old, a.Actions)
 }
 

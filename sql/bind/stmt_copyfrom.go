@@ -13,19 +13,6 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-type (
-	// FileCatalog is a Catalog that can read files.
-	FileCatalog = querybind.FileCatalog
-	// LakeCatalog is a Catalog that has Delta and Iceberg tables.
-	LakeCatalog = querybind.LakeCatalog
-	// Lakes answers what the binder asks about such tables.
-	Lakes = querybind.Lakes
-	// FileRequest names files and says how to read them.
-	FileRequest = querybind.FileRequest
-	// FileOption is a named argument of a function that reads files, or an option of COPY.
-	FileOption = querybind.FileOption
-)
-
 // copyTarget resolves the table and the columns of COPY FROM. As in PostgreSQL, the data
 // may give values to identity columns.
 func (b *binder) copyTarget(stmt *pgquery.CopyStmt) (*insertion, error) {

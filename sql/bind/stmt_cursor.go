@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"context"
 	"math"
 	"strings"
 
@@ -16,13 +15,6 @@ func init() {
 	register((*binder).declareCursor)
 	register((*binder).fetch)
 	registerOn((*binder).session, (*sessionBinder).closeCursor)
-}
-
-// CursorCatalog is a Catalog that knows the cursors of a session.
-type CursorCatalog interface {
-	// CursorSchema returns the columns of a cursor, or nil if the session has none of that name. What is
-	// bound with the answer is valid for one execution in that session.
-	CursorSchema(ctx context.Context, name string) (*arrow.Schema, error)
 }
 
 // DeclareCursor is DECLARE.
@@ -115,8 +107,8 @@ func (b *binder) fetch(stmt *pgquery.FetchStmt) (_ Statement, err error) {
 	if stmt.Ismove {
 		return &Move{f}, nil
 	}
-	session, ok := b.Tables.(CursorCatalog)
-	if !ok {
+	session := b.Env.Session.Cursors
+	if session == nil {
 		return nil, b.Unsupported(-1, "FETCH outside a session")
 	}
 	f.Schema, err = session.CursorSchema(b.Ctx, f.Name)

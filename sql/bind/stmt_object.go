@@ -25,9 +25,6 @@ func init() {
 	registerDDL((*ddlBinder).alterObjectOwner, schemaObjects...)
 }
 
-// SchemaObjectCatalog is a Catalog that has functions and types.
-type SchemaObjectCatalog = querybind.SchemaObjectCatalog
-
 // DefineObject creates a function or a type if its ID is 0, and otherwise changes it.
 type DefineObject struct {
 	Object catalog.Object

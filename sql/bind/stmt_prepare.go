@@ -91,7 +91,7 @@ func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, _ *Bound, err err
 		}
 		declared = append(declared, t.DataType)
 	}
-	bound, err := Bind(b.Ctx, s.WithTree(stmt.Query), b.Session, b.Tables, declared)
+	bound, err := Bind(b.Ctx, s.WithTree(stmt.Query), b.Session, b.Env.Catalog, declared)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -148,11 +148,10 @@ func (b *binder) execute(stmt *pgquery.ExecuteStmt) (Statement, error) {
 
 // bindPrepared calls bind with the statement that EXECUTE names. Its parameters stand for the arguments.
 func bindPrepared[S Statement](b *binder, stmt *pgquery.ExecuteStmt, bind func(*pgquery.Node) (S, error)) (none S, _ error) {
-	session, ok := b.Tables.(PreparedCatalog)
-	if !ok {
+	if b.prepared == nil {
 		return none, b.Unsupported(-1, "EXECUTE outside a session")
 	}
-	kept, err := session.Prepared(b.Ctx, stmt.Name)
+	kept, err := b.prepared.Prepared(b.Ctx, stmt.Name)
 	if err != nil {
 		return none, err
 	}

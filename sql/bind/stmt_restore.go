@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
-	"skein/sql/internal/querybind"
 	"skein/sql/internal/tabledef"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -17,12 +16,8 @@ func init() {
 	registerVerb(parse.Restore, (*binder).restore)
 }
 
-type (
-	// HistoryCatalog is a Catalog that has the past of its tables.
-	HistoryCatalog = querybind.HistoryCatalog
-	// Restoration plans the restore of one table.
-	Restoration = tabledef.Restoration
-)
+// Restoration plans the restore of one table.
+type Restoration = tabledef.Restoration
 
 // RestoreTables is RESTORE TABLE. It gives all tables their rows and columns of one time, or none.
 type RestoreTables struct {

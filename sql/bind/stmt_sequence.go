@@ -2,7 +2,6 @@ package bind
 
 import (
 	"cmp"
-	"context"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -19,13 +18,6 @@ func init() {
 	registerDDL((*ddlBinder).renameSequence, pgquery.ObjectType_OBJECT_SEQUENCE)
 	registerDDL((*ddlBinder).moveSequence, pgquery.ObjectType_OBJECT_SEQUENCE)
 	registerDDL((*ddlBinder).dropSequence, pgquery.ObjectType_OBJECT_SEQUENCE)
-}
-
-// SequenceCatalog is implemented by a Catalog that has sequences.
-type SequenceCatalog interface {
-	// Sequence returns a sequence, or an error with code UndefinedTable. An empty schema
-	// stands for the search path.
-	Sequence(ctx context.Context, schema, name string) (*catalog.Sequence, error)
 }
 
 // DefineSequence is CREATE SEQUENCE or ALTER SEQUENCE.
@@ -70,7 +62,7 @@ func (b *ddlBinder) sequence(parts []string, ifExists bool) (q *catalog.Sequence
 		return nil, err
 	}
 	err = sqlstate.New(sqlstate.UndefinedTable, "sequence %q does not exist", name.Name)
-	if sequences, ok := b.lookup.Tables.(SequenceCatalog); ok {
+	if sequences := b.lookup.Env.Relations.Sequences; sequences != nil {
 		q, err = sequences.Sequence(b.lookup.Ctx, name.Schema, name.Name)
 	}
 	if ifExists && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {

@@ -65,7 +65,7 @@ func (b *binder) list(query string) (Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	bound, err := Bind(b.Ctx, statements[0], b.Session, b.Tables, nil)
+	bound, err := Bind(b.Ctx, statements[0], b.Session, b.Env.Catalog, nil)
 	if err != nil {
 		return nil, err
 	}

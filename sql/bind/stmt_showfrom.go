@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"context"
 	"slices"
 	"strings"
 
@@ -12,21 +11,10 @@ import (
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
 	"skein/planner"
-	"skein/sql/internal/infobind"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
-
-// IcebergCatalogs is a Lakes that lists REST catalogs. All lists are sorted. Dots divide the levels of a namespace.
-type IcebergCatalogs interface {
-	// CatalogNames sends no request. readable says whether the session may read the catalogs.
-	CatalogNames() (names []string, readable bool)
-	// Namespaces returns a row for each namespace.
-	Namespaces(ctx context.Context, catalog string) ([][]any, error)
-	// NamespaceTables returns the namespace and the name of each table in a namespace, or in all for "".
-	NamespaceTables(ctx context.Context, catalog, namespace string) ([][]any, error)
-}
 
 // lister binds SHOW CATALOGS, SHOW SCHEMAS FROM and SHOW TABLES FROM.
 type lister struct {
@@ -37,11 +25,9 @@ type lister struct {
 }
 
 func newLister(b *binder) *lister {
-	l := &lister{binder: b}
-	if cluster, ok := b.Tables.(LakeCatalog); ok {
-		if l.catalogs, ok = cluster.Lakes().(IcebergCatalogs); ok {
-			l.names, l.readable = l.catalogs.CatalogNames()
-		}
+	l := &lister{binder: b, catalogs: b.Env.Files.IcebergCatalogs()}
+	if l.catalogs != nil {
+		l.names, l.readable = l.catalogs.CatalogNames()
 	}
 	return l
 }
@@ -125,7 +111,7 @@ func (l *lister) ownTables(schema, condition string, location int32) (Statement,
 	if schema != "" {
 		condition += " AND table_schema = " + sqllex.QuoteString(schema)
 	}
-	if objects, ok := b.Tables.(infobind.ObjectCatalog); ok && schema != "" && schema != "pg_temp" {
+	if objects := b.Env.Info.Objects; objects != nil && schema != "" && schema != "pg_temp" {
 		if _, err := objects.SchemaOID(schema); err != nil {
 			return nil, b.WithLocation(err, location)
 		}

@@ -7,7 +7,6 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
-	"skein/sql/internal/tabledef"
 	"skein/sqlstate"
 )
 
@@ -45,7 +44,7 @@ func (b *binder) truncate(stmt *pgquery.TruncateStmt) (*Truncate, error) {
 		if err := b.Require(out.Tables[i], privilege.Truncate, -1); err != nil {
 			return nil, err
 		}
-		for _, r := range tabledef.ReferencesTo(b.Tables, out.Tables[i]) {
+		for _, r := range b.Env.Relations.ReferencesTo(out.Tables[i]) {
 			if r.Hidden || slices.ContainsFunc(out.Tables, func(t *catalog.Table) bool { return t.ID == r.Child.ID }) {
 				continue
 			}

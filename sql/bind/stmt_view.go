@@ -87,7 +87,7 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 // interimView returns the Interim of a view, or nil. pg_dump exchanges a view that has readers with a placeholder,
 // which has no sources and plain NUMERIC columns. Under readers, only an unchanged query may change its digits.
 func (b *binder) interimView(v *catalog.Table) *catalog.Table {
-	old, err := b.Tables.Table(b.Ctx, v.Schema, v.Name)
+	old, err := b.Env.Catalog.Table(b.Ctx, v.Schema, v.Name)
 	if err != nil || old == nil || old.Kind() != catalog.KindView {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 
 // checker returns a binder for a query that does not run.
 func (b *binder) checker() *binder {
-	c := newBinder(b.Ctx, b.Statement(), b.Session, b.Tables, nil)
+	c := newBinder(b.Ctx, b.Statement(), b.Session, b.Env.Catalog, nil)
 	c.ReadsNoRows = true
 	return c
 }

@@ -20,9 +20,6 @@ type PostgreSQLText = ddltext.PostgreSQL
 // DefaultSequences lists the schemas and names of the sequences that a column's default draws from.
 func DefaultSequences(c *catalog.Column) [][2]string { return ddltext.DefaultSequences(c) }
 
-// DefinitionCatalog is an ObjectCatalog that answers the questions of PostgreSQL's tools.
-type DefinitionCatalog = infobind.DefinitionCatalog
-
 // ArrayModifier adds the number of dimensions to the type modifier of an array's elements, which may be -1.
 func ArrayModifier(element int64, dimensions int) int64 {
 	return infobind.ArrayModifier(element, dimensions)

@@ -12,10 +12,8 @@ import (
 	"skein/sql/bind"
 )
 
-var _ bind.AccessCatalog = bindCatalog{}
-
 // Require checks a privilege, and records it with the statement.
-func (c bindCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catalog.Table) error {
+func (c accessCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catalog.Table) error {
 	if c.in.Role == privilege.System && view == nil {
 		return c.checkMirror(t, wanted)
 	}
@@ -40,7 +38,7 @@ func (c bindCatalog) Require(t *catalog.Table, wanted privilege.Set, view *catal
 }
 
 // checkMirror applies Scope.MayChange to a statement that writes or locks rows. T is nil for files.
-func (c bindCatalog) checkMirror(t *catalog.Table, wanted privilege.Set) error {
+func (c accessCatalog) checkMirror(t *catalog.Table, wanted privilege.Set) error {
 	if t == nil || wanted&(privilege.Insert|privilege.Update|privilege.Delete|privilege.Truncate) == 0 {
 		return nil
 	}
@@ -48,7 +46,7 @@ func (c bindCatalog) checkMirror(t *catalog.Table, wanted privilege.Set) error {
 }
 
 // RequireColumns is Require for the columns with some ordinals, or for any one column.
-func (c bindCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, view *catalog.Table, ordinals []int) error {
+func (c accessCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, view *catalog.Table, ordinals []int) error {
 	if c.in.Role == privilege.System && view == nil {
 		return c.checkMirror(t, wanted)
 	}
@@ -75,7 +73,7 @@ func (c bindCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, view
 	return cmp.Or(meta.CheckNeeds([]privilege.Need{need}), c.checkMirror(t, wanted))
 }
 
-func (c bindCatalog) need(needs ...privilege.Need) error {
+func (c *binding) need(needs ...privilege.Need) error {
 	for _, n := range needs {
 		if !c.sources.bound && !slices.Contains(c.sources.needs, n) {
 			c.sources.needs = append(c.sources.needs, n)
@@ -84,9 +82,9 @@ func (c bindCatalog) need(needs ...privilege.Need) error {
 	return c.in.Catalog(c.snapshot()).CheckNeeds(needs)
 }
 
-func (c bindCatalog) Denials(ctx context.Context, q bind.PrivilegeQuestion) ([][2]any, error) {
+func (c accessCatalog) Denials(ctx context.Context, q bind.PrivilegeQuestion) ([][2]any, error) {
 	return system.Denials(asOwner(ctx, c.state()), q, c.in.Schemas(""), func(name bind.TableName) (*catalog.Table, error) {
-		return c.Table(ctx, name.Schema, name.Name)
+		return relationCatalog(c).Table(ctx, name.Schema, name.Name)
 	})
 }
 
@@ -98,7 +96,7 @@ func asOwner(ctx context.Context, state system.State) system.State {
 	return state
 }
 
-func (c bindCatalog) RoleNames() []bind.ObjectText { return system.RoleNames(c.state()) }
+func (c infoCatalog) RoleNames() []bind.ObjectText { return system.RoleNames(c.state()) }
 
 // Needs returns the privileges that the statement was bound under.
 func (st *Statement) Needs() []privilege.Need { return st.reads.needs }

@@ -21,7 +21,7 @@ func (st *Statement) MayLosePolicies() bool {
 // WarnsOfAccess reports whether the statement's execution can add a notice about privileges or policies.
 func (st *Statement) WarnsOfAccess() bool { return st.reads.warnsOfAccess }
 
-func warnsOfAccess(c bindCatalog, st *Statement) bool {
+func warnsOfAccess(c *binding, st *Statement) bool {
 	switch b := st.Bound.Statement.(type) {
 	case *bind.ChangeAccess:
 		if b.Change.Action != privilege.DropOwned {

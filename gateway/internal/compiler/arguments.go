@@ -65,7 +65,7 @@ func (c *Compiler) NeedsArguments(ctx context.Context, tx *txn.Transaction, text
 		return false
 	}
 	saw := sources{tx: tx}
-	return bind.DependsOnParamTypes(ctx, statements[0], in.Session, bindCatalog{c, in, &saw}) && typeError || len(saw.past.parameters) > 0
+	return bind.DependsOnParamTypes(ctx, statements[0], in.Session, c.catalog(in, &saw)) && typeError || len(saw.past.parameters) > 0
 }
 
 // CompileFor compiles a text for which NeedsArguments holds. Pass the result to Apply.

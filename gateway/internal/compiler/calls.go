@@ -9,23 +9,22 @@ import (
 	"skein/sqlstate"
 )
 
-var _ bind.CallerCatalog = bindCatalog{}
+func (c sessionCatalog) PostgresClient() bool { return c.sources.postgres }
 
-func (s *sources) PostgresClient() bool { return s.postgres }
-
-func (c bindCatalog) on(path []string) bindCatalog {
+// on returns the binding with another search path. A nil path is the session's.
+func (c *binding) on(path []string) *binding {
 	if path != nil {
-		c.in = c.in.WithSearchPath(path)
+		return &binding{c.compiler, c.in.WithSearchPath(path), c.sources}
 	}
 	return c
 }
 
-func (c bindCatalog) RelationOn(path []string, schema, name string) *catalog.Table {
+func (c sessionCatalog) RelationOn(path []string, schema, name string) *catalog.Table {
 	t, _ := c.on(path).in.Find(c.snapshot(), schema, name)
 	return t
 }
 
-func (c bindCatalog) ObjectOn(path []string, schema, name string, like *catalog.Object) *catalog.Object {
+func (c sessionCatalog) ObjectOn(path []string, schema, name string, like *catalog.Object) *catalog.Object {
 	found, _ := c.on(path).ObjectsNamed(like.Kind(), schema, name) // A schema that the role may not use has none.
 	renamed := *like
 	renamed.Name = name
@@ -41,9 +40,9 @@ type volatileRead struct {
 	source   *catalog.ViewSource
 }
 
-func (s *sources) NoteVolatileRead(function *catalog.Object, source *catalog.ViewSource) {
-	if read := (volatileRead{function, source}); !s.bound && !slices.Contains(s.volatile, read) {
-		s.volatile = append(s.volatile, read)
+func (c sessionCatalog) NoteVolatileRead(function *catalog.Object, source *catalog.ViewSource) {
+	if read := (volatileRead{function, source}); !c.sources.bound && !slices.Contains(c.sources.volatile, read) {
+		c.sources.volatile = append(c.sources.volatile, read)
 	}
 }
 

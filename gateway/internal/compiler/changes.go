@@ -29,7 +29,7 @@ func (e *EndedError) Error() string { return "its changes end at " + catalog.Tim
 
 // Changes resolves a name at both ends of an interval. It fails unless the rows of the start and
 // the changes add up to the rows of the end.
-func (c bindCatalog) Changes(ctx context.Context, schema, name string, after, upTo time.Time) (*catalog.Table, error) {
+func (c historyCatalog) Changes(ctx context.Context, schema, name string, after, upTo time.Time) (*catalog.Table, error) {
 	if after.IsZero() || upTo.IsZero() { // The statement is only described.
 		t, err := c.TableAt(ctx, schema, name, upTo)
 		if err != nil {

@@ -125,17 +125,17 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 	reads := sources{needs: slices.Clone(in.Needs), text: text, tx: tx, postgres: in.PostgreSQL}
 	bind := func(ctx context.Context) (err error) {
 		ctx = fileset.ForStatement(c.sessions.WithClock(ctx, tx))
-		bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
+		bound, err = sql.BindIn(ctx, statements[0], in.Session, c.catalog(in, &reads), declared)
 		if reads.setConfig && reads.settings { // A setting may have become a constant before set_config was met.
-			bound, err = sql.BindIn(ctx, statements[0], in.Session, bindCatalog{c, in, &reads}, declared)
+			bound, err = sql.BindIn(ctx, statements[0], in.Session, c.catalog(in, &reads), declared)
 		}
 		if err != nil {
 			return c.bindFailure(ctx, tx, in, statements[0], declared, err)
 		}
-		if err := (bindCatalog{c, in, &reads}).checkStoredForms(statements[0]); err != nil {
+		if err := (&binding{c, in, &reads}).checkStoredForms(statements[0]); err != nil {
 			return err
 		}
-		return checkWayBack(ctx, bindCatalog{c, in, &sources{text: text, tx: tx, postgres: in.PostgreSQL}}, statements[0], declared)
+		return checkWayBack(ctx, &binding{c, in, &sources{text: text, tx: tx, postgres: in.PostgreSQL}}, statements[0], declared)
 	}
 	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetDiscardStmt() != nil { // They must be able to lift any timeout.
 		err = bind(ctx)
@@ -167,7 +167,7 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 		return nil, err
 	}
 	st.Command, st.Counted = commandOf(statements[0], bound.Statement)
-	st.reads.warnsOfAccess = warnsOfAccess(bindCatalog{c, in, &reads}, st)
+	st.reads.warnsOfAccess = warnsOfAccess(&binding{c, in, &reads}, st)
 	return st, nil
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // Directory includes what other gateways have just created or dropped.
-func (c bindCatalog) Directory(ctx context.Context, class objectfn.Class) (objectfn.Directory, error) {
+func (c infoCatalog) Directory(ctx context.Context, class objectfn.Class) (objectfn.Directory, error) {
 	if !c.sources.directory {
 		if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
 			return objectfn.Directory{}, err
@@ -19,15 +19,15 @@ func (c bindCatalog) Directory(ctx context.Context, class objectfn.Class) (objec
 	}
 	switch class { // The definitions of a dump name functions and types through these two.
 	case objectfn.Signature:
-		return system.Signatures(describedState(c), c.in.Schemas(""))
+		return system.Signatures(c.describedState(), c.in.Schemas(""))
 	case objectfn.Type:
-		return system.Directory(describedState(c), class, c.in.Schemas(""))
+		return system.Directory(c.describedState(), class, c.in.Schemas(""))
 	}
 	return system.Directory(c.state(), class, c.in.Schemas(""))
 }
 
 // Sizes asks the workers once for each statement.
-func (c bindCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
+func (c infoCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
 	state := asOwner(ctx, c.state())
 	if state.Status = c.sources.status; state.Status == nil {
 		state.Status = c.compiler.cluster.Monitor.Polled(ctx).Status()

@@ -8,7 +8,7 @@ import (
 	"skein/internal/privilege"
 )
 
-func (c bindCatalog) EnumNames() []catalog.EnumName {
+func (c infoCatalog) EnumNames() []catalog.EnumName {
 	return system.EnumNames(c.state(), func(o *catalog.Object) bool {
 		found, _ := c.ObjectsNamed(privilege.Type, "", o.Name) // Only a named schema can be refused.
 		return len(found) > 0 && found[0].ID == o.ID
@@ -16,7 +16,7 @@ func (c bindCatalog) EnumNames() []catalog.EnumName {
 }
 
 // WithSnapshotLabels implements bind.BackupCatalog.
-func (c bindCatalog) WithSnapshotLabels(ctx context.Context, t *catalog.Table) (*catalog.Table, error) {
+func (c historyCatalog) WithSnapshotLabels(ctx context.Context, t *catalog.Table) (*catalog.Table, error) {
 	in, err := c.compiler.sessions.Transaction(ctx, c.sources.tx)
 	if len(catalog.EnumsOf(t.Columns)) == 0 {
 		return t, err

@@ -13,13 +13,13 @@ import (
 )
 
 // Files implements bind.FileCatalog.
-func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
+func (c fileCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
 	c.sources.files = true
 	set, schema, err := c.compiler.files.Files(ctx, r)
 	switch {
-	case redactsFiles(c) && err != nil:
+	case c.redactsFiles() && err != nil:
 		return nil, nil, planner.WithoutFileContents(err)
-	case redactsFiles(c):
+	case c.redactsFiles():
 		return c.sources.redact(set), schema, nil
 	case err == nil && !c.sources.bound:
 		c.sources.notices = new(notice.List).Add(slices.Concat(c.sources.notices, set.Notices)...)
@@ -28,7 +28,7 @@ func (c bindCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.Fi
 }
 
 // redactsFiles reports whether the session's role reaches files only through the views of other roles.
-func redactsFiles(c bindCatalog) bool {
+func (c *binding) redactsFiles() bool {
 	return c.in.Access(c.snapshot()).Files(privilege.Select) != nil
 }
 

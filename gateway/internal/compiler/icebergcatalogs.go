@@ -5,16 +5,13 @@ import (
 
 	"skein/internal/files/icebergrest"
 	"skein/internal/privilege"
-	"skein/sql/bind"
 )
-
-var _ bind.IcebergCatalogs = lakes{}
 
 // CatalogNames implements bind.IcebergCatalogs.
 func (c lakes) CatalogNames() (names []string, readable bool) {
 	c.sources.files = true // The statement is bound again for each execution.
 	// The check must not become a need of the statement.
-	return c.compiler.catalogs.Names(), bindCatalog{c.compiler, c.in, new(sources)}.Require(nil, privilege.Select, nil) == nil
+	return c.compiler.catalogs.Names(), accessCatalog{&binding{c.compiler, c.in, new(sources)}}.Require(nil, privilege.Select, nil) == nil
 }
 
 func anyName(string) bool { return true }

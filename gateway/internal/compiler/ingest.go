@@ -11,5 +11,5 @@ import (
 
 // IngestCheck binds the policies for the rows that an ingest adds to a table. The result is nil if all rows pass.
 func (c *Compiler) IngestCheck(ctx context.Context, tx *txn.Transaction, in *sessionctx.Scope, t *catalog.Table) (*bind.RowCheck, error) {
-	return bind.IngestCheck(ctx, in.Session, bindCatalog{c, in, &sources{tx: tx}}, t)
+	return bind.IngestCheck(ctx, in.Session, c.catalog(in, &sources{tx: tx}), t)
 }

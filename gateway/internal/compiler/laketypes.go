@@ -66,7 +66,7 @@ func (c *Compiler) WithLakeTypes(ctx context.Context, in *sessionctx.Scope, rela
 
 // withPresentTypes binds the query of a view. It returns nil if that fails.
 func (c *Compiler) withPresentTypes(ctx context.Context, in *sessionctx.Scope, v *catalog.Table) *catalog.Table {
-	columns, err := bind.Rebind(fileset.ForStatement(ctx), bindCatalog{c, in, &sources{bound: true}}, new(*v.View), v, nil)
+	columns, err := bind.Rebind(fileset.ForStatement(ctx), c.catalog(in, &sources{bound: true}), new(*v.View), v, nil)
 	if err != nil || len(columns) != len(v.Columns) {
 		return nil
 	}

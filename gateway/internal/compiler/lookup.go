@@ -15,22 +15,7 @@ import (
 	"skein/sqlstate"
 )
 
-// bindCatalog lets the binder see the cluster's tables as a session does.
-type bindCatalog struct {
-	compiler *Compiler
-	in       *sessionctx.Scope
-	*sources // takes the binder's notes on the statement
-}
-
-// snapshot returns the metadata in which names are resolved.
-func (c bindCatalog) snapshot() *cluster.Snapshot {
-	if c.sources.former != nil {
-		return c.sources.former
-	}
-	return c.compiler.cluster.Current()
-}
-
-func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
+func (c relationCatalog) Table(ctx context.Context, schema, name string) (*catalog.Table, error) {
 	if c.sources.former != nil {
 		if t, ok := c.in.Find(c.sources.former, schema, name); ok {
 			return t, nil
@@ -43,23 +28,23 @@ func (c bindCatalog) Table(ctx context.Context, schema, name string) (*catalog.T
 }
 
 // ForFlight implements bind.PostgresCatalog.
-func (c bindCatalog) ForFlight() bind.Catalog {
+func (c sessionCatalog) ForFlight() bind.Catalog {
 	in := *c.in
-	in.PostgreSQL, c.in = false, &in
-	return c
+	in.PostgreSQL = false
+	return c.compiler.catalog(&in, c.sources)
 }
 
 // NoteBackup implements bind.BackupCatalog.
-func (s *sources) NoteBackup() { s.backup = true }
+func (c historyCatalog) NoteBackup() { c.sources.backup = true }
 
 // Notice adds a notice of the binder to the statement.
-func (s *sources) Notice(text string) {
-	if !s.bound {
-		s.notices = new(notice.List).Add(append(s.notices, text)...)
+func (c sessionCatalog) Notice(text string) {
+	if !c.sources.bound {
+		c.sources.notices = new(notice.List).Add(append(c.sources.notices, text)...)
 	}
 }
 
-func (c bindCatalog) TableNames(_ context.Context, schema string) []string {
+func (c relationCatalog) TableNames(_ context.Context, schema string) []string {
 	schemas := c.in.Schemas(schema)
 	var names []string
 	meta := c.in.Catalog(c.snapshot())

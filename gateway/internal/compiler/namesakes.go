@@ -7,11 +7,8 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/metastore/access"
 	"skein/internal/privilege"
-	"skein/sql/bind"
 	"skein/sqlstate"
 )
-
-var _ bind.NamesakeCatalog = bindCatalog{}
 
 // guardedRead is a read of the past with its metastore.Namesakes at the time of binding.
 type guardedRead struct {
@@ -22,7 +19,7 @@ type guardedRead struct {
 }
 
 // requireNamesakes checks today's privileges for the name of a table of the past, and records them with the statement.
-func requireNamesakes(c bindCatalog, meta *metastore.MetaSnapshot, past *catalog.Table, schema, name string) error {
+func (c historyCatalog) requireNamesakes(meta *metastore.MetaSnapshot, past *catalog.Table, schema, name string) error {
 	a := meta.AccessOf(c.in.Role)
 	if a.Superuser {
 		return nil
@@ -81,7 +78,7 @@ func (p *pastReads) withholds(past *catalog.Table, ordinal int) bool {
 }
 
 // Namesakes implements bind.NamesakeCatalog.
-func (c bindCatalog) Namesakes(past *catalog.Table) (list []*catalog.Table) {
+func (c accessCatalog) Namesakes(past *catalog.Table) (list []*catalog.Table) {
 	for _, r := range c.sources.past.guarded {
 		for _, t := range r.namesakes {
 			if r.Table == past.ID && t.View == nil && !slices.ContainsFunc(list, func(known *catalog.Table) bool { return known.ID == t.ID }) {

@@ -31,7 +31,7 @@ func (c *Compiler) bindFailure(ctx context.Context, tx *txn.Transaction, in *ses
 		meta.Tables, meta.Views = slices.DeleteFunc(slices.Clone(meta.Tables), dropped), slices.DeleteFunc(slices.Clone(meta.Views), dropped)
 	}
 	former := &sources{tx: tx, former: &cluster.Snapshot{Meta: &meta}}
-	if _, err := sql.BindIn(fileset.ForStatement(ctx), s, in.Session, bindCatalog{c, in, former}, declared); err != nil {
+	if _, err := sql.BindIn(fileset.ForStatement(ctx), s, in.Session, c.catalog(in, former), declared); err != nil {
 		return cause
 	}
 	return t.Outdated(cause)

@@ -6,14 +6,11 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
-	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
-var _ bind.RowSecurityCatalog = bindCatalog{}
-
 // Policies finds the policies of a table, and records them with the statement.
-func (c bindCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catalog.Policy, error) {
+func (c accessCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catalog.Policy, error) {
 	if c.in.Role == privilege.System && view == nil {
 		return nil, nil, nil
 	}

@@ -10,10 +10,8 @@ import (
 	"skein/sql/bind"
 )
 
-var _ bind.PreparedCatalog = bindCatalog{}
-
 // Prepared keeps the statement that is being bound out of the plan cache, as a setting does.
-func (c bindCatalog) Prepared(ctx context.Context, name string) (*bind.Prepare, error) {
+func (c sessionCatalog) Prepared(ctx context.Context, name string) (*bind.Prepare, error) {
 	c.sources.settings = true
 	p, err := c.compiler.prepared(ctx, name)
 	if err == nil {
@@ -33,10 +31,8 @@ func (c *Compiler) prepared(ctx context.Context, name string) (*bind.Prepare, er
 	return s.Prepared(name)
 }
 
-var _ bind.CursorCatalog = bindCatalog{}
-
 // CursorSchema keeps the statement that is being bound out of the plan cache, as a setting does.
-func (c bindCatalog) CursorSchema(ctx context.Context, name string) (*arrow.Schema, error) {
+func (c sessionCatalog) CursorSchema(ctx context.Context, name string) (*arrow.Schema, error) {
 	c.sources.settings = true
 	s, err := c.compiler.sessions.Session(ctx)
 	if cursor := s.Cursor(name); cursor != nil {

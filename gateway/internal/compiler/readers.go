@@ -24,7 +24,7 @@ func (c *Compiler) RebindReaders(ctx context.Context, tx *txn.Transaction, alter
 	}
 	in, snap := *scope, c.cluster.Current()
 	in.PostgreSQL = false // Stored SQL sees the system tables of a Flight session.
-	tables := alteredCatalog{bindCatalog{c, &in, &sources{tx: tx}}, withFormerKey(snap.Meta, altered)}
+	tables := alteredCatalog{c.catalog(&in, &sources{tx: tx}), withFormerKey(snap.Meta, altered)}
 	ctx = fileset.ForStatement(c.sessions.WithClock(ctx, tx))
 	readers := readersIn(in.Catalog(snap))
 	for queue := []*catalog.Table{altered}; len(queue) > 0; queue = queue[1:] {
@@ -136,7 +136,7 @@ func (r *reader) explain(altered *catalog.Table, err error) error {
 // alteredCatalog has the new definition of one table. Its queries do not run, so it checks only the privilege
 // on files, which binding reads.
 type alteredCatalog struct {
-	bindCatalog
+	*bindCatalog
 	altered *catalog.Table
 }
 

@@ -10,9 +10,7 @@ import (
 	"skein/sql/bind"
 )
 
-var _ bind.SchemaObjectCatalog = bindCatalog{}
-
-func (c bindCatalog) ObjectsNamed(kind privilege.Kind, schema, name string) (found []*catalog.Object, _ error) {
+func (c *binding) ObjectsNamed(kind privilege.Kind, schema, name string) (found []*catalog.Object, _ error) {
 	meta := c.in.Catalog(c.snapshot())
 	for _, in := range c.in.Schemas(schema) {
 		for _, o := range meta.Objects {
@@ -29,11 +27,11 @@ func (c bindCatalog) ObjectsNamed(kind privilege.Kind, schema, name string) (fou
 	return found, nil
 }
 
-func (c bindCatalog) Object(id catalog.ObjectID) *catalog.Object {
+func (c relationCatalog) Object(id catalog.ObjectID) *catalog.Object {
 	return c.in.Catalog(c.snapshot()).Object(id)
 }
 
-func (c bindCatalog) RequireObject(o *catalog.Object, wanted privilege.Set, view *catalog.Table) error {
+func (c relationCatalog) RequireObject(o *catalog.Object, wanted privilege.Set, view *catalog.Table) error {
 	if !c.sources.bound && !slices.Contains(c.sources.relations, resolution{object: o}) {
 		c.sources.relations = append(c.sources.relations, resolution{object: o})
 	}
@@ -47,20 +45,19 @@ func (c bindCatalog) RequireObject(o *catalog.Object, wanted privilege.Set, view
 	return c.need(need)
 }
 
-func (c bindCatalog) FunctionOID(o *catalog.Object) int64 {
+func (c infoCatalog) FunctionOID(o *catalog.Object) int64 {
 	state := c.state()
 	return state.FunctionOID(o)
 }
 
-func (c bindCatalog) FunctionTexts(describer string) []bind.ObjectText {
-	return system.FunctionTexts(describedState(c), describer)
+func (c infoCatalog) FunctionTexts(describer string) []bind.ObjectText {
+	return system.FunctionTexts(c.describedState(), describer)
 }
 
-func (c bindCatalog) Compatibility() compat.Cluster {
+func (c upgradeCatalog) Compatibility() compat.Cluster {
 	return c.compiler.cluster.Current().Meta.Compatibility
 }
 
-func (c bindCatalog) WithSearchPath(path []string) bind.Catalog {
-	c.in = c.in.WithSearchPath(path)
-	return c
+func (c sessionCatalog) WithSearchPath(path []string) bind.Catalog {
+	return c.compiler.catalog(c.in.WithSearchPath(path), c.sources)
 }

@@ -9,17 +9,14 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/rules"
 	"skein/planner"
-	"skein/sql/bind"
 )
-
-var _ bind.SearchCatalog = bindCatalog{}
 
 // Searcher runs f as a query with a text, under the limits of the caller's session. It passes on the
 // transaction to read in, which is tx or else the session's, and an id for the query.
 type Searcher func(ctx context.Context, tx *txn.Transaction, text string, f func(ctx context.Context, tx *txn.Transaction, id string) error) error
 
 // Search runs a query whose rows decide the columns of the statement. The binder has checked the privileges.
-func (c bindCatalog) Search(ctx context.Context, query planner.Node, emit func(string) error) error {
+func (c historyCatalog) Search(ctx context.Context, query planner.Node, emit func(string) error) error {
 	c.Now() // No cache may keep the statement.
 	root, err := c.compiler.Optimize(rules.With(ctx, c.in.Rules), query)
 	if err != nil {

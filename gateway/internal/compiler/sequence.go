@@ -10,7 +10,7 @@ import (
 )
 
 // Sequence reads fresh metadata, because a definition is derived from its result.
-func (c bindCatalog) Sequence(ctx context.Context, schema, name string) (*catalog.Sequence, error) {
+func (c relationCatalog) Sequence(ctx context.Context, schema, name string) (*catalog.Sequence, error) {
 	if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
 		return nil, err
 	}

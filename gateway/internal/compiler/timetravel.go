@@ -18,11 +18,8 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/planner"
-	"skein/sql/bind"
 	"skein/sqlstate"
 )
-
-var _ bind.HistoryCatalog = bindCatalog{}
 
 // pastReads records how a statement has used AS OF SYSTEM TIME.
 type pastReads struct {
@@ -37,14 +34,14 @@ type pastReads struct {
 // a parameter. Its result may then have other columns in each execution.
 func (st *Statement) ReadsPast() bool { return !st.reads.past.now.IsZero() }
 
-func (c bindCatalog) Now() time.Time {
+func (c historyCatalog) Now() time.Time {
 	if c.sources.past.now.IsZero() {
 		c.sources.past.now = hlc.TimeOf(c.compiler.cluster.Clock.Now())
 	}
 	return c.sources.past.now
 }
 
-func (c bindCatalog) Argument(ordinal int) *planner.Literal {
+func (c historyCatalog) Argument(ordinal int) *planner.Literal {
 	c.Now() // No cache may keep the statement.
 	c.sources.past.parameters = append(c.sources.past.parameters, ordinal)
 	if ordinal > len(c.in.Arguments) {
@@ -84,7 +81,7 @@ func withFirstSet(in *sessionctx.Scope, args *arrowconv.Arguments, caster *arrow
 }
 
 // TableAt resolves a name among the committed definitions of a time, and checks today's privileges.
-func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time.Time) (*catalog.Table, error) {
+func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when time.Time) (*catalog.Table, error) {
 	client := c.compiler.cluster
 	// A time includes all commits of its microsecond. Later reads and commits must lie above it.
 	at := hlc.TimestampOf(cmp.Or(when, c.Now()).Add(time.Microsecond)) - 1
@@ -106,7 +103,7 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 		if when.IsZero() {
 			at = newestTimestamp(snap, schema, name, hlc.TimestampOf(c.Now()))
 		}
-		t, err := tableIn(ctx, c, snap, schema, name, at)
+		t, err := c.tableIn(ctx, snap, schema, name, at)
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 			missing = sqlstate.New(sqlstate.UndefinedTable, "table %q did not exist at %s, or its history is gone", written, catalog.TimeText(hlc.TimeOf(at))).
 				WithHint("skein.table_history lists what can be read.")
@@ -122,17 +119,17 @@ func (c bindCatalog) TableAt(ctx context.Context, schema, name string, when time
 		} else { // A query evaluates no expression of the table.
 			past.Columns, past.EnumConflict = meta.ColumnsWithEnums(t.Columns), err.Message
 		}
-		if err := requirePast(c, snap.Meta, t, schema); err != nil {
+		if err := c.requirePast(snap.Meta, t, schema); err != nil {
 			return nil, err
 		}
-		return past, requireNamesakes(c, snap.Meta, past, schema, name)
+		return past, c.requireNamesakes(snap.Meta, past, schema, name)
 	}
 	return nil, cmp.Or(access.Schema(schema, privilege.Usage), missing)
 }
 
 // tableIn is TableAt for one schema. A table that has been renamed since is found by both names,
 // unless a forgotten table may have had the later one.
-func tableIn(ctx context.Context, c bindCatalog, snap *cluster.Snapshot, schema, name string, at uint64) (*catalog.Table, error) {
+func (c historyCatalog) tableIn(ctx context.Context, snap *cluster.Snapshot, schema, name string, at uint64) (*catalog.Table, error) {
 	now := hlc.TimestampOf(c.Now())
 	present, exists := c.in.Find(snap, schema, name)
 	past, err := snap.Meta.TableAt(schema, name, at, now)
@@ -206,7 +203,7 @@ func newestTimestamp(snap *cluster.Snapshot, schema, name string, now uint64) ui
 }
 
 // Withheld returns the ordinals of the columns of a table of the past that the session may not read.
-func (c bindCatalog) Withheld(past *catalog.Table) (ordinals []int, err error) {
+func (c historyCatalog) Withheld(past *catalog.Table) (ordinals []int, err error) {
 	meta := c.compiler.cluster.Current().Meta
 	readable, err := meta.PastColumns(meta.AccessOf(c.in.Role), past.ID)
 	for i := range past.Columns {
@@ -218,7 +215,7 @@ func (c bindCatalog) Withheld(past *catalog.Table) (ordinals []int, err error) {
 }
 
 // requirePast checks today's SELECT privilege on a table of the past, and records it with the statement.
-func requirePast(c bindCatalog, meta *metastore.MetaSnapshot, t *catalog.Table, named string) error {
+func (c historyCatalog) requirePast(meta *metastore.MetaSnapshot, t *catalog.Table, named string) error {
 	if c.in.Role == privilege.System {
 		return nil
 	}

@@ -8,12 +8,11 @@ import (
 
 	"skein/internal/base/compat"
 	"skein/sql"
-	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 // checkStoredForms refuses a bound statement that would store SQL which other gateways may be unable to bind.
-func (c bindCatalog) checkStoredForms(s *sql.Statement) error {
+func (c *binding) checkStoredForms(s *sql.Statement) error {
 	t := s.Tree
 	stores := t.GetViewStmt() != nil || t.GetCreateFunctionStmt() != nil || t.GetCreateStmt() != nil || t.GetAlterTableStmt() != nil ||
 		t.GetIndexStmt() != nil || t.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW ||
@@ -25,14 +24,16 @@ func (c bindCatalog) checkStoredForms(s *sql.Statement) error {
 }
 
 // checkWayBack refuses a statement that stores a query which the last release cannot bind, while a node may go back to that release.
-func checkWayBack(ctx context.Context, c bindCatalog, s *sql.Statement, declared []arrow.DataType) error {
+func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []arrow.DataType) error {
 	t := s.Tree
 	stores := t.GetViewStmt() != nil || t.GetCreateFunctionStmt() != nil || t.GetCreatePolicyStmt() != nil || t.GetAlterPolicyStmt() != nil ||
 		t.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW
 	if !stores || c.snapshot().Meta.Compatibility.Open(compat.StoredForms) {
 		return nil
 	}
-	_, err := sql.BindIn(bind.AsLastRelease(ctx), s, c.in.Session, c, declared)
+	session := c.in.Session
+	session.AsLastRelease = true
+	_, err := sql.BindIn(ctx, s, session, c.compiler.catalog(c.in, c.sources), declared)
 	if err == nil || !blamesStatement(err) {
 		return err
 	}

@@ -16,7 +16,7 @@ type resolution struct {
 }
 
 // resolved records a relation for Verifier. Later timestamps of the gateway are above its definition.
-func (c bindCatalog) resolved(schema, name string, t *catalog.Table) {
+func (c relationCatalog) resolved(schema, name string, t *catalog.Table) {
 	if t == nil || t.System || c.sources.bound {
 		return
 	}

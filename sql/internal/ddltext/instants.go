@@ -10,6 +10,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -27,7 +28,7 @@ type TimeFixer struct {
 
 // NewTimeFixer returns the TimeFixer of a session's present statement.
 func NewTimeFixer(ctx context.Context, s querybind.Session) TimeFixer {
-	return TimeFixer{s, querybind.NewClock(querybind.TransactionTime(ctx), nil).Now}
+	return TimeFixer{s, querybind.NewClock(bindenv.TransactionTime(ctx), nil).Now}
 }
 
 // Text replaces the constants in a text, which stands at an offset of the statement that the notes describe.

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -45,7 +46,7 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 		}
 	}
 	o.Function.Body.Query = parse.ForStorage(o.Function.Body.Query)
-	tables := b.Tables
+	tables := b.Env.Catalog
 	if as != nil { // As in PostgreSQL, RETURN and BEGIN ATOMIC are read on the session's path.
 		tables = b.onOwnPath(o.Function)
 	}
@@ -66,7 +67,7 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 
 // storeQuery binds the body as it is written, and gives it the form that keeps its meaning. As in PostgreSQL, the
 // constants of a standard body are read now, and those of a quoted one by each call. Positions in errors are those of the written query.
-func (b Binder) storeQuery(o *catalog.Object, tables querybind.Catalog, session querybind.Session, standard bool) error {
+func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session querybind.Session, standard bool) error {
 	body, written := &o.Function.Body, o.Function.Body.Query
 	body.Query = syntax.WithValueRules(written, session.PostgresValues)
 	comment := len(body.Query) - len(written)
@@ -87,7 +88,7 @@ func (b Binder) storeQuery(o *catalog.Object, tables querybind.Catalog, session 
 }
 
 // checkQuery binds the body. Positions in its errors are those of the stored query.
-func (b Binder) checkQuery(o *catalog.Object, tables querybind.Catalog) (none syntax.Notes, _ error) {
+func (b Binder) checkQuery(o *catalog.Object, tables bindenv.Catalog) (none syntax.Notes, _ error) {
 	statements, err := parse.Stored(o.Function.Body.Query)
 	switch {
 	case err != nil:

@@ -8,25 +8,17 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
-// PathCatalog is a Catalog that has a search path.
-type PathCatalog interface {
-	// SearchPath returns the schemas in which names without one are looked up. With implicit, it has those of
-	// temporary and system tables too.
-	SearchPath(implicit bool) []string
-	// WithSearchPath returns the catalog with another path.
-	WithSearchPath([]string) querybind.Catalog
-}
-
 // setting applies a SET or RESET clause.
 func (b Binder) setting(f *catalog.Function, def *pgquery.DefElem) error {
 	set := def.Arg.GetVariableSetStmt()
-	paths, ok := b.Tables.(PathCatalog)
-	if set.Kind != pgquery.VariableSetKind_VAR_RESET_ALL && !strings.EqualFold(set.Name, "search_path") || !ok {
+	paths := b.Env.Session.Path
+	if set.Kind != pgquery.VariableSetKind_VAR_RESET_ALL && !strings.EqualFold(set.Name, "search_path") || paths == nil {
 		return b.Unsupported(def.Location, "SET %s on a function", strings.ToLower(set.Name)).
 			WithHint("A function is inlined, and runs with the settings of its caller. Only search_path can be set.")
 	}
@@ -48,11 +40,11 @@ func (b Binder) setting(f *catalog.Function, def *pgquery.DefElem) error {
 }
 
 // onOwnPath returns the catalog that finds names as the calls of a function would.
-func (b Binder) onOwnPath(f *catalog.Function) querybind.Catalog {
+func (b Binder) onOwnPath(f *catalog.Function) bindenv.Catalog {
 	if f.SearchPath == nil {
-		return b.Tables
+		return b.Env.Catalog
 	}
-	return b.Tables.(PathCatalog).WithSearchPath(f.SearchPath)
+	return b.Env.Session.Path.WithSearchPath(f.SearchPath)
 }
 
 // checkPathReaders refuses a body that would read the caller's search path in place of the function's.

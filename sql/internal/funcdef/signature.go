@@ -70,7 +70,7 @@ func (b Binder) valueType(t *pgquery.TypeName) (arrow.DataType, error) {
 // rowType returns the columns of the relation that a type names, or nil.
 func (b Binder) rowType(t *pgquery.TypeName) (columns []catalog.Column) {
 	name := append([]string{""}, syntax.Strings(t.Names)...)
-	table, err := b.Tables.Table(b.Ctx, name[len(name)-2], name[len(name)-1])
+	table, err := b.Env.Catalog.Table(b.Ctx, name[len(name)-2], name[len(name)-1])
 	if err != nil || table == nil || len(name) > 3 || t.PctType || len(t.ArrayBounds)+len(t.Typmods) > 0 {
 		return nil // The caller reports the type.
 	}

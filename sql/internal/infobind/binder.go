@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -19,8 +20,8 @@ type Operands interface {
 	Step(exprs int) error
 }
 
-// Environment is what the functions report on.
-type Environment struct {
+// Caller describes the session, and the place in the statement, from which a function is called.
+type Caller struct {
 	// User is the current role, or "" without authentication.
 	User string
 	// Login is the role that has logged in, or "" if that is User.
@@ -33,10 +34,6 @@ type Environment struct {
 	InView bool
 	// PostgresCatalog says that the expression sees the catalog of a PostgreSQL session.
 	PostgresCatalog bool
-
-	Objects    ObjectCatalog    // may be nil
-	Settings   SettingCatalog   // may be nil
-	Privileges PrivilegeCatalog // may be nil
 }
 
 // Binder binds the system information functions in one place of a statement.
@@ -46,12 +43,13 @@ type Binder struct {
 	types    *typecheck.Checker
 	build    *ir.Builder
 	operands Operands
-	env      Environment
+	env      *bindenv.Env
+	caller   Caller
 }
 
-// New returns a Binder that uses the context, reporter, checker and builder of a statement.
-func New(ctx context.Context, report *syntax.Reporter, types *typecheck.Checker, build *ir.Builder, operands Operands, env Environment) *Binder {
-	return &Binder{Reporter: report, ctx: ctx, types: types, build: build, operands: operands, env: env}
+// New returns a Binder that uses the context, reporter, checker, builder and environment of a statement.
+func New(ctx context.Context, report *syntax.Reporter, types *typecheck.Checker, build *ir.Builder, operands Operands, env *bindenv.Env, caller Caller) *Binder {
+	return &Binder{Reporter: report, ctx: ctx, types: types, build: build, operands: operands, env: env, caller: caller}
 }
 
 // CatalogCall binds a function that describes an object or asks about privileges. It
@@ -66,7 +64,7 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	if _, ok := sizeFuncs[name]; ok {
 		return b.sizeCall(name, f)
 	}
-	if name == "format_type" && b.env.PostgreSQL {
+	if name == "format_type" && b.caller.PostgreSQL {
 		return b.formulaCall(name, formula{2, formatTypeFormula}, f)
 	}
 	if fn, ok := formulaOf(name); ok {

@@ -6,11 +6,8 @@ import (
 	"skein/planner"
 )
 
-// enumCatalog is an ObjectCatalog that has enum types.
-type enumCatalog interface{ EnumNames() []catalog.EnumName }
-
 func (b *Binder) enumNames() []catalog.EnumName {
-	if enums, ok := b.env.Objects.(enumCatalog); ok {
+	if enums := b.env.Info.Enums; enums != nil {
 		return enums.EnumNames()
 	}
 	return nil

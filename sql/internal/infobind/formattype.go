@@ -39,8 +39,8 @@ func formatTypeFormula(b *Binder) string {
 	// An unknown regtype prints as its number.
 	name := fmt.Sprintf(`regexp_replace(regexp_replace($1::oid::regtype::text, '^[0-9]+$', '???'), '( with(out)? time zone)?(\[\])?$', coalesce('(' || %s || ')', '') || '\&')
 		|| repeat('[]', greatest($2::integer >> %d, 0))`, parameters, dimensionsShift)
-	c, ok := b.env.Objects.(DefinitionCatalog)
-	if !ok {
+	c := b.env.Info.Definitions
+	if c == nil {
 		return "CASE " + interval + bpchar + " ELSE " + name + " END"
 	}
 	structs, cases := c.StructTypes(), ""

@@ -98,10 +98,10 @@ func (b *Binder) formulaCall(name string, fn formula, f *pgquery.FuncCall) (plan
 }
 
 func (b *Binder) searchPath(implicit bool) []string {
-	if c, ok := b.env.Objects.(DefinitionCatalog); ok {
+	if c := b.env.Info.Definitions; c != nil {
 		return c.SearchPath(implicit)
 	}
-	return []string{b.env.Schema}
+	return []string{b.caller.Schema}
 }
 
 func textArray(list []string) string {

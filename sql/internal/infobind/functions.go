@@ -15,20 +15,10 @@ import (
 	"skein/sqlstate"
 )
 
-// FunctionCatalog is an ObjectCatalog that has user-defined functions.
-type FunctionCatalog interface {
-	// ObjectsNamed returns the objects of a name. An empty schema stands for the search path.
-	ObjectsNamed(kind privilege.Kind, schema, name string) ([]*catalog.Object, error)
-	// FunctionOID returns the identifier of a function in pg_proc.
-	FunctionOID(*catalog.Object) int64
-	// FunctionTexts lists the results of pg_get_functiondef, or of a function like it.
-	FunctionTexts(describer string) []ObjectText
-}
-
 // signatureOID returns the identifier of the function that a text such as f(integer) names, as a constant.
 func (b *Binder) signatureOID(text string, location int32) (*pgquery.Node, error) {
-	functions, ok := b.env.Objects.(FunctionCatalog)
-	if !ok || b.env.InView {
+	functions := b.env.Info.Functions
+	if functions == nil || b.caller.InView {
 		return nil, b.Unsupported(location, "the signature of a function in a definition")
 	}
 	var named *pgquery.ObjectWithArgs
@@ -63,7 +53,7 @@ func (b *Binder) signatureOID(text string, location int32) (*pgquery.Node, error
 // functionIsVisible binds pg_function_is_visible, which is always true in a Flight session.
 func (b *Binder) functionIsVisible(args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	in := &planner.InList{Negate: true}
-	if c, ok := b.env.Objects.(DefinitionCatalog); ok && b.env.PostgreSQL {
+	if c := b.env.Info.Definitions; c != nil && b.caller.PostgreSQL {
 		for _, oid := range c.HiddenFunctions() {
 			in.List = append(in.List, &planner.Literal{Value: oid, DataType: catalog.BigInt})
 		}

@@ -1,7 +1,6 @@
 package infobind
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,59 +11,15 @@ import (
 	"skein/catalog"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
-// ObjectCatalog is a Catalog that knows objects by their identifiers in pg_catalog.
-type ObjectCatalog interface {
-	// RelationOID returns the identifier of a relation. The schema may be empty.
-	RelationOID(ctx context.Context, schema, name string) (int64, error)
-	// SchemaOID returns the identifier of a schema.
-	SchemaOID(name string) (int64, error)
-	// Comments lists all comments.
-	Comments() []ObjectText
-	// ViewQueries lists the queries of all views.
-	ViewQueries() []ObjectText
-	// ConstraintClauses lists the SQL of all constraints.
-	ConstraintClauses() []ObjectText
-	// RoleNames lists the names of all roles.
-	RoleNames() []ObjectText
-	// IndexDefinitions lists the SQL of each index, and then the names of its columns.
-	IndexDefinitions() []ObjectText
-	// PartitionKeys lists what follows PARTITION BY for all tables that have the clause.
-	PartitionKeys() []ObjectText
-	// VisibleRelations lists the relations that a name without a schema finds.
-	VisibleRelations() []int64
-}
-
-// DefinitionCatalog is an ObjectCatalog that answers the questions of PostgreSQL's tools.
-type DefinitionCatalog interface {
-	// SearchPath lists the existing schemas of the path that the role may use, in lookup order. With
-	// implicit, the list begins with those that are searched without being named.
-	SearchPath(implicit bool) []string
-	// HiddenFunctions lists the functions that a name without a schema does not find.
-	HiddenFunctions() []int64
-	// RuleDefinitions lists the SQL of the rules, which only views have.
-	RuleDefinitions() []ObjectText
-	// StructTypes has the names of the columns' struct types by their modifiers.
-	StructTypes() map[int64]string
-	// ViewQuery is ViewQueries for one view.
-	ViewQuery(oid int64) []ObjectText
-}
-
-// ObjectText is a text that belongs to an object.
-type ObjectText struct {
-	OID    int64
-	Class  string // the system table that lists the object
-	Column int64  // from 1, or 0 for the object itself
-	Text   string
-}
-
-// key returns the arguments that choose the text.
-func (t ObjectText) key() [2]any {
+// textKey returns the arguments that select a text.
+func textKey(t bindenv.ObjectText) [2]any {
 	if t.Column > 0 || t.Class == "" {
 		return [2]any{t.OID, t.Column}
 	}
@@ -125,13 +80,13 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 	if name == "pg_table_is_visible" {
 		return b.isVisible(args[0], f.Location), nil
 	}
-	if c, ok := b.env.Objects.(DefinitionCatalog); ok && name == "pg_get_viewdef" { // pg_dump asks for each view.
+	if c := b.env.Info.Definitions; c != nil && name == "pg_get_viewdef" { // pg_dump asks for each view.
 		if oid, constant := args[0].(*planner.Literal); constant && oid.Value != nil {
 			return b.chooseText(c.ViewQuery(oid.Value.(int64)), args, f.Location)
 		}
 	}
 	texts := b.objectTexts(name)
-	if name == "pg_get_constraintdef" && b.env.PostgreSQL && nodes[len(nodes)-1].GetAConst().GetBoolval().GetBoolval() {
+	if name == "pg_get_constraintdef" && b.caller.PostgreSQL && nodes[len(nodes)-1].GetAConst().GetBoolval().GetBoolval() {
 		for i, t := range texts { // The pretty form has one pair of parentheses.
 			if rest, ok := strings.CutPrefix(t.Text, "CHECK (("); ok {
 				end := strings.LastIndex(rest, ")")
@@ -144,55 +99,55 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 
 // isVisible tests whether the search path finds the relation with an identifier.
 func (b *Binder) isVisible(oid planner.Expr, location int32) planner.Expr {
-	if b.env.Objects == nil {
+	if b.env.Info.Objects == nil {
 		return b.At(&planner.Literal{Value: true, DataType: catalog.Boolean}, location)
 	}
 	in := &planner.InList{Arg: oid}
-	for _, visible := range b.env.Objects.VisibleRelations() {
+	for _, visible := range b.env.Info.Objects.VisibleRelations() {
 		in.List = append(in.List, &planner.Literal{Value: visible, DataType: catalog.BigInt})
 	}
 	return b.At(in, location)
 }
 
 // objectTexts lists the results that a function can have.
-func (b *Binder) objectTexts(function string) []ObjectText {
-	switch functions, ok := b.env.Objects.(FunctionCatalog); {
-	case b.env.Objects == nil:
+func (b *Binder) objectTexts(function string) []bindenv.ObjectText {
+	switch functions := b.env.Info.Functions; {
+	case b.env.Info.Objects == nil:
 		return nil
-	case ok && strings.HasPrefix(function, "pg_get_function"):
+	case functions != nil && strings.HasPrefix(function, "pg_get_function"):
 		return functions.FunctionTexts(function)
 	case function == "pg_get_ruledef":
-		if c, ok := b.env.Objects.(DefinitionCatalog); ok {
+		if c := b.env.Info.Definitions; c != nil {
 			return c.RuleDefinitions()
 		}
 		return nil
 	case function == "pg_get_userbyid":
-		return b.env.Objects.RoleNames()
+		return b.env.Info.Objects.RoleNames()
 	case function == "pg_get_indexdef":
-		return b.env.Objects.IndexDefinitions()
+		return b.env.Info.Objects.IndexDefinitions()
 	case function == "pg_get_partkeydef":
-		return b.env.Objects.PartitionKeys()
+		return b.env.Info.Objects.PartitionKeys()
 	case function == "pg_get_viewdef":
-		return b.env.Objects.ViewQueries()
+		return b.env.Info.Objects.ViewQueries()
 	case function == "pg_get_constraintdef":
-		return b.env.Objects.ConstraintClauses()
+		return b.env.Info.Objects.ConstraintClauses()
 	}
-	return slices.DeleteFunc(b.env.Objects.Comments(), func(t ObjectText) bool {
+	return slices.DeleteFunc(b.env.Info.Objects.Comments(), func(t bindenv.ObjectText) bool {
 		return (t.Column > 0) != (function == "col_description") || (t.Class == "pg_database") != (function == "shobj_description")
 	})
 }
 
 // chooseText returns the text whose object is args[0] and, if there is an args[1], whose
 // column or class is that.
-func (b *Binder) chooseText(texts []ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) chooseText(texts []bindenv.ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
 	null := &planner.Literal{DataType: catalog.Text}
 	if oid, ok := args[0].(*planner.Literal); ok {
-		texts = slices.DeleteFunc(texts, func(t ObjectText) bool { return oid.Value != t.OID })
+		texts = slices.DeleteFunc(texts, func(t bindenv.ObjectText) bool { return oid.Value != t.OID })
 	}
 	if len(texts) == 0 {
 		return b.At(null, location), nil
 	}
-	if b.env.PostgresCatalog {
+	if b.caller.PostgresCatalog {
 		return b.lookUpText(texts, args, location)
 	}
 	shared := b.types.Let()
@@ -201,7 +156,7 @@ func (b *Binder) chooseText(texts []ObjectText, args []planner.Expr, location in
 	}
 	out := &planner.Case{DataType: catalog.Text, Else: null}
 	for _, t := range texts {
-		key := t.key()
+		key := textKey(t)
 		conds := make([]planner.Expr, len(args))
 		for i, arg := range args {
 			var err error
@@ -216,11 +171,11 @@ func (b *Binder) chooseText(texts []ObjectText, args []planner.Expr, location in
 
 // lookUpText is chooseText by a hash table, whose time does not grow with the number of texts. Workers
 // of earlier releases may lack its kernel, so Flight sessions do not use it.
-func (b *Binder) lookUpText(texts []ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
+func (b *Binder) lookUpText(texts []bindenv.ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
 	var d objectfn.Directory
 	for _, t := range texts { // The prefix keeps an empty text from being NULL.
 		d.Objects = append(d.Objects, objectfn.Object{OID: t.OID, Value: "." + t.Text})
-		if key := t.key(); len(args) > 1 {
+		if key := textKey(t); len(args) > 1 {
 			d.Objects[len(d.Objects)-1].Names = [][]string{{fmt.Sprint(key[0], " ", key[1])}}
 		}
 	}
@@ -260,7 +215,7 @@ func (b *Binder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
 		return b.withOID(cast.Arg)
 	case text != nil && (name == "regclass" || name == "regnamespace"):
 		oid, err := b.namedOID(name, text.Sval, syntax.Location(cast.Arg))
-		if _, more := b.env.Objects.(DirectoryCatalog); !more || sqlstate.CodeOf(err) != sqlstate.UndefinedTable { // or it names an index
+		if b.env.Info.Directory == nil || sqlstate.CodeOf(err) != sqlstate.UndefinedTable { // or it names an index
 			return oid, err
 		}
 	}
@@ -269,7 +224,7 @@ func (b *Binder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
 
 // ComparedOIDs replaces the references on both sides of =, <> or IN by identifiers.
 func (b *Binder) ComparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err error) {
-	if op := e.Name[0].GetString_().GetSval(); op != "=" && op != "<>" || b.env.PostgresCatalog {
+	if op := e.Name[0].GetString_().GetSval(); op != "=" && op != "<>" || b.caller.PostgresCatalog {
 		return e, nil
 	}
 	out := &pgquery.A_Expr{Kind: e.Kind, Name: e.Name, Location: e.Location}
@@ -288,7 +243,7 @@ func (b *Binder) ComparedOIDs(e *pgquery.A_Expr) (_ *pgquery.A_Expr, err error) 
 
 // namedOID returns the identifier of the object that text names, as a constant.
 func (b *Binder) namedOID(typeName, text string, location int32) (*pgquery.Node, error) {
-	if b.env.Objects == nil {
+	if b.env.Info.Objects == nil {
 		return nil, b.Unsupported(location, "type %s", typeName)
 	}
 	name := parse.RelationName(text)
@@ -300,11 +255,11 @@ func (b *Binder) namedOID(typeName, text string, location int32) (*pgquery.Node,
 	case name.Catalogname != "":
 		err = b.Unsupported(location, "a table of another database")
 	case typeName == "regnamespace":
-		oid, err = b.env.Objects.SchemaOID(name.Relname)
-	case b.env.InView && name.Schemaname == "" && !strings.HasPrefix(name.Relname, "pg_"):
+		oid, err = b.env.Info.Objects.SchemaOID(name.Relname)
+	case b.caller.InView && name.Schemaname == "" && !strings.HasPrefix(name.Relname, "pg_"):
 		err = b.Unsupported(location, "a regclass constant without a schema in a view")
 	default:
-		oid, err = b.env.Objects.RelationOID(b.ctx, name.Schemaname, name.Relname)
+		oid, err = b.env.Info.Objects.RelationOID(b.ctx, name.Schemaname, name.Relname)
 	}
 	return oidConstant(oid, location), b.WithLocation(err, location)
 }

@@ -2,7 +2,6 @@ package infobind
 
 import (
 	"cmp"
-	"context"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,36 +10,10 @@ import (
 	"skein/catalog"
 	"skein/internal/privilege"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
-
-// PrivilegeCatalog is a Catalog that answers questions about privileges.
-type PrivilegeCatalog interface {
-	// Denials lists the pairs of a role and an object for which the answer is no. If that depends
-	// on a computed column, the object is a [2]any of the table and the column.
-	Denials(ctx context.Context, q PrivilegeQuestion) ([][2]any, error)
-}
-
-// PrivilegeQuestion is a call of a function such as has_table_privilege.
-type PrivilegeQuestion struct {
-	Kind privilege.Kind
-	// Args are the role and the object, each a name, an oid, or nil for all.
-	Args [2]any
-	// ByOID says which of the two the answer must give as an oid. Names have no quotes there.
-	ByOID [2]bool
-	// Privileges is a list of which one must be held, or nil if all must be.
-	Privileges *string
-	// RowSecurity asks, in place of all other fields, for the oids of the tables whose policies restrict the session's role.
-	RowSecurity bool
-	// Existing asks, in place of the denials, for the names or oids of all objects of the Kind. Each is the second of its pair.
-	Existing bool
-	// OnColumns says that grants on columns count: on any one with AnyColumn, and else on Column.
-	OnColumns, AnyColumn bool
-	// Column is a name, with ByNumber a place counted from 1, or nil for all.
-	Column   any
-	ByNumber bool
-}
 
 // privilegeFuncs maps the functions that ask about privileges to the kind of their object.
 var privilegeFuncs = map[string]privilege.Kind{
@@ -78,10 +51,10 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 		return nil, err
 	}
 	if implied {
-		args = slices.Insert(args, 0, planner.Expr(&planner.Literal{Value: cmp.Or(b.env.User, userName), DataType: catalog.Text}))
+		args = slices.Insert(args, 0, planner.Expr(&planner.Literal{Value: cmp.Or(b.caller.User, userName), DataType: catalog.Text}))
 	}
 	var constants [4]any // the role, the object, the privileges and the column
-	q := PrivilegeQuestion{Kind: privilegeFuncs[name], AnyColumn: name == "has_any_column_privilege"}
+	q := bindenv.PrivilegeQuestion{Kind: privilegeFuncs[name], AnyColumn: name == "has_any_column_privilege"}
 	q.OnColumns = q.AnyColumn || column != nil
 	for i := range args {
 		dt := catalog.Text
@@ -112,8 +85,8 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 	}
 	q.Args, q.Column = [2]any(constants[:2]), constants[3]
 	var denials [][2]any
-	if b.env.Privileges != nil {
-		if denials, err = b.env.Privileges.Denials(b.ctx, q); q.ByNumber && sqlstate.CodeOf(err) == sqlstate.UndefinedColumn {
+	if b.env.Access.Privileges != nil {
+		if denials, err = b.env.Access.Privileges.Denials(b.ctx, q); q.ByNumber && sqlstate.CodeOf(err) == sqlstate.UndefinedColumn {
 			return b.At(&planner.Literal{DataType: catalog.Boolean}, f.Location), nil
 		} else if err != nil {
 			return nil, b.WithLocation(err, f.Location)
@@ -122,7 +95,7 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 	switch {
 	case len(denials) > 0 && q.Privileges == nil:
 		return nil, b.Unsupported(f.Location, "%s of a computed privilege", name).WithHint("Write the privilege as a constant.")
-	case b.env.Privileges == nil || !slices.Contains(constants[:len(args)], nil):
+	case b.env.Access.Privileges == nil || !slices.Contains(constants[:len(args)], nil):
 		return b.At(planner.BoolLiteral(len(denials) == 0), f.Location), nil
 	}
 	return b.unlessDenied(q, denials, args, f.Location)
@@ -131,7 +104,7 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 // exists returns whether a computed argument names an object of a kind. It is NULL for NULL.
 // PUBLIC counts as a role only if it is the holder of the privileges.
 func (b *Binder) exists(kind privilege.Kind, arg planner.Expr, byOID, holder bool) (planner.Expr, error) {
-	known, err := b.env.Privileges.Denials(b.ctx, PrivilegeQuestion{Kind: kind, ByOID: [2]bool{false, byOID}, Existing: true})
+	known, err := b.env.Access.Privileges.Denials(b.ctx, bindenv.PrivilegeQuestion{Kind: kind, ByOID: [2]bool{false, byOID}, Existing: true})
 	in := &planner.InList{Arg: arg}
 	for _, pair := range known {
 		if holder || kind != privilege.Role || pair[1] != privilege.Public {
@@ -143,7 +116,7 @@ func (b *Binder) exists(kind privilege.Kind, arg planner.Expr, byOID, holder boo
 
 // unlessDenied returns whether the computed ones of a role, an object and a column match none of the denials.
 // It returns NULL if one is NULL or names nothing. An error would quote the value, which may be in a hidden row.
-func (b *Binder) unlessDenied(q PrivilegeQuestion, denials [][2]any, args []planner.Expr, location int32) (_ planner.Expr, err error) {
+func (b *Binder) unlessDenied(q bindenv.PrivilegeQuestion, denials [][2]any, args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
 	shared := b.types.Let()
 	kinds := [2]privilege.Kind{privilege.Role, q.Kind}

@@ -1,7 +1,6 @@
 package infobind
 
 import (
-	"context"
 	"encoding/json"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -21,16 +21,6 @@ import (
 
 // A reference is a cast to a type such as regclass, or a call such as to_regclass. Flight's catalog lacks
 // these types. There, a reference is the object's oid where the syntax around it asks for one, and otherwise its name.
-
-// DirectoryCatalog is an ObjectCatalog that lists its objects. A statement that asks it is bound again
-// for each execution.
-type DirectoryCatalog interface {
-	// Directory lists the objects of a class. Their values are their shortest names.
-	Directory(ctx context.Context, class objectfn.Class) (objectfn.Directory, error)
-	// Sizes returns the bytes of the relations and the database by oid, and those of their indexes.
-	// An oid that is not listed has none. Unknown sizes are negative.
-	Sizes(ctx context.Context) (own, indexes map[int64]int64)
-}
 
 var referenceTypes = map[string]objectfn.Class{
 	"regclass": objectfn.Relation, "regtype": objectfn.Type, "regproc": objectfn.Function, "regnamespace": objectfn.Schema, "regrole": objectfn.Role,
@@ -87,7 +77,7 @@ func asOID(n *pgquery.Node) *pgquery.Node {
 
 // ReferenceCast binds a cast that is a reference, or that makes a number of one. It returns nil for other casts.
 func (b *Binder) ReferenceCast(cast *pgquery.TypeCast) (planner.Expr, error) {
-	if b.env.PostgresCatalog {
+	if b.caller.PostgresCatalog {
 		return nil, nil
 	}
 	target := castTarget(cast)
@@ -114,7 +104,7 @@ func (b *Binder) referenceCall(name string, f *pgquery.FuncCall) (planner.Expr, 
 		return nil, err
 	}
 	r := reference{classFoundBy(name), f.Args[0], false, f.Location}
-	if !b.env.PostgresCatalog {
+	if !b.caller.PostgresCatalog {
 		return b.find(r, false, nil)
 	}
 	key, err := b.keyOf(r)
@@ -132,8 +122,8 @@ func (b *Binder) plainCall(name string, f *pgquery.FuncCall, most int) error {
 	return b.OnlyFields(f, "funcname", "args")
 }
 
-func (b *Binder) directories(location int32) (DirectoryCatalog, error) {
-	if c, ok := b.env.Objects.(DirectoryCatalog); ok {
+func (b *Binder) directories(location int32) (bindenv.DirectoryCatalog, error) {
+	if c := b.env.Info.Directory; c != nil {
 		return c, nil
 	}
 	return nil, b.Unsupported(location, "a lookup in the catalog from this expression")
@@ -188,7 +178,7 @@ const objectsPerStep = 8
 
 // keyOf binds the name or the oid in a reference, as text.
 func (b *Binder) keyOf(r reference) (planner.Expr, error) {
-	if name := r.arg.GetAConst().GetSval().GetSval(); b.env.InView && r.required && r.class == objectfn.Relation &&
+	if name := r.arg.GetAConst().GetSval().GetSval(); b.caller.InView && r.required && r.class == objectfn.Relation &&
 		len(sqllex.SplitName(name)) == 1 && !strings.HasPrefix(name, "pg_") {
 		return nil, b.Unsupported(r.location, "a regclass constant without a schema in a view")
 	}

@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 )
 
 const rowSecurityActive = "row_security_active"
@@ -13,8 +14,8 @@ const rowSecurityActive = "row_security_active"
 // rowSecurityCall binds row_security_active, which takes the name or the oid of a table.
 func (b *Binder) rowSecurityCall(f *pgquery.FuncCall) (planner.Expr, error) {
 	oids := "-1" // The list must not be empty.
-	if b.env.Privileges != nil {
-		restricted, err := b.env.Privileges.Denials(b.ctx, PrivilegeQuestion{RowSecurity: true})
+	if b.env.Access.Privileges != nil {
+		restricted, err := b.env.Access.Privileges.Denials(b.ctx, bindenv.PrivilegeQuestion{RowSecurity: true})
 		if err != nil {
 			return nil, b.WithLocation(err, f.Location)
 		}

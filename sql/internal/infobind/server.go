@@ -98,7 +98,7 @@ func constantly(value any) func(*Binder, []planner.Expr, int32) (planner.Expr, e
 func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
 	if name == "pg_typeof" && len(args) == 1 {
 		// For a Flight client, all character types are text.
-		if dt := args[0].Type(); pgtypes.IsAlias(dt) && (b.env.PostgreSQL || !typecheck.IsVarchar(dt) && !pgtypes.IsCharacter(dt)) {
+		if dt := args[0].Type(); pgtypes.IsAlias(dt) && (b.caller.PostgreSQL || !typecheck.IsVarchar(dt) && !pgtypes.IsCharacter(dt)) {
 			return b.At(&planner.Literal{Value: sqltype.AliasName(dt), DataType: catalog.Text}, location), nil
 		}
 		return b.enumTypeOf(args[0], location), nil
@@ -181,9 +181,9 @@ func (b *Binder) Who(f *pgquery.SQLValueFunction) (planner.Expr, bool) {
 	text := ""
 	switch f.Op {
 	case pgquery.SQLValueFunctionOp_SVFOP_SESSION_USER:
-		text = cmp.Or(b.env.Login, b.env.User, userName)
+		text = cmp.Or(b.caller.Login, b.caller.User, userName)
 	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_USER, pgquery.SQLValueFunctionOp_SVFOP_USER, pgquery.SQLValueFunctionOp_SVFOP_CURRENT_ROLE:
-		text = cmp.Or(b.env.User, userName)
+		text = cmp.Or(b.caller.User, userName)
 	case pgquery.SQLValueFunctionOp_SVFOP_CURRENT_CATALOG:
 		text = parse.Database
 	default:
@@ -192,8 +192,8 @@ func (b *Binder) Who(f *pgquery.SQLValueFunction) (planner.Expr, bool) {
 	return b.At(&planner.Literal{Value: text, DataType: catalog.Text}, f.Location), true
 }
 
-// As returns the environment with another current_user, and the same session_user.
-func (e Environment) As(role string) Environment {
-	e.User, e.Login = role, cmp.Or(e.Login, e.User, userName)
-	return e
+// As returns the caller with another current_user, and the same session_user.
+func (c Caller) As(role string) Caller {
+	c.User, c.Login = role, cmp.Or(c.Login, c.User, userName)
+	return c
 }

@@ -1,29 +1,10 @@
 package infobind
 
 import (
-	"context"
-
 	"skein/catalog"
 	"skein/planner"
 	"skein/sqlstate"
 )
-
-// SettingCatalog is a Catalog that knows the session's settings.
-type SettingCatalog interface {
-	// Setting returns a value as SHOW does, or an error with code UndefinedObject. The
-	// value becomes a constant, so the bound statement is good for one execution.
-	Setting(ctx context.Context, name string) (string, error)
-}
-
-// SetConfigCatalog is a SettingCatalog whose statements can change and read settings while they run.
-type SetConfigCatalog interface {
-	// NoteSetConfig tells that the statement changes settings.
-	NoteSetConfig()
-	// SetsConfig reports whether NoteSetConfig was called.
-	SetsConfig() bool
-	// IsCustomSetting reports whether a later SET can create a setting of that name.
-	IsCustomSetting(name string) bool
-}
 
 // PostgresVersion returns the version of PostgreSQL that a client is told. A PostgreSQL client chooses its
 // catalog queries by that, and so gets the version of the catalog. Other clients get that of the grammar.
@@ -36,12 +17,12 @@ func PostgresVersion(postgresClient bool) string {
 
 // version begins as PostgreSQL's does, whose clients read it.
 func (b *Binder) version(args []planner.Expr, location int32) (planner.Expr, error) {
-	return constantly("PostgreSQL "+PostgresVersion(b.env.PostgreSQL)+" (Skein)")(b, args, location)
+	return constantly("PostgreSQL "+PostgresVersion(b.caller.PostgreSQL)+" (Skein)")(b, args, location)
 }
 
 // currentSetting binds current_setting(name [, missing_ok]). With constant arguments it is a constant, so that scans can use it.
 func (b *Binder) currentSetting(args []planner.Expr, location int32) (_ planner.Expr, err error) {
-	if b.env.Settings == nil {
+	if b.env.Session.Settings == nil {
 		return nil, b.Unsupported(location, "current_setting without a session's settings")
 	}
 	if len(args) == 1 {
@@ -55,14 +36,14 @@ func (b *Binder) currentSetting(args []planner.Expr, location int32) (_ planner.
 	}
 	name, _ := args[0].(*planner.Literal)
 	missingOK, _ := args[1].(*planner.Literal)
-	running, _ := b.env.Settings.(SetConfigCatalog)
+	running := b.env.Session.SetConfig
 	switch {
 	case name == nil || missingOK == nil:
 	case name.Value == nil || missingOK.Value == nil:
 		return b.At(&planner.Literal{DataType: catalog.Text}, location), nil
 	case running != nil && running.SetsConfig():
 	default:
-		value, err := b.env.Settings.Setting(b.ctx, name.Value.(string))
+		value, err := b.env.Session.Settings.Setting(b.ctx, name.Value.(string))
 		switch unknown := sqlstate.CodeOf(err) == sqlstate.UndefinedObject; {
 		case err == nil:
 			return b.At(&planner.Literal{Value: value, DataType: catalog.Text}, location), nil
@@ -78,8 +59,8 @@ func (b *Binder) currentSetting(args []planner.Expr, location int32) (_ planner.
 
 // setConfig binds set_config(name, value, is_local).
 func (b *Binder) setConfig(args []planner.Expr, location int32) (planner.Expr, error) {
-	running, ok := b.env.Settings.(SetConfigCatalog)
-	if !ok {
+	running := b.env.Session.SetConfig
+	if running == nil {
 		return nil, b.Unsupported(location, "set_config without a session's settings")
 	}
 	running.NoteSetConfig()
@@ -105,11 +86,11 @@ func (b *Binder) sleepFor(args []planner.Expr, location int32) (planner.Expr, er
 
 // CurrentSchema binds current_schema. For a PostgreSQL client it is NULL if the search path has no schema that it may use.
 func (b *Binder) CurrentSchema(location int32) planner.Expr {
-	out := &planner.Literal{Value: b.env.Schema, DataType: catalog.Text}
+	out := &planner.Literal{Value: b.caller.Schema, DataType: catalog.Text}
 	switch path := b.searchPath(false); {
-	case b.env.PostgreSQL && (len(path) == 0 || b.env.Schema == "pg_none"):
+	case b.caller.PostgreSQL && (len(path) == 0 || b.caller.Schema == "pg_none"):
 		out.Value = nil
-	case b.env.Schema == "pg_temp" && len(path) > 0:
+	case b.caller.Schema == "pg_temp" && len(path) > 0:
 		out.Value = path[0]
 	}
 	return b.At(out, location)

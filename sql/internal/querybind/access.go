@@ -8,22 +8,13 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
-	"skein/sql/internal/infobind"
 	"skein/sql/parse"
 )
 
-// AccessCatalog is a Catalog that enforces privileges.
-type AccessCatalog interface {
-	// Require fails unless the session's role has privileges on a relation, or on files if
-	// t is nil. If view is not nil, its owner must have them instead.
-	Require(t *catalog.Table, wanted privilege.Set, view *catalog.Table) error
-	infobind.PrivilegeCatalog
-}
-
 // Require checks privileges on a whole relation, or on files if t is nil.
 func (b *Resolver) Require(t *catalog.Table, wanted privilege.Set, location int32) error {
-	access, ok := b.Tables.(AccessCatalog)
-	if !ok || wanted == 0 {
+	access := b.Env.Access.Privileges
+	if access == nil || wanted == 0 {
 		return nil
 	}
 	return b.asReader(location, func(view *catalog.Table) error { return access.Require(t, wanted, view) })

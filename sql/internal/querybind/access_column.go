@@ -11,17 +11,11 @@ import (
 // column. Each expression that reads a column then takes SELECT on that column, when ColumnResolver makes it.
 // So a check does not depend on what the optimizer keeps.
 
-// columnCatalog is an AccessCatalog that enforces the privileges on single columns.
-type columnCatalog interface {
-	// RequireColumns is Require for the columns with some ordinals, or without ordinals for any one column.
-	RequireColumns(t *catalog.Table, wanted privilege.Set, view *catalog.Table, ordinals []int) error
-}
-
 // RequireColumns checks privileges on the columns with some ordinals, or without ordinals on any one column.
 // A privilege on the whole relation includes them.
 func (b *Resolver) RequireColumns(t *catalog.Table, wanted privilege.Set, location int32, ordinals ...int) error {
-	access, ok := b.Tables.(columnCatalog)
-	if !ok || wanted == 0 || len(t.ACL.ColumnGrants()) == 0 {
+	access := b.Env.Access.Columns
+	if access == nil || wanted == 0 || len(t.ACL.ColumnGrants()) == 0 {
 		return b.Require(t, wanted, location)
 	}
 	return b.asReader(location, func(view *catalog.Table) error { return access.RequireColumns(t, wanted, view, ordinals) })

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"skein/planner"
-	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
 	"skein/sqlstate"
 )
@@ -51,10 +50,10 @@ func failureOf(b *Binder, e planner.Expr) error {
 	case *planner.Literal:
 		return nil
 	case *planner.Call:
-		if settings, ok := b.Scalar.settings.(infobind.SetConfigCatalog); ok && e.Func == "current_setting" && !settings.SetsConfig() {
+		if settings := b.Env.Session.SetConfig; settings != nil && e.Func == "current_setting" && !settings.SetsConfig() {
 			name, _ := e.Args[0].(*planner.Literal)
 			if missingOK, _ := e.Args[1].(*planner.Literal); name != nil && name.Value != nil && missingOK != nil && missingOK.Value == false {
-				_, err := b.Scalar.settings.Setting(b.Ctx, name.Value.(string))
+				_, err := b.Env.Session.Settings.Setting(b.Ctx, name.Value.(string))
 				return err
 			}
 		}

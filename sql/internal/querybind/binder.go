@@ -9,8 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/decorrelate"
-	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
@@ -49,16 +49,14 @@ type queryBinder interface {
 }
 
 // New returns a Binder for a statement. params are the declared types of its parameters.
-func New(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *Binder {
+func New(ctx context.Context, stmt *parse.Statement, session Session, tables bindenv.Catalog, params []arrow.DataType) *Binder {
 	b := &Binder{Session: session, rowNames: wholeRowNames{}}
-	scalar := newExprBinder(ctx, stmt, session, params, b.exprSubquery)
+	scalar := newExprBinder(ctx, stmt, session, tables, params, b.exprSubquery)
 	report, names, types, build := scalar.Reporter, scalar.names, scalar.types, scalar.build
 	b.Scalar, b.Resolver, b.Types, b.Build = scalar, names, types, build
 
 	report.FindType = names.findType
-	names.schemaObjects, _ = tables.(SchemaObjectCatalog)
 	types.Now, types.Decimals.Rules = scalar.now, session.NumericRules
-	b.useCatalog(tables)
 	if session.PostgreSQL {
 		types.Aliases.References = scalar.info(&ExprContext{})
 	}
@@ -78,13 +76,6 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables Cat
 		return session.PostgreSQL && n > len(types.Params.Arguments) && (n > len(params) || params[n-1] == nil)
 	}
 	return b
-}
-
-func (b *Binder) useCatalog(tables Catalog) {
-	b.Tables = tables
-	b.Scalar.objects, _ = tables.(infobind.ObjectCatalog)
-	b.Scalar.settings, _ = tables.(infobind.SettingCatalog)
-	b.Scalar.access, _ = tables.(AccessCatalog)
 }
 
 // Session is what binding takes from the client's session. The zero value is
@@ -113,6 +104,9 @@ type Session struct {
 	User string
 	// Login is who has logged in, if SET ROLE has made User another role. Otherwise it is "".
 	Login string
+	// AsLastRelease makes the binder refuse the queries that release 0.4 cannot bind. That release considers fewer expressions
+	// equal for GROUP BY and DISTINCT: it keeps redundant casts, and gives the operator // another type.
+	AsLastRelease bool
 }
 
 // CurrentSchema is where tables are created whose names have no schema.

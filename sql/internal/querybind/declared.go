@@ -19,8 +19,8 @@ import (
 
 // Declares reports whether definitions may have the fields behind the gate compat.DeclaredTypes.
 func Declares(b *Binder) bool {
-	cluster, ok := b.Tables.(interface{ Compatibility() compat.Cluster })
-	return !ok || cluster.Compatibility().Open(compat.DeclaredTypes)
+	cluster := b.Env.Upgrade.Version
+	return cluster == nil || cluster.Compatibility().Open(compat.DeclaredTypes)
 }
 
 // DeclareColumns gives the columns of a new table or view the lengths and declarations of a query's columns.

@@ -11,7 +11,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
 	"skein/planner"
-	"skein/sql/internal/infobind"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/jsonbind"
 	"skein/sql/internal/sqltype"
@@ -25,6 +25,7 @@ import (
 type ExprBinder struct {
 	*syntax.Reporter
 	Ctx     context.Context
+	Env     *bindenv.Env
 	Columns ColumnResolver
 	session Session
 	types   *typecheck.Checker
@@ -36,10 +37,6 @@ type ExprBinder struct {
 	sublinks   sublinkBinder
 	parts      partBinder
 	inliner    *inliner // nil without a catalog
-
-	objects  infobind.ObjectCatalog  // may be nil
-	settings infobind.SettingCatalog // may be nil
-	access   AccessCatalog           // may be nil
 
 	bound int  // expressions so far
 	Clock bool // an expression reads the time of execution
@@ -56,18 +53,18 @@ type ExprBinder struct {
 	MergeAction planner.Expr // merge_action(); nil outside the RETURNING of a MERGE
 }
 
-func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, params []arrow.DataType, subquery subqueryBinder) *ExprBinder {
+func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, tables bindenv.Catalog, params []arrow.DataType, subquery subqueryBinder) *ExprBinder {
 	report := syntax.NewReporter(stmt)
 	build := ir.NewBuilder(report)
 	types := typecheck.New(report, build, session.Zone, params)
-	if ctx.Value(lastReleaseKey{}) != nil {
+	if session.AsLastRelease {
 		types.CutsAlways, types.Quotients.ByTypes = true, true
 	}
-	b := &ExprBinder{Reporter: report, Ctx: ctx, session: session, build: build, types: types, names: &Resolver{Reporter: report, Ctx: ctx}}
+	env := bindenv.New(ctx, tables)
+	b := &ExprBinder{Reporter: report, Ctx: ctx, Env: env, session: session, build: build, types: types, names: &Resolver{Reporter: report, Ctx: ctx, Env: env}}
 	b.Columns = ColumnResolver{Reporter: report, names: b.names, types: types}
 	types.Places.Checkable = func() bool {
-		cluster, ok := b.names.Tables.(interface{ Compatibility() compat.Cluster })
-		return ok && cluster.Compatibility().Open(compat.NumericChecks)
+		return env.Upgrade.Version != nil && env.Upgrade.Version.Compatibility().Open(compat.NumericChecks)
 	}
 	b.aggregates = aggregateBinder{Reporter: report, types: types, columns: &b.Columns, operands: b}
 	b.windows = windowBinder{Reporter: report, types: types, aggregates: &b.aggregates, operands: b, constants: b}
@@ -329,7 +326,7 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 
 // castTarget resolves the type of a cast. A table's definition cannot use the types of the catalog.
 func (b *ExprBinder) castTarget(name *pgquery.TypeName, c *ExprContext) (sqltype.Type, error) {
-	if c.stored || b.objects == nil {
+	if c.stored || b.Env.Info.Objects == nil {
 		return sqltype.Resolve(b.Reporter, name)
 	}
 	return sqltype.ResolveValue(b.Reporter, name, b.postgresCatalog())

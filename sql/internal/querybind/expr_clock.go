@@ -1,7 +1,6 @@
 package querybind
 
 import (
-	"context"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -12,7 +11,7 @@ import (
 
 // The ordinals of the parameters that stand for times.
 const (
-	// ClockParam is now(): the time of the transaction, if WithTransactionTime gives one, or else that of the statement.
+	// ClockParam is now(): the time of the transaction, if the environment has one, and otherwise the time of the statement.
 	ClockParam = 0
 	// StatementClockParam is the time of the statement. A plan cannot keep it open.
 	StatementClockParam = -1
@@ -61,19 +60,6 @@ func (c Clock) Value(p *planner.Param) *planner.Literal {
 // TimeValue returns a time as a TIMESTAMPTZ.
 func TimeValue(t time.Time) *planner.Literal {
 	return &planner.Literal{Value: t.UnixMicro(), DataType: catalog.TimestampTZ}
-}
-
-type transactionTimeKey struct{}
-
-// WithTransactionTime returns a context in which now() is a given time.
-func WithTransactionTime(ctx context.Context, t time.Time) context.Context {
-	return context.WithValue(ctx, transactionTimeKey{}, t)
-}
-
-// TransactionTime returns the time of WithTransactionTime, or the zero time.
-func TransactionTime(ctx context.Context) time.Time {
-	t, _ := ctx.Value(transactionTimeKey{}).(time.Time)
-	return t
 }
 
 // sqlValue binds the functions that are written without parentheses.

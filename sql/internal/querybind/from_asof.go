@@ -1,7 +1,6 @@
 package querybind
 
 import (
-	"context"
 	"strings"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -29,31 +29,11 @@ type HistoryBinder struct {
 	types   *typecheck.Checker
 }
 
-// HistoryCatalog is a Catalog that has the past of its tables. The time of AS OF SYSTEM TIME
-// decides which columns a table has, so it is evaluated during binding. A statement that has
-// called one of these methods must be bound anew for each execution.
-type HistoryCatalog interface {
-	// Now returns the present. It is the same throughout one statement.
-	Now() time.Time
-	// Argument returns the value of a parameter, counted from 1. It returns nil while the statement is
-	// only being prepared.
-	Argument(ordinal int) *planner.Literal
-	// TableAt returns the table that had a name at a time, with its AsOf set, if the session may read
-	// it. A zero time stands for one that is not known yet, and finds the newest definition.
-	TableAt(ctx context.Context, schema, name string, at time.Time) (*catalog.Table, error)
-}
-
-// guardedHistory is a HistoryCatalog that keeps some columns of the past from a session.
-type guardedHistory interface {
-	// Withheld returns the ordinals of those columns, for a result of TableAt or Changes.
-	Withheld(past *catalog.Table) ([]int, error)
-}
-
 // Withheld returns the ordinals of the columns that the session may not read in a table of the past. The
 // table keeps them, because its tablets may be keyed by them.
 func (b *Resolver) Withheld(t *catalog.Table, location int32) ([]int, error) {
-	guard, ok := b.Tables.(guardedHistory)
-	if !ok || t.AsOf == 0 {
+	guard := b.Env.History.Columns
+	if guard == nil || t.AsOf == 0 {
 		return nil, nil
 	}
 	ordinals, err := guard.Withheld(t)
@@ -88,8 +68,8 @@ func (b *Binder) pastRelation(r *pgquery.RangeVar, at *pgquery.Node) (*Source, e
 
 // PastTable looks a table up at the time of an AS OF SYSTEM TIME.
 func (b *HistoryBinder) PastTable(r *pgquery.RangeVar, at *pgquery.Node) (*catalog.Table, error) {
-	history, ok := b.names.Tables.(HistoryCatalog)
-	if !ok {
+	history := b.names.Env.History.Tables
+	if history == nil {
 		return nil, b.Unsupported(r.Location, asOfClause+" without a cluster")
 	}
 	when, err := b.systemTime(history, at, asOfClause)
@@ -101,13 +81,13 @@ func (b *HistoryBinder) PastTable(r *pgquery.RangeVar, at *pgquery.Node) (*catal
 }
 
 // clock returns the times of the statement, and makes them those of its execution.
-func (b *HistoryBinder) clock(history HistoryCatalog) Clock {
+func (b *HistoryBinder) clock(history bindenv.HistoryCatalog) Clock {
 	b.Present = TimeValue(history.Now())
-	return NewClock(TransactionTime(b.names.Ctx), b.Present)
+	return NewClock(b.names.Env.Session.TransactionTime, b.Present)
 }
 
 // systemTime evaluates a time. It returns the zero time if that depends on a parameter without a value.
-func (b *HistoryBinder) systemTime(history HistoryCatalog, n *pgquery.Node, clause string) (time.Time, error) {
+func (b *HistoryBinder) systemTime(history bindenv.HistoryCatalog, n *pgquery.Node, clause string) (time.Time, error) {
 	e, err := b.scalar.Expr(n, &ExprContext{Scope: &Scope{}, Clause: clause, noColumns: clause})
 	if text := n.GetAConst().GetSval(); err == nil && text != nil && b.timestamp(text.Sval) != nil {
 		e, err = b.types.Convert(e, catalog.TimestampTZ) // A policy or a barrier view then stores it with its offset.

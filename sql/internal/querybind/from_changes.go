@@ -1,7 +1,6 @@
 package querybind
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
 	"skein/planner"
@@ -17,14 +15,6 @@ import (
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
-
-// changeCatalog is a HistoryCatalog that has the changes of its tables.
-type changeCatalog interface {
-	HistoryCatalog
-	// Changes returns the definition by which a scan reads a table's changes after one time, up to
-	// another. A zero time stands for one that is not known yet.
-	Changes(ctx context.Context, schema, name string, after, upTo time.Time) (*catalog.Table, error)
-}
 
 const changesClause = "changes()"
 
@@ -45,9 +35,9 @@ func (b *HistoryBinder) changesCall(r *pgquery.RangeFunction) *pgquery.FuncCall 
 
 // changes binds changes('table', from [, to]).
 func (b *HistoryBinder) changes(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Source, error) {
-	history, ok := b.names.Tables.(changeCatalog)
+	history := b.names.Env.History.Changes
 	switch {
-	case !ok:
+	case history == nil:
 		return nil, b.Unsupported(call.Location, changesClause+" without a cluster")
 	case b.scalar.names.view != nil:
 		return nil, b.Unsupported(call.Location, changesClause+" in a %s", b.scalar.names.view.kind()).WithHint("History ends. Keep the rows with CREATE TABLE AS.")

@@ -1,7 +1,6 @@
 package querybind
 
 import (
-	"context"
 	"fmt"
 	"path"
 	"reflect"
@@ -16,6 +15,7 @@ import (
 	"skein/internal/datum"
 	"skein/internal/privilege"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -38,40 +38,6 @@ type FileBinder struct {
 	names   *Resolver
 	scalar  *ExprBinder
 	types   *typecheck.Checker
-}
-
-// FileCatalog is a Catalog that can read files.
-type FileCatalog interface {
-	// Files lists and inspects files. The schema has public types. It has no fields only
-	// for a COPY of empty files. A partition column that is text but has only digits has the
-	// metadata key "digits".
-	Files(ctx context.Context, r FileRequest) (*planner.FileSet, *arrow.Schema, error)
-}
-
-// FileRequest names files and says how to read them.
-type FileRequest struct {
-	// Function is the name of the table function, or "copy".
-	Function string
-	// Paths are files, folders or globs.
-	Paths []string
-	// Format is csv, json, parquet, avro, xlsx, delta, iceberg or auto. It is empty for COPY, which has an option for it.
-	Format  string
-	Options []FileOption
-	// Columns are those that COPY fills. They are nil if names and types are inferred.
-	Columns []catalog.Column
-	// Listed says that Columns are the column list of the COPY, in its order.
-	Listed bool
-	// PostgreSQL says that a PostgreSQL client runs the COPY.
-	PostgreSQL bool
-	Zone       string
-	// AsOf is the time at which a Delta or Iceberg table is read, unless it is zero.
-	AsOf time.Time
-}
-
-// FileOption is a named argument or an option of COPY. A list has one value per element.
-type FileOption struct {
-	Name   string
-	Values []string
 }
 
 // fileCall returns the call of a FROM entry that reads files, or nil.
@@ -99,14 +65,14 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 	if err := b.OnlyFields(call, "funcname", "args"); err != nil {
 		return nil, err
 	}
-	request := FileRequest{Function: name, Format: parse.FileFormat(name)}
+	request := bindenv.FileRequest{Function: name, Format: parse.FileFormat(name)}
 	var at *pgquery.Node
 	for i, arg := range call.Args {
 		option, value := namedArgument(arg)
 		if (option == "") != (i == 0) {
 			return nil, b.fileUsage(name, syntax.Location(arg))
 		}
-		if request.isLake() && option == parse.AsOfArgument || request.Format == "iceberg" && strings.ToLower(option) == "snapshot_from_timestamp" {
+		if isLake(request) && option == parse.AsOfArgument || request.Format == "iceberg" && strings.ToLower(option) == "snapshot_from_timestamp" {
 			if at != nil {
 				return nil, b.twoTimes(value)
 			}
@@ -120,7 +86,7 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 		case i == 0:
 			request.Paths = values
 		default:
-			request.Options = append(request.Options, FileOption{strings.ToLower(option), values})
+			request.Options = append(request.Options, bindenv.FileOption{Name: strings.ToLower(option), Values: values})
 		}
 	}
 	if len(request.Paths) == 0 {
@@ -134,7 +100,7 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 }
 
 // source makes files a FROM entry. at is the time of a lake table, or nil.
-func (b *FileBinder) source(r FileRequest, at *pgquery.Node, rel *Relation, alias *pgquery.Alias) (*Source, error) {
+func (b *FileBinder) source(r bindenv.FileRequest, at *pgquery.Node, rel *Relation, alias *pgquery.Alias) (*Source, error) {
 	if err := b.setTime(&r, at, rel.Location); err != nil {
 		return nil, err
 	}
@@ -143,7 +109,7 @@ func (b *FileBinder) source(r FileRequest, at *pgquery.Node, rel *Relation, alia
 		return nil, err
 	}
 	node := planner.Node(scan)
-	if r.isLake() && b.names.view != nil {
+	if isLake(r) && b.names.view != nil {
 		if node, err = b.storedColumns(scan, rel.Location); err != nil {
 			return nil, err
 		}
@@ -230,12 +196,12 @@ func (b *FileBinder) fileArgument(n *pgquery.Node, function string, isPath bool)
 
 // OpenedFiles is the catalog's answer to a FileRequest.
 type OpenedFiles struct {
-	request FileRequest
+	request bindenv.FileRequest
 	set     *planner.FileSet
 	schema  *arrow.Schema
 }
 
-func (b *FileBinder) openFiles(files FileCatalog, r FileRequest) (OpenedFiles, error) {
+func (b *FileBinder) openFiles(files bindenv.FileCatalog, r bindenv.FileRequest) (OpenedFiles, error) {
 	for _, known := range b.Known {
 		if reflect.DeepEqual(known.request, r) {
 			return known, nil
@@ -246,9 +212,9 @@ func (b *FileBinder) openFiles(files FileCatalog, r FileRequest) (OpenedFiles, e
 }
 
 // ScanFiles returns a scan of all columns of the files that a request names.
-func (b *FileBinder) ScanFiles(r FileRequest, location int32) (*planner.Scan, error) {
-	files, ok := b.names.Tables.(FileCatalog)
-	if !ok {
+func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.Scan, error) {
+	files := b.names.Env.Files.Reader
+	if files == nil {
 		return nil, b.Unsupported(location, "reading files without a gateway")
 	}
 	if err := b.names.Require(nil, privilege.Select, location); err != nil {

@@ -11,11 +11,12 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
-func (r FileRequest) isLake() bool { return r.Format == "delta" || r.Format == "iceberg" }
+func isLake(r bindenv.FileRequest) bool { return r.Format == "delta" || r.Format == "iceberg" }
 
 // catalogPath is the path of a table of an Iceberg catalog. Dots divide the levels of the namespace.
 func catalogPath(catalog, namespace, table string) string {
@@ -29,13 +30,13 @@ func catalogPath(catalog, namespace, table string) string {
 // catalogTable binds catalog.namespace.table at a time, which may be nil. The parser has
 // removed the name of the database from all other names.
 func (b *FileBinder) catalogTable(r *pgquery.RangeVar, at *pgquery.Node) (*Source, error) {
-	if _, ok := b.names.Tables.(FileCatalog); !ok {
+	if b.names.Env.Files.Reader == nil {
 		return nil, b.CheckTableRef(r, "alias")
 	}
 	if err := b.CheckTableRef(r, "alias", "catalogname"); err != nil {
 		return nil, err
 	}
-	request := FileRequest{Function: "read_iceberg", Format: "iceberg", Paths: []string{catalogPath(r.Catalogname, r.Schemaname, r.Relname)}}
+	request := bindenv.FileRequest{Function: "read_iceberg", Format: "iceberg", Paths: []string{catalogPath(r.Catalogname, r.Schemaname, r.Relname)}}
 	from, err := b.source(request, at, &Relation{Alias: r.Relname, Schema: r.Schemaname, catalog: r.Catalogname, Location: r.Location}, r.Alias)
 	if sqlstate.CodeOf(err) == sqlstate.InvalidCatalogName {
 		return nil, cmp.Or(b.CheckTableRef(r, "alias"), err)
@@ -44,8 +45,8 @@ func (b *FileBinder) catalogTable(r *pgquery.RangeVar, at *pgquery.Node) (*Sourc
 }
 
 // setTime gives a request the time of its own clause, which may be nil, or that of the view around it.
-func (b *FileBinder) setTime(r *FileRequest, at *pgquery.Node, location int32) (err error) {
-	if !r.isLake() {
+func (b *FileBinder) setTime(r *bindenv.FileRequest, at *pgquery.Node, location int32) (err error) {
+	if !isLake(*r) {
 		return b.readsPresent(r.Function, location)
 	}
 	if at != nil {
@@ -58,8 +59,8 @@ func (b *FileBinder) setTime(r *FileRequest, at *pgquery.Node, location int32) (
 
 // lakeTime evaluates the time of a clause. It is zero while a parameter has no value.
 func (b *FileBinder) lakeTime(at *pgquery.Node) (time.Time, error) {
-	history, ok := b.names.Tables.(HistoryCatalog)
-	if !ok {
+	history := b.names.Env.History.Tables
+	if history == nil {
 		return time.Time{}, b.Unsupported(syntax.Location(at), asOfClause+" without a cluster")
 	}
 	if b.viewTime != nil {

@@ -1,7 +1,6 @@
 package querybind
 
 import (
-	"context"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -16,17 +15,6 @@ import (
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
-
-// LakeCatalog is a Catalog that has Delta and Iceberg tables.
-type LakeCatalog interface{ Lakes() Lakes }
-
-// Lakes answers what the binder asks about such tables, apart from their files.
-type Lakes interface {
-	// LakeHistory returns a table's snapshots, history or refs. The values are those of literals, with text for JSON.
-	LakeHistory(ctx context.Context, format, path, list string) ([]catalog.Column, [][]any, error)
-	// StoresLakeSources reports whether a new view or function records the columns of its lake tables in catalog.View.Lakes.
-	StoresLakeSources() bool
-}
 
 // snapshotsCall returns the call of a FROM entry that lists a lake table's past, or nil. A user's function hides it.
 func (b *FileBinder) snapshotsCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
@@ -44,9 +32,9 @@ func (b *FileBinder) snapshotsCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
 func (b *FileBinder) snapshots(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Source, error) {
 	name := syntax.Strings(call.Funcname)[0]
 	usage := b.ErrorAt(sqlstate.UndefinedFunction, call.Location, "%s takes the path of one table", name).WithHint("For example, %s('/data/a').", name)
-	cluster, ok := b.names.Tables.(LakeCatalog)
+	cluster := b.names.Env.Files.Lakes
 	switch {
-	case !ok:
+	case cluster == nil:
 		return nil, b.Unsupported(call.Location, "reading files without a gateway")
 	case r.Ordinality || r.IsRowsfrom || len(r.Coldeflist) > 0:
 		return nil, b.Unsupported(call.Location, "%s with ROWS FROM, WITH ORDINALITY or column definitions", name)

@@ -1,7 +1,6 @@
 package querybind
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
@@ -13,13 +12,6 @@ import (
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
-
-// BackupCatalog is a Catalog that wants to know whether a statement reads skein.stored_rows.
-type BackupCatalog interface {
-	NoteBackup()
-	// WithSnapshotLabels returns a table whose enum types are those of the transaction's snapshot.
-	WithSnapshotLabels(context.Context, *catalog.Table) (*catalog.Table, error)
-}
 
 // storedRowsCall returns the call of a FROM entry skein.stored_rows(table_id), or nil.
 func storedRowsCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
@@ -40,7 +32,7 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 	t := b.RelationByID(id)
 	if t != nil { // The lookup by name refuses what the session may not see.
 		var err error
-		if t, err = b.Tables.Table(b.Ctx, t.Schema, t.Name); err != nil {
+		if t, err = b.Env.Catalog.Table(b.Ctx, t.Schema, t.Name); err != nil {
 			return nil, err
 		}
 	}
@@ -50,7 +42,7 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 	if err := b.Require(t, privilege.Select, call.Location); err != nil {
 		return nil, err
 	}
-	if backups, ok := b.Tables.(BackupCatalog); ok {
+	if backups := b.Env.History.Backups; backups != nil {
 		backups.NoteBackup()
 		var err error
 		if t, err = backups.WithSnapshotLabels(b.Ctx, t); err != nil {

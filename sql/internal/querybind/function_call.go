@@ -123,7 +123,7 @@ func (b *inliner) isBuiltIn(f *pgquery.FuncCall, args []planner.Expr, names []st
 		b.probed = map[string]bool{}
 	}
 	if _, known := b.probed[signature]; !known {
-		trial, yields := newExprBinder(b.Ctx, b.Statement(), b.Session, types, nil), false
+		trial, yields := newExprBinder(b.Ctx, b.Statement(), b.Session, nil, types, nil), false
 		trial.OnNewForm = func() { yields = fits }
 		_, err := trial.callOrSet(probe, &ExprContext{Scope: &Scope{}, aggregates: &aggregates{}, Sets: true})
 		b.probed[signature] = sqlstate.CodeOf(err) != sqlstate.UndefinedFunction && !yields

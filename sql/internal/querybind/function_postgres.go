@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/inline"
 	"skein/sqlstate"
 )
@@ -16,23 +17,9 @@ import (
 // lets a volatile one see the statement's changes. Skein inlines a body whose names are resolved. So a
 // PostgreSQL client gets an error where that would make a difference.
 
-// CallerCatalog is a Catalog that knows what a PostgreSQL client expects of a function call.
-type CallerCatalog interface {
-	// PostgresClient reports whether the statement is one of a PostgreSQL client.
-	PostgresClient() bool
-	// SearchPath returns the schemas in which names are looked up. With implicit, pg_catalog is among them.
-	SearchPath(implicit bool) []string
-	// RelationOn returns the relation that a name means on a search path, or nil. A nil path is the session's.
-	RelationOn(path []string, schema, name string) *catalog.Table
-	// ObjectOn is RelationOn for the function or type with the signature of another.
-	ObjectOn(path []string, schema, name string, like *catalog.Object) *catalog.Object
-	// NoteVolatileRead tells that a volatile function reads a source, and may be called for each row.
-	NoteVolatileRead(function *catalog.Object, source *catalog.ViewSource)
-}
-
 // postgresCaller returns the catalog of a PostgreSQL client's statement, and nil for another.
-func (b *Resolver) postgresCaller() CallerCatalog {
-	if c, ok := b.Tables.(CallerCatalog); ok && c.PostgresClient() {
+func (b *Resolver) postgresCaller() bindenv.CallerCatalog {
+	if c := b.Env.Session.Caller; c != nil && c.PostgresClient() {
 		return c
 	}
 	return nil
@@ -40,7 +27,7 @@ func (b *Resolver) postgresCaller() CallerCatalog {
 
 // quotedBody returns postgresCaller inside the stored, quoted body of a function. The search path of a
 // session has no bearing on a materialized view.
-func (b *Resolver) quotedBody() CallerCatalog {
+func (b *Resolver) quotedBody() bindenv.CallerCatalog {
 	if !b.inFunction() || !b.view.call.Function.Quoted || b.refreshed != nil {
 		return nil
 	}

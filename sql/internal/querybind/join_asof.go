@@ -13,11 +13,6 @@ import (
 	"skein/sql/parse"
 )
 
-// NoticeCatalog is a Catalog that passes notices on to the client.
-type NoticeCatalog interface {
-	Notice(text string)
-}
-
 // isAsOf reports whether j, whose left input is bound, is an ASOF JOIN. A plain join that looks
 // like one gives a notice.
 func (b *Binder) isAsOf(j *pgquery.JoinExpr, left *Source) bool {
@@ -31,7 +26,7 @@ func (b *Binder) isAsOf(j *pgquery.JoinExpr, left *Source) bool {
 		last := left.Scope.Relations[len(left.Scope.Relations)-1]
 		last.Alias, last.Schema, alias = "asof", "", true
 	}
-	if client, ok := b.Tables.(NoticeCatalog); ok && alias {
+	if client := b.Env.Session.Notices; client != nil && alias {
 		client.Notice("ASOF is read as an alias of the table before it, so this is a plain join: " +
 			"for an ASOF JOIN give that table an alias, as in FROM trades t ASOF JOIN quotes q; for the alias write AS asof")
 	}
@@ -43,8 +38,8 @@ var existenceJoins = map[string]string{"semi": "EXISTS", "anti": "NOT EXISTS"}
 
 // noteJoinKindAsAlias gives a notice for a SEMI JOIN b and a ANTI JOIN b, where the grammar reads an alias of a.
 func (b *Binder) noteJoinKindAsAlias(j *pgquery.JoinExpr, left *Source) {
-	client, ok := b.Tables.(NoticeCatalog)
-	if !ok || j.Jointype != pgquery.JoinType_JOIN_INNER || len(left.Scope.Relations) == 0 {
+	client := b.Env.Session.Notices
+	if client == nil || j.Jointype != pgquery.JoinType_JOIN_INNER || len(left.Scope.Relations) == 0 {
 		return
 	}
 	if alias := left.Scope.Relations[len(left.Scope.Relations)-1].Alias; existenceJoins[alias] != "" {

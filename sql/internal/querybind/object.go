@@ -15,22 +15,10 @@ import (
 	"skein/sqlstate"
 )
 
-// SchemaObjectCatalog is a Catalog that has functions and types.
-type SchemaObjectCatalog interface {
-	// ObjectsNamed returns the objects of a name. An empty schema stands for the search path, on
-	// which an object hides the later ones of its signature.
-	ObjectsNamed(kind privilege.Kind, schema, name string) ([]*catalog.Object, error)
-	// Object returns the object with an id, or nil.
-	Object(catalog.ObjectID) *catalog.Object
-	// RequireObject records that the statement depends on an object. It fails unless the session's
-	// role has the privileges, which may be none. If view is not nil, its owner needs them instead.
-	RequireObject(o *catalog.Object, wanted privilege.Set, view *catalog.Table) error
-}
-
 // FindObjects returns the objects that a name may mean. In stored SQL that is the one that it meant
 // when the SQL was stored.
 func (b *Resolver) FindObjects(kind privilege.Kind, name []string, location int32) ([]*catalog.Object, error) {
-	if b.schemaObjects == nil {
+	if b.Env.Relations.Objects == nil {
 		return nil, nil
 	}
 	if b.view != nil && !b.view.Defining {
@@ -38,7 +26,7 @@ func (b *Resolver) FindObjects(kind privilege.Kind, name []string, location int3
 		if at < 0 {
 			return nil, nil
 		}
-		o := b.schemaObjects.Object(b.view.Objects[at].ID)
+		o := b.Env.Relations.Objects.Object(b.view.Objects[at].ID)
 		if o == nil {
 			return nil, b.ErrorAt(sqlstate.UndefinedObject, location, "%s %q was dropped", kind, strings.Join(name, "."))
 		}
@@ -53,7 +41,7 @@ func (b *Resolver) FindObjects(kind privilege.Kind, name []string, location int3
 	} else if n > 1 {
 		schema = name[n-2]
 	}
-	found, err := b.schemaObjects.ObjectsNamed(kind, schema, name[n-1])
+	found, err := b.Env.Relations.Objects.ObjectsNamed(kind, schema, name[n-1])
 	return found, b.WithLocation(err, location)
 }
 
@@ -65,7 +53,7 @@ func (b *Resolver) findType(name []string, location int32) (arrow.DataType, erro
 	}
 	switch b.Statement().Tree.GetNode().(type) {
 	case *pgquery.Node_CreateStmt, *pgquery.Node_AlterTableStmt, *pgquery.Node_CreateTableAsStmt, *pgquery.Node_ViewStmt, *pgquery.Node_CreateFunctionStmt:
-		err = b.schemaObjects.RequireObject(found[0], privilege.Usage, nil)
+		err = b.Env.Relations.Objects.RequireObject(found[0], privilege.Usage, nil)
 	}
 	return found[0].EnumType(), cmp.Or(err, b.UseObject(found[0], location))
 }
@@ -75,7 +63,7 @@ func (b *Resolver) UseObject(o *catalog.Object, location int32) error {
 	if b.view != nil && b.view.Defining {
 		b.view.use(catalog.ObjectUse{Offset: b.Statement().Offset(location), ID: o.ID})
 	}
-	return b.WithLocation(b.schemaObjects.RequireObject(o, o.Kind().All()&privilege.Execute, b.refreshed), location)
+	return b.WithLocation(b.Env.Relations.Objects.RequireObject(o, o.Kind().All()&privilege.Execute, b.refreshed), location)
 }
 
 // useEnumConstants records the strings of a new view or function that are constants of enum types.

@@ -6,6 +6,7 @@ import (
 
 	"skein/internal/privilege"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/funcbind"
 	"skein/sql/internal/infobind"
 	"skein/sql/internal/jsonbind"
@@ -69,14 +70,13 @@ func (b *ExprBinder) json(c *ExprContext) *jsonbind.Binder {
 }
 
 func (b *ExprBinder) info(c *ExprContext) *infobind.Binder {
-	env := infobind.Environment{
+	caller := infobind.Caller{
 		User: b.session.User, Login: b.session.Login, Schema: CurrentSchema(b.session), InView: b.names.view != nil,
-		PostgreSQL: b.session.PostgreSQL, Objects: b.objects, Settings: b.settings, Privileges: b.access,
-		PostgresCatalog: b.postgresCatalog() && !c.stored,
+		PostgreSQL: b.session.PostgreSQL, PostgresCatalog: b.postgresCatalog() && !c.stored,
 	}
 	ctx := b.Ctx
 	if v := b.names.refreshed; v != nil && v.ACL.OwnerName() != privilege.System {
-		ctx, env = infobind.AsOwner(ctx, v.ACL.OwnerName()), env.As(v.ACL.OwnerName())
+		ctx, caller = bindenv.AsOwner(ctx, v.ACL.OwnerName()), caller.As(v.ACL.OwnerName())
 	}
-	return infobind.New(ctx, b.Reporter, b.types, b.build, operands{b, c}, env)
+	return infobind.New(ctx, b.Reporter, b.types, b.build, operands{b, c}, b.Env, caller)
 }

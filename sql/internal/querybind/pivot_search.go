@@ -1,7 +1,6 @@
 package querybind
 
 import (
-	"context"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -19,14 +18,6 @@ import (
 
 // maxPivotValue bounds the bytes of a value that names a column.
 const maxPivotValue = 255
-
-// SearchCatalog is a Catalog that runs the queries whose rows decide the columns of a statement.
-// Such a statement must be bound anew for each execution.
-type SearchCatalog interface {
-	HistoryCatalog
-	// Search runs a query of one text column as the session does, and calls emit for each value but NULL.
-	Search(ctx context.Context, query planner.Node, emit func(string) error) error
-}
 
 // searchedKey gives a key that is bound to e a type whose values can be written as literals.
 func (s pivotBinder) searchedKey(key *pivotbind.Key, e planner.Expr, location int32) (planner.Expr, error) {
@@ -81,13 +72,13 @@ func (s pivotBinder) search(query planner.Node, location int32, emit func(string
 	refuse := func(where string) error {
 		return s.Unsupported(location, "a PIVOT without a list of values %s", where).WithHint("List the values, as in ON k IN ('a', 'b').")
 	}
-	cluster, ok := s.Tables.(SearchCatalog)
+	cluster := s.Env.Session.Search
 	switch {
 	case s.Denied() != nil:
 		return s.Denied()
 	case s.view != nil:
 		return refuse("in a " + s.view.kind())
-	case !ok || s.Substitute == nil:
+	case cluster == nil || s.Substitute == nil:
 		return refuse("without a cluster")
 	case decorrelate.Correlated(query) || readsOuterRecursion(query):
 		return refuse("that reads an enclosing query")
@@ -97,7 +88,7 @@ func (s pivotBinder) search(query planner.Node, location int32, emit func(string
 		return refuse("over changed rows, locked rows or a sequence function")
 	}
 	s.History.Present = &planner.Literal{Value: cluster.Now().UnixMicro(), DataType: catalog.TimestampTZ}
-	query, err := s.Substitute(query, NewClock(TransactionTime(s.Ctx), s.History.Present), func(p *planner.Param) (*planner.Literal, error) {
+	query, err := s.Substitute(query, NewClock(s.Env.Session.TransactionTime, s.History.Present), func(p *planner.Param) (*planner.Literal, error) {
 		if value := cluster.Argument(p.Ordinal); value != nil {
 			return value, nil
 		}

@@ -20,19 +20,6 @@ import (
 // This file is the one place that applies row-level security. Every scan of a stored table passes through
 // RowPolicies.Restrict, and a statement with any other scan of a table that has policies is refused.
 
-// RowSecurityCatalog is a Catalog that enforces row-level security.
-type RowSecurityCatalog interface {
-	// Policies returns the policies of a table that name the session's role, or the owner of view if that is
-	// not nil. It also returns the present definition of the table, or nil if that role sees all rows.
-	Policies(t, view *catalog.Table) (present *catalog.Table, policies []catalog.Policy, err error)
-}
-
-// NamesakeCatalog is a RowSecurityCatalog in which a table can take the name of another.
-type NamesakeCatalog interface {
-	// Namesakes returns the tables whose policies apply to a table of the past, besides its own.
-	Namesakes(past *catalog.Table) []*catalog.Table
-}
-
 // RowSecurity is what a Binder knows of the policies in its statement.
 type RowSecurity struct {
 	// Applies says that policies restrict a table of the statement.
@@ -87,8 +74,8 @@ func (b *Binder) Policies(t *catalog.Table, location int32) (*RowPolicies, error
 	if t.System || b.ReadsNoRows {
 		return p, nil
 	}
-	tables, ok := b.Tables.(RowSecurityCatalog)
-	if !ok {
+	tables := b.Env.Access.Policies
+	if tables == nil {
 		return p, CheckScan(&planner.Scan{Table: t})
 	}
 	if b.view != nil {
@@ -98,7 +85,7 @@ func (b *Binder) Policies(t *catalog.Table, location int32) (*RowPolicies, error
 	if p.present, p.policies, err = tables.Policies(t, p.reader); err != nil {
 		return nil, b.WithLocation(err, location)
 	}
-	if history, ok := tables.(NamesakeCatalog); ok && t.AsOf != 0 {
+	if history := b.Env.Access.Namesakes; history != nil && t.AsOf != 0 {
 		for _, namesake := range history.Namesakes(t) {
 			other := &RowPolicies{b: b, table: t, location: location, byName: true}
 			if other.present, other.policies, err = tables.Policies(namesake, nil); err != nil {

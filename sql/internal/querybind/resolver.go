@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -16,13 +17,12 @@ import (
 // one, the Resolver records what each name means.
 type Resolver struct {
 	*syntax.Reporter
-	Ctx    context.Context
-	Tables Catalog // nil for a stored expression
+	Ctx context.Context
+	Env *bindenv.Env
 	// Explaining says that the statement is bound for EXPLAIN.
 	Explaining bool
 
-	schemaObjects SchemaObjectCatalog // may be nil
-	view          *ViewScope          // nil outside the query of a view or function
+	view *ViewScope // nil outside the query of a view or function
 	// refreshed is the materialized view whose query is being bound, or nil. Its owner is the caller.
 	refreshed *catalog.Table
 	// volatile is the outermost volatile function whose body is being bound for each row, or nil.
@@ -32,21 +32,10 @@ type Resolver struct {
 	columns     columnReads
 }
 
-// Catalog answers what the binder asks about tables.
-type Catalog interface {
-	// Table returns the table, or an error with code UndefinedTable (or nil,
-	// nil) when there is none of that name. An empty schema stands for a name
-	// without one, which is looked for where the session says.
-	Table(ctx context.Context, schema, name string) (*catalog.Table, error)
-	// TableNames lists the tables of a schema, with an empty one those that can be
-	// named without, for hints in errors.
-	TableNames(ctx context.Context, schema string) []string
-}
-
 // Table looks a table up.
 func (b *Resolver) Table(r *pgquery.RangeVar) (*catalog.Table, error) {
 	schema := r.Schemaname
-	t, err := b.Tables.Table(b.Ctx, schema, r.Relname)
+	t, err := b.Env.Catalog.Table(b.Ctx, schema, r.Relname)
 	if err == nil && t != nil {
 		return t, nil
 	}
@@ -58,7 +47,7 @@ func (b *Resolver) Table(r *pgquery.RangeVar) (*catalog.Table, error) {
 		shown = r.Schemaname + "." + r.Relname
 	}
 	missing := b.ErrorAt(sqlstate.UndefinedTable, r.Location, "table %q does not exist", shown)
-	if near := syntax.Suggest(r.Relname, b.Tables.TableNames(b.Ctx, schema)); near != "" {
+	if near := syntax.Suggest(r.Relname, b.Env.Catalog.TableNames(b.Ctx, schema)); near != "" {
 		missing = missing.WithHint("Perhaps you meant %q.", near)
 	}
 	return nil, missing
@@ -96,7 +85,7 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 	switch pinned = view.source(offset); {
 	case pinned == nil:
 	case pinned.Table == 0:
-		t, err = b.Tables.Table(b.Ctx, pinned.Schema, pinned.Name)
+		t, err = b.Env.Catalog.Table(b.Ctx, pinned.Schema, pinned.Name)
 	default:
 		t = b.RelationByID(pinned.Table)
 	}
@@ -110,7 +99,7 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 
 // RelationByID returns a table or view, or nil.
 func (b *Resolver) RelationByID(id catalog.TableID) *catalog.Table {
-	if views, ok := b.Tables.(ViewCatalog); ok {
+	if views := b.Env.Relations.ByID; views != nil {
 		return views.Relation(id)
 	}
 	return nil
@@ -118,10 +107,10 @@ func (b *Resolver) RelationByID(id catalog.TableID) *catalog.Table {
 
 // ObjectByID returns a function or type, or nil.
 func (b *Resolver) ObjectByID(id catalog.ObjectID) *catalog.Object {
-	if b.schemaObjects == nil {
+	if b.Env.Relations.Objects == nil {
 		return nil
 	}
-	return b.schemaObjects.Object(id)
+	return b.Env.Relations.Objects.Object(id)
 }
 
 // ApplyAlias renames a relation and, with a column list, its columns.

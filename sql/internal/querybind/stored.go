@@ -32,7 +32,7 @@ func BindStored(ctx context.Context, session Session, text string, calls *catalo
 	if err != nil {
 		return nil, err
 	}
-	b := newExprBinder(ctx, stmt, session, nil, nil)
+	b := newExprBinder(ctx, stmt, session, nil, nil, nil)
 	if calls != nil {
 		b = New(ctx, stmt, session, copiedFunctions{calls}, nil).Scalar
 		b.FindType = nil // See storedExpr.

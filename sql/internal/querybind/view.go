@@ -12,18 +12,6 @@ import (
 	"skein/sqlstate"
 )
 
-// ViewCatalog is a Catalog that has views.
-type ViewCatalog interface {
-	// Relation returns the table or view with an id, or nil.
-	Relation(catalog.TableID) *catalog.Table
-}
-
-// PostgresCatalog is a Catalog whose system tables depend on the session's protocol.
-type PostgresCatalog interface {
-	// ForFlight returns the catalog with the system tables of a Flight session.
-	ForFlight() Catalog
-}
-
 // ViewQuery binds the text of a view, which sees nothing of the statement around it.
 func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	stmt, err := parseQuery(text)
@@ -71,12 +59,12 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 	if scope.Defining || scope.rebinding {
 		b.TrackConstants()
 	}
-	tables := b.Tables
-	if c, ok := tables.(PostgresCatalog); ok && b.Session.PostgreSQL {
-		b.useCatalog(c.ForFlight())
+	leaveFlight := func() {}
+	if b.Session.PostgreSQL {
+		leaveFlight = b.Env.EnterFlight()
 	}
 	return func() {
-		b.useCatalog(tables)
+		leaveFlight()
 		if scope.Defining || scope.rebinding {
 			b.useEnumConstants()
 		}

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -19,7 +20,7 @@ func (b *FileBinder) storedColumns(scan *planner.Scan, location int32) (planner.
 	view, all, offset := b.names.view, ir.Identity(scan), b.Statement().Offset(location)
 	at := slices.IndexFunc(view.Lakes, func(s catalog.LakeSource) bool { return s.Offset == offset })
 	if at < 0 {
-		if cluster, ok := b.names.Tables.(LakeCatalog); ok && view.Defining && cluster.Lakes().StoresLakeSources() {
+		if cluster := b.names.Env.Files.Lakes; cluster != nil && view.Defining && cluster.Lakes().StoresLakeSources() {
 			view.Lakes = append(view.Lakes, catalog.LakeSource{Offset: offset, Columns: all.Names})
 		}
 		return scan, nil
@@ -47,8 +48,8 @@ type lakeColumns struct {
 }
 
 // admit records a column of some files, and reports whether the view sees it.
-func (l *lakeColumns) admit(r FileRequest, column string) bool {
-	if !r.isLake() {
+func (l *lakeColumns) admit(r bindenv.FileRequest, column string) bool {
+	if !isLake(r) {
 		return true
 	}
 	if l.tables == nil {

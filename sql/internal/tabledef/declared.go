@@ -23,7 +23,7 @@ import (
 func (b *Binder) declaration(name string, def *pgquery.ColumnDef, t sqltype.Type) catalog.Declared {
 	d := t.OfColumn()
 	if !querybind.Declares(b.lookup) {
-		if client, ok := b.lookup.Tables.(interface{ Notice(text string) }); ok && b.session.PostgreSQL && d.Text != "" {
+		if client := b.lookup.Env.Session.Notices; client != nil && b.session.PostgreSQL && d.Text != "" {
 			client.Notice(fmt.Sprintf("column %q is declared as %s, but becomes %s while the cluster's upgrade is not finalized; run skein admin upgrade finalize, then ALTER COLUMN ... TYPE",
 				name, d.Text, ddltext.ColumnType(&catalog.Column{Type: t.DataType, MaxLength: t.MaxLength})))
 		}

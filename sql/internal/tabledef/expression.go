@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
@@ -283,7 +284,7 @@ func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (plann
 
 // atCurrentTime replaces the clock, which is the only parameter that a stored expression has.
 func atCurrentTime(ctx context.Context, e planner.Expr) (planner.Expr, error) {
-	clock := querybind.NewClock(querybind.TransactionTime(ctx), nil)
+	clock := querybind.NewClock(bindenv.TransactionTime(ctx), nil)
 	return ir.Substitute(e, func(p *planner.Param) (planner.Expr, error) {
 		if !querybind.IsClock(p) {
 			return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.Ordinal)

@@ -13,20 +13,6 @@ import (
 	"skein/sqlstate"
 )
 
-// ReferenceCatalog is a Catalog that has foreign keys.
-type ReferenceCatalog interface {
-	// ReferencesTo returns the foreign keys that reference a table.
-	ReferencesTo(catalog.TableID) []catalog.Reference
-}
-
-// ReferencesTo returns the foreign keys that reference a table, if the catalog has any.
-func ReferencesTo(tables querybind.Catalog, t *catalog.Table) []catalog.Reference {
-	if c, ok := tables.(ReferenceCatalog); ok {
-		return c.ReferencesTo(t.ID)
-	}
-	return nil
-}
-
 const maxForeignKeys = 256
 
 // referentialActions has the actions by the parser's codes.
@@ -202,7 +188,7 @@ func (a *alterer) keepsForeignKeys(c *catalog.Column) error {
 			return refuse(key, a.table)
 		}
 	}
-	for _, r := range ReferencesTo(a.lookup.Tables, a.old) {
+	for _, r := range a.lookup.Env.Relations.ReferencesTo(a.old) {
 		if r.Key.Parent != 0 && slices.Contains(r.Key.ParentColumns, c.ID) {
 			return refuse(r.Key, r.Child)
 		}

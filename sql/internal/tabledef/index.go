@@ -14,12 +14,6 @@ import (
 	"skein/sqlstate"
 )
 
-// IndexCatalog is a Catalog that has indexes.
-type IndexCatalog interface {
-	// IndexElsewhere reports whether a table with t's schema and another name has an index of a name.
-	IndexElsewhere(t *catalog.Table, name string) bool
-}
-
 // Bounds of a table's indexes.
 const (
 	maxIndexes      = 64
@@ -69,8 +63,8 @@ func (c *creation) appendIndex(x catalog.Index, location int32) error {
 	}
 	if x.Name == "" {
 		x.Name = catalog.DerivedName(stem, label, func(name string) bool {
-			others, ok := c.lookup.Tables.(IndexCatalog)
-			return c.hasConstraint(name) || ok && others.IndexElsewhere(t, name)
+			others := c.lookup.Env.Relations.Indexes
+			return c.hasConstraint(name) || others != nil && others.IndexElsewhere(t, name)
 		})
 	}
 	if err := c.unusedName(x.Name, location); err != nil {

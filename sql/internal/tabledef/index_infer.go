@@ -100,8 +100,8 @@ func (c *creation) conflictTarget(infer *pgquery.InferClause) (target BoundIndex
 // fillArguments replaces the parameters of a conflict target by their values, and reports whether
 // all have one. Query builders send each constant as a parameter.
 func (b *Binder) fillArguments(target *BoundIndex) (known bool, err error) {
-	source, ok := b.lookup.Tables.(querybind.HistoryCatalog)
-	if !ok {
+	source := b.lookup.Env.History.Tables
+	if source == nil {
 		return true, nil
 	}
 	known = true

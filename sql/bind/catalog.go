@@ -1,0 +1,97 @@
+package bind
+
+import (
+	"context"
+
+	"skein/sql/internal/bindenv"
+)
+
+// A Catalog may also implement any of the other interfaces here, and PreparedCatalog. Where one is
+// missing, the binder refuses the feature, or skips the check or the notification.
+type (
+	// Catalog looks up tables by name. It is the only interface that a caller of Bind must implement.
+	Catalog = bindenv.Catalog
+
+	// ViewCatalog is a Catalog that has views.
+	ViewCatalog = bindenv.ViewCatalog
+	// SchemaObjectCatalog is a Catalog that has functions and types.
+	SchemaObjectCatalog = bindenv.SchemaObjectCatalog
+	// SequenceCatalog is a Catalog that has sequences.
+	SequenceCatalog = bindenv.SequenceCatalog
+	// IndexCatalog is a Catalog that has indexes.
+	IndexCatalog = bindenv.IndexCatalog
+	// ReferenceCatalog is a Catalog that has foreign keys.
+	ReferenceCatalog = bindenv.ReferenceCatalog
+
+	// AccessCatalog is a Catalog that enforces privileges.
+	AccessCatalog = bindenv.AccessCatalog
+	// PrivilegeQuestion is a call of a function such as has_table_privilege.
+	PrivilegeQuestion = bindenv.PrivilegeQuestion
+	// ColumnAccessCatalog is an AccessCatalog that enforces privileges on single columns.
+	ColumnAccessCatalog = bindenv.ColumnAccessCatalog
+	// RowSecurityCatalog is a Catalog that enforces row-level security.
+	RowSecurityCatalog = bindenv.RowSecurityCatalog
+	// NamesakeCatalog is a RowSecurityCatalog in which a table can take over the name of another.
+	NamesakeCatalog = bindenv.NamesakeCatalog
+
+	// HistoryCatalog is a Catalog that supports time travel.
+	HistoryCatalog = bindenv.HistoryCatalog
+	// ChangeCatalog is a HistoryCatalog that supports changes().
+	ChangeCatalog = bindenv.ChangeCatalog
+	// HistoryAccessCatalog is a HistoryCatalog that can hide columns of a historical table from a session.
+	HistoryAccessCatalog = bindenv.HistoryAccessCatalog
+	// BackupCatalog is a Catalog that supports skein.stored_rows, through which a backup reads a table.
+	BackupCatalog = bindenv.BackupCatalog
+
+	// FileCatalog is a Catalog that can read files.
+	FileCatalog = bindenv.FileCatalog
+	// FileRequest names files and says how to read them.
+	FileRequest = bindenv.FileRequest
+	// FileOption is a named argument of a function that reads files, or an option of COPY.
+	FileOption = bindenv.FileOption
+	// LakeCatalog is a Catalog that has Delta and Iceberg tables.
+	LakeCatalog = bindenv.LakeCatalog
+	// Lakes provides the metadata of Delta and Iceberg tables.
+	Lakes = bindenv.Lakes
+	// IcebergCatalogs is a Lakes that lists REST catalogs.
+	IcebergCatalogs = bindenv.IcebergCatalogs
+
+	// SettingCatalog is a Catalog that provides the session's settings.
+	SettingCatalog = bindenv.SettingCatalog
+	// SetConfigCatalog is a SettingCatalog whose statements can change and read settings while they run.
+	SetConfigCatalog = bindenv.SetConfigCatalog
+	// NoticeCatalog is a Catalog that passes notices on to the client.
+	NoticeCatalog = bindenv.NoticeCatalog
+	// CursorCatalog is a Catalog that provides the cursors of a session.
+	CursorCatalog = bindenv.CursorCatalog
+	// SearchCatalog is a Catalog that can run a query during binding, as PIVOT does to find its columns.
+	SearchCatalog = bindenv.SearchCatalog
+	// PathCatalog is a Catalog that has a search path.
+	PathCatalog = bindenv.PathCatalog
+	// CallerCatalog is a Catalog with which the binder detects where an inlined function would behave differently from PostgreSQL.
+	CallerCatalog = bindenv.CallerCatalog
+	// PostgresCatalog is a Catalog whose system tables depend on the session's protocol.
+	PostgresCatalog = bindenv.PostgresCatalog
+	// VersionCatalog is a Catalog that provides the cluster's compatibility version.
+	VersionCatalog = bindenv.VersionCatalog
+
+	// ObjectCatalog is a Catalog that identifies objects by their oids in pg_catalog.
+	ObjectCatalog = bindenv.ObjectCatalog
+	// ObjectText is a text that belongs to an object, such as its comment or its definition.
+	ObjectText = bindenv.ObjectText
+	// DefinitionCatalog is an ObjectCatalog that provides what PostgreSQL's tools also query.
+	DefinitionCatalog = bindenv.DefinitionCatalog
+	// FunctionCatalog is an ObjectCatalog that has user-defined functions.
+	FunctionCatalog = bindenv.FunctionCatalog
+	// EnumCatalog is an ObjectCatalog that has enum types.
+	EnumCatalog = bindenv.EnumCatalog
+	// DirectoryCatalog is an ObjectCatalog that lists its objects.
+	DirectoryCatalog = bindenv.DirectoryCatalog
+)
+
+// AsOwner returns a context in which a Catalog must answer for the owner of a materialized view, and not
+// for the role that refreshes it.
+func AsOwner(ctx context.Context, owner string) context.Context { return bindenv.AsOwner(ctx, owner) }
+
+// OwnerIn returns the role of AsOwner, or false if the Catalog should answer for the session's role.
+func OwnerIn(ctx context.Context) (string, bool) { return bindenv.OwnerIn(ctx) }

@@ -1,0 +1,35 @@
+package bindenv
+
+import (
+	"context"
+	"time"
+)
+
+// The released API of package bind passes these two values in a context.
+type (
+	transactionTimeKey struct{}
+	ownerKey           struct{}
+)
+
+// WithTransactionTime returns a context in which now() is t. New copies the time into the Env.
+func WithTransactionTime(ctx context.Context, t time.Time) context.Context {
+	return context.WithValue(ctx, transactionTimeKey{}, t)
+}
+
+// TransactionTime returns the time of WithTransactionTime, or the zero time.
+func TransactionTime(ctx context.Context) time.Time {
+	t, _ := ctx.Value(transactionTimeKey{}).(time.Time)
+	return t
+}
+
+// AsOwner returns a context in which the catalog must answer for the owner of a materialized view. The view
+// stores the answers, so they must not include what only the refreshing role may see. The binder never reads this value.
+func AsOwner(ctx context.Context, owner string) context.Context {
+	return context.WithValue(ctx, ownerKey{}, owner)
+}
+
+// OwnerIn returns the role of AsOwner, or false if the catalog should answer for the session's role.
+func OwnerIn(ctx context.Context) (string, bool) {
+	owner, ok := ctx.Value(ownerKey{}).(string)
+	return owner, ok
+}

@@ -1,0 +1,72 @@
+package bindenv
+
+import (
+	"context"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/planner"
+)
+
+// Files inspects files, and Delta and Iceberg tables.
+type Files struct {
+	Reader FileCatalog
+	Lakes  LakeCatalog
+}
+
+// FileCatalog is a Catalog that can read files.
+type FileCatalog interface {
+	// Files lists and inspects files. The schema has public types. It has no fields only
+	// for a COPY of empty files. A partition column that is text but has only digits has the
+	// metadata key "digits".
+	Files(ctx context.Context, r FileRequest) (*planner.FileSet, *arrow.Schema, error)
+}
+
+// FileRequest names files and says how to read them.
+type FileRequest struct {
+	// Function is the name of the table function, or "copy".
+	Function string
+	// Paths are files, folders or globs.
+	Paths []string
+	// Format is csv, json, parquet, avro, xlsx, delta, iceberg or auto. It is empty for COPY, which has an option for it.
+	Format  string
+	Options []FileOption
+	// Columns are the columns that COPY fills. They are nil if names and types are inferred.
+	Columns []catalog.Column
+	// Listed says that Columns are the column list of the COPY, in its order.
+	Listed bool
+	// PostgreSQL says that a PostgreSQL client runs the COPY.
+	PostgreSQL bool
+	Zone       string
+	// AsOf is the time at which a Delta or Iceberg table is read, unless it is zero.
+	AsOf time.Time
+}
+
+// FileOption is a named argument or an option of COPY. A list has one value per element.
+type FileOption struct {
+	Name   string
+	Values []string
+}
+
+// LakeCatalog is a Catalog that has Delta and Iceberg tables.
+type LakeCatalog interface{ Lakes() Lakes }
+
+// Lakes provides the metadata of Delta and Iceberg tables. Their data files come from FileCatalog.
+type Lakes interface {
+	// LakeHistory returns a table's snapshots, history or refs. The values have the Go types of literals, with text for JSON.
+	LakeHistory(ctx context.Context, format, path, list string) ([]catalog.Column, [][]any, error)
+	// StoresLakeSources reports whether all nodes can decode catalog.View.Lakes.
+	StoresLakeSources() bool
+}
+
+// IcebergCatalogs is a Lakes that lists REST catalogs. All lists are sorted. Dots separate the levels of a namespace.
+type IcebergCatalogs interface {
+	// CatalogNames lists the configured catalogs without contacting them, and reports whether the session may read them.
+	CatalogNames() (names []string, readable bool)
+	// Namespaces returns a row for each namespace.
+	Namespaces(ctx context.Context, catalog string) ([][]any, error)
+	// NamespaceTables returns the namespace and the name of each table in a namespace, or in all namespaces for "".
+	NamespaceTables(ctx context.Context, catalog, namespace string) ([][]any, error)
+}
