@@ -1,6 +1,8 @@
 """The figures of a suite, as text and as a chart."""
 
 import json
+import os
+import re
 from dataclasses import asdict, dataclass, field
 from html import escape
 from pathlib import Path
@@ -74,7 +76,13 @@ def save(path: Path, title: str, figures: dict[str, Figures]) -> None:
     path.write_text(json.dumps(saved, indent=1))
 
 
-def chart(path: Path) -> str:
+def processor() -> str:
+    """Name this machine's processor, and count its cores."""
+    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    return f"{model[1] if model else os.uname().machine}, {os.cpu_count()} cores"
+
+
+def chart(path: Path, measured_on: str) -> str:
     """Draw the warm totals of a JSON file as SVG, relative to DuckDB's."""
     colors = {"Skein": "#0b6bcb", "DuckDB": "#8c959f"}
     suites = {
@@ -96,6 +104,8 @@ def chart(path: Path) -> str:
             ]
             y += 17
         y += 12
+    shapes.append(f'<text x="16" y="{y + 8}">Warm runs on {escape(measured_on)}</text>')
+    y += 22
     return "\n".join(
         [
             f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 760 {y}" font-family="sans-serif" font-size="13">',

@@ -197,7 +197,7 @@ def main() -> None:
     """Run the suites, or draw their chart."""
     args = parse_flags()
     if args.chart:
-        args.chart.write_text(results.chart(args.json))
+        args.chart.write_text(results.chart(args.json, results.processor()))
         return
     print(", ".join(f"{p} {version(p)}" for p in ("duckdb", "datafusion", "chdb")))
     failed = False
