@@ -55,7 +55,7 @@ func (b assigner) assignments(t *catalog.Table, list []*pgquery.Node, value valu
 		}
 		at, err := b.targetColumn(t, r.Name, r.Location)
 		if err == nil {
-			err = b.query.RequireColumns(t, privilege.Update, r.Location, at)
+			err = b.query.Resolver.RequireColumns(t, privilege.Update, r.Location, at)
 		}
 		if err != nil {
 			return nil, err

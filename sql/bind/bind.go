@@ -94,7 +94,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 		}
 	}
 	bound, err := b.statement(stmt.Tree)
-	if err = cmp.Or(err, b.Denied(), ignored); err != nil {
+	if err = cmp.Or(err, b.Resolver.Denied(), ignored); err != nil {
 		return nil, err
 	}
 	if err := checkScans(bound); err != nil {

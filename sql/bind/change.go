@@ -30,18 +30,18 @@ func (b *binder) targetScan(r *pgquery.RangeVar, wanted privilege.Set, clauses .
 	if err := b.CheckTableRef(r, "alias"); err != nil {
 		return nil, nil, err
 	}
-	t, err := b.TargetTable(r)
+	t, err := b.Resolver.TargetTable(r)
 	if err != nil {
 		return nil, nil, err
 	}
-	if b.Explaining { // The plan shows statistics of the table.
+	if b.Resolver.Explaining { // The plan shows statistics of the table.
 		wanted |= privilege.Select
 	}
-	if err := b.RequireTarget(t, r, wanted, clauses...); err != nil {
+	if err := b.Resolver.RequireTarget(t, r, wanted, clauses...); err != nil {
 		return nil, nil, err
 	}
 	rel, projection := querybind.TargetRelation(t, r.Location)
-	if err := b.ApplyAlias(rel, r.Alias); err != nil {
+	if err := b.Resolver.ApplyAlias(rel, r.Alias); err != nil {
 		return nil, nil, err
 	}
 	projection = append(projection, planner.TabletColumn, planner.RowIDColumn)
@@ -94,7 +94,7 @@ func (c *change) location() []querybind.Target {
 func (c *change) columns(of []querybind.ScopeColumn) []querybind.Target {
 	out := make([]querybind.Target, len(of))
 	for i, col := range of {
-		out[i] = querybind.Target{Expr: c.Scalar.Columns.Column(col.Unguarded(), -1), Name: col.Name}
+		out[i] = querybind.Target{Expr: c.Binder.Scalar.Columns.Column(col.Unguarded(), -1), Name: col.Name}
 	}
 	return out
 }
@@ -102,7 +102,7 @@ func (c *change) columns(of []querybind.ScopeColumn) []querybind.Target {
 // oldValues are stored columns of the changed row.
 func (c *change) oldValues(ordinals []int) (out []querybind.Target) {
 	for _, at := range ordinals {
-		out = append(out, querybind.Target{Expr: c.Scalar.Columns.Column(c.From.Scope.Relations[0].Columns[at].Unguarded(), -1), Name: c.table.Columns[at].Name})
+		out = append(out, querybind.Target{Expr: c.Binder.Scalar.Columns.Column(c.From.Scope.Relations[0].Columns[at].Unguarded(), -1), Name: c.table.Columns[at].Name})
 	}
 	return out
 }

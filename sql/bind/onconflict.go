@@ -63,7 +63,7 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 		for _, x := range computed {
 			read = append(read, n.table.Ordinals(x.Columns)...)
 		}
-		if err := n.RequireColumns(n.table, privilege.Select, clause.Infer.Location, read...); err != nil {
+		if err := n.Resolver.RequireColumns(n.table, privilege.Select, clause.Infer.Location, read...); err != nil {
 			return nil, err
 		}
 	}
@@ -145,7 +145,7 @@ func (n *insertion) orReplace(clause *pgquery.OnConflictClause) (*pgquery.OnConf
 // conflictContext is where the expressions of DO UPDATE stand.
 func (n *insertion) conflictContext(alias *pgquery.Alias) (*querybind.ExprContext, error) {
 	stored, _ := querybind.TableRelation(n.table, n.location)
-	if err := n.ApplyAlias(stored, alias); err != nil {
+	if err := n.Resolver.ApplyAlias(stored, alias); err != nil {
 		return nil, err
 	}
 	excluded, _ := querybind.TableRelation(n.table, n.location)

@@ -107,7 +107,7 @@ func IngestCheck(ctx context.Context, session Session, tables Catalog, t *catalo
 	}
 	b := newBinder(ctx, statements[0], session, tables, nil)
 	check, err := copiedRows(b, t, -1)
-	if err = cmp.Or(err, b.Denied(), b.RowSecurity.Failure); err != nil {
+	if err = cmp.Or(err, b.Resolver.Denied(), b.RowSecurity.Failure); err != nil {
 		return nil, err
 	}
 	now := &substitution{zone: session.Zone, now: querybind.NewClock(b.Env.Session.TransactionTime, nil)}

@@ -66,7 +66,7 @@ func (b *binder) comment(stmt *pgquery.CommentStmt) (*Comment, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := b.Table(&pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: -1})
+	t, err := b.Resolver.Table(&pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: -1})
 	switch kind := relationKinds[stmt.Objtype]; {
 	case err != nil:
 		return nil, err

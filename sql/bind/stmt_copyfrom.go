@@ -19,7 +19,7 @@ func (b *binder) copyTarget(stmt *pgquery.CopyStmt) (*insertion, error) {
 	if err := b.CheckTableRef(stmt.Relation); err != nil {
 		return nil, err
 	}
-	t, err := b.TargetTable(stmt.Relation)
+	t, err := b.Resolver.TargetTable(stmt.Relation)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (b *binder) copyTarget(stmt *pgquery.CopyStmt) (*insertion, error) {
 		into.columns = slices.DeleteFunc(into.columns, func(at int) bool { return t.Columns[at].Generated != "" })
 	}
 	into.allowed = true // No file is opened without the privilege.
-	return into, b.RequireColumns(t, privilege.Insert, into.location, into.columns...)
+	return into, b.Resolver.RequireColumns(t, privilege.Insert, into.location, into.columns...)
 }
 
 // copyFrom binds COPY FROM as an INSERT of the files' rows.

@@ -36,7 +36,7 @@ func (c *CopyTo) substitute(s *substitution) (Statement, error) {
 }
 
 func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement, error) {
-	if err := b.Require(nil, privilege.Insert, -1); err != nil {
+	if err := b.Resolver.Require(nil, privilege.Insert, -1); err != nil {
 		return nil, err
 	}
 	query, err := b.copyQuery(stmt)
@@ -109,7 +109,7 @@ func (b *binder) copyQuery(stmt *pgquery.CopyStmt) (*pgquery.SelectStmt, error) 
 	if len(names) == 0 && stmt.Relation.Catalogname != "" {
 		return selectAll(stmt.Relation), nil
 	} else if len(names) == 0 {
-		t, err := b.Table(stmt.Relation)
+		t, err := b.Resolver.Table(stmt.Relation)
 		if err != nil {
 			return nil, err
 		}

@@ -78,6 +78,6 @@ func bindDelete(b *binder, stmt *pgquery.DeleteStmt, selects bool) (*Delete, *ch
 		}
 	}
 	old := c.oldValues(b.referenced(c.table, nil))
-	out.Source, out.Referenced = c.Build.WithCTEs(c.projectTargets(append(targets, old...))), len(old)
+	out.Source, out.Referenced = c.Binder.Build.WithCTEs(c.projectTargets(append(targets, old...))), len(old)
 	return out, c, nil
 }

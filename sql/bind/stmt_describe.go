@@ -79,7 +79,7 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 	if err := b.CheckTableRef(r); err != nil {
 		return nil, err
 	}
-	t, err := b.lookup.Table(r)
+	t, err := b.lookup.Resolver.Table(r)
 	if err != nil {
 		return nil, err
 	}
@@ -87,12 +87,12 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		if t.System {
 			return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: no statement creates it", t.QualifiedName())
 		}
-		if err := b.lookup.Require(t, privilege.Select, r.Location); err != nil { // The splits are values of the table.
+		if err := b.lookup.Resolver.Require(t, privilege.Select, r.Location); err != nil { // The splits are values of the table.
 			return nil, err
 		}
 		result := []arrow.Field{{Name: "ddl", Type: catalog.Text}}
 		if t.View != nil { // It has no policies to ask for.
-			return constants(result, [][]any{{FormatCreateView(WithObjectNames(t, b.lookup.ObjectByID), b.lookup.RelationByID)}}), nil
+			return constants(result, [][]any{{FormatCreateView(WithObjectNames(t, b.lookup.Resolver.ObjectByID), b.lookup.Resolver.RelationByID)}}), nil
 		}
 		policies, err := b.lookup.Policies(t, r.Location)
 		if err != nil {
@@ -102,7 +102,7 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 			t = new(*t)
 			t.Tablets = t.Tablets[:1]
 		}
-		ddl := FormatCreateTableIn(t, b.lookup.RelationByID) + FormatRowSecurity(t, b.lookup.RelationByID, b.lookup.ObjectByID)
+		ddl := FormatCreateTableIn(t, b.lookup.Resolver.RelationByID) + FormatRowSecurity(t, b.lookup.Resolver.RelationByID, b.lookup.Resolver.ObjectByID)
 		return constants(result, [][]any{{ddl}}), nil
 	}
 	rows := make([][]any, len(t.Columns))

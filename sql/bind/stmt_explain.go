@@ -68,7 +68,7 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 	if summary == nil {
 		e.Summary = e.Analyze
 	}
-	b.Explaining = true
+	b.Resolver.Explaining = true
 	inner, err := b.statement(s.Query)
 	if err != nil {
 		return nil, err

@@ -121,7 +121,7 @@ func columnChanges(b *ddlBinder, stmt *pgquery.GrantStmt, objects []privilege.Ob
 			case r == nil:
 				return nil, b.Unsupported(-1, "a column list with ALL TABLES IN SCHEMA").WithHint("List the tables.")
 			}
-			t, err := b.lookup.Table(r)
+			t, err := b.lookup.Resolver.Table(r)
 			if err != nil {
 				return nil, err
 			}
@@ -153,7 +153,7 @@ func (b *ddlBinder) securedRelation(r *pgquery.RangeVar, object pgquery.ObjectTy
 	if err := b.CheckTableRef(r); err != nil {
 		return privilege.Object{}, err
 	}
-	t, err := b.lookup.Table(r)
+	t, err := b.lookup.Resolver.Table(r)
 	switch {
 	case err != nil:
 		return privilege.Object{}, err

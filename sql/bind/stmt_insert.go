@@ -68,7 +68,7 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := b.TargetTable(stmt.Relation)
+	t, err := b.Resolver.TargetTable(stmt.Relation)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	if stmt.OnConflictClause.GetAction() == pgquery.OnConflictAction_ONCONFLICT_UPDATE {
 		wanted |= privilege.Select | privilege.Update
 	}
-	if err := b.RequireTarget(t, stmt.Relation, wanted, stmt.ReturningList...); err != nil {
+	if err := b.Resolver.RequireTarget(t, stmt.Relation, wanted, stmt.ReturningList...); err != nil {
 		return nil, err
 	}
 	into := &insertion{binder: b, table: t, location: stmt.Relation.Location, override: stmt.Override}
@@ -112,7 +112,7 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	selects := wanted&privilege.Select != 0
 	if len(stmt.ReturningList) > 0 {
 		rel, _ := querybind.TargetRelation(t, stmt.Relation.Location)
-		if err := b.ApplyAlias(rel, stmt.Relation.Alias); err != nil {
+		if err := b.Resolver.ApplyAlias(rel, stmt.Relation.Alias); err != nil {
 			return nil, err
 		}
 		if out.Returning, err = b.returning(stmt.ReturningList, &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns}); err != nil {
@@ -196,7 +196,7 @@ func (n *insertion) width(values int, location int32) error {
 // for the others. A nil value is the default too.
 func (n *insertion) row(values []planner.Expr) ([]planner.Expr, error) {
 	if !n.allowed {
-		if err := n.RequireColumns(n.table, privilege.Insert, n.location, n.columns...); err != nil {
+		if err := n.Resolver.RequireColumns(n.table, privilege.Insert, n.location, n.columns...); err != nil {
 			return nil, err
 		}
 		n.allowed = true

@@ -41,13 +41,13 @@ func (b *binder) lockTables(stmt *pgquery.LockStmt) (*LockTables, error) {
 		if err := b.OnlyFields(r, "schemaname", "relname", "inh", "relpersistence"); err != nil { // ONLY changes nothing without inheritance.
 			return nil, err
 		}
-		find := b.TargetTable
+		find := b.Resolver.TargetTable
 		if stmt.Mode == accessShareMode {
-			find = b.Table
+			find = b.Resolver.Table
 		}
 		t, err := find(r)
 		if err == nil && stmt.Mode == accessShareMode {
-			err = b.Require(t, privilege.Select, r.Location)
+			err = b.Resolver.Require(t, privilege.Select, r.Location)
 		} else if err == nil {
 			out.Tables = append(out.Tables, t)
 		}

@@ -55,7 +55,7 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	if err := b.CheckTableRef(stmt.Relation); err != nil {
 		return nil, err
 	}
-	v, err := b.Table(stmt.Relation)
+	v, err := b.Resolver.Table(stmt.Relation)
 	if err != nil {
 		return nil, err
 	}

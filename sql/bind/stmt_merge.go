@@ -361,7 +361,7 @@ func (m *merging) returned(rows *planner.Project) (*Returning, error) {
 	}
 	stored, _ := querybind.TargetRelation(m.table, m.stmt.Relation.Location)
 	m.targets = append(m.targets, stored)
-	if err := m.ApplyAlias(stored, m.stmt.Relation.Alias); err != nil {
+	if err := m.Resolver.ApplyAlias(stored, m.stmt.Relation.Alias); err != nil {
 		return nil, err
 	}
 	// The action takes the place of the tablet and the row id, so the source moves by one.

@@ -52,7 +52,7 @@ func (b *ddlBinder) newObject(parts []string) (catalog.Object, error) {
 
 // typeNamed finds a user-defined type.
 func (b *ddlBinder) typeNamed(parts []string) (*catalog.Object, error) {
-	found, err := b.lookup.FindObjects(privilege.Type, parts, -1)
+	found, err := b.lookup.Resolver.FindObjects(privilege.Type, parts, -1)
 	switch {
 	case err != nil:
 		return nil, err

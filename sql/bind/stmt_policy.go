@@ -75,7 +75,7 @@ func (p policyBinder) change(table *pgquery.RangeVar, ifExists bool, action Alte
 // define binds the clauses that CREATE POLICY and ALTER POLICY share.
 func (p policyBinder) define(kind AlterKind, table *pgquery.RangeVar, policy *catalog.Policy, roles []*pgquery.Node, using, check *pgquery.Node) (*AlterTable, error) {
 	b := p.b
-	t, err := b.Table(table)
+	t, err := b.Resolver.Table(table)
 	switch {
 	case err != nil:
 		return nil, err

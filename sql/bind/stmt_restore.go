@@ -69,7 +69,7 @@ func (b *binder) restoredTable(r *pgquery.RangeVar, at *pgquery.Node) (RestoredT
 	if err := b.CheckTableRef(r); err != nil {
 		return RestoredTable{}, err
 	}
-	t, err := b.TargetTable(r)
+	t, err := b.Resolver.TargetTable(r)
 	if missing, ok := err.(*sqlstate.Error); ok && missing.Code == sqlstate.UndefinedTable && missing.Hint == "" {
 		err = missing.WithHint("If it was dropped, run UNDROP TABLE first.")
 	}
@@ -89,7 +89,7 @@ func (b *binder) restoredTable(r *pgquery.RangeVar, at *pgquery.Node) (RestoredT
 			return RestoredTable{}, policies.Refuse().WithHint("RESTORE TABLE needs all rows. Run it as a role that the policies do not restrict.")
 		}
 	}
-	withheld, err := b.Withheld(past, r.Location)
+	withheld, err := b.Resolver.Withheld(past, r.Location)
 	switch {
 	case len(withheld) > 0:
 		err = b.ErrorAt(sqlstate.InsufficientPrivilege, r.Location, "%s had another owner at that time, and columns that only that owner may read", t.QualifiedName()).

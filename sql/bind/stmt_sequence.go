@@ -99,7 +99,7 @@ func (b *ddlBinder) ownedBy(q *catalog.Sequence, def *pgquery.DefElem) error {
 	if err != nil {
 		return b.ErrorAt(sqlstate.SyntaxError, def.Location, "OWNED BY takes table.column or NONE")
 	}
-	t, err := b.lookup.TargetTable(&pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: def.Location})
+	t, err := b.lookup.Resolver.TargetTable(&pgquery.RangeVar{Schemaname: name.Schema, Relname: name.Name, Location: def.Location})
 	if err != nil {
 		return err
 	}

@@ -94,7 +94,7 @@ func (l *lister) showFrom(stmt *pgquery.SelectStmt, tables bool) (Statement, err
 }
 
 func (l *lister) inCatalog(name, namespace string, tables bool, location int32) (*Query, error) {
-	if err := l.binder.Require(nil, privilege.Select, location); err != nil {
+	if err := l.binder.Resolver.Require(nil, privilege.Select, location); err != nil {
 		return nil, err
 	}
 	if tables {

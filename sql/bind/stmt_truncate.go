@@ -34,14 +34,14 @@ func (b *binder) truncate(stmt *pgquery.TruncateStmt) (*Truncate, error) {
 		if err := b.CheckTableRef(r); err != nil {
 			return nil, err
 		}
-		t, err := b.TargetTable(r)
+		t, err := b.Resolver.TargetTable(r)
 		if err != nil {
 			return nil, err
 		}
 		out.Tables = append(out.Tables, t)
 	}
 	for i := 0; i < len(out.Tables); i++ {
-		if err := b.Require(out.Tables[i], privilege.Truncate, -1); err != nil {
+		if err := b.Resolver.Require(out.Tables[i], privilege.Truncate, -1); err != nil {
 			return nil, err
 		}
 		for _, r := range b.Env.Relations.ReferencesTo(out.Tables[i]) {

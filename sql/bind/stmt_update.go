@@ -96,7 +96,7 @@ func bindUpdate(b *binder, stmt *pgquery.UpdateStmt, selects bool) (*Update, *ch
 		}
 	}
 	out.Referenced, out.ForeignKeys = b.referenced(c.table, out.Columns), foreignKeyColumns(c.table, out.Columns)
-	out.Source = c.Build.WithCTEs(c.projectTargets(slices.Concat(targets, row, c.oldValues(out.ForeignKeys), c.oldValues(out.Referenced))))
+	out.Source = c.Binder.Build.WithCTEs(c.projectTargets(slices.Concat(targets, row, c.oldValues(out.ForeignKeys), c.oldValues(out.Referenced))))
 	out.Check, err = c.policies.newRows(privilege.Update)
 	return out, c, err
 }
@@ -113,12 +113,12 @@ func (c *change) assignments(list []*pgquery.Node) ([]planner.Expr, error) {
 			return nil, err
 		}
 		if len(c.Targets) != before+1 {
-			return nil, c.ErrorAt(sqlstate.SyntaxError, syntax.Location(val), "* cannot be assigned to a column")
+			return nil, c.Binder.ErrorAt(sqlstate.SyntaxError, syntax.Location(val), "* cannot be assigned to a column")
 		}
 		e := c.Targets[before].Expr
 		traits := c.binder.Types.Traits.Of(e)
 		var err error
-		c.Node, e, err = c.Decorrelator.Attach(c.Node, e)
+		c.Node, e, err = c.Binder.Decorrelator.Attach(c.Node, e)
 		if err == nil && val.GetMultiAssignRef() != nil {
 			c.Node, e = asColumn(c.Node, e, nil)
 			c.binder.Types.Traits.Set(e, traits)

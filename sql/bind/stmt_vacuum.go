@@ -54,7 +54,7 @@ func (b *binder) vacuum(stmt *pgquery.VacuumStmt) (*Vacuum, error) {
 		if err := b.CheckTableRef(r.Relation); err != nil {
 			return nil, err
 		}
-		t, err := b.Table(r.Relation)
+		t, err := b.Resolver.Table(r.Relation)
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable && v.Compact && len(r.VaCols) == 0 {
 			v.Missing = append(v.Missing, MissingTable{TableName{Schema: r.Relation.Schemaname, Name: r.Relation.Relname}, err})
 			continue

@@ -34,7 +34,7 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 		return err
 	}
 	o.Function = f
-	others, err := b.FindObjects(privilege.Function, []string{o.Schema, o.Name}, -1)
+	others, err := b.Resolver.FindObjects(privilege.Function, []string{o.Schema, o.Name}, -1)
 	if err = cmp.Or(err, b.body(stmt, o)); err != nil {
 		return err
 	}

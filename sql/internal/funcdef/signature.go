@@ -27,7 +27,7 @@ var pseudoTypes = strings.Fields("anyelement anyarray anynonarray anyenum anycom
 // Find returns the function that a name means, with or without the types of its parameters.
 func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 	name := strings.Join(syntax.Strings(n.Objname), ".")
-	found, err := b.FindObjects(privilege.Function, syntax.Strings(n.Objname), -1)
+	found, err := b.Resolver.FindObjects(privilege.Function, syntax.Strings(n.Objname), -1)
 	if err != nil {
 		return nil, err
 	}

@@ -14,12 +14,12 @@ func (b *Binder) PartialAssignment(c *catalog.Column, old planner.Expr, r *pgque
 	err := b.CheckWritable(c, false, r.Location)
 	if err == nil && old == nil {
 		ref := &pgquery.ColumnRef{Location: r.Location}
-		for _, name := range []string{b.targetAlias, c.Name} {
+		for _, name := range []string{b.Resolver.targetAlias, c.Name} {
 			ref.Fields = append(ref.Fields, &pgquery.Node{Node: &pgquery.Node_String_{String_: &pgquery.String{Sval: name}}})
 		}
-		b.columns.exempt = true // The statement does not show the rest of the value.
+		b.Resolver.columns.exempt = true // The statement does not show the rest of the value.
 		old, err = bind(&pgquery.Node{Node: &pgquery.Node_ColumnRef{ColumnRef: ref}}, c.Type)
-		b.columns.exempt = false
+		b.Resolver.columns.exempt = false
 	}
 	if err != nil {
 		return nil, err

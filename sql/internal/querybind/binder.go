@@ -12,15 +12,19 @@ import (
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 )
 
 // Binder binds the queries of one statement: their FROM entries, and through a Selection their other
-// clauses. The embedded Resolver looks names up in the catalog.
+// clauses. The Resolver looks names up in the catalog.
 type Binder struct {
-	*Resolver
-	Session Session
+	*syntax.Reporter
+	Ctx      context.Context
+	Env      *bindenv.Env
+	Resolver *Resolver
+	Session  Session
 	// ReadsNoRows says that the queries are only checked.
 	ReadsNoRows bool
 	// Substitute, unless nil, returns a part of the statement with values in place of its parameters.
@@ -50,10 +54,10 @@ type queryBinder interface {
 
 // New returns a Binder for a statement. params are the declared types of its parameters.
 func New(ctx context.Context, stmt *parse.Statement, session Session, tables bindenv.Catalog, params []arrow.DataType) *Binder {
-	b := &Binder{Session: session, rowNames: wholeRowNames{}}
+	b := &Binder{Ctx: ctx, Session: session, rowNames: wholeRowNames{}}
 	scalar := newExprBinder(ctx, stmt, session, tables, params, b.exprSubquery)
 	report, names, types, build := scalar.Reporter, scalar.names, scalar.types, scalar.build
-	b.Scalar, b.Resolver, b.Types, b.Build = scalar, names, types, build
+	b.Reporter, b.Env, b.Scalar, b.Resolver, b.Types, b.Build = report, scalar.Env, scalar, names, types, build
 
 	report.FindType = names.findType
 	types.Now, types.Decimals.Rules = scalar.now, session.NumericRules

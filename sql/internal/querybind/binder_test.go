@@ -74,8 +74,8 @@ func TestNewViewRecordsWhatItReads(t *testing.T) {
 	if _, err := b.ViewQuery("SELECT (SELECT b) FROM t", view); err != nil {
 		t.Fatal(err)
 	}
-	if len(view.Sources) != 1 || b.view != nil {
-		t.Fatalf("the sources are %+v, and the Resolver is in view %+v", view.Sources, b.view)
+	if len(view.Sources) != 1 || b.Resolver.view != nil {
+		t.Fatalf("the sources are %+v, and the Resolver is in view %+v", view.Sources, b.Resolver.view)
 	}
 	if used := slices.IndexFunc(view.Sources[0].Columns, func(c catalog.ViewColumn) bool { return c.Type != "" }); used != 1 {
 		t.Errorf("the first used column is %d, want 1", used)

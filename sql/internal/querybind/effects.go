@@ -19,7 +19,7 @@ func checkLockedEffects(s *Selection, stmt *pgquery.SelectStmt) error {
 		return ok && (c.Func == "set_config" || c.Func == "setval") && ir.HasColumn(c)
 	}
 	if skips && slices.ContainsFunc(s.Targets, func(t Target) bool { return planner.ContainsExpr(t.Expr, stores) }) {
-		return s.Unsupported(-1, "set_config or setval of a column beside SKIP LOCKED").WithHint("Lock the rows in a subquery, and call the function outside it.")
+		return s.Binder.Unsupported(-1, "set_config or setval of a column beside SKIP LOCKED").WithHint("Lock the rows in a subquery, and call the function outside it.")
 	}
 	return nil
 }

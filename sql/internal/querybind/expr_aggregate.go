@@ -266,9 +266,9 @@ func (s *Selection) orderCalls(g *grouping) (err error) {
 	for _, c := range g.calls {
 		operands = append(operands, c.args...)
 	}
-	order := s.Decorrelator.LostOrder(s.Node, operands...)
+	order := s.Binder.Decorrelator.LostOrder(s.Node, operands...)
 	if order == nil && g.sets != nil { // A join repeats the rows for the sets.
-		order = s.Build.OrderOf(s.Node, false)
+		order = s.Binder.Build.OrderOf(s.Node, false)
 	}
 	var keys []aggregateOrder
 	for i, c := range g.calls {

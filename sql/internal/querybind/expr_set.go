@@ -131,7 +131,7 @@ func (s *Selection) planSets() error {
 	for i, t := range s.Targets {
 		exprs[i] = t.Expr
 	}
-	node, positions, err := s.Scalar.ExpandSets(s.Node, exprs)
+	node, positions, err := s.Binder.Scalar.ExpandSets(s.Node, exprs)
 	if err != nil {
 		return err
 	}

@@ -123,9 +123,9 @@ func (b *Binder) sampledOrPast(entry *pgquery.RangeTableSample) (from *Source, e
 
 // namedRelation binds a table or a view.
 func (b *Binder) namedRelation(r *pgquery.RangeVar) (*Source, error) {
-	t, pinned, err := b.resolve(r)
+	t, pinned, err := b.Resolver.resolve(r)
 	if err == nil {
-		err = b.RequireColumns(t, privilege.Select, r.Location)
+		err = b.Resolver.RequireColumns(t, privilege.Select, r.Location)
 	}
 	if err != nil {
 		return nil, err
@@ -159,7 +159,7 @@ func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *c
 		return nil, b.ErrorAt(sqlstate.ObjectNotInState, r.Location, "materialized view %s has not been populated", t.QualifiedName()).
 			WithHint("Run REFRESH MATERIALIZED VIEW.")
 	}
-	withheld, err := b.Withheld(t, r.Location)
+	withheld, err := b.Resolver.Withheld(t, r.Location)
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +167,7 @@ func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *c
 	if pinned != nil {
 		rel.pin(pinned)
 	}
-	if err := b.ApplyAlias(rel, r.Alias); err != nil {
+	if err := b.Resolver.ApplyAlias(rel, r.Alias); err != nil {
 		return nil, err
 	}
 	if pinned != nil || len(withheld) > 0 {
@@ -200,7 +200,7 @@ func (b *Binder) derived(r *pgquery.RangeSubselect) (*Source, error) {
 		return nil, err
 	}
 	rel := &Relation{Location: -1}
-	return b.subquery(out, rel, r.Alias)
+	return b.Resolver.subquery(out, rel, r.Alias)
 }
 
 // subquery makes a bound query a FROM entry.

@@ -179,7 +179,7 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 			rel.Columns[i].traits = entry.traits[i]
 		}
 	}
-	if err := b.ApplyAlias(rel, entry.syntax.Alias); err != nil {
+	if err := b.Resolver.ApplyAlias(rel, entry.syntax.Alias); err != nil {
 		return nil, err
 	}
 	rel.nullExtended = outer

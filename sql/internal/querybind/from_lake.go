@@ -86,7 +86,7 @@ func (b *FileBinder) readsPresent(source string, location int32) error {
 // pastView binds today's definition of a view over the past of its lake tables. It returns
 // refusal for any other relation.
 func pastView(b *Binder, r *pgquery.RangeVar, at *pgquery.Node, refusal error) (*Source, error) {
-	if t, _, err := b.resolve(r); err != nil || t.Kind() != catalog.KindView {
+	if t, _, err := b.Resolver.resolve(r); err != nil || t.Kind() != catalog.KindView {
 		return nil, refusal
 	}
 	when, err := b.Files.lakeTime(at)
@@ -94,7 +94,7 @@ func pastView(b *Binder, r *pgquery.RangeVar, at *pgquery.Node, refusal error) (
 		return nil, err
 	}
 	// A grant on the view is not enough, because it may have shown other rows then.
-	if b.Require(nil, privilege.Select, r.Location) != nil {
+	if b.Resolver.Require(nil, privilege.Select, r.Location) != nil {
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "view %q has no history for a role that may not read files", r.Relname).
 			WithHint("For a view of lake tables, grant the role pg_read_server_files. Otherwise run its query with AS OF SYSTEM TIME after each table.")
 	}

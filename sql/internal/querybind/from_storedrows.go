@@ -29,7 +29,7 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, call.Location, "skein.stored_rows takes a constant table id, and cannot be used in a view")
 	}
 	id := catalog.TableID(call.Args[0].GetAConst().GetIval().Ival)
-	t := b.RelationByID(id)
+	t := b.Resolver.RelationByID(id)
 	if t != nil { // The lookup by name refuses what the session may not see.
 		var err error
 		if t, err = b.Env.Catalog.Table(b.Ctx, t.Schema, t.Name); err != nil {
@@ -39,7 +39,7 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 	if t == nil || t.ID != id || t.Kind() == catalog.KindView {
 		return nil, b.ErrorAt(sqlstate.UndefinedTable, call.Location, "there is no table with id %d", id)
 	}
-	if err := b.Require(t, privilege.Select, call.Location); err != nil {
+	if err := b.Resolver.Require(t, privilege.Select, call.Location); err != nil {
 		return nil, err
 	}
 	if backups := b.Env.History.Backups; backups != nil {
@@ -67,5 +67,5 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 		fields[i].Name = fmt.Sprintf("c%d", t.ColumnID(i))
 	}
 	fields[len(t.Columns)].Name, fields[len(t.Columns)+1].Name = "tablet", "row_id"
-	return b.subquery(&Output{Node: rows, Fields: fields}, &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
+	return b.Resolver.subquery(&Output{Node: rows, Fields: fields}, &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
 }

@@ -42,7 +42,7 @@ type inliner struct {
 
 // callScope is the scope of a stored function's body.
 func (b *inliner) callScope(call inline.Call) *ViewScope {
-	return &ViewScope{Sources: call.Function.Body.Sources, Objects: call.Function.Body.Objects, Lakes: call.Function.Body.Lakes, View: b.refreshed, call: &call}
+	return &ViewScope{Sources: call.Function.Body.Sources, Objects: call.Function.Body.Objects, Lakes: call.Function.Body.Lakes, View: b.Resolver.refreshed, call: &call}
 }
 
 // DefineBody checks the body of a new function, and records in it what its names mean.

@@ -32,7 +32,7 @@ func (b *ExprBinder) userCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 // resolveCall finds the SQL function of a call and converts the arguments. It returns nil if there is
 // none of that name, or if a built-in function takes the arguments and goes first.
 func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call, error) {
-	candidates, err := b.FindObjects(privilege.Function, syntax.Strings(f.Funcname), f.Location)
+	candidates, err := b.Resolver.FindObjects(privilege.Function, syntax.Strings(f.Funcname), f.Location)
 	if len(candidates) == 0 || err != nil || b.builtIn[f] {
 		return nil, err
 	}
@@ -50,8 +50,8 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 	call, err := inline.Resolve(candidates, args, names)
 	plain := f.Over == nil && !f.AggStar && !f.AggDistinct && f.AggFilter == nil && f.AggOrder == nil
 	overrides := plain && sqlstate.CodeOf(err) != sqlstate.UndefinedFunction && !inline.IsPostgresName(candidates[0].Name)
-	overrides = overrides || plain && err == nil && b.beatsBuiltIn(call, names)
-	if pinned := b.view != nil && !b.view.Defining; !pinned && !overrides && b.isBuiltIn(f, args, names, plain && err == nil) {
+	overrides = overrides || plain && err == nil && b.Resolver.beatsBuiltIn(call, names)
+	if pinned := b.Resolver.view != nil && !b.Resolver.view.Defining; !pinned && !overrides && b.isBuiltIn(f, args, names, plain && err == nil) {
 		if b.builtIn == nil {
 			b.builtIn = map[*pgquery.FuncCall]bool{}
 		}
@@ -80,7 +80,7 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 			return nil, err
 		}
 	}
-	return &call, cmp.Or(b.OnlyFields(f, "funcname", "args"), b.UseObject(call.Object, f.Location))
+	return &call, cmp.Or(b.OnlyFields(f, "funcname", "args"), b.Resolver.UseObject(call.Object, f.Location))
 }
 
 func (b *inliner) defaultArgument(p *catalog.Column) (e planner.Expr, err error) {

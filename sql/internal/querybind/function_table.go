@@ -40,7 +40,7 @@ func (b *Binder) tableFunction(r *pgquery.RangeFunction) (*Source, error) {
 	if call == nil || err != nil {
 		return nil, err
 	}
-	defer b.enterCall(call, readsRow(call))()
+	defer b.Resolver.enterCall(call, readsRow(call))()
 	node, err := b.Scalar.inliner.table(*call, c, f.Location)
 	if err == nil && r.Ordinality {
 		node, err = b.Build.WithOrdinality(node)
@@ -53,7 +53,7 @@ func (b *Binder) tableFunction(r *pgquery.RangeFunction) (*Source, error) {
 	for i := range results {
 		fields[i].Name = cmp.Or(results[i].Name, r.Alias.GetAliasname(), rel.Alias)
 	}
-	return b.subquery(&Output{Node: node, Fields: fields}, rel, r.Alias)
+	return b.Resolver.subquery(&Output{Node: node, Fields: fields}, rel, r.Alias)
 }
 
 // table inlines a call into FROM. The arguments that cannot be copied become one row, to which the

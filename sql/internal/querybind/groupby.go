@@ -46,10 +46,10 @@ func (s *Selection) groupBy(g *grouping) error {
 // checkSets refuses count grouping sets over the keys bound so far if they exceed a limit.
 func (s *Selection) checkSets(g *grouping, count int, n *pgquery.Node) error {
 	if count > maxGroupingSets {
-		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)
+		return s.Binder.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)
 	}
 	if count*len(g.keys) > maxGroupingKeys {
-		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n), "GROUP BY has %d grouping sets times %d keys, the limit is %d", count, len(g.keys), maxGroupingKeys).
+		return s.Binder.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n), "GROUP BY has %d grouping sets times %d keys, the limit is %d", count, len(g.keys), maxGroupingKeys).
 			WithHint("Group by fewer keys.")
 	}
 	return nil
@@ -98,7 +98,7 @@ func (s *Selection) groupingSets(g *grouping, n *pgquery.Node) ([][]int, error) 
 	count := len(set.Content) + 1
 	if set.Kind == pgquery.GroupingSetKind_GROUPING_SET_CUBE {
 		if len(set.Content) > 12 {
-			return nil, s.ErrorAt(sqlstate.ProgramLimitExceeded, set.Location, "CUBE takes at most 12 elements")
+			return nil, s.Binder.ErrorAt(sqlstate.ProgramLimitExceeded, set.Location, "CUBE takes at most 12 elements")
 		}
 		count = 1 << len(set.Content)
 	}
@@ -150,10 +150,10 @@ func (s *Selection) groupingKeys(g *grouping, n *pgquery.Node) ([]int, error) {
 			return nil, err
 		}
 		if planner.ContainsExpr(key, isWindow) {
-			return nil, s.ErrorAt(sqlstate.WindowingError, syntax.Location(n), "window functions are not allowed in GROUP BY")
+			return nil, s.Binder.ErrorAt(sqlstate.WindowingError, syntax.Location(n), "window functions are not allowed in GROUP BY")
 		}
 		if planner.ContainsExpr(key, func(e planner.Expr) bool { _, ok := e.(*groupingRef); return ok }) {
-			return nil, s.ErrorAt(sqlstate.GroupingError, syntax.Location(n), "GROUPING is not allowed in GROUP BY")
+			return nil, s.Binder.ErrorAt(sqlstate.GroupingError, syntax.Location(n), "GROUPING is not allowed in GROUP BY")
 		}
 		switch {
 		case g.operands == nil:

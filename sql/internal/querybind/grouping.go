@@ -264,10 +264,10 @@ func (s *Selection) expectSets() {
 		t := n.GetResTarget()
 		sets.named[t.Val] = positions[i+1] || names[t.Name]
 	}
-	if s.Scalar.Columns.groupingSets == nil {
-		s.Scalar.Columns.groupingSets = map[*Scope]*setOperands{}
+	if s.Binder.Scalar.Columns.groupingSets == nil {
+		s.Binder.Scalar.Columns.groupingSets = map[*Scope]*setOperands{}
 	}
-	s.Scalar.Columns.groupingSets[s.From.Scope] = sets
+	s.Binder.Scalar.Columns.groupingSets[s.From.Scope] = sets
 }
 
 // mayBeNulled reports whether grouping sets may yet replace an expression over s with NULL, whatever

@@ -59,7 +59,7 @@ func (b *Binder) lateral(kind planner.JoinKind, left *Source, n *pgquery.Node, j
 	if err != nil {
 		return nil, err
 	}
-	right, err := b.subquery(out, &Relation{Location: -1}, r.Alias)
+	right, err := b.Resolver.subquery(out, &Relation{Location: -1}, r.Alias)
 	if err != nil {
 		return nil, err
 	}

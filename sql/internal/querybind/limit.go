@@ -142,21 +142,21 @@ func (s *Selection) limitScope() *Scope {
 // to the nth and the ones that are equal to it in the order.
 func (s *Selection) limitWithTies() error {
 	if len(s.keys) == 0 {
-		return s.ErrorAt(sqlstate.SyntaxError, syntax.Location(s.Stmt.LimitCount), "WITH TIES needs an ORDER BY clause")
+		return s.Binder.ErrorAt(sqlstate.SyntaxError, syntax.Location(s.Stmt.LimitCount), "WITH TIES needs an ORDER BY clause")
 	}
 	var open LimitExprs
 	var count, offset int64
 	var err error
-	if count, open.Limit, err = s.Limits.rowCount(s.Stmt.LimitCount, s.limitScope(), "LIMIT", -1); err != nil {
+	if count, open.Limit, err = s.Binder.Limits.rowCount(s.Stmt.LimitCount, s.limitScope(), "LIMIT", -1); err != nil {
 		return err
 	}
 	if s.Stmt.LimitOffset != nil {
-		if offset, open.Offset, err = s.Limits.rowCount(s.Stmt.LimitOffset, s.limitScope(), "OFFSET", 0); err != nil {
+		if offset, open.Offset, err = s.Binder.Limits.rowCount(s.Stmt.LimitOffset, s.limitScope(), "OFFSET", 0); err != nil {
 			return err
 		}
 	}
 	if open.computed(s.Node) {
-		s.Node, err = s.Limits.byRowNumber(s.Stmt, sortRows(s.Node, s.keys), count, offset, open)
+		s.Node, err = s.Binder.Limits.byRowNumber(s.Stmt, sortRows(s.Node, s.keys), count, offset, open)
 		return err
 	}
 	at := s.Node.Schema().NumFields()
@@ -174,7 +174,7 @@ func (s *Selection) limitWithTies() error {
 	}
 	if count >= 0 {
 		upTo := ir.CompareInt("<=", planner.ColumnOf(schema, at+1), ir.SaturatingAdd(offset, count))
-		kept = s.Build.Combine("and", []planner.Expr{kept, upTo}, -1)
+		kept = s.Binder.Build.Combine("and", []planner.Expr{kept, upTo}, -1)
 	}
 	s.Node = ir.FirstColumns(&planner.Filter{Input: w, Predicate: kept}, at)
 	return nil
@@ -199,12 +199,12 @@ func (s *Selection) tiesByParameters(w *planner.Window, count, offset int64, ope
 	skipped, negativeOffset := bound(open.Offset, offset)
 	schema := w.Schema()
 	row, rank := planner.ColumnOf(schema, schema.NumFields()-2), planner.ColumnOf(schema, schema.NumFields()-1)
-	kept := s.Build.Combine("and", []planner.Expr{
+	kept := s.Binder.Build.Combine("and", []planner.Expr{
 		operation(">", catalog.Boolean, row, skipped),
 		operation("<=", catalog.Boolean, operation("-", catalog.BigInt, rank, skipped), most),
 		ir.CompareInt(">", most, 0),
 	}, -1)
 	check := &planner.Limit{Input: &planner.Filter{Input: w, Predicate: kept}, Limit: -1}
-	s.Limits.deferLimit(check, LimitExprs{negativeCount, negativeOffset})
+	s.Binder.Limits.deferLimit(check, LimitExprs{negativeCount, negativeOffset})
 	return check
 }

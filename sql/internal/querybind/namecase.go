@@ -78,12 +78,12 @@ func (s *Selection) outputSpelling(name string, location int32) (string, error) 
 	for i := range outputs {
 		outputs[i].Name = s.Targets[i].Name
 	}
-	return s.Scalar.Columns.spelling([]string{name}, location, outputs)
+	return s.Binder.Scalar.Columns.spelling([]string{name}, location, outputs)
 }
 
 // outputName names a select list entry without an alias. A column keeps its own spelling.
 func (s *Selection) outputName(n *pgquery.Node, e planner.Expr) string {
-	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Session.PostgreSQL { // Flight has released CURRENT_USER without a name.
+	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Binder.Session.PostgreSQL { // Flight has released CURRENT_USER without a name.
 		return strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(keyword.Op.String(), "SVFOP_"), "_N"))
 	}
 	name := syntax.ColumnName(n)

@@ -20,7 +20,7 @@ type pivotBinder struct{ *Selection }
 
 // pivot binds the query that stands for a PIVOT, whose FROM is bound.
 func (s pivotBinder) pivot() (*Output, error) {
-	clause, err := pivotbind.Read(s.Reporter, s.Stmt)
+	clause, err := pivotbind.Read(s.Binder.Reporter, s.Stmt)
 	if err != nil {
 		return nil, err
 	}
@@ -73,9 +73,9 @@ func (s pivotBinder) pivot() (*Output, error) {
 	}
 	switch {
 	case len(names) > maxOutputColumns:
-		return nil, s.ErrorAt(sqlstate.ProgramLimitExceeded, clause.Location, "PIVOT returns more than %d columns", maxOutputColumns)
+		return nil, s.Binder.ErrorAt(sqlstate.ProgramLimitExceeded, clause.Location, "PIVOT returns more than %d columns", maxOutputColumns)
 	case len(names) == 0:
-		return nil, s.Unsupported(clause.Location, "a PIVOT without values and without groups").WithHint("It has no columns. List its values with IN.")
+		return nil, s.Binder.Unsupported(clause.Location, "a PIVOT without values and without groups").WithHint("It has no columns. List its values with IN.")
 	}
 	clause.Deduplicate(names)
 	for i, name := range names {
@@ -103,12 +103,12 @@ func (s pivotBinder) pivotKeys(clause *pivotbind.Clause) (keys []planner.Expr, f
 	found = make([][]string, len(clause.Keys))
 	for i := range clause.Keys {
 		key := &clause.Keys[i]
-		exprs, err := s.Scalar.exprs(key.Exprs, &ExprContext{Scope: s.From.Scope, Clause: "a key of PIVOT"})
+		exprs, err := s.Binder.Scalar.exprs(key.Exprs, &ExprContext{Scope: s.From.Scope, Clause: "a key of PIVOT"})
 		if err != nil {
 			return nil, nil, err
 		}
 		if slices.ContainsFunc(exprs, planner.IsVolatile) {
-			return nil, nil, s.Unsupported(clause.Location, "a random value as the key of PIVOT").WithHint("Compute it in a subquery in FROM.")
+			return nil, nil, s.Binder.Unsupported(clause.Location, "a random value as the key of PIVOT").WithHint("Compute it in a subquery in FROM.")
 		}
 		if key.Searched {
 			if exprs[0], err = s.searchedKey(key, exprs[0], clause.Location); err != nil {
@@ -130,9 +130,9 @@ func (s pivotBinder) pivotGroups(clause *pivotbind.Clause, read []planner.Expr) 
 	}
 	for _, n := range s.Stmt.GroupClause {
 		if n.GetColumnRef() == nil {
-			return nil, s.ErrorAt(sqlstate.SyntaxError, syntax.Location(n), "the GROUP BY of PIVOT takes the names of columns")
+			return nil, s.Binder.ErrorAt(sqlstate.SyntaxError, syntax.Location(n), "the GROUP BY of PIVOT takes the names of columns")
 		}
-		e, err := s.Scalar.Expr(n, s.Context)
+		e, err := s.Binder.Scalar.Expr(n, s.Context)
 		if err != nil {
 			return nil, err
 		}
@@ -142,9 +142,9 @@ func (s pivotBinder) pivotGroups(clause *pivotbind.Clause, read []planner.Expr) 
 }
 
 func (s pivotBinder) pivotCell(cell pivotbind.Cell) (planner.Expr, error) {
-	e, err := s.Scalar.Expr(cell.Value, &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "PIVOT", Subqueries: true, filters: cell.Conditions})
+	e, err := s.Binder.Scalar.Expr(cell.Value, &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "PIVOT", Subqueries: true, filters: cell.Conditions})
 	if err == nil && !hasAggregate(e) {
-		return nil, s.ErrorAt(sqlstate.GroupingError, syntax.Location(cell.Value), "PIVOT needs an aggregate function before FOR, or after USING")
+		return nil, s.Binder.ErrorAt(sqlstate.GroupingError, syntax.Location(cell.Value), "PIVOT needs an aggregate function before FOR, or after USING")
 	}
 	return e, err
 }
@@ -171,7 +171,7 @@ func (s pivotBinder) condense(clause *pivotbind.Clause, groups []Target, keys, v
 		scope.Columns = append(scope.Columns, ScopeColumn{Name: strconv.Itoa(i), Index: i, Type: f.Type, Null: f.Nullable, traits: out.Traits(i)})
 	}
 	for i := range groups {
-		groups[i].Expr = s.Types.Traits.Set(planner.ColumnOf(out.Node.Schema(), i), out.Traits(i))
+		groups[i].Expr = s.Binder.Types.Traits.Set(planner.ColumnOf(out.Node.Schema(), i), out.Traits(i))
 	}
 	clause.ReadCondensed(NamesOf(scope.Columns)[len(groups):], counts)
 	return s.over(&Source{out.Node, scope, len(out.Fields)}), nil
@@ -188,10 +188,10 @@ func (s pivotBinder) unreadColumns(exprs []planner.Expr, location int32) (unread
 			return false
 		})
 	}
-	s.Scalar.names.dependOn(s.From.Scope, s.From.Scope.Columns...)
+	s.Binder.Scalar.names.dependOn(s.From.Scope, s.From.Scope.Columns...)
 	for _, c := range s.From.Scope.Columns {
 		if !read[c.Index] {
-			unread = append(unread, Target{s.Scalar.Columns.Column(c, location), c.Name})
+			unread = append(unread, Target{s.Binder.Scalar.Columns.Column(c, location), c.Name})
 		}
 	}
 	return unread
@@ -199,7 +199,7 @@ func (s pivotBinder) unreadColumns(exprs []planner.Expr, location int32) (unread
 
 // unpivot binds the query that stands for an UNPIVOT, whose FROM is bound.
 func (s pivotBinder) unpivot() (*Output, error) {
-	clause, err := pivotbind.Read(s.Reporter, s.Stmt)
+	clause, err := pivotbind.Read(s.Binder.Reporter, s.Stmt)
 	if err != nil {
 		return nil, err
 	}
@@ -222,9 +222,9 @@ func (s pivotBinder) unpivot() (*Output, error) {
 	p := &planner.Project{Input: s.Node}
 	var traits []typecheck.Traits
 	for _, t := range s.unreadColumns(read, clause.Location) {
-		p.Exprs, p.Names, traits = append(p.Exprs, t.Expr), append(p.Names, t.Name), append(traits, s.Types.Traits.Of(t.Expr))
+		p.Exprs, p.Names, traits = append(p.Exprs, t.Expr), append(p.Names, t.Name), append(traits, s.Binder.Types.Traits.Of(t.Expr))
 	}
-	node, err := clause.Unpivot(s.Types, p, rows)
+	node, err := clause.Unpivot(s.Binder.Types, p, rows)
 	if err != nil {
 		return nil, err
 	}
@@ -234,7 +234,7 @@ func (s pivotBinder) unpivot() (*Output, error) {
 		for r, row := range rows {
 			values[r] = row.Values[i]
 		}
-		out.traits = append(out.traits, s.Types.Traits.OneOf(values...))
+		out.traits = append(out.traits, s.Binder.Types.Traits.OneOf(values...))
 	}
 	return out, nil
 }
@@ -259,7 +259,7 @@ func (s pivotBinder) unpivotEntry(entry []*pgquery.Node) (rows []pivotbind.Row, 
 		if name := n.GetAConst().GetSval(); name != nil {
 			n = pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(name.Sval)}, syntax.Location(n))
 		}
-		e, err := s.Scalar.Expr(n, c)
+		e, err := s.Binder.Scalar.Expr(n, c)
 		if err != nil {
 			return nil, err
 		}

@@ -26,7 +26,7 @@ func (s pivotBinder) searchedKey(key *pivotbind.Key, e planner.Expr, location in
 	}
 	text := &pgquery.TypeName{Names: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode("text")}, Typemod: -1, Location: location}
 	key.Exprs[0] = &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: key.Exprs[0], TypeName: text, Location: location}}}
-	return s.Types.Convert(e, catalog.Text)
+	return s.Binder.Types.Convert(e, catalog.Text)
 }
 
 // pivotValues searches for the values of a key that is bound to e, and returns their texts in the
@@ -35,15 +35,15 @@ func (s pivotBinder) pivotValues(clause *pivotbind.Clause, key *pivotbind.Key, e
 	location := clause.Location
 	rows := ir.Distinct(&planner.Project{Input: s.From.Node, Exprs: []planner.Expr{e}, Names: []string{"value"}}, 1)
 	if key.Query != nil {
-		out, err := s.exprSubquery(key.Query, location)
+		out, err := s.Binder.exprSubquery(key.Query, location)
 		if err != nil {
 			return nil, err
 		}
 		if rows = out.Node; len(out.Fields) != 1 {
-			return nil, s.ErrorAt(sqlstate.SyntaxError, location, "the query after IN of PIVOT must return one column, not %d", len(out.Fields))
+			return nil, s.Binder.ErrorAt(sqlstate.SyntaxError, location, "the query after IN of PIVOT must return one column, not %d", len(out.Fields))
 		}
 	}
-	text, err := s.Types.Convert(planner.ColumnOf(rows.Schema(), 0), catalog.Text)
+	text, err := s.Binder.Types.Convert(planner.ColumnOf(rows.Schema(), 0), catalog.Text)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (s pivotBinder) pivotValues(clause *pivotbind.Clause, key *pivotbind.Key, e
 	err = s.search(&planner.Project{Input: rows, Exprs: []planner.Expr{text}, Names: []string{"value"}}, location, func(value string) error {
 		switch {
 		case len(value) > maxPivotValue:
-			return s.ErrorAt(sqlstate.NameTooLong, location, "a value of PIVOT has %d bytes, and the name of a column at most %d", len(value), maxPivotValue).
+			return s.Binder.ErrorAt(sqlstate.NameTooLong, location, "a value of PIVOT has %d bytes, and the name of a column at most %d", len(value), maxPivotValue).
 				WithHint("Shorten the key, as in ON left(k, 50).")
 		case seen[value]:
 		case len(values) == pivotbind.MaxCells:
@@ -70,35 +70,35 @@ func (s pivotBinder) pivotValues(clause *pivotbind.Clause, key *pivotbind.Key, e
 // search runs a part of the statement while it is bound.
 func (s pivotBinder) search(query planner.Node, location int32, emit func(string) error) error {
 	refuse := func(where string) error {
-		return s.Unsupported(location, "a PIVOT without a list of values %s", where).WithHint("List the values, as in ON k IN ('a', 'b').")
+		return s.Binder.Unsupported(location, "a PIVOT without a list of values %s", where).WithHint("List the values, as in ON k IN ('a', 'b').")
 	}
-	cluster := s.Env.Session.Search
+	cluster := s.Binder.Env.Session.Search
 	switch {
-	case s.Denied() != nil:
-		return s.Denied()
-	case s.view != nil:
-		return refuse("in a " + s.view.kind())
-	case cluster == nil || s.Substitute == nil:
+	case s.Binder.Resolver.Denied() != nil:
+		return s.Binder.Resolver.Denied()
+	case s.Binder.Resolver.view != nil:
+		return refuse("in a " + s.Binder.Resolver.view.kind())
+	case cluster == nil || s.Binder.Substitute == nil:
 		return refuse("without a cluster")
 	case decorrelate.Correlated(query) || readsOuterRecursion(query):
 		return refuse("that reads an enclosing query")
 	}
-	query = s.Build.WithOwnCTEs(query)
+	query = s.Binder.Build.WithOwnCTEs(query)
 	if planner.NeedsSession(query) || readsStep(query) {
 		return refuse("over changed rows, locked rows or a sequence function")
 	}
-	s.History.Present = &planner.Literal{Value: cluster.Now().UnixMicro(), DataType: catalog.TimestampTZ}
-	query, err := s.Substitute(query, NewClock(s.Env.Session.TransactionTime, s.History.Present), func(p *planner.Param) (*planner.Literal, error) {
+	s.Binder.History.Present = &planner.Literal{Value: cluster.Now().UnixMicro(), DataType: catalog.TimestampTZ}
+	query, err := s.Binder.Substitute(query, NewClock(s.Binder.Env.Session.TransactionTime, s.Binder.History.Present), func(p *planner.Param) (*planner.Literal, error) {
 		if value := cluster.Argument(p.Ordinal); value != nil {
 			return value, nil
 		}
-		return nil, s.ErrorAt(sqlstate.UndefinedColumn, location, "the columns of PIVOT depend on parameter $%d, which has no value yet", p.Ordinal).
+		return nil, s.Binder.ErrorAt(sqlstate.UndefinedColumn, location, "the columns of PIVOT depend on parameter $%d, which has no value yet", p.Ordinal).
 			WithHint("List the values, as in ON k IN ('a', 'b'), or write the parameter's value into the text.")
 	})
 	if err != nil {
 		return err
 	}
-	return cluster.Search(s.Ctx, query, emit)
+	return cluster.Search(s.Binder.Ctx, query, emit)
 }
 
 // pivotCheck returns a condition on the groups, which fails if a row of a group meets one of some
@@ -109,11 +109,11 @@ func (s pivotBinder) pivotCheck(missed []*pgquery.Node, location int32) (planner
 	}
 	count := &pgquery.FuncCall{Funcname: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode("count")}, AggStar: true, Location: location,
 		AggFilter: pgquery.MakeBoolExprNode(pgquery.BoolExprType_OR_EXPR, missed, location)}
-	rows, err := s.Scalar.funcCall(count, s.Context)
+	rows, err := s.Binder.Scalar.funcCall(count, s.Context)
 	if err != nil {
 		return nil, err
 	}
-	if rows, err = s.Types.CallInternal("pivot complete", []planner.Expr{rows}, location); err != nil {
+	if rows, err = s.Binder.Types.CallInternal("pivot complete", []planner.Expr{rows}, location); err != nil {
 		return nil, err
 	}
 	return ir.CompareInt("=", rows, 0), nil

@@ -78,8 +78,8 @@ func (b *Binder) Policies(t *catalog.Table, location int32) (*RowPolicies, error
 	if tables == nil {
 		return p, CheckScan(&planner.Scan{Table: t})
 	}
-	if b.view != nil {
-		p.reader = b.view.View
+	if b.Resolver.view != nil {
+		p.reader = b.Resolver.view.View
 	}
 	var err error
 	if p.present, p.policies, err = tables.Policies(t, p.reader); err != nil {
@@ -99,7 +99,7 @@ func (b *Binder) Policies(t *catalog.Table, location int32) (*RowPolicies, error
 		return nil, p.Refuse().WithHint("The setting row_security is off. Turn it on, or use a role with BYPASSRLS.")
 	}
 	hidden := p.present
-	if hidden == nil && b.Explaining && p.reader != nil { // The plan shows more of the table than the view does.
+	if hidden == nil && b.Resolver.Explaining && p.reader != nil { // The plan shows more of the table than the view does.
 		hidden, _, err = tables.Policies(t, nil)
 	}
 	b.RowSecurity.Applies = b.RowSecurity.Applies || hidden != nil || p.Apply()

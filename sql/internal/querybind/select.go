@@ -31,7 +31,7 @@ type Target struct {
 type Selection struct {
 	location []Target // of the rows that FOR UPDATE locks
 
-	*Binder
+	Binder  *Binder
 	Stmt    *pgquery.SelectStmt
 	From    *Source
 	Node    planner.Node
@@ -55,7 +55,7 @@ type Selection struct {
 func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (_ *Output, err error) {
 	defer func() {
 		if err == nil {
-			err = b.Denied()
+			err = b.Resolver.Denied()
 		}
 	}()
 	if stmt.Op != pgquery.SetOperation_SETOP_NONE {
@@ -121,14 +121,14 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	s.Targets = append(s.Targets, s.location...)
 	s.visible = len(s.Targets)
 	for _, t := range s.Targets { // Later steps copy the expressions, and so lose their digits.
-		s.places = append(s.places, s.Types.Decimals.NeededPlaces(t.Expr))
-		s.types, s.traits = append(s.types, t.Expr.Type()), append(s.traits, s.Types.Traits.Of(t.Expr))
+		s.places = append(s.places, s.Binder.Types.Decimals.NeededPlaces(t.Expr))
+		s.types, s.traits = append(s.types, t.Expr.Type()), append(s.traits, s.Binder.Types.Traits.Of(t.Expr))
 	}
 	if err := s.orderBy(); err != nil {
 		return nil, err
 	}
 	if s.location != nil && len(s.Context.aggregates.calls) > 0 {
-		return nil, s.Unsupported(-1, "FOR UPDATE with aggregate functions")
+		return nil, s.Binder.Unsupported(-1, "FOR UPDATE with aggregate functions")
 	}
 	if err := s.bindDistinctOn(); err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 		return nil, err
 	}
 	for i, t := range s.Targets {
-		folded, err := s.Build.Fold(t.Expr)
+		folded, err := s.Binder.Build.Fold(t.Expr)
 		if err != nil {
 			return nil, err
 		}
@@ -186,11 +186,11 @@ func (s *Selection) finish(visible int) (*Output, error) {
 		s.Node = sortRows(s.Node, s.keys)
 	}
 	var err error
-	if s.Node, err = s.Limits.limit(s.Stmt, s.limitScope(), s.Node); err != nil {
+	if s.Node, err = s.Binder.Limits.limit(s.Stmt, s.limitScope(), s.Node); err != nil {
 		return nil, err
 	}
 	s.Node = effectsAfterLimit(s.Node)
-	if err := s.Decorrelator.CheckSize(s.Node); err != nil {
+	if err := s.Binder.Decorrelator.CheckSize(s.Node); err != nil {
 		return nil, err
 	}
 	schema := s.Node.Schema()
@@ -220,11 +220,11 @@ func (s *Selection) FilterRows() (err error) {
 		if err != nil {
 			return err
 		}
-		if cond, err = s.Types.ToBoolean(cond, "WHERE"); err != nil {
+		if cond, err = s.Binder.Types.ToBoolean(cond, "WHERE"); err != nil {
 			return err
 		}
 	}
-	s.Node, err = s.Decorrelator.Where(s.Node, cond)
+	s.Node, err = s.Binder.Decorrelator.Where(s.Node, cond)
 	return err
 }
 
@@ -237,7 +237,7 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 			break
 		}
 		t := n.GetResTarget()
-		if err := s.OnlyFields(t, "name", "val"); err != nil {
+		if err := s.Binder.OnlyFields(t, "name", "val"); err != nil {
 			return err
 		}
 		s.Context.aliases = s.Stmt.TargetList[:i]
@@ -259,11 +259,11 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 			continue
 		}
 		if ref, ok := isStar(t.Val); ok {
-			columns, err := s.Scalar.Columns.starTargets(ref, s.From.Scope)
+			columns, err := s.Binder.Scalar.Columns.starTargets(ref, s.From.Scope)
 			if err != nil {
 				return err
 			}
-			if err := s.Scalar.step(len(columns)); err != nil {
+			if err := s.Binder.Scalar.step(len(columns)); err != nil {
 				return err
 			}
 			s.Targets = append(s.Targets, columns...)
@@ -277,49 +277,49 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 		if name == "" {
 			name = s.outputName(t.Val, e)
 		}
-		s.Targets = append(s.Targets, Target{s.Scalar.Columns.groupingSets[s.From.Scope].output(t.Val, e), name})
+		s.Targets = append(s.Targets, Target{s.Binder.Scalar.Columns.groupingSets[s.From.Scope].output(t.Val, e), name})
 	}
 	if len(s.Targets) > maxOutputColumns {
-		return s.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(s.Stmt.TargetList[0]), "the select list has more than %d columns", maxOutputColumns).
+		return s.Binder.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(s.Stmt.TargetList[0]), "the select list has more than %d columns", maxOutputColumns).
 			WithHint("Select fewer columns.")
 	}
 	if list := s.Stmt.TargetList; len(s.Targets) == 0 && len(list) > 1 && s.starModifier(list[1].GetResTarget()) != "" {
-		return s.ErrorAt(sqlstate.SyntaxError, syntax.Location(list[1]), "EXCLUDE leaves no columns")
+		return s.Binder.ErrorAt(sqlstate.SyntaxError, syntax.Location(list[1]), "EXCLUDE leaves no columns")
 	}
 	s.Context.aliases = s.Stmt.TargetList
 	for i := 0; i < len(s.Targets) && !s.candidates; i++ { // EXCLUDE and REPLACE have been applied.
-		s.read(s.Targets[i].Expr)
+		s.Binder.Resolver.read(s.Targets[i].Expr)
 	}
 	return nil
 }
 
 // outputValue binds the expression of the output column with an ordinal.
 func (s *Selection) outputValue(n *pgquery.Node, at int, wanted []arrow.DataType) (planner.Expr, error) {
-	e, err := s.Scalar.Expr(n, s.Context)
+	e, err := s.Binder.Scalar.Expr(n, s.Context)
 	if err != nil || !typecheck.IsUntyped(e) {
 		return e, err
 	}
-	traits := s.Types.Traits.Of(e)
+	traits := s.Binder.Types.Traits.Of(e)
 	if at < len(wanted) && wanted[at] != nil {
-		e, err = s.Types.Infer(e, wanted[at])
+		e, err = s.Binder.Types.Infer(e, wanted[at])
 	} else {
 		s.untyped = append(s.untyped, at)
-		e, err = s.Types.DefaultToText(e)
+		e, err = s.Binder.Types.DefaultToText(e)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return s.Types.Traits.Set(e, traits), nil
+	return s.Binder.Types.Traits.Set(e, traits), nil
 }
 
 // ordinal is the output column that an integer in GROUP BY or ORDER BY names.
 func (s *Selection) ordinal(c *pgquery.A_Const, clause string) (*Target, error) {
 	if c.Isnull || c.GetIval() == nil {
-		return nil, s.ErrorAt(sqlstate.SyntaxError, c.Location, "a constant in %s must be the number of an output column", clause)
+		return nil, s.Binder.ErrorAt(sqlstate.SyntaxError, c.Location, "a constant in %s must be the number of an output column", clause)
 	}
 	i := int(c.GetIval().Ival)
 	if i < 1 || i > s.visible {
-		return nil, s.ErrorAt(sqlstate.InvalidColumnReference, c.Location, "%s position %d is not in the select list", clause, i)
+		return nil, s.Binder.ErrorAt(sqlstate.InvalidColumnReference, c.Location, "%s position %d is not in the select list", clause, i)
 	}
 	return &s.Targets[i-1], nil
 }
@@ -336,7 +336,7 @@ func (s *Selection) outputNamed(name string, location int32) (int, error) {
 			continue
 		}
 		if found >= 0 && !s.sameOutput(s.Targets[found].Expr, t.Expr) {
-			return -1, s.ErrorAt(sqlstate.AmbiguousColumn, location, "%q names several output columns", name)
+			return -1, s.Binder.ErrorAt(sqlstate.AmbiguousColumn, location, "%q names several output columns", name)
 		}
 		if found < 0 {
 			found = i
@@ -366,7 +366,7 @@ func (s *Selection) project() {
 	}
 	if len(s.Stmt.FromClause) > 0 || s.Node != s.From.Node {
 		s.Node = p
-		s.Decorrelator.NoteProjection(p)
+		s.Binder.Decorrelator.NoteProjection(p)
 		return
 	}
 	// Without FROM the one row may as well be the result.

@@ -10,7 +10,7 @@ import (
 // isAll reports whether n is the ALL of GROUP BY ALL or ORDER BY ALL.
 func (s *Selection) isAll(n *pgquery.Node) bool {
 	marker := n.GetSetToDefault()
-	return marker != nil && s.Statement().WordAt(marker.Location) == "all"
+	return marker != nil && s.Binder.Statement().WordAt(marker.Location) == "all"
 }
 
 // orderByAll sorts by every output column, in the direction of key.

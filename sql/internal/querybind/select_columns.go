@@ -29,12 +29,12 @@ type pick struct {
 
 // columnsCalls returns the calls of COLUMNS in an expression, outside its subqueries.
 func (s columnsBinder) columnsCalls(n *pgquery.Node) (calls []*pgquery.FuncCall, _ error) {
-	if !s.Statement().MayCallColumns() {
+	if !s.Binder.Statement().MayCallColumns() {
 		return nil, nil
 	}
 	for _, f := range parse.FindOwn[*pgquery.FuncCall](n) {
 		if name := syntax.Strings(f.Funcname); slices.Equal(name, []string{"columns"}) {
-			if own, err := s.FindObjects(privilege.Function, name, f.Location); len(own) > 0 || err != nil {
+			if own, err := s.Binder.Resolver.FindObjects(privilege.Function, name, f.Location); len(own) > 0 || err != nil {
 				return nil, err
 			}
 			calls = append(calls, f)
@@ -52,20 +52,20 @@ func (s columnsBinder) eachColumn(calls []*pgquery.FuncCall, bind func(pick) err
 			return err
 		}
 		if !slices.EqualFunc(lists[i], lists[0], func(a, b pick) bool { return a.Name == b.Name }) {
-			return s.Unsupported(f.Location, "an expression whose calls of COLUMNS have different columns")
+			return s.Binder.Unsupported(f.Location, "an expression whose calls of COLUMNS have different columns")
 		}
 	}
-	if s.Scalar.picked == nil {
-		s.Scalar.picked = map[*pgquery.FuncCall]planner.Expr{}
+	if s.Binder.Scalar.picked == nil {
+		s.Binder.Scalar.picked = map[*pgquery.FuncCall]planner.Expr{}
 	}
 	defer func() {
 		for _, f := range calls {
-			delete(s.Scalar.picked, f)
+			delete(s.Binder.Scalar.picked, f)
 		}
 	}()
 	for at, p := range lists[0] {
 		for i, f := range calls {
-			s.Scalar.picked[f] = lists[i][at].Expr
+			s.Binder.Scalar.picked[f] = lists[i][at].Expr
 		}
 		if err := bind(p); err != nil {
 			return err
@@ -89,25 +89,25 @@ func (s columnsBinder) picks(f *pgquery.FuncCall) (picks []pick, err error) {
 	var pattern *regexp.Regexp
 	var names []string
 	switch {
-	case s.OnlyFields(f, "funcname", "args", "agg_star") != nil:
+	case s.Binder.OnlyFields(f, "funcname", "args", "agg_star") != nil:
 		return nil, s.columnsUsage(f.Location)
 	case f.AggStar:
 	case syntax.EndsInStar(arg):
 		list[0].GetResTarget().Val = arg
-	case arg.GetSubLink() != nil && s.Statement().Added(arg.GetSubLink().Location):
+	case arg.GetSubLink() != nil && s.Binder.Statement().Added(arg.GetSubLink().Location):
 		list = arg.GetSubLink().Subselect.GetSelectStmt().GetTargetList()
 	case arg.GetAConst().GetSval() != nil:
 		if pattern, err = regexp.Compile(arg.GetAConst().GetSval().Sval); err != nil {
-			return nil, s.ErrorAt(invalidRegex, f.Location, "COLUMNS has an invalid regular expression: %v", err)
+			return nil, s.Binder.ErrorAt(invalidRegex, f.Location, "COLUMNS has an invalid regular expression: %v", err)
 		}
 	case len(elements) > 0:
 		for _, n := range elements {
 			if n.GetAConst().GetSval() == nil {
 				return nil, s.columnsUsage(syntax.Location(n))
 			}
-			name, err := s.MatchColumn(n.GetAConst().GetSval().Sval, f.Location, NamesOf(s.From.Scope.Columns))
+			name, err := s.Binder.MatchColumn(n.GetAConst().GetSval().Sval, f.Location, NamesOf(s.From.Scope.Columns))
 			if err == nil && len(find(s.From.Scope.Columns, name)) == 0 {
-				err = s.Scalar.Columns.NoColumn(name, name, s.From.Scope.Columns, syntax.Location(n))
+				err = s.Binder.Scalar.Columns.NoColumn(name, name, s.From.Scope.Columns, syntax.Location(n))
 			}
 			if err != nil {
 				return nil, err
@@ -131,18 +131,18 @@ func (s columnsBinder) picks(f *pgquery.FuncCall) (picks []pick, err error) {
 			p.groups = append(p.groups, groups[1:]...)
 		}
 		if names == nil || slices.Contains(names, t.Name) {
-			s.read(t.Expr)
+			s.Binder.Resolver.read(t.Expr)
 			picks = append(picks, p)
 		}
 	}
 	if len(picks) == 0 {
-		return nil, s.ErrorAt(sqlstate.UndefinedColumn, f.Location, "no column matches the argument of COLUMNS")
+		return nil, s.Binder.ErrorAt(sqlstate.UndefinedColumn, f.Location, "no column matches the argument of COLUMNS")
 	}
 	return picks, nil
 }
 
 func (s columnsBinder) columnsUsage(location int32) error {
-	return s.ErrorAt(sqlstate.SyntaxError, location, "COLUMNS takes a star, a regular expression or a list of names").
+	return s.Binder.ErrorAt(sqlstate.SyntaxError, location, "COLUMNS takes a star, a regular expression or a list of names").
 		WithHint("Write COLUMNS(* EXCLUDE (a)), COLUMNS('^price') or COLUMNS(['a', 'b']), with constants.")
 }
 
@@ -157,7 +157,7 @@ func (s columnsBinder) selectColumns(t *pgquery.ResTarget) (bool, error) {
 		return false, err
 	}
 	return true, s.eachColumn(calls, func(p pick) error {
-		e, err := s.Scalar.Expr(t.Val, s.Context)
+		e, err := s.Binder.Scalar.Expr(t.Val, s.Context)
 		name := groupInAlias().ReplaceAllStringFunc(t.Name, func(group string) string {
 			if n, _ := strconv.Atoi(group[1:]); n < len(p.groups) {
 				return p.groups[n]
@@ -175,7 +175,7 @@ func (s columnsBinder) forAllColumns(n *pgquery.Node, c *ExprContext) (planner.E
 	if err != nil {
 		return nil, err
 	} else if calls == nil {
-		return s.Scalar.Expr(n, c)
+		return s.Binder.Scalar.Expr(n, c)
 	}
 	parts, conds := []*pgquery.Node{n}, []planner.Expr(nil)
 	if and := n.GetBoolExpr(); and.GetBoolop() == pgquery.BoolExprType_AND_EXPR {
@@ -183,9 +183,9 @@ func (s columnsBinder) forAllColumns(n *pgquery.Node, c *ExprContext) (planner.E
 	}
 	for _, part := range parts {
 		bind := func(pick) error {
-			e, err := s.Scalar.Expr(part, c)
+			e, err := s.Binder.Scalar.Expr(part, c)
 			if err == nil {
-				e, err = s.Types.ToBoolean(e, c.Clause)
+				e, err = s.Binder.Types.ToBoolean(e, c.Clause)
 			}
 			conds = append(conds, e)
 			return err
@@ -199,5 +199,5 @@ func (s columnsBinder) forAllColumns(n *pgquery.Node, c *ExprContext) (planner.E
 			return nil, err
 		}
 	}
-	return s.Build.Combine("and", conds, syntax.Location(n)), nil
+	return s.Binder.Build.Combine("and", conds, syntax.Location(n)), nil
 }

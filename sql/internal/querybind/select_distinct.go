@@ -18,7 +18,7 @@ func (s *Selection) distinct() (bool, error) {
 	}
 	if len(s.Targets) > s.visible {
 		hidden := s.Targets[s.visible].Expr
-		return false, s.ErrorAt(sqlstate.InvalidColumnReference, s.LocationOf(hidden),
+		return false, s.Binder.ErrorAt(sqlstate.InvalidColumnReference, s.Binder.LocationOf(hidden),
 			"with SELECT DISTINCT, ORDER BY expressions must be in the select list")
 	}
 	return true, nil
@@ -54,7 +54,7 @@ func (s *Selection) distinctOn() error {
 	}
 	var order *ir.Order
 	if len(s.keys) <= len(s.on) && !s.sortsWithinGroups(len(s.keys)) {
-		order = s.Decorrelator.LostOrder(s.Node)
+		order = s.Binder.Decorrelator.LostOrder(s.Node)
 	}
 	rows, keys, err := order.Keyed(s.Node)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // group aggregates when there is anything to aggregate, and turns the targets
 // into expressions over the groups.
 func (s *Selection) group() error {
-	g := &grouping{b: s.Binder, in: s.From.Scope, operands: s.Scalar.Columns.groupingSets[s.From.Scope]}
+	g := &grouping{b: s.Binder, in: s.From.Scope, operands: s.Binder.Scalar.Columns.groupingSets[s.From.Scope]}
 	grouped := len(s.Stmt.GroupClause) > 0
 	if grouped && s.isAll(s.Stmt.GroupClause[0]) {
 		s.groupByAll(g)
@@ -32,14 +32,14 @@ func (s *Selection) group() error {
 	if !grouped && having == nil && len(g.calls) == 0 && !s.Context.aggregates.grouping {
 		return nil
 	}
-	if len(g.calls) > 0 && s.CTEs.readsItself(s.Stmt.FromClause) {
-		return s.ErrorAt(sqlstate.InvalidRecursion, -1, "aggregate functions are not allowed in the recursive term of a recursive query")
+	if len(g.calls) > 0 && s.Binder.CTEs.readsItself(s.Stmt.FromClause) {
+		return s.Binder.ErrorAt(sqlstate.InvalidRecursion, -1, "aggregate functions are not allowed in the recursive term of a recursive query")
 	}
 	s.dependentKeys(g, having)
 	if err := g.attach(s); err != nil {
 		return err
 	}
-	if s.Node, _, err = s.Scalar.ExpandSets(s.Node, g.computed); err != nil {
+	if s.Node, _, err = s.Binder.Scalar.ExpandSets(s.Node, g.computed); err != nil {
 		return err
 	}
 	if err := s.orderCalls(g); err != nil {
@@ -52,7 +52,7 @@ func (s *Selection) group() error {
 		if having, err = g.rewrite(having); err != nil {
 			return err
 		}
-		if s.Node, err = s.Decorrelator.Filter(s.Node, having); err != nil {
+		if s.Node, err = s.Binder.Decorrelator.Filter(s.Node, having); err != nil {
 			return err
 		}
 	}
@@ -68,7 +68,7 @@ func (s *Selection) group() error {
 func (g *grouping) attach(s *Selection) error {
 	for _, k := range g.keys {
 		var err error
-		if s.Node, k, err = s.Decorrelator.Attach(s.Node, g.overRows(k)); err != nil {
+		if s.Node, k, err = s.Binder.Decorrelator.Attach(s.Node, g.overRows(k)); err != nil {
 			return err
 		}
 		g.computed = append(g.computed, k)
@@ -77,13 +77,13 @@ func (g *grouping) attach(s *Selection) error {
 		c := &g.calls[i]
 		for k := range c.args {
 			var err error
-			if s.Node, c.args[k], err = s.Decorrelator.Attach(s.Node, g.overRows(c.args[k])); err != nil {
+			if s.Node, c.args[k], err = s.Binder.Decorrelator.Attach(s.Node, g.overRows(c.args[k])); err != nil {
 				return err
 			}
 		}
 		for k := range c.order {
 			var err error
-			if s.Node, c.order[k].expr, err = s.Decorrelator.Attach(s.Node, g.overRows(c.order[k].expr)); err != nil {
+			if s.Node, c.order[k].expr, err = s.Binder.Decorrelator.Attach(s.Node, g.overRows(c.order[k].expr)); err != nil {
 				return err
 			}
 		}
@@ -133,17 +133,17 @@ func (s *Selection) having(g *grouping) (planner.Expr, error) {
 		doubtful = doubtful || inKey && ungrouped(c)
 		return !inKey && ungrouped(c)
 	}
-	rewind, calls := s.Scalar.Columns.frame.mark(), len(c.aggregates.calls)
-	e, err := s.Scalar.Expr(s.Stmt.HavingClause, c)
+	rewind, calls := s.Binder.Scalar.Columns.frame.mark(), len(c.aggregates.calls)
+	e, err := s.Binder.Scalar.Expr(s.Stmt.HavingClause, c)
 	if doubtful && (err != nil || g.reads(e, ungrouped)) {
 		rewind()
 		c.ungrouped, c.aggregates.calls = ungrouped, c.aggregates.calls[:calls]
-		e, err = s.Scalar.Expr(s.Stmt.HavingClause, c)
+		e, err = s.Binder.Scalar.Expr(s.Stmt.HavingClause, c)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return s.Types.ToBoolean(e, "HAVING")
+	return s.Binder.Types.ToBoolean(e, "HAVING")
 }
 
 // reads reports whether e has such a column outside the keys.
@@ -169,7 +169,7 @@ func (s *Selection) groupKey(n *pgquery.Node) (planner.Expr, string, error) {
 			return nil, "", err
 		}
 		if hasAggregate(t.Expr) {
-			return nil, "", s.ErrorAt(sqlstate.GroupingError, c.Location, "aggregate functions are not allowed in GROUP BY")
+			return nil, "", s.Binder.ErrorAt(sqlstate.GroupingError, c.Location, "aggregate functions are not allowed in GROUP BY")
 		}
 		return t.Expr, t.Name, nil
 	}
@@ -180,15 +180,15 @@ func (s *Selection) groupKey(n *pgquery.Node) (planner.Expr, string, error) {
 		}
 		if i >= 0 {
 			if hasAggregate(s.Targets[i].Expr) {
-				return nil, "", s.ErrorAt(sqlstate.GroupingError, ref.Location, "aggregate functions are not allowed in GROUP BY")
+				return nil, "", s.Binder.ErrorAt(sqlstate.GroupingError, ref.Location, "aggregate functions are not allowed in GROUP BY")
 			}
 			return s.Targets[i].Expr, name, nil
 		}
 	}
-	e, err := s.Scalar.Expr(n, &ExprContext{Scope: s.From.Scope, Clause: "GROUP BY", Sets: true, Subqueries: true, aliases: s.Stmt.TargetList})
+	e, err := s.Binder.Scalar.Expr(n, &ExprContext{Scope: s.From.Scope, Clause: "GROUP BY", Sets: true, Subqueries: true, aliases: s.Stmt.TargetList})
 	if err != nil {
 		return nil, "", err
 	}
-	e, err = s.Types.DefaultToText(e)
+	e, err = s.Binder.Types.DefaultToText(e)
 	return e, syntax.ColumnName(n), err
 }

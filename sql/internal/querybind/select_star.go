@@ -16,11 +16,11 @@ import (
 // starModifier returns EXCLUDE, REPLACE or RENAME if an entry of the select list stands for that
 // clause of the star before it. Otherwise it returns "".
 func (s *Selection) starModifier(t *pgquery.ResTarget) string {
-	if !s.Statement().Added(t.Location) {
+	if !s.Binder.Statement().Added(t.Location) {
 		return ""
 	}
-	if word := s.Statement().WordAt(t.Location); word == "exclude" || word == "replace" || word == "rename" {
-		if strings.HasPrefix(s.Statement().Source(t.Location, math.MaxInt32), "(SELECT") { // and not replace(...)[1]
+	if word := s.Binder.Statement().WordAt(t.Location); word == "exclude" || word == "replace" || word == "rename" {
+		if strings.HasPrefix(s.Binder.Statement().Source(t.Location, math.MaxInt32), "(SELECT") { // and not replace(...)[1]
 			return strings.ToUpper(word)
 		}
 	}
@@ -31,11 +31,11 @@ func (s *Selection) starModifier(t *pgquery.ResTarget) string {
 func (s *Selection) modifyStar(t *pgquery.ResTarget, star *pgquery.Node, first int, wanted []arrow.DataType) error {
 	clause, link := s.starModifier(t), t.Val.GetSubLink()
 	malformed := func(location int32) error {
-		return s.ErrorAt(sqlstate.SyntaxError, location, "syntax error in %s", clause).
+		return s.Binder.ErrorAt(sqlstate.SyntaxError, location, "syntax error in %s", clause).
 			WithHint("Write * EXCLUDE (column, ...) REPLACE (value AS column, ...) RENAME (column AS name, ...).")
 	}
 	list := link.GetSubselect().GetSelectStmt()
-	if list == nil || link.Testexpr != nil || t.Name != "" || s.OnlyFields(list, "target_list", "limit_option") != nil {
+	if list == nil || link.Testexpr != nil || t.Name != "" || s.Binder.OnlyFields(list, "target_list", "limit_option") != nil {
 		return malformed(t.Location)
 	}
 	columns, listed := slices.Clone(s.Targets[first:]), map[int]bool{}
@@ -64,13 +64,13 @@ func (s *Selection) modifyStar(t *pgquery.ResTarget, star *pgquery.Node, first i
 			target := &s.Targets[first+i]
 			switch {
 			case listed[i]:
-				return s.ErrorAt(sqlstate.DuplicateColumn, entry.Location, "%s lists column %q more than once", clause, columns[i].Name)
+				return s.Binder.ErrorAt(sqlstate.DuplicateColumn, entry.Location, "%s lists column %q more than once", clause, columns[i].Name)
 			case clause == "EXCLUDE":
 				target.Expr = nil
 			case clause == "RENAME":
 				target.Name = entry.Name
 			case len(matches) > 1:
-				return s.ErrorAt(sqlstate.AmbiguousColumn, entry.Location, "column %q of REPLACE is ambiguous", entry.Name).
+				return s.Binder.ErrorAt(sqlstate.AmbiguousColumn, entry.Location, "column %q of REPLACE is ambiguous", entry.Name).
 					WithHint("Put REPLACE after the star of one table, as in t.* REPLACE.")
 			default:
 				target.Expr, err = s.outputValue(entry.Val, first+i, wanted)
@@ -91,7 +91,7 @@ func (s *Selection) hiddenKey(ref *pgquery.ColumnRef, star *pgquery.Node) (key *
 	if len(ref.Fields) == 1 || len(star.GetColumnRef().GetFields()) != 1 {
 		return nil, nil
 	}
-	e, _ := s.Scalar.Columns.ownColumn(ref, s.From.Scope) // starColumns reports the error.
+	e, _ := s.Binder.Scalar.Columns.ownColumn(ref, s.From.Scope) // starColumns reports the error.
 	key, ok := e.(*planner.Column)
 	if !ok || slices.ContainsFunc(s.From.Scope.Columns, func(c ScopeColumn) bool { return c.Index == key.Index }) {
 		return nil, nil
@@ -111,9 +111,9 @@ func (s *Selection) starColumns(ref *pgquery.ColumnRef, columns []Target, clause
 	name := strings.Join(syntax.Strings(ref.Fields), ".")
 	var qualified planner.Expr
 	if len(ref.Fields) > 1 {
-		qualified, err = s.Scalar.Columns.ownColumn(ref, s.From.Scope)
+		qualified, err = s.Binder.Scalar.Columns.ownColumn(ref, s.From.Scope)
 	} else {
-		name, err = s.MatchColumn(name, ref.Location, names)
+		name, err = s.Binder.MatchColumn(name, ref.Location, names)
 	}
 	if err != nil {
 		return nil, err
@@ -124,9 +124,9 @@ func (s *Selection) starColumns(ref *pgquery.ColumnRef, columns []Target, clause
 		}
 	}
 	if len(matches) > 0 {
-		return matches, s.Ctx.Err()
+		return matches, s.Binder.Ctx.Err()
 	}
-	missing := s.ErrorAt(sqlstate.UndefinedColumn, ref.Location, "column %q of %s is not among the columns of *", name, clause)
+	missing := s.Binder.ErrorAt(sqlstate.UndefinedColumn, ref.Location, "column %q of %s is not among the columns of *", name, clause)
 	if near := syntax.Suggest(name, names); near != "" {
 		missing = missing.WithHint("Perhaps you meant %q.", near)
 	}
@@ -140,15 +140,15 @@ func (s *Selection) selectFields(n *pgquery.Node) (bool, error) {
 		return false, nil
 	}
 	if ref, ok := isStar(n); ok {
-		if _, err := s.Scalar.Columns.star(ref, s.From.Scope); err == nil || len(ref.Fields) == 1 {
+		if _, err := s.Binder.Scalar.Columns.star(ref, s.From.Scope); err == nil || len(ref.Fields) == 1 {
 			return false, nil
 		}
 	}
-	e, err := s.Scalar.Expr(n, s.Context)
+	e, err := s.Binder.Scalar.Expr(n, s.Context)
 	if err != nil {
 		return true, err
 	}
 	fields := fieldsOf(e, syntax.ColumnName(n))
 	s.Targets = append(s.Targets, fields...)
-	return true, s.Scalar.step(len(fields) * planner.ExprSize(e))
+	return true, s.Binder.Scalar.step(len(fields) * planner.ExprSize(e))
 }

@@ -23,7 +23,7 @@ func (s *Selection) planSubqueriesAndWindows() (err error) {
 				return attach(operand)
 			})
 		}
-		s.Node, e, err = s.Decorrelator.Attach(s.Node, e)
+		s.Node, e, err = s.Binder.Decorrelator.Attach(s.Node, e)
 		return e, err
 	}
 	attachAll := func() error {
@@ -77,7 +77,7 @@ func (s *Selection) orderWindows() error {
 	if windows == nil {
 		return nil
 	}
-	order := s.Decorrelator.LostOrder(s.Node, windows...)
+	order := s.Binder.Decorrelator.LostOrder(s.Node, windows...)
 	if order == nil || !slices.ContainsFunc(windows, func(w planner.Expr) bool { return w.(*windowRef).followsOrder(order) }) {
 		return nil
 	}
@@ -98,7 +98,7 @@ func (s *Selection) orderWindows() error {
 func (s *Selection) planWindows() error {
 	var refs []*windowRef
 	for _, t := range s.Targets {
-		if err := s.Ctx.Err(); err != nil {
+		if err := s.Binder.Ctx.Err(); err != nil {
 			return err
 		}
 		planner.ContainsExpr(t.Expr, func(e planner.Expr) bool {
@@ -125,13 +125,13 @@ func (s *Selection) planWindows() error {
 	var heads []*windowRef
 	at := make(map[*windowRef][2]int) // window, call
 	for _, r := range refs {
-		if err := s.Ctx.Err(); err != nil {
+		if err := s.Binder.Ctx.Err(); err != nil {
 			return err
 		}
 		i := slices.IndexFunc(heads, r.sameWindow)
 		if i < 0 {
 			if i = len(heads); i == maxWindows {
-				return s.ErrorAt(sqlstate.ProgramLimitExceeded, s.LocationOf(r), "the query has more than %d different windows", maxWindows).
+				return s.Binder.ErrorAt(sqlstate.ProgramLimitExceeded, s.Binder.LocationOf(r), "the query has more than %d different windows", maxWindows).
 					WithHint("Split the statement.")
 			}
 			heads = append(heads, r)
@@ -167,7 +167,7 @@ func (s *Selection) planWindows() error {
 		next += len(w.Calls)
 	}
 	for i, t := range s.Targets {
-		if err := s.Ctx.Err(); err != nil {
+		if err := s.Binder.Ctx.Err(); err != nil {
 			return err
 		}
 		s.Targets[i].Expr = ir.Replace(t.Expr, func(e planner.Expr) planner.Expr {

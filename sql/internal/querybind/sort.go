@@ -19,7 +19,7 @@ import (
 func (s *Selection) orderBy() error {
 	for _, n := range s.Stmt.SortClause {
 		by := n.GetSortBy()
-		key, err := s.Scalar.aggregates.sortKey(by)
+		key, err := s.Binder.Scalar.aggregates.sortKey(by)
 		if err != nil {
 			return err
 		}
@@ -48,11 +48,11 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, error) {
 			return i, err
 		}
 	}
-	e, err := s.Scalar.Expr(n, s.Context)
+	e, err := s.Binder.Scalar.Expr(n, s.Context)
 	if err != nil {
 		return 0, err
 	}
-	if e, err = s.Types.DefaultToText(e); err != nil {
+	if e, err = s.Binder.Types.DefaultToText(e); err != nil {
 		return 0, err
 	}
 	for i, t := range s.Targets {

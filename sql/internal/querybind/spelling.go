@@ -108,5 +108,5 @@ func (o *setOperands) depth(e, key planner.Expr) int {
 
 // sameOutput reports whether two expressions of a SELECT have the same value in each of its rows.
 func (s *Selection) sameOutput(a, b planner.Expr) bool {
-	return planner.EqualExpr(a, b) && s.Scalar.Columns.groupingSets[s.From.Scope].alike(a, b)
+	return planner.EqualExpr(a, b) && s.Binder.Scalar.Columns.groupingSets[s.From.Scope].alike(a, b)
 }

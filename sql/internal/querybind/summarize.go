@@ -19,7 +19,7 @@ var summaryColumns = strings.Fields("column_name column_type min max approx_uniq
 // summarize binds the query that stands for SUMMARIZE, whose FROM is bound. One aggregation computes a
 // list for each result column, with an element for each column of the source.
 func (s *Selection) summarize() (*Output, error) {
-	s.dependOn(s.From.Scope, s.From.Scope.Columns...)
+	s.Binder.Resolver.dependOn(s.From.Scope, s.From.Scope.Columns...)
 	numbered, lists := &Scope{}, make([][]string, len(summaryColumns))
 	for i, c := range s.From.Scope.Columns {
 		name := fmt.Sprint("c", i)
@@ -37,7 +37,7 @@ func (s *Selection) summarize() (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer s.enterStored(stmt, &ViewScope{}, s.Types.Decimals.Rules)()
+	defer s.Binder.enterStored(stmt, &ViewScope{}, s.Binder.Types.Decimals.Rules)()
 	s.Stmt, s.From = stmt.Tree.GetSelectStmt(), &Source{s.From.Node, numbered, s.From.Width}
 	s.Context.Scope = numbered
 	return s.bind(nil)
@@ -72,7 +72,7 @@ func summaryOf(c ScopeColumn, name string) []string {
 
 // describe binds DESCRIBE as a subquery, whose FROM is bound. It has the result of DESCRIBE for a query.
 func (s *Selection) describe() *Output {
-	s.dependOn(s.From.Scope, s.From.Scope.Columns...)
+	s.Binder.Resolver.dependOn(s.From.Scope, s.From.Scope.Columns...)
 	fields := []arrow.Field{{Name: "column_name", Type: catalog.Text}, {Name: "type", Type: catalog.Text}, {Name: "nullable", Type: catalog.Boolean}}
 	values := &planner.Values{Fields: arrow.NewSchema(fields, nil)}
 	for _, c := range s.From.Scope.Columns {

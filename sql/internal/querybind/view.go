@@ -21,7 +21,7 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	rules := b.Types.Decimals.Rules
 	if view.View != nil {
 		if rules = view.View.View.NumericRules; view.View.View.Invoker { // It reads as a function does, also within another view.
-			view.View = b.refreshed
+			view.View = b.Resolver.refreshed
 		}
 	}
 	defer b.enterStored(stmt, view, rules)()
@@ -51,10 +51,10 @@ func parseQuery(text string) (*parse.Statement, error) {
 // enterStored hides the statement behind the query of a view or function, until leave is called.
 func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules catalog.NumericRules) (leave func()) {
 	s, leaveText := b.Scalar, b.Enter(stmt)
-	ctes, frame, outer, ownRules, refreshed := b.CTEs.visible, s.Columns.frame, b.view, b.Types.Decimals.Rules, b.refreshed
-	b.CTEs.visible, s.Columns.frame, b.view, b.Types.Decimals.Rules = nil, nil, scope, rules
+	ctes, frame, outer, ownRules, refreshed := b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules, b.Resolver.refreshed
+	b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules = nil, nil, scope, rules
 	if scope.View != nil && scope.View.View.Materialized {
-		b.refreshed = scope.View
+		b.Resolver.refreshed = scope.View
 	}
 	if scope.Defining || scope.rebinding {
 		b.TrackConstants()
@@ -66,9 +66,9 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 	return func() {
 		leaveFlight()
 		if scope.Defining || scope.rebinding {
-			b.useEnumConstants()
+			b.Resolver.useEnumConstants()
 		}
-		b.CTEs.visible, s.Columns.frame, b.view, b.Types.Decimals.Rules, b.refreshed = ctes, frame, outer, ownRules, refreshed
+		b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules, b.Resolver.refreshed = ctes, frame, outer, ownRules, refreshed
 		leaveText()
 	}
 }

@@ -27,7 +27,7 @@ func (b *Binder) calls(what string, immutable bool, exprs ...*pgquery.Node) (*ca
 		}
 		*list = append(*list, &catalog.Object{ID: o.ID, Schema: o.Schema, Name: o.Name, Function: o.Function})
 		for _, use := range o.Function.Body.Objects {
-			if err := add(b.lookup.ObjectByID(use.ID), &out.Inner, location); err != nil {
+			if err := add(b.lookup.Resolver.ObjectByID(use.ID), &out.Inner, location); err != nil {
 				return err
 			}
 		}
@@ -60,7 +60,7 @@ func (b *Binder) checkCallable(o *catalog.Object, what string, immutable bool, l
 		return b.Unsupported(location, "%s, which runs a query, in %s", o, what)
 	}
 	if slices.ContainsFunc(f.Uses(), func(id catalog.ObjectID) bool {
-		used := b.lookup.ObjectByID(id)
+		used := b.lookup.Resolver.ObjectByID(id)
 		return used == nil || used.Function == nil
 	}) {
 		return b.Unsupported(location, "%s, which uses an enum type, in %s", o, what).WithHint("Write its expression in place of the call.")

@@ -110,7 +110,7 @@ func (c *creation) referencedKey(r *catalog.Reference, k *pgquery.Constraint) (e
 		return c.ErrorAt(sqlstate.InvalidForeignKey, location, "referenced table %q has no unique key on (%s)", r.Parent.Name, ddltext.ColumnNames(r.Parent, ordinals)).
 			WithHint("Add one with ALTER TABLE %s ADD UNIQUE (%s).", ddltext.QuoteIdent(r.Parent.Name), ddltext.ColumnNames(r.Parent, ordinals))
 	case r.Parent != r.Child:
-		return c.lookup.RequireColumns(r.Parent, privilege.References, location, ordinals...)
+		return c.lookup.Resolver.RequireColumns(r.Parent, privilege.References, location, ordinals...)
 	}
 	return nil
 }
@@ -126,9 +126,9 @@ func (c *creation) parent(name *pgquery.RangeVar) (*catalog.Table, error) {
 		(name.Schemaname == t.Schema || temporary && name.Schemaname == querybind.TempSchema || name.Schemaname == "" && t.Schema == querybind.CurrentSchema(c.session)) {
 		return t, nil
 	}
-	parent, err := c.lookup.Table(name)
+	parent, err := c.lookup.Resolver.Table(name)
 	if err == nil && !parent.ReadOnly() {
-		err = c.lookup.RequireColumns(parent, privilege.References, name.Location)
+		err = c.lookup.Resolver.RequireColumns(parent, privilege.References, name.Location)
 	}
 	switch {
 	case sqlstate.CodeOf(err) == sqlstate.UndefinedTable && creates && name.Relname == t.Name && name.Schemaname == "":

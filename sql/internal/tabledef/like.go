@@ -23,9 +23,9 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 	if err := c.CheckTableRef(clause.Relation); err != nil {
 		return err
 	}
-	source, err := c.lookup.Table(clause.Relation)
+	source, err := c.lookup.Resolver.Table(clause.Relation)
 	if err == nil {
-		err = c.lookup.Require(source, privilege.Select, clause.Relation.Location)
+		err = c.lookup.Resolver.Require(source, privilege.Select, clause.Relation.Location)
 	}
 	if err != nil {
 		return err
