@@ -2,7 +2,6 @@ package metastore
 
 import (
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/metastore/spread"
 )
 
@@ -22,12 +21,7 @@ func (s *MetaSnapshot) SpreadPolicy(t *catalog.Table) (SpreadPolicy, bool) {
 	}
 	threshold := Size{Rows: uint64(s.SettingInt(SettingSpreadRows)), Bytes: uint64(s.SettingInt(SettingSpreadBytes))}
 	pace := spread.Steep
-	switch _, set := s.Settings[SettingSpreadRows]; {
-	case !s.Compatibility.Open(compat.ColocationGroups): // Workers of the previous release would merge the tablets again.
-		if pace = spread.Former; !set {
-			threshold.Rows = spread.FormerRows
-		}
-	case !set:
+	if _, set := s.Settings[SettingSpreadRows]; !set {
 		pace = spread.Gradual
 	}
 	return spread.NewPolicy(workers, threshold, uint64(s.SettingInt(SettingSplitBytes)), pace), workers > 0 && !t.ManualSplit && s.SettingBool(SettingAutoSplit)

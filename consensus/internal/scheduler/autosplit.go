@@ -8,7 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -51,12 +50,6 @@ func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot)
 	r.loads = loads
 	maps.DeleteFunc(r.refused, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
 	maps.DeleteFunc(r.indivisible, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
-	reported := map[catalog.TabletID]uint64{}
-	for _, reports := range snapshot.Reports {
-		for _, report := range reports {
-			reported[report.Tablet] = max(reported[report.Tablet], uint64(report.Bytes))
-		}
-	}
 	shapes, gone := map[catalog.TableID]*shape{}, map[catalog.NodeID]bool{}
 	for _, n := range snapshot.Nodes {
 		gone[n.ID] = n.State == metastore.NodeRemoved || r.Host.Unreachable(n.RaftAddress)
@@ -77,12 +70,6 @@ func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot)
 			tried, err = r.even(ctx, snapshot, s)
 			mayMerge = func(lower, upper int) bool {
 				return policy.Workers < 2 || s.staysEven(lower, upper) && !r.filling(&t.Tablets[lower]) && !r.filling(&t.Tablets[upper])
-			}
-		} else if idle && !snapshot.Compatibility.Open(compat.ColocationGroups) {
-			total := r.tableSize(t, reported)
-			tried, err = r.spread(ctx, snapshot, t, policy, total)
-			mayMerge = func(lower, upper int) bool {
-				return r.staysSpread(t, &t.Tablets[lower], &t.Tablets[upper], policy, total)
 			}
 		}
 		if idle && !tried {
@@ -198,25 +185,6 @@ func (r *reshaper) small(snapshot *metastore.MetaSnapshot, lower, upper *catalog
 func (r *reshaper) filling(tablet *catalog.Tablet) bool {
 	replica, here := r.Host.Tablet(tablet.ID)
 	return !here || len(replica.Staged()) > 0
-}
-
-// staysSpread reports whether two tablets can be merged without undoing the
-// spreading of their table, even after the table has doubled. It is the form of
-// shape.staysEven while the gate compat.ColocationGroups is closed.
-func (r *reshaper) staysSpread(t *catalog.Table, lower, upper *catalog.Tablet, policy metastore.SpreadPolicy, total metastore.Size) bool {
-	if policy.Workers < 2 {
-		return true
-	}
-	var both metastore.Size
-	for _, tablet := range []*catalog.Tablet{lower, upper} {
-		replica, here := r.Host.Tablet(tablet.ID)
-		if !here || r.filling(tablet) {
-			return false
-		}
-		both = both.Plus(metastore.Size{Rows: replica.Rows(), Bytes: replica.LiveBytes()})
-	}
-	want := policy.Tablets(total.Plus(total))
-	return want == 1 || len(t.Tablets) > want && policy.Weight(both)*float64(want) <= policy.Weight(total)
 }
 
 // isSuccessor reports whether a tablet took the place of others.

@@ -155,7 +155,7 @@ func (b *balancer) report(ctx context.Context) error {
 	}
 	seconds := max(time.Since(b.reported).Seconds(), 0.001)
 	b.reported = time.Now()
-	replicas, withRows := b.Host.Replicas(), b.Meta.Local().Compatibility.Open(compat.ColocationGroups)
+	replicas := b.Host.Replicas()
 	list, now := []metastore.TabletReport{}, make(map[uint64]usage, len(replicas))
 	for _, r := range replicas {
 		last, this := b.usage[r.ID], usage{uses: r.Operations}
@@ -166,9 +166,7 @@ func (b *balancer) report(ctx context.Context) error {
 		}
 		bytes, stored := int64(r.Data.Bytes()), int64(r.Data.LiveBytes()+r.Data.HistoryBytes())
 		report := metastore.TabletReport{Tablet: r.Tablet, Bytes: coarse(bytes), History: coarse(stored - bytes), Load: coarse(int64(this.load))}
-		if withRows {
-			report.Rows = upperBits(int64(r.Data.Rows())/rowUnit, rowBits) * rowUnit
-		}
+		report.Rows = upperBits(int64(r.Data.Rows())/rowUnit, rowBits) * rowUnit
 		list = append(list, report)
 	}
 	b.usage = now
@@ -262,12 +260,9 @@ func (b *balancer) describe(snapshot *metastore.MetaSnapshot) ([]placement.Node,
 				continue
 			}
 			tablet := describeTablet(snapshot, &t.Tablets[i], reports, leaders, gone)
-			if tablet.Want = t.Replicas; snapshot.Compatibility.Open(compat.ColocationGroups) {
-				role := roles[tablet.ID]
-				tablet.Set, tablet.Weight, tablet.Anchor, tablet.Fixed = role.set, role.weight, role.anchor, role.fixed || changing[t.ID]
-			} else {
-				tablet.Set = setOf(t, i, len(nodes))
-			}
+			tablet.Want = t.Replicas
+			role := roles[tablet.ID]
+			tablet.Set, tablet.Weight, tablet.Anchor, tablet.Fixed = role.set, role.weight, role.anchor, role.fixed || changing[t.ID]
 			tablets = append(tablets, tablet)
 		}
 	})
@@ -336,20 +331,6 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *metastore.MetaSnap
 	defer cancel()
 	_, err := b.Meta.Submit(ctx, metastore.EndHistory{RequestID: uuid.NewString(), Until: until})
 	b.Logger.Warn("ending the history of dropped tables or of queries that cannot leave a draining node", "tables", len(until), "error", err)
-}
-
-// setOf is the placement set of a table's tablet while the gate compat.ColocationGroups
-// is closed. Only tables that have grown have sets.
-// A keyless table grows by one tablet per node, and each such group
-// is a set, because its tablets have similar sizes.
-func setOf(t *catalog.Table, ordinal, nodes int) catalog.TabletID {
-	switch {
-	case t.Layout == 0:
-		return 0
-	case t.Keyless():
-		return t.Tablets[ordinal-ordinal%max(nodes, 1)].ID
-	}
-	return t.Tablets[0].ID
 }
 
 func describeTablet(snapshot *metastore.MetaSnapshot, tablet *catalog.Tablet, reports map[catalog.TabletID]metastore.TabletReport,

@@ -7,7 +7,6 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/placement"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/colocation"
 )
@@ -54,11 +53,7 @@ type trend struct {
 func newObserver(cfg Config) *observer { return &observer{timeout: cfg.BalanceEvery * 8 / 5} }
 
 // observe returns the shapes of the visible and hidden tables, except those that are one small tablet.
-// It returns none while the gate compat.ColocationGroups is closed.
 func (o *observer) observe(snapshot *metastore.MetaSnapshot, gone map[catalog.NodeID]bool, now time.Time) []*shape {
-	if !snapshot.Compatibility.Open(compat.ColocationGroups) {
-		return nil
-	}
 	reports, leaders := leadersReports(snapshot, gone)
 	successors := map[catalog.TabletID]bool{}
 	for _, s := range snapshot.Successors {

@@ -21,16 +21,16 @@ func TestSpreadPolicy(t *testing.T) {
 		size           metastore.Size
 		keyed, keyless int
 	}{
-		{3, metastore.Size{Rows: 2e6, Bytes: 1 << 20}, 1, 1},
+		{3, metastore.Size{Rows: 100_000, Bytes: 1 << 20}, 1, 1},
 		{3, metastore.Size{Rows: 20e6, Bytes: 1}, 3, 3},
 		{3, metastore.Size{Rows: 1000, Bytes: 64 << 20}, 3, 3},
-		{3, metastore.Size{Rows: 60e6, Bytes: 2 << 30}, 6, 6},
-		{3, metastore.Size{Rows: 1e9, Bytes: 1 << 30}, 21, 21},
+		{3, metastore.Size{Rows: 60e6, Bytes: 2 << 30}, 3, 3},
+		{3, metastore.Size{Rows: 1e9, Bytes: 1 << 30}, 3, 3},
 		{3, metastore.Size{Rows: 1e6, Bytes: 10 << 30}, 3, 6},
 		{1, metastore.Size{Rows: 1e9, Bytes: 2 << 30}, 1, 1},
 		{1, metastore.Size{Rows: 1e9, Bytes: 4 << 30}, 1, 2},
-		{50, metastore.Size{Rows: 3e6, Bytes: 1}, 8, 8},
-		{3, metastore.Size{Rows: 1 << 62, Bytes: 1 << 62}, metastore.MaxTablets, metastore.MaxTablets},
+		{50, metastore.Size{Rows: 3e6, Bytes: 1}, 32, 32},
+		{3, metastore.Size{Rows: 1 << 62, Bytes: 1 << 62}, 3, metastore.MaxTablets},
 	} {
 		p, _ := stateWithNodes(t, tc.workers).Snapshot().SpreadPolicy(&catalog.Table{})
 		if keyed, keyless := p.Tablets(tc.size), p.KeylessTablets(tc.size); keyed != tc.keyed || keyless != tc.keyless {

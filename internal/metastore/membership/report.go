@@ -22,7 +22,7 @@ type TabletReport struct {
 	Load   int64            `json:"load"`  // reads and writes per second, on the leader's node
 	// History is the size of the deleted rows that a replica keeps beyond Bytes.
 	History int64 `json:"history,omitempty"`
-	// Rows is the number of live rows. It needs the gate compat.ColocationGroups.
+	// Rows is the number of live rows.
 	Rows int64 `json:"rows,omitempty"`
 }
 

@@ -5,7 +5,6 @@
 package spread
 
 import (
-	"math"
 	"math/bits"
 
 	"skein/catalog"
@@ -17,11 +16,8 @@ const (
 	// workersPerStep is how many more workers a table spreads over each time it
 	// grows by the spread threshold.
 	workersPerStep = 8
-	// secondTabletAt is the multiple of spread_rows on each worker above which
-	// each worker gets a second tablet under the pace Former.
-	secondTabletAt = 4
-	// FormerRows is the default of spread_rows under the pace Former.
-	FormerRows = 2 << 20
+	// restartRows is the number of rows at which a write to one tablet restarts under the pace Gradual.
+	restartRows = 2 << 20
 	// smallGrid is the number of tablets of a hashed table that has just begun to spread.
 	smallGrid = 3
 	// shortestRun bounds the runs of a keyless table from below. A run is made of whole blocks, which
@@ -35,10 +31,8 @@ const (
 type Pace int
 
 const (
-	// Former is Steep with several tablets per worker for large tables, as in release 0.3.
-	Former Pace = iota
 	// Steep takes workersPerStep workers for each multiple of the threshold. It applies if spread_rows is set.
-	Steep
+	Steep Pace = iota
 	// Gradual takes one worker for each multiple of the threshold's rows.
 	Gradual
 )
@@ -78,17 +72,14 @@ func (p SpreadPolicy) Tablets(s Size) int {
 	if steps == 0 || p.Workers < 2 {
 		return 1
 	}
-	workers, each := steps*workersPerStep, 1.0
-	switch p.pace {
-	case Gradual:
+	workers := steps * workersPerStep
+	if p.pace == Gradual {
 		if workers = p.steps(Size{Rows: s.Rows}) + 1; workers > workersPerStep { // A write waits for each addition.
 			workers = (workers + workersPerStep - 1) / workersPerStep * workersPerStep
 		}
 		workers = max(workers, p.steps(Size{Bytes: s.Bytes})*workersPerStep)
-	case Former: // Its repartition has a stream for each pair of tablets.
-		each = max(math.Ceil(math.Sqrt(float64(s.Rows)/float64(p.Threshold.Rows)/float64(min(workers, p.Workers)*secondTabletAt))), 1)
 	}
-	return int(min(float64(min(workers, p.Workers))*each, tablecheck.MaxTablets))
+	return min(workers, p.Workers, tablecheck.MaxTablets)
 }
 
 // KeylessTablets is Tablets, raised to keep tablets below three quarters of
@@ -140,9 +131,7 @@ func (p SpreadPolicy) Grid(s Size) int {
 // final says that a larger write would get no more.
 func (p SpreadPolicy) FirstSplit(s Size) (parts int, final bool) {
 	most := min(p.Workers, catalog.MaxSplitParts)
-	if parts = min(p.Grid(s), most); p.pace == Former && parts > 1 {
-		parts = most
-	}
+	parts = min(p.Grid(s), most)
 	return parts, parts == most
 }
 
@@ -150,7 +139,7 @@ func (p SpreadPolicy) FirstSplit(s Size) (parts int, final bool) {
 // result is cheaper to split afterwards.
 func (p SpreadPolicy) Restart() Size {
 	if p.pace == Gradual {
-		return Size{Rows: FormerRows, Bytes: p.Threshold.Bytes}
+		return Size{Rows: restartRows, Bytes: p.Threshold.Bytes}
 	}
 	return p.Threshold
 }
@@ -161,9 +150,7 @@ func (p SpreadPolicy) Run(table Size, most uint64) uint64 {
 	if p.Workers < 2 {
 		return most
 	}
-	if most = max(min(most, p.Restart().Rows/2), 1); p.pace == Former {
-		return most
-	}
+	most = max(min(most, p.Restart().Rows/2), 1)
 	run := table.Rows / uint64(p.Tablets(table)) / runsPerShare / columnar.BatchRows * columnar.BatchRows
 	return min(max(run, shortestRun), most)
 }
