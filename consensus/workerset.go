@@ -22,7 +22,7 @@ type EnrollRequest struct {
 	metastore.EnrollNode
 }
 
-// CheckSetGate refuses the commands of a set of workers until all nodes can read them.
+// CheckSetGate refuses the commands of a set of workers while the gate compat.ManagedWorkers is closed.
 func CheckSetGate(cluster compat.Cluster) error {
 	if cluster.Open(compat.ManagedWorkers) {
 		return nil

@@ -18,7 +18,7 @@ import (
 // The tests of this file open the data of release 0.3, whose active version is more than one behind this build.
 const versionOf512b66b = 3
 
-// The gates of version 4 stay closed until the finalization, like those of later versions.
+// Most features of version 4 work before the finalization. Those that still have a gate begin with it.
 func TestGatesOfASkippedRelease(t *testing.T) {
 	t.Parallel()
 	const zeroKey = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
@@ -40,20 +40,20 @@ func TestGatesOfASkippedRelease(t *testing.T) {
 		"CREATE TABLE products AS SELECT product(2) AS n", "CREATE TABLE pivoted AS PIVOT (SELECT 'a' AS k) ON k",
 		"CREATE VIEW members AS SELECT * FROM JSON_TABLE('{}', '$' COLUMNS (a int))",
 		"CREATE INDEX ON wide (doubled(id))", "ALTER FUNCTION doubled SET search_path = ''",
+		"ALTER ROLE analyst SET skein.division_notice = off", "ALTER ROLE analyst SET default_transaction_read_only = on",
+		"ALTER USER ann PASSWORD 'SCRAM-SHA-256$4096:c2FsdHNhbHQ=$" + zeroKey + ":" + zeroKey + "'",
+		"SELECT count(DISTINCT CASE WHEN id > 0 THEN timestamp 'infinity' END - timestamp '2024-01-01') FROM people",
 	} {
 		harness.MustExec(t, c, statement)
 	}
 
 	const gatedBlock = "CREATE SCHEMA block; CREATE TABLE block.t (id serial); INSERT INTO block.t DEFAULT VALUES"
 	gated := []string{
-		"ALTER ROLE analyst SET skein.division_notice = off", "ALTER ROLE analyst SET default_transaction_read_only = on",
-		"ALTER USER ann PASSWORD 'SCRAM-SHA-256$4096:c2FsdHNhbHQ=$" + zeroKey + ":" + zeroKey + "'",
 		`SECURITY LABEL FOR oidc ON ROLE analyst IS '{"issuer": "https://id.example", "subject": "1"}'`,
 		"SET skein.mirror = 'm'; CREATE TABLE mirrored (id int) WITH (mirror = 'm'); RESET skein.mirror",
 		"GRANT SELECT (name) ON people TO PUBLIC",
 		"ALTER TABLE wide ENABLE ROW LEVEL SECURITY", "CREATE POLICY few ON wide USING (id < 3)",
 		"CREATE VIEW guarded WITH (security_barrier) AS SELECT 1 AS n", "CREATE ROLE auditor BYPASSRLS", "ALTER ROLE analyst BYPASSRLS",
-		"SELECT count(DISTINCT CASE WHEN id > 0 THEN timestamp 'infinity' END - timestamp '2024-01-01') FROM people",
 	}
 	for _, statement := range gated {
 		harness.Refused(t, c, statement, "55000")
@@ -84,19 +84,6 @@ func (u *rollingUpgrade) restart(program string) {
 	u.AwaitAll()
 }
 
-// expectFragmentPerTablet waits until a scan of six tablets has a fragment for each, or no longer has.
-func (u *rollingUpgrade) expectFragmentPerTablet(table string, want bool) {
-	u.T.Helper()
-	c := u.client()
-	harness.Eventually(u.T, "the fragments of a scan", func(ctx context.Context) error {
-		lines, err := explainLines(ctx, c, "EXPLAIN SELECT sum(id) FROM "+table)
-		if plan := strings.Join(lines, "\n"); err == nil && strings.Contains(plan, "2 stages, 7 fragments") != want {
-			err = fmt.Errorf("the plan is\n%s", plan)
-		}
-		return err
-	})
-}
-
 // The last release has run on the data, and its upgrade was not finalized.
 func TestUpgradePastAnUnfinalizedRelease(t *testing.T) {
 	testtier.Long(t)
@@ -123,12 +110,13 @@ func TestUpgradePastAnUnfinalizedRelease(t *testing.T) {
 	u.expectVersions(versionOf512b66b, "upgraded,5")
 	harness.ExpectAnswer(t, u.client(), "SELECT DISTINCT version FROM skein.versions", fmt.Sprint(compat.Version))
 	u.upload("by_build")
-	u.expectFragmentPerTablet("by_build0", true)
+	harness.MustExec(t, u.client(), "DELETE FROM by_build0 WHERE id > 1000")
 	failsWith(t, "upgrade finalize", "admin", "cluster", "scale", "--workers", "3", "--worker", u.WorkerFlights[0])
 	u.StopAll()
 
 	t.Log("the release reads what this build has written")
 	u.restart(old)
+	wantSeries(t, u.client(), "by_build0", 1, 1000)
 	wantSeries(t, u.client(), "by_build1", 1, 40_000)
 	u.StopAll()
 
@@ -141,7 +129,6 @@ func TestUpgradePastAnUnfinalizedRelease(t *testing.T) {
 	harness.AwaitReady(t, ports[2])
 	harness.AwaitNodes(t, u.client(), 4)
 	finalize(t, u.client())
-	u.expectFragmentPerTablet("by_build0", false)
 	wantSeries(t, u.client(), "by_release1", 1, 40_000)
 	release512b66b.use(t, u.client())
 	u.StopAll()

@@ -30,7 +30,10 @@ var (
 	releaseFe1c4ab = release{"fe1c4ab", "skein", []string{"w0", "w1", "w2"}, useTablesOfFe1c4ab, "SELECT n FROM shop.totals", "2671"}
 	release512b66b = release{"512b66b", "test", []string{"worker1", "worker2", "worker3"}, useTablesAndHistoryOf512b66b, "SELECT count(*) FROM people", "301"}
 	release25cb0e2 = release{"25cb0e2", "test", []string{"worker1", "worker2", "worker3"}, useTablesAndHistoryOf25cb0e2, "SELECT count(*) FROM app.invoices", "43"}
-	releases       = []release{release5dc2c47, releaseFe1c4ab, release512b66b, release25cb0e2}
+	// Release 0.4 has written to the directories of release 0.3, and the upgrade was never finalized.
+	releaseUnfinalized = release{"unfinalized", "test", []string{"worker1", "worker2", "worker3"}, useUnfinalizedTables, "SELECT count(*) FROM later.bulk", "75000"}
+
+	releases = []release{release5dc2c47, releaseFe1c4ab, release512b66b, release25cb0e2, releaseUnfinalized}
 )
 
 // unpack returns a directory of the release's archive.
@@ -154,6 +157,21 @@ func useTablesAndHistoryOf25cb0e2(t *testing.T, c *client.Client) {
 	harness.MustExec(t, c, "UNDROP TABLE app.drafts")
 	harness.ExpectAnswer(t, c, "SELECT count(*), sum(invoice) FROM app.drafts", "2,3")
 	harness.Refused(t, c, "INSERT INTO app.drafts VALUES (3, 999)", "23503")
+}
+
+// useUnfinalizedTables also deletes the rows that the open transaction had deleted when the servers were killed.
+func useUnfinalizedTables(t *testing.T, c *client.Client) {
+	t.Helper()
+	harness.ExpectAnswer(t, c, "SELECT DISTINCT active_version FROM skein.versions", fmt.Sprint(versionOf512b66b))
+	useTablesAndHistoryOf512b66b(t, c)
+	harness.ExpectAnswer(t, c, "SELECT count(*), sum(v), min(note) FROM later.keyed", "3000,1000,added")
+	harness.ExpectAnswer(t, c, "SELECT count(*), sum(id) FROM later.bulk", "300000,60000000000")
+	harness.MustExec(t, c, "UNDROP TABLE later.dropped")
+	for table, want := range map[string]string{"later.undropped": "3,7", "later.dropped": "1,3"} {
+		harness.ExpectAnswer(t, c, "SELECT count(*), sum(id) FROM "+table, want)
+		harness.Refused(t, c, "INSERT INTO "+table+" VALUES (9999)", "23503")
+	}
+	harness.MustExec(t, c, "DELETE FROM later.bulk WHERE id > 100000")
 }
 
 // finalize ends the upgrade from any release, and checks that this build's version is active.

@@ -14,7 +14,7 @@ import (
 	"skein/sql/bind"
 )
 
-// requireRowSecurity fails while a node of an earlier release may be running, which would ignore policies.
+// requireRowSecurity fails while the gate compat.RowSecurity is closed.
 func requireRowSecurity(e *Executor) error {
 	if e.cluster.Current().Meta.Compatibility.Open(compat.RowSecurity) {
 		return nil

@@ -11,31 +11,34 @@ const Rehearsal Gate = 6
 // whether the gate is open, because the writer may have learned that first.
 func (g Gate) Known() bool { return Version >= int(g) }
 
-// KeptHistory gates the meta group's bounds of history by owner and retention, the seals that close
-// ended tables to later grants, and an UNDROP that brings its foreign keys.
-const KeptHistory Gate = 4
+// The gates of version 4 are closed only on data of release 0.3 whose upgrade is not finalized. Release 0.3
+// cannot run beside this build, and release 0.4 reads all formats of version 4. A gate of version 4
+// therefore exists only where it decides more than a format.
+//
+// The meta group's state machine asks the following six. Without them, a log entry that was applied
+// at version 3 would have another outcome when it is replayed, and replicas would diverge.
+const (
+	// KeptHistory gates the bounds of history by owner and retention, the seals that close ended tables
+	// to later grants, and the drain that keeps dropped tables.
+	KeptHistory Gate = 4
+	// ColocationGroups gates the placement of new tablets evenly, and beside those of tables that are partitioned alike.
+	ColocationGroups Gate = 4
+	// TransactionalDefinitions gates a transaction's changes of schemas, sequences and roles, and their previews.
+	TransactionalDefinitions Gate = 4
+	// RowSecurity gates policies, BYPASSRLS, and the options security_barrier and security_invoker of a view.
+	RowSecurity Gate = 4
+	// ColumnPrivileges gates the grants on single columns.
+	ColumnPrivileges Gate = 4
+	// SingleSignOn gates the links between users and the accounts of an identity provider.
+	SingleSignOn Gate = 4
+)
 
-// ColocationGroups gates the meta group's placement of tables that are partitioned alike, and its even spread.
-const ColocationGroups Gate = 4
-
-// TransactionalDefinitions gates a transaction's changes of schemas, sequences and roles, and their previews.
-const TransactionalDefinitions Gate = 4
-
-// RowSecurity gates policies, BYPASSRLS, and the options security_barrier and security_invoker of a view.
-// An older gateway would ignore them.
-const RowSecurity Gate = 4
-
-// ColumnPrivileges gates the grants on single columns, and the tickets that depend on one.
-const ColumnPrivileges Gate = 4
-
-// SingleSignOn gates what the metadata and the login tokens say about the users of an identity provider.
-const SingleSignOn Gate = 4
-
-// ManagedWorkers gates the commands and messages with which workers join, replace and drain themselves.
+// ManagedWorkers gates the commands with which workers join, replace and drain themselves. At version 3,
+// Admit would refuse the version that an enrolling worker announces, and a drain would end history.
 const ManagedWorkers Gate = 4
 
-// MirroredTables gates the setting skein.mirror, and with it the table option mirror and the requests of a
-// mirror's session. An older gateway would let everybody write to such a table.
+// MirroredTables gates the setting skein.mirror, and with it the table option mirror. A mirror that is
+// refused the setting keeps its state in format 1, which the mirror of release 0.3 can continue.
 const MirroredTables Gate = 4
 
 // LockModes gates the lock requests with modes that release 0.4 lacks, sets of keys, seals, and the release of locks by savepoint.

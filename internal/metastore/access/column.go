@@ -56,7 +56,7 @@ func WithColumns(set privilege.ColumnSet, t *catalog.Table, ordinals []int) priv
 	return set
 }
 
-// CheckColumnGate refuses a change of the grants on columns while the cluster may have nodes that cannot read it.
+// CheckColumnGate refuses a change of the grants on columns while the gate compat.ColumnPrivileges is closed.
 func CheckColumnGate(cluster compat.Cluster) *sqlstate.Error {
 	if cluster.Open(compat.ColumnPrivileges) {
 		return nil

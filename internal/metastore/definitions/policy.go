@@ -13,7 +13,7 @@ import (
 	"skein/sqlstate"
 )
 
-// checkRowSecurityGate refuses what an earlier release would ignore.
+// checkRowSecurityGate returns the refusal while the gate compat.RowSecurity is closed.
 func checkRowSecurityGate(cluster compat.Cluster) *sqlstate.Error {
 	if cluster.Open(compat.RowSecurity) {
 		return nil

@@ -1,0 +1,17 @@
+CREATE SCHEMA later;
+CREATE TABLE later.keyed (id BIGINT PRIMARY KEY, v INT) WITH (tablets = 3);
+INSERT INTO later.keyed SELECT g, 0 FROM generate_series(1, 3000) g;
+UPDATE later.keyed SET v = 1 WHERE id <= 1000;
+CREATE TABLE later.bulk AS SELECT g::bigint AS id FROM generate_series(1, 400000) g;
+DELETE FROM later.bulk WHERE id % 4 = 0;
+CREATE TABLE later.undropped (id BIGINT PRIMARY KEY REFERENCES later.keyed) WITH (tablets = 3);
+INSERT INTO later.undropped VALUES (1), (2);
+DROP TABLE later.undropped;
+UNDROP TABLE later.undropped;
+CREATE TABLE later.dropped (id BIGINT REFERENCES later.keyed) WITH (history_retention = '3650 days');
+INSERT INTO later.dropped VALUES (3);
+DROP TABLE later.dropped;
+BEGIN;
+ALTER TABLE later.keyed ADD COLUMN note TEXT DEFAULT 'added';
+INSERT INTO later.undropped VALUES (4);
+COMMIT;
