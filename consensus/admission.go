@@ -14,31 +14,30 @@ import (
 	"skein/storage"
 )
 
-// ErrNoRoom refuses rows for a tablet that has no majority of replicas with disk space.
+// ErrNoRoom is returned for new rows of a tablet that lacks a majority of replicas with disk space.
 var ErrNoRoom = errors.New("not enough disk space")
 
-// AdmitRows returns error 53100 unless this node may propose new rows to a tablet. If the
-// error is not ErrNoRoom, another node with a replica may have the space.
+// AdmitRows returns error 53100 unless this node may propose new rows to a tablet. If the error is not ErrNoRoom, only
+// this node is full, and the caller may try another replica's node.
 //
-// A minority of the replicas may fill up and stop. A majority must not, because the tablet
-// could then be neither read nor emptied.
+// A minority of the replicas may fill up and stop. A majority must not, because the tablet could then be neither read
+// nor emptied.
 func (h *Host) AdmitRows(id catalog.TabletID) error { return h.admission.admitRows(id) }
 
-// admission decides which rows, log entries and snapshots a node takes when disk space is short.
-// It keeps the node's reserve for the groups that need this node for their majority.
+// admission decides which rows, log entries and snapshots a node accepts when disk space is short. It saves the node's
+// disk reserve for the groups that would lose their quorum without this node.
 type admission struct {
 	space      *diskSpace
 	replicas   *replicaSet
 	background func(func(context.Context)) // see Host.background
 
-	// recentBulk estimates the bytes of received bulk entries that are not stored twice yet.
+	// recentBulk estimates the bytes of received bulk entries that are not yet in both the log and the store.
 	recentBulk atomic.Int64
 }
 
-// tick forgets a part of the recent bulk entries.
+// tick decays recentBulk by an eighth.
 func (a *admission) tick() { a.recentBulk.Add(-a.recentBulk.Load() / 8) }
 
-// admitRows is Host.AdmitRows.
 func (a *admission) admitRows(id catalog.TabletID) error {
 	if r, ok := a.replicas.get(id); ok && !r.unreplicated() && a.space.anyLow(r) {
 		if withSpace, low := a.space.membersBySpace(r); len(low) > 0 && len(withSpace) <= len(r.memberNodes())/2 {
@@ -55,18 +54,18 @@ func (a *admission) admitRows(id catalog.TabletID) error {
 	return a.space.volume.CheckSpaceFor(lowWatermark)
 }
 
-// bulkMessage is the size from which a message with log entries is part of a bulk load.
+// bulkMessage is the size from which a message with log entries counts as part of a bulk load.
 const bulkMessage = 512 << 10
 
-// bulkMargin is what bulk loads leave free beyond the reserve, for the small writes to other tablets.
+// bulkMargin is the space that bulk loads leave free beyond the reserve, for small writes to other tablets.
 const bulkMargin = 32 << 20
 
-// refuseEntries reports whether a message of a bulk load would take the node into its reserve. A
-// follower stores its log well ahead of applying it. If it stopped only at the entry that finds
-// the reserve reached, it would use up the reserve and stop all other replicas too.
+// refuseEntries reports whether to drop a message of a bulk load because it would eat into the node's reserve. The
+// check runs on receipt because a follower stores its log well ahead of applying it. By the time it applied the first
+// entry that does not fit, the log would have used up the reserve and stopped all other replicas too.
 //
-// The replica stops if the message does not fit. If it only does not fit beside other recent
-// ones, the leader sends it again.
+// If the message alone does not fit, the replica stops. If it would fit without the other recent messages, it is only
+// dropped, and the leader retransmits it.
 func (a *admission) refuseEntries(m *raftpb.Message) bool {
 	var size int64
 	for i := range m.Entries {
@@ -81,7 +80,7 @@ func (a *admission) refuseEntries(m *raftpb.Message) bool {
 		return false
 	}
 	if withSpace, _ := a.space.membersBySpace(r); len(withSpace) <= len(r.memberNodes())/2 {
-		return false // Its group needs it.
+		return false // The group needs this replica for its quorum.
 	}
 	a.recentBulk.Add(-size)
 	if cause := a.space.volume.CheckSpaceFor(bulkMargin + 2*size); cause != nil && r.err() == nil && !r.halting.Swap(true) {
@@ -90,15 +89,15 @@ func (a *admission) refuseEntries(m *raftpb.Message) bool {
 	return true
 }
 
-// admitChunk reports whether there is space for a snapshot that is arriving. The Raft library
-// writes it to a file, which takes as much again when it is installed. A replica without the
-// space stops, so that the leader does not send the snapshot over and over.
+// admitChunk reports whether there is space for a chunk of an incoming snapshot. A snapshot needs twice its size:
+// dragonboat writes it to a file, and the store then installs a copy. A replica without that space stops, so that the
+// leader does not resend the snapshot forever.
 func (a *admission) admitChunk(chunk *raftpb.Chunk) bool {
 	r, ok := a.replicas.get(catalog.TabletID(chunk.ShardID))
 	if !ok {
-		return true // of the meta group, which is small
+		return true // The meta group's snapshot is small.
 	}
-	var missing int64 // of the file
+	var missing int64 // estimated bytes of the file that are still to come
 	if chunk.ChunkId == 0 {
 		r.received.Store(0)
 		missing = a.space.reportedBytes(r.tabletID)
@@ -111,8 +110,9 @@ func (a *admission) admitChunk(chunk *raftpb.Chunk) bool {
 	return cause == nil
 }
 
-// protectReserve returns error 53100 for rows that a replica could apply only with the node's
-// reserve, if its group has a majority with space. The reserve is for the other groups.
+// protectReserve returns error 53100 if a replica could apply rows only by using the node's reserve, although the other
+// members with space form a quorum. The error stops the replica, and saves the reserve for the groups that need this
+// node.
 func (a *admission) protectReserve(id catalog.TabletID, commands []storage.Command) error {
 	if storage.RowBytes(commands) == 0 {
 		return nil
@@ -127,8 +127,8 @@ func (a *admission) protectReserve(id catalog.TabletID, commands []storage.Comma
 	return full
 }
 
-// halt is group.fail for a caller outside the state machine. It records the failure after the
-// stop, so that the state machine passes over no entry.
+// halt is group.fail for a caller outside the state machine. It records the failure only after the replica has stopped,
+// because Update would otherwise skip entries that dragonboat counts as applied.
 func (r *replica) halt(ctx context.Context, what string, cause error) {
 	if err := r.stop(ctx); err != nil {
 		r.log.Debug("stopping a replica", "error", err)

@@ -303,7 +303,7 @@ const (
 	MetaReleaseCommits     = metastore.CmdReleaseCommits
 )
 
-// Their requests and parts. Package [metastore] documents them.
+// The requests and records of those commands. Package [metastore] documents them.
 type (
 	CatalogChange      = metastore.CatalogChange
 	Preview            = metastore.Preview
@@ -315,7 +315,7 @@ type (
 	DroppedTable       = metastore.DroppedTable
 )
 
-// DatedRequest keeps the meta group from running a request twice. See [metastore.Dated].
+// DatedRequest returns a copy of a request that the meta group will not run twice. See [metastore.Dated].
 func DatedRequest(request any, version uint64) any { return metastore.Dated(request, version) }
 
 // SettingAnnounceTransactions makes SqlInfo announce transactions to every client.
@@ -345,14 +345,14 @@ const (
 	MetaFinalizeUpgrade = membership.CmdFinalizeUpgrade
 )
 
-// Their requests, and the record of a gateway.
+// The requests of the commands about versions, and the record of a gateway.
 type (
 	AnnounceGateway = metastore.AnnounceGateway
 	FinalizeUpgrade = metastore.FinalizeUpgrade
 	GatewayInfo     = metastore.GatewayInfo
 )
 
-// GatewayLife is for how long a gateway's record outlives its last announcement.
+// GatewayLife is how long a gateway's record outlives its last announcement.
 const GatewayLife = metastore.GatewayLife
 
 // NodeSpace is the state of a node's data volume. See [metastore.NodeSpace].
@@ -445,7 +445,7 @@ type (
 // IsInternal reports whether an id is that of a table of the query history.
 func IsInternal(id catalog.TableID) bool { return metastore.IsInternal(id) }
 
-// MetaCloseCatalog is the command that takes a CloseCatalog and answers a TableReply.
+// MetaCloseCatalog is the command that takes a CloseCatalog and returns a TableReply.
 const MetaCloseCatalog = metastore.CmdCloseCatalog
 
 // CloseCatalog makes later metadata versions commit above a timestamp. See [metastore.CloseCatalog].
@@ -464,7 +464,7 @@ const (
 	MetaTransferLeader = metastore.CallTransferLeader
 )
 
-// Their requests and replies.
+// The requests and replies of the calls that a node serves itself.
 type (
 	SnapshotRequest = metastore.SnapshotRequest
 	WatchRequest    = metastore.WatchRequest

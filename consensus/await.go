@@ -44,8 +44,7 @@ func (h *Host) WaitTablets(ctx context.Context, id catalog.TableID) error {
 	return h.waitTablets(ctx, id, false)
 }
 
-// waitTablets is WaitTablets; with skipFailed it does not wait for replicas that
-// have stopped themselves, where WaitTablets returns their failure.
+// waitTablets implements WaitTablets. With skipFailed, it ignores failed replicas instead of returning their error.
 func (h *Host) waitTablets(ctx context.Context, id catalog.TableID, skipFailed bool) error {
 	for {
 		changed := h.changed.Next()
@@ -68,8 +67,8 @@ func (h *Host) waitTablets(ctx context.Context, id catalog.TableID, skipFailed b
 	}
 }
 
-// pending returns a tablet of the table whose replica on this node should be led but is not, 0
-// if there is none.
+// pending returns a tablet of the table whose replica on this node is not yet open or has no leader, or 0 if there is
+// none.
 func (s *replicaSet) pending(table *catalog.Table, node catalog.NodeID, skipFailed bool) (catalog.TabletID, error) {
 	for i := range table.Tablets {
 		tablet := &table.Tablets[i]

@@ -15,48 +15,44 @@ import (
 )
 
 const (
-	// campaignStagger is by how much a member lets the one before it go first. That one
-	// may have noticed later, on a busy machine, and two that stand at once split the
-	// votes and are stuck for an election timeout.
+	// campaignStagger is the delay between the turns of two members. It allows for an earlier member that noticed the
+	// failure late. Two simultaneous candidates would split the vote, and wait for an election timeout.
 	campaignStagger = 400 * time.Millisecond
-	// campaignRetryInterval is the time between two attempts of a member that comes to
-	// nothing because it has entries to apply first.
+	// campaignRetryInterval is the time between two attempts of one member. dragonboat ignores TimeoutNow while the
+	// member has committed entries to apply.
 	campaignRetryInterval = 50 * time.Millisecond
-	// campaignTimeout is how long an election gets, on a slow disk say, before
-	// another member interferes. It doubles each time.
+	// campaignTimeout is how long a running election is left undisturbed, which allows for a slow disk. It doubles with
+	// each new term.
 	campaignTimeout = 600 * time.Millisecond
-	// campaignTick is how often vacancies are looked at, while there are any.
+	// campaignTick is how often the pending campaigns are checked.
 	campaignTick = 10 * time.Millisecond
-	// campaignLimit is after how long only election timeouts are left.
+	// campaignLimit is the time after which a group is left to Raft's election timeout.
 	campaignLimit = 20 * time.Second
 )
 
-// campaigner spares groups the wait for an election timeout where it is certain
-// that nobody leads them: when the process that led has died, and when a group is
-// new. Timeouts have to be long, for a slow disk must not cost anybody the
-// leadership; so they are left to what does not show otherwise, such as a machine
-// that hangs or a network that drops packets.
+// campaigner starts an election at once where a group certainly has no leader: the leader's process has died, or the
+// group has just started. The election timeout must be long, so that a slow disk does not depose a leader. It remains
+// the fallback for failures without a clear signal, such as a hung machine or dropped packets.
 //
-// A member stands for election when it gets the message TimeoutNow, by which a
-// leader asks for its own replacement: here it comes in the name of the leader that
-// is gone. Members take turns, so that they do not split the votes. All that Raft
-// asks of an election holds, and one too many costs a moment.
+// The campaigner delivers TimeoutNow, Raft's message for a leadership transfer, to the local replica in the name of the
+// former leader. Members take turns, to avoid a split vote. The election itself follows all of Raft's rules, so safety
+// does not depend on the failure detection: an unnecessary election only causes a brief pause.
 type campaigner struct {
 	host *Host
 
 	mu        sync.Mutex
 	campaigns map[*group]*campaign
-	running   bool            // run is
-	probing   map[string]bool // addresses that are being looked at
+	running   bool            // the goroutine of run exists
+	probing   map[string]bool // addresses with a probe in progress
 }
 
-// campaign is a group without a leader.
+// campaign is the local replica's schedule for an election in a leaderless group.
 type campaign struct {
-	leader, leaderTerm uint64 // the replica that led, and its term, 0 for none
-	term               uint64 // the last one seen
+	leader, leaderTerm uint64 // the former leader and its term, 0 for none
+	term               uint64 // the latest term seen
 	due, end           time.Time
 	timeout            time.Duration
-	// first says that the local replica has the first turn, and that nobody has stood yet.
+	// first says that the local replica has the first turn, and that no member has campaigned yet.
 	first bool
 }
 
@@ -64,14 +60,14 @@ func newCampaigner(h *Host) *campaigner {
 	return &campaigner{host: h, campaigns: map[*group]*campaign{}, probing: map[string]bool{}}
 }
 
-// onDisconnect is called when a node has ended a connection. It finds out whether the node's
-// process has ended, and then has what it led elect others.
+// onDisconnect is called when a peer has closed a connection. It probes the address, and fails over if the process has
+// exited.
 func (s *campaigner) onDisconnect(address string) {
 	s.mu.Lock()
 	known := s.probing[address]
 	s.probing[address] = true
 	s.mu.Unlock()
-	if known { // several connections end together
+	if known { // Several connections close at once, and one probe is enough.
 		return
 	}
 	s.host.background(func(ctx context.Context) {
@@ -88,7 +84,7 @@ func (s *campaigner) onDisconnect(address string) {
 	})
 }
 
-// failOver has all groups that a node led elect another leader.
+// failOver schedules a campaign in every group that a node led.
 func (s *campaigner) failOver(node catalog.NodeID) {
 	led := s.host.leaderships.ledBy(node)
 	s.host.log.Info("the process of a node has ended, others take over what it led", "peer", uint64(node), "groups", len(led))
@@ -97,8 +93,8 @@ func (s *campaigner) failOver(node catalog.NodeID) {
 	}
 }
 
-// started is vacant for a replica that the library has just begun to run. If it has the first
-// turn, it stands as soon as it can.
+// started is schedule for a replica that dragonboat has just started. If the replica has the first turn, it campaigns
+// as soon as it has applied its committed entries.
 func (s *campaigner) started(g *group, members []uint64, term uint64) {
 	s.schedule(g, members, term)
 	starter := s.host.starter
@@ -122,23 +118,23 @@ func (s *campaigner) started(g *group, members []uint64, term uint64) {
 	})
 }
 
-// schedule has the local replica of a group without a leader stand for election when
-// it is its turn among the members. term is that of a new group, whose leader must not be
-// taken for one that is gone. Otherwise it is 0, and the replica's last known term counts.
+// schedule makes the local replica of a leaderless group campaign when its turn comes. For a new group, term is the
+// founding term, so that a leader that was just elected is not mistaken for the dead one. Otherwise term is 0, and the
+// replica's last known term is used.
 func (s *campaigner) schedule(g *group, members []uint64, term uint64) {
 	now := time.Now()
 	v := &campaign{term: term, due: now, end: now.Add(campaignLimit), timeout: campaignTimeout}
 	if info := g.leader.Load(); info != nil && term == 0 {
 		v.leader, v.leaderTerm, v.term = info.LeaderID, info.Term, info.Term
 	}
-	// The leader is gone, unless it is the local replica of a group that rested.
+	// The former leader gets no turn, unless it is the local replica after quiescence.
 	members = slices.DeleteFunc(members, func(id uint64) bool { return id == v.leader && id != g.replica })
 	at := slices.Index(members, g.replica)
 	if at < 0 {
-		return // it has no vote
+		return // The local replica is not a voter.
 	}
-	// So that leaders spread, turns begin in a new group with the first replica, which
-	// placement has chosen for that, and later where the group's number says.
+	// The order spreads the leaders. A new group begins with its first replica, which placement rotates over the nodes.
+	// After a failure, the group's id selects the first member.
 	turn := at
 	if v.leader != 0 {
 		turn = (at + int(g.id%uint64(len(members)))) % len(members)
@@ -153,7 +149,7 @@ func (s *campaigner) schedule(g *group, members []uint64, term uint64) {
 	}
 }
 
-// run sends members to elections until all groups have leaders.
+// run delivers the due messages until no campaign is left.
 func (s *campaigner) run(ctx context.Context) {
 	ticker := time.NewTicker(campaignTick)
 	defer ticker.Stop()
@@ -176,7 +172,7 @@ func (s *campaigner) run(ctx context.Context) {
 	}
 }
 
-// dueMessages are the messages that are due, and forgets groups that are led.
+// dueMessages returns the TimeoutNow messages that are due, and deletes the finished campaigns.
 func (s *campaigner) dueMessages(now time.Time) (batch []raftpb.Message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -186,7 +182,8 @@ func (s *campaigner) dueMessages(now time.Time) (batch []raftpb.Message) {
 	return batch
 }
 
-// appendIfDue appends the message of one vacancy if it is due. The caller holds s.mu.
+// appendIfDue appends a campaign's TimeoutNow if it is due, and deletes the campaign if it is finished. The caller
+// holds s.mu.
 func (s *campaigner) appendIfDue(batch []raftpb.Message, g *group, v *campaign, now time.Time) []raftpb.Message {
 	var info raftio.LeaderInfo
 	if known := g.leader.Load(); known != nil {
@@ -196,7 +193,7 @@ func (s *campaigner) appendIfDue(batch []raftpb.Message, g *group, v *campaign, 
 	switch {
 	case led || syncutil.IsClosed(g.closed) || now.After(v.end):
 		delete(s.campaigns, g)
-	case info.Term > v.term: // somebody stands for election
+	case info.Term > v.term: // An election is running, so back off.
 		v.term, v.due, v.first = info.Term, now.Add(v.timeout), false
 		v.timeout *= 2
 	case !now.Before(v.due):

@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	// catchUpReads bounds the replicas that catchUp waits for at a time.
+	// catchUpReads bounds the replicas that catchUp waits for concurrently.
 	catchUpReads = 64
 	catchUpPause = 20 * time.Millisecond
 )
 
-// catchUp waits for the replicas that the metadata places here, and then ends CatchingUp.
+// catchUp waits until no local replica is behind its group. CatchingUp returns nil from then on.
 func (n *Node) catchUp(ctx context.Context) {
 	var tablets []catalog.TabletID
 	metastore.EachTable(n.meta.Local(), func(t *catalog.Table) {
@@ -43,8 +43,8 @@ func (n *Node) catchUp(ctx context.Context) {
 	n.caughtUp.Store(ctx.Err() == nil)
 }
 
-// isBehind reports whether a local replica has yet to apply what its group has committed. Waiting
-// does not help one that has failed, has left, lacks disk space or has no quorum, so those are not behind.
+// isBehind reports whether a local replica has yet to apply entries that its group has committed. A replica that has
+// failed, was removed, lacks disk space or has no quorum does not count as behind, because waiting would not help it.
 func (h *Host) isBehind(ctx context.Context, id catalog.TabletID) bool {
 	r, started := h.replicas.get(id)
 	switch {
@@ -67,8 +67,8 @@ func (h *Host) isBehind(ctx context.Context, id catalog.TabletID) bool {
 	return r.checkQuorum(ctx) == nil && r.readIndex(ctx) != nil
 }
 
-// CatchingUp returns nil once the replicas have applied what their groups had committed when the node
-// became Ready. Before that, the stop of another worker would hold up those groups.
+// CatchingUp returns nil once the local replicas have applied everything that their groups had committed when the node
+// became Ready. Stopping another worker before then would stall those groups.
 func (n *Node) CatchingUp() error {
 	if n.caughtUp.Load() || n.cfg.Standalone {
 		return nil

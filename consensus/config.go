@@ -22,25 +22,23 @@ import (
 
 // Defaults of Config.
 const (
-	// defaultRTT is the tick of all Raft timers. Each costs processor time for every
-	// replica, idle ones included.
+	// defaultRTT is the tick of all Raft timers. Each tick costs CPU time for every running replica, even an idle one.
 	defaultRTT = 250 * time.Millisecond
-	// defaultHeartbeat and defaultElection are for groups of several replicas:
-	// a leader whose disk stalls for a second keeps its lease. Leaders whose process
-	// dies are succeeded sooner, see succession.
+	// defaultHeartbeat and defaultElection apply to groups of several replicas. The election timeout is long enough for
+	// a leader to survive a disk stall of a second. A leader whose process dies is replaced sooner: see campaigner.
 	defaultHeartbeat = 250 * time.Millisecond
 	defaultElection  = 1500 * time.Millisecond
-	// defaultLogBytes is how much a replica's log grows between cuts.
+	// defaultLogBytes is how much a replica's log grows between truncations.
 	defaultLogBytes = 64 << 20
-	// defaultInFlight bounds the bytes of unanswered proposals per host, so that
-	// what queues in front of the disk can be written well within an election.
+	// defaultInFlight bounds the bytes of a host's proposals in flight, so that the disk can write its backlog well
+	// within an election timeout.
 	defaultInFlight = 32 << 20
 	// defaultBalanceEvery is the mean interval between rounds of the balancer.
 	defaultBalanceEvery = 5 * time.Second
 )
 
-// Sizes that the on-disk layout depends on: changing them makes existing
-// directories unreadable. Few log stores let tablets share each sync.
+// The on-disk layout depends on these sizes: changing them makes existing directories unreadable. There are few log
+// stores so that many tablets share each sync.
 const (
 	logStores    = 4
 	execShards   = 4
@@ -50,25 +48,23 @@ const (
 
 // Config describes a Host.
 type Config struct {
-	// Cluster names the cluster; nodes of other clusters are not talked to.
+	// Cluster is the cluster's name. The host refuses nodes of other clusters.
 	Cluster string
-	// ClusterID tells clusters of one name apart, "" for those of early releases.
+	// ClusterID distinguishes clusters with the same name. It is "" in clusters created by early releases.
 	ClusterID string
 	NodeID    catalog.NodeID
-	// DataDir is the host's own directory, exclusively.
+	// DataDir is a directory for the host's exclusive use.
 	DataDir string
-	// RaftAddress is the host:port to listen on and to be reached at.
+	// RaftAddress is the host:port that the host listens on and advertises to its peers.
 	RaftAddress string
 	// ListenAddress overrides the address to listen on, "" for RaftAddress.
 	ListenAddress string
 	// Isolated is for the only node of a cluster whose only gateway is in the same process. The host
 	// opens no port. Temporary tables then end with the process, and not with their gateway's lease.
 	Isolated bool
-	// Peers are the Raft addresses of the nodes known from the start. More may
-	// be told with Host.SetAddress.
+	// Peers are the Raft addresses of the nodes known at the start. Host.SetAddress adds more.
 	Peers map[catalog.NodeID]string
-	// Told are addresses that count more than those that the metadata has when the
-	// host starts.
+	// Told are Raft addresses that override those which the metadata has when the host starts.
 	Told  map[catalog.NodeID]string
 	Store *storage.Store
 	Clock *hlc.Clock // nil for a new one
@@ -78,41 +74,40 @@ type Config struct {
 	RTT       time.Duration
 	Heartbeat time.Duration
 	Election  time.Duration
-	// LogBytes and LogEntries bound a replica's log between cuts, 0 for defaults.
+	// LogBytes and LogEntries bound the growth of a replica's log between truncations, 0 for defaults.
 	LogBytes   int64
 	LogEntries uint64
-	// InFlightBytes bounds the proposals awaiting an answer, 0 for the default.
+	// InFlightBytes bounds the total size of the proposals in flight, 0 for the default.
 	InFlightBytes int64
-	// Drain is how long the readers and writers of a replica that leaves this node
-	// are waited for, 0 for the default.
+	// Drain is how long a move waits for the readers and writers of the old replica, 0 for the default.
 	Drain time.Duration
-	// RestAfter is for how long nobody must have written to a tablet of one replica
-	// before the library stops it, 0 for the default. It is parked after a thirtieth of that.
+	// RestAfter is how long a single-replica tablet must go without writes before it quiesces, 0 for the default. It is
+	// parked after a thirtieth of that time.
 	RestAfter time.Duration
-	// BalanceEvery is how often a node looks for replicas and leaderships that should
-	// be elsewhere, 0 for the default.
+	// BalanceEvery is the mean interval between rounds of the balancer, 0 for the default.
 	BalanceEvery time.Duration
-	// ScrubBytes per second, 0 for the default, are read in search of damage; a
-	// negative rate turns the search off. It begins anew ScrubEvery after its end.
+	// ScrubBytes is how many bytes per second the scrubber reads in search of corruption: 0 for the default, negative
+	// to disable it. ScrubEvery is the pause between two passes.
 	ScrubBytes int64
 	ScrubEvery time.Duration
 	Logger     *slog.Logger // nil for slog.Default
-	// Committed, if not nil, is told how long each proposal of this node has taken to be applied here.
+	// Committed, if not nil, is called with the time that each successful proposal of this node took to be applied
+	// here.
 	Committed func(time.Duration)
 
 	// fork and forkedSpace are Identity.Fork and Identity.Space.
 	fork, forkedSpace string
 	// guard, if not nil, checks the data directories of this node and its peers.
 	guard *volumeGuard
-	// declaredLost, if not nil, is told when a peer says that a recovery has removed this node.
+	// declaredLost, if not nil, is called when a peer reports that a recovery has removed this node.
 	declaredLost func(by catalog.NodeID)
-	// outdated, if not nil, is told when a peer says that this build is too old for the cluster.
+	// outdated, if not nil, is called when a peer reports that this build is too old for the cluster.
 	outdated func(refusal error)
 
-	files       config.IFS                 // of the Raft log; nil for the operating system's
-	repair      func(faultPoint)           // called in the middle of repairs and moves, for tests
-	reshape     func(scheduler.FaultPoint) // the same for splits and merges
-	alter       func(*raftpb.Message)      // called for messages that come, for tests
+	files       config.IFS                 // the Raft log's file system; nil for the operating system's
+	repair      func(faultPoint)           // fault injection in repairs and moves, for tests
+	reshape     func(scheduler.FaultPoint) // fault injection in splits and merges, for tests
+	alter       func(*raftpb.Message)      // may change incoming messages, for tests
 	surveyEvery time.Duration              // 0 for the default, for tests
 	timeout     time.Duration              // of calls without a deadline; 0 for the default, for tests
 }
@@ -158,13 +153,13 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// identity tells the cluster from others in a hello.
+// identity is the name that identifies the cluster in a hello.
 func (c *Config) identity() string { return transport.Space(c.Cluster, c.ClusterID) }
 
-// space names the cluster in its Raft logs and messages. That of a fork stays the original's.
+// space is the name that identifies the cluster in its Raft logs and messages. A fork keeps the original's.
 func (c *Config) space() string { return cmp.Or(c.forkedSpace, c.identity()) }
 
-// prepareDir makes the directory fit this release and this machine's host name, which it returns.
+// prepareDir adapts the directory to this release and to this machine's host name, and returns that name.
 func (c *Config) prepareDir() (hostname string, err error) {
 	if hostname, err = os.Hostname(); err != nil {
 		return "", err
@@ -172,23 +167,23 @@ func (c *Config) prepareDir() (hostname string, err error) {
 	return hostname, raftdir.Prepare(c.DataDir, hostname, transport.NewAddressBook(c.space()).Target(c.NodeID))
 }
 
-// raft is the configuration of the Raft library, without a transport and an event listener.
+// raft returns dragonboat's configuration, without a transport or an event listener.
 func (c *Config) raft(book *transport.AddressBook) config.NodeHostConfig {
 	logDB := config.GetTinyMemLogDBConfig()
 	logDB.Shards = logStores
 	logDB.KVWriteBufferSize = memtableSize
 	logDB.KVMaxWriteBufferNumber = memtables
-	// Levels sized for logs of tens of MiB, which are cut before they sink.
+	// Logs of tens of MiB are truncated before a compaction moves them to a deeper level.
 	logDB.KVMaxBytesForLevelBase = 256 << 20
 	return config.NodeHostConfig{
 		DeploymentID:   transport.DeploymentID(c.space()),
 		NodeHostID:     book.Target(c.NodeID),
 		NodeHostDir:    c.DataDir,
 		RTTMillisecond: uint64(c.RTT.Milliseconds()),
-		// The library stores this value and sends it as the source of messages, so it must not change.
+		// dragonboat stores this value and sends it as the source of messages, so it must never change.
 		RaftAddress:   book.Target(c.NodeID),
 		ListenAddress: cmp.Or(c.ListenAddress, c.RaftAddress),
-		// A peer that stops reading must not take the sender's memory.
+		// A peer that stops reading must not exhaust the sender's memory.
 		MaxSendQueueSize:    128 << 20,
 		MaxReceiveQueueSize: 128 << 20,
 		Expert: config.ExpertConfig{

@@ -7,10 +7,9 @@ import (
 	"skein/catalog"
 )
 
-// ReportDamage says that a tablet's local replica was found to be damaged: data
-// that failed its checksum, SQLSTATE XX001. Where the tablet has other replicas
-// this one serves nothing from now on, hands on its leadership and is rebuilt,
-// and the answer is true. The only replica goes on, for what can still be read.
+// ReportDamage reports that data of a tablet's local replica has failed its checksum (SQLSTATE XX001). If the tablet
+// has other replicas, this one stops serving, transfers its leadership and is rebuilt, and the result is true. A
+// tablet's only replica keeps serving the data that is still readable.
 func (h *Host) ReportDamage(id catalog.TabletID, cause error) bool {
 	r, ok := h.replicas.get(id)
 	return ok && h.damaged(r, cause)
@@ -34,7 +33,7 @@ func (h *Host) damaged(r *replica, cause error) bool {
 	return true
 }
 
-// stepDown moves the leadership of a damaged replica's group to another one.
+// stepDown transfers the leadership from a damaged replica to another member.
 func (r *replica) stepDown(ctx context.Context) {
 	others := r.reachablePeers()
 	if len(others) == 0 {
@@ -45,7 +44,7 @@ func (r *replica) stepDown(ctx context.Context) {
 	}
 }
 
-// damage is why a replica must be replaced.
+// damage identifies a replica that must be rebuilt, and the cause.
 type damage struct {
 	tablet  catalog.TabletID
 	table   catalog.TableID

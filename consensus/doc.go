@@ -1,62 +1,70 @@
-// Package consensus makes changes durable and ordered on a quorum of nodes. It
-// owns the Raft host of a worker, the meta group that describes the cluster
-// (tables, tablets, placement, nodes), and the state machines that apply replicated
-// commands to packages storage and metastore.
+// Package consensus replicates tablets and the cluster's metadata with Raft, using the dragonboat library. Each tablet
+// is one Raft group. One more group, the meta group, holds the tables, tablets, placement and nodes. The package's
+// state machines apply committed commands to packages storage and metastore.
 //
-// It may import storage, metastore and the packages below them. It must never know of
-// SQL text, plans, gRPC or Flight: the worker translates requests into the
-// calls of this package and its errors into statuses.
+// It may import storage, metastore and the packages below them. It must not depend on SQL text, plans, gRPC or Flight:
+// the worker translates requests into calls of this package, and its errors into statuses.
 //
 // # The layers
 //
 //	Node      one process's identity, store, host, meta group and reconciler
-//	Host      the Raft library's node host plus every tablet replica on it
+//	Host      dragonboat's NodeHost and every tablet replica on it
 //	Meta      commands and reads of the meta group
+//	group     the Raft state and life cycle of one local replica
 //	tabletSM  applies one tablet's log to storage.Tablet
 //	metaSM    applies the meta log to storage.Records
 //
-// A Host starts and stops replicas and serves their requests. Its other subjects have a type each:
+// Each mechanism is explained, with its invariants, at its main declaration:
 //
-//	replicaSet    the replicas that are here
-//	diskSpace     which nodes have disk space
-//	admission     what a node takes while space is short
-//	resumer       restarts of replicas that ran out of space
-//	idleReplicas  parking and resting
-//	raftLogs      the stores of the Raft logs, which logTrimmer keeps small
-//	leaderships   handing leaderships on
-//	succession    elections without a timeout
-//	lastMembers   groups whose other member was removed
-//	scrubber      the search for damage
+//	group.propose       proposals, retries and deduplication
+//	readTracker         read leases and closed timestamps
+//	quiescence          parking and stopping of idle replicas
+//	campaigner          elections that do not wait for a timeout
+//	leaderships         leadership transfers before a stop or a full disk
+//	raftLogs            the log stores, which logTrimmer keeps small
+//	group.saveSnapshot  Raft snapshots
+//	reconciler          starting and deleting replicas to match the metadata
+//	mover, repairer     membership changes of a tablet's group
+//	metaMembership      membership changes of the meta group
+//	lastMembers         the survivor of a two-member group
+//	admission           what a node accepts while disk space is short (with diskSpace and resumer)
+//	scrubber            the background search for corruption
+//	volumeGuard         copied and rolled-back data directories
+//	relocation          a cluster that restarts at new addresses
+//	Recover             groups that have lost their quorum
 //
 // # Internal packages
 //
 // A package imports only packages above it in this list.
 //
 //	syncutil    synchronization primitives
-//	raftlogger  the Raft library's log messages
-//	nodehost    opening and closing the Raft library, parking of replicas
-//	raftdir     the Raft library's files
+//	raftlogger  dragonboat's log messages
+//	nodehost    opening and closing dragonboat, parking of replicas
+//	raftdir     dragonboat's files
 //	datadir     identity and lock of a data directory
 //	generation  detection of copied and rolled-back directories
 //	transport   Raft messages over TCP and TLS
 //	scheduler   rebalancing, splits and merges
-//	recovery    groups that have lost their majority
+//	recovery    groups that have lost their quorum
 //
 // # Durability
 //
-// The Raft log is the only place that is synced per write. State machines write
-// the applied index together with the effect and without syncing; after a crash
-// they report what survived and the log is replayed from there. The log is only
-// cut after the state machine was synced past the cut. Everything a state
-// machine does is therefore a pure function of the log: no clocks, no random
-// numbers, no iteration over maps.
+// A write syncs only the Raft log. That is sufficient because of three invariants:
+//
+//   - A state machine stores the applied index atomically with the entry's effect. After a crash it reports the index
+//     that survived, and dragonboat replays the log from there.
+//   - The log is truncated only after the store has been synced past the truncation point (group.sync). Otherwise a
+//     power failure could lose an entry from both places.
+//   - Applying an entry is deterministic: it uses no clock, random number or map order. Otherwise a replay, or another
+//     replica, would reach a different state.
 //
 // # Failure
 //
-// A state machine that meets an I/O error or a log entry it cannot understand
-// stops its replica at that entry and says so in the log; it never skips an
-// entry, and no snapshot taken afterwards covers the gap. The replica stays
-// stopped until the process restarts, because a write retried after a failure
-// may silently miss data. A failed sync of the store, which all replicas of the
-// node share, and errors of the Raft log's own store end the process.
+// A state machine that meets an I/O error, or an entry that it cannot decode, stops its replica at that entry and logs
+// the cause (group.fail). It never skips an entry, and no later snapshot covers the gap. The replica stays stopped
+// until the process restarts, because a write that is retried after an I/O error may silently miss data. There are two
+// exceptions: resumer restarts a replica that ran out of disk space, and repairer rebuilds a corrupt one.
+//
+// A failed sync of the store, which all replicas of the node share, ends the process. So does an error of a Raft log
+// store.
 package consensus

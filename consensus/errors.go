@@ -8,35 +8,34 @@ import (
 	"skein/sqlstate"
 )
 
-// What a caller may branch on with errors.Is. SQLState turns them into errors
-// for users.
+// Errors that a caller may test with errors.Is. SQLState converts them to errors for users.
 var (
 	// ErrTabletNotHere: this node hosts no replica of the tablet. Refresh the
 	// metadata and ask another node.
 	ErrTabletNotHere = errors.New("tablet has no replica on this node")
-	// ErrTabletReplaced: the tablet was split or merged, and the call has had no
-	// effect. Refresh the metadata and ask the tablets that took its place.
+	// ErrTabletReplaced: the tablet was split or merged, and the call had no effect. Refresh the metadata and retry on
+	// the tablets that replaced it.
 	ErrTabletReplaced = errors.New("other tablets have taken the tablet's place")
-	// ErrOtherTablet: the tablet runs here with other bounds or for another table than
-	// it was to be started with. Ids are never reused, so one of the two is wrong.
+	// ErrOtherTablet: the tablet already runs here with different bounds or for a different table. Ids are never
+	// reused, so one of the two descriptors is wrong.
 	ErrOtherTablet = errors.New("the tablet runs here with another description")
 	// ErrNotReady: the replica or the node is starting or stopping. Retry soon.
 	ErrNotReady = errors.New("not ready")
-	// ErrUnavailable: no quorum answered in time. A proposal that ends so may or
-	// may not take effect later; repeating it is safe.
+	// ErrUnavailable: no quorum answered in time. The outcome of a proposal is then ambiguous: it may still be applied.
+	// Retrying it is safe.
 	ErrUnavailable = errors.New("no quorum of replicas answered in time")
-	// ErrBusy: the replica took no more entries for as long as the caller would wait,
-	// since those it has are not stored or applied fast enough. It is an ErrUnavailable.
+	// ErrBusy: the replica refused new entries until the caller's deadline, because earlier ones are not stored or
+	// applied fast enough. It also matches ErrUnavailable.
 	ErrBusy error = busyError{}
 	// ErrReplicaFailed: the local replica stopped itself on an I/O error or on
 	// damaged data, and stays stopped until the process restarts. After a lack of
 	// disk space it resumes by itself.
 	ErrReplicaFailed = errors.New("replica stopped after a failure")
-	// ErrReplicaDamaged: the local replica has data that fails its checksum. It is
-	// being rebuilt from the others; ask another node.
+	// ErrReplicaDamaged: data of the local replica fails its checksum, and the replica is being rebuilt. Retry on
+	// another node.
 	ErrReplicaDamaged = errors.New("replica is damaged and being rebuilt")
-	// ErrNodeRefused: the cluster does not take this node, and never will: it was
-	// removed, or its directory is not the one that the cluster knows.
+	// ErrNodeRefused: the cluster permanently refuses this node, because the node was removed or has a different data
+	// directory than the cluster recorded.
 	ErrNodeRefused = errors.New("the cluster refuses this node")
 	// ErrMembership: the configured members differ from those that the group was
 	// created with.
@@ -49,7 +48,7 @@ func (busyError) Error() string {
 	return "the replica takes no more writes: the disks are too slow for those it has"
 }
 
-// Is has callers that know ErrUnavailable treat ErrBusy alike.
+// Is makes ErrBusy match ErrUnavailable.
 func (busyError) Is(target error) bool { return target == ErrUnavailable }
 
 // SQLState maps an error of this package to what a user should see. Errors that

@@ -50,7 +50,7 @@ func (n *Node) forkDirectory(ctx context.Context, stored *metastore.MetaSnapshot
 	return nil
 }
 
-// forkAddresses returns the addresses that the settings give the nodes in use.
+// forkAddresses returns the configured addresses of all nodes in use.
 func (n *Node) forkAddresses(stored *metastore.MetaSnapshot) (map[catalog.NodeID]membership.Addresses, error) {
 	addresses := map[catalog.NodeID]membership.Addresses{}
 	for _, node := range stored.InUse() {
@@ -63,7 +63,7 @@ func (n *Node) forkAddresses(stored *metastore.MetaSnapshot) (map[catalog.NodeID
 	return addresses, nil
 }
 
-// findOriginal returns one of the addresses at which a worker of the directory's present cluster answers, or "".
+// findOriginal returns an address at which a worker of the original cluster answers, or "" if there is none.
 func (n *Node) findOriginal(ctx context.Context, addresses map[catalog.NodeID]membership.Addresses) (found string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*greetTimeout)
 	defer cancel()
@@ -81,7 +81,7 @@ func (n *Node) findOriginal(ctx context.Context, addresses map[catalog.NodeID]me
 	return found
 }
 
-// unrecordedFork reports whether metadata is still that of the cluster from which this node was forked.
+// unrecordedFork reports whether this node's directory is forked while the metadata still has the original's id.
 func (n *Node) unrecordedFork(s *metastore.MetaSnapshot) bool {
 	return n.identity.Fork != "" && !n.identity.JoinedFork && s.ClusterID != n.identity.ClusterID
 }

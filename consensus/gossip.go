@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	// generationEvery is how often a node advances its generation. A younger snapshot may go unnoticed.
+	// generationEvery is how often a node advances its generation. A rollback by less than this may go undetected.
 	generationEvery = time.Second
-	// gossipPeers bounds the peers that a node greets each time.
+	// gossipPeers bounds the peers that a node contacts in a periodic round.
 	gossipPeers = 4
-	// leaveTimeout bounds the last round, and thus by how much a lost peer delays a stop.
+	// leaveTimeout bounds the final round, and so the time by which an unreachable peer delays a shutdown.
 	leaveTimeout = 250 * time.Millisecond
 )
 
-// gossip exchanges generations with the peers, and finds those whose stored address is wrong.
+// gossip exchanges generations with the peers, and corrects the address book where a stored address is wrong.
 type gossip struct {
 	guard    *volumeGuard
 	identify identifyFunc
@@ -32,7 +32,7 @@ type gossip struct {
 	configured func(metastore.NodeInfo) []string
 }
 
-// run makes rounds until ctx ends, and then a last one.
+// run gossips until ctx ends, and then makes a final round with all peers.
 func (g *gossip) run(ctx context.Context) {
 	g.round(ctx, g.peers(), false)
 	for syncutil.Sleep(ctx, generationEvery) {
@@ -50,14 +50,14 @@ func (g *gossip) peers() []metastore.NodeInfo {
 	return slices.DeleteFunc(g.metadata().InUse(), func(n metastore.NodeInfo) bool { return n.ID == g.guard.node || g.book.IsLost(n.ID) })
 }
 
-// confirm begins the process's run, after it has reached a quorum. When it returns, the peers that answer have
-// stored that, so they can tell every earlier snapshot from the current directory.
+// confirm starts this process's run of the generation counter. Call it after the process has reached a quorum. When it
+// returns, every peer that answered has stored the new run, and can detect any earlier copy of the directory.
 func (g *gossip) confirm(ctx context.Context) {
 	g.guard.confirmed.Store(true)
 	g.round(ctx, g.peers(), false)
 }
 
-// round advances the generation, and greets some peers.
+// round advances the generation, and exchanges hellos with the given peers.
 func (g *gossip) round(ctx context.Context, peers []metastore.NodeInfo, leaving bool) {
 	if len(peers) == 0 || g.guard.failed.Load() {
 		return
@@ -70,7 +70,7 @@ func (g *gossip) round(ctx context.Context, peers []metastore.NodeInfo, leaving 
 	all.Wait()
 }
 
-// greet exchanges generations with a node. If that is not at its known address, it looks where the settings have it.
+// greet exchanges generations with a node. If that fails at the known address, it tries the configured ones.
 func (g *gossip) greet(ctx context.Context, n metastore.NodeInfo, leaving bool) {
 	ask := func(address string, tell generation.Greeting) (generation.Report, bool) {
 		ctx, cancel := context.WithTimeout(ctx, greetTimeout)
@@ -86,7 +86,8 @@ func (g *gossip) greet(ctx context.Context, n metastore.NodeInfo, leaving bool) 
 		if address == known {
 			continue
 		}
-		// Whoever is there may belong to a copy, so it learns nothing, and cannot stop this node.
+		// The process there may belong to a copy of the cluster. It is sent no generations, and its answer cannot stop
+		// this node.
 		if peer, ok := ask(address, generation.Greeting{}); ok && !peer.Removed && g.guard.Verify(g.guard.address, sent, peer) == nil {
 			g.guard.log.Warn("found a worker at its configured address instead of the stored one", "peer", uint64(n.ID), "raft", address, "stored", known)
 			g.book.Set(n.ID, address)

@@ -16,54 +16,61 @@ import (
 	"skein/consensus/internal/syncutil"
 )
 
-// group is what the local replicas of all Raft groups have in common: their
-// life cycle as told by the state machine and the library's events.
+// group is the part of a local replica that tablets and the meta group share: its leader, as dragonboat's events report
+// it, and its life cycle, as the state machine reports it.
 type group struct {
 	host    *Host
-	id      uint64 // Raft shard
+	id      uint64 // dragonboat's shard id
 	replica uint64
 	log     *slog.Logger
 	// nodes returns the nodes of the members by replica id. It is set before the start.
 	nodes func() map[uint64]catalog.NodeID
 
 	leader  atomic.Pointer[raftio.LeaderInfo]
-	changed syncutil.Notifier // leader or life cycle
-	// leaderless describes the last time at which the replica began to know no leader.
+	changed syncutil.Notifier // signals a change of the leader or the life cycle
+	// leaderless describes the latest period without a known leader.
 	leaderless atomic.Pointer[leaderless]
 
 	opened  chan struct{} // closed once the state machine is open
 	closed  chan struct{} // closed once the state machine is closed
 	stopc   <-chan struct{}
 	failure atomic.Pointer[error]
-	removed atomic.Int64 // since when the group does without this replica, in Unix nanoseconds; 0 if it does not
+	removed atomic.Int64 // when the group removed this replica, in Unix nanoseconds; 0 while it is a member
 
-	// singleReplica is set where the replica is the group's only one with a vote, until
-	// another is about to join, and caughtUp once it has applied all that was
-	// committed before it started. After a start lone may be wrong until then.
+	// singleReplica enables the fast path of a group with one member: reads need no lease and no ReadIndex, the log
+	// retains nothing for followers, and the replica may quiesce. The path relies on two invariants:
+	//
+	//   - Every acknowledged write was applied here. After a start, that holds only once the replica has replayed its
+	//     log, which caughtUp records. Until then singleReplica itself comes from metadata that may be stale, so
+	//     readIndex verifies it against the Raft membership.
+	//   - No other replica can commit. leaveSingleReplicaMode clears the flag and logs a lease over all served reads
+	//     before a second member is added. Otherwise a later leader could commit below those reads.
+	//
+	// Once cleared, the flag stays false for as long as this value exists.
 	singleReplica atomic.Bool
 	caughtUp      atomic.Bool
-	// learner and first are set before the start: the replica joined its group without
-	// a vote; it is the only voter but may get company.
+	// learner says that the replica joined its group without a vote. onlyVoter says that it is the only voter of a
+	// group that may grow. Both are set before the start.
 	learner, onlyVoter bool
 
 	quiescence  quiescence
-	unquiescing atomic.Bool // the replica rested and does not lead again yet
+	unquiescing atomic.Bool // the replica has restarted after quiescence, and is not yet re-elected
 
-	// releaseLease, if not nil, is called before the leadership is handed over. paused is
-	// until when (in Unix nanoseconds) proposals wait for that, and pausedBy the
-	// leader then.
+	// releaseLease, if not nil, is called before a leadership transfer. Proposals wait for the transfer until paused
+	// (in Unix nanoseconds), or until the leader is no longer pausedBy.
 	releaseLease func(context.Context) error
 	paused       atomic.Int64
-	entries      atomic.Uint64 // groups of entries applied since the start
+	entries      atomic.Uint64 // batches of entries applied since the start
 	pausedBy     atomic.Uint64
 
 	// installed counts the snapshots that brought this replica up to date.
 	installed atomic.Uint64
-	// streaming counts the snapshots that this replica is sending, streams those that it has sent.
+	// streaming counts the snapshots that this replica is sending, and streams counts the finished attempts.
 	streaming atomic.Int64
 	streams   atomic.Uint64
 
-	// logBytes and mark measure the log's growth; only Update touches them.
+	// logBytes is the log's growth since the last truncation by size, and truncateIndex is where the next one will end.
+	// Only the state machine's Update and RecoverFromSnapshot use them.
 	logBytes      int64
 	truncateIndex uint64
 }
@@ -77,7 +84,7 @@ func newGroup(h *Host, id, replica uint64, log *slog.Logger) *group {
 	return g
 }
 
-// open records that the state machine starts at an applied index, again if it rested.
+// open records that the state machine has opened at an applied index. It is called again after each quiescence.
 func (g *group) open(stopc <-chan struct{}, applied uint64) {
 	g.stopc = stopc
 	if !g.isOpen() {
@@ -98,7 +105,7 @@ func (g *group) Close() error {
 	return nil
 }
 
-// notify wakes those who wait for this group and those who wait for any.
+// notify wakes the goroutines that wait for a change of this group or of the host.
 func (g *group) notify() {
 	g.changed.Notify()
 	g.host.changed.Notify()
@@ -112,10 +119,11 @@ func (g *group) err() error {
 	return nil
 }
 
-// fail stops the replica because of cause and returns once it is stopping. The
-// library would end the process if a state machine returned an error, and go on
-// if it did not: so the failing call asks for the stop and holds its entries
-// back until the stop has begun, after which nothing is applied or snapshotted.
+// fail stops the replica from within its state machine, and returns once the stop has begun.
+//
+// dragonboat offers no way to fail one replica: it ends the process if a state machine returns an error, and otherwise
+// continues with the next entry. So fail requests the stop in the background, and blocks the state machine until
+// dragonboat has begun it. After that, nothing is applied or snapshotted, so the failed entry is never skipped.
 func (g *group) fail(what string, cause error) {
 	err := fmt.Errorf("%w: %s: %w", ErrReplicaFailed, what, cause)
 	if !g.failure.CompareAndSwap(nil, &err) {
@@ -125,7 +133,7 @@ func (g *group) fail(what string, cause error) {
 	g.notify()
 	g.host.background(func(ctx context.Context) {
 		if g.quiescence.lock(ctx) == nil { // Otherwise the host is closing.
-			g.unpark(ctx) // It is not parked again, because it has failed.
+			g.unpark(ctx) // A failed replica is never parked again.
 			g.quiescence.unlock()
 		}
 		if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {
@@ -135,7 +143,7 @@ func (g *group) fail(what string, cause error) {
 	<-g.stopc
 }
 
-// failEntries marks entries as not applied. Those who wait for them are told.
+// failEntries marks entries as not applied, so that their proposers get the replica's failure.
 func failEntries(entries []sm.Entry) []sm.Entry {
 	for i := range entries {
 		entries[i].Result = sm.Result{Value: resultFailed}
@@ -143,17 +151,15 @@ func failEntries(entries []sm.Entry) []sm.Entry {
 	return entries
 }
 
-// Values of statemachine.Result.Value. The library treats 0 without data as a
-// rejection.
+// Values of statemachine.Result.Value. dragonboat treats 0 without data as a rejection.
 const (
 	resultApplied = 1
 	resultFailed  = 2
 )
 
-// recordApplied accounts for applied entries and, each time the log has grown by the
-// configured bytes, asks for a cut that keeps about half of that for followers
-// that lag. Without followers it cuts more often and keeps nothing. Cuts by
-// number of entries are the library's own.
+// recordApplied accounts for applied entries. Each time the log has grown by Config.LogBytes, it starts a truncation
+// that retains about half of those bytes for lagging followers. A single replica truncates more often and retains
+// nothing. dragonboat itself truncates by the number of entries.
 func (g *group) recordApplied(index uint64, bytes int) {
 	g.entries.Add(1)
 	limit := g.host.cfg.LogBytes
@@ -173,10 +179,10 @@ func (g *group) recordApplied(index uint64, bytes int) {
 	g.host.background(func(ctx context.Context) { g.truncateLog(ctx, keepAfter) })
 }
 
-// singleReplicaLogDivisor divides the log's bound for groups of one replica.
+// singleReplicaLogDivisor divides Config.LogBytes for a group of one replica.
 const singleReplicaLogDivisor = 4
 
-// truncateLog has the state machine synced and the log removed up to an index.
+// truncateLog syncs the state machine and deletes the log up to an index. It skips a quiesced replica.
 func (g *group) truncateLog(ctx context.Context, upTo uint64) {
 	const timeout = time.Minute
 	if g.quiescence.quiesced.Load() || g.acquire(ctx) != nil {
@@ -188,7 +194,7 @@ func (g *group) truncateLog(ctx context.Context, upTo uint64) {
 		CompactionIndex:            upTo,
 	}, timeout)
 	if err != nil {
-		// Busy with another snapshot, or stopping: the next cut takes it along.
+		// The replica is stopping or busy with another snapshot. The next truncation covers these entries too.
 		g.log.Debug("log cut not started", "error", err)
 		return
 	}
@@ -218,8 +224,8 @@ func (g *group) isOpen() bool {
 
 func (g *group) leads() bool { return g.leaderReplica() == g.replica }
 
-// shardInfo is what the local replica knows of its group: the members with a vote after the
-// last change that it has applied.
+// shardInfo returns the local replica's view of its group. Its Nodes are the voters as of the last applied membership
+// change.
 func (g *group) shardInfo() (known dragonboat.ShardInfo, ok bool) {
 	info := g.host.raft.GetNodeHostInfo(dragonboat.NodeHostInfoOption{SkipLogInfo: true})
 	if info == nil {

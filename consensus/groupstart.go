@@ -16,15 +16,15 @@ import (
 	"skein/consensus/internal/transport"
 )
 
-// founding says how a replica that has no log yet comes to its group: as one of
-// those that it begins with, or by being added to it.
+// founding says how a replica without a log enters its group: as a founder, which is one of the initial members, or by
+// a later membership change.
 type founding struct {
-	members map[uint64]dragonboat.Target // by Raft replica id, nil to be added
-	// strict has members compared with the recorded ones at every later start.
+	members map[uint64]dragonboat.Target // the founders by Raft replica id; nil for a replica that joins
+	// strict makes every later start compare members with the recorded founders.
 	strict bool
 }
 
-// foundersOf finds how this node's replica of a tablet comes to its group.
+// foundersOf returns how this node's replica of a tablet enters its group.
 func foundersOf(book *transport.AddressBook, tablet *catalog.Tablet, own catalog.Replica) (founding, error) {
 	for _, member := range tablet.Replicas {
 		if !book.Known(member.Node) {
@@ -48,7 +48,7 @@ func foundersOf(book *transport.AddressBook, tablet *catalog.Tablet, own catalog
 	return f, nil
 }
 
-// startGroup starts a local replica. applied is what the store holds for it.
+// startGroup starts a local replica. applied is the last log index that the store has applied for it.
 func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied uint64, machine sm.IOnDiskStateMachine) error {
 	known, err := h.logs.has(g)
 	if err != nil {
@@ -60,7 +60,7 @@ func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied
 	}
 	members, join := found.members, found.members == nil
 	if known && !found.strict {
-		members, join = nil, false // as recorded, and changed since
+		members, join = nil, false // dragonboat uses the membership in the log.
 	}
 	if err := g.quiescence.lock(ctx); err != nil {
 		return err
@@ -71,7 +71,7 @@ func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied
 		if next.dirSynced, err = h.starter.MakeDir(g.id, g.replica); err != nil {
 			return err
 		}
-		defer func() { _ = next.dirSynced() }() // shift.Open reports a failure
+		defer func() { _ = next.dirSynced() }() // run.Open reports a failure
 	}
 	h.leaders.add(g)
 	h.registry.Track(g.id)
@@ -87,7 +87,8 @@ func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied
 	return nil
 }
 
-// startFirstElection has a group that was just started elect a leader, where there can be none yet.
+// startFirstElection campaigns at once in a group that cannot have a leader yet: a new group, or one whose only voter
+// has just started. known says that the replica had a log before this start.
 func (h *Host) startFirstElection(g *group, found founding, known bool) {
 	switch {
 	case !known && found.members != nil:
@@ -98,7 +99,7 @@ func (h *Host) startFirstElection(g *group, found founding, known bool) {
 	}
 }
 
-// launch has the library run a replica. The caller holds the door of g.rest.
+// launch starts a replica in dragonboat. The caller holds the lock of g.quiescence.
 func (h *Host) launch(ctx context.Context, g *group, members map[uint64]dragonboat.Target, join bool, next *run) error {
 	factory := func(uint64, uint64) sm.IOnDiskStateMachine { return next }
 	for {
@@ -129,7 +130,7 @@ func (h *Host) groupConfig(g *group) config.Config {
 		ShardID:            g.id,
 		IsNonVoting:        g.learner,
 		CheckQuorum:        !g.singleReplica.Load(),
-		PreVote:            true, // also where there is nobody to ask: members that differ in it end the process
+		PreVote:            true, // even for a single replica: dragonboat panics if members differ in this
 		HeartbeatRTT:       ticks(h.cfg.Heartbeat),
 		ElectionRTT:        ticks(h.cfg.Election),
 		SnapshotEntries:    h.cfg.LogEntries,
@@ -138,8 +139,7 @@ func (h *Host) groupConfig(g *group) config.Config {
 	}
 }
 
-// maxLogInMemory bounds a group's entries that are not applied yet. Beyond it
-// proposals are refused as busy and retried. It is far above the largest entry, and
-// above what several hosts have in flight and repeat to a new leader: the library looks
-// for an end of such a state only every ten election timeouts.
+// maxLogInMemory bounds the bytes of a group's unapplied entries. Beyond it, dragonboat refuses proposals as busy, and
+// re-evaluates that state only every ten election timeouts. The bound is therefore far above the largest entry, and
+// above what several hosts may have in flight and retry on a new leader.
 const maxLogInMemory = 128 << 20

@@ -20,16 +20,17 @@ import (
 const (
 	// fenceTimeout bounds one attempt to fence a dropped tablet.
 	fenceTimeout = 3 * time.Second
-	// leaderHeadStart is for how long the followers of a dropped tablet leave it to the leader.
+	// leaderHeadStart is how long the followers of a dropped tablet wait for the leader to do the hand-over.
 	leaderHeadStart = 500 * time.Millisecond
-	// handOverFences bounds the tablets of one table that are fenced at a time.
+	// handOverFences bounds the tablets of one table that are fenced concurrently.
 	handOverFences = 64
 	// handOverBytes is about the size of the records in one HandOver.
 	handOverBytes = machine.MaxEntryBytes / 4
 )
 
-// handOvers moves the commit records of dropped tablets to the meta group, after which the
-// reconciler removes their replicas. Any replica may do so, and may repeat it.
+// handOvers moves the commit records of dropped tablets to the meta group. A tablet of another table may still need
+// such a record to resolve a prepared transaction, so the reconciler deletes the replicas only afterwards. The
+// hand-over is idempotent, and any replica may do it.
 type handOvers struct {
 	host      *Host
 	meta      *Meta
@@ -63,7 +64,7 @@ func (o *handOvers) run(ctx context.Context) {
 	}
 }
 
-// drain works until a dropped table has no replicas here.
+// drain retries the hand-over until a dropped table has no replicas here.
 func (o *handOvers) drain(ctx context.Context, id catalog.TableID) {
 	began := time.Now()
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
@@ -81,7 +82,7 @@ func (o *handOvers) drain(ctx context.Context, id catalog.TableID) {
 	}
 }
 
-// attempt hands over the tablets that this node leads, or with followers all that it has.
+// attempt hands over the tablets that this node leads. If followers is set, it hands over all local tablets.
 func (o *handOvers) attempt(ctx context.Context, d *metastore.DroppedTable, followers bool) error {
 	var mu sync.Mutex
 	request := metastore.HandOver{Table: d.Table.ID, Node: o.host.cfg.NodeID}
@@ -122,8 +123,8 @@ func (o *handOvers) attempt(ctx context.Context, d *metastore.DroppedTable, foll
 	return o.send(ctx, request)
 }
 
-// fence makes a tablet's commit records final: nothing is prepared any more, and the
-// transactions that it is the primary of are decided. The local replica has applied all that.
+// fence makes a tablet's commit records final. It blocks further prepares, and decides every in-doubt transaction whose
+// primary is this tablet. On success, the local replica has applied all of that.
 func (o *handOvers) fence(ctx context.Context, id catalog.TabletID) error {
 	ctx, cancel := context.WithTimeout(ctx, fenceTimeout)
 	defer cancel()

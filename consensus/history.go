@@ -15,22 +15,22 @@ import (
 )
 
 const (
-	// historyInterval is the time between two looks for history that must end.
+	// historyInterval is the time between two checks for history to delete.
 	historyInterval = time.Second
-	// freeingTime is how long the space of an ended table may take to come back to the volume.
+	// freeingTime is how long a deleted table's space may take to return to the volume.
 	freeingTime = 15 * time.Second
 	// endTimeout bounds one EndHistory.
 	endTimeout = 10 * time.Second
 )
 
-// endHistory ends former definitions and retired tables until ctx ends. The meta group's leader
-// ends those that are older than their retention. Every node ends those whose space it needs.
+// endHistory deletes former table definitions and retired tables, until ctx ends. The meta group's leader deletes those
+// that have outlived their retention. Any node deletes more when it is short of disk space.
 func (n *Node) endHistory(ctx context.Context) {
-	var freeing uint64 // the bytes that were ended for space lately
+	var freeing uint64 // bytes recently deleted for space, which may not be free yet
 	var freed time.Time
-	var rows []map[time.Duration]uint64 // the store's history during the last freeingTime of a shortage
+	var rows []map[time.Duration]uint64 // samples of Store.RowHistory from the last freeingTime of a shortage
 	pause := historyInterval
-	if n.cfg.Host.Isolated { // Its process may end before the first interval does.
+	if n.cfg.Host.Isolated { // Its process may exit before the first interval has passed.
 		select {
 		case <-n.ready:
 			pause = 0
@@ -75,14 +75,14 @@ func (n *Node) submitEnd(ctx context.Context, until map[catalog.TableID]uint64) 
 	return err == nil
 }
 
-// historyItem is a retired table or a dropped column. A column counts as no bytes.
+// historyItem is a retired table or a dropped column. A column counts as 0 bytes.
 type historyItem struct {
 	table        catalog.TableID
 	retention    time.Duration
 	ended, bytes uint64
 }
 
-// endable lists the retired tables and dropped columns with replicas on a node. local returns the rows of those.
+// endable lists the retired tables and dropped columns with replicas on a node. local looks up that node's replicas.
 func endable(snapshot *metastore.MetaSnapshot, node catalog.NodeID, local func(catalog.TabletID) (*storage.Tablet, bool)) (all []historyItem) {
 	metastore.EachTable(snapshot, func(t *catalog.Table) {
 		retired, isRetired := snapshot.RetiredByID(t.ID)
@@ -106,11 +106,11 @@ func endable(snapshot *metastore.MetaSnapshot, node catalog.NodeID, local func(c
 	return all
 }
 
-// firstToEnd chooses history until it takes the wanted bytes: that of the shortest retention first, and of one
-// retention the oldest. It returns that as EndHistory.Until, with its bytes.
+// firstToEnd chooses history to delete until its size reaches wanted: the shortest retention first, and within one
+// retention the oldest. It returns the choice as EndHistory.Until, and its size.
 //
-// Rows has recent values of Store.RowHistory. The store gives up those bytes by itself, and their space takes
-// time to return, so the largest value counts before any longer retention.
+// rows holds recent samples of Store.RowHistory. The store deletes that history by itself, and the space takes time to
+// return. The largest sample therefore counts as freed before any item with a longer retention is chosen.
 func firstToEnd(all []historyItem, rows []map[time.Duration]uint64, wanted uint64) (until map[catalog.TableID]uint64, bytes uint64) {
 	shorter := func(than time.Duration) (most uint64) {
 		for _, sample := range rows {

@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// defaultQuiesceAfter is for how long nobody must have written to a tablet before it rests.
+// defaultQuiesceAfter is the default of Config.RestAfter.
 const defaultQuiesceAfter = time.Minute
 
-// retiredDivisor: a tablet of a retired table takes no writes, and rests after one part in so many of that time.
+// retiredDivisor divides Config.RestAfter for the tablets of a retired table, which accept no writes.
 const retiredDivisor = 60
 
-// parkDivisor: an idle replica is parked after one part in so many of that time.
+// parkDivisor divides Config.RestAfter to give the idle time after which a replica is parked.
 const parkDivisor = 30
 
-// idleReplicas finds the replicas that nobody writes to, and has them parked or rest; see rest.
-// It also lets go of them when the host closes.
+// idleReplicas parks and quiesces the replicas that receive no writes (see quiescence). It also helps to close those
+// replicas when the host closes, because dragonboat does not list them.
 type idleReplicas struct {
 	replicas *replicaSet
 	after    time.Duration // Config.RestAfter
 }
 
-// run puts tablets to rest that nobody writes to, until ctx ends.
+// run parks and quiesces idle replicas until ctx ends.
 func (d idleReplicas) run(ctx context.Context) {
 	ticker := time.NewTicker(min(max(d.after/4, time.Millisecond), defaultQuiesceAfter/retiredDivisor))
 	defer ticker.Stop()
@@ -40,7 +40,7 @@ func (d idleReplicas) run(ctx context.Context) {
 	}
 }
 
-// list returns the replicas that may be parked or rest by what is known without asking them.
+// list returns the candidates for parking or quiescence. It takes no replica's lock, so maybeQuiesce checks again.
 func (d idleReplicas) list(now time.Time) (list []*replica) {
 	for _, r := range d.replicas.all() {
 		if r.quiescence.quiesced.Load() || !r.singleReplica.Load() {
@@ -57,7 +57,7 @@ func (d idleReplicas) list(now time.Time) (list []*replica) {
 	return list
 }
 
-// unparkAll lets the library close the parked replicas with the others. ctx is the host's, and has ended.
+// unparkAll returns the parked replicas to dragonboat, so that it closes them. ctx is the host's, and has ended.
 func (d idleReplicas) unparkAll(ctx context.Context) {
 	for _, r := range d.replicas.all() {
 		r.quiescence.lockCh <- struct{}{}
@@ -66,10 +66,10 @@ func (d idleReplicas) unparkAll(ctx context.Context) {
 	}
 }
 
-// closeQuiesced closes what the library does not run when it is closed.
+// closeQuiesced closes the quiesced replicas, after dragonboat has closed the others.
 func (d idleReplicas) closeQuiesced() {
 	for _, r := range d.replicas.all() {
-		r.quiescence.lockCh <- struct{}{} // held by requests that have failed since
+		r.quiescence.lockCh <- struct{}{} // Any request that holds the lock is about to fail.
 		if r.quiescence.quiesced.Load() {
 			_ = r.group.Close() // never fails
 		}
@@ -77,7 +77,7 @@ func (d idleReplicas) closeQuiesced() {
 	}
 }
 
-// quiesceAfter is for how long the replica must have been idle before it rests.
+// quiesceAfter is how long the replica must have been idle before it quiesces.
 func (r *replica) quiesceAfter() time.Duration {
 	if r.quiescence.truncationPending.Load() {
 		return math.MaxInt64
@@ -88,8 +88,8 @@ func (r *replica) quiesceAfter() time.Duration {
 	return r.host.cfg.RestAfter
 }
 
-// quiesceIfIdle parks an idle replica, or has it rest. A read finds out first whether all that
-// decides what readers see has been applied or is void; the rest does no harm later.
+// quiesceIfIdle parks or quiesces an idle replica. It first prepares a read, which replays the log and resolves every
+// ambiguous write. Later reads then need nothing from dragonboat. Any entry that remains cannot change what they see.
 func (r *replica) quiesceIfIdle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()

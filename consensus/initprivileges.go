@@ -7,9 +7,9 @@ import (
 	"skein/internal/privilege"
 )
 
-// initPrivileges turns privileges on in a cluster that is being founded, if the configuration asks for it.
-// Call it only while the cluster has no signing key. Every cluster gets one at its first start, and nobody can
-// log in before, so no user ever has the open access.
+// initPrivileges enables privileges in a new cluster, if the configuration asks for it. Call it only while the cluster
+// has no signing key. Nobody can log in before the first start has added that key, so no user ever gets unrestricted
+// access.
 func (n *Node) initPrivileges(ctx context.Context, snapshot *metastore.MetaSnapshot) error {
 	if !n.cfg.InitPrivileges || snapshot.Policy != nil || len(snapshot.Tables) > 0 {
 		return nil

@@ -31,7 +31,7 @@ type NewTokenRequest struct {
 	Uses       int   `json:"uses"`
 }
 
-// NewTokenReply has a join token, which is nowhere kept.
+// NewTokenReply holds a join token. The cluster stores only its hash.
 type NewTokenReply struct {
 	Token         string `json:"token"`
 	ExpiresUnixMS int64  `json:"expires_unix_ms"`
@@ -44,12 +44,12 @@ type JoinRequest struct {
 	Node      metastore.NodeInfo `json:"node"`
 }
 
-// JoinReply is what a new node's identity is made from.
+// JoinReply holds the data for a new node's identity.
 type JoinReply struct {
 	Node      metastore.NodeInfo   `json:"node"`
 	Cluster   string               `json:"cluster"`
 	ClusterID string               `json:"cluster_id"`
-	Nodes     []metastore.NodeInfo `json:"nodes"` // that were not removed, the new one included
+	Nodes     []metastore.NodeInfo `json:"nodes"` // the nodes in use, including the new one
 	// Compatibility is the cluster's version.
 	Compatibility compat.Cluster `json:"compatibility,omitzero"`
 	// Fork and Space are set in a fork. See Identity.
@@ -57,8 +57,8 @@ type JoinReply struct {
 	Space string `json:"space,omitempty"`
 }
 
-// Provision assigns an empty directory to the new node. It notes the cluster's version there, so
-// that a release that does not fit refuses the directory before its first start.
+// Provision assigns an empty directory to the new node. It records the cluster's version there, so that an incompatible
+// release refuses the directory before its first start.
 func (r JoinReply) Provision(dir string) error {
 	if err := datadir.Provision(dir, r.Identity()); err != nil || r.Compatibility.Active == 0 {
 		return err
@@ -76,8 +76,8 @@ func (r JoinReply) Identity() datadir.Identity {
 	return id
 }
 
-// NewToken makes a join token, good for so long and for so many nodes. SQLSTATE
-// 22023 refuses those, 0A000 a cluster that nobody can join.
+// NewToken creates a join token with the requested lifetime and number of uses. It fails with SQLSTATE 22023 if those
+// are out of range, and with 0A000 in a standalone cluster.
 func (m *Meta) NewToken(ctx context.Context, r NewTokenRequest) (NewTokenReply, error) {
 	if m.founding.Standalone {
 		return NewTokenReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "joining the cluster of one that skein dev runs").
@@ -116,8 +116,8 @@ func (m *Meta) NewToken(ctx context.Context, r NewTokenRequest) (NewTokenReply, 
 	return NewTokenReply{Token: text, ExpiresUnixMS: claims.ExpiresMS}, nil
 }
 
-// Join admits a node that shows a token. SQLSTATE 28000 refuses the token, 55000
-// the id or the addresses that the node asks for.
+// Join admits a node that presents a token. It fails with SQLSTATE 28000 for a bad token, and with 55000 if the node
+// cannot have the requested id or addresses.
 func (m *Meta) Join(ctx context.Context, r JoinRequest) (JoinReply, error) {
 	claims, err := jointoken.Parse(r.Token)
 	if err != nil {
@@ -145,7 +145,7 @@ func (m *Meta) Join(ctx context.Context, r JoinRequest) (JoinReply, error) {
 		return JoinReply{}, err
 	}
 	if n, ok := m.Local().Node(reply.Node.ID); !ok || n.State != metastore.NodeJoining {
-		// The answer to a repeated request, which must not make a second directory.
+		// This is a retry after the node has run. A second directory for it would lack its votes and log.
 		return JoinReply{}, sqlstate.New(sqlstate.ObjectNotInState, "this token has admitted node %d, which has run since", reply.Node.ID).
 			WithHint("If its data directory is lost, remove the node and join another with a new token.")
 	}

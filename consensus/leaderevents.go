@@ -8,11 +8,11 @@ import (
 	"github.com/lni/dragonboat/v4/raftio"
 )
 
-// leaderEvents tells groups about their leaders.
+// leaderEvents passes dragonboat's leader changes to the local replicas.
 type leaderEvents struct {
 	mu        sync.Mutex
 	groups    map[uint64]*group
-	elections atomic.Uint64 // that local replicas have won
+	elections atomic.Uint64 // won by local replicas
 }
 
 func newLeaderEvents() *leaderEvents { return &leaderEvents{groups: map[uint64]*group{}} }
@@ -25,7 +25,7 @@ func (l *leaderEvents) LeaderUpdated(info raftio.LeaderInfo) {
 	if !ok || g.replica != info.ReplicaID {
 		return
 	}
-	if info.LeaderID != 0 || !g.unquiescing.Load() { // nobody else can lead a group that rested
+	if info.LeaderID != 0 || !g.unquiescing.Load() { // A replica that unquiesces keeps counting as the leader.
 		if former := g.leaderReplica(); former != 0 && info.LeaderID == 0 {
 			g.leaderless.Store(&leaderless{former, time.Now()})
 		}
@@ -58,7 +58,7 @@ func (l *leaderEvents) remove(g *group) {
 	}
 }
 
-// wasRemoved notes that a group has removed its local replica.
+// wasRemoved records that a group has removed its local replica.
 func (l *leaderEvents) wasRemoved(shard uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

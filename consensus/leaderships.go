@@ -13,16 +13,15 @@ import (
 	"skein/consensus/internal/syncutil"
 )
 
-// transferAllTimeout bounds the hand-over of all groups when a host closes.
+// transferAllTimeout bounds the transfer of all leaderships when a host closes.
 const transferAllTimeout = 3 * time.Second
 
-// HandOver has every group that this host leads led by another member, as far as
-// that is possible within a few seconds, while the host goes on: what stops next
-// then costs nobody an election. Close does it, too.
+// HandOver transfers the host's leaderships to other members, as far as possible within a few seconds. The host keeps
+// running, and a stop that follows causes no election timeout. Close does the same.
 func (h *Host) HandOver(ctx context.Context) { h.leaderships.transferAll(ctx) }
 
-// leaderships knows who leads the groups of a host, the meta group included. It gives the
-// host's own leaderships away before the host stops, and while it is low on disk space.
+// leaderships looks up the leaders of a host's groups, including the meta group. It transfers the host's own
+// leaderships before the host stops, and while it is low on disk space.
 type leaderships struct {
 	replicas *replicaSet
 	meta     func() *Meta // see Host.Meta
@@ -32,9 +31,7 @@ type leaderships struct {
 	tick, election time.Duration
 }
 
-// transferAll has every group that this host leads led by another member, as far
-// as that is possible within handOverTimeout, so that stopping costs nobody an
-// election.
+// transferAll implements Host.HandOver. It prefers members with disk space.
 func (l *leaderships) transferAll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, transferAllTimeout)
 	defer cancel()
@@ -54,11 +51,11 @@ func (l *leaderships) transferAll(ctx context.Context) {
 	_ = all.Wait() // never fails
 }
 
-// shed hands this node's leaderships to members with disk space whenever it is low on
-// space itself, until ctx ends. A leader that ran out of space would cost its group an election.
-// It waits lockTimeout for row locks, which a transfer loses.
+// shed transfers this node's leaderships to members with disk space whenever the node is low on space, until ctx ends.
+// A leader that ran out of space would stop and force an election. A transfer loses row locks, so shed waits up to
+// lockTimeout for their release.
 func (l *leaderships) shed(ctx context.Context) {
-	var since time.Time // when the node was last seen with space
+	var since time.Time // when the node last had enough space
 	for round := 0; syncutil.Sleep(ctx, l.tick); {
 		if !l.space.own().Low {
 			since = time.Now()
@@ -75,7 +72,7 @@ func (l *leaderships) shed(ctx context.Context) {
 			all.Go(func() error { return g.transfer(ctx, to) })
 		}
 		if err := all.Wait(); err != nil {
-			// A transfer that fails holds up the group's writes for an election timeout.
+			// Back off, because a failed transfer stalls the group's writes for an election timeout.
 			l.log.Debug("a leadership stays on a worker that is low on disk space, will retry", "error", err)
 			syncutil.Sleep(ctx, 3*l.election)
 			round++
@@ -83,8 +80,7 @@ func (l *leaderships) shed(ctx context.Context) {
 	}
 }
 
-// led lists the groups that this host leads and that have other members within
-// reach, with those.
+// led maps each group that this host leads to its other reachable members. It omits groups that have none.
 func (l *leaderships) led() map[*group][]uint64 {
 	found := map[*group][]uint64{}
 	add := func(g *group, others []uint64) {
@@ -101,8 +97,7 @@ func (l *leaderships) led() map[*group][]uint64 {
 	return found
 }
 
-// ledBy lists the groups that another node leads as far as is known here, with the
-// members that may vote.
+// ledBy maps each group whose last known leader is on a node to its members.
 func (l *leaderships) ledBy(node catalog.NodeID) map[*group][]uint64 {
 	found := map[*group][]uint64{}
 	for _, r := range l.replicas.all() {

@@ -9,14 +9,14 @@ import (
 	"skein/internal/metastore"
 )
 
-// A change of leader loses a tablet's row locks. These bound how long a move waits for them.
+// A change of leader loses a tablet's row locks. These timeouts bound how long a move waits for their release.
 const (
 	lockTimeout     = 10 * time.Second
 	evenLockTimeout = 5 * time.Minute // for a move that only balances load
 )
 
-// ObserveLocks tells the host how to find out whether open transactions hold locks in a local
-// replica. The balancer then leaves its leadership alone, and a move waits for a while.
+// ObserveLocks registers a function that reports whether open transactions hold locks in a local replica. The balancer
+// does not transfer the leadership of such a replica, and a move waits for a bounded time.
 func (h *Host) ObserveLocks(locked func(catalog.TabletID) bool) { h.replicas.locked.Store(&locked) }
 
 func (s *replicaSet) holdsLocks(id catalog.TabletID) bool {
@@ -24,8 +24,8 @@ func (s *replicaSet) holdsLocks(id catalog.TabletID) bool {
 	return locked != nil && (*locked)(id)
 }
 
-// awaitsLocks reports whether the old replica should lead for longer, because it holds locks. A move
-// that only balances load gives way sooner while a node drains, because moves are limited.
+// awaitsLocks reports whether the old replica should remain the leader because it holds locks. While a node drains,
+// even a move that only balances load uses the short timeout, because it occupies one of a limited number of moves.
 func (s *moveStep) awaitsLocks() bool {
 	timeout := lockTimeout
 	draining := func(n metastore.NodeInfo) bool { return n.State == metastore.NodeDraining }

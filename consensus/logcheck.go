@@ -10,8 +10,8 @@ import (
 )
 
 // detectLostEntries returns an error if a leader's message shows that the local log, or the leader's, has lost entries.
-// That is what the generations miss: a snapshot of the last second, and peers of release 0.4. dragonboat would
-// panic at such a message, or let the replica go on with other rows than its group.
+// It catches some rollbacks that generations miss: those of less than a second, and those among peers of release 0.4.
+// dragonboat would panic at such a message, or let the replica diverge from its group.
 func (h *Host) detectLostEntries(m *raftpb.Message) error {
 	if m.Type != raftpb.Heartbeat && m.Type != raftpb.Replicate {
 		return nil
@@ -22,7 +22,7 @@ func (h *Host) detectLostEntries(m *raftpb.Message) error {
 	return nil
 }
 
-// logOf returns the stored log of a local replica, or nil if that does not run.
+// logOf returns the stored log of a local replica, or nil if the replica is not running.
 func (h *Host) logOf(group, replica uint64) dragonboat.ReadonlyLogReader {
 	g := h.leaders.get(group)
 	if g == nil || g.replica != replica {
@@ -35,15 +35,15 @@ func (h *Host) logOf(group, replica uint64) dragonboat.ReadonlyLogReader {
 	return log
 }
 
-// How limitCommit waits for the disk. The link's other messages wait too.
+// The timeout and the polling interval of limitCommit. The wait also delays the link's other messages.
 const (
 	syncTimeout = 20 * time.Millisecond
 	syncPause   = 200 * time.Microsecond
 )
 
-// limitCommit keeps a leader from calling an entry committed before it has stored it. The only voter of a group
-// commits an entry at once, and dragonboat sends it before the sync. If the leader then crashed, a member
-// without a vote would have applied an entry that the group lacks.
+// limitCommit keeps a leader from announcing an entry as committed before it has stored the entry. A group's only voter
+// commits at once, and dragonboat sends the entry before the sync. If the leader then crashed, a learner would have
+// applied an entry that the group has lost.
 func (h *Host) limitCommit(m *raftpb.Message) {
 	if m.Type == raftpb.Replicate {
 		limitCommitTo(h.logOf(m.ShardID, m.From), m)
@@ -65,7 +65,8 @@ func limitCommitTo(log dragonboat.ReadonlyLogReader, m *raftpb.Message) {
 }
 
 func lostEntriesIn(log dragonboat.ReadonlyLogReader, m *raftpb.Message) error {
-	// This is the state at the replica's start. A leader of its term or a later one has all that it had committed.
+	// This is the state at the replica's start. Every leader of that term or a later one has all entries committed by
+	// then.
 	start, _ := log.NodeState()
 	first, last := log.GetRange()
 	switch {
@@ -82,12 +83,13 @@ func lostEntriesIn(log dragonboat.ReadonlyLogReader, m *raftpb.Message) error {
 		return nil
 	}
 	own, err := log.Entries(index, index+1, math.MaxUint64)
-	if err != nil || len(own) == 0 { // The log was cut meanwhile.
+	if err != nil || len(own) == 0 { // The log was truncated meanwhile.
 		return nil
 	}
 	same := own[0].Term == m.LogTerm
 	if index > m.LogIndex {
-		// Two leaders have the same term if a voter has forgotten its vote. Their proposals still have different keys.
+		// Two leaders can have the same term if a voter has lost its vote record. Their proposals still have different
+		// keys.
 		theirs := &m.Entries[index-m.LogIndex-1]
 		same = own[0].Term == theirs.Term && own[0].Key == theirs.Key
 	}

@@ -14,12 +14,12 @@ import (
 	"skein/internal/base/raftapi"
 )
 
-// absentLog added to a group's Raft id makes that of a log which no group has, in the
-// same store.
+// absentLog turns a group's id into an unused id that maps to the same log store.
 const absentLog uint64 = 1 << 63
 
-// raftLogs is a host's access to the stores that hold its Raft logs. A group's log is in the
-// store of its id modulo logStores. It is safe for concurrent use.
+// raftLogs gives access to the Pebble databases that hold a host's Raft logs. A group's log is in the store numbered by
+// its id modulo logStores. Groups in one store share its syncs, but also its flushes, compactions and backpressure.
+// raftLogs is safe for concurrent use.
 type raftLogs struct {
 	raft       raftapi.Host
 	dir        string // Config.DataDir
@@ -28,17 +28,15 @@ type raftLogs struct {
 	log        *slog.Logger
 	background func(func(context.Context)) // see Host.background
 
-	rechecked [logStores]atomic.Int64 // when lookAgain last began a look, in Unix nanoseconds
+	rechecked [logStores]atomic.Int64 // when recheckBusy last ran, in Unix nanoseconds
 }
 
-// recheckBusy has the Raft library look again whether the store of a group's log is busy,
-// unless there was a look within refusedTimeout. It does not wait for it.
+// recheckBusy makes dragonboat re-evaluate whether a group's log store is busy, at most once per refusedTimeout. It
+// does not wait for the result.
 //
-// While a store has much to flush the library refuses proposals to all groups with a log there.
-// It looks at the store after each flush, but in a goroutine for each look, and the look
-// that ends last counts, not the one that began last: on a busy machine the store may
-// stay busy in its eyes although all is flushed. As nothing is written then, nothing is
-// flushed, and without a further look writers would be refused for good.
+// While a store has much to flush, dragonboat refuses the proposals of all groups in it. It samples that state after
+// each flush, in a new goroutine each time, so a stale sample can overwrite a newer one. The store then counts as busy
+// although it is idle. No write is accepted, so no flush would ever correct that. recheckBusy forces a flush.
 func (l *raftLogs) recheckBusy(group uint64) {
 	last, now := &l.rechecked[group%logStores], time.Now().UnixNano()
 	before := last.Load()
@@ -53,9 +51,8 @@ func (l *raftLogs) recheckBusy(group uint64) {
 	})
 }
 
-// flush flushes the memtable of the store that holds a group's log.
-// Removing a log writes a little, even where there is none, and compacting the
-// removed range flushes that write.
+// flush flushes the memtable of the store that holds a group's log. dragonboat has no call for that. But removing a log
+// that does not exist writes to the memtable, and compacting the removed range flushes that write.
 func (l *raftLogs) flush(ctx context.Context, group uint64) error {
 	if err := l.raft.RemoveData(group|absentLog, 1); err != nil {
 		return err
@@ -92,8 +89,8 @@ func (l *raftLogs) tablets() map[catalog.TabletID]uint64 {
 	return found
 }
 
-// has reports whether the Raft log knows a group. The library panics where
-// its files cannot be read.
+// has reports whether a replica has a log. dragonboat panics if its files are unreadable, which has returns as an
+// error.
 func (l *raftLogs) has(g *group) (known bool, err error) {
 	defer func() {
 		if r := recover(); r != nil {

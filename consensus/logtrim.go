@@ -8,23 +8,23 @@ import (
 	"skein/storage"
 )
 
-// A log that grows is cut by size; see group.grew. That leaves tens of MiB behind
-// for every tablet whose writes have stopped, so logs are also cut by age.
+// A growing log is truncated by size (see group.recordApplied). That leaves tens of MiB for every tablet whose writes
+// have stopped, so logs are also truncated by age.
 const (
-	// trimEvery is the least age of the entries that are cut. A follower that lags
-	// by more may need a snapshot. Two rounds fit before a sole replica rests.
+	// trimEvery is the interval between rounds, and so the minimum age of a truncated entry. A follower that lags
+	// further may need a snapshot. Two rounds fit into the time before a single replica quiesces.
 	trimEvery = 25 * time.Second
-	// Old entries may take sharedLogBytes over all tablets of a node, plus one part
-	// in tabletLogShare of each tablet's size.
+	// Old entries may occupy sharedLogBytes over all tablets of a node, plus each tablet's size divided by
+	// tabletLogDivisor.
 	sharedLogBytes   = 16 << 20
 	tabletLogDivisor = 32
-	// smallLogStore is the size up to which a log store is left alone.
+	// smallLogStore is the size below which a log store is not shrunk.
 	smallLogStore = 8 << 20
 )
 
-// Each cut compacts a log store, however little it frees. On a node with more than manyReplicas,
-// the tablets below smallTablet bytes therefore take turns. A round spends about smallBudget on
-// them: 1 for a look at a log, and cutCost for a cut.
+// Each truncation compacts a log store, however little it frees. On a node with more than manyReplicas, the tablets
+// below smallTablet bytes therefore take turns. A round spends about smallBudget on them: measuring a log costs 1, and
+// truncating it costs truncationCost.
 const (
 	manyReplicas   = 256
 	smallTablet    = 1 << 20
@@ -32,7 +32,7 @@ const (
 	truncationCost = 16
 )
 
-// truncationPacer paces the cuts of small tablets.
+// truncationPacer rate-limits the truncations of small tablets, round-robin.
 type truncationPacer struct {
 	first int // the position at which the next round begins
 }
@@ -61,20 +61,20 @@ type logTrimmer struct {
 
 	seen  map[*replica]logPosition // in the last round
 	pacer truncationPacer
-	sizes [logStores]int64 // after the last shrinking
+	sizes [logStores]int64 // after the last shrinkStore
 }
 
 type logPosition struct {
 	applied uint64
 	// The entries up to checked were found to take at most allowed bytes.
 	checked, allowed uint64
-	// streams is group.streams.
+	// streams is the value of group.streams in that round.
 	streams uint64
 }
 
 func newLogTrimmer(h *Host) *logTrimmer { return &logTrimmer{replicas: h.replicas, logs: h.logs} }
 
-// run makes rounds until ctx ends.
+// run trims logs every trimEvery until ctx ends.
 func (t *logTrimmer) run(ctx context.Context) {
 	ticker := time.NewTicker(trimEvery)
 	defer ticker.Stop()
@@ -117,17 +117,17 @@ func (r *replica) trimmable() bool {
 	return r.isOpen() && r.err() == nil && !r.quiescence.quiesced.Load()
 }
 
-// trimLog cuts the entries that were applied in the last round if they take more
-// than the replica's allowance. With postpone it only notes that a look is due.
+// trimLog truncates the entries that had been applied by the previous round, if they exceed the replica's allowance.
+// With postpone, it only records that the check is due, which keeps the replica from quiescing.
 func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, postpone bool) (now logPosition, cost int) {
 	now = last
 	now.applied, now.streams = r.sm.tablet.Applied(), r.streams.Load()
 	if r.streaming.Load() > 0 || now.streams != last.streams {
-		return now, 0 // the receiver of a snapshot needs the entries that follow it
+		return now, 0 // The receiver of a snapshot needs the entries that follow it.
 	}
 	old, allowed := last.applied, share+r.sm.tablet.Bytes()/tabletLogDivisor
 	if r.singleReplica.Load() {
-		old, allowed = now.applied, 0 // nobody catches up, and a resting replica cannot be cut
+		old, allowed = now.applied, 0 // No follower needs the entries, and a quiesced log cannot be truncated.
 	}
 	due := old != last.checked || allowed < last.allowed
 	if r.quiescence.truncationPending.Store(due && postpone); !due || postpone {
@@ -167,8 +167,8 @@ func (g *group) logExceeds(upTo, limit uint64) (bool, error) {
 	return size > limit, nil
 }
 
-// truncateIdleLog cuts a log that may not have grown since its last cut. The library cuts
-// only below a new snapshot's index, so an entry without effect goes first.
+// truncateIdleLog truncates a log that may not have grown since its last truncation. dragonboat truncates only below
+// the index of a new snapshot, so a no-op entry is proposed first if necessary.
 func (r *replica) truncateIdleLog(ctx context.Context, upTo uint64) error {
 	if r.sm.tablet.Applied() == upTo {
 		if r.leaderReplica() == 0 {

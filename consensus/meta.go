@@ -19,9 +19,9 @@ const (
 	MaxWatch = 30 * time.Second
 )
 
-// Meta is this node's access to the meta group. Commands may be given on any
-// node; they are forwarded to the leader. Its methods are safe for concurrent
-// use. Errors are *sqlstate.Error for rejections, or this package's.
+// Meta is this node's access to the meta group. Any node accepts commands, and Raft forwards them to the leader. A
+// rejected command returns a *sqlstate.Error, and other failures return this package's errors. Meta is safe for
+// concurrent use.
 type Meta struct {
 	host       *Host
 	sm         *metaSM
@@ -52,8 +52,7 @@ func (m *Meta) command(ctx context.Context, request metastore.Request) (metastor
 	return metastore.DecodeReply(name, result.Data)
 }
 
-// Snapshot returns the cluster's description including everything that was
-// committed before the call.
+// Snapshot is a linearizable read of the metadata: the result includes everything committed before the call.
 func (m *Meta) Snapshot(ctx context.Context) (*metastore.MetaSnapshot, error) {
 	if err := m.sm.readIndex(ctx); err != nil {
 		return nil, fmt.Errorf("reading the meta group: %w", err)
@@ -61,12 +60,11 @@ func (m *Meta) Snapshot(ctx context.Context) (*metastore.MetaSnapshot, error) {
 	return m.Local(), nil
 }
 
-// Local returns what the local replica has applied, which may be old.
+// Local returns the metadata that the local replica has applied, which may be stale.
 func (m *Meta) Local() *metastore.MetaSnapshot { return m.sm.current.Load() }
 
-// Watch waits until the local replica has applied a version above after, for at
-// most wait (0 or more than MaxWatch: MaxWatch), and returns the version then.
-// An end of ctx is an error; the end of the wait is not.
+// Watch waits until the local replica has applied a version above after, or until wait has passed, and returns the
+// current version. A wait of 0, or above MaxWatch, means MaxWatch. It fails if ctx ends or the replica stops.
 func (m *Meta) Watch(ctx context.Context, after uint64, wait time.Duration) (uint64, error) {
 	if wait <= 0 || wait > MaxWatch {
 		wait = MaxWatch

@@ -84,7 +84,7 @@ func handle[Q, A any](ctx context.Context, command string, body []byte, serve fu
 	return serveJSON(command, body, &request, func() (any, error) { return serve(ctx, request) })
 }
 
-// serveJSON decodes body into request, calls serve and encodes its answer.
+// serveJSON decodes body into request, calls serve and encodes its reply.
 func serveJSON(command string, body []byte, request any, serve func() (any, error)) ([]byte, error) {
 	if err := strictjson.Unmarshal(body, request); err != nil {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "malformed body of meta command %q: %w", command, err)

@@ -20,7 +20,7 @@ func (m *Meta) CreateTable(ctx context.Context, r metastore.CreateTable) (metast
 	}
 	for _, c := range r.Table.Columns {
 		if c.Type == nil {
-			continue // rejected with its position by the meta group
+			continue // The meta group rejects it, with its position.
 		}
 		if !storable(c.Type) {
 			return metastore.TableReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "column %q: type %s cannot be stored", c.Name, catalog.TypeName(c.Type))
@@ -29,7 +29,7 @@ func (m *Meta) CreateTable(ctx context.Context, r metastore.CreateTable) (metast
 	return m.command(ctx, r)
 }
 
-// storable reports whether CREATE TABLE can spell a type. It cannot spell an enum inside a struct.
+// storable reports whether CREATE TABLE can declare a type. For example, it cannot declare an enum inside a struct.
 func storable(dt arrow.DataType) bool {
 	leaf, _ := coltype.Leaf(dt)
 	_, err := catalog.ParseType(catalog.TypeName(dt))
@@ -46,17 +46,17 @@ func (m *Meta) DropTable(ctx context.Context, r metastore.DropTable) (metastore.
 	return m.command(ctx, r)
 }
 
-// AddKey adds a key that envelopes are signed with.
+// AddKey adds a key for signing envelopes.
 func (m *Meta) AddKey(ctx context.Context, r metastore.AddKey) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// AlterTable changes a table. Workers follow soon after; a statement planned
-// for the version before is refused by those that have.
+// AlterTable changes a table. Workers apply the change soon after, and then refuse statements that were planned for the
+// previous version.
 func (m *Meta) AlterTable(ctx context.Context, r metastore.AlterTable) (metastore.TableReply, error) {
 	for _, a := range r.Actions {
 		if a.Column == nil || a.Column.Type == nil {
-			continue // rejected by the meta group where it is needed
+			continue // The meta group rejects an action that needs a type.
 		}
 		if !storable(a.Column.Type) {
 			return metastore.TableReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "column %q: type %s cannot be stored", a.Column.Name, catalog.TypeName(a.Column.Type))
@@ -93,8 +93,8 @@ func (m *Meta) EndSessions(ctx context.Context, r metastore.EndSessions) (metast
 	return m.command(ctx, r)
 }
 
-// PutUser makes or changes a user. SQLSTATE 42710 says that the user exists,
-// 42704 that it does not, 55006 that nobody would be left who may make users.
+// PutUser creates or changes a user. It fails with SQLSTATE 42710 if the user exists, 42704 if it does not, and 55006
+// if no user would be left who may create users.
 func (m *Meta) PutUser(ctx context.Context, r metastore.PutUser) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
@@ -104,21 +104,20 @@ func (m *Meta) DropUser(ctx context.Context, r metastore.DropUser) (metastore.Ta
 	return m.command(ctx, r)
 }
 
-// SetSetting changes a setting. SQLSTATE 42704 says that there is none of the
-// name, 22023 that the value is none or that the name is that of a secret.
+// SetSetting changes a setting. It fails with SQLSTATE 42704 for an unknown name, and 22023 for an invalid value or the
+// name of a secret.
 func (m *Meta) SetSetting(ctx context.Context, r metastore.SetSetting) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// RegisterNode announces a node. SQLSTATE 55000 refuses one that was removed,
-// one of another cluster and another directory under the id of a known node.
+// RegisterNode records a node in the metadata. It fails with SQLSTATE 55000 for a removed node, a node of another
+// cluster, or a different data directory under a known node's id.
 func (m *Meta) RegisterNode(ctx context.Context, r metastore.RegisterNode) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// SetNodeState drains, activates or removes a node. SQLSTATE 42704 says that
-// there is none, 55000 that the step is not possible from its state, 55006 that a
-// node to be removed still has replicas.
+// SetNodeState drains, activates or removes a node. It fails with SQLSTATE 42704 for an unknown node, 55000 for an
+// invalid state transition, and 55006 if a node to be removed still has replicas.
 func (m *Meta) SetNodeState(ctx context.Context, r metastore.SetNodeState) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
@@ -128,12 +127,12 @@ func (m *Meta) AddToken(ctx context.Context, r metastore.AddToken) (metastore.Ta
 	return m.command(ctx, r)
 }
 
-// RedeemToken admits a node. SQLSTATE 28000 refuses the token.
+// RedeemToken admits a node. It fails with SQLSTATE 28000 for a bad token.
 func (m *Meta) RedeemToken(ctx context.Context, r metastore.RedeemToken) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// CreateJob creates a job, which is in TableReply.Job then.
+// CreateJob creates a job, and returns it in TableReply.Job.
 func (m *Meta) CreateJob(ctx context.Context, r metastore.CreateJob) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
@@ -153,13 +152,13 @@ func (m *Meta) EndJob(ctx context.Context, r metastore.EndJob) (metastore.TableR
 	return m.command(ctx, r)
 }
 
-// CancelJob gives a job up.
+// CancelJob aborts a job.
 func (m *Meta) CancelJob(ctx context.Context, r metastore.CancelJob) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// SplitTablet begins the split of a tablet and returns its job. SQLSTATE 0A000
-// says that the tablet cannot be split.
+// SplitTablet starts the split of a tablet and returns its job. It fails with SQLSTATE 0A000 if the tablet cannot be
+// split.
 func (m *Meta) SplitTablet(ctx context.Context, r metastore.SplitTablet) (metastore.TableReply, error) {
 	table := m.Local().TableOf(r.Tablet)
 	if table == nil {
@@ -189,20 +188,19 @@ func (m *Meta) SplitTablet(ctx context.Context, r metastore.SplitTablet) (metast
 	})
 }
 
-// ReshapeTablets asks for a split or merge.
+// ReshapeTablets starts a split or merge.
 func (m *Meta) ReshapeTablets(ctx context.Context, r metastore.ReshapeTablets) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// PublishReshape makes the targets of a job tablets of their table.
+// PublishReshape replaces the source tablets of a split or merge with its targets.
 func (m *Meta) PublishReshape(ctx context.Context, r metastore.PublishReshape) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// MoveReplica starts a move, which goes on by itself, also when nodes restart. Its
-// job is in TableReply.Job.
-// SQLSTATE 55006 says that something else happens to the tablet, 42704 that a
-// node or replica does not exist.
+// MoveReplica starts a move, which continues in the background and across restarts. It returns the job in
+// TableReply.Job. It fails with SQLSTATE 55006 if another operation is running on the tablet, and 42704 for an unknown
+// node or replica.
 func (m *Meta) MoveReplica(ctx context.Context, r metastore.MoveReplica) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
@@ -212,39 +210,38 @@ func (m *Meta) AdvanceMove(ctx context.Context, r metastore.AdvanceMove) (metast
 	return m.command(ctx, r)
 }
 
-// AskMove opens a round of vouching.
+// AskMove opens a move's next round of health confirmation.
 func (m *Meta) AskMove(ctx context.Context, r metastore.AskMove) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// VouchMove vouches for a replica.
+// VouchMove confirms a replica's health in a move.
 func (m *Meta) VouchMove(ctx context.Context, r metastore.VouchMove) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// AbortMove gives a move up. SQLSTATE 55000 says that it is too late.
+// AbortMove aborts a move. It fails with SQLSTATE 55000 if the move is too far along.
 func (m *Meta) AbortMove(ctx context.Context, r metastore.AbortMove) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// FinishMove forgets a move.
+// FinishMove deletes the record of a move.
 func (m *Meta) FinishMove(ctx context.Context, r metastore.FinishMove) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// RepairReplica asks for the replacement of a damaged replica. SQLSTATE XX001
-// says that there is no other to rebuild it from, 55006 that another one of the
-// tablet is being replaced.
+// RepairReplica requests the replacement of a damaged replica. It fails with SQLSTATE XX001 if there is no replica to
+// rebuild it from, and 55006 if another replica of the tablet is being replaced.
 func (m *Meta) RepairReplica(ctx context.Context, r metastore.RepairReplica) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// AskRepair opens a round of vouching.
+// AskRepair opens a repair's next round of health confirmation.
 func (m *Meta) AskRepair(ctx context.Context, r metastore.AskRepair) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
 
-// VouchRepair vouches for a replica.
+// VouchRepair confirms a replica's health in a repair.
 func (m *Meta) VouchRepair(ctx context.Context, r metastore.VouchRepair) (metastore.TableReply, error) {
 	return m.command(ctx, r)
 }
@@ -254,7 +251,7 @@ func (m *Meta) FinishRepair(ctx context.Context, r metastore.FinishRepair) (meta
 	return m.command(ctx, r)
 }
 
-// closeCatalog refuses a timestamp that no clock would follow, because changes would wait for it.
+// closeCatalog refuses a timestamp that is too far in the future, because catalog changes would have to wait for it.
 func (m *Meta) closeCatalog(ctx context.Context, r metastore.CloseCatalog) (metastore.TableReply, error) {
 	if ahead := hlc.TimeOf(r.Until).Sub(hlc.TimeOf(m.host.clock.Now())); ahead > hlc.DefaultMaxAhead {
 		return metastore.TableReply{}, sqlstate.New(sqlstate.InvalidParameter, "the gateway's clock is %s ahead of the worker's", ahead).WithHint("Synchronize the clocks.")

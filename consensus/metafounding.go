@@ -11,13 +11,11 @@ import (
 	"skein/internal/metastore"
 )
 
-// MetaFounding says how a node comes to the meta group.
+// MetaFounding says how a node enters the meta group.
 type MetaFounding struct {
-	// Founders are the nodes that the group began with, this one among them, nil
-	// for a node that joined it.
+	// Founders are the group's initial members, including this node. It is nil for a node that joined later.
 	Founders []catalog.NodeID
-	// Named are nodes that the configuration names. Each must be a founder or known
-	// to the metadata.
+	// Named are the nodes listed in the configuration. Each must be a founder or be in the metadata.
 	Named []catalog.NodeID
 	// Standalone says that the founder is and will be the group's only member.
 	Standalone bool
@@ -40,7 +38,7 @@ func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(
 		return voters
 	}
 	if err := machine.reload(); err != nil {
-		return nil, err // in time to say so: the library ends the process if Open fails
+		return nil, err // Fail here, because dragonboat ends the process if Open fails.
 	}
 	local := machine.current.Load()
 	if err := found.check(h.cfg.NodeID, local); err != nil {
@@ -82,7 +80,7 @@ func (f MetaFounding) check(own catalog.NodeID, local *metastore.MetaSnapshot) e
 	return nil
 }
 
-// members are the Raft replica ids of those that vote, as far as is known here.
+// members returns the Raft replica ids of the voters, according to the local metadata.
 func (m *Meta) members() []uint64 { return m.founding.voters(m.Local().Nodes) }
 
 // voters lists the nodes that vote, in order. A founder votes from the group's start until its
@@ -103,7 +101,7 @@ func (f MetaFounding) voters(nodes []metastore.NodeInfo) []uint64 {
 	return ids
 }
 
-// countVoters counts the nodes that are known to vote.
+// countVoters counts the nodes that the metadata records as voters.
 func countVoters(s *metastore.MetaSnapshot) int {
 	n := 0
 	for _, node := range s.Nodes {

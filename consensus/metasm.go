@@ -14,14 +14,13 @@ import (
 	"skein/storage"
 )
 
-// metaSM is the meta group's state machine: State in memory, its records in
-// the worker's store.
+// metaSM is the meta group's state machine. It keeps the state in memory, and its records in the worker's store.
 type metaSM struct {
 	*group
 	records *storage.Records
 
-	// state is touched before the start and by Update and RecoverFromSnapshot,
-	// which the library never runs at the same time.
+	// state needs no lock. After the start, only Update and RecoverFromSnapshot use it, and dragonboat never runs them
+	// concurrently.
 	state *machine.State
 	// current is what readers see; it is replaced after every change.
 	current atomic.Pointer[metastore.MetaSnapshot]
@@ -65,8 +64,8 @@ func (m *metaSM) publish() {
 	}
 }
 
-// Update implements statemachine.IOnDiskStateMachine. The records of all
-// entries are written in one step with the last index.
+// Update implements statemachine.IOnDiskStateMachine. It writes the records of all entries atomically with the last
+// index.
 func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	if m.err() != nil {
 		return failEntries(entries), nil
@@ -97,7 +96,7 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 		m.current.Store(m.state.Snapshot())
 		m.version.Notify()
 	case journal.StatusChanged:
-		m.current.Store(m.state.Snapshot()) // nobody waits for those
+		m.current.Store(m.state.Snapshot()) // No watcher waits for a status change.
 	}
 	m.recordApplied(last, size)
 	return entries, nil
@@ -117,8 +116,8 @@ func (m *metaSM) persist(applied uint64) error {
 	return m.records.Update(applied, puts, deletes)
 }
 
-// Lookup implements statemachine.IOnDiskStateMachine. Reads do not come this
-// way: they wait for a read index and then use current.
+// Lookup implements statemachine.IOnDiskStateMachine. Skein does not read through it: readers call readIndex and then
+// load current.
 func (m *metaSM) Lookup(any) (any, error) { return m.current.Load(), nil }
 
 // Sync implements statemachine.IOnDiskStateMachine.

@@ -18,28 +18,28 @@ import (
 )
 
 const (
-	// membershipInterval is between looks at the meta group's members.
+	// membershipInterval is the mean time between checks of the meta group's membership.
 	membershipInterval = time.Second
-	// membershipTimeout bounds one change of them.
+	// membershipTimeout bounds one membership change.
 	membershipTimeout = 5 * time.Second
-	// maxHeartbeatAge is how old the last heartbeat of a node may be that is given a vote,
-	// or counted on when another's vote is taken away.
+	// maxHeartbeatAge is the age of its last heartbeat from which a node no longer counts as alive.
 	maxHeartbeatAge = 4 * metastore.HeartbeatInterval
-	// maxPromotionLag is how many entries a node may be behind that is given a vote.
+	// maxPromotionLag is how many entries a learner may be behind and still be promoted.
 	maxPromotionLag = 1000
 )
 
-// metaMembership keeps the meta group's members what the metadata asks for. Each node runs
-// one, and the one whose node leads the group acts, one change at a time, each of
-// which may be repeated or interrupted:
+// metaMembership keeps the meta group's Raft membership in line with the nodes in the metadata. Every node runs one,
+// but only the leader's acts. It derives one change at a time from the current state, so a change may be interrupted or
+// repeated:
 //
-//   - a node that is no member is added without a vote, and follows the group;
-//   - while fewer nodes vote than the setting meta_voters asks for, nodes that are
-//     there and have caught up get a vote, by twos: an even number of voters bears
-//     no more failures than one less;
-//   - a node that was removed loses its vote and its membership when a majority of the
-//     other voters is there, after another has got a vote in its stead. A leader that
-//     was removed hands over first.
+//   - A new node is added as a learner.
+//   - While there are fewer voters than the setting meta_voters asks for, learners that are alive and caught up are
+//     promoted. The target is always odd, because an even number of voters tolerates no more failures than one fewer.
+//   - A removed node leaves the group after its replacement, if any, has been promoted. A removed leader transfers its
+//     leadership first.
+//
+// A voter is removed only while a majority of the remaining voters is alive. Otherwise the removal itself could cost
+// the group its quorum.
 type metaMembership struct {
 	host *Host
 	meta *Meta
@@ -50,7 +50,6 @@ func newMetaMembership(h *Host, m *Meta) *metaMembership {
 	return &metaMembership{host: h, meta: m, now: time.Now}
 }
 
-// run works until ctx ends.
 func (s *metaMembership) run(ctx context.Context) {
 	for {
 		changed := s.meta.sm.changed.Next()
@@ -59,7 +58,7 @@ func (s *metaMembership) run(ctx context.Context) {
 				s.host.log.Warn("the meta group's members are not what they should be, will retry", "error", err)
 			}
 		} else {
-			select { // followers have nothing to do until one leads
+			select { // A follower only waits for a change of leader.
 			case <-changed:
 				continue
 			case <-ctx.Done():
@@ -91,7 +90,7 @@ func (s *metaMembership) pass(ctx context.Context) error {
 	return s.apply(ctx, step)
 }
 
-// record writes down who votes, which the Raft group has decided.
+// record copies the Raft group's set of voters into the metadata.
 func (s *metaMembership) record(ctx context.Context, snapshot *metastore.MetaSnapshot, members *dragonboat.Membership) error {
 	for _, n := range snapshot.Nodes {
 		_, votes := members.Nodes[uint64(n.ID)]
@@ -105,8 +104,8 @@ func (s *metaMembership) record(ctx context.Context, snapshot *metastore.MetaSna
 	return nil
 }
 
-// alive are the nodes that were heard of lately and have caught up. While a voter leaves, they
-// must also answer now. That is all that is asked of a removed voter, which gives no heartbeats.
+// alive returns the nodes that have a recent heartbeat and have caught up. While a voter is being removed, they must
+// also answer a hello. A removed voter sends no heartbeats, so the hello alone decides for it.
 func (s *metaMembership) alive(ctx context.Context, snapshot *metastore.MetaSnapshot) map[uint64]bool {
 	alive := map[uint64]bool{uint64(s.host.cfg.NodeID): true}
 	for id, beat := range snapshot.Seen {
@@ -127,7 +126,7 @@ func (s *metaMembership) alive(ctx context.Context, snapshot *metastore.MetaSnap
 	return alive
 }
 
-// majorityWithout reports whether most voters besides one are alive.
+// majorityWithout reports whether a majority of the voters other than id is alive.
 func majorityWithout(id uint64, members *dragonboat.Membership, alive map[uint64]bool) bool {
 	healthy := 0
 	for other := range members.Nodes {
@@ -138,7 +137,7 @@ func majorityWithout(id uint64, members *dragonboat.Membership, alive map[uint64
 	return healthy > (len(members.Nodes)-1)/2
 }
 
-// memberAction is a change of the meta group's members.
+// memberAction is a kind of change to the meta group's membership.
 type memberAction int
 
 const (
@@ -146,7 +145,7 @@ const (
 	memberAdd
 	memberPromote
 	memberRemove
-	memberTransfer // the leadership, to node
+	memberTransfer // transfers the leadership to the node
 )
 
 type memberChange struct {
@@ -154,10 +153,10 @@ type memberChange struct {
 	node   uint64
 }
 
-// nextMemberChange decides on the next change. It depends on its arguments only.
+// nextMemberChange chooses the next change. It is a pure function.
 func nextMemberChange(snapshot *metastore.MetaSnapshot, members *dragonboat.Membership, alive map[uint64]bool, leader uint64) memberChange {
 	var removed, candidates []uint64
-	voters := 0 // of the nodes that stay
+	voters := 0 // among the nodes that are not removed
 	for _, n := range snapshot.Nodes {
 		id := uint64(n.ID)
 		_, votes := members.Nodes[id]
@@ -189,7 +188,7 @@ func nextMemberChange(snapshot *metastore.MetaSnapshot, members *dragonboat.Memb
 		_, votes := members.Nodes[id]
 		switch {
 		case votes && !majorityWithout(id, members, alive):
-			continue // the group may need it for its quorum
+			continue // The group may need it for its quorum.
 		case id == leader:
 			if to := slices.IndexFunc(snapshot.Nodes, func(n metastore.NodeInfo) bool {
 				_, votes := members.Nodes[uint64(n.ID)]
@@ -204,7 +203,6 @@ func nextMemberChange(snapshot *metastore.MetaSnapshot, members *dragonboat.Memb
 	return memberChange{}
 }
 
-// apply makes a change.
 func (s *metaMembership) apply(ctx context.Context, step memberChange) error {
 	raft, group := s.host.raft, s.meta.sm.group
 	target := s.host.book.Target(catalog.NodeID(step.node))

@@ -17,69 +17,66 @@ import (
 )
 
 const (
-	// concurrentMoves is how many moves a node looks at side by side.
+	// concurrentMoves is how many moves a node advances at a time.
 	concurrentMoves = 8
-	// quietTime is how long nobody must have written through a replica that leaves.
+	// quietTime is how long a replica must go without local proposals to count as unused.
 	quietTime = time.Second
-	// catchUpTime is how long a new replica may lag before writes pause for it, and maxPacing
-	// the longest pause, as a multiple of the write before it.
+	// catchUpTime is how long a new replica may lag before the leader throttles writes. maxPacing bounds the pause
+	// after a write, as a multiple of that write's duration.
 	catchUpTime = 2 * time.Second
 	maxPacing   = 4
-	// defaultDrain is how long the readers and writers of a replica that leaves its
-	// node are waited for.
+	// defaultDrain is the default of Config.Drain.
 	defaultDrain = 30 * time.Second
 )
 
-// Places in a move where a node may die.
+// The fault injection points of a move. The leader's node reaches them, unless stated otherwise.
 const (
-	moveAdded       faultPoint = "move added"    // without a vote, by the leader's node, as all up to finished but vouched
-	moveAsked       faultPoint = "move asked"    // whether the replicas are well
-	moveVouched     faultPoint = "move vouched"  // for its own replica
-	moveDecided     faultPoint = "move decided"  // to promote
-	movePromoted    faultPoint = "move promoted" // in the Raft group
-	moveSwitched    faultPoint = "move switched" // in the tablet's description
-	moveTransferred faultPoint = "move handed"   // the leadership, by the node that the replica leaves
-	moveRemoved     faultPoint = "move removed"  // the old replica from its group
+	moveAdded       faultPoint = "move added"    // the new replica is a learner
+	moveAsked       faultPoint = "move asked"    // a round of health confirmation is open
+	moveVouched     faultPoint = "move vouched"  // any node has confirmed its own replica
+	moveDecided     faultPoint = "move decided"  // the promotion is recorded
+	movePromoted    faultPoint = "move promoted" // the new replica is a voter
+	moveSwitched    faultPoint = "move switched" // the descriptor names the new replica
+	moveTransferred faultPoint = "move handed"   // the old replica has transferred its leadership
+	moveRemoved     faultPoint = "move removed"  // the replica is removed from its group
 	moveFinished    faultPoint = "move finished"
 )
 
-// mover moves replicas from one node to another. Each node runs one, and together
-// they take these steps, any of which may be repeated or interrupted:
+// mover moves replicas between nodes. Every node runs one. Together they take these steps, each of which may be
+// interrupted or repeated:
 //
-//  1. The meta group has the move recorded, with the id of the new replica. The
-//     reconciler of the node that it moves to starts it.
-//  2. The node that leads the tablet's group has the new replica added without a
-//     vote, which gets a snapshot and the log, and opens a round of vouching. The
-//     new replica's node vouches when it has all that was committed. While it
-//     lags, the leader paces the writes.
-//  3. If in one round the new replica and most of the group vouch, the leader's
-//     node records that it is promoted, from where there is no way back, and has
-//     it given its vote.
-//  4. The tablet's description names the new replica instead of the old one, with
-//     a new generation: statements go there from now on. The old one still votes.
-//  5. If the old replica leads it hands the leadership on. Its node vouches for it
-//     once no statement uses it any more, or after some time.
-//  6. If most of the others vouch, the leader's node has the old replica removed
-//     from the group, and the move forgotten. If that node dies, the one that was left
-//     does the latter. The reconciler of the node that it leaves deletes it.
+//  1. The meta group records the move, with the id of the new replica. The reconciler on the target node starts that
+//     replica.
+//  2. The tablet's leader adds the new replica as a learner, which receives a snapshot and the log. The leader opens a
+//     round of health confirmation, and each replica confirms once it has applied everything committed. While the new
+//     replica lags, the leader throttles writes.
+//  3. When the new replica and a majority of the enlarged group have confirmed in one round, the leader records the
+//     promotion and makes the new replica a voter. From here on, the move cannot be aborted.
+//  4. The tablet's descriptor names the new replica instead of the old one, with a new generation, so statements go to
+//     the new replica. The old one still votes.
+//  5. If the old replica leads, it transfers the leadership. It confirms once no statement uses it, or after
+//     Config.Drain.
+//  6. When a majority of the remaining members has confirmed, the leader removes the old replica from the group and
+//     deletes the record of the move. If the leader dies in between, the old replica's node deletes the record. The
+//     reconciler on that node then deletes the replica.
 //
-// A group never has fewer members than the tablet should have replicas.
+// Adding a replica ends after step 4, and removing one starts there.
 //
-// Adding a replica ends after step 4. Removing one starts there.
+// A move adds before it removes, so a group never has fewer members than the tablet should have replicas. A promotion
+// or a removal is decided only on confirmations younger than confirmationTTL, so the new membership has a live quorum.
 //
-// Membership changes carry no config change index. They need none: replica ids are
-// never reused, Raft refuses to add a removed id or to demote a voter, and each
-// promotion or removal follows a decision that is never taken back. So a late or
-// repeated change has no effect. OrderedConfigChange must stay off, because it
-// would reject the changes in existing logs when they are replayed.
+// Membership changes carry no config change index, and need none. Replica ids are never reused, Raft refuses to add a
+// removed id or to demote a voter, and each promotion or removal follows a decision that is never revoked. A late or
+// repeated change therefore has no effect. OrderedConfigChange must stay off, because it would reject the changes in
+// existing logs when they are replayed.
 type mover struct {
 	host  *Host
 	meta  *Meta
 	asked *syncutil.Throttle // opens rounds of health confirmation, by the id of the joining replica
 
 	mu      sync.Mutex
-	leaving map[uint64]time.Time // by new replica: since when the old one is known to leave
-	lagging map[uint64]time.Time // by new replica: since when it is known to lag
+	leaving map[uint64]time.Time // by new replica: when this node first saw the old one leaving
+	lagging map[uint64]time.Time // by new replica: since when it has lagged
 	// staged has, by new replica, the transactions that were open when the move was first seen.
 	staged map[uint64][]storage.StagedTxn
 }
@@ -91,7 +88,7 @@ func newMover(h *Host, m *Meta) *mover {
 	}
 }
 
-// run works until ctx ends.
+// run advances moves after each change, and periodically while there are any, until ctx ends.
 func (m *mover) run(ctx context.Context) {
 	for {
 		host, meta := m.host.changed.Next(), m.meta.sm.version.Next()
@@ -128,7 +125,7 @@ func (m *mover) pass(ctx context.Context) bool {
 	return len(moves) > 0
 }
 
-// forget drops what is remembered of moves that are over.
+// forget drops the in-memory state of finished moves.
 func (m *mover) forget(moves []metastore.Move) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -145,7 +142,7 @@ func (m *mover) forget(moves []metastore.Move) {
 	})
 }
 
-// advanceMove does what this node has to do in a move.
+// advanceMove takes this node's next step in a move.
 func (m *mover) advanceMove(ctx context.Context, move metastore.Move) error {
 	r, ok := m.host.replicas.get(move.Tablet)
 	if !ok || !r.isOpen() {
@@ -153,7 +150,7 @@ func (m *mover) advanceMove(ctx context.Context, move metastore.Move) error {
 	}
 	if left := r.removed.Load(); left != 0 && move.Phase == metastore.MoveLeaving && r.replica == move.Old.ID {
 		if time.Since(time.Unix(0, left)) < removalTimeout {
-			return nil // the leader says so, if it lives
+			return nil // Give the leader time to finish the move.
 		}
 		return (&moveStep{mover: m, leader: r, move: move}).finish(ctx)
 	}
@@ -202,7 +199,7 @@ func (m *mover) advanceMove(ctx context.Context, move metastore.Move) error {
 	return step.undo(ctx)
 }
 
-// mayConfirm reports whether the local replica may be vouched for.
+// mayConfirm reports whether the local replica may confirm. The old replica first waits until it is unused.
 func (m *mover) mayConfirm(r *replica, move metastore.Move) bool {
 	if move.Phase != metastore.MoveLeaving || r.replica != move.Old.ID {
 		return true
@@ -210,7 +207,7 @@ func (m *mover) mayConfirm(r *replica, move metastore.Move) bool {
 	return r.unused() || m.leavingFor(move) > m.host.cfg.Drain
 }
 
-// leavingFor is how long this node has known that the old replica leaves.
+// leavingFor returns the time since this node first saw the move's old replica leaving.
 func (m *mover) leavingFor(move metastore.Move) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -222,8 +219,8 @@ func (m *mover) leavingFor(move metastore.Move) time.Duration {
 	return time.Since(since)
 }
 
-// confirmHealth says that the local replica is in touch with its group and has all that
-// was committed when it asked.
+// confirmHealth confirms the local replica after a ReadIndex, which proves that the replica reaches a quorum and has
+// applied everything committed.
 func (m *mover) confirmHealth(ctx context.Context, r *replica, move metastore.Move) error {
 	if err := r.readIndex(ctx); err != nil {
 		return fmt.Errorf("vouching for replica %d: %w", r.replica, err)
@@ -231,7 +228,7 @@ func (m *mover) confirmHealth(ctx context.Context, r *replica, move metastore.Mo
 	return m.submitConfirmation(ctx, r, move)
 }
 
-// submitConfirmation vouches for the local replica.
+// submitConfirmation records the local replica's confirmation in the meta group.
 func (m *mover) submitConfirmation(ctx context.Context, r *replica, move metastore.Move) error {
 	_, err := m.meta.VouchMove(ctx, metastore.VouchMove{
 		RequestID: fmt.Sprintf("vouch-move-%d-%d-%d", move.New.ID, move.Round, r.replica),

@@ -17,7 +17,7 @@ import (
 	"skein/storage"
 )
 
-// moveStep is what the leader's node knows when it takes a step of a move.
+// moveStep holds the state from which the leader's node takes one step of a move.
 type moveStep struct {
 	*mover
 	leader  *replica
@@ -25,7 +25,7 @@ type moveStep struct {
 	members *dragonboat.Membership
 }
 
-// join adds the new replica without a vote and waits for it to catch up.
+// join adds the new replica as a learner, and records the promotion once that replica has caught up.
 func (s *moveStep) join(ctx context.Context) error {
 	newReplica := s.move.New
 	_, learner := s.members.NonVotings[newReplica.ID]
@@ -58,8 +58,8 @@ func (s *moveStep) join(ctx context.Context) error {
 	return err
 }
 
-// pace slows the writes down, the more the longer the new replica lags. A commit does not wait
-// for a replica without a vote, so such a replica would never catch up with a saturated leader.
+// pace throttles writes in proportion to how long the new replica has lagged. A commit does not wait for a learner, so
+// a learner would otherwise never catch up with a saturated leader.
 func (s *moveStep) pace() {
 	newReplica := s.move.New.ID
 	s.mu.Lock()
@@ -88,7 +88,7 @@ func (s *moveStep) interruptsWrite() bool {
 	})
 }
 
-// promote gives the new replica its vote and makes it known.
+// promote makes the new replica a voter, and puts it into the tablet's descriptor.
 func (s *moveStep) promote(ctx context.Context) error {
 	newReplica := s.move.New
 	if _, votes := s.members.Nodes[newReplica.ID]; !votes {
@@ -108,15 +108,14 @@ func (s *moveStep) promote(ctx context.Context) error {
 	return err
 }
 
-// leave removes the old replica when the group does without it.
+// leave removes the old replica once it is unused and the remaining members have a healthy majority.
 func (s *moveStep) leave(ctx context.Context) error {
 	old := s.move.Old
 	leads := s.leader.replica == old.ID
 	if _, there := s.members.Nodes[old.ID]; !there {
 		return s.finish(ctx)
 	}
-	// A group of one waits with its leadership until the old replica can go: it is
-	// quicker to elect itself than others are to lead it.
+	// The old replica of an unreplicated tablet keeps the leadership until it is ready to be removed.
 	if leads && !s.leader.unreplicated() {
 		return s.transferLeader(ctx)
 	}
@@ -126,7 +125,7 @@ func (s *moveStep) leave(ctx context.Context) error {
 		return err
 	}
 	if !slices.Contains(s.move.Vouched, old.ID) && !s.leader.unreachable(old.ID) && s.leavingFor(s.move) < s.host.cfg.Drain+confirmationTTL {
-		return nil // it is being used
+		return nil // The old replica is still in use.
 	}
 	if leads {
 		return s.transferLeader(ctx)
@@ -141,7 +140,8 @@ func (s *moveStep) leave(ctx context.Context) error {
 	return s.finish(ctx)
 }
 
-// transferLeader has another member lead, the new one if it can. It does nothing while the move awaits locks.
+// transferLeader transfers the leadership to another member, preferably the new one. It does nothing while the move
+// waits for locks.
 func (s *moveStep) transferLeader(ctx context.Context) error {
 	if s.awaitsLocks() {
 		return nil
@@ -162,8 +162,8 @@ func (s *moveStep) transferLeader(ctx context.Context) error {
 	return fmt.Errorf("handing over the leadership: %w", errors.Join(errs...))
 }
 
-// undo removes the new replica, also where nothing is known of it: an entry that
-// adds it may be under way.
+// undo removes the new replica of an aborted move. It does so even if the membership lacks that replica, because an
+// entry that adds it may still be in flight.
 func (s *moveStep) undo(ctx context.Context) error {
 	_, err := s.leader.retry(ctx, repairTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		return s.host.raft.RequestDeleteReplica(s.leader.id, s.move.New.ID, 0, timeout)
@@ -175,7 +175,7 @@ func (s *moveStep) undo(ctx context.Context) error {
 	return s.finish(ctx)
 }
 
-// voters lists the members with a vote except one.
+// voters lists the voters, except the given one.
 func (s *moveStep) voters(without uint64) []uint64 {
 	list := make([]uint64, 0, len(s.members.Nodes)+1)
 	for _, id := range slices.Sorted(maps.Keys(s.members.Nodes)) {
@@ -186,8 +186,8 @@ func (s *moveStep) voters(without uint64) []uint64 {
 	return list
 }
 
-// majorityHealthy reports whether a majority of members was found well just now, and asks
-// them where that is not so.
+// majorityHealthy reports whether a majority of members has confirmed in a round that this node opened within
+// confirmationTTL. If there is no such round, it opens one.
 func (s *moveStep) majorityHealthy(ctx context.Context, members []uint64) (bool, error) {
 	fresh, err := s.asked.Do(ctx, s.move.New.ID, func(ctx context.Context) error {
 		_, err := s.meta.AskMove(ctx, metastore.AskMove{
@@ -230,8 +230,8 @@ func (r *replica) unused() bool {
 		time.Since(time.Unix(0, r.proposed.Load())) > quietTime
 }
 
-// leaveSingleReplicaMode prepares the only replica of a group for others: from now on the log
-// knows of the reads that it serves, and of those that it has served.
+// leaveSingleReplicaMode prepares a tablet's only replica for a second member. Afterwards the log covers all reads that
+// the replica has served or will serve, so no later leader can commit below them.
 func (r *replica) leaveSingleReplicaMode(ctx context.Context) error {
 	if !r.unreplicated() {
 		return nil

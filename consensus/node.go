@@ -38,19 +38,16 @@ type NodeConfig struct {
 	// Cluster and NodeID must be those of the directory's identity, where given.
 	Cluster string
 	NodeID  catalog.NodeID
-	// Members are addresses of nodes of the cluster, this one perhaps included,
-	// that are to be believed at the start instead of those in the identity and in
-	// the metadata. Where nodes register at other addresses later, those count.
+	// Members are addresses of the cluster's nodes, possibly including this one. At the start they override the
+	// addresses in the identity and the metadata. An address that a node registers later takes precedence.
 	Members map[catalog.NodeID]datadir.Peer
-	// Self is where this node is reached, in place of what Members and the identity
-	// say of it.
+	// Self is this node's advertised address. It overrides Members and the identity.
 	Self datadir.Peer
-	// InitIfEmpty provisions an empty directory as that of node NodeID, one of the
-	// founders Members of a cluster.
+	// InitIfEmpty provisions an empty directory as node NodeID of a new cluster whose founders are Members.
 	InitIfEmpty bool
 	// InitPrivileges takes pg_all_access from PUBLIC if the node takes part in founding its cluster.
 	InitPrivileges bool
-	// Standalone is set for a cluster of one node that never gets another.
+	// Standalone is set for a single-node cluster that can never be joined.
 	Standalone bool
 	Zone       string // where the node is, for placement
 	Version    string // of the build
@@ -60,32 +57,31 @@ type NodeConfig struct {
 	InSlot func(slot int) datadir.Peer
 	// Fork makes a copy of a cluster's directories a cluster of its own. All its nodes need the same name.
 	Fork string
-	// Waiting, if not nil, is told why StartNode does not return yet. Without it, StartNode refuses a copy with ErrCopy.
+	// Waiting, if not nil, is called with the reason while StartNode is blocked. Without it, StartNode fails with
+	// ErrCopy on a copied directory instead of waiting.
 	Waiting func(reason error)
-	// ListenAddress is where to listen for Raft, "" for the own RaftAddress.
+	// ListenAddress is where to listen for Raft, "" for the node's RaftAddress.
 	ListenAddress string
-	// Ask has the worker at a Flight address run a meta command, which is how a node
-	// at a new address tells the others, who cannot answer its Raft messages. Nil if
-	// there is no way.
+	// Ask, if not nil, runs a meta command on the worker at a Flight address. A node at a new address registers this
+	// way, because its peers cannot answer its Raft messages until they have that address.
 	Ask func(ctx context.Context, address, command string, body []byte) ([]byte, error)
 	// DiskReserve is the bytes that the node sets aside for a full disk. 0 is none, and -1
 	// derives them from the size of the volume.
 	DiskReserve int64
 	// Store adjusts the store; Dir and Logger are set by the node.
 	Store storage.Options
-	// Host adjusts the Raft host; what NodeConfig knows is set by the node.
+	// Host adjusts the Raft host. The node sets the fields that follow from NodeConfig.
 	Host   Config
 	Logger *slog.Logger // nil for slog.Default
 }
 
-// Node is a running worker's replicated state: its store, its Raft host, the
-// meta group's replica and the loop that keeps tablet replicas in line with the
-// metadata.
+// Node is a running worker's replicated state: its store, its Raft host, its replica of the meta group, and the loops
+// that keep tablet replicas in line with the metadata.
 type Node struct {
 	cfg      NodeConfig
 	identity datadir.Identity
 	own      datadir.Peer
-	// movedPeers are the Raft addresses of the peers in a fork or a relocation, if the stored ones are no longer theirs.
+	// movedPeers are the new Raft addresses of the peers during a fork or a relocation, and nil otherwise.
 	movedPeers map[catalog.NodeID]string
 	log        *slog.Logger
 	lock       *datadir.Lock
@@ -94,13 +90,13 @@ type Node struct {
 	host       *Host
 	meta       *Meta
 	guard      *volumeGuard // nil in a standalone cluster
-	gossip     *gossip      // likewise
+	gossip     *gossip      // nil in a standalone cluster
 
 	cancel context.CancelFunc
 	loops  sync.WaitGroup
 	ready  chan struct{} // closed once this node is registered
 
-	noted    atomic.Pointer[compat.Cluster] // the cluster's version in the directory
+	noted    atomic.Pointer[compat.Cluster] // the cluster's version as recorded in the directory
 	behind   atomic.Int64                   // replicas that catchUp waits for
 	caughtUp atomic.Bool
 	settled  atomic.Bool // see Settled
@@ -132,7 +128,7 @@ func StartNode(ctx context.Context, cfg NodeConfig) (*Node, error) {
 	if err := orClose(n.identify()); err != nil {
 		return nil, err
 	}
-	// A write cannot be interrupted while it waits for space, so a start that has given up closes the node later.
+	// A write cannot be interrupted while it waits for disk space, so a start that times out closes the node later.
 	err := n.reserve.UnlessStalled(func() error { return orClose(n.start(ctx)) }, func() { _ = n.Close(closing) })
 	if err != nil {
 		return nil, err
@@ -142,7 +138,7 @@ func StartNode(ctx context.Context, cfg NodeConfig) (*Node, error) {
 	return n, nil
 }
 
-// identify locks the directory, finds out whose it is, and opens its reserve.
+// identify locks the directory, reads its identity, and opens its disk reserve.
 func (n *Node) identify() (err error) {
 	cfg := &n.cfg
 	var founder datadir.Identity
@@ -159,7 +155,7 @@ func (n *Node) identify() (err error) {
 		return fmt.Errorf("%w: %s belongs to %s, not to node %d of cluster %q",
 			datadir.ErrForeignDirectory, cfg.DataDir, id, cmp.Or(cfg.NodeID, id.Node), cmp.Or(cfg.Cluster, id.Cluster))
 	}
-	if len(id.Nodes) == 0 { // of the first format
+	if len(id.Nodes) == 0 { // The first identity format lists no nodes.
 		if _, ok := cfg.Members[id.Node]; !ok {
 			return fmt.Errorf("node config: node %d is not among the %d members", id.Node, len(cfg.Members))
 		}
@@ -175,7 +171,7 @@ func (n *Node) identify() (err error) {
 	return err
 }
 
-// start opens the layers bottom up. What it has opened Close closes.
+// start opens the layers from the bottom up. After a failure, Close closes those that were opened.
 func (n *Node) start(ctx context.Context) (err error) {
 	cfg := &n.cfg
 	if err := datadir.CheckStarted(cfg.DataDir, "store", "raft"); err != nil {
@@ -185,7 +181,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// Opening the store writes to it. A refused conversion must leave it to the earlier release.
+	// Convert the logs before opening the store, which writes to it. If the conversion fails, the earlier release must
+	// still be able to open the directory.
 	host := n.hostConfig()
 	hostname, err := host.prepareDir()
 	if err != nil {
@@ -228,7 +225,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.meta.forming.workers.Store(int64(cfg.SetSize))
 	reconcile = newReconciler(n.host, n.meta)
 	close(started)
-	// Lost nodes that return together have a majority of their own, and must not serve.
+	// Ask the peers whether a recovery has removed this node. Removed nodes that restart together would have a quorum
+	// of their own, and must not serve.
 	n.host.transport.Greet(ctx)
 	if err := n.Refusal(); err != nil {
 		return err
@@ -300,7 +298,7 @@ func (n *Node) hostConfig() Config {
 	return c
 }
 
-// founding says how the node comes to the meta group.
+// founding returns how the node enters the meta group.
 func (n *Node) founding() MetaFounding {
 	f := MetaFounding{Standalone: n.cfg.Standalone}
 	switch {
@@ -334,19 +332,17 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// Ready reports whether the meta group has had a quorum and this node is
-// registered, and its meta replica is well.
+// Ready reports whether the meta group has had a quorum, this node is registered, and its meta replica has not failed.
 func (n *Node) Ready() bool { return syncutil.IsClosed(n.ready) && n.meta.sm.err() == nil }
 
 // Incompatible names the workers that this node refuses because their compatibility
 // version is not adjacent. It returns nil if there are none.
 func (n *Node) Incompatible() error { return n.meta.host.transport.Incompatible() }
 
-// Refused returns a channel that is closed when the cluster refuses this node for
-// good, and then Refusal tells why, with ErrNodeRefused.
+// Refused returns a channel that is closed when the cluster permanently refuses this node.
 func (n *Node) Refused() <-chan struct{} { return n.refused }
 
-// Refusal is described at Refused.
+// Refusal returns nil until Refused is closed, and then the reason, which wraps ErrNodeRefused.
 func (n *Node) Refusal() error {
 	if !syncutil.IsClosed(n.refused) {
 		return nil
@@ -354,7 +350,7 @@ func (n *Node) Refusal() error {
 	return n.refusal
 }
 
-// Identity is what the node's directory says.
+// Identity is the identity stored in the node's directory.
 func (n *Node) Identity() datadir.Identity { return n.identity }
 
 // ID is the node's id.
@@ -372,8 +368,8 @@ func (n *Node) Store() *storage.Store { return n.store }
 // Clock is the node's hybrid logical clock.
 func (n *Node) Clock() *hlc.Clock { return n.host.clock }
 
-// Close stops everything in reverse order. It returns early if ctx ends; the
-// directory stays locked then, since work may be going on in it.
+// Close stops the layers in reverse order. If ctx ends first, Close returns early and leaves the directory locked,
+// because background work may still be writing to it.
 func (n *Node) Close(ctx context.Context) error {
 	if n.cancel != nil {
 		n.cancel()
@@ -402,7 +398,7 @@ func (n *Node) Close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// peersOf are the nodes of the identity with their addresses.
+// peersOf returns the addresses of the nodes in an identity.
 func peersOf(id datadir.Identity) map[catalog.NodeID]datadir.Peer {
 	peers := make(map[catalog.NodeID]datadir.Peer, len(id.Nodes))
 	for _, n := range id.Nodes {
@@ -411,8 +407,8 @@ func peersOf(id datadir.Identity) map[catalog.NodeID]datadir.Peer {
 	return peers
 }
 
-// freeLogSpace deletes what the Raft log stores keep only for speed, for as long as the node's
-// reserve is low. Stores that are not open have more of that.
+// freeLogSpace deletes the recycled write-ahead logs of the log stores while the node's reserve is low. If the stores
+// are not open, it also frees their preallocated space.
 func (n *Node) freeLogSpace(host Config, hostname string, open bool) {
 	for number := 0; number < logStores && n.reserve.Low(); number++ {
 		store := raftdir.Store(host.DataDir, hostname, transport.DeploymentID(host.space()), number)
@@ -430,7 +426,7 @@ func (n *Node) freeLogSpace(host Config, hostname string, open bool) {
 	}
 }
 
-// nameFullDisk explains a start's failure for lack of space.
+// nameFullDisk adds the free space and a remedy to an error that a full disk has caused.
 func (n *Node) nameFullDisk(err error) error {
 	if !reserve.IsFull(err) {
 		return err

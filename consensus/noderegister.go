@@ -24,19 +24,20 @@ import (
 const (
 	// registerTimeout bounds one attempt to register, here or through another node.
 	registerTimeout = 5 * time.Second
-	// registerPause is between attempts.
+	// registerPause is the mean time between attempts.
 	registerPause = time.Second
-	// maxMissedHeartbeats in a row make a node ask others whether it still belongs to them.
+	// maxMissedHeartbeats is the number of consecutive failed heartbeats after which a node asks a peer whether it was
+	// removed.
 	maxMissedHeartbeats = 3
 )
 
-// register announces this node until it succeeds, then goes on saying that it is
-// there, following the cluster's version and sweeping hidden tables now and then.
+// register registers this node, retrying until it succeeds, and marks the node as ready. It then starts the heartbeats,
+// follows the cluster's version, and sweeps abandoned tables until ctx ends.
 func (n *Node) register(ctx context.Context) {
 	if !n.registerCurrent(ctx) {
 		return
 	}
-	if n.cfg.Host.Isolated { // The process's gateway starts later, so every lease is of an earlier process.
+	if n.cfg.Host.Isolated { // This process's gateway starts later, so every existing lease is stale.
 		n.sweepSessions(ctx, time.UnixMilli(math.MaxInt64))
 	}
 	if n.gossip != nil {
@@ -73,7 +74,7 @@ func (n *Node) registerCurrent(ctx context.Context) bool {
 		}
 		level := n.log.Warn
 		if errors.Is(err, ErrNotReady) || errors.Is(err, ErrUnavailable) {
-			level = n.log.Info // others are starting, too
+			level = n.log.Info // The other nodes may be starting too.
 		}
 		level("registering this node failed, will retry", "error", err)
 		if !syncutil.Sleep(ctx, registerPause/2+rand.N(registerPause)) {
@@ -82,7 +83,7 @@ func (n *Node) registerCurrent(ctx context.Context) bool {
 	}
 }
 
-// registration is what the node tells about itself. Repeating one under another id is harmless.
+// registration returns the request that registers this node. Repeating it under a new request id is harmless.
 func (n *Node) registration() metastore.RegisterNode {
 	return metastore.RegisterNode{RequestID: uuid.NewString(), ClusterID: n.identity.ClusterID, Node: metastore.NodeInfo{
 		ID: n.identity.Node, RaftAddress: n.own.RaftAddress, FlightAddress: n.own.FlightAddress,
@@ -91,7 +92,7 @@ func (n *Node) registration() metastore.RegisterNode {
 	}}
 }
 
-// refuse notes that the cluster does not want this node.
+// refuse reports whether err is a permanent refusal by the cluster (SQLSTATE 55000), and if so records it for Refusal.
 func (n *Node) refuse(err error) bool {
 	if sqlstate.CodeOf(err) != sqlstate.ObjectNotInState {
 		return false
@@ -104,13 +105,12 @@ func (n *Node) refuse(err error) bool {
 	return true
 }
 
-// announce registers the node where the metadata has it otherwise, and adds the
-// cluster's first signing key.
+// announce registers the node if its record is missing or outdated, and adds the cluster's first signing key.
 func (n *Node) announce(ctx context.Context) error {
 	request := n.registration()
 	known, ok := n.meta.Local().Node(request.Node.ID)
 	if moved := ok && known.RaftAddress != request.Node.RaftAddress; moved && n.registerViaPeer(ctx, request) == nil {
-		ok = false // now the others know where to answer
+		ok = false // The peers now have the new address.
 	}
 	trying, cancel := context.WithTimeout(ctx, registerTimeout)
 	snapshot, err := n.meta.Snapshot(trying)
@@ -119,7 +119,7 @@ func (n *Node) announce(ctx context.Context) error {
 		if asked := n.registerViaPeer(ctx, request); asked != nil {
 			return errors.Join(err, asked)
 		}
-		return err // told, so that the next attempt should do
+		return err // A peer has registered the node, so the next attempt should succeed.
 	}
 	if err := n.noteVersion(); err != nil {
 		return err
@@ -146,10 +146,11 @@ func (n *Node) announce(ctx context.Context) error {
 	return err
 }
 
-// errNoPeer says that no other node could be asked to register this one.
+// errNoPeer says that there was no peer through which to register.
 var errNoPeer = errors.New("no other node of the cluster could be asked")
 
-// registerViaPeer has another node register this one.
+// registerViaPeer sends this node's registration over Flight to one peer after another, until one accepts or refuses
+// it.
 func (n *Node) registerViaPeer(ctx context.Context, request metastore.RegisterNode) error {
 	if n.cfg.Ask == nil {
 		return errNoPeer
@@ -188,15 +189,16 @@ func (n *Node) registerViaPeer(ctx context.Context, request metastore.RegisterNo
 	return last
 }
 
-// heartbeat says that the node is there until ctx ends or the cluster has removed it.
+// heartbeat records the node's liveness in the meta group until ctx ends or the cluster has removed the node.
 func (n *Node) heartbeat(ctx context.Context) {
 	missed := 0
-	// A new worker of a set is not ready before the votes are given out, which takes a heartbeat.
+	// A worker of a set sends its first heartbeat at once. It is not ready before the voters are chosen, which needs a
+	// heartbeat.
 	for first := n.cfg.Slot != 0; first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
 		trying, cancel := context.WithTimeout(ctx, registerTimeout)
 		_, err := n.meta.command(trying, metastore.Heartbeat{Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied()})
 		cancel()
-		// A removed node goes on while it votes, because the meta group may need it for its quorum.
+		// A removed node keeps running while it is a voter, because the meta group may need it for its quorum.
 		if own, _ := n.meta.Local().Node(n.identity.Node); err == nil || own.Voter && !own.Lost && sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {
 			// Another process may have written the record: a peer that relocates, or a copy beside workers of release 0.4.
 			current := own.RaftAddress == n.own.RaftAddress && own.Version == n.cfg.Version
@@ -205,7 +207,7 @@ func (n *Node) heartbeat(ctx context.Context) {
 			}
 			continue
 		}
-		// A node that was removed is no member of the meta group and hears nothing.
+		// A removed node receives no more entries of the meta group, so only a peer can report the removal.
 		if missed++; missed >= maxMissedHeartbeats && ctx.Err() == nil {
 			if asked := n.registerViaPeer(ctx, n.registration()); asked != nil {
 				err = asked

@@ -23,14 +23,15 @@ func (n *Node) followVersion(ctx context.Context) {
 	}
 }
 
-// versionToNote is the cluster's version. The directory's is kept where a recovery has made the metadata older.
+// versionToNote returns the cluster version to record in the directory. It never decreases, even if a recovery has
+// rolled the metadata back.
 func (n *Node) versionToNote() compat.Cluster {
 	known, noted := n.meta.Local().Compatibility, n.noted.Load()
 	return compat.Cluster{Active: max(known.Active, noted.Active), Required: max(known.Required, noted.Required)}
 }
 
-// noteVersion writes the cluster's version into the directory, unless this build does not fit it.
-// The metadata must be current.
+// noteVersion writes the cluster's version into the directory, and fails if this build is incompatible with it. The
+// metadata must be current.
 func (n *Node) noteVersion() error {
 	version := n.versionToNote()
 	if err := version.Admit(fmt.Sprintf("worker %d", n.identity.Node), version.Announced()); err != nil {

@@ -36,8 +36,8 @@ func (n *Node) configured(node metastore.NodeInfo) Peer {
 	return n.cfg.InSlot(node.Slot)
 }
 
-// provisionedPeers are the nodes that the directory was provisioned with. It has none once the node is at another
-// address, or belongs to a fork. They may then be the workers of the cluster that it was copied from.
+// provisionedPeers returns the nodes that the directory was provisioned with. It returns nil if the node has changed
+// its address or was forked, because those addresses may belong to the cluster that it was copied from.
 func (n *Node) provisionedPeers() map[catalog.NodeID]Peer {
 	if n.identity.Fork != "" && !n.identity.JoinedFork || n.own.RaftAddress != n.identity.Own().RaftAddress {
 		return nil
@@ -45,7 +45,7 @@ func (n *Node) provisionedPeers() map[catalog.NodeID]Peer {
 	return peersOf(n.identity)
 }
 
-// prober returns a transport that only asks who is at an address.
+// prober returns a transport that is used only for Identify.
 func (n *Node) prober() *transport.Transport {
 	cfg := n.hostConfig()
 	return transport.New(transport.Config{
@@ -53,8 +53,9 @@ func (n *Node) prober() *transport.Transport {
 	})
 }
 
-// checkVolume forks the directory if the settings say so, and admits it. The only node of a standalone cluster has no peer to ask.
-// lost are the nodes that a recovery has given up, and that the metadata may still have.
+// checkVolume forks the directory if the settings ask for it, checks that the directory is neither rolled back nor a
+// copy, and detects a relocation. A standalone node has no peer to ask. lost lists the nodes that a recovery has
+// removed, which the metadata may not record yet.
 func (n *Node) checkVolume(ctx context.Context, lost []catalog.NodeID) error {
 	if n.cfg.Standalone {
 		return nil
@@ -81,7 +82,7 @@ func (n *Node) checkVolume(ctx context.Context, lost []catalog.NodeID) error {
 	err = n.admitVolume(ctx, stored, generation.In(n.cfg.DataDir), func(ctx context.Context, address string, tell generation.Greeting) (generation.Report, error) {
 		peer, err := identify(ctx, address, tell)
 		if known, _ := stored.Node(peer.Node); peer.Node != n.identity.Node && (known.Lost || slices.Contains(lost, peer.Node)) {
-			peer.Vector = nil // It remembers what the recovery has given up.
+			peer.Vector = nil // A removed node's generations include writes that the recovery has discarded.
 		}
 		return peer, err
 	})
@@ -91,8 +92,8 @@ func (n *Node) checkVolume(ctx context.Context, lost []catalog.NodeID) error {
 	return err
 }
 
-// admitVolume returns when the data directory may take part in the cluster. With NodeConfig.Waiting, a copy waits
-// for as long as it is one.
+// admitVolume returns nil if the data directory may take part in the cluster. With NodeConfig.Waiting, it retries for
+// as long as the directory is found to be a copy.
 func (n *Node) admitVolume(ctx context.Context, stored *metastore.MetaSnapshot, file generation.File, identify identifyFunc) error {
 	former, peers := n.own.RaftAddress, []string(nil)
 	if len(stored.Nodes) == 0 {
@@ -129,7 +130,7 @@ func (n *Node) tryAdmitVolume(ctx context.Context, file generation.File, identif
 	if err := checkFence(file, former != n.own.RaftAddress); err != nil {
 		return err
 	}
-	if err := generation.Unfence(file); err != nil { // A copy is back in the place of its original.
+	if err := generation.Unfence(file); err != nil { // Any fence that remains is that of a copy which now has its original's address.
 		return err
 	}
 	tracker, err := generation.Open(n.identity.Node, file)
@@ -140,12 +141,12 @@ func (n *Node) tryAdmitVolume(ctx context.Context, file generation.File, identif
 	return n.guard.checkAtStart(ctx, identify, former, n.provisionedPeers()[n.identity.Node].RaftAddress, peers)
 }
 
-// stopFor takes a running node out of its cluster.
+// stopFor marks a running node as refused by its cluster.
 func (n *Node) stopFor(reason error) {
 	n.refuse(sqlstate.New(sqlstate.ObjectNotInState, "%w", reason))
 }
 
-// startGossip begins the rounds of greetings, which end with ctx.
+// startGossip starts the exchange of generations, which runs until ctx ends.
 func (n *Node) startGossip(ctx context.Context) {
 	if n.guard == nil {
 		return
@@ -162,8 +163,8 @@ func (n *Node) startGossip(ctx context.Context) {
 	n.loops.Go(func() { n.gossip.run(ctx) })
 }
 
-// checkAddressChange refuses to give a node another Raft address while a process of it runs at the present one,
-// or if the process at the new one has a stale data directory.
+// checkAddressChange refuses a node's new Raft address if a process of that node still runs at the current one, or if
+// the process at the new one has a stale data directory.
 func (m *Meta) checkAddressChange(ctx context.Context, moving metastore.NodeInfo) error {
 	known, ok := m.Local().Node(moving.ID)
 	if !ok || known.State == metastore.NodeRemoved || known.RaftAddress == moving.RaftAddress {

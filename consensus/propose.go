@@ -15,31 +15,39 @@ import (
 )
 
 const (
-	// defaultTimeout bounds a call whose context has no deadline. Proposals wait on
-	// while their group goes on applying others, for longestProposal at most.
+	// defaultTimeout bounds a call whose context has no deadline. Such a proposal waits longer, up to maxProposalTime,
+	// while its group keeps applying other entries.
 	defaultTimeout  = 30 * time.Second
 	maxProposalTime = 10 * time.Minute
-	// refusedTimeout is for how long proposals may be refused as too many before the
-	// library is made to look again whether they are. A flush takes less.
+	// refusedTimeout is how long proposals may be refused as busy before raftLogs.recheckBusy runs. A flush takes less
+	// time.
 	refusedTimeout = 3 * time.Second
-	// An attempt may go unanswered for minTimeout, and for a second more per
-	// timeoutBytes of its entry but at most maxTimeout, before it is taken for
-	// lost and repeated. Bulk entries wait behind a slow disk, and repeating them
-	// would add to its load.
+	// An attempt is considered lost, and is retried, after minTimeout plus one second per timeoutBytes of its entry,
+	// and after maxTimeout at the latest. Bulk entries queue behind a slow disk, and early retries would add to its
+	// load.
 	minTimeout   = 2 * time.Second
 	maxTimeout   = 10 * time.Second
 	timeoutBytes = 128 << 10
-	// smallEntry is up to where entries do not count as in flight, so that
-	// commits do not queue behind bulk loads.
+	// smallEntry is the size up to which an entry is exempt from Config.InFlightBytes, so that commits do not queue
+	// behind bulk loads.
 	smallEntry = 16 << 10
 )
 
 // errLeaderChanged ends an attempt that may have been lost with the old leader.
 var errLeaderChanged = errors.New("the leader changed")
 
-// propose replicates an entry and returns the state machine's result. It
-// repeats the proposal when the group is busy, has no leader, changes leaders
-// or does not answer, so entries must be idempotent.
+// propose replicates an entry and returns the state machine's result. On success, the entry is durable on a quorum and
+// applied on this replica. After an error, the outcome is ambiguous: the entry may still be applied at any later time.
+//
+// Delivery is at least once. propose retries when the group is busy, has no leader, changes its leader or does not
+// answer, and an attempt that seemed lost may commit as well. Skein does not use dragonboat's client sessions, so Raft
+// does not deduplicate. Every entry must therefore be idempotent in the state machine:
+//
+//   - A tablet recognizes a repeated step by its transaction id, and returns the first result.
+//   - The meta group recognizes a repeated command by its request id. Periodic commands, such as heartbeats, have no id
+//     and are harmless to repeat.
+//
+// Both keep a bounded number of results: see package retention.
 func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure error) {
 	if committed := g.host.cfg.Committed; committed != nil {
 		defer func(began time.Time) {
@@ -60,7 +68,7 @@ func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure
 	}
 	session := g.host.raft.GetNoOPSession(g.id)
 	timeout := min(minTimeout+time.Duration(len(entry)/timeoutBytes)*time.Second, maxTimeout)
-	accepted := time.Now() // or when it was tried first
+	accepted := time.Now() // the last attempt that was not refused as busy, or the first attempt
 	return g.retryWhileApplying(ctx, timeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		request, err := g.host.raft.Propose(session, entry, timeout)
 		if !errors.Is(err, dragonboat.ErrSystemBusy) {
@@ -72,9 +80,8 @@ func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure
 	})
 }
 
-// retryWhileApplying is retry for proposals: without a deadline of the caller's they fail only if
-// the group has applied nothing for as long as retry tries. Bulk loads are to be slowed
-// down by slow disks, not to fail.
+// retryWhileApplying is retry for proposals. If ctx has no deadline, it keeps retrying while the group applies other
+// entries, so that a slow disk slows a bulk load down instead of failing it.
 func (g *group) retryWhileApplying(ctx context.Context, timeout time.Duration, start startFunc) (sm.Result, error) {
 	_, bounded := ctx.Deadline()
 	for began := time.Now(); ; {
@@ -86,18 +93,17 @@ func (g *group) retryWhileApplying(ctx context.Context, timeout time.Duration, s
 			}
 			return result, err
 		}
-		timeout = g.host.cfg.timeout // the entry is rather queued than lost: more copies would add to the queue
+		timeout = g.host.cfg.timeout // The entry is more likely queued than lost, and more copies would lengthen the queue.
 	}
 }
 
-// readIndex returns once this replica has applied everything that was
-// acknowledged before the call. The only replica of a group acknowledges what
-// it has applied itself, so that it need ask only once, after it has started.
+// readIndex returns once this replica has applied everything that was acknowledged before the call. It uses Raft's
+// ReadIndex. A single replica applies every write before acknowledging it, so it needs that only once after its start.
 func (g *group) readIndex(ctx context.Context) error {
 	if g.singleReplica.Load() && g.caughtUp.Load() && !syncutil.IsClosed(g.closed) {
 		return g.err()
 	}
-	if err := g.acquire(ctx); err != nil { // until the members are read
+	if err := g.acquire(ctx); err != nil { // held until verifySingleReplica is done
 		return g.callerError(ctx, err)
 	}
 	defer g.release()
@@ -113,8 +119,8 @@ func (g *group) readIndex(ctx context.Context) error {
 	return err
 }
 
-// verifySingleReplica looks, once the replica has applied all that was committed before it
-// started, whether it is the only one: the metadata that said so may have been old.
+// verifySingleReplica checks singleReplica against the Raft membership, because the flag was set from metadata that may
+// have been stale. The replica must have applied everything that was committed before its start.
 func (g *group) verifySingleReplica(ctx context.Context) error {
 	if g.caughtUp.Load() {
 		return nil
@@ -135,11 +141,10 @@ func (g *group) verifySingleReplica(ctx context.Context) error {
 	return nil
 }
 
-// startFunc makes one asynchronous request that is given up after a while.
+// startFunc starts one asynchronous request with a timeout.
 type startFunc func(timeout time.Duration) (*dragonboat.RequestState, error)
 
-// retry repeats an asynchronous request until it completes, fails for good or
-// ctx ends.
+// retry repeats an asynchronous request, with backoff, until it completes, fails permanently or ctx ends.
 func (g *group) retry(ctx context.Context, timeout time.Duration, start startFunc) (sm.Result, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -185,7 +190,7 @@ func (g *group) attempt(ctx context.Context, limit time.Duration, start startFun
 		timeout = min(timeout, time.Until(deadline))
 	}
 	leader, changed := g.leaderReplica(), g.changed.Next()
-	// Timeouts are counted in ticks; less than one is refused.
+	// dragonboat counts timeouts in ticks, and refuses less than one.
 	timeout = max(timeout, 2*g.host.cfg.RTT)
 	request, err := start(timeout)
 	if queues := g.host.queues.Load(); queues != nil && errors.Is(err, dragonboat.ErrSystemBusy) {
@@ -234,7 +239,7 @@ func (g *group) outcome(request *dragonboat.RequestState, r dragonboat.RequestRe
 	return sm.Result{}, dragonboat.ErrRejected
 }
 
-// temporary errors are worth another attempt.
+// temporary reports whether a failed attempt should be retried.
 func temporary(err error) bool {
 	return errors.Is(err, errLeaderChanged) || errors.Is(err, dragonboat.ErrSystemBusy) ||
 		errors.Is(err, dragonboat.ErrShardNotReady) || errors.Is(err, dragonboat.ErrShardNotInitialized) ||

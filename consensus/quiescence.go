@@ -13,37 +13,41 @@ import (
 	"skein/consensus/internal/nodehost"
 )
 
-// quiescence lets the library stop the replica of a group that has no work, and start it
-// for the next request. The library looks at each replica that it runs several times
-// a second, used or not: thousands of idle tablets would take a core.
+// quiescence takes an idle replica out of dragonboat, and puts it back for the next request. dragonboat visits every
+// running replica several times a second, so thousands of idle tablets would occupy a core.
 //
-// Only a tablet's sole replica rests. There is nobody who could write to its log,
-// miss it or lead in its place. Its state machine stays open meanwhile: reads, which
-// ask such a replica alone, go on, and it counts as the leader that it will be again.
+// There are two stages. A parked replica is only taken off dragonboat's list, which saves the CPU time and is undone
+// without an election. A quiesced replica is stopped, which also frees its memory, but a restart needs an election. In
+// both stages the state machine stays open and serves reads, and the replica counts as the leader.
 //
-// A stop and a start cost an election, so the replica is only parked at first. That saves
-// the processor time but not the memory, and is undone at no cost.
+// The invariants are:
 //
-// The invariant: the library runs the replica while a request is inside, and no commit
-// of unknown fate is left in the log of one that rests.
+//   - Only a single replica quiesces. No other member can append to its log, time out on it or replace it as the
+//     leader.
+//   - dragonboat runs the replica from acquire to release. A request that calls dragonboat outside that pair may fail
+//     with ErrShardNotFound.
+//   - The log of a quiesced replica holds no commit with an ambiguous outcome (see replica.quiesceIfIdle). Such a
+//     commit could be applied after the restart, below a read that was served meanwhile.
 type quiescence struct {
-	lockCh   chan struct{} // has room for the one who uses what follows
-	inFlight int           // requests under way
-	lastUsed time.Time     // when the last one ended
-	quiesced atomic.Bool   // written by who holds the door
-	stopped  bool          // the replica was stopped for good
+	lockCh   chan struct{} // a mutex for the fields below, whose wait a context can end
+	inFlight int           // requests between acquire and release
+	lastUsed time.Time     // when the last request ended
+	quiesced atomic.Bool   // written under the lock
+	stopped  bool          // the replica was stopped permanently
 	run      *run
-	// parked is not nil while the replica is parked. It is written by who holds the door.
+	// parked is not nil while the replica is parked. It is written under the lock.
 	parked atomic.Pointer[nodehost.Parked]
-	// truncationPending says that the log waits for its turn to be cut, which a resting replica would miss.
+	// truncationPending says that logTrimmer has postponed this log. The replica must not quiesce meanwhile, because
+	// logTrimmer skips quiesced replicas.
 	truncationPending atomic.Bool
 }
 
-// run is a state machine from one start by the library to the stop after it.
+// run is one lifetime of a state machine in dragonboat: from when dragonboat opens it until dragonboat closes it. The
+// underlying state machine outlives a run that ends in quiescence.
 type run struct {
 	sm.IOnDiskStateMachine
-	keepOpen bool          // the machine is needed again; set before the stop
-	closed   chan struct{} // closed when the library has let go of the machine
+	keepOpen bool          // Close leaves the state machine open; set before the stop
+	closed   chan struct{} // closed when dragonboat has called Close
 	// dirSynced, if not nil, waits until the snapshot directory of a new replica is durable.
 	dirSynced func() error
 }
@@ -52,8 +56,8 @@ func newRun(machine sm.IOnDiskStateMachine) *run {
 	return &run{IOnDiskStateMachine: machine, closed: make(chan struct{})}
 }
 
-// Open implements part of statemachine.IOnDiskStateMachine. The log records no snapshot before it
-// has returned. An error ends the process, like any failed sync of the log.
+// Open implements part of statemachine.IOnDiskStateMachine. dragonboat records no snapshot before Open returns, so the
+// snapshot directory is durable by then. An error ends the process, like any failed sync of the log.
 func (s *run) Open(stopc <-chan struct{}) (uint64, error) {
 	if s.dirSynced != nil {
 		if err := s.dirSynced(); err != nil {
@@ -72,7 +76,7 @@ func (s *run) Close() (err error) {
 	return err
 }
 
-// lock opens the door for one at a time.
+// lock acquires the lock, unless ctx ends first.
 func (r *quiescence) lock(ctx context.Context) error {
 	select {
 	case r.lockCh <- struct{}{}:
@@ -84,7 +88,7 @@ func (r *quiescence) lock(ctx context.Context) error {
 
 func (r *quiescence) unlock() { <-r.lockCh }
 
-// acquire has the library run the replica until leave is called.
+// acquire unparks or unquiesces the replica, and keeps it running until release is called.
 func (g *group) acquire(ctx context.Context) error {
 	if err := g.quiescence.lock(ctx); err != nil {
 		return err
@@ -103,16 +107,15 @@ func (g *group) acquire(ctx context.Context) error {
 	return nil
 }
 
-// release ends what enter began.
+// release ends a successful acquire.
 func (g *group) release() {
-	g.quiescence.lockCh <- struct{}{} // nobody holds it for longer than a start takes
+	g.quiescence.lockCh <- struct{}{} // The lock is never held for longer than a start takes.
 	defer g.quiescence.unlock()
 	g.quiescence.inFlight--
 	g.quiescence.lastUsed = time.Now()
 }
 
-// unquiesce starts a resting replica, which leads again after a moment. The caller holds
-// the door.
+// unquiesce restarts a quiesced replica and starts its election. The caller holds the lock.
 func (g *group) unquiesce(ctx context.Context) error {
 	select {
 	case <-g.quiescence.run.closed:
@@ -130,7 +133,7 @@ func (g *group) unquiesce(ctx context.Context) error {
 	return nil
 }
 
-// unpark has the library run the replica if it is parked. The caller holds the door.
+// unpark returns a parked replica to dragonboat. The caller holds the lock.
 func (g *group) unpark(ctx context.Context) {
 	if parked := g.quiescence.parked.Load(); parked != nil {
 		g.host.parking.Unpark(ctx, parked)
@@ -146,8 +149,7 @@ func (g *group) logReader() (dragonboat.ReadonlyLogReader, error) {
 	return g.host.raft.GetLogReader(g.id)
 }
 
-// maybeQuiesce lets the library stop the replica if no request was inside for restAfter. After
-// parkAfter it parks the replica.
+// maybeQuiesce parks the replica if it has had no request for parkAfter, and quiesces it after quiesceAfter.
 func (g *group) maybeQuiesce(ctx context.Context, parkAfter, quiesceAfter time.Duration) error {
 	if err := g.quiescence.lock(ctx); err != nil {
 		return err
@@ -176,7 +178,7 @@ func (g *group) maybeQuiesce(ctx context.Context, parkAfter, quiesceAfter time.D
 	return nil
 }
 
-// stop stops the replica for good. It returns before the state machine is closed.
+// stop stops the replica permanently. It may return before the state machine is closed.
 func (g *group) stop(ctx context.Context) error {
 	if err := g.quiescence.lock(ctx); err != nil {
 		return err
@@ -187,7 +189,7 @@ func (g *group) stop(ctx context.Context) error {
 	if g.quiescence.quiesced.Load() {
 		select {
 		case <-g.quiescence.run.closed:
-			return g.Close() // for the library, which has forgotten it
+			return g.Close() // dragonboat no longer has the replica, and will not close it.
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

@@ -9,7 +9,7 @@ import (
 	"skein/catalog"
 )
 
-// minSilence is the least time without a message after which a node counts as away.
+// minSilence is the shortest time without a message after which a node is considered unreachable.
 const minSilence = 4 * time.Second
 
 type failFastKey struct{}
@@ -20,16 +20,16 @@ func FailFast(ctx context.Context) context.Context {
 	return context.WithValue(ctx, failFastKey{}, true)
 }
 
-// leaderless is a time without a known leader.
+// leaderless describes a period without a known leader.
 type leaderless struct {
-	former uint64 // the leader before it, 0 after a start
+	former uint64 // the previous leader, 0 after a start
 	since  time.Time
 }
 
-// checkQuorum fails a FailFast request if most members of its group are silent although an
-// election is overdue. Followers send nothing to each other while they have a leader. Without one
-// they ask for votes within two election timeouts, so only a longer silence means that they are
-// down or cut off.
+// checkQuorum fails a FailFast request if an election is overdue and too many members are silent to form a quorum.
+//
+// Silence alone proves nothing, because followers send nothing to each other while they have a leader. Without a leader
+// they request votes within two election timeouts, so only a longer silence means that they are down or partitioned.
 func (g *group) checkQuorum(ctx context.Context) error {
 	if ctx.Value(failFastKey{}) == nil || g.nodes == nil || g.leads() {
 		return nil
@@ -39,9 +39,9 @@ func (g *group) checkQuorum(ctx context.Context) error {
 	leader, overdue := g.leaderReplica(), false
 	if leader == 0 {
 		l := g.leaderless.Load()
-		leader, overdue = l.former, l.former == g.replica || time.Since(l.since) > limit // A leader hears from all.
+		leader, overdue = l.former, l.former == g.replica || time.Since(l.since) > limit // A former leader had messages from every follower, so it need not wait.
 	}
-	// A node that sends and cannot be answered elects nobody either.
+	// A node that can send to this one but cannot be reached does not help to elect a leader either.
 	stuck := g.leaderReplica() == 0 && time.Since(g.leaderless.Load().since) > limit
 	var silent []catalog.NodeID
 	for _, node := range members {

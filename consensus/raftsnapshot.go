@@ -10,21 +10,22 @@ import (
 	"skein/consensus/internal/syncutil"
 )
 
-// snapshotView is a pinned state that can be written out and must be released.
+// snapshotView is a point-in-time view of a state machine. It must be released.
 type snapshotView interface {
 	Save(w io.Writer, stop <-chan struct{}) error
 	Release()
 }
 
-// failedView is a state that could not be pinned.
+// failedView stands for a view that could not be created.
 type failedView struct{ err error }
 
 func (v failedView) Save(io.Writer, <-chan struct{}) error { return v.err }
 
 func (failedView) Release() {}
 
-// prepareSnapshot defers a failure to saveSnapshot. The library panics on most
-// errors of PrepareSnapshot, and leaves the follower's stream open on the others.
+// prepareSnapshot defers a failure to saveSnapshot. dragonboat panics on most errors of PrepareSnapshot, and leaves the
+// follower's stream open on the others. A failed replica yields no view, because its state lacks entries that
+// dragonboat counts as applied.
 func (g *group) prepareSnapshot(view snapshotView, err error) snapshotView {
 	if err != nil {
 		return failedView{err}
@@ -36,9 +37,14 @@ func (g *group) prepareSnapshot(view snapshotView, err error) snapshotView {
 	return view
 }
 
-// saveSnapshot streams a pinned state to a follower and releases it. A failed
-// stream only leaves the follower behind, so the result is always an error that
-// the library survives. The cause goes to the log and to report.
+// saveSnapshot streams a view to a follower, and releases the view.
+//
+// The state machines are on disk, so dragonboat uses snapshots in two ways. To truncate the log, it only calls Sync and
+// records the index (see sync). To catch up a follower whose next entry was truncated, it streams the whole state. In
+// both cases the store must hold every entry up to the snapshot's index, so a failed replica takes part in neither.
+//
+// A failed stream only leaves the follower behind. The result is therefore always an error that dragonboat survives,
+// and the cause goes to the log and to report.
 func (g *group) saveSnapshot(view any, w io.Writer, stopc <-chan struct{}, report func(error)) error {
 	pinned := view.(snapshotView)
 	defer pinned.Release()
@@ -59,8 +65,8 @@ func (g *group) saveSnapshot(view any, w io.Writer, stopc <-chan struct{}, repor
 	return sm.ErrSnapshotAborted
 }
 
-// recovered turns the outcome of installing a snapshot into what the library
-// expects. A replica that cannot install has no way on: it stops.
+// recovered converts the outcome of installing a snapshot to the result that dragonboat expects. A replica that cannot
+// install a snapshot has no other way to catch up, so it stops.
 func (g *group) recovered(err error, stopc <-chan struct{}) error {
 	switch {
 	case err == nil:
@@ -74,17 +80,16 @@ func (g *group) recovered(err error, stopc <-chan struct{}) error {
 	return sm.ErrSnapshotStopped
 }
 
-// truncationAborted ends a cut of the log that was under way when its replica failed. The cut would
-// cover entries that were not applied.
+// truncationAborted cancels a log truncation that was in progress when its replica failed. The truncation would delete
+// entries that were never applied.
 type truncationAborted struct{ error }
 
-// Is matches the only error at which the library drops a cut and does not end the process.
-// The library does not export it.
+// Is matches the only error at which dragonboat abandons a truncation instead of ending the process. dragonboat does
+// not export that error.
 func (truncationAborted) Is(target error) bool { return target.Error() == "snapshot out of date" }
 
-// sync makes applied entries durable ahead of a cut of the log. The library
-// ends the process when this fails, which is right: the store is shared by all
-// replicas of the node, and after a failed sync none of them can trust it.
+// sync makes the applied entries durable before the log is truncated. dragonboat ends the process if flush fails. That
+// is intended: all replicas of the node share the store, and none can trust it after a failed sync.
 func (g *group) sync(flush func() error) error {
 	if err := g.err(); err != nil {
 		return truncationAborted{err}

@@ -12,48 +12,41 @@ import (
 	"skein/storage"
 )
 
-// leaseDuration is how far beyond the clock a lease reaches. A tablet that is read
-// all the time costs two small log entries per span; after a change of leaders
-// the commits of the new one may lie up to a span ahead of its clock, and gateways
-// wait that out before they acknowledge them.
+// leaseDuration is how far a read lease extends beyond the clock. A tablet that is read continuously costs two small
+// log entries per duration. After a change of leader, the new leader's commits may lie up to this far ahead of its
+// clock, and gateways wait that out before they acknowledge them.
 const leaseDuration = 500 * time.Millisecond
 
-// readTracker decides when the local replica of a tablet may answer reads at a
-// timestamp, and from where the proposals of this node take theirs.
+// readTracker decides when a tablet's local replica may serve a read at a timestamp, and sets the lower bound for the
+// timestamps of this node's writes.
 //
-// The invariant, for every replica and whatever node proposes: once a read at
-// timestamp R was answered, nothing that the replica had not applied by then
-// becomes visible at or below R. A transaction that was prepared is no
-// exception, for readers above its floor wait for its outcome, and the floor of
-// one that is prepared later lies at or above R.
+// The invariant holds on every replica, whichever node proposes: once a read at timestamp R has been served, no write
+// that the replica had not applied by then becomes visible at or below R. Otherwise a repeated read at R could return
+// different rows. Prepared transactions obey it too: readers above such a transaction's floor wait for its outcome, and
+// one that is prepared later gets a floor at or above R.
 //
-// It holds because the log knows of every read, in one of two ways (see
-// storage.Hold):
+// The invariant holds because every read is covered by a storage.Hold entry in the log, in one of two ways:
 //
-//   - A follower has a Hold applied that closes R to everybody: all replicas
-//     move the timestamps of later entries above it. Readers that come together
-//     share one entry, and a read that was closed already needs none.
-//   - The leader takes a lease: a Hold that moves the entries of all other
-//     sessions above the lease's end, for which it answers for its own. Its
-//     proposals take timestamps above the reads served before them, and its
-//     reads wait for its proposals at or below R that are under way. So under a
-//     lease a read needs no other node, neither to be repeatable nor to find
-//     all that was acknowledged at or below R.
+//   - A follower closes the timestamp. Once its Hold is applied, all replicas push later writes above R. Concurrent
+//     readers share one entry, and a read at an already closed timestamp needs none.
+//   - The leader takes a lease: a Hold that pushes the writes of all other sessions above the lease's end. The leader
+//     orders its own writes locally. Each gets a timestamp above the reads served before it (beginWrite), and each read
+//     waits for the pending writes at or below R (awaitWrites). A read under a lease therefore needs no other node, and
+//     still sees everything that was acknowledged at or below R.
 //
-// A lease is counted in timestamps that the log orders, not in anybody's time:
-// a node that was paused or has lost its leadership may still answer reads
-// below the end of its lease, since whoever comes next commits above it. A
-// session, which is a lease's name, ends with the process and whenever the fate
-// of a proposal is unknown: should that be applied later, then above the lease.
+// A lease is a range of timestamps in the log, not a period of real time, so its safety depends on no clock. A node
+// that was paused or deposed may still serve reads below its lease's end, because the next leader commits above it.
 //
-// A lease reaches some way beyond what was read, so that most reads find it. The
-// price is that the commits of others lie above its end, and so ahead of the
-// clocks, which delays their acknowledgement. So a
-// leader that steps down releases what is left of its lease, and one that sees
-// the commits of others applied takes leases no further than they are needed.
+// A session is the random id of a lease's holder. It ends with the process, and whenever a write's outcome is
+// ambiguous. Readers cannot wait for such a write. But if it is applied after the next session's Hold, it counts as
+// another session's write, and is pushed above the lease.
 //
-// The only replica of a group needs no lease, having no others to fear. Where
-// the fate of a proposal is unknown it sends another one behind.
+// A lease extends beyond the read that requested it, so that most reads find one in place. In exchange, the commits of
+// other nodes are pushed ahead of the clocks, which delays their acknowledgement. A leader therefore releases the rest
+// of its lease before a transfer, and keeps its leases short while it sees commits of other nodes.
+//
+// A single replica needs no lease, because no other node proposes. After an ambiguous write, it waits for a no-op entry
+// that it proposes behind that write.
 type readTracker struct {
 	group  *group
 	tablet *storage.Tablet
@@ -62,29 +55,29 @@ type readTracker struct {
 	mu         sync.Mutex
 	session    uint64
 	served     uint64                     // greatest timestamp of a read
-	pending    map[*pendingWrite]struct{} // proposals under way
-	ambiguous  uint64                     // of a lone replica: proposals whose fate is unknown
-	resolved   uint64                     // of those, how many were before one that was applied
-	renewal    chan struct{}              // closed when the Hold under way is over; nil for none
-	extending  bool                       // a lease is being extended ahead of need
-	shortUntil time.Time                  // until when leases reach no further than asked for
+	pending    map[*pendingWrite]struct{} // this node's writes in flight
+	ambiguous  uint64                     // counts writes with an ambiguous outcome, for a single replica
+	resolved   uint64                     // how many of those precede an applied Hold
+	renewal    chan struct{}              // closed when the Hold in flight ends; nil if there is none
+	extending  bool                       // a lease is being extended in the background
+	shortUntil time.Time                  // until then, leases extend no further than needed
 }
 
-// pendingWrite is a proposal under way that commits at or above a timestamp.
+// pendingWrite is a proposal in flight that will commit at or above minTimestamp.
 type pendingWrite struct {
 	minTimestamp uint64
-	done         chan struct{} // closed when it has been applied, or lost
+	done         chan struct{} // closed when the proposal is applied or has failed
 }
 
 func newReadTracker(g *group, tablet *storage.Tablet, clock *hlc.Clock) *readTracker {
 	return &readTracker{group: g, tablet: tablet, clock: clock, session: newSession(), pending: map[*pendingWrite]struct{}{}}
 }
 
-// newSession returns a number that no other session has, and that is not 0.
+// newSession returns a random session id, which is never 0.
 func newSession() uint64 { return rand.Uint64() | 1 }
 
-// beginWrite bounds a command's timestamp by the reads served so far and keeps
-// account of it until arrive is called.
+// beginWrite bounds a command's timestamp above the reads served so far, and tracks the command until endWrite. The
+// pendingWrite is nil for a command without a timestamp.
 func (r *readTracker) beginWrite(c storage.Command) (storage.Command, *pendingWrite) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,8 +97,7 @@ func (r *readTracker) beginWrite(c storage.Command) (storage.Command, *pendingWr
 		timestamp, command.Bounds = command.Floor+1, bounds
 		c = command
 	case storage.Seal:
-		// Reads above what was served before wait until it is applied, and then find
-		// out whether they lie above the seal.
+		// All later reads wait until the seal is applied, and then find out whether they lie above it.
 		timestamp, command.Bounds = 1, bounds
 		c = command
 	}
@@ -117,8 +109,7 @@ func (r *readTracker) beginWrite(c storage.Command) (storage.Command, *pendingWr
 	return c, f
 }
 
-// endWrite ends a flight. An error means that the entry may or may not be applied
-// at any later time.
+// endWrite stops tracking a write. An error means that the outcome is ambiguous, which ends the session.
 func (r *readTracker) endWrite(f *pendingWrite, err error) {
 	if f == nil {
 		return
@@ -133,15 +124,15 @@ func (r *readTracker) endWrite(f *pendingWrite, err error) {
 	close(f.done)
 }
 
-// awaitReadable returns once the local replica may answer reads at a timestamp, which the
-// node's clock has observed.
+// awaitReadable returns once the local replica may serve reads at a timestamp. The node's clock must have observed that
+// timestamp.
 func (r *readTracker) awaitReadable(ctx context.Context, timestamp uint64) error {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, defaultTimeout)
 		defer cancel()
 	}
-	if r.group.singleReplica.Load() { // once after its start: what was committed before
+	if r.group.singleReplica.Load() { // This waits only for the log replay after a start.
 		if err := r.group.readIndex(ctx); err != nil {
 			return err
 		}
@@ -163,8 +154,8 @@ func (r *readTracker) awaitReadable(ctx context.Context, timestamp uint64) error
 	}
 }
 
-// awaitWrites registers a read and waits until the proposals under way at or below its
-// timestamp are applied. It returns the session that they were of.
+// awaitWrites registers a read, and waits for the pending writes that may commit at or below its timestamp. It returns
+// the session at the time of the registration.
 func (r *readTracker) awaitWrites(ctx context.Context, timestamp uint64) (session uint64, err error) {
 	r.mu.Lock()
 	r.served = max(r.served, timestamp)
@@ -186,8 +177,8 @@ func (r *readTracker) awaitWrites(ctx context.Context, timestamp uint64) (sessio
 	return session, nil
 }
 
-// covers reports whether nothing can be missing at a timestamp to a reader that
-// has waited for the proposals of a session.
+// covers reports whether a read at a timestamp may be served, after awaitWrites has returned session. It also extends a
+// lease that is half used up.
 func (r *readTracker) covers(session, timestamp uint64) bool {
 	_, until := r.tablet.Promised(session)
 	r.mu.Lock()
@@ -205,8 +196,7 @@ func (r *readTracker) covers(session, timestamp uint64) bool {
 	return true
 }
 
-// coverServedReads has the log know of all reads served so far, by a lease that covers them.
-// The group must not count as lone any more.
+// coverServedReads takes a lease that covers all reads served so far. singleReplica must already be false.
 func (r *readTracker) coverServedReads(ctx context.Context) error {
 	r.mu.Lock()
 	served := r.served
@@ -236,8 +226,8 @@ func (r *readTracker) extend(ctx context.Context) {
 	r.mu.Unlock()
 }
 
-// renew has a promise made that covers reads at a timestamp, or waits for one
-// that another reader has asked for. The caller looks what it is good for.
+// renew proposes a Hold that covers a timestamp, or waits for the Hold that another reader has in flight. That one may
+// not cover the timestamp, so the caller must check again.
 func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 	r.mu.Lock()
 	if running := r.renewal; running != nil {
@@ -272,7 +262,7 @@ func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 	return nil
 }
 
-// holdFor is the Hold that reads at a timestamp need. The caller holds r.mu.
+// holdFor returns the Hold that reads at a timestamp need. The caller holds r.mu.
 func (r *readTracker) holdFor(timestamp uint64) storage.Hold {
 	now := max(timestamp, r.clock.Now())
 	switch {
@@ -283,11 +273,11 @@ func (r *readTracker) holdFor(timestamp uint64) storage.Hold {
 	}
 	hold := storage.Hold{Session: r.session, Until: now}
 	if time.Now().After(r.shortUntil) {
-		// Not beyond the wall clock's span: leases that follow each other must not
-		// carry the cluster into the future.
+		// Measure from the wall clock. Successive leases would otherwise push the cluster's clocks ever further ahead.
 		hold.Until = max(timestamp, hlc.Add(hlc.Physical(r.clock), leaseDuration))
 	}
-	// What is over for everybody lets followers answer without an entry.
+	// Also close the timestamps below all pending writes, so that followers can read there without an entry of their
+	// own.
 	hold.Closed = r.clock.Now()
 	for f := range r.pending {
 		hold.Closed = min(hold.Closed, f.minTimestamp-1)
@@ -296,11 +286,11 @@ func (r *readTracker) holdFor(timestamp uint64) storage.Hold {
 	return hold
 }
 
-// shortLeasePeriod is for how long leases stay short for a reason.
+// shortLeasePeriod is how long leases stay short after another node's commit or a release.
 const shortLeasePeriod = 10 * time.Second
 
-// applied looks at a command that was applied, for commits by others and for
-// leaders that step down.
+// applied observes each applied command. A released lease pauses proposals for the leadership transfer, and another
+// node's commit shortens this leader's leases.
 func (r *readTracker) applied(c storage.Command) {
 	if hold, ok := c.(storage.Hold); ok && hold.Release {
 		r.group.pauseProposals()
@@ -317,8 +307,8 @@ func (r *readTracker) applied(c storage.Command) {
 	}
 }
 
-// release gives the lease up, as far as it was not needed, and has all nodes
-// hold their proposals back for a moment.
+// release gives back the part of the lease above the served reads. Its entry also makes all members pause their
+// proposals for a leadership transfer.
 func (r *readTracker) release(ctx context.Context) error {
 	r.mu.Lock()
 	last := storage.Hold{Session: r.session, Until: r.served, Release: true}
@@ -335,7 +325,7 @@ func (r *readTracker) release(ctx context.Context) error {
 	return nil
 }
 
-// unavailable is why a wait that nobody answered has ended.
+// unavailable returns the error for a wait that ctx has ended: ErrUnavailable for a deadline, and otherwise the cause.
 func unavailable(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return ErrUnavailable

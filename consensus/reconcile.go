@@ -15,15 +15,15 @@ import (
 	"skein/storage"
 )
 
-// reconciler makes the replicas that run on a host the ones that the metadata
-// places there. Each pass compares the two and closes the difference, so a pass
-// may be interrupted or repeated at any time.
+// reconciler starts and deletes a host's replicas so that they match the metadata. Each pass compares the two and
+// corrects the difference, so a pass may be interrupted or repeated at any time. A replica may be started from stale
+// metadata, but is deleted only on a linearizable read (removeGone) or for a replica with a higher id
+// (Host.replaceOld).
 type reconciler struct {
 	host *Host
 	meta *Meta
 	wake chan struct{} // capacity 1: a pass is due
-	// read are the replicas to be removed that are still read, and since when that
-	// waits. Only passes use it.
+	// read holds the replicas whose deletion waits for readers, and the start of each wait. Only pass uses it.
 	read map[catalog.TabletID]time.Time
 }
 
@@ -41,8 +41,8 @@ func (r *reconciler) changed() {
 	}
 }
 
-// run makes a pass now, after every change and, with growing pauses, after a
-// pass that failed, until ctx ends. It also hands over dropped tablets.
+// run makes a pass at once and after every change, until ctx ends. It retries a failed pass with backoff. It also runs
+// the hand-over of dropped tablets.
 func (r *reconciler) run(ctx context.Context) {
 	var handing sync.WaitGroup
 	defer handing.Wait()
@@ -73,7 +73,7 @@ func (r *reconciler) run(ctx context.Context) {
 	}
 }
 
-// pass starts what is missing and removes what is gone.
+// pass starts the missing replicas, and deletes those that are no longer placed here.
 func (r *reconciler) pass(ctx context.Context) error {
 	var errs []error
 	snapshot := r.meta.Local()
@@ -81,7 +81,7 @@ func (r *reconciler) pass(ctx context.Context) error {
 	metastore.EachPlacedTable(snapshot, func(t *catalog.Table) {
 		for i := range t.Tablets {
 			if tablet := snapshot.Running(&t.Tablets[i]); metastore.HasReplica(tablet, r.host.cfg.NodeID) {
-				// What a replica is stopped for is logged where it happened.
+				// A permanent failure was already logged where it occurred.
 				if err := r.host.startTablet(ctx, t, *tablet, &t.Tablets[i]); err != nil && !permanentFailure(err) {
 					errs = append(errs, err)
 				}
@@ -101,15 +101,13 @@ func (r *reconciler) pass(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// permanentFailure reports whether a replica does not run for a reason that another
-// attempt does not mend.
+// permanentFailure reports whether a replica failed to start for a reason that a retry cannot fix.
 func permanentFailure(err error) bool {
 	return errors.Is(err, ErrReplicaFailed) || errors.Is(err, ErrReplicaDamaged) || sqlstate.CodeOf(err) == sqlstate.DataCorrupted
 }
 
-// removeGone deletes the replicas that no tablet has here any more. After
-// a crash the local metadata may be older than the replicas, so before anything
-// is deleted it is brought up to date with the quorum.
+// removeGone deletes the replicas that are no longer placed here. After a crash the local metadata may be older than
+// the replicas, so it confirms with a linearizable read before it deletes anything.
 func (r *reconciler) removeGone(ctx context.Context) error {
 	candidates := r.unplaced(r.meta.Local())
 	if len(candidates) == 0 {
@@ -131,11 +129,10 @@ func (r *reconciler) removeGone(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// readTimeout is for how long the rows of a tablet that was split or merged are
-// kept for those who still read them.
+// readTimeout is how long the rows of a split or merged tablet are kept for its remaining readers.
 const readTimeout = 15 * time.Minute
 
-// stillRead reports whether snapshots of a tablet are open, for not too long.
+// stillRead reports whether a tablet has open storage snapshots, until readTimeout has passed.
 func (r *reconciler) stillRead(id catalog.TabletID) bool {
 	tablet, ok := r.host.Tablet(id)
 	if !ok || tablet.Pins() == 0 {
@@ -148,8 +145,8 @@ func (r *reconciler) stillRead(id catalog.TabletID) bool {
 	return time.Since(r.read[id]) < readTimeout
 }
 
-// unplaced lists the tablets that have a log or a replica on this host without
-// being placed here by the snapshot, with their Raft replica ids.
+// unplaced returns the tablets that have a log or a replica on this host although the metadata does not place them
+// here, with their Raft replica ids.
 func (r *reconciler) unplaced(snapshot *metastore.MetaSnapshot) map[catalog.TabletID]uint64 {
 	found := map[catalog.TabletID]uint64{}
 	for _, status := range r.host.Tablets() {

@@ -14,21 +14,24 @@ import (
 	"skein/sqlstate"
 )
 
-// A node relocates if it starts at a new address, its settings have its peers at new addresses too, and none of
-// those runs at its stored one. The whole cluster has then moved, or this is a copy whose original is down. The original
-// may start at any time. So the node calls no stored address, and neither runs tablets nor tells a gateway the metadata
-// until that has the new addresses.
+// A node relocates if it starts at a new address, its settings give its peers new addresses too, and none of those
+// peers runs at its stored address. Either the whole cluster has moved, or this is a copy whose original is down. The
+// node cannot distinguish the two, and the original may start at any time.
+//
+// The invariant is that a copy never directs traffic to the original's workers. So a relocating node dials the
+// configured addresses, and neither starts tablets nor serves metadata to gateways until the metadata has the new
+// addresses. Otherwise a gateway of the copy could write to the original's tablets.
 
-// errRelocating is the answer of a node that relocates.
+// errRelocating is returned for meta commands during a relocation.
 var errRelocating = fmt.Errorf("%w: the cluster has moved, and waits for a majority of its workers at their new addresses", ErrNotReady)
 
-// runningPeers notes at which addresses nodes answer that have reached a quorum.
+// runningPeers records the addresses at which a node answers that has reached a quorum.
 type runningPeers struct{ at sync.Map }
 
 func (r *runningPeers) watch(identify identifyFunc) identifyFunc {
 	return func(ctx context.Context, address string, tell generation.Greeting) (generation.Report, error) {
 		peer, err := identify(ctx, address, tell)
-		if err == nil && (peer.Confirmed || peer.Vector == nil) { // Release 0.4 does not say.
+		if err == nil && (peer.Confirmed || peer.Vector == nil) { // Release 0.4 reports neither field.
 			r.at.Store(address, peer.Node)
 		}
 		return peer, err
@@ -56,7 +59,7 @@ func (n *Node) planRelocation(stored *metastore.MetaSnapshot, running *runningPe
 	return peers
 }
 
-// relocation brings the new addresses of a node's peers into the metadata.
+// relocation writes the new addresses of a node's peers into the metadata.
 type relocation struct {
 	meta       *Meta
 	peers      map[catalog.NodeID]string // see planRelocation
@@ -79,8 +82,8 @@ func (r relocation) run(ctx context.Context) bool {
 	return true
 }
 
-// move reports whether a node's record has left its former address. A node that runs
-// registers itself. For any other, this node does it.
+// move updates a peer's address in the metadata, and reports whether that peer is done. A running peer registers
+// itself, so move registers only the others.
 func (r relocation) move(ctx context.Context, node metastore.NodeInfo) bool {
 	to, host := r.configured(node), r.meta.host
 	if r.peers[node.ID] == "" || node.RaftAddress == to.RaftAddress || host.book.IsLost(node.ID) || node.State == metastore.NodeJoining {

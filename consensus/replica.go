@@ -19,33 +19,33 @@ type replica struct {
 	reads    *readTracker
 	damage   atomic.Pointer[error] // why the replica must be rebuilt
 
-	pace syncutil.Pacer // of writes, while a new replica cannot keep up
+	pace syncutil.Pacer // throttles writes while a new replica lags
 
 	uses      atomic.Int64 // reads and writes so far
-	proposals atomic.Int64 // of this node, under way
+	proposals atomic.Int64 // this node's proposals in flight
 	proposed  atomic.Int64 // when the last one ended, in Unix nanoseconds
 
-	halting       atomic.Bool  // a bulk load that does not fit is stopping it
+	halting       atomic.Bool  // admission is stopping it because a bulk load does not fit
 	received      atomic.Int64 // bytes of the snapshot that is arriving
-	snapshotSpace atomic.Int64 // what a snapshot needs that was refused for lack of space
+	snapshotSpace atomic.Int64 // bytes needed by a snapshot that was refused for lack of space
 
-	described catalog.Tablet // as it was started with: its bounds never change
+	described catalog.Tablet // the descriptor at the start; its bounds never change
 }
 
-// members are those of a tablet's group as the metadata knows them.
+// members is the membership of a tablet's group according to the metadata.
 type members struct {
 	nodes map[uint64]catalog.NodeID // by Raft replica id
-	// unreplicated says that the tablet is to have one replica. While that moves there are
-	// two.
+	// unreplicated says that the tablet's descriptor lists one replica. Unlike group.singleReplica, it stays true
+	// during a move, when the group has two members.
 	unreplicated bool
-	// listed says that the tablet's description has the local replica.
+	// listed says that the tablet's descriptor lists the local replica.
 	listed bool
 }
 
-// memberNodes are the group's members by Raft replica id. Do not modify it.
+// memberNodes returns the members' nodes by Raft replica id. The caller must not modify the map.
 func (r *replica) memberNodes() map[uint64]catalog.NodeID { return r.members.Load().nodes }
 
-// unreplicated reports whether the tablet is to have one replica.
+// unreplicated reports whether the tablet's descriptor lists one replica.
 func (r *replica) unreplicated() bool { return r.members.Load().unreplicated }
 
 func (r *replica) setMembers(running, described *catalog.Tablet) {
@@ -57,7 +57,7 @@ func (r *replica) setMembers(running, described *catalog.Tablet) {
 	r.members.Store(m)
 }
 
-// health is why a replica serves nothing, nil if it does.
+// health returns the reason why a replica cannot serve, or nil if it can.
 func (r *replica) health() error {
 	if err := r.err(); err != nil {
 		return err

@@ -23,7 +23,7 @@ type replicaSet struct {
 
 	mu       sync.Mutex
 	started  map[catalog.TabletID]*replica
-	sorted   []*replica                  // started, by tablet; nil until all needs it
+	sorted   []*replica                  // caches the result of list; nil when stale
 	unopened map[catalog.TabletID]damage // replicas that are too damaged to open
 	logged   map[catalog.TabletID]uint64 // Raft ids of the replicas that have a log here
 	closed   bool
@@ -77,7 +77,8 @@ func (s *replicaSet) all() []*replica {
 	return s.list()
 }
 
-// list needs s.mu. Several loops ask for it each second.
+// list returns the started replicas by tablet id. It caches the order, because several loops call it each second. The
+// caller holds s.mu.
 func (s *replicaSet) list() []*replica {
 	if s.sorted == nil {
 		s.sorted = slices.SortedFunc(maps.Values(s.started), func(a, b *replica) int { return cmp.Compare(a.tabletID, b.tabletID) })
@@ -144,8 +145,8 @@ func (s *replicaSet) recordOpen(d damage) bool {
 	return !known
 }
 
-// damages lists the local replicas that were found damaged and are not the only
-// ones, and those that could not be opened, by tablet.
+// damages lists the replicas that need a repair, by tablet: those that could not be opened, and the damaged replicas of
+// replicated tablets.
 func (s *replicaSet) damages() []damage {
 	s.mu.Lock()
 	defer s.mu.Unlock()

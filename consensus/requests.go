@@ -11,13 +11,13 @@ import (
 	"skein/storage"
 )
 
-// Propose replicates a command of a tablet hosted here and returns the outcome,
-// which may carry an error for the user. It returns when the command is durable
-// on a quorum and applied here. Commands are idempotent, so Propose repeats
-// them until ctx ends (30 seconds if it has no deadline). While the tablet is
-// sealed a transaction that is new to it waits: for the seal's end, or for
-// ErrTabletReplaced. Ask the tablets that took its place then, which know the
-// outcomes of its transactions.
+// Propose replicates a command of a local tablet, and returns when the command is durable on a quorum and applied here.
+// The result may carry an error for the user. Commands are idempotent, so Propose retries until ctx ends, or for 30
+// seconds if ctx has no deadline.
+//
+// While the tablet is sealed for a split or merge, a new transaction waits until the seal is released or the tablet is
+// replaced. After ErrTabletReplaced, retry on the new tablets, which have inherited the outcomes of the old one's
+// transactions.
 func (h *Host) Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -38,17 +38,17 @@ func (h *Host) Propose(ctx context.Context, id catalog.TabletID, command storage
 	}
 }
 
-// sealPoll is how often a sealed tablet is looked at.
+// sealPoll is the polling interval of awaitSeal.
 const sealPoll = 10 * time.Millisecond
 
-// replaced reports whether the metadata known here has other tablets in the
-// place of one.
+// replaced reports whether the local metadata shows a tablet as split or merged.
 func (h *Host) replaced(id catalog.TabletID) bool {
 	meta := h.Meta()
 	return meta != nil && meta.Local().Replaced(id)
 }
 
-// clusterVersion is the version that the metadata known here has. A gate may thus open late, but never early.
+// clusterVersion returns the version in the local metadata. That may be stale, so a gate may open late, but never
+// early.
 func (h *Host) clusterVersion() compat.Cluster {
 	if meta := h.Meta(); meta != nil {
 		return meta.Local().Compatibility
@@ -56,8 +56,7 @@ func (h *Host) clusterVersion() compat.Cluster {
 	return compat.Cluster{}
 }
 
-// awaitSeal returns when a tablet is not sealed any more, and ErrTabletReplaced
-// when others have taken its place.
+// awaitSeal waits until a tablet's seal is released. It returns ErrTabletReplaced if the tablet is replaced instead.
 func (h *Host) awaitSeal(ctx context.Context, id catalog.TabletID) error {
 	ticker := time.NewTicker(sealPoll)
 	defer ticker.Stop()
@@ -120,16 +119,15 @@ func (h *Host) ReadIndex(ctx context.Context, id catalog.TabletID) error {
 	if err != nil {
 		return err
 	}
-	// The library counts the entries at which a replica has failed as applied.
+	// Check for a failure afterwards, because dragonboat counts the entries at which a replica has failed as applied.
 	if err := cmp.Or(r.readIndex(ctx), r.err()); err != nil {
 		return fmt.Errorf("reading tablet %d: %w", id, err)
 	}
 	return nil
 }
 
-// ReadAt returns once the local replica can be read at a timestamp, which this
-// node's clock must have observed: all that was acknowledged at or below it is
-// applied, and nothing else will ever appear there. See reads.
+// ReadAt returns once the local replica can be read at a timestamp: every write acknowledged at or below it is applied,
+// and no other will ever appear there. This node's clock must have observed the timestamp. See readTracker.
 func (h *Host) ReadAt(ctx context.Context, id catalog.TabletID, timestamp uint64) error {
 	r, err := h.replicas.running(id)
 	if err != nil {
@@ -142,8 +140,8 @@ func (h *Host) ReadAt(ctx context.Context, id catalog.TabletID, timestamp uint64
 	return nil
 }
 
-// Tablet returns the rows of a tablet whose local replica is open and well.
-// Call ReadIndex first for reads that must see all committed rows.
+// Tablet returns the storage of a local replica that is open and healthy. Call ReadIndex first for a read that must see
+// all committed rows.
 func (h *Host) Tablet(id catalog.TabletID) (*storage.Tablet, bool) {
 	r, err := h.replicas.running(id)
 	if err != nil {

@@ -10,19 +10,19 @@ import (
 	"skein/internal/metastore/membership"
 )
 
-// longestResumePause bounds the pause between two starts of a replica that keeps running out
-// of space. The pause begins at one election timeout and doubles.
+// longestResumePause bounds the backoff between restarts of a replica that keeps running out of space. The backoff
+// begins at one election timeout and doubles.
 const longestResumePause = 30 * time.Second
 
-// resumption is the last start of a replica that had stopped for lack of space.
+// resumption records the last restart of a replica that had run out of space.
 type resumption struct {
 	at    time.Time
 	pause time.Duration
 }
 
-// resumer restarts the replicas that have stopped for lack of space once there is some. It only
-// unloads them. The reconciler then starts them as after a restart of the process, so they
-// continue at the last entry that they have applied. One goroutine uses it.
+// resumer restarts the replicas that ran out of disk space, once there is space again. It only unloads them. The
+// reconciler then starts them as after a process restart, so they continue from their last applied entry. One goroutine
+// uses it.
 type resumer struct {
 	replicas  *replicaSet
 	space     *diskSpace
@@ -40,7 +40,6 @@ func newResumer(h *Host, reconcile func()) *resumer {
 	}
 }
 
-// run makes passes until ctx ends.
 func (s *resumer) run(ctx context.Context) {
 	for syncutil.Sleep(ctx, s.election/2) {
 		s.pass(ctx)
@@ -64,10 +63,10 @@ func (s *resumer) pass(ctx context.Context) {
 	}
 }
 
-// mayResume reports whether there is space for a stopped replica. On a node that is still low it
-// would soon stop again, so it resumes there only if its group may need it for a majority.
+// mayResume reports whether there is space for a stopped replica. On a node that is still low on space, the replica
+// would soon stop again, so it resumes there only if its group may need it for a quorum.
 func (s *resumer) mayResume(r *replica) bool {
-	const someEntries = 4 << 20 // that the reserve must cover on a full disk
+	const someEntries = 4 << 20 // On a full disk, the reserve must cover this much.
 	snapshot := min(r.snapshotSpace.Load(), membership.CopySpace(s.space.reportedBytes(r.tabletID)))
 	if s.space.volume.CheckSpaceFor(snapshot) != nil && (snapshot > 0 || !s.space.volume.MayOverdraw(someEntries)) {
 		return false

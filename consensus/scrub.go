@@ -18,15 +18,15 @@ const (
 	defaultScrubEvery = 6 * time.Hour
 )
 
-// scrubHost is what a scrubber needs of a Host.
+// scrubHost is the part of Host that a scrubber uses.
 type scrubHost interface {
 	Tablets() []TabletStatus
 	Tablet(catalog.TabletID) (*storage.Tablet, bool)
 	ReportDamage(catalog.TabletID, error) bool
 }
 
-// scrubber reads all that the local replicas hold, slowly and over and over, so
-// that damage is found and repaired while the other replicas are well.
+// scrubber slowly and repeatedly verifies all data of the local replicas, so that corruption is found and repaired
+// while the other replicas are still intact.
 type scrubber struct {
 	host  scrubHost
 	rate  int64         // Config.ScrubBytes
@@ -38,7 +38,6 @@ func newScrubber(h *Host) *scrubber {
 	return &scrubber{host: h, rate: h.cfg.ScrubBytes, every: h.cfg.ScrubEvery, log: h.log}
 }
 
-// run reads until ctx ends.
 func (s *scrubber) run(ctx context.Context) {
 	if s.rate < 0 {
 		return
@@ -62,7 +61,7 @@ func (s *scrubber) run(ctx context.Context) {
 	}
 }
 
-// pace waits as long as bytes take at the configured rate.
+// pace sleeps for the time that reading so many bytes should take at the configured rate.
 func (s *scrubber) pace(ctx context.Context, bytes int) error {
 	if !syncutil.Sleep(ctx, time.Duration(float64(bytes)/float64(s.rate)*float64(time.Second))) {
 		return context.Cause(ctx)

@@ -19,8 +19,8 @@ import (
 	"skein/storage"
 )
 
-// StartSimulated starts a node for the project's simulation, on a model of the Raft library and
-// without a directory. The node does not repair or scrub replicas, and cuts no logs. The model must be a raftapi.Machine.
+// StartSimulated starts a node for the deterministic simulation, on a model of dragonboat and without a directory. The
+// node does not repair or scrub replicas, and does not trim logs. The model must be a raftapi.Machine.
 func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, open raftapi.Open) (_ *Node, err error) {
 	n := &Node{
 		cfg: cfg, identity: id, own: cmp.Or(cfg.Self, peersOf(id)[id.Node]), log: cfg.Logger,
@@ -69,7 +69,7 @@ func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, op
 	return n, nil
 }
 
-// simulatedMachine takes the place of the file of generations, and of the transport's greetings.
+// simulatedMachine replaces the generations file and the transport's exchange of hellos.
 type simulatedMachine struct {
 	raftapi.Machine
 	node catalog.NodeID

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// lowWatermark must be free beyond the store's reserve, or the node is low on space. A
-	// replica that reaches the reserve stops. So a node refuses rows while the entries under
-	// way still fit, which are on disk twice: in the log and in the store.
+	// lowWatermark is the free space, beyond the store's reserve, below which a node is low on space and refuses new
+	// rows. A replica that reaches the reserve stops, so the margin must hold the entries in flight twice: in the log
+	// and in the store.
 	lowWatermark = 128 << 20
-	// highWatermark must be free beyond the reserve for a node to stop being low. The distance
-	// to lowBytes is what one cut of a log frees.
+	// highWatermark is the free space, beyond the reserve, from which a node is no longer low. The gap to lowWatermark
+	// is what one log truncation frees.
 	highWatermark = lowWatermark + defaultLogBytes
-	// A node reports its free space again when that has changed by one part in spaceShare.
+	// A node reports its free space again when that has changed by more than 1/spaceReportDivisor.
 	spaceReportDivisor = 32
 )
 
@@ -34,8 +34,8 @@ type volume interface {
 	MayOverdraw(bytes int64) bool
 }
 
-// diskSpace knows which nodes have disk space: this one by measurement, and the others by their
-// reports in the metadata. It takes no lock, so the transport and the state machines may ask it.
+// diskSpace tracks the free space of all nodes: this node's by measurement, and the others' from their reports in the
+// metadata. It takes no lock, so the transport and the state machines may call it.
 type diskSpace struct {
 	node   catalog.NodeID
 	volume volume
@@ -54,7 +54,7 @@ func (s *diskSpace) own() metastore.NodeSpace {
 	return metastore.NodeSpace{}
 }
 
-// measure updates own. One goroutine calls it at a time.
+// measure updates the result of own. It must not be called concurrently.
 func (s *diskSpace) measure() {
 	volume, ok := s.volume.Space()
 	if !ok {
@@ -74,7 +74,7 @@ func (s *diskSpace) measure() {
 	}
 }
 
-// of is the state of a node's volume, as far as is known here.
+// of returns the last known state of a node's volume.
 func (s *diskSpace) of(node catalog.NodeID) metastore.NodeSpace {
 	if m := s.metadata(); m != nil && node != s.node {
 		return m.Space[node]
@@ -84,8 +84,8 @@ func (s *diskSpace) of(node catalog.NodeID) metastore.NodeSpace {
 
 func (s *diskSpace) isLow(node catalog.NodeID) bool { return s.of(node).Low }
 
-// membersBySpace returns the members of a replica's group that are within reach and not low on
-// space, and the nodes of those that are low.
+// membersBySpace returns the members of a replica's group that are reachable and have space, and the nodes of the
+// members that are low on space.
 func (s *diskSpace) membersBySpace(r *replica) (withSpace []uint64, low []catalog.NodeID) {
 	for id, node := range r.memberNodes() {
 		if s.isLow(node) {
@@ -98,8 +98,8 @@ func (s *diskSpace) membersBySpace(r *replica) (withSpace []uint64, low []catalo
 	return withSpace, low
 }
 
-// isUnreachable reports whether a member of a replica's group is out of reach. Only a leader sends to all
-// members. Other replicas go by the heartbeats in the metadata.
+// isUnreachable reports whether a member of a replica's group is unreachable. Only a leader sends to all members and
+// can tell from its connections. Other replicas use the heartbeats in the metadata.
 func (s *diskSpace) isUnreachable(r *replica, member uint64, node catalog.NodeID) bool {
 	m := s.metadata()
 	if m == nil || r.leads() && r.err() == nil {
@@ -120,7 +120,7 @@ func (s *diskSpace) anyLow(r *replica) bool {
 	return false
 }
 
-// mayBeNeeded reports whether the other members with space are no majority of a replica's group.
+// mayBeNeeded reports whether the other members with space are too few for a quorum.
 func (s *diskSpace) mayBeNeeded(r *replica) bool {
 	withSpace, _ := s.membersBySpace(r)
 	others := slices.DeleteFunc(withSpace, func(id uint64) bool { return id == r.replica })
@@ -143,7 +143,7 @@ func (s *diskSpace) reportedBytes(id catalog.TabletID) (bytes int64) {
 	return bytes
 }
 
-// shortage is how many bytes the volume lacks to keep history, or to take rows.
+// shortage is how many more free bytes the volume needs to keep its history and to accept rows.
 func (s *diskSpace) shortage() uint64 {
 	space := s.own()
 	lacking := s.volume.Shortage(uint64(space.Free), uint64(space.Total))
@@ -153,7 +153,7 @@ func (s *diskSpace) shortage() uint64 {
 	return lacking
 }
 
-// withSpace leaves out of a group's members those that are low on space.
+// withSpace returns the given members, except those that are low on space.
 func (s *diskSpace) withSpace(g *group, members []uint64) []uint64 {
 	nodes := g.nodes()
 	return slices.DeleteFunc(slices.Clone(members), func(id uint64) bool { return s.isLow(nodes[id]) })

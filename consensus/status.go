@@ -35,7 +35,7 @@ func (h *Host) Tablets() []TabletStatus {
 			list[i].Failure, list[i].OutOfSpace = err.Error(), r.outOfSpace()
 		}
 		if r.err() != nil {
-			list[i].Leader = 0 // It hears of no election.
+			list[i].Leader = 0 // A stopped replica's last known leader may be stale.
 		}
 	}
 	for _, d := range unopened {
@@ -67,9 +67,8 @@ func (h *Host) IsLeader(id catalog.TabletID) bool {
 	return ok && node == h.cfg.NodeID
 }
 
-// Stopped returns an error that counts the replicas which have stopped themselves and gives the
-// cause of one. Replicas that are rebuilt do not count. Without such replicas, it returns an
-// error only while the Raft log waits for disk space.
+// Stopped returns an error that counts the failed replicas and gives the cause of one. Replicas that are being rebuilt
+// do not count. If none has failed, it returns an error only while the Raft log waits for disk space.
 func (h *Host) Stopped() error {
 	var first *replica
 	stopped := 0

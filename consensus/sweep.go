@@ -17,7 +17,7 @@ func (n *Node) sweep(ctx context.Context) {
 	defer sessions.Stop()
 	hidden := true
 	for {
-		if !n.cfg.Host.Isolated { // There a lease expires only because the machine has slept.
+		if !n.cfg.Host.Isolated { // On an isolated node, a lease expires only because the machine was suspended.
 			n.sweepSessions(ctx, time.Now())
 		}
 		if hidden {
@@ -46,9 +46,8 @@ func (n *Node) sweepSessions(ctx context.Context, now time.Time) {
 	}
 }
 
-// SweepHidden drops, if this node leads the meta group, the hidden tables whose
-// creators have not published them within HiddenTableLife before now. It
-// returns how many it dropped.
+// SweepHidden drops the hidden tables that have not been published within HiddenTableLife, and returns their number. It
+// does nothing unless this node leads the meta group.
 func (m *Meta) SweepHidden(ctx context.Context, now time.Time) (int, error) {
 	if !m.IsLeader() {
 		return 0, nil
@@ -68,8 +67,8 @@ func (m *Meta) SweepHidden(ctx context.Context, now time.Time) (int, error) {
 	return dropped, nil
 }
 
-// SweepSessions drops, if this node leads the meta group, the temporary tables of
-// gateways whose leases have ended before now. It returns of how many gateways.
+// SweepSessions drops the temporary tables of gateways whose leases have expired, and returns the number of those
+// gateways. It does nothing unless this node leads the meta group.
 func (m *Meta) SweepSessions(ctx context.Context, now time.Time) (int, error) {
 	if !m.IsLeader() {
 		return 0, nil

@@ -21,8 +21,8 @@ type tabletSM struct {
 
 var _ sm.IOnDiskStateMachine = (*tabletSM)(nil)
 
-// Entries are applied in groups that share one transaction of the store. Bulk
-// entries of a MiB or two go alone, as do patches. Small ones share.
+// Small entries are applied in batches that share one transaction of the store. A bulk entry or a patch is applied
+// alone.
 const (
 	applyGroupBytes = 1 << 20
 	applyGroupCount = 64
@@ -55,7 +55,7 @@ func (t *tabletSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	return entries, nil
 }
 
-// applyGroup ends the group of entries that starts at first.
+// applyGroup returns the end and the size of the batch that starts at first.
 func applyGroup(entries []sm.Entry, first int) (end, size int) {
 	size = len(entries[first].Cmd)
 	for end = first + 1; end < len(entries) && end-first < applyGroupCount; end++ {
@@ -67,8 +67,8 @@ func applyGroup(entries []sm.Entry, first int) (end, size int) {
 	return end, size
 }
 
-// apply applies one group. A command that does not decode is damage or comes
-// from a newer release: skipping it would make replicas differ.
+// apply applies one batch. A command that does not decode is corrupt or comes from a newer release. It is an error,
+// because skipping it would make the replicas diverge.
 func (t *tabletSM) apply(entries []sm.Entry, commands []storage.Command) error {
 	commands = commands[:0]
 	for i := range entries {
@@ -89,7 +89,7 @@ func (t *tabletSM) apply(entries []sm.Entry, commands []storage.Command) error {
 		return fmt.Errorf("%d results for %d commands", len(results), len(entries))
 	}
 	for i := range results {
-		// Whoever leads next must not hand out timestamps below a committed one.
+		// Any replica may lead next, and must not issue timestamps below a committed one.
 		hlc.Advance(t.clock, results[i].Timestamp)
 		t.reads.applied(commands[i])
 		entries[i].Result = sm.Result{Value: resultApplied, Data: storage.EncodeResult(results[i])}
@@ -97,8 +97,8 @@ func (t *tabletSM) apply(entries []sm.Entry, commands []storage.Command) error {
 	return nil
 }
 
-// Lookup implements statemachine.IOnDiskStateMachine. Reads do not come this
-// way: they wait for a read index and then use the tablet.
+// Lookup implements statemachine.IOnDiskStateMachine. Skein does not read through it: readers call Host.ReadAt or
+// Host.ReadIndex, and then use the tablet.
 func (t *tabletSM) Lookup(any) (any, error) { return t.tablet, nil }
 
 // Sync implements statemachine.IOnDiskStateMachine.
@@ -109,7 +109,7 @@ func (t *tabletSM) PrepareSnapshot() (any, error) {
 	return t.prepareSnapshot(t.tablet.PrepareSnapshot()), nil
 }
 
-// reportDamage has the replica rebuilt if that is what an error calls for.
+// reportDamage starts a repair if err reports corruption.
 func (t *tabletSM) reportDamage(err error) {
 	if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
 		t.host.ReportDamage(t.tablet.ID(), err)

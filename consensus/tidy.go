@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// tidyLogBytes is the size of all log stores up to which Tidy leaves them alone.
+	// tidyLogBytes is the total size of the log stores up to which Tidy skips them.
 	tidyLogBytes = 4 << 20
-	// tidyTruncations run at a time. They share syncs and compactions.
+	// tidyTruncations is how many truncations run concurrently. They share syncs and compactions.
 	tidyTruncations = 16
 )
 
-// Tidy frees the disk space that periodic work would free later. It is for a standalone node that is about to
-// close, and may never run for long. It works until ctx ends; a later call continues.
+// Tidy frees the disk space that background work would free later. It is for a standalone node that is about to close,
+// and whose process may always be too short-lived for that work. If ctx ends first, a later call continues.
 func (n *Node) Tidy(ctx context.Context) error {
 	err := newLogTrimmer(n.host).trimAll(ctx)
 	n.store.CollectGarbage(ctx)
@@ -27,7 +27,8 @@ func (n *Node) Tidy(ctx context.Context) error {
 	return err
 }
 
-// trimAll cuts all logs of sole replicas, unless they are small together. A start reads what is left of them.
+// trimAll truncates the logs of all single replicas, unless the log stores are small. That also shortens the next
+// start, which reads the remaining entries.
 func (t *logTrimmer) trimAll(ctx context.Context) error {
 	if size, err := t.size(); err != nil || size <= tidyLogBytes {
 		return err
@@ -43,14 +44,16 @@ func (t *logTrimmer) trimAll(ctx context.Context) error {
 			if now, cost := r.trimLog(ctx, logPosition{}, 0, false); cost == truncationCost {
 				truncated.Store(true)
 			} else if r.singleReplica.Load() && r.sm.tablet.Bytes() >= smallTablet && r.truncateIdleLog(ctx, now.applied) == nil {
-				// An earlier process may have ended between a cut and its compaction. Only another cut frees those entries.
+				// An earlier process may have exited between a truncation and its compaction. Only another truncation
+				// frees those entries.
 				truncated.Store(true)
 			}
 			return nil
 		})
 	}
 	err := truncations.Wait()
-	// The library compacts after each cut, in the background. A flush takes its turn among those compactions.
+	// dragonboat compacts in the background after each truncation. A flush queues among those compactions, so repeat it
+	// until the size stops falling.
 	for last := int64(math.MaxInt64); truncated.Load() && err == nil; {
 		for number := range logStores {
 			err = errors.Join(err, t.flushStore(ctx, number))
@@ -64,7 +67,7 @@ func (t *logTrimmer) trimAll(ctx context.Context) error {
 	return err
 }
 
-// size is the bytes of all log stores.
+// size returns the total bytes of the log stores.
 func (t *logTrimmer) size() (total int64, _ error) {
 	for number := range logStores {
 		size, err := t.logs.store(number).Size()

@@ -15,53 +15,63 @@ import (
 	"skein/consensus/internal/transport"
 )
 
-// Reasons why a data directory takes no part in its cluster. The error that wraps one says what to do.
+// Reasons why a data directory may not take part in its cluster. The wrapping error says what to do.
 var (
-	// ErrRolledBack says that the directory has gone back in time, and lacks votes and log entries that the node has given.
+	// ErrRolledBack says that the directory was restored to an earlier state, and lacks votes and log entries that the
+	// node has acknowledged.
 	ErrRolledBack = generation.ErrRolledBack
-	// ErrCopy says that the node runs, or has run on, from another directory at another address.
+	// ErrCopy says that the same node runs, or has run since, from another directory at another address.
 	ErrCopy = generation.ErrCopy
 	// ErrOverwritten says that the cluster has lost log entries which this directory has as committed.
 	ErrOverwritten = generation.ErrOverwritten
 )
 
 const (
-	// greetTimeout bounds a round of greetings, and thus by how much a lost peer delays a start.
+	// greetTimeout bounds a round of hellos, and so the time by which an unreachable peer delays a start.
 	greetTimeout = time.Second
-	// copyPause is the time between two looks of a copy for its original.
+	// copyPause is the time between a waiting copy's checks for its original.
 	copyPause = 2 * time.Second
 )
 
 // identifyFunc is Transport.Identify, or the simulation's model of it.
 type identifyFunc func(ctx context.Context, address string, tell generation.Greeting) (generation.Report, error)
 
-// volumeGuard keeps a data directory that was copied or rolled back out of the cluster. Package generation has the method.
-// It implements transport.Witness.
+// volumeGuard keeps a copied or rolled-back data directory out of the cluster. Such a directory could vote twice in a
+// term, or help to elect a leader that lacks committed entries. The guard implements transport.GenerationChecker, and
+// package generation explains the detection.
+//
+// There are three checks: checkAtStart before any replica starts, Check on each outgoing connection, and
+// Host.detectLostEntries on incoming messages. When one fails in a running node, the guard halts all Raft traffic
+// first. It then stores a fence in the directory, so that the node does not vote after a restart while the peers that
+// could detect it are down.
+//
+// Detection needs a reachable peer that has seen the later generation. Without one, a rolled-back directory looks
+// current.
 type volumeGuard struct {
 	*generation.Tracker
 	node    catalog.NodeID
-	address string // of Raft
+	address string // this node's Raft address
 	log     *slog.Logger
-	// stop is told why the running node must stop. It may be called several times.
+	// stop is called with the reason why the running node must stop, possibly several times.
 	stop func(reason error)
-	halt func() // ends its Raft traffic; the host sets it
+	halt func() // ends the node's Raft traffic; the host sets it
 	// confirmed says that the process has reached a quorum, so that it may advance the generation.
 	confirmed   atomic.Bool
 	failed      atomic.Bool // see fail
-	loggedStale sync.Map    // the ids of the stale peers that were logged
+	loggedStale sync.Map    // the ids of the stale peers that were already logged
 }
 
-// Confirmed implements transport.Witness.
+// Confirmed implements transport.GenerationChecker.
 func (v *volumeGuard) Confirmed() bool { return v.confirmed.Load() }
 
-// Greeted implements transport.Witness.
+// Greeted implements transport.GenerationChecker.
 func (v *volumeGuard) Greeted(told generation.Greeting) {
 	if v.logWriteError(v.Learn(told.Vector)); told.Leaving {
 		v.advance()
 	}
 }
 
-// advance makes the next generation durable, if the process may. It also stores those of the peers.
+// advance stores the peers' generations, and advances this node's if the process has reached a quorum.
 func (v *volumeGuard) advance() {
 	if v.confirmed.Load() {
 		v.logWriteError(v.Advance(time.Now()))
@@ -70,14 +80,14 @@ func (v *volumeGuard) advance() {
 	}
 }
 
-// logWriteError logs a failed write. The next round tries again, and a full disk is reported elsewhere.
+// logWriteError logs a failed write at debug level. The next round retries, and a full disk is reported elsewhere.
 func (v *volumeGuard) logWriteError(err error) {
 	if err != nil {
 		v.log.Debug("storing the generations", "error", err)
 	}
 }
 
-// Check implements transport.Witness.
+// Check implements transport.GenerationChecker.
 func (v *volumeGuard) Check(sent generation.Vector, peer generation.Report) error {
 	err := v.Verify(v.address, sent, peer)
 	switch {
@@ -107,7 +117,7 @@ func (v *volumeGuard) fence(reason error) {
 	}
 }
 
-// withRemedy adds to an error of package generation what the operator can do.
+// withRemedy appends the operator's options to an error of package generation.
 func withRemedy(reason error) error {
 	switch {
 	case errors.Is(reason, ErrCopy):
@@ -120,11 +130,13 @@ func withRemedy(reason error) error {
 	return fmt.Errorf("%w; it lacks votes and writes, so put the current directory back, or replace the worker as one whose volume is lost", reason)
 }
 
-// CheckDirectory returns an error with ErrRolledBack or ErrOverwritten if an earlier start has found that of a data directory.
+// CheckDirectory returns an error that wraps ErrRolledBack or ErrOverwritten if an earlier start has fenced the data
+// directory for that reason.
 func CheckDirectory(dir string) error { return checkFence(generation.In(dir), false) }
 
-// checkFence returns the stored reason why a directory must not run. A copy may run at the address of its original,
-// whose peers notice if it is stale. moved says that the node has another address than its metadata.
+// checkFence returns the stored reason why a directory must not run. moved says that the node's address differs from
+// the one in its metadata. A copy that has not moved may run in place of its original, because the peers will detect it
+// if it is stale.
 func checkFence(file generation.File, moved bool) error {
 	reason, err := generation.Fenced(file)
 	switch {
@@ -136,12 +148,12 @@ func checkFence(file generation.File, moved bool) error {
 	return withRemedy(reason)
 }
 
-// checkAtStart asks a node's former address and its peers before any replica starts. Nobody learns anything from that.
-// first is the address that the directory was provisioned with.
+// checkAtStart queries the node's former address and its peers before any replica starts. It sends no generations, so a
+// stale directory cannot affect the peers. first is the address that the directory was provisioned with.
 func (v *volumeGuard) checkAtStart(ctx context.Context, identify identifyFunc, former, first string, peers []string) error {
 	timeout := greetTimeout
 	if former != v.address {
-		timeout *= 2 // A move is rare, and a busy original must not be missed.
+		timeout *= 2 // An address change is rare, and a busy original must not be missed.
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -157,8 +169,9 @@ func (v *volumeGuard) checkAtStart(ctx context.Context, identify identifyFunc, f
 			case err != nil:
 			case peer.Node == v.node:
 				runs[i] = fmt.Errorf("%w: node %d still runs at %s", ErrCopy, v.node, address)
-				// The copy must not take over when its original restarts, and peers of release 0.4 would let it. A directory at
-				// its first address is the original, whose stored address a copy has changed through such peers.
+				// Fence the copy, because peers of release 0.4 would let it take over while its original restarts. But
+				// a directory at its first address is the original, even if a copy has changed the stored address
+				// through such peers.
 				if v.address != first && v.address != former {
 					verdicts[i] = runs[i]
 				}
@@ -170,7 +183,7 @@ func (v *volumeGuard) checkAtStart(ctx context.Context, identify identifyFunc, f
 	all.Wait()
 	running := slices.IndexFunc(runs, func(err error) bool { return err != nil })
 	for _, err := range verdicts {
-		// Beside its running original, a copy with the same address must not take itself for a rolled-back node.
+		// While the original runs, a copy with the same address must not fence itself as rolled back.
 		if errors.Is(err, ErrCopy) || running < 0 && err != nil && !errors.Is(err, generation.ErrStalePeer) {
 			if v.fence(err); running < 0 {
 				return withRemedy(err)
