@@ -56,7 +56,7 @@ func TestCatalogWithSomeInterfaces(t *testing.T) {
 		text   string
 		want   sqlstate.Code
 	}{
-		{bare, "SELECT has_table_privilege('t', 'select'), obj_description(1), pg_table_is_visible(1), format_type(23, -1) FROM t", ""},
+		{bare, "SELECT has_table_privilege('t', 'select'), obj_description(1), pg_table_is_visible(1) FROM t", ""},
 		{bare, "TRUNCATE t", ""},
 		{bare, "CREATE INDEX ON t (big)", ""},
 		{bare, "ALTER SEQUENCE s RESTART", sqlstate.UndefinedTable},

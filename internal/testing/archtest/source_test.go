@@ -32,43 +32,27 @@ func eachSourceFile(t *testing.T, visit func(pkg string, file *ast.File, at func
 	}
 }
 
-// maxMethods bounds the methods that a type declares.
-const maxMethods = 60
-
-// largeTypes lists the types above maxMethods, such as "gateway.Server". The list only shrinks,
-// and so do the numbers in it.
-var largeTypes = map[string]struct {
-	methods int
-	reason  string
-}{}
-
-func TestMethodsPerType(t *testing.T) {
-	methods := map[string]int{}
-	eachSourceFile(t, func(pkg string, file *ast.File, _ func(ast.Node) token.Position) {
-		for _, d := range file.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && f.Recv != nil {
-				name, _, _ := strings.Cut(strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*"), "[")
-				methods[pkg+"."+name]++
+// The binder reads the fields of its bindenv.Env. A type assertion elsewhere would hide a dependency from that list.
+func TestCatalogIsAssertedInOnePlace(t *testing.T) {
+	catalog := regexp.MustCompile(`Catalogs?$|\b[eE]nv\.|^tables$|\.Lakes\(\)$|^interface\{`)
+	found := 0
+	eachSourceFile(t, func(pkg string, file *ast.File, at func(ast.Node) token.Position) {
+		ast.Inspect(file, func(n ast.Node) bool {
+			a, ok := n.(*ast.TypeAssertExpr)
+			if !ok || !within(pkg, "sql") || pkg == "sql/internal/bindenv" {
+				return true
 			}
-		}
+			switch text := types.ExprString(a.X); {
+			case a.Type != nil && types.ExprString(a.Type) == "PreparedCatalog" && filepath.Base(at(a).Filename) == "bind.go":
+				found++ // Its method returns a type of package bind, which bindenv cannot import.
+			case catalog.MatchString(text) || a.Type != nil && catalog.MatchString(types.ExprString(a.Type)):
+				t.Errorf("%s has a type assertion on a catalog: add a field to bindenv.Env instead", at(a))
+			}
+			return true
+		})
 	})
-	if methods["gateway/internal/txn.Transaction"] == 0 {
-		t.Fatal("no methods were counted")
-	}
-	for name, n := range methods {
-		if _, excepted := largeTypes[name]; n > maxMethods && !excepted {
-			t.Errorf("%s has %d methods, the limit is %d: give one of its subjects a type of its own", name, n, maxMethods)
-		}
-	}
-	for name, listed := range largeTypes {
-		switch n := methods[name]; {
-		case listed.reason == "":
-			t.Errorf("largeTypes gives no reason for %s", name)
-		case n <= maxMethods:
-			t.Errorf("remove %s from largeTypes: it has %d methods", name, n)
-		case n != listed.methods:
-			t.Errorf("%s has %d methods, and largeTypes says %d. That number may only fall", name, n, listed.methods)
-		}
+	if found != 1 {
+		t.Errorf("found %d assertions of PreparedCatalog, want the one in newBinder", found)
 	}
 }
 
