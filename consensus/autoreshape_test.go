@@ -20,8 +20,8 @@ func (c *testCluster) set(name, value string) {
 	}
 }
 
-// Tablets are split as they grow, and merged when little is left of them, unless
-// their table says otherwise; what is in between stays as it is.
+// Tablets are split as they grow and merged when they have shrunk, unless their table disables that. Tablets of medium
+// size stay unchanged.
 func TestTabletsAreSplitAndMergedUnasked(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.surveyEvery = 20 * time.Millisecond })
 	c.start(1)
@@ -72,8 +72,7 @@ func TestTabletsAreSplitAndMergedUnasked(t *testing.T) {
 	}
 }
 
-// A busy tablet is split if there are nodes enough, a busy table's tablets only up
-// to a bound, and an idle one is left alone.
+// A busy tablet is split if there are enough nodes, but only up to a bound per table. An idle tablet is not split.
 func TestLoadSplitsTablets(t *testing.T) {
 	testtier.Long(t)
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.surveyEvery = 20 * time.Millisecond })

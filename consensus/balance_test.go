@@ -36,8 +36,7 @@ func newBalanceCase(t *testing.T, start ...catalog.NodeID) *moveCase {
 	return c
 }
 
-// holds waits until a node's number of replicas satisfies a condition and nothing
-// moves.
+// holds waits until a node's number of replicas satisfies a condition and no move is in progress.
 func (c *moveCase) holds(node catalog.NodeID, holds func(int) bool) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
@@ -63,8 +62,7 @@ func (c *moveCase) set(name, value string) {
 	}
 }
 
-// whole has nothing evened out any more and checks that every tablet has three
-// members, on nodes that run, and its row.
+// whole turns rebalancing off, and checks that every tablet has its row and three members on running nodes.
 func (c *moveCase) whole() {
 	c.t.Helper()
 	c.set(metastore.SettingRebalance, "false")
@@ -96,7 +94,7 @@ func (c *moveCase) setState(node catalog.NodeID, state metastore.NodeState, id s
 	return err
 }
 
-// TestNewNodeIsFilled: a fourth node gets its part of what three have, and leads.
+// A fourth node receives its share of the replicas and leaderships.
 func TestNewNodeIsFilled(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -116,7 +114,7 @@ func TestNewNodeIsFilled(t *testing.T) {
 	c.whole()
 }
 
-// TestDrainedNodeEmpties, and can be removed then and not before.
+// A drained node loses all its replicas, and can be removed only then.
 func TestDrainedNodeEmpties(t *testing.T) {
 	t.Parallel()
 	c := newBalanceCase(t, 1, 2, 3, 4)
@@ -141,8 +139,7 @@ func TestDrainedNodeEmpties(t *testing.T) {
 	}
 }
 
-// TestLostNodeIsReplaced: what was on a node that is gone for long is made anew on
-// others. When it comes back it gives up what it had.
+// The replicas of a node that stays down are rebuilt on other nodes. When the node returns, it deletes its own.
 func TestLostNodeIsReplaced(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

@@ -18,13 +18,12 @@ import (
 	"skein/storage"
 )
 
-// reportBusy is what the library calls with each look at a log store.
+// reportBusy is what dragonboat calls with each sample of a log store's state.
 //
 //go:linkname reportBusy github.com/lni/dragonboat/v4.(*NodeHost).handleLogDBInfo
 func reportBusy(raft *dragonboat.NodeHost, look config.LogDBInfo)
 
-// TestWritesContinueAfterAStaleBusySignal: the library comes to act on a look that found a
-// log store busy when all is flushed and nobody writes any more.
+// dragonboat acts on a stale sample that shows a log store as busy, when the store is flushed and idle.
 func TestWritesContinueAfterAStaleBusySignal(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -39,7 +38,7 @@ func TestWritesContinueAfterAStaleBusySignal(t *testing.T) {
 			t.Fatalf("writes are not refused: %v", refused)
 		}
 		reportBusy(raft, config.LogDBInfo{Shard: uint64(tablet) % logStores, Busy: true})
-		<-time.After(10 * time.Millisecond) // the replica hears of it with its next tick
+		<-time.After(10 * time.Millisecond) // The replica sees it at its next tick.
 		_, refused = raft.Propose(raft.GetNoOPSession(uint64(tablet)), entry, time.Minute)
 	}
 	c.propose(1, tablet, storage.Resolve{Txn: "x"})
@@ -54,8 +53,7 @@ func resolve(t *testing.T) []byte {
 	return entry
 }
 
-// TestProposalsWaitWhileOthersAreApplied: a replica that refuses or loses entries fails
-// its writers once it does not apply any either, and not before.
+// A replica that refuses or loses entries fails its writers only once it also stops applying entries.
 func TestProposalsWaitWhileOthersAreApplied(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.timeout = 50 * time.Millisecond })
@@ -67,7 +65,7 @@ func TestProposalsWaitWhileOthersAreApplied(t *testing.T) {
 		began, moving := time.Now(), true
 		refuse := func(timeout time.Duration) (*dragonboat.RequestState, error) {
 			if moving {
-				r.entries.Add(1) // stands for an entry of somebody else
+				r.entries.Add(1) // simulates another writer's entry
 				if time.Since(began) > 500*time.Millisecond {
 					return r.host.raft.Propose(r.host.raft.GetNoOPSession(r.id), entry, time.Minute)
 				}

@@ -10,8 +10,8 @@ import (
 	"skein/storage"
 )
 
-// TestDeadLeaderFailsOverAtOnce kills the process that leads a tablet: writers wait
-// for much less than an election timeout, and so do those of a new table.
+// TestDeadLeaderFailsOverAtOnce kills the process that leads a tablet. Its writers wait for much less than an election
+// timeout, and so do those of a new table.
 func TestDeadLeaderFailsOverAtOnce(t *testing.T) {
 	t.Parallel()
 	const election = 12 * time.Second
@@ -74,8 +74,7 @@ func TestFirstReplicasLeadNewGroups(t *testing.T) {
 	}
 }
 
-// TestMembersCampaignInTurn checks when a member that follows another one stands for
-// election, and when it leaves that to others.
+// TestMembersCampaignInTurn checks when a follower campaigns, and when it backs off for another member.
 func TestMembersCampaignInTurn(t *testing.T) {
 	now := time.Now()
 	for _, tc := range []struct {

@@ -46,8 +46,8 @@ func (c *testCluster) config(id catalog.NodeID) NodeConfig {
 	cfg := NodeConfig{
 		Cluster: "test", NodeID: id, Members: c.members, Logger: consensustest.Logger(),
 		DataDir: filepath.Join(c.dir, fmt.Sprint("node", id)), InitIfEmpty: true, Standalone: len(c.members) == 1,
-		// Loopback and small data: shorter elections than the defaults are safe.
-		// Tablets rest as soon as nobody writes, so that every test meets some that do.
+		// With loopback and small data, shorter election timeouts are safe. Tablets quiesce as soon as writes stop, so
+		// that every test exercises quiescence.
 		Host: Config{
 			RTT: 25 * time.Millisecond, Heartbeat: 50 * time.Millisecond, Election: 400 * time.Millisecond,
 			RestAfter: 100 * time.Millisecond,
@@ -107,8 +107,8 @@ func (c *testCluster) create(on catalog.NodeID, table *catalog.Table) *catalog.T
 	return reply.Table
 }
 
-// moveLeader asks a node to give the leadership of a tablet to another one, and again
-// where that one has not taken it in time, as on a busy machine.
+// moveLeader transfers a tablet's leadership through a node. It retries after a timeout, which a busy machine may
+// cause.
 func (c *testCluster) moveLeader(on catalog.NodeID, tablet catalog.TabletID, to catalog.NodeID) {
 	c.t.Helper()
 	var err error

@@ -15,8 +15,8 @@ import (
 	"skein/storage"
 )
 
-// fakeHost is the host of node 1 without a directory, a network or the Raft library. Its
-// replicas do not run: a test sets their state. A replica's id is that of its node.
+// fakeHost is the host of node 1 without a directory, a network or dragonboat. Its replicas do not run: a test sets
+// their state. A replica's id is that of its node.
 type fakeHost struct {
 	*Host
 	volume   *fakeVolume
@@ -44,7 +44,7 @@ func (h *fakeHost) setFree(bytes int64) {
 	h.space.measure()
 }
 
-// addReplica adds an open replica of a tablet with so many members, which are all within reach. Leader may be 0.
+// addReplica adds an open replica of a tablet with so many members, all of them reachable. leader may be 0.
 func (h *fakeHost) addReplica(id catalog.TabletID, members int, leader uint64) *replica {
 	r := &replica{group: newGroup(h.Host, uint64(id), 1, h.log), tabletID: id}
 	r.nodes = r.memberNodes
@@ -63,7 +63,7 @@ func (h *fakeHost) addReplica(id catalog.TabletID, members int, leader uint64) *
 	return r
 }
 
-// stopWith leaves a replica as its failure does.
+// stopWith puts a replica into the state that follows a failure.
 func stopWith(r *replica, cause error) {
 	err := fmt.Errorf("%w: %w", ErrReplicaFailed, cause)
 	r.failure.Store(&err)

@@ -31,7 +31,7 @@ import (
 // childEnv has the test binary run a node that is to die.
 const childEnv = "SKEIN_CONSENSUS_CHILD"
 
-// errNotReached says that a child lived through its work.
+// errNotReached says that a child finished its work without reaching the fault point.
 var errNotReached = errors.New("the point is not reached")
 
 // childWork is what the child's node does.
@@ -39,18 +39,18 @@ type childWork struct {
 	Members map[catalog.NodeID]Peer
 	Node    catalog.NodeID
 	Dir     string
-	Boot    string // run of the machine
+	Boot    string // the machine's boot id
 	Point   storage.FaultPoint
-	Hit     int64 // dies when it has come to the point so often
+	Hit     int64 // the child dies when it reaches the point for this time
 	Repair  faultPoint
 	Drain   time.Duration
 	// Election is the timeout, 0 for a short one.
 	Election time.Duration
 	Reshape  scheduler.FaultPoint
-	Cancel   bool              // the job that the node is at then
-	Kind     metastore.JobKind // of the job that a lone node does after its inserts
-	// First is the first of the keys that a lone node inserts, after it has made
-	// the table if it is 1; 0 to insert none and wait for death.
+	Cancel   bool              // cancels the running job at the point
+	Kind     metastore.JobKind // of the job that a single node runs after its inserts
+	// First is the first key that a single node inserts. If it is 1, the node creates the table first. If it is 0, the
+	// node inserts nothing and waits to die.
 	First, Keys int64
 
 	node *atomic.Pointer[Node] // once it is started
@@ -82,7 +82,7 @@ func (w childWork) config() NodeConfig {
 	return cfg
 }
 
-// cancelJobs gives all jobs up that run.
+// cancelJobs cancels all running jobs.
 func cancelJobs(n *Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -98,7 +98,7 @@ func cancelJobs(n *Node) error {
 
 func die() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-	select {} // until the signal is there
+	select {} // until the signal arrives
 }
 
 func runChild(text string) int {
@@ -230,9 +230,8 @@ func ackedKeys(out io.Reader) (acked []int64, err error) {
 	return acked, lines.Err()
 }
 
-// TestNodeDiesAtFaultPoints kills a node while it applies entries, merges
-// segments and becomes durable, and restarts it: the Raft log brings back what
-// the store lost. Every other time the machine fails with the process.
+// TestNodeDiesAtFaultPoints kills a node while it applies entries, merges segments and syncs, and restarts it. The Raft
+// log must restore what the store lost. Every second run also simulates a reboot.
 func TestNodeDiesAtFaultPoints(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -253,7 +252,7 @@ func TestNodeDiesAtFaultPoints(t *testing.T) {
 		}
 		acked = append(acked, w.dies(t)...)
 		deaths++
-		w.First = acked[len(acked)-1] + 2 // the one between may be there
+		w.First = acked[len(acked)-1] + 2 // The key in between may have committed.
 	}
 	c.adjust = func(cfg *NodeConfig) { cfg.Store.Boot = func() string { return "the last" } }
 	c.start(1)
@@ -273,8 +272,7 @@ func TestNodeDiesAtFaultPoints(t *testing.T) {
 	}
 }
 
-// TestNodeDiesInstallingASnapshot kills a follower at every point of the
-// installation of a snapshot; in the end it has the state.
+// TestNodeDiesInstallingASnapshot kills a follower at every step of installing a snapshot. It must still catch up.
 func TestNodeDiesInstallingASnapshot(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -305,10 +303,9 @@ func TestNodeDiesInstallingASnapshot(t *testing.T) {
 	c.agree(tablet)
 }
 
-// TestNodeDiesDuringRepair kills the node of a damaged replica, the leader's and
-// another one at every step of its replacement. When the node is back the replica
-// gets rebuilt, with all that was acknowledged, and while a majority is well the
-// tablet takes writes. Every other time the machine fails with the process.
+// TestNodeDiesDuringRepair kills the damaged replica's node, the leader's and a third one at every step of a repair.
+// After the restart, the replica is rebuilt with all acknowledged writes. The tablet accepts writes while a majority is
+// healthy. Every second run also simulates a reboot.
 func TestNodeDiesDuringRepair(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -330,8 +327,8 @@ func TestNodeDiesDuringRepair(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("node %d %s%s", tc.node, tc.repair, tc.point), func(t *testing.T) {
 			t.Parallel()
-			// Who leads takes the steps, and a busy machine may move the lead before
-			// the step that the node is to die at: then another one took it.
+			// The leader takes the steps. On a busy machine, the leader may change before the fault point, so the test
+			// retries.
 			for attempt := 1; ; attempt++ {
 				err := tc.run(t, fmt.Sprint("boot ", i%2))
 				if err == nil {
@@ -346,7 +343,7 @@ func TestNodeDiesDuringRepair(t *testing.T) {
 	}
 }
 
-// Nodes of a repairDeath, by what they are to the damaged tablet.
+// The nodes of a repairDeath, by their role in the damaged tablet.
 const (
 	repairLeader   catalog.NodeID = 1
 	repairFollower catalog.NodeID = 2
@@ -360,8 +357,8 @@ type repairDeath struct {
 	point  storage.FaultPoint
 }
 
-// run has the node die in a new cluster, come back in the named run of the machine,
-// and the replica rebuilt. It fails with errNotReached when the node did not die.
+// run kills the node in a new cluster, restarts it with the given boot id, and waits for the repair. It returns
+// errNotReached if the node did not die.
 func (tc repairDeath) run(t *testing.T, revived string) error {
 	var boot atomic.Pointer[string]
 	first := "boot 0"

@@ -63,7 +63,7 @@ func (c *heldFounders) leaderOn(node catalog.NodeID, wait time.Duration) catalog
 	return reply.Leaders[c.tablet]
 }
 
-// The first founder asks for votes once, before the others run. It wins all the same.
+// The first founder requests votes once, before the others run, and still wins.
 func TestFoundersThatStartLateStillVote(t *testing.T) {
 	t.Parallel()
 	c := holdFounders(t)
@@ -82,7 +82,7 @@ func TestFoundersThatStartLateStillVote(t *testing.T) {
 	c.expectRows(c.tablet, 1)
 }
 
-// The others elect a leader without the first founder. That one stands when it starts, and loses no row.
+// The others elect a leader without the first founder. That founder campaigns when it starts, and no row is lost.
 func TestFirstFounderStartsLast(t *testing.T) {
 	t.Parallel()
 	c := holdFounders(t)

@@ -20,7 +20,7 @@ func TestShortestRetentionEndsFirstForSpace(t *testing.T) {
 		{100, nil, []catalog.TableID{3}},
 		{200, nil, []catalog.TableID{2, 3}},
 		{250, nil, []catalog.TableID{1, 2, 3}},
-		{250, []map[time.Duration]uint64{{time.Hour: 50}, {}}, []catalog.TableID{2, 3}}, // The space of the rows is on its way back.
+		{250, []map[time.Duration]uint64{{time.Hour: 50}, {}}, []catalog.TableID{2, 3}}, // The space of the rows is about to be freed.
 		{250, []map[time.Duration]uint64{{time.Hour: 40, 2 * month: 900}}, []catalog.TableID{1, 2, 3}},
 		{50, []map[time.Duration]uint64{{time.Minute: 50}}, nil},
 	} {

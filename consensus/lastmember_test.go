@@ -32,7 +32,7 @@ func (l logOf) Entries(low, high, _ uint64) ([]raftpb.Entry, error) {
 	return l[low-1 : min(low+1, high-1)], nil
 }
 
-// TestNextChangeOfMembers: only the first change counts, and what changes nothing is none.
+// Only the first effective membership change counts.
 func TestNextChangeOfMembers(t *testing.T) {
 	members := map[uint64]string{1: "a", 2: "b"}
 	change := func(kind raftpb.ConfigChangeType, replica uint64) raftpb.Entry {
@@ -71,9 +71,8 @@ func TestNextChangeOfMembers(t *testing.T) {
 	}
 }
 
-// A leader that dies right after it had the only other member removed may not know
-// when it is back that this was agreed on. Here the old replica, while it leads, has
-// itself removed, and the new one never hears that it may count on that.
+// A leader that dies right after removing the only other member may restart without knowing that the removal committed.
+// Here the old replica removes itself while it leads, and the new one never receives the commit index.
 func TestLastMemberContinuesAlone(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

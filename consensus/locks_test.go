@@ -9,7 +9,7 @@ import (
 	"skein/internal/testing/testtier"
 )
 
-// TestBalancerLeavesLockedLeaders: a node that leads all tablets hands over only those without locks.
+// A node that leads all tablets transfers only the leaderships without locks.
 func TestBalancerLeavesLockedLeaders(t *testing.T) {
 	t.Parallel()
 	c := newBalanceCase(t, 1, 2, 3)

@@ -11,8 +11,7 @@ import (
 	"skein/internal/metastore/metastoretest"
 )
 
-// TestIdleLogsAreTrimmed writes less than a cut by size needs, and restarts a node
-// before the trimming.
+// TestIdleLogsAreTrimmed writes too little for a truncation by size, and restarts a node before the trimming.
 func TestIdleLogsAreTrimmed(t *testing.T) {
 	c := newCluster(t, 2, func(cfg *NodeConfig) { cfg.Host.Election = 2 * time.Second })
 	c.start(1, 2)
@@ -43,7 +42,7 @@ func TestIdleLogsAreTrimmed(t *testing.T) {
 			if size < smallLogStore {
 				break
 			}
-			time.Sleep(10 * time.Millisecond) // the library compacts in the background
+			time.Sleep(10 * time.Millisecond) // dragonboat compacts in the background
 		}
 	}
 	restart(1)
@@ -93,7 +92,7 @@ func TestSmallTabletsTakeTurns(t *testing.T) {
 	}
 }
 
-// A replica whose cut is postponed must not rest, because a round passes over resting ones.
+// A replica whose truncation is postponed must not quiesce, because a round skips quiesced replicas.
 func TestPostponedLogIsTruncatedBeforeQuiescence(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = defaultQuiesceAfter })

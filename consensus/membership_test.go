@@ -58,7 +58,7 @@ func (g *growing) ask(ctx context.Context, address, command string, body []byte)
 	return n.Meta().Handle(ctx, command, body)
 }
 
-// start and stop are those of testCluster and tell ask who is there.
+// start and stop wrap those of testCluster, and keep the addresses for ask up to date.
 func (g *growing) start(ids ...catalog.NodeID) {
 	g.t.Helper()
 	for _, id := range ids {
@@ -147,12 +147,12 @@ func TestClusterGrowsFromOneNode(t *testing.T) {
 	g.ready()
 	table := g.create(2, metastoretest.PlainTable("t", 1))
 	g.until("three voters", 1, voters(1, 2, 3))
-	// The founder may go now, and comes back to a group that has gone on.
+	// The founder may stop now, and later rejoins a group that has advanced.
 	g.stop(1)
 	if _, err := g.nodes[3].Meta().DropTable(consensustest.Context(t), metastore.DropTable{RequestID: "drop", ID: table.ID}); err != nil {
 		t.Fatal(err)
 	}
-	// A voter that joined votes after a restart, when its log has been cut.
+	// A voter that joined still votes after a restart, when its log has been truncated.
 	for i := range 50 {
 		_, _ = g.nodes[2].Meta().DropTable(consensustest.Context(t), metastore.DropTable{RequestID: fmt.Sprint(i), ID: 4711}) // refused, but logged
 	}
@@ -167,8 +167,7 @@ func TestClusterGrowsFromOneNode(t *testing.T) {
 	g.ready()
 }
 
-// A join may be repeated until the node has run, not after: its directory would be
-// one that has forgotten everything.
+// A join may be repeated only until the node has run. Afterwards, a new directory would lack the node's votes and log.
 func TestJoinIsRepeatedOnlyBeforeTheStart(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -262,7 +261,7 @@ func TestRemovedNodeIsRefused(t *testing.T) {
 	g.start(2, 3)
 	g.ready()
 	g.until("three voters", 1, voters(1, 2, 3))
-	g.start(4) // which finds no seat
+	g.start(4) // which stays a learner
 	g.ready()
 	remove := func(id catalog.NodeID) error {
 		_, err := g.nodes[4].Meta().SetNodeState(consensustest.Context(t), metastore.SetNodeState{RequestID: uuid.NewString(), Node: id, State: metastore.NodeRemoved})

@@ -10,7 +10,7 @@ import (
 	"skein/internal/metastore"
 )
 
-// TestMetaMembershipConverges plays the rules of seats against groups that do as they say.
+// TestMetaMembershipConverges runs nextMemberChange against model groups that apply every change.
 func TestMetaMembershipConverges(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		s := &metastore.MetaSnapshot{Settings: map[string]string{metastore.SettingMetaVoters: rapid.SampledFrom([]string{"1", "3", "5"}).Draw(r, "voters")}}
@@ -37,7 +37,7 @@ func TestMetaMembershipConverges(t *testing.T) {
 			next := nextMemberChange(s, m, alive, leader)
 			switch next.action {
 			case memberNone:
-				staying, allAlive := 0, true // besides those that cannot be taken out yet
+				staying, allAlive := 0, true // except those that cannot be removed yet
 				for id := range m.Nodes {
 					if allAlive = allAlive && alive[id]; s.Nodes[id-1].State != metastore.NodeRemoved {
 						staying++

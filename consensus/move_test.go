@@ -27,7 +27,7 @@ type moveCase struct {
 	*testCluster
 	table  *catalog.Table
 	tablet catalog.TabletID
-	from   catalog.NodeID // that a replica leaves, where a test needs to know early
+	from   catalog.NodeID // the source of the move, for tests that need it early
 	sum    int64          // of the keys
 }
 
@@ -62,7 +62,7 @@ func (c *moveCase) anyNode() *Node {
 	return nil
 }
 
-// described is the tablet as the meta group's quorum describes it.
+// described returns the tablet's descriptor from a linearizable read.
 func (c *moveCase) described() (*catalog.Tablet, *metastore.MetaSnapshot) {
 	c.t.Helper()
 	snapshot, err := c.anyNode().Meta().Snapshot(consensustest.Context(c.t))
@@ -114,8 +114,7 @@ func (c *moveCase) ask(from, to catalog.NodeID) error {
 	return err
 }
 
-// moved waits until a move is over, checks who has what, and that the new replica
-// is whole.
+// moved waits for the end of a move, and checks the placement and the new replica's rows.
 func (c *moveCase) moved(from, to catalog.NodeID) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 40*time.Second)
@@ -141,7 +140,7 @@ func (c *moveCase) moved(from, to catalog.NodeID) {
 	c.sameMembers(tablet)
 }
 
-// sameMembers checks that the Raft group has the members of the description.
+// sameMembers checks that the Raft membership matches the descriptor.
 func (c *moveCase) sameMembers(tablet *catalog.Tablet) {
 	c.t.Helper()
 	for _, r := range tablet.Replicas {
@@ -165,12 +164,12 @@ func (c *moveCase) sameMembers(tablet *catalog.Tablet) {
 func (c *testCluster) raftMembers(node catalog.NodeID, tablet catalog.TabletID) (members *dragonboat.Membership) {
 	c.t.Helper()
 	c.eventually(c.nodes[node], func() (ok bool) {
-		// The question is lost where the leader that it goes to dies: nobody repeats it.
+		// The request is lost if the leader dies, and dragonboat does not retry it.
 		ctx, cancel := context.WithTimeout(context.Background(), minTimeout)
 		defer cancel()
 		host := c.nodes[node].Host()
 		r, ok := host.replicas.get(tablet)
-		if !ok || r.acquire(ctx) != nil { // the library does not know one that rests
+		if !ok || r.acquire(ctx) != nil { // dragonboat does not list a quiesced replica
 			return false
 		}
 		defer r.release()
@@ -187,8 +186,7 @@ func (c *moveCase) insert(key int64) {
 	c.sum += key
 }
 
-// TestReplicaMoves from a follower, from the leader, and of the only one, and on
-// to further nodes, with restarts of all nodes in between.
+// TestReplicaMoves moves a follower, the leader and a single replica, several times, and restarts all nodes in between.
 func TestReplicaMoves(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -236,9 +234,8 @@ func TestReplicaMoves(t *testing.T) {
 	}
 }
 
-// TestMoveUnderLoad: writers through every node, and readers on every node that
-// the description names, meet no error that a gateway would not retry, and lose
-// nothing.
+// During a move, writers on every node and readers on every replica get only errors that a gateway retries, and no
+// write is lost.
 func TestMoveUnderLoad(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -323,8 +320,8 @@ func (c *moveCase) settled() {
 	}
 }
 
-// writeSomewhere inserts a key as a gateway would: on a node of the description,
-// and again on others as long as the errors say that this may help.
+// writeSomewhere inserts a key as a gateway would: on a node in the descriptor, and on the others after a retryable
+// error.
 func (c *moveCase) writeSomewhere(key int64) error {
 	return c.somewhere(func(ctx context.Context, n *Node) error {
 		command, err := insertOf(n, c.table, key)
@@ -391,10 +388,9 @@ func retryable(err error) bool {
 	return false
 }
 
-// testLastMember has the last member start anew so often before it goes on, and stand
-// for election each time.
+// testLastMember restarts the last member so many times before it recovers. The member campaigns after each restart.
 func testLastMember(t *testing.T, restarts int) {
-	var agreed atomic.Uint64 // what the new replica may hear of
+	var agreed atomic.Uint64 // the highest commit index that the new replica may receive
 	var removes sync.Once
 	var c *moveCase
 	remove := func(p faultPoint) {

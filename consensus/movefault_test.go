@@ -16,9 +16,9 @@ import (
 
 // Roles of nodes in a move.
 const (
-	moveLeader   = "leader"   // of the group, not the one that is left
-	moveOld      = "old"      // the one that is left, and leads
-	moveFollower = "follower" // the one that is left, and does not lead
+	moveLeader   = "leader"   // the leader, which is not the source
+	moveOld      = "old"      // the source, as the leader
+	moveFollower = "follower" // the source, as a follower
 	moveNew      = "new"
 )
 
@@ -28,13 +28,11 @@ type moveDeath struct {
 	replicas int
 	point    faultPoint
 	fault    storage.FaultPoint
-	abort    bool // while the node that is moved to is away
+	abort    bool // while the target node is down
 }
 
-// TestNodeDiesDuringMove kills the node that leads, the one that is left and the
-// one that is moved to at every step of a move. When the node is back the move
-// ends as it was asked for, with all that was acknowledged. Every other time the
-// machine fails with the process.
+// TestNodeDiesDuringMove kills the leader, the source and the target at every step of a move. After the restart, the
+// move ends as requested, with all acknowledged writes. Every second run also simulates a reboot.
 func TestNodeDiesDuringMove(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -69,7 +67,7 @@ func TestNodeDiesDuringMove(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s of %d %s%s abort %v", tc.role, tc.replicas, tc.point, tc.fault, tc.abort), func(t *testing.T) {
 			t.Parallel()
-			// A busy machine may move the lead before the step: then another node took it.
+			// On a busy machine, the leader may change before the fault point, so the test retries.
 			for attempt := 1; ; attempt++ {
 				err := tc.run(t, fmt.Sprint("boot ", i%2))
 				if err == nil {
@@ -84,8 +82,8 @@ func TestNodeDiesDuringMove(t *testing.T) {
 	}
 }
 
-// run has the node die in a new cluster, come back in the named run of the machine,
-// and the move end. It fails with errNotReached when the node did not die.
+// run kills the node in a new cluster, restarts it with the given boot id, and waits for the end of the move. It
+// returns errNotReached if the node did not die.
 func (tc moveDeath) run(t *testing.T, revived string) error {
 	var boot atomic.Pointer[string]
 	first := "boot 0"

@@ -10,8 +10,8 @@ import (
 	"skein/internal/metastore/metastoretest"
 )
 
-// A reader whose time runs out between two ticks hears that it did, also where the
-// Raft library refuses to begin.
+// A read whose deadline falls between two ticks fails with that deadline, even if dragonboat refuses to start the
+// request.
 func TestMembersAreReadWithLittleTimeLeft(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
@@ -27,7 +27,7 @@ func TestMembersAreReadWithLittleTimeLeft(t *testing.T) {
 	ctx, cancel := context.WithTimeoutCause(consensustest.Context(t), time.Millisecond, late)
 	defer cancel()
 	var err error
-	for range 100 { // A read in the background may note again that the replica has caught up.
+	for range 100 { // A background read may set caughtUp again.
 		g.caughtUp.Store(false)
 		if err = g.verifySingleReplica(ctx); err != nil {
 			break

@@ -46,8 +46,7 @@ func TestTabletOfADroppedTableQuiescesSoon(t *testing.T) {
 	c.expectRows(tablet, 1)
 }
 
-// TestIdleTabletQuiesces: reads go on meanwhile, a write wakes it, and it may be stopped
-// or removed as it is.
+// A quiesced tablet serves reads, unquiesces for a write, and can be stopped or removed.
 func TestIdleTabletQuiesces(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = 50 * time.Millisecond })
@@ -90,7 +89,7 @@ func TestIdleTabletQuiesces(t *testing.T) {
 	}
 }
 
-// TestTabletsQuiesceUnderLoad at the same moments, and lose nothing.
+// Tablets quiesce and receive writes concurrently, and lose nothing.
 func TestTabletsQuiesceUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Millisecond })
@@ -134,7 +133,7 @@ func TestTabletsQuiesceUnderLoad(t *testing.T) {
 	c.expectRows(tablet, 3*each)
 }
 
-// TestQuiescedTabletMoves to another node, with all that it has.
+// A quiesced tablet moves to another node with all its rows.
 func TestQuiescedTabletMoves(t *testing.T) {
 	t.Parallel()
 	c := newMoveCase(t, 2, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = 50 * time.Millisecond })
@@ -147,7 +146,7 @@ func TestQuiescedTabletMoves(t *testing.T) {
 	c.insert(5000)
 }
 
-// TestParkedTabletWorks: a write, a burst of writes, a failure and the host's end all find it.
+// A parked tablet handles a write, a burst of writes, a failure and the host's shutdown.
 func TestParkedTabletWorks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Hour })
@@ -198,5 +197,5 @@ func TestParkedTabletWorks(t *testing.T) {
 	c.start(1)
 	c.ready()
 	c.expectRows(tablet, 2+burst)
-	park().fail("a test", errors.New("broken")) // returns once the library has stopped it
+	park().fail("a test", errors.New("broken")) // returns once dragonboat has stopped it
 }

@@ -16,7 +16,7 @@ func TestSilenceCountsOnlyAfterAnElectionWasDue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := &Host{cfg: Config{NodeID: 1, Election: time.Second}, transport: transport.New(transport.Config{Addresses: transport.NewAddressBook("test")})}
-		time.Sleep(time.Hour) // The node shares no group with the others, so it hears nothing of them.
+		time.Sleep(time.Hour) // The node shares no group with the others, so it receives no messages from them.
 		g := newGroup(h, 7, 1, nil)
 		g.nodes = func() map[uint64]catalog.NodeID { return map[uint64]catalog.NodeID{1: 1, 2: 2, 3: 3} }
 		events := &leaderEvents{groups: map[uint64]*group{g.id: g}}

@@ -13,7 +13,7 @@ import (
 	"skein/sqlstate"
 )
 
-// TestSnapshotFailuresAbort checks that the Raft library gets no error that it panics on.
+// TestSnapshotFailuresAbort checks that dragonboat gets no error that it panics on.
 func TestSnapshotFailuresAbort(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)

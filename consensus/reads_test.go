@@ -89,10 +89,9 @@ func commitPair(ctx context.Context, t *testing.T, a, b *Node, table *catalog.Ta
 	return timestamp, nil
 }
 
-// TestReadsAreRepeatable has writers and readers on all nodes. Whoever reads a
-// timestamp reads it again, elsewhere, and must find the same rows; must find
-// what was acknowledged before at or below it; and of transactions over two
-// tablets both halves. Meanwhile the leadership moves.
+// TestReadsAreRepeatable runs writers and readers on all nodes while the leadership moves. A read that is repeated on
+// another node at the same timestamp must return the same rows. It must include all earlier acknowledged writes at or
+// below that timestamp, and either both or neither half of a transaction over two tablets.
 func TestReadsAreRepeatable(t *testing.T) {
 	testtier.Long(t)
 	for _, size := range []int{1, 3} {
@@ -149,7 +148,7 @@ func testRepeatable(t *testing.T, size int) {
 			return nil
 		})
 	}
-	writers.Go(func() error { // ends it all when there was enough
+	writers.Go(func() error { // stops the test after enough operations
 		for began := time.Now(); syncutil.Sleep(ctx, 10*time.Millisecond); {
 			if time.Since(began) > 2*time.Second && reads.Load() >= 10 && keys.Load() >= 10 {
 				cancel()
@@ -213,8 +212,7 @@ func readTwice(ctx context.Context, node func() *Node, tablet catalog.TabletID, 
 	return nil
 }
 
-// TestLostProposalsCommitAboveReads: a proposal whose caller has given up may
-// still be applied, but not below what was read since.
+// A proposal that has timed out may still be applied, but not below a read that was served since.
 func TestLostProposalsCommitAboveReads(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
@@ -233,7 +231,7 @@ func TestLostProposalsCommitAboveReads(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.reads.endWrite(write, ErrUnavailable) // and yet the entry is on its way
+	r.reads.endWrite(write, ErrUnavailable) // although the entry is still in flight
 	timestamp := n.Clock().Now()
 	if rows, err := readAt(consensustest.Context(t), n, tablet, timestamp); err != nil || rows != 0 {
 		t.Fatalf("%d rows, %v", rows, err)
@@ -253,8 +251,7 @@ func TestLostProposalsCommitAboveReads(t *testing.T) {
 	}
 }
 
-// TestLeasedReadsNeedNoQuorum: below the end of its lease a replica answers by
-// itself, above it does not.
+// A replica serves reads below the end of its lease without a quorum, and no reads above it.
 func TestLeasedReadsNeedNoQuorum(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.start(1, 2, 3)
@@ -284,8 +281,7 @@ func TestLeasedReadsNeedNoQuorum(t *testing.T) {
 	}
 }
 
-// TestClockStartsAboveWhatIsStored: a node whose wall clock was set back does
-// not hand out timestamps that it has used.
+// A node whose wall clock was set back does not reuse timestamps.
 func TestClockStartsAboveWhatIsStored(t *testing.T) {
 	t.Parallel()
 	ahead := 5 * time.Second

@@ -39,7 +39,7 @@ func (c *testCluster) expectRecovery(options RecoveryOptions, succeeds bool, wan
 	}
 }
 
-// awaitRecovery waits until the running nodes have had their recovery recorded.
+// awaitRecovery waits until the meta group has recorded the recovery of every running node.
 func (c *testCluster) awaitRecovery() {
 	c.t.Helper()
 	for id := range c.nodes {

@@ -10,8 +10,7 @@ import (
 	"skein/internal/metastore"
 )
 
-// The library's static registry panics when a membership change puts a replica on another
-// node than the one that it has recorded.
+// dragonboat's static registry panics when a membership change puts a replica on a different node than it has recorded.
 func TestReplicaIDOnTwoNodes(t *testing.T) {
 	t.Parallel()
 	c := newMoveCase(t, 3, 1, nil)

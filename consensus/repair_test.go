@@ -313,8 +313,7 @@ func TestDamageFoundByApplying(t *testing.T) {
 	c.rebuilt(3, tablet, old, sum)
 }
 
-// TestDamageWaitsForAQuorum: while another replica is away the damaged one stays
-// in its group, where it still votes, so that writes go on.
+// While another replica is down, the damaged one stays in its group and votes, so that writes continue.
 func TestDamageWaitsForAQuorum(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -342,8 +341,8 @@ func TestDamageWaitsForAQuorum(t *testing.T) {
 	c.rebuilt(victim, tablet, old, sum)
 }
 
-// safeBuffer may be written while it is read: the Raft library logs through the host
-// that was opened last, also what concerns others.
+// safeBuffer may be written while it is read, because dragonboat logs the messages of all hosts through the one that
+// was opened last.
 type safeBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -361,7 +360,7 @@ func (b *safeBuffer) String() string {
 	return b.b.String()
 }
 
-// TestTheOnlyReplicaStaysDamaged and says why.
+// A tablet's only replica stays damaged, and logs why.
 func TestTheOnlyReplicaStaysDamaged(t *testing.T) {
 	t.Parallel()
 	var logged safeBuffer

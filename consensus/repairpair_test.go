@@ -12,9 +12,8 @@ import (
 	"skein/internal/testing/testtier"
 )
 
-// TestNodeDiesDuringRepairOfTwo kills the node of the healthy one of two replicas at
-// every step of the replacement of the other one. When it is back it must not wait for
-// a vote that nobody gives any more.
+// TestNodeDiesDuringRepairOfTwo kills the healthy one of two replicas at every step of the other's repair. After its
+// restart, it must not wait for the vote of the removed replica.
 func TestNodeDiesDuringRepairOfTwo(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -53,8 +52,8 @@ func (c *moveCase) replaced(leader, victim catalog.NodeID, old uint64) {
 	c.sameMembers(tablet)
 }
 
-// TestSurvivorCommitsRemovalOfDamagedReplica: a damaged replica knows that its removal was agreed on,
-// and stops; the only other one, which had to agree, never hears of it from the group.
+// A damaged replica sees its removal commit, and stops. The only other member never receives that commit index through
+// Raft.
 func TestSurvivorCommitsRemovalOfDamagedReplica(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -64,7 +63,7 @@ func TestSurvivorCommitsRemovalOfDamagedReplica(t *testing.T) {
 	}{{"no restart", 0, 0}, {"the other one restarts", 2, 0}, {"the damaged one restarts", 0, 1}} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			var damaged, agreed atomic.Uint64 // the replica, and what it may tell the other one
+			var damaged, agreed atomic.Uint64 // the damaged replica, and the highest commit index that it may send
 			c := newMoveCase(t, 3, 2, func(cfg *NodeConfig) {
 				cfg.Host.alter = func(m *raftpb.Message) {
 					if m.ShardID != catalog.MetaGroupID && m.From == damaged.Load() {

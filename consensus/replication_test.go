@@ -221,8 +221,8 @@ func TestFollowerCatchesUpBySnapshot(t *testing.T) {
 	c.agree(tablet)
 }
 
-// truncateLogs writes to a tablet until nodes 1 and 2 have cut their logs, so that a
-// replica that has nothing needs a snapshot.
+// truncateLogs writes to a tablet until nodes 1 and 2 have truncated their logs, so that an empty replica needs a
+// snapshot.
 func (c *testCluster) truncateLogs(tablet catalog.TabletID) {
 	c.t.Helper()
 	for i := 0; i < 40 || c.firstLogged(1, tablet) < 10 || c.firstLogged(2, tablet) < 10; i++ {
@@ -377,7 +377,7 @@ func TestUnreadableEntryStopsTheReplicaAlone(t *testing.T) {
 func TestFailedStoreStopsTheReplica(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *NodeConfig) {
-		cfg.Host.RestAfter = time.Hour // the library ends the process where a start finds no store
+		cfg.Host.RestAfter = time.Hour // dragonboat ends the process if a restart finds the store closed
 	})
 	c.start(1)
 	c.ready()
@@ -411,7 +411,7 @@ func TestBulkIsBoundedAndDisturbsNoLeader(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *NodeConfig) {
 		cfg.Host.InFlightBytes = 4 << 20
 		cfg.Host.RTT, cfg.Host.Heartbeat, cfg.Host.Election = 0, 0, 0 // the defaults are what bulk must not disturb
-		cfg.Host.RestAfter = time.Hour                                // each rest ends with an election
+		cfg.Host.RestAfter = time.Hour                                // each quiescence ends with an election
 	})
 	c.start(1)
 	c.ready()

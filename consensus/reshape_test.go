@@ -25,8 +25,8 @@ import (
 	"skein/storage"
 )
 
-// routed inserts a key through a node into the tablet that owns it there now, and
-// with the same transaction into the ones that take its place.
+// routed inserts a key through a node into the tablet that owns it. If that tablet is replaced, it retries the same
+// transaction on the successors.
 func routed(ctx context.Context, n *Node, table catalog.TableID, key int64, replace bool) (storage.Result, error) {
 	for {
 		t, ok := n.Meta().Local().Table(table)
@@ -257,8 +257,8 @@ func hashBuckets(name string, replicas int) *catalog.Table {
 	return t
 }
 
-// longestPause is what a write may take beside a reshape on a machine with much
-// else to do. One that waits for a job to be given up or begun anew takes longer.
+// longestPause bounds a write's latency during a split or merge on a busy machine. A write that waits for a job to be
+// aborted or restarted takes longer.
 const longestPause = 10 * time.Second
 
 // Tablets are split and merged while rows are written to them: nothing fails,
@@ -307,8 +307,8 @@ func TestTabletsAreReshapedUnderLoad(t *testing.T) {
 			for id := range c.nodes {
 				wantKeys(t, c.contents(id, table.ID), n)
 			}
-			// A write that is repeated with its id is known to the tablet that has its
-			// rows now, and the replaced tablets leave nothing behind.
+			// The tablet that now has a write's rows recognizes its retry, and the replaced tablets leave nothing
+			// behind.
 			if r, err := routed(consensustest.Context(t), c.nodes[1], table.ID, 501, false); err != nil || r.Outcome != storage.Committed {
 				t.Fatalf("a repeated write: %v, %v, %v", r.Outcome, r.Err, err)
 			}
@@ -320,7 +320,7 @@ func TestTabletsAreReshapedUnderLoad(t *testing.T) {
 	}
 }
 
-// A transaction that goes on keeps a tablet from being sealed, and only it.
+// An open transaction postpones the seal of its tablet, and blocks no other writer.
 func TestReshapeWaitsForTransactions(t *testing.T) {
 	testtier.Long(t)
 	c := newCluster(t, 1, nil)
@@ -357,7 +357,7 @@ func TestReshapeWaitsForTransactions(t *testing.T) {
 	}
 }
 
-// A job that is given up leaves the tablet as it was, and open.
+// An aborted job leaves the tablet unchanged and unsealed.
 func TestReshapeIsAborted(t *testing.T) {
 	sealed := make(chan struct{}, 1)
 	hold := make(chan struct{})
@@ -398,7 +398,7 @@ func TestReshapeIsAborted(t *testing.T) {
 	}
 }
 
-// A tablet is started with one description: again is fine, with other rows not.
+// Starting a tablet again succeeds with the same descriptor, and fails with other bounds.
 func TestTabletsKeepTheirBounds(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)

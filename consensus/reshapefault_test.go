@@ -19,8 +19,7 @@ import (
 	"skein/storage"
 )
 
-// reshapeRequest is what a node that is to die asks for: the split of the only
-// tablet of a table, or the merge of two.
+// reshapeRequest is the job that the child starts: the split of a table's only tablet, or the merge of two.
 func reshapeRequest(t *catalog.Table, kind metastore.JobKind) metastore.ReshapeTablets {
 	r := metastore.ReshapeTablets{RequestID: "reshape", Kind: kind, Tablets: metastore.TabletIDs(t.Tablets)}
 	if kind == metastore.JobSplit {
@@ -58,8 +57,7 @@ func (w childWork) reshapes(ctx context.Context, n *Node) error {
 	return errNotReached
 }
 
-// reshapeSteps are the points of a split or merge in their order. Before published
-// it can be given up.
+// reshapeSteps are the fault points of a split or merge, in order. The job can be aborted until it is published.
 var reshapeSteps = []scheduler.FaultPoint{
 	scheduler.FaultClaimed, scheduler.FaultOpened, scheduler.FaultBuilt, scheduler.FaultCaughtUp, scheduler.FaultSealed, scheduler.FaultComplete, scheduler.FaultPublished, scheduler.FaultEnded,
 }
@@ -68,11 +66,9 @@ func undoable(p scheduler.FaultPoint) bool {
 	return p != scheduler.FaultPublished && p != scheduler.FaultEnded
 }
 
-// TestNodeDiesReshaping kills a node at every step of a split and of a merge, while
-// rows are written. When it is back the job is brought to its end, and every row
-// that was acknowledged is there once. The same with a job that is given up just
-// before: nothing of it is left then. Every other time the machine fails with the
-// process.
+// TestNodeDiesReshaping kills a node at every step of a split and of a merge, while rows are written. After the
+// restart, the job completes and every acknowledged row exists once. A job that was cancelled just before leaves
+// nothing behind. Every second run also simulates a reboot.
 func TestNodeDiesReshaping(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -125,7 +121,7 @@ func singleNodeDies(t *testing.T, kind metastore.JobKind, point scheduler.FaultP
 	next := acked[len(acked)-1] + 1
 	got := c.contents(1, table.ID)
 	if int64(len(got)) == next+1 {
-		next++ // it was committed, the answer was not heard
+		next++ // It committed, but was not acknowledged.
 	}
 	wantKeys(t, got, next)
 	for _, key := range []int64{0, next - 1} { // a repeated write is answered as before
@@ -157,10 +153,8 @@ func (c *testCluster) nothingLeft(table *catalog.Table) {
 	}
 }
 
-// TestOthersEndAReshape: the node that drives a split, or another one that leads the
-// second source of a merge and the meta group, is gone at some step. The job is
-// brought to its end by those that are left, and the node learns of it when it is
-// back.
+// A node dies at some step: either the driver of a split, or the node that leads both the meta group and the second
+// source of a merge. The other nodes complete the job, and the node catches up after its restart.
 func TestOthersEndAReshape(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -175,7 +169,7 @@ func TestOthersEndAReshape(t *testing.T) {
 		for _, point := range tc.points {
 			t.Run(fmt.Sprintf("%s %s, the driver %t", tc.kind, point, tc.driver), func(t *testing.T) {
 				t.Parallel()
-				// A busy machine may move the lead before the step: then another node drives.
+				// On a busy machine, the leader may change before the fault point, so the test retries.
 				for attempt := 1; ; attempt++ {
 					err := othersEnd(t, tc.kind, point, tc.driver)
 					if err == nil {
@@ -260,7 +254,7 @@ func othersEnd(t *testing.T, kind metastore.JobKind, point scheduler.FaultPoint,
 		if err != nil {
 			return err
 		}
-	case <-time.After(time.Second): // others did the job while it was there
+	case <-time.After(time.Second): // Other nodes finished the job while it was alive.
 		_ = child.Kill()
 		<-died
 		return errNotReached

@@ -17,8 +17,7 @@ import (
 	"skein/storage"
 )
 
-// TestFollowerCatchesUpWhileWritesGoOn: a replica that was stopped past the cut
-// of the log is brought up to date by a snapshot while rows are inserted.
+// A replica that was down across a log truncation catches up from a snapshot while rows are inserted.
 func TestFollowerCatchesUpWhileWritesGoOn(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -94,9 +93,8 @@ func (d slowDisk) MaybeError(op vfs.Op) error {
 	return nil
 }
 
-// TestSlowDiskSlowsWritersOnly: with syncs that take much longer than a
-// heartbeat on every node, at default timing, writes take as long as that and
-// nobody is elected.
+// With the default timing, and syncs that take much longer than a heartbeat on every node, writes slow down but no
+// election occurs.
 func TestSlowDiskSlowsWritersOnly(t *testing.T) {
 	testtier.Long(t)
 	var delay atomic.Int64
@@ -114,13 +112,13 @@ func TestSlowDiskSlowsWritersOnly(t *testing.T) {
 		c.commit(leader, table, tablet, key)
 		return time.Since(began)
 	}
-	// A machine that is busy itself may cost the leader its place: then it is tried anew.
+	// A busy test machine may itself cause an election, so the test retries.
 	for attempt := int64(1); ; attempt++ {
 		leader = c.leader(tablet)
 		fast, before := write(100*attempt), c.term(tablet)
 		delay.Store(int64(250 * time.Millisecond))
 		var writers errgroup.Group
-		for i := range int64(4) { // bulk on its way at the same time
+		for i := range int64(4) { // concurrent bulk entries
 			writers.Go(func() error {
 				_, err := c.nodes[leader].Host().Propose(consensustest.Context(t), tablet, bulk(fmt.Sprint("bulk", attempt, i), 1<<20))
 				return err

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestDamageFoundByScrubbing: nobody reads what is damaged but the search for it.
+// The scrubber finds damage in data that no query reads.
 func TestDamageFoundByScrubbing(t *testing.T) {
 	t.Parallel()
 	c, table, sum := repairCase(t, func(cfg *NodeConfig) {

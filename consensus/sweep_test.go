@@ -67,8 +67,7 @@ func TestMetaWatchAndSweep(t *testing.T) {
 	}
 }
 
-// What a gateway leaves behind that never comes back is dropped by the leader of
-// the meta group.
+// The meta group's leader drops the temporary tables of a gateway that never returns.
 func TestSweepSessions(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)

@@ -27,7 +27,7 @@ func TestClosingTheLeaderCostsNoElection(t *testing.T) {
 	table := c.create(1, metastoretest.PlainTable("t", 3))
 	tablet := table.Tablets[0].ID
 	leader := c.leader(tablet)
-	// As after a while of service, when leases are held.
+	// Take a read lease, as a tablet in service would have.
 	if _, err := c.sum(leader, tablet); err != nil {
 		t.Fatal(err)
 	}

@@ -87,7 +87,7 @@ func TestARolledBackNodeDoesNotVote(t *testing.T) {
 	c.start(1)
 	c.refuses(3, ErrRolledBack)
 	c.stop(1)
-	c.refuses(3, ErrRolledBack) // It remembers, without a peer.
+	c.refuses(3, ErrRolledBack) // The fence works without a peer.
 
 	copyDirectory(t, current, c.config(3).DataDir)
 	c.start(1, 3)
@@ -97,7 +97,7 @@ func TestARolledBackNodeDoesNotVote(t *testing.T) {
 	}
 }
 
-// A snapshot that is younger than the last round of greetings.
+// The snapshot is younger than the last round of gossip.
 func TestANodeThatStopsKnowsAllEarlierSnapshots(t *testing.T) {
 	t.Parallel()
 	c := readyCluster(t)
@@ -193,7 +193,7 @@ func TestACopyIsRefusedUntilItForks(t *testing.T) {
 	live.ready()
 	staging.refuses(1, ErrCopy)
 	live.stop(2)
-	staging.refuses(2, ErrCopy) // Its original is down, and the peers remember.
+	staging.refuses(2, ErrCopy) // Its original is down, but the peers have the original's generations.
 
 	request := fmt.Sprintf(`{"request_id": "moved", "node": {"id": 3, "raft_address": %q, "flight_address": "copy:1"}}`, staging.members[3].RaftAddress)
 	for _, on := range []catalog.NodeID{1, 3} {
@@ -236,7 +236,7 @@ func TestACopyIsRefusedUntilItForks(t *testing.T) {
 	}
 }
 
-// The copy starts while the original is down, so it takes itself for a cluster that has moved.
+// The copy starts while the original is down, so it relocates as if the cluster had moved.
 func TestACopyThatHasRunCannotTakeOver(t *testing.T) {
 	t.Parallel()
 	live := readyCluster(t)

@@ -16,7 +16,7 @@ import (
 // fullQuorum is the number of voters from which the meta group survives the loss of one.
 const fullQuorum = 3
 
-// EnrollRequest is the body of the command membership.CmdEnrollNode, which answers a JoinReply.
+// EnrollRequest is the body of the command membership.CmdEnrollNode, which returns a JoinReply.
 type EnrollRequest struct {
 	Cluster string `json:"cluster,omitempty"` // the name that the worker expects, "" for any
 	metastore.EnrollNode
@@ -72,10 +72,10 @@ func (m *Meta) scale(ctx context.Context, r metastore.ScaleSet) (metastore.Table
 	return m.command(ctx, r)
 }
 
-// forming holds back the use of a new set until its first workers have joined. An earlier table
-// would get one replica, and an earlier write would depend on one volume.
+// forming blocks the use of a new worker set until its first workers have joined. A table created earlier would get one
+// replica, and a write would depend on one volume.
 type forming struct {
-	workers atomic.Int64 // that are awaited, 0 once they are there
+	workers atomic.Int64 // the expected number, 0 once the cluster has formed
 }
 
 // check returns ErrNotReady while the cluster is forming.
@@ -113,8 +113,8 @@ func (n *Node) slot() int {
 	return n.cfg.Slot
 }
 
-// Settled returns nil once a worker of a set has taken its place. The cluster must have formed, must
-// have its voters, and must no longer count on the nodes that the worker has replaced.
+// Settled returns nil once a worker of a set is fully in service: the cluster has formed, has its voters, and no longer
+// depends on the nodes that the worker replaces.
 func (n *Node) Settled() error {
 	snapshot := n.meta.Local()
 	if err := n.meta.forming.check(snapshot); err != nil || n.cfg.Slot == 0 {
@@ -144,7 +144,7 @@ func (n *Node) Settled() error {
 	return err
 }
 
-// CheckVoters fails while the meta group is about to get the voters with which it survives the loss of one.
+// CheckVoters fails while the meta group has fewer than fullQuorum voters although enough nodes are active to promote.
 func CheckVoters(s *metastore.MetaSnapshot) error {
 	active, voters := 0, 0
 	for _, n := range s.InUse() {

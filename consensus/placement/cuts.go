@@ -26,11 +26,11 @@ type Cut struct {
 	Fraction float64
 }
 
-// Cuts returns the splits after which Make can give some nodes about equal shares of a set. It returns
-// none if moves and transfers are enough. The tablets need their Leader and their Weight.
+// Cuts returns the splits after which Make can give the nodes about equal shares of a set. It returns none if moves and
+// transfers are enough. Each tablet must have its Leader and its Weight set.
 //
-// A tablet loses only the piece that its node has too much. A new node thus adds at most one tablet
-// for each of the others, and only its share of the rows moves.
+// A split takes only the leader's excess off a tablet. A new node thus adds at most one tablet for each existing node,
+// and only its own share of the rows moves.
 func Cuts(nodes []catalog.NodeID, tablets []Tablet) []Cut {
 	s, loads := &set{}, make([]*load, len(nodes))
 	for i := range loads {
@@ -40,7 +40,7 @@ func Cuts(nodes []catalog.NodeID, tablets []Tablet) []Cut {
 		s.tablets, s.total = append(s.tablets, &t), s.total+t.weight()
 		at := slices.Index(nodes, t.Leader)
 		if at < 0 {
-			return nil // It will move first.
+			return nil // Its leader is on another node, so the tablet must move first.
 		}
 		loads[at].add(&t)
 	}
@@ -59,7 +59,7 @@ func Cuts(nodes []catalog.NodeID, tablets []Tablet) []Cut {
 		}
 		t := slices.MaxFunc(most.tablets, func(a, b *Tablet) int { return cmp.Compare(a.Weight, b.Weight) })
 		if t.ID == 0 {
-			return cuts // A piece is cut again when it is a tablet.
+			return cuts // A planned piece can be split again only once it is a tablet.
 		}
 		most.remove(t)
 		cut, whole := Cut{Tablet: t.ID}, float64(t.weight())
@@ -81,7 +81,7 @@ func Cuts(nodes []catalog.NodeID, tablets []Tablet) []Cut {
 	}
 }
 
-// load is what a node leads of a set.
+// load is the part of a set that one node leads.
 type load struct {
 	tablets []*Tablet
 	total   int64
@@ -93,7 +93,7 @@ func (l *load) remove(t *Tablet) {
 	l.tablets, l.total = slices.DeleteFunc(l.tablets, func(other *Tablet) bool { return other == t }), l.total-t.weight()
 }
 
-// shed sorts loads from the least, and takes the step that level would take if every node could lead every tablet.
+// shed sorts loads in ascending order, and takes the step that level would take if every node could lead every tablet.
 func (s *set) shed(loads []*load) bool {
 	slices.SortStableFunc(loads, func(a, b *load) int { return cmp.Compare(a.total, b.total) })
 	for _, from := range slices.Backward(loads) {

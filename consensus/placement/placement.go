@@ -1,21 +1,18 @@
-// Package placement decides which replicas and leaderships should be elsewhere.
-// It computes and does no I/O, knows no clocks and no random numbers: the same
-// description of a cluster always gives the same plan.
+// Package placement plans replica moves and leadership transfers. It is a pure function without I/O, clocks or random
+// numbers: the same description of a cluster always gives the same plan.
 //
-// It may import catalog only. Who asks it, how the description is gathered and how
-// a plan is carried out is the matter of package consensus.
+// It may import only catalog. Package consensus gathers the description and executes the plan.
 //
 // # Rules
 //
-// Replicas leave nodes that do not keep theirs, and nodes that are low on space. Replicas of one tablet are on
-// different nodes, and in as many zones as there are. Within that, what nodes
-// carry is evened out, and what they lead.
+// Replicas leave nodes that may not keep them, and nodes that are low on space. The replicas of one tablet are on
+// different nodes, and in as many zones as possible. Within those constraints, the plan balances each node's total cost
+// of replicas, and its total cost of leaderships. A tablet's cost combines its bytes, its load and a constant.
 //
-// Every move that is made to even out lessens the sum over the nodes of the square
-// of what they carry, and every transfer the same sum of what they lead, so that
-// carrying out plan after plan comes to an end and nothing moves back and forth.
-// The same sums over the tablets of each set (Tablet.Set) take priority, that of
-// the leaders first. A tablet with an Anchor takes no such step: it follows its anchor.
+// Every balancing move reduces the sum over the nodes of the squared replica cost, and every transfer does the same for
+// the leadership cost. Successive plans therefore converge, and nothing moves back and forth. The same sums over the
+// tablets of each set (Tablet.Set) take priority, that of the leaders first. A tablet with an Anchor is not balanced
+// itself: it follows its anchor.
 package placement
 
 import (
@@ -26,18 +23,17 @@ import (
 	"skein/catalog"
 )
 
-// Node is a node that may carry replicas.
+// Node is a node that may hold replicas.
 type Node struct {
 	ID   catalog.NodeID
 	Zone string // "" is a zone like any other
-	// Takes says that the node may be given replicas and leaderships, and Keeps that
-	// those that it has may stay.
+	// Takes says that the node may receive replicas and leaderships. Keeps says that its current ones may stay.
 	Takes, Keeps bool
 	// Capacity is what the node can store, in bytes, 0 for unknown.
 	Capacity int64
-	// Arriving is how many replicas are on their way to the node.
+	// Arriving is the number of moves to the node that are in progress.
 	Arriving int
-	// Unreachable says that the node has not been heard from lately.
+	// Unreachable says that the node has no recent heartbeat, or cannot be connected to.
 	Unreachable bool
 	// Low says that the node is low on disk space. It gets no replicas and no leaderships, and
 	// its replicas leave where another node has room.
@@ -55,8 +51,8 @@ type Tablet struct {
 	Bytes    int64          // of one replica
 	Load     int64          // statements per second
 	Needs    int64          // the room that a new replica takes
-	// Busy tablets are left alone: something else happens to them. Their replicas
-	// count, those on their way included.
+	// Busy tablets are not changed, because another operation is running on them. Their replicas still count, including
+	// those that are being moved.
 	Busy bool
 	// Want is how many replicas the tablet should have. 0 keeps the count.
 	Want int
@@ -69,7 +65,7 @@ type Tablet struct {
 	// Anchor is the tablet whose nodes and leader this one should have, or 0. An anchor has
 	// no Anchor itself. It forms a unit with the tablets that name it.
 	Anchor catalog.TabletID
-	// Fixed tablets take only the steps that are necessary.
+	// Fixed tablets take only necessary steps, and are not balanced.
 	Fixed bool
 }
 
@@ -80,7 +76,7 @@ type Limits struct {
 	Transfers int // at most
 }
 
-// Reason is why something should be elsewhere.
+// Reason is the cause of a move or a transfer.
 type Reason string
 
 // The reasons, the most urgent first.
@@ -105,8 +101,7 @@ type Move struct {
 	Reason   Reason
 }
 
-// Plan is what should be done. Its parts may be carried out in any order, and any
-// part of them, before the next plan is made.
+// Plan lists the steps to take. Any subset of them may be executed, in any order, before the next plan is made.
 type Plan struct {
 	Moves     []Move
 	Transfers []Move // of leaderships
@@ -114,26 +109,25 @@ type Plan struct {
 	Stuck []Move
 }
 
-// costScale is what a tablet counts for among all, in millionths: its bytes, its load
-// and itself.
+// costScale is the cluster's total in each of the three parts of a tablet's cost: bytes, load and the count of tablets.
 const costScale = 1_000_000
 
-// minGainDivisor divides what a tablet counts for: a gain below that is not worth its move.
+// A step must gain more than the tablet's cost divided by minGainDivisor.
 const minGainDivisor = 5
 
-// A cluster with less than this per tablet counts as having so much: what is little
-// differs by chance, and must not have replicas moved about.
+// A cluster with less than this per tablet is treated as having this much. Small values differ by chance, and must not
+// cause moves.
 const (
 	minBytes = 16 << 20
 	minLoad  = 100
 )
 
-// nodeState is a node in the making of a plan.
+// nodeState is a node with the effects of the steps planned so far.
 type nodeState struct {
 	Node
 	bytes       int64
-	replicaCost int64 // shares of its replicas
-	leaderCost  int64 // shares of what it leads
+	replicaCost int64 // the total cost of its replicas
+	leaderCost  int64 // the total cost of the tablets that it leads
 }
 
 // mayLead reports whether a node, which may be nil, could be given a leadership.
@@ -152,7 +146,7 @@ type planner struct {
 	anchors   map[*Tablet]*Tablet   // by member
 }
 
-// Make plans what should be elsewhere. Nodes and tablets may come in any order.
+// Make returns the plan for a cluster. Nodes and tablets may come in any order.
 func Make(nodes []Node, tablets []Tablet, limits Limits) Plan {
 	p := newPlanner(nodes, tablets, limits)
 	p.evacuate()
@@ -208,7 +202,7 @@ func newPlanner(nodes []Node, tablets []Tablet, limits Limits) *planner {
 	return p
 }
 
-// part is the share of one in all, which may be too many to be multiplied.
+// part returns one/all in units of costScale. It uses floating point, because the product could overflow.
 func part(one, all int64) int64 {
 	if all <= 0 || one <= 0 {
 		return 0
@@ -224,8 +218,8 @@ func (p *planner) node(id catalog.NodeID) *nodeState {
 	return p.nodes[at]
 }
 
-// zoneConflicts counts the pairs of a tablet's replicas that share a zone, with one
-// replica elsewhere: from from to to, if those are not 0.
+// zoneConflicts counts the pairs of a tablet's replicas that share a zone, as if the replica on from had moved to to.
+// Either may be 0 for none.
 func (p *planner) zoneConflicts(t *Tablet, from, to catalog.NodeID) int {
 	zones := map[string]int{}
 	for _, id := range t.Replicas {
@@ -247,9 +241,9 @@ func (p *planner) addZone(zones map[string]int, id catalog.NodeID) {
 	}
 }
 
-// target finds the best node for a tablet's replica that leaves another: the one
-// that shares zones least, then has the tablet's unit, then has least of its set, then
-// carries least. It returns nil if the unit's node can take the replica only later.
+// target returns the best node for a replica that leaves from. It prefers, in order: the fewest zone conflicts, a node
+// with the tablet's unit, the least of its set, and the lowest cost. It returns nil if there is none, or if the unit's
+// node can accept the replica only later.
 func (p *planner) target(t *Tablet, from catalog.NodeID) *nodeState {
 	var best *nodeState
 	fewest := 0
@@ -274,7 +268,7 @@ func (p *planner) mayTake(n *nodeState, t *Tablet) bool {
 	return n.Arriving < p.limits.PerNode && p.mayTakeLater(n, t)
 }
 
-// mayTakeLater is mayTake but for the replicas that are on their way to the node.
+// mayTakeLater is mayTake without the limit on concurrent moves to the node.
 func (p *planner) mayTakeLater(n *nodeState, t *Tablet) bool {
 	return n.Takes && n.Keeps && p.fits(n, t) && !slices.Contains(t.Replicas, n.ID)
 }
@@ -284,7 +278,7 @@ func (p *planner) fits(n *nodeState, t *Tablet) bool {
 	return n.hasRoom(t, 0) && (n.Capacity <= 0 || n.bytes+t.Bytes <= n.Capacity/10*9)
 }
 
-// move plans a move and goes on from there. It reports whether more may follow.
+// move adds a move to the plan and applies it to the planner's state. It reports whether the plan has room for more.
 func (p *planner) move(t *Tablet, from, to *nodeState, id catalog.NodeID, why Reason) bool {
 	p.plan.Moves = append(p.plan.Moves, Move{Tablet: t.ID, From: id, To: to.ID, Reason: why})
 	if from != nil {
@@ -308,7 +302,7 @@ func (p *planner) move(t *Tablet, from, to *nodeState, id catalog.NodeID, why Re
 	return !p.full()
 }
 
-// transfer plans a transfer and goes on from there.
+// transfer adds a transfer to the plan and applies it to the planner's state.
 func (p *planner) transfer(t *Tablet, to *nodeState) {
 	p.plan.Transfers = append(p.plan.Transfers, Move{Tablet: t.ID, From: t.Leader, To: to.ID, Reason: Lead})
 	p.setLeader(t, to.ID)
@@ -326,7 +320,7 @@ func (p *planner) setLeader(t *Tablet, id catalog.NodeID) {
 
 func (p *planner) full() bool { return len(p.plan.Moves) >= p.limits.Moves }
 
-// evacuate moves replicas away from nodes that do not keep theirs.
+// evacuate moves replicas off the nodes that may not keep them.
 func (p *planner) evacuate() {
 	for _, t := range p.tablets {
 		if t.Busy || (t.Want > 0 && len(t.Replicas) > t.Want) { // resize removes the replica
@@ -353,8 +347,7 @@ func (p *planner) evacuate() {
 	}
 }
 
-// hasTargetLater reports whether a node could take a tablet's replica but for those that
-// are on their way to it.
+// hasTargetLater reports whether some node could accept a replica of the tablet once its current moves have ended.
 func (p *planner) hasTargetLater(t *Tablet) bool {
 	return slices.ContainsFunc(p.nodes, func(n *nodeState) bool { return p.mayTakeLater(n, t) })
 }
@@ -378,8 +371,8 @@ func (p *planner) spread() {
 	}
 }
 
-// even moves replicas from nodes that carry much to such that carry little, as long
-// as what is moved is less than the difference. The best move of all comes first.
+// even moves replicas from nodes with a high cost to nodes with a low cost, as long as the tablet costs less than the
+// difference. It greedily takes the move with the greatest gain.
 func (p *planner) even() {
 	slack := p.slack()
 	for !p.full() {
@@ -414,8 +407,7 @@ func (p *planner) even() {
 	}
 }
 
-// slack is a difference that is not worth a move: a twentieth of what nodes carry
-// on average.
+// slack is the gain up to which a move is not worthwhile: a twentieth of the nodes' mean cost.
 func (p *planner) slack() int64 {
 	var all, keep int64
 	for _, n := range p.nodes {
@@ -427,14 +419,13 @@ func (p *planner) slack() int64 {
 	return all / max(keep, 1) / 20
 }
 
-// lead has leaderships transferred from nodes that lead much to other replicas'
-// nodes that lead little, by the same rule.
+// lead balances the cost of leaderships by transfers, with the same rule as even.
 func (p *planner) lead() {
 	var all int64
 	for _, n := range p.nodes {
 		all += n.leaderCost
 	}
-	slack := all / max(int64(len(p.nodes)), 1) / 20 // see there
+	slack := all / max(int64(len(p.nodes)), 1) / 20 // as in planner.slack
 	for len(p.plan.Transfers) < p.limits.Transfers {
 		var best struct {
 			gain   int64

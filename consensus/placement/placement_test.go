@@ -13,7 +13,7 @@ import (
 
 var limits = Limits{Moves: 3, PerNode: 2, Transfers: 3}
 
-// nodes are n nodes that take and keep, in zones by turns.
+// nodes returns n nodes with Takes and Keeps, assigned to the zones round-robin.
 func nodes(n int, zones ...string) []Node {
 	list := make([]Node, n)
 	for i := range list {
@@ -34,7 +34,7 @@ func tabletsOn(n int, replicas ...catalog.NodeID) []Tablet {
 	return list
 }
 
-// carryOut changes tablets as a plan says, with the new replica leading for the old.
+// carryOut applies a plan to tablets. A new replica inherits the old one's leadership.
 func carryOut(t interface{ Fatalf(string, ...any) }, tablets []Tablet, plan Plan) []Tablet {
 	next := slices.Clone(tablets)
 	for _, m := range slices.Concat(plan.Moves, plan.Transfers) {
@@ -141,8 +141,7 @@ func TestPlans(t *testing.T) {
 	}
 }
 
-// TestPlansConverge: whatever the cluster, plans obey the rules, do not depend on
-// the order of their input, and come to an end where nothing is left to be evened.
+// For any cluster, plans obey the rules, do not depend on the order of their input, and converge to a balanced state.
 func TestPlansConverge(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		list := nodes(rapid.IntRange(1, 8).Draw(t, "nodes"))

@@ -30,9 +30,9 @@ func (p *planner) resize() {
 	}
 }
 
-// surplus chooses the replica to remove. A replica on an unreachable node goes
-// first, so that the rest keep their quorum. Then come nodes that drain or are low on
-// space, shared zones, followers, nodes without the anchor, and the nodes with the most of the tablet's set.
+// surplus chooses the replica to remove. A replica on an unreachable node goes first, so that the others keep their
+// quorum. Then come nodes that drain or are low on space, shared zones, followers, nodes without the anchor, and the
+// nodes with the most of the tablet's set.
 func (p *planner) surplus(t *Tablet) catalog.NodeID {
 	health := func(n *nodeState) int {
 		switch {

@@ -16,10 +16,10 @@ type setOnNode struct {
 	node catalog.NodeID
 }
 
-// weight is what a tablet counts for in its set.
+// weight returns a tablet's weight in its set, at least 1.
 func (t *Tablet) weight() int64 { return max(t.Weight, 1) }
 
-// reassign counts a tablet on another node. Node 0 stands for none.
+// reassign moves a tablet's weight from one node to another. Node 0 stands for none.
 func (c setCounts) reassign(t *Tablet, from, to catalog.NodeID) {
 	if t.Set != 0 {
 		c[setOnNode{t.Set, from}] -= t.weight()
@@ -37,7 +37,8 @@ func (c setCounts) gain(t *Tablet, from, to catalog.NodeID) int64 {
 	return c.excess(t, from, to) - t.weight()
 }
 
-// negligible divides a node's share of a set, and the mean weight of its tablets. Less is not worth a step.
+// negligible divides a node's share of a set, and the mean weight of the set's tablets. A smaller gain or tablet is not
+// worth a step.
 const negligible = 16
 
 // set has the tablets of one Set that have a Weight.
@@ -72,8 +73,8 @@ func (p *planner) gatherSets() {
 	}
 }
 
-// weigh adjusts the gain of a step for the tablet's set, of which c counts some copies. A step that
-// makes the set more even beats all others. A step that makes it less even gains nothing.
+// weigh adjusts the gain of a step for its effect on the tablet's set. c counts each tablet copies times. A step that
+// makes the set more even beats all others, and one that makes it less even gains nothing.
 func (p *planner) weigh(c setCounts, copies int, gain int64, t *Tablet, from, to catalog.NodeID) int64 {
 	if t.Set == 0 {
 		return gain
@@ -87,13 +88,13 @@ func (p *planner) weigh(c setCounts, copies int, gain int64, t *Tablet, from, to
 	return gain
 }
 
-// unbalancesLeaders reports whether a move would make the leaders of a set less even. The new replica leads for the old.
+// unbalancesLeaders reports whether a move would make the leaders of a set less even. A new replica inherits the old
+// one's leadership.
 func (p *planner) unbalancesLeaders(t *Tablet, from, to catalog.NodeID) bool {
 	return from == t.Leader && p.sets[t.Set] != nil && p.led.gain(t, from, to) < 0
 }
 
-// level evens out what each node leads of each set, because leaders scan. It prefers
-// transfers, which copy nothing.
+// level balances the leaders of each set, because scans run on leaders. It prefers transfers, which copy no data.
 func (p *planner) level() {
 	for _, t := range p.tablets {
 		if s := p.sets[t.Set]; s != nil && s.tablets[0] == t {
@@ -107,7 +108,7 @@ func (p *planner) level() {
 type leveling struct {
 	*planner
 	*set
-	eligible []*nodeState                 // the nodes that may lead, from the one that leads least
+	eligible []*nodeState                 // the nodes that may lead, in ascending order of what they lead
 	free     map[catalog.NodeID][]*Tablet // the tablets that may take a step, by leader
 }
 
@@ -137,7 +138,7 @@ func (p *planner) levelOnce(s *set) bool {
 	return false
 }
 
-// worth is by how much a step lessens the sum of the squares, halved. It is 0 for a negligible step.
+// worth is half of the amount by which a step reduces the sum of squares. It is 0 for a negligible step.
 func (l leveling) worth(t *Tablet, to catalog.NodeID) float64 {
 	if gain := l.led.gain(t, t.Leader, to); gain > l.set.slack {
 		return float64(gain) * float64(t.Weight)
@@ -217,7 +218,7 @@ func (l leveling) moveFrom(from *nodeState) bool {
 			continue
 		}
 		if l.full() || !l.mayTake(to, best) {
-			return false // A later plan has it.
+			return false // A later plan will make this move.
 		}
 		l.move(best, l.node(leaves), to, leaves, Even)
 		l.setLeader(best, to.ID) // by a later transfer, if a follower has moved

@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// headroom is the room that must remain on a node after a move that is not necessary, at
-// most an eighth of its capacity. Without it a node that was relieved would get its
-// replicas back and soon be low again.
+// headroom is the space that must remain on a node after an optional move, at most an eighth of its capacity. Without
+// it, a node that was relieved would get its replicas back and soon be low again.
 const headroom = 256 << 20
 
 // hasRoom reports whether a node has the free space for a replica and some bytes more.
@@ -15,7 +14,7 @@ func (n *nodeState) hasRoom(t *Tablet, more int64) bool {
 	return !n.Low && (!n.Measured || t.Needs+more <= n.Room)
 }
 
-// hasHeadroom reports whether a node has the free space for a move that is not necessary.
+// hasHeadroom reports whether a node has the free space for an optional move.
 func (n *nodeState) hasHeadroom(t *Tablet) bool { return n.hasRoom(t, min(headroom, n.Capacity/8)) }
 
 // relieve moves replicas away from nodes that are low on space, the largest first. A replica

@@ -7,8 +7,8 @@ import (
 	"skein/catalog"
 )
 
-// gatherUnits fills p.units and p.anchors. An anchor counts for its whole unit, as if its
-// members were with it already.
+// gatherUnits fills p.units and p.anchors. An anchor takes the cost of its whole unit, as if the members were already
+// colocated with it.
 func (p *planner) gatherUnits() {
 	for _, t := range p.tablets {
 		at, ok := slices.BinarySearchFunc(p.tablets, t.Anchor, func(t *Tablet, id catalog.TabletID) int { return cmp.Compare(t.ID, id) })
@@ -22,10 +22,10 @@ func (p *planner) gatherUnits() {
 	}
 }
 
-// optional reports whether a tablet may be moved or led elsewhere to even out.
+// optional reports whether a tablet may be moved, or its leadership transferred, only for balance.
 func (p *planner) optional(t *Tablet) bool { return !t.Busy && !t.Fixed && p.anchors[t] == nil }
 
-// roomForUnit reports whether a node has the free space for a move that is not necessary, and for those that follow it.
+// roomForUnit reports whether a node has the free space for an optional move of a tablet, and for the rest of its unit.
 func (p *planner) roomForUnit(n *nodeState, t *Tablet) bool {
 	whole := Tablet{Needs: t.Needs, Bytes: t.Bytes}
 	for _, member := range p.units[t] {
@@ -57,8 +57,8 @@ func (p *planner) affinity(t *Tablet, node catalog.NodeID) int {
 	return 0
 }
 
-// follow moves the members of units to their anchors' nodes. With begun it takes only
-// the units that are on their way.
+// follow moves the members of units to their anchors' nodes. With begun, it considers only units whose anchor is busy
+// or fixed, so that a unit which has begun to move finishes first.
 func (p *planner) follow(begun bool) {
 	for _, t := range p.tablets {
 		anchor := p.anchors[t]
@@ -66,7 +66,7 @@ func (p *planner) follow(begun bool) {
 			continue
 		}
 		var best Move
-		rank := func(m Move) int { // A leader that moves stays one.
+		rank := func(m Move) int { // A leader's replica keeps the leadership when it moves.
 			if (m.From == t.Leader) == (m.To == anchor.Leader) {
 				return 2 * p.zoneConflicts(t, m.From, m.To)
 			}
@@ -90,8 +90,8 @@ func (p *planner) follow(begun bool) {
 	}
 }
 
-// followLeaders has the members of units led by their anchors' leaders. It must precede the plan's
-// other transfers, which may not come about.
+// followLeaders transfers the leadership of each unit's members to the anchor's leader. It must precede the plan's
+// other transfers, which may never be executed.
 func (p *planner) followLeaders() {
 	for _, t := range p.tablets {
 		anchor := p.anchors[t]

@@ -21,9 +21,8 @@ func Logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelInfo}))
 }
 
-// nextPort is where the search for a free port goes on. The ports lie below those
-// that systems take for outgoing connections, so that nobody takes a stopped
-// node's port, and processes begin at different ones.
+// nextPort is where the search for a free port continues. The ports lie below the ephemeral range, so that no outgoing
+// connection takes a stopped node's port. Each process starts at a different offset.
 var nextPort atomic.Int64
 
 // FreeAddress returns a loopback address that is not in use. Each call returns a
@@ -34,7 +33,7 @@ func FreeAddress(t testing.TB) string {
 	for range ports {
 		address := fmt.Sprint("127.0.0.1:", first+(int64(os.Getpid())*61+nextPort.Add(1))%ports)
 		if l, err := net.Listen("tcp", address); err == nil {
-			_ = l.Close() // only tried
+			_ = l.Close() // only a probe
 			return address
 		}
 	}

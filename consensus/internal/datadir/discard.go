@@ -16,11 +16,11 @@ import (
 // discardedFile says that the node's files in the directory are to be deleted.
 const discardedFile = "skein-discarded"
 
-// nodeFiles are the entries that a worker makes in its directory.
+// nodeFiles are the entries that a worker creates in its directory.
 var nodeFiles = []string{IdentityFile, startedFile, versionFile, "skein-recovery.json", reserve.FileName, "store", "raft", "spill"}
 
-// Discard empties the directory of a removed node. After a crash, Prepare completes that.
-// ErrForeignDirectory refuses another node's directory, and one with files that no worker has made.
+// Discard empties the directory of a removed node. After a crash, Prepare completes the work. Discard fails with
+// ErrForeignDirectory if the directory belongs to another node, or holds files that no worker created.
 func Discard(dir string, removed Identity) error {
 	return locked(dir, func() error {
 		id, err := readIdentity(dir)
@@ -74,7 +74,7 @@ func locked(dir string, f func() error) error {
 	return errors.Join(err, lock.Release())
 }
 
-// empty deletes discardedFile last.
+// empty deletes the node's files. It deletes discardedFile last, so that a crash leaves the work marked as unfinished.
 func empty(dir string) error {
 	for _, name := range nodeFiles {
 		path := filepath.Join(dir, name)
@@ -87,7 +87,7 @@ func empty(dir string) error {
 		return err
 	}
 	if err = d.Sync(); err == nil {
-		// A mark that came back after a power cut would discard the next node.
+		// Sync again: a marker that reappeared after a power failure would discard the next node's data.
 		err = errors.Join(os.Remove(filepath.Join(dir, discardedFile)), d.Sync())
 	}
 	return errors.Join(err, d.Close())

@@ -8,7 +8,7 @@ var (
 	ErrDirectoryInUse = errors.New("directory is in use by another process")
 	// ErrForeignDirectory: the data directory does not belong to this node.
 	ErrForeignDirectory = errors.New("directory does not belong to this node")
-	// ErrNotProvisioned: the data directory is that of no node yet. A cluster's
-	// first nodes are provisioned when it is founded, others when they join.
+	// ErrNotProvisioned: the data directory belongs to no node yet. Founders are provisioned when the cluster is
+	// created, and other nodes when they join.
 	ErrNotProvisioned = errors.New("directory is not provisioned for a node")
 )

@@ -22,16 +22,16 @@ import (
 const (
 	// IdentityFile is in every data directory that has been provisioned.
 	IdentityFile = "skein-node.json"
-	// identityFormat is what this release writes, except in a fork's directory. It reads the first one, too, in
-	// which an identity is the cluster's name and the node's id.
+	// identityFormat is the format that this release writes, except in a fork's directory. It also reads format 1,
+	// which has only the cluster's name and the node's id.
 	identityFormat     = 2
 	identityFormatOne  = 1
 	identityFormatFork = 3
-	// startedFile says that the node has run here, so that store and log must be.
+	// startedFile marks a directory in which the node has run, so the store and the log must exist.
 	startedFile = "skein-started"
 )
 
-// Peer is where a node of the cluster is reached.
+// Peer holds the addresses of a node.
 type Peer struct {
 	RaftAddress   string
 	FlightAddress string
@@ -41,19 +41,19 @@ type Peer struct {
 // anything else, and only Fork changes it.
 type Identity struct {
 	Cluster string `json:"cluster"`
-	// ClusterID tells clusters of one name apart.
+	// ClusterID distinguishes clusters with the same name.
 	ClusterID string         `json:"cluster_id,omitempty"`
 	Node      catalog.NodeID `json:"node"`
-	// Incarnation is made up with the directory: one that is made anew for the same
-	// node, without its data, has another.
+	// Incarnation is a random id of the directory. An empty directory that is provisioned for the same node gets a new
+	// one, which lets the cluster detect the loss of the data.
 	Incarnation string `json:"incarnation,omitempty"`
-	// Joined is set where the node came to a cluster that was there.
+	// Joined says that the node joined an existing cluster, and is not a founder.
 	Joined bool `json:"joined,omitempty"`
-	// Nodes are the cluster's founders or, where the node joined, the nodes it had
-	// then, this one included, by id. Addresses may have changed since.
+	// Nodes are the cluster's founders or, for a node that joined, the nodes at that time. The list is sorted by id and
+	// includes this node. The addresses may be stale.
 	Nodes []IdentityNode `json:"nodes,omitempty"`
-	// Fork is the name under which the cluster was forked from a copy of another, "" if it was not.
-	// Space is then the name by which the Raft logs know the cluster, which is still the original's.
+	// Fork is the name under which the cluster was forked from a copy of another, or "". In a fork, Space is the
+	// cluster's name in the Raft logs, which is still the original's.
 	Fork  string `json:"fork,omitempty"`
 	Space string `json:"space,omitempty"`
 	// JoinedFork says that the node has joined after the fork, and so has never had the original's metadata.
@@ -76,10 +76,9 @@ type identityJSON struct {
 	Checksum string          `json:"checksum"`
 }
 
-// Founder is the identity of one of the nodes that a cluster begins with. All of
-// them must be given the same name, id and members. Without an id, a single
-// founder gets a random one, and several one that is made from name and members,
-// for they cannot ask each other yet.
+// Founder returns the identity of one of a new cluster's initial nodes. All of them must be given the same name, id and
+// members. Without an id, a single founder gets a random one. Several founders derive it from the name and the members,
+// because they cannot communicate yet.
 func Founder(cluster, clusterID string, node catalog.NodeID, members map[catalog.NodeID]Peer) (Identity, error) {
 	if _, ok := members[node]; !ok || node == 0 || cluster == "" {
 		return Identity{}, fmt.Errorf("node %d is not among the %d members of cluster %q", node, len(members), cluster)
@@ -117,9 +116,8 @@ func CheckMembers(members map[catalog.NodeID]Peer) error {
 	return nil
 }
 
-// Provision makes an empty directory, which need not exist, that of a node.
-// Doing so again for the same node of the same cluster changes nothing; every
-// other directory is refused with ErrForeignDirectory.
+// Provision assigns an empty or missing directory to a node. Repeating it for the same node of the same cluster changes
+// nothing. Any other directory is refused with ErrForeignDirectory.
 func Provision(dir string, id Identity) (err error) {
 	if id.Cluster == "" || id.Node == 0 {
 		return fmt.Errorf("provisioning %s: an identity needs a cluster and a node", dir)
@@ -171,10 +169,9 @@ func Open(dir string, initial Identity) (*Lock, Identity, error) {
 	return lock, id, nil
 }
 
-// ReadIdentity reads whose directory it is. ErrNotProvisioned says that it is
-// empty or missing, ErrForeignDirectory that something else is there, or an
-// identity that is damaged or of a later release. compat.ErrMismatch says that this
-// build is too old or too new for the directory.
+// ReadIdentity returns the identity stored in a directory. It fails with ErrNotProvisioned if the directory is empty or
+// missing, and with compat.ErrMismatch if this build is incompatible with it. It fails with ErrForeignDirectory if the
+// directory holds other files, or an identity that is damaged or from a later release.
 func ReadIdentity(dir string) (Identity, error) {
 	if err := checkVersion(dir, compat.Version); err != nil {
 		return Identity{}, err
@@ -198,7 +195,7 @@ func (id Identity) String() string { return fmt.Sprintf("node %d of cluster %q",
 
 func (id Identity) holder() string { return "Skein " + id.String() }
 
-// Own is the entry of the node itself.
+// Own returns the node's own entry in Nodes.
 func (id Identity) Own() IdentityNode {
 	for _, n := range id.Nodes {
 		if n.ID == id.Node {
@@ -227,8 +224,8 @@ func CheckStarted(dir string, parts ...string) error {
 	return nil
 }
 
-// HasStarted reports whether a node may have run in dir. It is false only if the node
-// has no Raft directory and has not noted a start.
+// HasStarted reports whether a node may have run in dir. It is false only if there is neither a Raft directory nor a
+// record of a start.
 func HasStarted(dir string) bool {
 	return slices.ContainsFunc([]string{startedFile, "raft"}, func(name string) bool {
 		_, err := os.Stat(filepath.Join(dir, name))
@@ -301,8 +298,8 @@ func checksumText(data []byte) string {
 	return fmt.Sprintf("%08x", crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// checkEmpty refuses a directory that holds someone else's files. What a fresh
-// file system or an interrupted first start leaves behind is fine.
+// checkEmpty refuses a directory that holds foreign files. It accepts what a new file system or an interrupted first
+// start leaves behind.
 func checkEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

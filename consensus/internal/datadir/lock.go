@@ -22,8 +22,8 @@ type Lock struct {
 	file *flock.Flock
 }
 
-// create makes a directory that only its owner can enter, because it will hold rows and password
-// hashes. An empty directory that exists is treated alike. One with content keeps its mode.
+// create makes a directory that only its owner can enter, because it will hold rows and password hashes. It also
+// restricts an existing empty directory. A directory with content keeps its mode.
 func create(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -59,7 +59,7 @@ func Acquire(dir, holder string) (*Lock, error) {
 		host = "unknown host"
 	}
 	text := fmt.Sprintf("%s, process %d on %s\n", holder, os.Getpid(), host)
-	// The holder's name only serves an error message, so a full disk does without it.
+	// The holder's name is used only in an error message, so a full disk is not an error here.
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil && !reserve.IsFull(err) {
 		return nil, fmt.Errorf("writing lock file %s: %w", path, joinUnlock(err, file))
 	}

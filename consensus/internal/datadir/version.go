@@ -12,12 +12,12 @@ import (
 	"skein/internal/base/compat"
 )
 
-// versionFile has the cluster's version, so that a build can refuse the directory without opening
-// anything else. Its form is the same in all releases, and unknown fields are ignored.
+// versionFile holds the cluster's version, so that a build can refuse the directory without opening anything else. Its
+// format is the same in all releases, and unknown fields are ignored.
 const versionFile = "skein-version.json"
 
-// ReadVersion returns the cluster's version as a directory has noted it. That is the zero value
-// in a new directory, and in one of a release before rolling upgrades.
+// ReadVersion returns the cluster version recorded in a directory. It returns the zero value for a new directory, and
+// for one from a release before rolling upgrades.
 func ReadVersion(dir string) (noted compat.Cluster, err error) {
 	path := filepath.Join(dir, versionFile)
 	data, err := os.ReadFile(path)
@@ -33,7 +33,7 @@ func ReadVersion(dir string) (noted compat.Cluster, err error) {
 	return noted, nil
 }
 
-// WriteVersion notes the cluster's version durably.
+// WriteVersion records the cluster's version durably.
 func WriteVersion(dir string, version compat.Cluster) error {
 	data, err := json.Marshal(version)
 	if err == nil {

@@ -20,7 +20,7 @@ type File interface {
 	Write([]byte) error
 }
 
-// In returns the file of a data directory. It lies beside the Raft logs that it vouches for, where
+// In returns the generations file of a data directory. The file lies beside the Raft logs that it protects, where
 // release 0.4 ignores it.
 func In(dataDir string) File { return path(filepath.Join(dataDir, "raft", "skein-generations.json")) }
 
@@ -49,7 +49,7 @@ type state struct {
 	Fence *fence `json:"fence,omitempty"`
 }
 
-// fence is a stored error of Judge.
+// fence is a stored error of Verify. It keeps the directory from starting.
 type fence struct {
 	Kind    string `json:"kind"` // a key of kinds
 	Message string `json:"message"`
@@ -60,7 +60,7 @@ var kinds = map[string]error{"rolled_back": ErrRolledBack, "copy": ErrCopy, "ove
 func (f *fence) Error() string { return f.Message }
 func (f *fence) Unwrap() error { return kinds[f.Kind] }
 
-// envelope has a checksum, because a damaged number would accuse a healthy peer.
+// envelope adds a checksum, because a corrupt number could make a healthy peer look stale.
 type envelope struct {
 	Format   int             `json:"format"`
 	State    json.RawMessage `json:"state"`
@@ -107,7 +107,7 @@ func Fenced(file File) (reason, err error) {
 	return s.Fence, nil
 }
 
-// Unfence lets a directory run again, after an operator has decided to go on with it. No tracker may use the file.
+// Unfence removes the fence, so that the directory may run again. No tracker may have the file open.
 func Unfence(file File) error {
 	s, err := read(file)
 	if err != nil || s.Fence == nil {
@@ -117,8 +117,8 @@ func Unfence(file File) error {
 	return write(file, s)
 }
 
-// Reconcile gives some stopped nodes the latest history that any of them has of each node, and removes their fences.
-// They then accept each other, although one of them may have gone back in time.
+// Reconcile gives the files of stopped nodes the latest history that any of them has of each node, and removes their
+// fences. The nodes then accept each other, even if one of them was rolled back.
 func Reconcile(files []File) error {
 	latest := Vector{}
 	for _, file := range files {

@@ -70,7 +70,7 @@ func (m *machine) advance() {
 	m.must(m.Advance(*m.now))
 }
 
-// dial greets a peer from an address. The peer knows the caller at "home".
+// dial greets a peer from an address. The peer has "home" as the caller's registered address.
 func (m *machine) dial(peer *machine, address string) error {
 	sent := m.Vector()
 	m.must(peer.Learn(sent))
@@ -105,7 +105,7 @@ func TestSnapshotsAreDetected(t *testing.T) {
 			snapshot := c.file.data
 			later(c)
 			c.expect(b, "home", nil)
-			a.expect(b, "home", nil) // a has only heard of c.
+			a.expect(b, "home", nil) // a has c's generations only second-hand.
 			for _, old := range [][]byte{snapshot, nil} {
 				c.restore(old)
 				c.expect(a, "home", ErrRolledBack)
@@ -131,7 +131,7 @@ func TestALatePeerFindsItsLogOverwritten(t *testing.T) {
 	restored.advance()
 	restored.expect(witness, "home", nil)
 	restored.restore(snapshot)
-	restored.expect(lagging, "home", nil) // Nobody who runs can know.
+	restored.expect(lagging, "home", nil) // No running node can detect the rollback.
 	restored.advance()
 	restored.expect(lagging, "home", nil)
 	for _, m := range []*machine{lagging, restored} {

@@ -2,13 +2,14 @@ package generation
 
 import "skein/catalog"
 
-// maxRuns bounds a History. Histories that are further apart are taken to continue each other.
+// maxRuns bounds a History. If two histories are too far apart to overlap, the later is assumed to continue the
+// earlier.
 const maxRuns = 16
 
 // Run is the part of a node's counter that one process has advanced.
 type Run struct {
 	Number uint64 `json:"number"` // counts the node's runs from 1
-	// Began is the run's start in Unix microseconds. It tells the runs of two copies apart.
+	// Began is the run's start in Unix microseconds. It distinguishes the runs of two copies.
 	Began int64  `json:"began"`
 	Count uint64 `json:"count"`
 }
@@ -16,7 +17,7 @@ type Run struct {
 // History lists a node's latest runs, with consecutive numbers. It is never changed in place.
 type History []Run
 
-// Vector has the histories that a node knows, including its own.
+// Vector holds the latest histories that a node has seen of all nodes, including itself.
 type Vector map[catalog.NodeID]History
 
 // order is the relation of one history to another.
@@ -26,7 +27,7 @@ const (
 	equal    order = iota
 	behind         // The other history continues this one.
 	ahead          // This history continues the other one.
-	diverged       // Each has run on without the other, so the directory was copied or restored.
+	diverged       // Neither continues the other, so the directory was copied or restored.
 )
 
 func (h History) last() Run {

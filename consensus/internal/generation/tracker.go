@@ -15,12 +15,12 @@ type Tracker struct {
 	node catalog.NodeID
 	file File
 
-	// known is replaced, and never changed. Readers do not wait for the disk.
+	// known is copy-on-write, so readers never wait for the disk.
 	known atomic.Pointer[Vector]
 	// writing guards the following fields, and the replacement of known.
 	writing sync.Mutex
 	fence   *fence
-	running bool // The last run of the own history is this process's.
+	running bool // The last run in this node's history belongs to this process.
 	dirty   bool // known has counts of peers that the file lacks.
 }
 
@@ -37,7 +37,7 @@ func Open(node catalog.NodeID, file File) (*Tracker, error) {
 	return t, nil
 }
 
-// Vector returns what the node knows. The caller must not change it.
+// Vector returns the current vector. The caller must not modify it.
 func (t *Tracker) Vector() Vector { return *t.known.Load() }
 
 // Advance makes the next generation durable. The node must have reached a quorum since its start.
@@ -58,8 +58,8 @@ func (t *Tracker) Advance(now time.Time) error {
 	return nil
 }
 
-// Learn remembers the later generations in a peer's vector, unless that contradicts this node.
-// A new run is durable when Learn returns. Counts are stored by the next Advance or Flush.
+// Learn merges the later generations of a peer's vector, unless that vector contradicts this node's. A new run is
+// durable when Learn returns. Counts are stored by the next Advance or Flush.
 func (t *Tracker) Learn(told Vector) error {
 	t.writing.Lock()
 	defer t.writing.Unlock()
@@ -80,7 +80,7 @@ func (t *Tracker) Learn(told Vector) error {
 	return t.flush()
 }
 
-// Flush stores all that the tracker has learned.
+// Flush makes the learned generations durable.
 func (t *Tracker) Flush() error {
 	t.writing.Lock()
 	defer t.writing.Unlock()
@@ -96,8 +96,8 @@ func (t *Tracker) flush() error {
 	return err
 }
 
-// Fence stores why the directory must not take part, so that it does not vote at a later start
-// while the peers that know are down. It keeps the first reason, unless that is ErrCopy.
+// Fence stores why the directory must not take part, so that the node does not vote after a restart while the peers
+// that could detect it are down. The first reason is kept, except that any other reason replaces ErrCopy.
 func (t *Tracker) Fence(reason error) error {
 	t.writing.Lock()
 	defer t.writing.Unlock()

@@ -16,14 +16,14 @@ var (
 	ErrOverwritten = errors.New("acknowledged writes may be lost")
 )
 
-// ErrStalePeer says that it is the peer which must not take part. It finds that out by its own greetings.
+// ErrStalePeer says that the peer, not this node, has the stale directory. The peer detects that itself when it dials.
 var ErrStalePeer = errors.New("the peer's data directory contradicts the cluster")
 
-// Greeting is what a node tells a peer. The zero value only asks.
+// Greeting is what a node sends to a peer in a hello. The zero value is a query without any effect on the peer.
 type Greeting struct {
 	Vector Vector `json:"vector"`
-	// Leaving asks the peer to advance its generation first. The node that stops can then tell
-	// every snapshot of that peer which was taken while it ran.
+	// Leaving asks the peer to advance its generation before it answers. The node that is stopping can later detect
+	// every snapshot of that peer which was taken while this node ran.
 	Leaving bool `json:"leaving"`
 }
 
@@ -41,11 +41,11 @@ type Report struct {
 	Vector Vector `json:"vector"`
 }
 
-// Verify compares the tracker's knowledge with the answer of a peer that this node has dialed. A caller's
-// word does not count, because anybody's copy may call. address is this node's Raft address.
+// Verify compares the tracker's vector with the answer of a peer that this node has dialed. Incoming hellos are not
+// verified, because the caller may be a copy of any node. address is this node's Raft address.
 //
-// sent is what Vector returned before the greeting. All of it was durable by then, so the peer
-// cannot seem stale only because it has advanced meanwhile.
+// sent is what Vector returned before the hello. The peer's own history in it was durable by then, so the peer cannot
+// look stale merely because it has advanced since its answer.
 func (t *Tracker) Verify(address string, sent Vector, peer Report) error {
 	if peer.Vector == nil {
 		return nil
@@ -77,7 +77,7 @@ func (t *Tracker) Verify(address string, sent Vector, peer Report) error {
 	return nil
 }
 
-// firstDiverged returns the least node whose history has diverged between two vectors.
+// firstDiverged returns the lowest node id whose history has diverged between two vectors.
 func (v Vector) firstDiverged(other Vector) (catalog.NodeID, bool) {
 	for _, node := range slices.Sorted(maps.Keys(v)) {
 		if v[node].compare(other[node]) == diverged {

@@ -1,10 +1,9 @@
-// Package nodehost opens and closes dragonboat's NodeHost. It turns the library's panics
-// into errors.
+// Package nodehost opens and closes dragonboat's NodeHost, and converts dragonboat's panics to errors.
 //
-// It is also the only package that uses unexported fields of the library. The revision in
-// go.mod has no option for a node registry, does not export its log store, leaves a part of a
-// replica's start to timers, and spends memory and time on idle replicas.
-// If another revision lacks such a field, every call here fails with an error that names it.
+// It is the only package that uses dragonboat's unexported fields. The revision in go.mod has no option for a node
+// registry, does not export its log store, leaves parts of a replica's start to timers, and spends memory and CPU time
+// on idle replicas. If another revision lacks one of the fields, the call that needs it fails with an error that names
+// it.
 package nodehost
 
 import (
@@ -18,7 +17,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftio"
 )
 
-// Registry has the methods of the library's internal interface INodeRegistry.
+// Registry has the methods of dragonboat's internal interface INodeRegistry.
 type Registry interface {
 	Add(group, replica uint64, target string)
 	Remove(group, replica uint64)
@@ -27,11 +26,12 @@ type Registry interface {
 	Close() error
 }
 
-// Open starts a host that uses registry in place of the library's static registry. The static
-// one panics when it finds a replica on two nodes, and never forgets a stopped group.
+// Open starts a host that uses registry in place of dragonboat's static registry. The static one panics when it finds a
+// replica on two nodes, and keeps the entries of stopped groups.
 //
-// The transport already receives while the registry is replaced. It must not make the library
-// use the registry before a group has started, so it passes on no source address and no snapshot.
+// The transport is already receiving while the registry is swapped. To avoid a data race, it must not make dragonboat
+// use the registry before a group has started. It therefore passes on no source address, and no snapshot of an unknown
+// group.
 func Open(cfg config.NodeHostConfig, registry Registry) (*dragonboat.NodeHost, error) {
 	host, err := open(cfg)
 	if err != nil {
@@ -68,7 +68,7 @@ func Close(host interface{ Close() }) error {
 
 func open(cfg config.NodeHostConfig) (host *dragonboat.NodeHost, err error) {
 	err = catch(func() error {
-		// The library returns neither a host nor an error for some damaged files.
+		// For some damaged files, dragonboat returns neither a host nor an error.
 		if host, err = dragonboat.NewNodeHost(cfg); host == nil {
 			return cmp.Or(err, fmt.Errorf("raft library: the files in %s are damaged", cfg.NodeHostDir))
 		}
@@ -77,7 +77,7 @@ func open(cfg config.NodeHostConfig) (host *dragonboat.NodeHost, err error) {
 	return host, err
 }
 
-// catch returns a panic of f as an error. The library panics at bad directories and ports.
+// catch returns a panic of f as an error. dragonboat panics at unusable directories and ports.
 func catch(f func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {

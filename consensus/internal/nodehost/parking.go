@@ -9,12 +9,12 @@ import (
 	"github.com/lni/dragonboat/v4"
 )
 
-// Parking takes replicas off the library's list without stopping them. The library visits each
-// listed replica fourteen times a second. A parked one gets no ticks and no messages, so it must
-// be its group's only member. The library answers requests for it with ErrShardNotFound.
+// Parking takes replicas off dragonboat's list without stopping them. dragonboat visits each listed replica fourteen
+// times a second. A parked replica gets no ticks and no messages, so it must be its group's only member. Requests for
+// it fail with ErrShardNotFound.
 //
-// A parked replica keeps its state, its leadership and the reference that keeps it open. So its
-// return needs no election and no write. Parking is safe for concurrent use.
+// A parked replica keeps its state, its leadership and the reference that holds it open, so unparking needs no election
+// and no write. Parking is safe for concurrent use.
 type Parking struct {
 	starter *Starter
 	queues  *Queues
@@ -26,7 +26,7 @@ type Parking struct {
 	snapshot worker // starts the snapshots of all groups
 }
 
-// Parked is a replica that the library does not run.
+// Parked is a replica that is off dragonboat's list.
 type Parked struct {
 	// Log reads the replica's log.
 	Log dragonboat.ReadonlyLogReader
@@ -34,9 +34,9 @@ type Parked struct {
 	group   uint64
 	replica any
 	since   time.Time
-	ticks   uint64    // of the host at that time
+	ticks   uint64    // the host's tick count at since
 	clocks  []*uint64 // the replica's copies of the host's ticks, from which requests get their deadlines
-	saving  *uint32   // not 0 while a snapshot is requested or under way
+	saving  *uint32   // not 0 while a snapshot is requested or in progress
 }
 
 // NewParking returns the Parking of an open host.
@@ -51,8 +51,8 @@ func NewParking(host *dragonboat.NodeHost, starter *Starter, queues *Queues) (*P
 	})
 }
 
-// Park parks a replica without requests under way. It returns nil if the replica does not run, or
-// is not done with a snapshot. Unpark must precede the replica's stop and the host's.
+// Park parks a replica, which must have no requests in flight. It returns nil if the replica is not running, or is busy
+// with a snapshot. Call Unpark before stopping the replica or the host.
 func (p *Parking) Park(group uint64) (parked *Parked, err error) {
 	p.listMu.Lock()
 	defer p.listMu.Unlock()
@@ -75,27 +75,27 @@ func (p *Parking) Park(group uint64) (parked *Parked, err error) {
 		for _, shard := range field(replica, "pendingProposals", "shards").Seq2() {
 			r.clocks = append(r.clocks, number(shard.Interface(), "ltick"))
 		}
-		if r.ticks = atomic.LoadUint64(r.clocks[0]); r.ticks > 0 { // Before its first tick it does not know the time.
+		if r.ticks = atomic.LoadUint64(r.clocks[0]); r.ticks > 0 { // Before its first tick, the replica has no clock to restore.
 			parked = r
 		}
 		return nil
 	})
 	if parked != nil {
 		p.starter.replicas.Delete(group)
-		*p.changes++ // The library's goroutines notice at their next timer.
+		*p.changes++ // dragonboat's workers reload the list at their next timer.
 	}
 	return parked, err
 }
 
-// reloadTimer is how often the library's workers read the list by themselves.
+// reloadTimer is how often dragonboat's workers reload the list without a signal.
 const reloadTimer = 200 * time.Millisecond
 
-// Unpark has the library run a replica again. If ctx ends first, the next request may wait for reloadTimer.
+// Unpark puts a replica back on dragonboat's list. If ctx ends first, the next request may wait for reloadTimer.
 func (p *Parking) Unpark(ctx context.Context, r *Parked) {
 	stale := p.queues.messages.lock(r.replica)
-	*stale.idx = 0 // A tick from before would set the clocks back.
+	*stale.idx = 0 // Drop the queued messages: a stale tick would set the clocks back.
 	stale.mu.Unlock()
-	for _, clock := range r.clocks { // Otherwise the next tick would end the first requests as overdue.
+	for _, clock := range r.clocks { // Otherwise the next tick would time out the first requests.
 		atomic.StoreUint64(clock, r.ticks+1+uint64(time.Since(r.since)/p.tick))
 	}
 	p.listMu.Lock()
@@ -108,17 +108,17 @@ func (p *Parking) Unpark(ctx context.Context, r *Parked) {
 	default:
 	}
 	step, apply := p.starter.workersOf(r.group)
-	waiting, cancel := context.WithTimeout(ctx, reloadTimer) // A worker may be held by a replica that has failed.
+	waiting, cancel := context.WithTimeout(ctx, reloadTimer) // A failed replica may be blocking a worker.
 	defer cancel()
 	p.awaitList(waiting, step, listed)
 	p.awaitList(waiting, apply, listed)
-	if atomic.LoadUint32(r.saving) != 0 { // The library has asked for a snapshot just as the replica was parked.
+	if atomic.LoadUint32(r.saving) != 0 { // dragonboat requested a snapshot just as the replica was parked.
 		p.snapshot.mark(ctx, r.group)
 	}
 }
 
-// awaitList returns when a worker will serve nothing before it knows a change of the list. Callers
-// who come together share the signals, each of which may wait for a sync of the log.
+// awaitList returns once a worker is certain to see a change of the list before it does more work. Concurrent callers
+// share the signals, because each signal may wait for a sync of the log.
 func (p *Parking) awaitList(ctx context.Context, w *worker, change uint64) {
 	select {
 	case w.listing <- struct{}{}:
@@ -133,7 +133,7 @@ func (p *Parking) awaitList(ctx context.Context, w *worker, change uint64) {
 	change = *p.changes
 	p.listMu.RUnlock()
 	signal(ctx, w.reload)
-	if signal(ctx, w.reload); ctx.Err() == nil { // It has taken the first.
+	if signal(ctx, w.reload); ctx.Err() == nil { // The second send proves that the worker has received the first.
 		w.listed = change
 	}
 }

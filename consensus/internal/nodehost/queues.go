@@ -10,8 +10,8 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// The library allocates a replica's buffers at their greatest size, which takes more than 1 MiB.
-// It reads these sizes from variables whenever a replica starts.
+// dragonboat allocates a replica's buffers at their maximum size, more than 1 MiB in all. It reads the sizes from these
+// variables whenever a replica starts.
 
 //go:linkname receiveQueueLen github.com/lni/dragonboat/v4.receiveQueueLen
 var receiveQueueLen uint64
@@ -31,7 +31,7 @@ var entrySliceSize uint64
 //go:linkname entrySliceFree github.com/lni/dragonboat/v4/internal/raft.minEntrySliceSize
 var entrySliceFree uint64
 
-// The library's sizes, up to which Queues grows the queues.
+// dragonboat's original sizes, up to which Queues grows the queues.
 var maxMessages, maxProposals, maxReads = receiveQueueLen, proposalQueueLen, readQueueLen
 
 // sizesFound is false if a variable is missing in this revision, which leaves it 0 here.
@@ -39,13 +39,13 @@ var sizesFound = min(receiveQueueLen, proposalQueueLen, readQueueLen, proposalSh
 
 func init() {
 	receiveQueueLen, proposalQueueLen, readQueueLen = 16, 32, 64
-	proposalShards = 1 // Each has a random source of 5 KiB, and is visited at every tick.
+	proposalShards = 1 // Each shard has a random source of 5 KiB, and is visited at every tick.
 	entrySliceSize, entrySliceFree = 64, 16
 }
 
 // Queues grows the queues of a host's replicas on demand. It is safe for concurrent use.
 type Queues struct {
-	replicas                   *sync.Map // the library's, by group
+	replicas                   *sync.Map // dragonboat's, by group
 	messages, proposals, reads queueLayout
 }
 
@@ -110,8 +110,8 @@ func (l *queueLayout) lock(replica any) queue {
 	return q
 }
 
-// fit makes a queue twice as large as it needs to be for n more elements. That leaves room for
-// other producers. The slice that the consumer holds stays as it is.
+// fit grows a queue to twice the size that it needs for n more elements, which leaves room for other producers. It does
+// not touch the slice that the consumer holds.
 func (l *queueLayout) fit(replica any, n uint64) {
 	q := l.lock(replica)
 	defer q.mu.Unlock()
@@ -134,8 +134,8 @@ func (l *queueLayout) fit(replica any, n uint64) {
 	*q.size = size
 }
 
-// FitMessages makes room for messages that the library is about to receive. The library
-// drops those that do not fit. The receiver may be nil.
+// FitMessages makes room for messages that dragonboat is about to receive, because it drops those that do not fit. q
+// may be nil.
 func (q *Queues) FitMessages(messages []raftpb.Message) {
 	if q == nil {
 		return
@@ -151,7 +151,7 @@ func (q *Queues) FitMessages(messages []raftpb.Message) {
 	}
 }
 
-// FitRequest makes room for another proposal and another read, after the library has refused one as busy.
+// FitRequest makes room for another proposal and another read, after dragonboat has refused one as busy.
 func (q *Queues) FitRequest(group uint64) {
 	if replica, ok := q.replicas.Load(group); ok {
 		q.proposals.fit(replica, 1)

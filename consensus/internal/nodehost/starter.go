@@ -12,23 +12,23 @@ import (
 	"github.com/lni/vfs/guarded"
 )
 
-// Starter shortens the start of a replica. It changes only when the library does its work,
-// never what it does. It is safe for concurrent use.
+// Starter shortens the start of a replica. It changes only when dragonboat does its work, never what it does. It is
+// safe for concurrent use.
 type Starter struct {
 	deployment  uint64
 	dirs        snapshotDirs
-	replicas    *sync.Map // the library's, by group
+	replicas    *sync.Map // dragonboat's, by group
 	step, apply []worker  // by group, modulo their number
 }
 
-// snapshotDirs is a method of the library's internal type Env.
+// snapshotDirs is a method of dragonboat's internal type Env.
 type snapshotDirs interface {
 	GetSnapshotDir(deployment, group, replica uint64) string
 }
 
-// worker is a goroutine of the library that serves a share of the groups. It takes one signal
-// at a time from two channels of capacity 1. A send therefore returns only when the worker has
-// taken every earlier signal of that channel.
+// worker is a goroutine of dragonboat that serves a share of the groups. It receives one signal at a time from two
+// channels of capacity 1. A send therefore returns only when the worker has received every earlier signal of that
+// channel.
 type worker struct {
 	reload chan<- struct{} // makes it list its groups again
 	work   chan<- struct{} // makes it serve the marked groups, or all if there are none
@@ -36,8 +36,8 @@ type worker struct {
 	mu     *sync.Mutex
 	marked *map[uint64]struct{}
 
-	listing chan struct{} // held by the caller who uses listed
-	listed  uint64        // a change of the list of groups that it knows; see Parking
+	listing chan struct{} // a mutex for listed
+	listed  uint64        // the latest change of the list that the worker is known to see; see Parking
 }
 
 // NewStarter returns the Starter of an open host.
@@ -68,9 +68,9 @@ func workers(owner any, reloads, works string) []worker {
 	return list
 }
 
-// MakeDir creates the snapshot directory of a new replica, and begins to sync it. The library
-// would sync each level in turn, and only after its first record. The replica's state machine
-// must not open before synced has returned nil. The caller must call synced, and may repeat that.
+// MakeDir creates the snapshot directory of a new replica, and syncs its parents concurrently in the background.
+// dragonboat would sync them one by one, after it has stored the replica's first record. The caller must call synced at
+// least once, and the state machine must not open before synced has returned nil.
 func (s *Starter) MakeDir(group, replica uint64) (synced func() error, err error) {
 	dir := s.dirs.GetSnapshotDir(s.deployment, group, replica)
 	parents := []string{filepath.Dir(dir)}
@@ -99,11 +99,11 @@ func syncDir(path string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// Prime returns when a replica that was just started has applied the entries that it knows to
-// be committed, so that it may stand for election. It also returns when the replica stops.
+// Prime returns when a newly started replica has applied its committed entries, so that it can campaign. It also
+// returns when the replica stops.
 //
-// Left alone, the library's workers may miss a new replica, and do not step one whose state
-// machine has opened. A timer of 200 ms makes up for each.
+// Without it, dragonboat's workers may miss a new replica, and do not step it after its state machine has opened. Each
+// of those waits for a timer of 200 ms.
 func (s *Starter) Prime(ctx context.Context, group uint64) error {
 	replica, ok := s.replicas.Load(group)
 	if !ok {
@@ -118,7 +118,7 @@ func (s *Starter) Prime(ctx context.Context, group uint64) error {
 		return err
 	}
 	step, apply := s.workersOf(group)
-	apply.serve(ctx, group) // has the state machine opened
+	apply.serve(ctx, group) // opens the state machine
 	select {
 	case <-opened:
 	case <-stopped:
@@ -137,12 +137,12 @@ func (s *Starter) workersOf(group uint64) (step, apply *worker) {
 
 // serve returns when the worker has served a group once, or when ctx ends.
 func (w *worker) serve(ctx context.Context, group uint64) {
-	signal(ctx, w.reload) // It has taken the signal of the replica's start.
-	// It takes a mark before the second signal returns. Without a mark it would serve all groups.
+	signal(ctx, w.reload) // The worker has now received the signal of the replica's start.
+	// The worker picks up a mark before the second call returns. Without a mark, it would serve all groups.
 	w.mark(ctx, group)
 	w.mark(ctx, group)
 	signal(ctx, w.reload)
-	signal(ctx, w.reload) // It has come back for another signal.
+	signal(ctx, w.reload) // The worker has finished, and has returned for another signal.
 }
 
 // mark asks the worker to serve a group.

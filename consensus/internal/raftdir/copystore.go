@@ -43,13 +43,13 @@ func (d disk) openFormat1(store string) (*pebble.DB, error) {
 func (d disk) openReadOnly(store string) (*pebble.DB, error) {
 	options := d.options()
 	options.ReadOnly = true
-	// A store has its write-ahead logs with it, but has recorded the path where it was then.
+	// The store may have moved since it recorded the path of its write-ahead logs.
 	options.Unsafe.AllowMissingWALDirs = true
 	return pebble.Open(store, options)
 }
 
-// options keep Pebble from working in the background, and from ending the process at damage
-// that it also returns as an error.
+// options disable Pebble's background work, and keep it from ending the process on corruption, which it also returns as
+// an error.
 func (d disk) options() *pebble.Options {
 	options := &pebble.Options{
 		FS: d.FS, Logger: panicOnFatal{}, DisableAutomaticCompactions: true, DisableTableStats: true,
@@ -59,9 +59,9 @@ func (d disk) options() *pebble.Options {
 	return options
 }
 
-// withMarkers lists two marker files that do not exist, so that Pebble reads a store in
-// format 1. Format 13 has the same manifest and logs, and its reader still knows the tables.
-// Writing the markers would promise more, such as that all tables have been rewritten or marked.
+// withMarkers adds two marker files to directory listings, so that Pebble opens a store in format 1 as format 13. That
+// format has the same manifest and logs, and its reader still supports the old tables. The markers are not written,
+// because they would also assert that all tables have been rewritten or marked.
 type withMarkers struct {
 	vfs.FS
 	manifest string
@@ -131,8 +131,8 @@ func summarize(store string, open openFunc) (s summary, err error) {
 	return s, err
 }
 
-// copyStore writes the contents of a store to a new one, durably, and reads them back. It
-// ingests tables because a flush that fails, as on a full disk, is repeated without end.
+// copyStore writes the contents of a store to a new one, durably, and verifies the copy. It ingests tables instead of
+// writing keys, because Pebble retries a failed flush forever, for example on a full disk.
 func (d disk) copyStore(from oldStore, to string) error {
 	options := d.options()
 	options.ErrorIfExists, options.DisableWAL = true, true

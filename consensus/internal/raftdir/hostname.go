@@ -6,7 +6,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// stagingDir holds the logs while the host name changes. It is no valid host name.
+// stagingDir holds the logs while the host name changes. It is not a valid host name.
 const stagingDir = ".renaming"
 
 // logsDir returns the directory with the logs that setHostname keeps. status may be nil.
@@ -21,9 +21,8 @@ func (d disk) logsDir(dir string, status *raftpb.RaftDataStatus, hostname string
 	return filepath.Join(dir, hostname)
 }
 
-// setHostname changes the host name of a directory. The library records the name and
-// keeps all logs in a subdirectory of that name. After a crash the next call completes
-// the change, under any name.
+// setHostname changes the host name of a directory. dragonboat records the name, and keeps all logs in a subdirectory
+// of that name. After a crash the next call completes the change, under any name.
 func (d disk) setHostname(dir string, status *raftpb.RaftDataStatus, hostname string) error {
 	staging, target := filepath.Join(dir, stagingDir), filepath.Join(dir, hostname)
 	if status.Hostname != hostname {
@@ -40,7 +39,7 @@ func (d disk) setHostname(dir string, status *raftpb.RaftDataStatus, hostname st
 	if !d.isDir(staging) {
 		return nil
 	}
-	// A start that the library refused for its host name has left empty logs.
+	// A start that dragonboat refused because of the host name leaves empty logs behind.
 	if d.isDir(target) && filepath.Dir(target) == filepath.Clean(dir) {
 		if err := d.RemoveAll(target); err != nil {
 			return err

@@ -1,6 +1,5 @@
-// Package raftdir maintains the directory of the Raft library where the library
-// has no call for it: it moves the logs to another host name, converts those of
-// earlier releases, and frees recycled write-ahead logs.
+// Package raftdir does the maintenance of dragonboat's directory that dragonboat has no API for. It moves the logs to
+// another host name, converts the logs of earlier releases, and frees recycled write-ahead logs.
 package raftdir
 
 import (
@@ -10,9 +9,9 @@ import (
 	"github.com/lni/vfs/guarded"
 )
 
-// Prepare makes a directory that is not in use open under a host name and a Raft address,
-// whichever release wrote it. After a crash, the next call completes the work. If the logs
-// of an earlier release are damaged or there is no room for their copy, it changes nothing.
+// Prepare adapts a directory of any release so that dragonboat opens it under a host name and a Raft address. The
+// directory must not be in use. After a crash, the next call completes the work. If the logs of an earlier release are
+// damaged, or there is no room for their copy, Prepare changes nothing.
 func Prepare(dir, hostname, address string) error {
 	return disk{vfs.Default}.prepare(dir, hostname, address)
 }
@@ -26,12 +25,12 @@ func (d disk) prepare(dir, hostname, address string) error {
 	if err := d.convert(d.logsDir(dir, status, hostname)); err != nil || status == nil {
 		return err
 	}
-	d = disk{guarded.Wrap(d.FS)} // only the conversion must leave the disk reserve alone
+	d = disk{guarded.Wrap(d.FS)} // Unlike the conversion, the remaining writes may use the disk reserve.
 	if err := d.setHostname(dir, status, hostname); err != nil || status.Address == address {
 		return err
 	}
-	// Earlier releases recorded a network address. The library still refuses the directory
-	// of another node, by its file NODEHOST.ID.
+	// Earlier releases recorded a network address. dragonboat still refuses another node's directory, by its file
+	// NODEHOST.ID.
 	status.Address = address
 	return d.writeStatus(path, status)
 }

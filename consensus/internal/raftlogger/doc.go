@@ -1,2 +1,2 @@
-// Package raftlogger sends the Raft library's log messages to slog.
+// Package raftlogger sends dragonboat's log messages to slog.
 package raftlogger

@@ -11,16 +11,15 @@ import (
 	"github.com/lni/dragonboat/v4/logger"
 )
 
-// raftLog is where the Raft library's messages go. The library keeps one
-// logger factory per process and panics when it is set twice, so this is the
-// one piece of process-wide state of the package: the first host installs the
-// bridge, and each later host redirects it to its own logger.
+// raftLog is the destination of dragonboat's messages. It is global because dragonboat has one logger factory per
+// process, and panics if that is set twice. The first host installs the factory, and each later host redirects it to
+// its own logger.
 var raftLog struct {
 	install sync.Once
 	target  atomic.Pointer[slog.Logger]
 }
 
-// Redirect sends the library's messages to log. It affects the whole process.
+// Redirect sends dragonboat's messages to log. It affects the whole process.
 func Redirect(log *slog.Logger) {
 	raftLog.target.Store(log)
 	raftLog.install.Do(func() {
@@ -28,7 +27,7 @@ func Redirect(log *slog.Logger) {
 	})
 }
 
-// raftLogger implements the library's logger for one of its packages.
+// raftLogger implements dragonboat's logger for one of its packages.
 type raftLogger struct {
 	pkg string
 }
@@ -36,9 +35,8 @@ type raftLogger struct {
 // SetLevel does nothing: the slog handler decides what is shown.
 func (raftLogger) SetLevel(logger.LogLevel) {}
 
-// The library is chatty: what it calls a warning in its core is every vote of
-// every election, in its configuration advice, and in its transport one line per
-// attempt to send a snapshot to a node that is down. Those count as less here.
+// dragonboat is verbose, so its levels are lowered here. Its warnings include every vote of every election, advice on
+// the configuration, and every attempt to send a snapshot to a node that is down.
 
 func (l raftLogger) Debugf(string, ...any) {}
 
@@ -63,7 +61,7 @@ func (l raftLogger) Errorf(format string, args ...any) {
 	l.log(level, format, args)
 }
 
-// Panicf must not return: the library calls it when going on would damage data.
+// Panicf must not return: dragonboat calls it when continuing would corrupt data.
 func (l raftLogger) Panicf(format string, args ...any) {
 	l.log(slog.LevelError, format, args)
 	panic(fmt.Sprintf("raft/%s: "+format, append([]any{l.pkg}, args...)...))

@@ -19,8 +19,8 @@ const (
 	journalFormat = 1
 )
 
-// Journal is a file in a data directory. It exists from the start of a recovery until the
-// meta group has recorded that recovery.
+// Journal is a file in a data directory that records a recovery's changes before they are made. It exists from the
+// start of the recovery until the meta group has recorded it.
 type Journal struct {
 	Format int `json:"format"`
 	// Commands are for the worker to submit, in order.
@@ -29,7 +29,7 @@ type Journal struct {
 	Unfinished *work `json:"unfinished,omitempty"`
 }
 
-// work is all that one recovery changes.
+// work lists all changes of one recovery.
 type work struct {
 	Nodes      []catalog.NodeID    `json:"nodes"` // whose directories take part, ascending
 	Commands   []metastore.Recover `json:"commands"`
@@ -49,11 +49,11 @@ func Pending(dir string) ([]metastore.Recover, error) {
 	return journal.Commands, err
 }
 
-// Done deletes the note after the meta group has applied its commands. A note that
-// returns after a crash is harmless.
+// Done deletes the journal after the meta group has applied its commands. A journal that reappears after a crash is
+// harmless, because the commands are idempotent.
 func Done(dir string) error { return os.Remove(filepath.Join(dir, journalFile)) }
 
-// readJournal returns the zero Note if there is none.
+// readJournal returns the zero Journal if there is none.
 func readJournal(dir string) (journal Journal, err error) {
 	path := filepath.Join(dir, journalFile)
 	data, err := os.ReadFile(path)

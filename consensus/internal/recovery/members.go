@@ -30,7 +30,7 @@ func (m members) all() map[uint64]string {
 	return all
 }
 
-// apply makes a change by the rules of the Raft library, which ignores invalid ones.
+// apply applies a membership change by dragonboat's rules, which ignore invalid changes.
 func (m members) apply(c raftpb.ConfigChange) {
 	id := c.ReplicaID
 	switch {
@@ -54,8 +54,8 @@ func (m members) apply(c raftpb.ConfigChange) {
 	}
 }
 
-// reduce returns the changes that make the replica own, on the node target, a voter, and
-// that remove all others for which keep is false.
+// reduce returns the changes that make the replica own a voter on the node target, and that remove every other member
+// for which keep is false.
 func (m members) reduce(own uint64, target string, keep func(id uint64) bool) ([]raftpb.ConfigChange, error) {
 	m = m.clone()
 	var changes []raftpb.ConfigChange
@@ -66,7 +66,7 @@ func (m members) reduce(own uint64, target string, keep func(id uint64) bool) ([
 	all := m.all()
 	ids := slices.Sorted(maps.Keys(all))
 	for _, id := range ids {
-		if id != own && all[id] == target { // a predecessor; a node has only one member
+		if id != own && all[id] == target { // An earlier replica on the same node must go first.
 			change(raftpb.RemoveNode, id, "")
 		}
 	}

@@ -91,8 +91,7 @@ func (p *plan) report() string {
 	return text.String()
 }
 
-// describe returns the columns from APPLIED on. The meta group has no commit times, so its
-// last heartbeat stands in.
+// describe returns the columns from APPLIED on. The meta group has no commit times, so it shows its last heartbeat.
 func (p *plan) describe(g *group, l *replicaLog, action string) string {
 	s := p.survivors.find(l.node)
 	applied, when, rows := s.store.Applied, "none", "-"

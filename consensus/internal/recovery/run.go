@@ -23,7 +23,7 @@ import (
 // Options say what to recover.
 type Options struct {
 	Dirs []string         // of stopped workers that survive
-	Lost []catalog.NodeID // workers that are gone for good
+	Lost []catalog.NodeID // workers that are permanently lost
 	// Meta and Tablets select groups. Without either, all that have lost their majority are selected.
 	Meta    bool
 	Tablets []catalog.TabletID
@@ -31,11 +31,11 @@ type Options struct {
 	ReplaceLostTablets bool
 	// SkipProbe omits the check that nothing listens at the Raft addresses of the lost workers.
 	SkipProbe bool
-	// Confirm carries the plan out. Without it, nothing changes.
+	// Confirm executes the plan. Without it, nothing changes.
 	Confirm bool
 }
 
-// RaftConfig returns the Raft library's configuration for a node's logs in a directory.
+// RaftConfig returns dragonboat's configuration for a node's logs in a directory.
 type RaftConfig func(id datadir.Identity, dir string) config.NodeHostConfig
 
 // survivors are ordered by node.
@@ -48,9 +48,8 @@ func (all survivors) find(node catalog.NodeID) *survivor {
 	return nil
 }
 
-// Run writes the plan to out and, if confirmed, carries it out. ctx is checked before each
-// write. After any interruption, another run completes the recovery. The error wraps
-// datadir.ErrDirectoryInUse if a worker is running.
+// Run writes the plan to out and, if confirmed, executes it. It checks ctx before each write. After any interruption,
+// another run completes the recovery. The error wraps datadir.ErrDirectoryInUse if a worker is running.
 func Run(ctx context.Context, o Options, configure RaftConfig, out io.Writer) (err error) {
 	if len(o.Dirs) == 0 || len(o.Lost) == 0 {
 		return errors.New("give the data directories of the surviving workers, and the ids of the lost ones with --lost")
@@ -91,12 +90,14 @@ func Run(ctx context.Context, o Options, configure RaftConfig, out io.Writer) (e
 	return r.start(ctx)
 }
 
-// run is one execution of the command, with the directories locked. A recovery has three
-// phases, and each goes through the directories in the order of their nodes:
+// run is one execution of the command, with the directories locked. A recovery has three phases:
 //
-//  1. Write the work into the note, which keeps the worker from starting.
+//  1. Write the work into each journal, which keeps the worker from starting.
 //  2. Extend the logs.
-//  3. Mark the note as finished.
+//  3. Mark each journal as finished.
+//
+// Each phase visits the directories in node order. So if only some journals are unfinished, the first node's journal
+// shows whether phase 1 or phase 3 was interrupted (see resume).
 type run struct {
 	Options
 	survivors survivors
@@ -143,7 +144,7 @@ func (r *run) start(ctx context.Context) error {
 		return fmt.Errorf("%s has no surviving replica, and nothing was changed; add --replace-lost-tablets to go on without the rows of such tablets, "+
 			"or select other groups with --meta and --tablet", p.tablets[at])
 	}
-	// A refused conversion must come before the notes, which keep the workers from starting.
+	// Convert the logs first. If that fails, no journal may exist yet, because it would keep its worker from starting.
 	for _, s := range r.survivors {
 		if err := prepare(r.configure(s.id, s.raftDir())); err != nil {
 			return err
@@ -158,7 +159,7 @@ func (r *run) start(ctx context.Context) error {
 	return r.complete(ctx, w, w.Extensions)
 }
 
-// probe refuses to give up a worker that seems to run.
+// probe fails if a worker that is listed as lost seems to be running.
 func (r *run) probe(ctx context.Context, metadata *metastore.MetaSnapshot) error {
 	for _, id := range r.Lost {
 		if n, ok := metadata.Node(id); !r.SkipProbe && ok && n.State != metastore.NodeRemoved && listens(ctx, n.RaftAddress) {
@@ -169,7 +170,7 @@ func (r *run) probe(ctx context.Context, metadata *metastore.MetaSnapshot) error
 	return nil
 }
 
-// warnOfAbsent names the workers that the plan counts on, and that do not run.
+// warnOfAbsent warns of the workers that the plan relies on but that are not running.
 func (r *run) warnOfAbsent(ctx context.Context, p *plan) error {
 	absent := slices.DeleteFunc(slices.Clone(p.meta.missing), func(id catalog.NodeID) bool {
 		n, ok := p.metadata.Node(id)
@@ -249,7 +250,8 @@ func (r *run) complete(ctx context.Context, w *work, extensions []extension) err
 			return fmt.Errorf("changing the Raft logs in %s: %w; remove the cause and run the command again", s.raftDir(), err)
 		}
 	}
-	// The operator has accepted the loss of what a survivor from an old snapshot lacks.
+	// A survivor may have been restored from an old snapshot. The operator has accepted that loss, so the others must
+	// accept it too.
 	var generations []generation.File
 	for _, s := range r.survivors {
 		generations = append(generations, generation.In(s.dir))

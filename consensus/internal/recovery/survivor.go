@@ -24,7 +24,7 @@ type survivor struct {
 	// The following are set by read.
 	store *storage.Summary
 	logs  map[raftio.NodeInfo]*replicaLog
-	// state is as of the end of its log of the meta group, and so are the heartbeats.
+	// state and heartbeats are as of the end of this survivor's log of the meta group.
 	state      *machine.State
 	heartbeats map[catalog.NodeID]metastore.Heartbeat
 }

@@ -13,27 +13,26 @@ import (
 )
 
 const (
-	// surveyEvery is how often sizes and loads are looked at.
+	// surveyEvery is the default interval between surveys, which check the sizes and loads of tablets.
 	surveyEvery = 5 * time.Second
-	// busySurveys in a row make a tablet busy.
+	// busySurveys is the number of consecutive surveys above split_load after which a tablet counts as busy.
 	busySurveys = 6
-	// mergeDivisor of split_bytes, and of split_load, is what two tablets may have
-	// together to be merged: far from what would split them again.
+	// Two tablets are merged only if together they stay below split_bytes and split_load divided by mergeDivisor. The
+	// gap keeps the result from being split again.
 	mergeDivisor = 8
-	// autoTablets bounds, by their number per node, the tablets that load makes.
+	// autoTablets is the number of tablets per node from which a table is no longer split for load.
 	autoTablets = 4
 )
 
-// tabletLoad is what surveys have seen of a tablet.
+// tabletLoad is a tablet's load as the surveys have measured it.
 type tabletLoad struct {
 	operations uint64 // of the replica, at the last survey
 	at         time.Time
 	rate       uint64 // per second
-	busy       int    // surveys in a row above the bound
+	busy       int    // consecutive surveys above split_load
 }
 
-// survey asks for splits and merges of the tablets that this node leads. It is
-// called by one goroutine.
+// survey starts the due splits and merges of the tablets that this node leads. One goroutine calls it.
 func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot) {
 	if time.Since(r.surveyed) < r.surveyEvery {
 		return
@@ -95,8 +94,7 @@ func (l *tabletLoad) next(operations, bound uint64) *tabletLoad {
 	return next
 }
 
-// inCooldown reports whether a tablet was made by a split or merge too lately, or has
-// had one given up, to be reshaped again.
+// inCooldown reports whether a tablet took part in a split or merge, even an aborted one, within reshape_pause.
 func inCooldown(s *metastore.MetaSnapshot, id catalog.TabletID) bool {
 	return reshapedLately(s, id, func(*metastore.Job, metastore.Reshape) bool { return true })
 }
@@ -120,8 +118,8 @@ func reshapedLately(s *metastore.MetaSnapshot, id catalog.TabletID, match func(*
 	return false
 }
 
-// suggest begins a split or else a merge of tablets of a table, if one is due.
-// mayMerge takes the ordinals of two tablets.
+// suggest starts one split of a table's tablets if any is due, and otherwise one merge. mayMerge takes the ordinals of
+// two tablets.
 func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot, t *catalog.Table, mayMerge func(lower, upper int) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
@@ -141,7 +139,7 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 			RequestID: uuid.NewString(), Tablet: tablet.ID, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
 		})
 		if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
-			r.refused[tablet.ID] = t.Layout + 1 // and will be, until its table is another
+			r.refused[tablet.ID] = t.Layout + 1 // Do not retry until the table's layout changes.
 			return err
 		}
 		return err
@@ -149,7 +147,7 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 	for i := range t.Tablets[:len(t.Tablets)-1] {
 		next := i + 1
 		for t.Keyless() && r.loads[t.Tablets[i].ID] != nil && r.loads[t.Tablets[next].ID] == nil && next+1 < len(t.Tablets) {
-			next++ // Any two of its tablets are neighbours.
+			next++ // Any two tablets of a keyless table can be merged.
 		}
 		if lower, upper := &t.Tablets[i], &t.Tablets[next]; r.small(snapshot, lower, upper, large) && mayMerge(i, next) {
 			_, err := r.Meta.Submit(ctx, metastore.ReshapeTablets{
@@ -164,8 +162,8 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 	return nil
 }
 
-// small reports whether two neighbours that splits or merges made are to be
-// merged. Tablets that a table was created with stay.
+// small reports whether two neighbouring tablets should be merged. Only tablets that came from a split or merge
+// qualify, so those that a table was created with stay.
 func (r *reshaper) small(snapshot *metastore.MetaSnapshot, lower, upper *catalog.Tablet, large uint64) bool {
 	rate := uint64(0)
 	for _, tablet := range []*catalog.Tablet{lower, upper} {
@@ -187,7 +185,7 @@ func (r *reshaper) filling(tablet *catalog.Tablet) bool {
 	return !here || len(replica.Staged()) > 0
 }
 
-// isSuccessor reports whether a tablet took the place of others.
+// isSuccessor reports whether a tablet was created by a split or merge.
 func isSuccessor(s *metastore.MetaSnapshot, id catalog.TabletID) bool {
 	for i := range s.Successors {
 		for _, follower := range s.Successors[i].Followers {
@@ -207,7 +205,7 @@ func (r *reshaper) bytes(id catalog.TabletID) uint64 {
 	return tablet.Bytes()
 }
 
-// liveBytes leaves out the deleted rows, because a split hands them on to its targets.
+// liveBytes excludes deleted rows, which a split would only copy to its targets.
 func (r *reshaper) liveBytes(id catalog.TabletID) uint64 {
 	tablet, ok := r.Host.Tablet(id)
 	if !ok {

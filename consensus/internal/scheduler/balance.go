@@ -22,43 +22,41 @@ import (
 const (
 	// balanceTimeout bounds each step of a round.
 	balanceTimeout = 5 * time.Second
-	// loadSpan is about how long a tablet's use is averaged over.
+	// loadSpan is the time constant of the moving average of a tablet's load.
 	loadSpan = time.Minute
-	// movesPerNode is how many replicas go to one node at once.
+	// movesPerNode bounds the concurrent moves to one node.
 	movesPerNode = 2
-	// transfersPerRound is how many leaderships a node hands over in one round.
+	// transfersPerRound bounds the leadership transfers of one node in a round.
 	transfersPerRound = 3
-	// minTransferBackoff is how long a tablet's leadership is left alone after an attempt to transfer it:
-	// each holds its writers up for a moment. It doubles with each failure, up to longestRest.
+	// minTransferBackoff is the pause after an attempt to transfer a tablet's leadership, because each attempt briefly
+	// stalls its writers. The pause doubles with each failure, up to maxTransferBackoff.
 	minTransferBackoff = 5 * time.Second
 	maxTransferBackoff = time.Minute
-	// fastRoundFactor is how many times as often rounds follow each other while tablets move.
+	// fastRoundFactor divides the interval between rounds while tablets are moving.
 	fastRoundFactor = 5
-	// manualRounds is for how many rounds a table is left as a user has arranged it.
+	// manualRounds is for how many rounds a table is not rebalanced after a user's move, split or merge.
 	manualRounds = 2
 	// rowBits are the significant bits of a reported row count, whose unit is rowUnit.
 	rowBits = 7
 	rowUnit = 64
 )
 
-// balancer has replicas and leaderships moved to where package placement wants
-// them. Each node runs one. All report what they lead; the node that leads the meta
-// group starts moves and gives hopeless ones up; and each transfers the leaderships
-// that it has itself, as a plan says that all make alike.
+// balancer executes the plans of package placement. Every node runs one, and reports the tablets that it leads. The
+// meta group's leader starts and aborts the moves. Every node computes the plan from the same metadata, and transfers
+// those leaderships in it that it holds.
 type balancer struct {
 	Config
 
 	lastSeen map[catalog.NodeID]lastSeen
 	usage    map[uint64]usage // by replica
-	reported time.Time        // when that was
+	reported time.Time        // when usage was last updated
 	backoffs map[catalog.TabletID]backoff
 	observer *observer
-	// transferring says that the last round has changed the node's leaderships, or found that it gets new ones.
+	// transferring says that the last round attempted a transfer from this node, or planned one to it.
 	transferring bool
 }
 
-// usage is how often a replica had been used at the last report, and how often per
-// second it was in the last minute or so.
+// usage is a replica's operation count at the last report, and its moving average of operations per second.
 type usage struct {
 	uses int64
 	load float64
@@ -70,7 +68,7 @@ type backoff struct {
 	length time.Duration
 }
 
-// lastSeen is when a node gave its last sign of life, as seen from here.
+// lastSeen is when this node last saw another node alive, by the local clock.
 type lastSeen struct {
 	at     time.Time
 	unixMS int64 // of its heartbeat
@@ -83,7 +81,6 @@ func newBalancer(cfg Config) *balancer {
 	}
 }
 
-// run works until ctx ends.
 func (b *balancer) run(ctx context.Context) {
 	every := b.BalanceEvery
 	for b.pause(ctx, every/2+rand.N(every)) {
@@ -94,10 +91,9 @@ func (b *balancer) run(ctx context.Context) {
 	}
 }
 
-// pause waits for the next round and reports false when ctx ends. Meanwhile the
-// meta group's leader adds and removes replicas after each metadata change,
-// because an ALTER TABLE waits for them. The pause is short while tablets move,
-// because each step waits for the reports of the last.
+// pause waits for the next round, and returns false when ctx ends. Meanwhile the meta group's leader adds and removes
+// replicas after each metadata change, because an ALTER TABLE waits for that. The pause is shorter while tablets move,
+// because each step waits for the reports of the previous one.
 func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -126,7 +122,7 @@ func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// progressing reports whether a move, split or merge has lately taken a step.
+// progressing reports whether a move, split or merge has advanced within BalanceEvery.
 func (b *balancer) progressing(snapshot *metastore.MetaSnapshot) bool {
 	return slices.ContainsFunc(snapshot.Jobs, func(j metastore.Job) bool {
 		return (j.Kind == metastore.JobMove || j.Kind == metastore.JobSplit || j.Kind == metastore.JobMerge) && j.State != metastore.JobAborted &&
@@ -148,7 +144,7 @@ func (b *balancer) plan(snapshot *metastore.MetaSnapshot) (plan placement.Plan, 
 	return plan, snapshot.SettingBool(metastore.SettingRebalance) && allReported(tablets)
 }
 
-// report tells the meta group what this node leads, if that is not what it knows.
+// report sends the sizes and loads of the tablets that this node leads to the meta group, if they have changed.
 func (b *balancer) report(ctx context.Context) error {
 	if !slices.ContainsFunc(b.Meta.Local().Nodes, func(n metastore.NodeInfo) bool { return n.ID == b.NodeID }) {
 		return nil // not registered yet
@@ -179,7 +175,7 @@ func (b *balancer) report(ctx context.Context) error {
 	return err
 }
 
-// round makes a plan and carries this node's part of it out.
+// round makes a plan and executes this node's part of it.
 func (b *balancer) round(ctx context.Context) {
 	snapshot := b.Meta.Local()
 	b.updateLiveness(snapshot)
@@ -202,15 +198,15 @@ func (b *balancer) round(ctx context.Context) {
 	b.transferring = even && (b.transfer(ctx, plan.Transfers) || slices.ContainsFunc(plan.Transfers, func(m placement.Move) bool { return m.To == b.NodeID }))
 }
 
-// allReported reports whether the sizes of all tablets are: a leader that was elected just
-// now has not told yet. To even out by half of them would move things back and forth.
+// allReported reports whether every tablet that is not busy has a report. A newly elected leader has not sent one yet,
+// and balancing on partial sizes would move replicas back and forth.
 func allReported(tablets []placement.Tablet) bool {
 	return !slices.ContainsFunc(tablets, func(t placement.Tablet) bool { return !t.Busy && t.Leader == 0 })
 }
 
-// updateLiveness notes which nodes have given a sign of life since the last round: a
-// heartbeat, or, where none was ever heard, a connection that stands. Only the own
-// clock counts, and only while this node was there to hear.
+// updateLiveness records which nodes are alive: those with a new heartbeat, and those without any heartbeat that are
+// not unreachable. It uses only the local clock, so neither clock skew nor this node's own downtime counts against a
+// peer.
 func (b *balancer) updateLiveness(snapshot *metastore.MetaSnapshot) {
 	now := time.Now()
 	for _, n := range snapshot.Nodes {
@@ -222,10 +218,10 @@ func (b *balancer) updateLiveness(snapshot *metastore.MetaSnapshot) {
 	}
 }
 
-// silence is for how long nothing was heard of a node.
+// silence returns the time since a node was last seen alive.
 func (b *balancer) silence(node catalog.NodeID) time.Duration { return time.Since(b.lastSeen[node].at) }
 
-// describe turns the metadata into what plans are made from.
+// describe converts the metadata to the input of package placement.
 func (b *balancer) describe(snapshot *metastore.MetaSnapshot) ([]placement.Node, []placement.Tablet) {
 	var nodes []placement.Node
 	gone := map[catalog.NodeID]bool{}
@@ -269,8 +265,8 @@ func (b *balancer) describe(snapshot *metastore.MetaSnapshot) ([]placement.Node,
 	return nodes, tablets
 }
 
-// changing returns the tables that this round does not even out. While a split or merge runs, the sizes of
-// its tablets are not final. After a user's move, split or merge, the user may take the next step.
+// changing returns the tables that this round does not rebalance. While a split or merge runs, the sizes of its tablets
+// are not final. After a user's move, split or merge, the user may be about to take another step.
 func (b *balancer) changing(snapshot *metastore.MetaSnapshot) map[catalog.TableID]bool {
 	tables := map[catalog.TableID]bool{}
 	for _, j := range snapshot.Jobs {
@@ -282,17 +278,17 @@ func (b *balancer) changing(snapshot *metastore.MetaSnapshot) map[catalog.TableI
 	return tables
 }
 
-// mustLeave reports whether a tablet has a replica on a node that keeps none. Only such tablets of
-// a retired or internal table are worth a move.
+// mustLeave reports whether a tablet has a replica on a node that is draining, lost or removed. A tablet of a retired
+// or internal table is moved only in that case.
 func mustLeave(nodes []placement.Node, tablet *catalog.Tablet) bool {
 	return slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool {
 		return !slices.ContainsFunc(nodes, func(n placement.Node) bool { return n.ID == r.Node && n.Keeps })
 	})
 }
 
-// endStranded ends the retired and internal tables that hold up the draining of a node, because a replica
-// there has lost its quorum. It also ends an internal table whose replica has nowhere to go. The drain
-// waits for a retired one, as for a visible one.
+// endStranded deletes the retired and internal tables that block a drain because a tablet on the draining node has lost
+// its quorum. It also deletes an internal table whose replica has no target node. For a retired table without a target,
+// the drain waits, as it does for a visible table.
 func (b *balancer) endStranded(ctx context.Context, snapshot *metastore.MetaSnapshot, stuck []placement.Move) {
 	if slices.ContainsFunc(stuck, func(m placement.Move) bool {
 		id := snapshot.TableOf(m.Tablet).ID
@@ -354,7 +350,7 @@ func describeTablet(snapshot *metastore.MetaSnapshot, tablet *catalog.Tablet, re
 		}
 	}
 	if moving && move.Phase != metastore.MoveAborting && !move.Resizes() && (out.Leader == move.Old.Node || out.Leader == 0) {
-		out.Leader = move.New.Node // The old replica hands over to the new one.
+		out.Leader = move.New.Node // The old replica will transfer its leadership to the new one.
 	}
 	if moving && move.Old.Node == 0 && (move.Phase == metastore.MoveJoining || move.Phase == metastore.MovePromoting) {
 		out.Replicas = append(out.Replicas, move.New.Node)
@@ -362,12 +358,12 @@ func describeTablet(snapshot *metastore.MetaSnapshot, tablet *catalog.Tablet, re
 	if !moving && !slices.Contains(out.Replicas, out.Leader) {
 		out.Leader = 0 // The report is from before a move.
 	}
-	// Without a majority nothing can be changed until the nodes are back.
+	// Without a quorum, the membership cannot change until the nodes return.
 	out.Busy = out.Busy || there <= len(tablet.Replicas)/2
 	return out
 }
 
-// move starts a move.
+// move submits a planned move or resize to the meta group.
 func (b *balancer) move(ctx context.Context, m placement.Move) {
 	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
@@ -384,7 +380,7 @@ func (b *balancer) move(ctx context.Context, m placement.Move) {
 	b.Logger.Info("moving a replica", "tablet", uint64(m.Tablet), "from", uint64(m.From), "to", uint64(m.To), "because", m.Reason)
 }
 
-// abortMoves aborts the moves to nodes that take no replicas any more.
+// abortMoves aborts the moves whose target node can no longer accept a replica.
 func (b *balancer) abortMoves(ctx context.Context, snapshot *metastore.MetaSnapshot) {
 	for _, m := range snapshot.Moves {
 		to, ok := snapshot.Node(m.New.Node)
@@ -410,8 +406,8 @@ func (b *balancer) abortMoves(ctx context.Context, snapshot *metastore.MetaSnaps
 	}
 }
 
-// transfer carries out a few of the planned transfers of this node's leaderships. It leaves out
-// the leaders that hold locks, which a transfer would lose. It reports whether it tried one.
+// transfer executes up to transfersPerRound of the planned transfers from this node. It skips leaders that hold locks,
+// which a transfer would lose. It reports whether it attempted any.
 func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) bool {
 	maps.DeleteFunc(b.backoffs, func(_ catalog.TabletID, r backoff) bool { return time.Since(r.since) > 2*maxTransferBackoff })
 	left := transfersPerRound
@@ -433,7 +429,7 @@ func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) boo
 	return left < transfersPerRound
 }
 
-// coarse keeps the upper two bits of a number.
+// coarse keeps the two most significant bits of a number, so that small changes cause no new report.
 func coarse(n int64) int64 { return upperBits(n, 2) }
 
 func upperBits(n int64, keep int) int64 {

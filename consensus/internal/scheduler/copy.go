@@ -18,7 +18,7 @@ import (
 	"skein/storage"
 )
 
-// reshape is one epoch of a job.
+// reshape is one epoch, that is one attempt, of a split or merge.
 type reshape struct {
 	*reshaper
 	job       metastore.Job
@@ -26,12 +26,12 @@ type reshape struct {
 	sources   []*storage.Tablet
 	copies    []*storage.Copy
 	adopts    int
-	seals     uint64               // Seals proposed
-	firstSeen map[string]time.Time // transactions on the sources, when they were first seen
-	paused    time.Duration        // for which writers had to wait
+	seals     uint64               // the number of Seals proposed
+	firstSeen map[string]time.Time // when each open transaction on the sources was first seen
+	paused    time.Duration        // how long the cutover blocked writers
 }
 
-// build does all up to the publication and returns the job then.
+// build copies the sources and publishes the targets. It returns the published job.
 func (d *reshape) build(ctx context.Context) (metastore.Job, error) {
 	if err := d.open(ctx); err != nil {
 		return d.job, err
@@ -68,7 +68,7 @@ func (d *reshape) build(ctx context.Context) (metastore.Job, error) {
 	}
 }
 
-// catchUp copies until little is left.
+// catchUp copies in rounds until a round has at most smallRound changes.
 func (d *reshape) catchUp(ctx context.Context) error {
 	for range maxRounds {
 		if changes, err := d.rounds(ctx); err != nil || changes <= smallRound {
@@ -79,8 +79,8 @@ func (d *reshape) catchUp(ctx context.Context) error {
 		maxRounds, smallRound).WithHint("Try again when less is written to the table.")
 }
 
-// open opens sources that an earlier epoch has sealed, which at once keeps that
-// from sealing again and lets writers go on, and then waits for the targets.
+// open releases any seal of an earlier epoch, which unblocks writers and keeps that epoch from sealing again. It then
+// waits for the targets to elect leaders.
 func (d *reshape) open(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
@@ -111,7 +111,7 @@ func (d *reshape) open(ctx context.Context) error {
 	return nil
 }
 
-// rounds copies what is new in all sources and returns how much that was.
+// rounds copies the new changes of all sources, and returns their number.
 func (d *reshape) rounds(ctx context.Context) (uint64, error) {
 	changes := uint64(0)
 	for i, c := range d.copies {
@@ -133,7 +133,7 @@ func (d *reshape) adopt(ctx context.Context, step storage.CopyStep) error {
 	command := step.Adopt
 	command.Txn = fmt.Sprintf("adopt-%d-%d-%d", d.job.ID, d.job.Epoch, d.adopts)
 	d.adopts++
-	if step.Target > 0 { // a repeated write adds up the row counts of all tablets
+	if step.Target > 0 { // Only the first target keeps the row counts, because a retried write sums those of all tablets.
 		uncount := func(r *storage.Result) { r.Inserted, r.Replaced, r.Ignored, r.Deleted = 0, 0, 0, 0 }
 		command.Finished, command.Records = slices.Clone(command.Finished), slices.Clone(command.Records)
 		for i := range command.Finished {
@@ -144,7 +144,7 @@ func (d *reshape) adopt(ctx context.Context, step storage.CopyStep) error {
 		}
 	}
 	if step.Segment != nil {
-		// A replica stops where it cannot write, so a disk that fills up ends the job.
+		// Abort the job before a disk fills up, because a replica that cannot write stops.
 		if err := d.Store.CheckSpaceFor(reshapeSpace); err != nil {
 			return err
 		}
@@ -209,8 +209,8 @@ func (d *reshape) advance(ctx context.Context, phase, note string) error {
 	return nil
 }
 
-// waitsFor names a transaction on the sources that has been going on for so long
-// that it will hardly end while writers wait, "" for none.
+// waitsFor returns a note that names a long-running transaction on the sources, or "" if there is none. Such a
+// transaction is unlikely to end within drainTimeout, so a seal would block writers in vain.
 func (d *reshape) waitsFor() string {
 	now, seen, old := time.Now(), map[string]time.Time{}, ""
 	look := func(txn string) {

@@ -15,9 +15,8 @@ import (
 	"skein/storage"
 )
 
-// cutOver seals the sources, copies the rest and publishes the targets. It
-// answers false if known transactions did not end in time; the sources are open
-// again then.
+// cutOver seals the sources, copies the remaining changes and publishes the targets. done is false if open transactions
+// did not end in time, and the seals are then released.
 func (d *reshape) cutOver(ctx context.Context) (job metastore.Job, done bool, err error) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
@@ -32,10 +31,10 @@ func (d *reshape) cutOver(ctx context.Context) (job metastore.Job, done bool, er
 		}
 	}
 	if err != nil && sealed != 0 {
-		// It may have been published: only the meta group can tell.
+		// The outcome of the publication is ambiguous, so ask the meta group.
 		published, known := d.wasPublished(ctx)
 		if !known {
-			return d.job, false, err // sealed until the next epoch begins
+			return d.job, false, err // The sources stay sealed until the next epoch.
 		}
 		if published != nil {
 			return *published, true, nil
@@ -50,14 +49,14 @@ func (d *reshape) cutOver(ctx context.Context) (job metastore.Job, done bool, er
 	return d.job, false, err
 }
 
-// sealNumber numbers the Seals of all epochs of a job in their order.
+// sealNumber returns the next Seal's number. The numbers increase across all epochs of a job.
 func (d *reshape) sealNumber() uint64 {
 	d.seals++
 	return d.job.Epoch<<32 | d.seals
 }
 
-// seal seals the sources and waits until nothing changes in them any more. It
-// returns the greatest timestamp of a seal, or 0 if that takes too long.
+// seal seals the sources and waits until their open transactions have ended. It returns the highest seal timestamp, or
+// 0 after drainTimeout.
 func (d *reshape) seal(ctx context.Context) (sealed uint64, err error) {
 	least := hlc.Add(d.Clock.Now(), sealAhead)
 	for i := range d.detail.Sources {
@@ -89,8 +88,8 @@ func (d *reshape) seal(ctx context.Context) (sealed uint64, err error) {
 	}
 }
 
-// publish copies what is left and makes the targets tablets of the table. None of
-// them ever commits at or below the seal.
+// publish copies the remaining changes and replaces the sources with the targets. It first closes the targets up to the
+// seal's timestamp, so that they never commit below a read that a source has served.
 func (d *reshape) publish(ctx context.Context, sealed uint64, began time.Time) (metastore.Job, error) {
 	if _, err := d.rounds(ctx); err != nil {
 		return d.job, err
@@ -112,15 +111,13 @@ func (d *reshape) publish(ctx context.Context, sealed uint64, began time.Time) (
 	return *reply.Job, nil
 }
 
-// wasPublished asks the meta group whether this epoch has taken effect, and sees
-// to it that it does not any more if it has not. It answers the published job, nil
-// if there is none, and false if it does not get to know: as long as that is so
-// nobody may write to the sources.
+// wasPublished resolves an ambiguous publication. It returns the job if this epoch was published, and otherwise ensures
+// that the epoch never will be. known is false if the meta group did not answer. The sources must then stay sealed,
+// because a write to a replaced source would be lost.
 func (d *reshape) wasPublished(ctx context.Context) (published *metastore.Job, known bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reshapeTimeout)
 	defer cancel()
-	// With a claim that succeeds this epoch is over; one that is refused tells that
-	// it was over, or the job.
+	// A new claim fences this epoch. If the claim is refused, the epoch or the job has already ended.
 	if _, err := d.Meta.Submit(ctx, metastore.ClaimJob{
 		RequestID: uuid.NewString(), ID: d.job.ID, Epoch: d.job.Epoch, Owner: d.NodeID, AtUnixMS: time.Now().UnixMilli(),
 	}); err != nil && sqlstate.CodeOf(err) != sqlstate.SerializationFailure {

@@ -13,7 +13,7 @@ import (
 	"skein/internal/metastore/colocation"
 )
 
-// evenTablets bounds, by their number per worker, the tablets that splits for evenness make.
+// evenTablets is the number of tablets per worker from which placement.Cuts no longer splits a table.
 const evenTablets = 8
 
 // cuts returns the splits that let a table use its workers evenly, if its rows decide them.
@@ -120,7 +120,7 @@ func (s *shape) staysEven(lower, upper int) bool {
 				led += rows
 			}
 		}
-		if len(leaders) < min(s.policy.Tablets(s.size), s.policy.Workers) { // The pieces wait for a worker that takes none yet.
+		if len(leaders) < min(s.policy.Tablets(s.size), s.policy.Workers) { // The pieces were split off for a worker that leads none of them yet.
 			return false
 		}
 		return len(s.rows) > want && s.leader[lower] == s.leader[upper] && float64(led)*float64(want) <= placement.MostShare*float64(s.size.Rows)

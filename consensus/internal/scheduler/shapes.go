@@ -12,38 +12,39 @@ import (
 )
 
 const (
-	// steadyDivisor divides a table's rows: a smaller change leaves its size steady.
+	// A table's size counts as steady while its rows change by at most 1/steadyDivisor.
 	steadyDivisor = 32
-	// sharedSkew is how many shares of a table one of its grid's ranges may hold before the table gives up its colocation.
+	// sharedSkew is the multiple of the mean that one range of a grid may hold before the table loses its colocation.
 	sharedSkew = 1.75
 )
 
-// shape is what the leaders' reports say about a table that has spread or should.
+// shape summarizes the leaders' reports of a table that is spread over several tablets, or should be.
 type shape struct {
 	table  *catalog.Table
 	policy metastore.SpreadPolicy
 	size   metastore.Size
 	leader []catalog.NodeID // by ordinal; 0 for unknown
 	rows   []int64          // by ordinal
-	// steady says that the rows can be compared. The reports of one commit arrive at different times.
+	// steady says that the row counts have been stable for long enough to be compared. The reports of one commit arrive
+	// at different times.
 	steady bool
 	// spreads says that the table's tablets may be split to spread it. Those that CREATE TABLE declared may not.
 	spreads bool
 	// grid has the bounds that a hashed table should have, or is nil. onGrid says that it has them.
 	grid   colocation.Bounds
 	onGrid bool
-	// skewed says that the grid's ranges have too different numbers of rows.
+	// skewed says that the row counts of the grid's ranges differ too much.
 	skewed bool
 }
 
 // observer follows the reports over time. It is for one goroutine.
 type observer struct {
-	timeout time.Duration // in which every node reports
+	timeout time.Duration // the time within which every node reports
 	reports map[catalog.TabletID]metastore.TabletReport
 	trends  map[catalog.TableID]trend
 }
 
-// trend is since when a table has had about so many rows.
+// trend records since when a table has had about the same number of rows.
 type trend struct {
 	rows   uint64
 	since  time.Time
@@ -74,7 +75,7 @@ func (o *observer) observe(snapshot *metastore.MetaSnapshot, gone map[catalog.No
 		for i := range t.Tablets {
 			id := t.Tablets[i].ID
 			report, ok := reports[id]
-			if !ok { // between two leaders
+			if !ok { // The leader has changed, so use the previous report.
 				if report, ok = o.reports[id]; ok {
 					reports[id] = report
 				}
@@ -89,7 +90,7 @@ func (o *observer) observe(snapshot *metastore.MetaSnapshot, gone map[catalog.No
 		}
 		last, seen := o.trends[t.ID]
 		same := complete && seen && max(s.size.Rows, last.rows)-min(s.size.Rows, last.rows) <= last.rows/steadyDivisor
-		if !seen || !same && complete && !metastore.HasSplitOrMerge(snapshot, t.ID) { // whose targets report while they are filled
+		if !seen || !same && complete && !metastore.HasSplitOrMerge(snapshot, t.ID) { // The targets of a job report while they are being filled.
 			last.rows, last.since = s.size.Rows, now
 		}
 		s.steady = len(t.Tablets) == 1 || same && now.Sub(last.since) >= o.timeout
@@ -209,8 +210,8 @@ func rolesOf(shapes []*shape) map[catalog.TabletID]role {
 	return roles
 }
 
-// anchorGroup makes a unit of each range of a colocation group. The anchors belong to the table that has
-// been unchanged the longest, so a table that joins the group moves to the others. A unit weighs its buckets.
+// anchorGroup makes a placement unit of each range of a colocation group. The anchors belong to the table that has been
+// unchanged the longest, so a table that joins the group moves to the others. A unit's weight is its number of buckets.
 func anchorGroup(g *colocation.Group, roles map[catalog.TabletID]role) {
 	first := g.Tables[0]
 	for _, t := range g.Tables {

@@ -19,29 +19,26 @@ import (
 )
 
 const (
-	// reshapeEvery is how often jobs are looked at that nothing announces.
+	// reshapeEvery is the mean interval between checks of the jobs when the metadata does not change.
 	reshapeEvery = time.Second
-	// reshapeEpochs is how often a job is begun before it is given up.
+	// reshapeEpochs is how many attempts a job gets before it is aborted.
 	reshapeEpochs = 12
 	// reshapeTimeout bounds each step of a job.
 	reshapeTimeout = 20 * time.Second
-	// drainTimeout is for how long a sealed tablet waits for the transactions that
-	// it knows. Writers wait as long, so it is short, and tried again later.
+	// drainTimeout is how long a sealed tablet waits for its open transactions. New writers are blocked meanwhile, so
+	// the timeout is short and the cutover is retried later.
 	drainTimeout = 120 * time.Millisecond
-	// sealAhead is how far ahead of the clock a seal lies, so that readers go on
-	// while the targets take over.
+	// sealAhead is how far a seal's timestamp lies ahead of the clock, so that reads continue during the cutover.
 	sealAhead = 250 * time.Millisecond
-	// longTransaction is the age from which a transaction is taken for one that goes
-	// on: a seal is not tried before it is over.
+	// longTransaction is the age from which an open transaction postpones the cutover.
 	longTransaction = time.Second
-	// smallRound is how many changes are left for the time when writers wait.
+	// smallRound is the number of changes in a round of copying up to which the cutover may begin.
 	smallRound = 4096
-	// maxRounds without little being left end a job: writes outrun the copy.
+	// maxRounds is the number of larger rounds after which a job is aborted, because the writes outrun the copy.
 	maxRounds = 500
 	// reshapeSpace must be free on the driver's disk beyond the store's own reserve.
 	reshapeSpace = 256 << 20
-	// retireAfter is how long the sources of a published job stay for readers that
-	// have not heard of it.
+	// retireAfter is how long the sources of a published job are kept for readers with stale metadata.
 	retireAfter = 2 * time.Second
 )
 
@@ -61,33 +58,29 @@ const (
 	FaultReleased  FaultPoint = "seal ended" // the sources are open again after a failed cutover
 )
 
-// reshaper drives the splits and merges whose first source this node leads. Each
-// is driven in these steps:
+// reshaper drives the splits and merges whose first source this node leads, in these steps:
 //
-//  1. A claim begins an epoch, with new targets on the sources' nodes, whose
-//     groups the nodes start as they do those of tablets.
-//  2. A copy of the sources as of now goes through the targets' logs, and then
-//     what has changed since, until that is little.
-//  3. The sources are sealed: new transactions wait, known ones end. The rest of
-//     the changes is copied.
-//  4. One command of the meta group puts the targets into the sources' place.
-//     Whoever waits is told so and turns to the targets.
-//  5. After a while the job ends, and the nodes remove the sources' replicas as
-//     soon as nobody reads them any more.
+//  1. A claim in the meta group begins a new epoch, with new target tablets on the sources' nodes.
+//  2. A snapshot of the sources is copied through the targets' logs, and then the changes since, until few are left.
+//  3. The sources are sealed: new transactions wait, and open ones finish. The remaining changes are copied.
+//  4. One command of the meta group replaces the sources with the targets. Waiting writers retry on the targets.
+//  5. After retireAfter the job ends, and the nodes delete the sources' replicas once they have no readers.
 //
-// A driver that dies before step 4 is followed by another that claims the job,
-// and so begins anew; its targets are removed. The seal of a driver that died is
-// opened by the next.
+// The invariant is that no write commits on a source after the last copy of a published epoch. A seal is therefore
+// released only when its epoch can no longer be published, or by a driver that has not tried to publish it.
+//
+// If a driver dies before step 4, the next leader claims the job, which fences the old epoch and discards its targets.
+// The new driver releases the old seals and starts again.
 type reshaper struct {
 	Config
 
 	mu      sync.Mutex
-	driving map[uint64]bool // jobs
+	driving map[uint64]bool // the jobs with a running driver
 	failed  map[uint64]time.Time
 	drivers sync.WaitGroup
 
-	// What follows is of surveys. refused has the layouts, plus one, in which a
-	// tablet could not be split.
+	// The remaining fields belong to survey. refused holds, plus one, the table layout in which a tablet could not be
+	// split.
 	surveyEvery time.Duration
 	surveyed    time.Time
 	loads       map[catalog.TabletID]*tabletLoad
@@ -124,7 +117,7 @@ func (r *reshaper) run(ctx context.Context) {
 	}
 }
 
-// pass begins to drive what this node leads and opens what nobody seals.
+// pass starts a driver for each job that this node leads, releases stale seals, and runs a survey.
 func (r *reshaper) pass(ctx context.Context) {
 	snapshot := r.Meta.Local()
 	for _, job := range snapshot.Jobs {
@@ -148,7 +141,7 @@ func (r *reshaper) leads(id catalog.TabletID) bool {
 	return replica.Healthy && replica.Leader
 }
 
-// begin notes that a job is driven here, unless it is or has just failed.
+// begin marks a job as driven here. It returns false if the job already has a driver or has just failed.
 func (r *reshaper) begin(id uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -170,8 +163,7 @@ func (r *reshaper) end(id uint64, err error) {
 	}
 }
 
-// releaseStaleSeals ends the seals of tablets whose job is over without having taken
-// effect.
+// releaseStaleSeals releases the seals of jobs that have ended without being published.
 func (r *reshaper) releaseStaleSeals(ctx context.Context, snapshot *metastore.MetaSnapshot) {
 	for _, status := range r.Host.Replicas() {
 		if !status.Healthy || !status.Leader {
@@ -197,7 +189,7 @@ func (r *reshaper) release(ctx context.Context, id catalog.TabletID, job, number
 	return err
 }
 
-// drive takes a job to its end.
+// drive runs one epoch of a job, or ends a job that is already published.
 func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 	if job.Phase == metastore.PhasePublished {
 		return r.retire(ctx, job)
@@ -229,7 +221,7 @@ func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 	return r.retire(ctx, published)
 }
 
-// permanent reports whether an error would come again.
+// permanent reports whether a retry would fail with the same error.
 func permanent(err error) bool {
 	switch sqlstate.CodeOf(err) {
 	case sqlstate.FeatureNotSupported, sqlstate.InvalidParameter, sqlstate.UndefinedObject, sqlstate.DataCorrupted, sqlstate.ProgramLimitExceeded, sqlstate.DiskFull:
@@ -250,7 +242,7 @@ func (r *reshaper) abort(ctx context.Context, job metastore.Job, why error) erro
 	return nil
 }
 
-// retire ends a job that has taken effect, when readers have had time to hear.
+// retire ends a published job after retireAfter.
 func (r *reshaper) retire(ctx context.Context, job metastore.Job) error {
 	r.reached(FaultPublished)
 	if !syncutil.Sleep(ctx, retireAfter) {

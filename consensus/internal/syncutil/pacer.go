@@ -9,15 +9,15 @@ import (
 // maxPause bounds the pause that one operation causes.
 const maxPause = 250 * time.Millisecond
 
-// Pacer slows down operations that follow each other closely. An operation that comes alone is
-// not delayed. The zero value delays nothing. It is safe for concurrent use.
+// Pacer throttles operations that follow each other closely. An isolated operation is not delayed. The zero value
+// delays nothing. It is safe for concurrent use.
 type Pacer struct {
 	factor    atomic.Int64
 	until     atomic.Int64 // when the factor expires, in Unix nanoseconds
 	notBefore atomic.Int64 // when the next operation may begin
 }
 
-// Slow has each operation followed by a pause of factor times its duration, for a period.
+// Slow inserts a pause after each operation, of factor times its duration, for a period.
 func (p *Pacer) Slow(factor int, period time.Duration) {
 	p.factor.Store(int64(factor))
 	p.until.Store(time.Now().Add(period).UnixNano())

@@ -26,7 +26,7 @@ func TestPacer(t *testing.T) {
 		run(time.Second, 30*ms)
 		run(10*ms, maxPause)
 		time.Sleep(time.Second)
-		run(10*ms, 0) // It comes alone.
+		run(10*ms, 0) // An isolated operation.
 		time.Sleep(5 * time.Second)
 		run(10*ms, 0)
 		run(10*ms, 0) // The period is over.

@@ -8,8 +8,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// FoundingTerm is the term of a new group's first entries, which all founders write alike.
-// Nobody leads in it.
+// FoundingTerm is the term of a new group's first entries, which all founders write identically. It has no leader.
 const FoundingTerm = 1
 
 // Bounds of earlyMessages.
@@ -19,9 +18,9 @@ const (
 	earlyTTL      = 5 * time.Second
 )
 
-// earlyMessages remembers the messages of first elections: the request for a vote, and the
-// winner's first entries. The library drops them if the local founder has not started yet,
-// and the sender would repeat them only after a timeout. Raft allows for late and repeated messages.
+// earlyMessages buffers the messages of a group's first election: the vote request, and the winner's first entries.
+// dragonboat drops them if the local replica has not started yet, and the sender would repeat them only after a
+// timeout. Delivering them again is safe, because Raft tolerates late and duplicate messages.
 type earlyMessages struct {
 	mu   sync.Mutex
 	list []earlyMessage // the oldest first
@@ -33,7 +32,7 @@ type earlyMessage struct {
 	at     time.Time
 }
 
-// record remembers those of a batch's messages that belong to a first election.
+// record buffers those messages of a batch that belong to a first election.
 func (e *earlyMessages) record(source string, messages []raftpb.Message) {
 	for i := range messages {
 		m := &messages[i]
@@ -52,7 +51,7 @@ func (e *earlyMessages) record(source string, messages []raftpb.Message) {
 	}
 }
 
-// take returns and forgets the recent messages of a group. It forgets the old ones of all groups.
+// take removes and returns the buffered messages of a group. It also evicts the expired messages of all groups.
 func (e *earlyMessages) take(group uint64, now time.Time) (taken []earlyMessage) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -66,7 +65,7 @@ func (e *earlyMessages) take(group uint64, now time.Time) (taken []earlyMessage)
 	return taken
 }
 
-// DeliverEarly passes to a founder that has just started what its group's first candidate has sent it before.
+// DeliverEarly delivers the buffered messages of the first election to a founder that has just started.
 func (t *Transport) DeliverEarly(group uint64) {
 	for _, m := range t.early.take(group, time.Now()) {
 		batch := raftpb.MessageBatch{SourceAddress: m.source, Requests: []raftpb.Message{m.Message}}

@@ -17,8 +17,8 @@ var (
 	ErrOtherCluster = errors.New("a node of another cluster answers")
 )
 
-// Identify asks who is at an address, and what it remembers of its peers. That node learns the
-// greeting, and not this node's address. The transport need not have been started.
+// Identify exchanges hellos with the node at an address, and returns its identity and generations. It sends the
+// greeting, but not this node's address. The transport need not have been started.
 func (t *Transport) Identify(ctx context.Context, address string, tell generation.Greeting) (generation.Report, error) {
 	conn, err := t.open(ctx, address)
 	if err != nil {
@@ -43,20 +43,21 @@ func (h hello) report() generation.Report {
 	return generation.Report{Node: h.Node, Address: h.Address, Caller: h.Caller, Removed: h.Removed, Confirmed: h.Confirmed, Vector: h.Generations}
 }
 
-// GenerationChecker compares what this node and its peers remember of each other's data directories.
+// GenerationChecker compares this node's generations with those in its peers' hellos.
 type GenerationChecker interface {
-	// Vector is what a hello tells.
+	// Vector returns the generations to send in a hello.
 	Vector() generation.Vector
 	// Confirmed reports whether the node has reached a quorum since its start.
 	Confirmed() bool
-	// Greeted is given what a caller tells, before the answer is made.
+	// Greeted receives the greeting of an incoming connection, before the answer is built.
 	Greeted(generation.Greeting)
-	// Check is given the vector that was sent, and the answer of the node that was dialed. Its error refuses the connection.
+	// Check receives the vector that was sent to a dialed node, and that node's answer. An error refuses the
+	// connection.
 	Check(sent generation.Vector, peer generation.Report) error
 }
 
 // errHalted ends the connections of a halted transport.
 var errHalted = errors.New("this node takes no part in the cluster any more")
 
-// Halt ends all Raft traffic for good. The node's replicas then neither vote nor acknowledge entries.
+// Halt permanently ends all Raft traffic. The node's replicas then neither vote nor acknowledge entries.
 func (t *Transport) Halt() { t.halted.Store(true) }

@@ -28,7 +28,7 @@ type hello struct {
 	Version int            `json:"version"` // compat.Version
 	Cluster uint64         `json:"cluster"` // DeploymentID
 	Node    catalog.NodeID `json:"node"`
-	// Address is the node's Raft address. A peer that has missed the node's join can thus answer it.
+	// Address is the node's Raft address, so that a peer whose metadata lacks the node can still answer it.
 	Address string `json:"address,omitempty"`
 	// Required is the oldest version that the cluster admits, as far as the node knows.
 	Required int `json:"required,omitempty"`
@@ -36,8 +36,7 @@ type hello struct {
 	// recovery has removed it.
 	Removed bool `json:"removed,omitempty"`
 	Lost    bool `json:"lost,omitempty"`
-	// Generations is what the node remembers of all data directories. Caller is the caller's
-	// address in the metadata of the node that answers.
+	// Generations is the node's vector. In an answer, Caller is the caller's address in the answering node's metadata.
 	Generations generation.Vector `json:"generations,omitempty"`
 	Caller      string            `json:"caller,omitempty"`
 	Leaving     bool              `json:"leaving,omitempty"`   // see generation.Greeting
@@ -90,7 +89,7 @@ func sendHello(conn net.Conn, h hello) error {
 // admit answers the hello of an accepted connection and returns the peer. certified is the
 // node in the peer's certificate, 0 without TLS and for a shared one.
 func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.NodeID, error) {
-	if certified != 0 && t.book.isRemoved(certified) { // It may stay only to be told so.
+	if certified != 0 && t.book.isRemoved(certified) { // A removed node may stay connected only long enough to read its refusal.
 		defer time.AfterFunc(greetTimeout, func() { _ = conn.Close() }).Stop()
 	}
 	var buffer []byte
@@ -170,14 +169,14 @@ func (t *Transport) connect(ctx context.Context, address string) (*connection, e
 	return &connection{conn: conn, peer: peer.Node}, nil
 }
 
-// checkAnswer refuses a node that was dialed.
+// checkAnswer returns an error if the hello of a dialed node rules out the connection.
 func (t *Transport) checkAnswer(address string, own, peer hello) error {
 	switch expected := t.book.NodesAt(address); {
 	case peer.Cluster != t.cluster:
 		return fmt.Errorf("%w at %s", ErrOtherCluster, address)
 	case t.book.IsLost(peer.Node):
 		return fmt.Errorf("node %d answers at %s, but a recovery has removed it", peer.Node, address)
-	case !peer.Removed && len(expected) > 0 && !slices.Contains(expected, peer.Node): // A name may still lead to a reused IP address.
+	case !peer.Removed && len(expected) > 0 && !slices.Contains(expected, peer.Node): // A DNS name may still resolve to a reused IP address.
 		return fmt.Errorf("node %d answers at %s, where nodes %v should be", peer.Node, address, expected)
 	}
 	if t.checker != nil {
@@ -263,8 +262,8 @@ func (t *Transport) name() string { return fmt.Sprintf("worker %d", t.node) }
 // contact. It returns nil if there are none.
 func (t *Transport) Incompatible() error { return t.others.Err(t.name()) }
 
-// Greet exchanges hellos with all other nodes that answer within greetTime. A node that
-// starts thus learns of incompatible peers, and of its own removal by a recovery.
+// Greet exchanges hellos with all other nodes that answer within greetTimeout. A starting node thus detects
+// incompatible peers, and its own removal by a recovery.
 func (t *Transport) Greet(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
@@ -282,7 +281,7 @@ func (t *Transport) Greet(ctx context.Context) {
 // absentTimeout bounds Absent.
 const absentTimeout = 2 * time.Second
 
-// Absent exchanges hellos with other nodes, and lists those that do not answer within answerTime.
+// Absent exchanges hellos with other nodes, and lists those that do not answer within absentTimeout.
 func (t *Transport) Absent(ctx context.Context, nodes []metastore.NodeInfo) (absent []catalog.NodeID) {
 	ctx, cancel := context.WithTimeout(ctx, absentTimeout)
 	defer cancel()

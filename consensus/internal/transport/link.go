@@ -15,32 +15,30 @@ import (
 )
 
 const (
-	// refusedBackoff is the time between two looks for a node whose process is away, and
-	// strangePause that where something else is wrong: a network without an answer, a
-	// certificate, a peer that hangs up.
+	// refusedBackoff is the pause before redialing an address that refused the connection. errorBackoff is the pause
+	// after any other failure, such as a timeout, a bad certificate or a peer that hangs up.
 	refusedBackoff = 50 * time.Millisecond
 	errorBackoff   = time.Second
-	// userTimeout is how long a peer's system may acknowledge nothing.
+	// userTimeout is how long sent data may stay unacknowledged before the connection is closed.
 	userTimeout = 5 * time.Second
 )
 
-// link carries messages to an address for as long as the library wants. What is
-// sent while the node there is away is dropped, which Raft is made for. The library
-// has a way of its own to do without such a node, but returns to it seconds after it
-// is back, and finds out that a connection has ended by losing messages on it: votes
-// for instance, if that other node was restarted just before a leader died.
+// link is a connection to an address that reconnects automatically. It drops messages while the peer is unreachable,
+// which Raft tolerates, and never reports a failure to dragonboat. dragonboat's own handling would resume sending only
+// seconds after the peer is back. It would also detect a closed connection only by losing messages on it, such as the
+// votes of a node that restarted just before a leader died.
 //
 // A link is used by one goroutine.
 type link struct {
 	transport *Transport
-	ctx       context.Context // of the library's attempts to connect
+	ctx       context.Context // dragonboat's context for connection attempts
 	address   string
 
-	conn        *connection   // nil for none
-	connectedAt time.Time     // when conn was
-	ended       chan struct{} // closed when conn is at its end
+	conn        *connection // nil for none
+	connectedAt time.Time
+	ended       chan struct{} // closed when conn has been closed by either side
 	watching    sync.WaitGroup
-	next        time.Time // when the node may be looked for again
+	next        time.Time // the earliest time of the next connection attempt
 }
 
 var _ raftio.IConnection = (*link)(nil)
@@ -53,7 +51,7 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 	for i := 0; i < len(batch.Requests) && l.transport.sending != nil; i++ {
 		l.transport.sending(&batch.Requests[i])
 	}
-	for range 2 { // the first connection may turn out to be at its end
+	for range 2 { // The existing connection may turn out to be closed.
 		if l.conn != nil && (syncutil.IsClosed(l.ended) || l.transport.book.IsLost(l.conn.peer)) {
 			l.Close()
 		}
@@ -70,7 +68,7 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 	return nil
 }
 
-// connect looks for the node, unless it was away a moment ago.
+// connect dials the peer, unless the link is backing off.
 func (l *link) connect() bool {
 	if time.Now().Before(l.next) {
 		return false
@@ -87,7 +85,7 @@ func (l *link) connect() bool {
 	ended := make(chan struct{})
 	l.conn, l.ended, l.connectedAt = conn, ended, time.Now()
 	l.watching.Go(func() {
-		// The peer says nothing after its hello: this returns when the connection ends.
+		// The peer sends nothing after its hello, so this read returns when the connection ends.
 		_, err := conn.conn.Read(make([]byte, 1))
 		close(ended)
 		if !errors.Is(err, net.ErrClosed) {
@@ -102,7 +100,7 @@ func (l *link) Close() {
 	if l.conn == nil {
 		return
 	}
-	if time.Since(l.connectedAt) < errorBackoff { // the peer may refuse this node
+	if time.Since(l.connectedAt) < errorBackoff { // A short-lived connection suggests that the peer refuses this node.
 		l.next = l.connectedAt.Add(errorBackoff)
 	}
 	l.conn.Close()

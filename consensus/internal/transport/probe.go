@@ -11,8 +11,7 @@ import (
 )
 
 const (
-	// probeWait is how long a connection to a node must last to prove that it lives,
-	// and probes how often that is tried.
+	// probeWait is how long a connection must stay open to prove that the process is alive. probes bounds the attempts.
 	probeWait  = 100 * time.Millisecond
 	probes     = 20
 	probePause = 10 * time.Millisecond // between two probes
@@ -30,7 +29,7 @@ func ProcessGone(ctx context.Context, address string) bool {
 		}
 		err = conn.SetReadDeadline(time.Now().Add(probeWait))
 		if err == nil {
-			_, err = conn.Read(make([]byte, 1)) // a node says nothing before it is spoken to
+			_, err = conn.Read(make([]byte, 1)) // A node sends nothing before it has received a hello.
 		}
 		_ = conn.Close() // nothing was sent
 		timeout := net.Error(nil)

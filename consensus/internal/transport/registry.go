@@ -47,7 +47,7 @@ func NewRegistry(book *AddressBook, log *slog.Logger, onRemoved func(group uint6
 	return &Registry{book: book, log: log, removed: onRemoved, groups: map[uint64]*locations{}}
 }
 
-// Track makes room for a group before its local replica starts.
+// Track registers a group before its local replica starts.
 func (r *Registry) Track(group uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,7 +82,7 @@ func (r *Registry) Remove(group, replica uint64) {
 	}
 }
 
-// RemoveShard is called by the library when a group has removed its local replica.
+// RemoveShard is called by dragonboat when a group has removed its local replica.
 func (r *Registry) RemoveShard(group uint64) {
 	r.removed(group)
 	r.Forget(group)
@@ -117,9 +117,9 @@ func (r *Registry) tracks(group uint64) bool {
 	return tracked
 }
 
-// filter records the senders of an incoming batch. It removes the messages of a replica that
-// is a member on another node, because Raft would count them as that member's. It clears the
-// source address, so that the library does not report the senders as members.
+// filter records the senders of an incoming batch. It removes the messages of a replica that is a member on another
+// node, because Raft would count them as that member's. It clears the source address, so that dragonboat does not add
+// the senders to the registry as members.
 func (r *Registry) filter(batch *raftpb.MessageBatch) {
 	source := batch.SourceAddress
 	batch.SourceAddress = ""

@@ -25,7 +25,7 @@ func newTestRegistry(t *testing.T) *testRegistry {
 	return r
 }
 
-// passes reports whether the library gets a message of a replica on a node.
+// passes reports whether dragonboat receives a message from a replica on a node.
 func (r *testRegistry) passes(node catalog.NodeID, group, replica uint64) bool {
 	batch := raftpb.MessageBatch{SourceAddress: r.book.Target(node), Requests: []raftpb.Message{{ShardID: group, From: replica}}}
 	if r.filter(&batch); batch.SourceAddress != "" {

@@ -6,9 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// setUserTimeout has a connection end when nothing that was sent on it is acknowledged
-// for silenceTime. Without it the system goes on sending for a quarter of an hour,
-// with pauses of up to two minutes, and so notices late that a network is back.
+// setUserTimeout sets TCP_USER_TIMEOUT. Without it, the kernel retransmits for a quarter of an hour, with pauses of up
+// to two minutes, and so notices late that a partition has healed.
 func setUserTimeout(_, _ string, conn syscall.RawConn) error {
 	var failed error
 	err := conn.Control(func(fd uintptr) {

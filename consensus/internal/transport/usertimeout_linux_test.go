@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A link's connection ends soon where nobody acknowledges what is sent.
+// A link's connection ends soon if its data is not acknowledged.
 func TestUserTimeoutIsSet(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -4,5 +4,5 @@ package transport
 
 import "syscall"
 
-// setUserTimeout is left to the system where it has no option for it.
+// setUserTimeout does nothing on systems without TCP_USER_TIMEOUT.
 func setUserTimeout(_, _ string, _ syscall.RawConn) error { return nil }

@@ -11,28 +11,28 @@ import (
 	disk "github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// errDeferred ends a compaction that has no room. Pebble deletes its output, and starts it again.
+// errDeferred aborts a compaction on a full disk. Pebble deletes its output, and retries it.
 var errDeferred = errors.New("the compaction is deferred")
 
-// deferPause is how long such a compaction waits before it ends. Pebble has no pause of its own.
+// deferPause is how long such a compaction waits before it fails, because Pebble retries without backoff.
 const deferPause = 2 * time.Second
 
 // plainDisk takes the output of compactions. Tests replace it.
 var plainDisk = disk.Default
 
-// compactionsFail lets compactions write to the plain disk, past the guard of other writes. They
+// compactionsFail lets compactions bypass the guarded file system, so that they fail on a full disk. Otherwise they
 // would use up the disk reserve, and closing a store would wait for them.
 type compactionsFail struct {
 	disk.FS
 	closing chan struct{}
 
 	mu     sync.Mutex
-	ctx    context.Context // nil unless somebody has asked since the last deferral
+	ctx    context.Context // nil unless untilDeferral was called since the last deferral
 	cancel context.CancelFunc
 }
 
-// untilDeferral returns a context that ends when a compaction has no room. A requested
-// compaction would otherwise wait for ever behind one that Pebble repeats.
+// untilDeferral returns a context that ends when a compaction finds the disk full. A manual compaction would otherwise
+// wait forever behind one that Pebble keeps retrying.
 func (c *compactionsFail) untilDeferral() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()

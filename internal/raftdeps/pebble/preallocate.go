@@ -6,8 +6,8 @@ import (
 	disk "github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// smallLog is the size up to which a write-ahead log takes only the space that it uses. Pebble
-// would allocate a whole memtable's worth in each store, also of a database without rows.
+// smallLog is the size up to which a write-ahead log is not preallocated. Pebble would allocate a whole memtable's size
+// in each store, even for an empty database.
 const smallLog = 256 << 10
 
 // lateAllocation defers the preallocation of new write-ahead logs.

@@ -3,7 +3,7 @@ package vfs
 // Op is a kind of operation.
 type Op int
 
-// Of these, an Injector is asked about OpSync only.
+// An Injector is called only for OpSync.
 const (
 	OpRead Op = iota
 	OpWrite
@@ -13,7 +13,7 @@ const (
 // Injector may delay an operation, or fail it.
 type Injector interface{ MaybeError(Op) error }
 
-// ErrorFS asks an Injector before each sync. Dragonboat accepts no other wrapper of Default.
+// ErrorFS calls an Injector before each sync. dragonboat accepts no other wrapper of Default.
 type ErrorFS struct {
 	FS
 	injector Injector

@@ -12,7 +12,7 @@ type MemFS struct{ FS }
 // NewStrictMem must return, because dragonboat calls it when the program starts.
 func NewStrictMem() *MemFS { return &MemFS{} }
 
-// InjectIndex cannot be made.
+// InjectIndex exists only so that dragonboat compiles.
 type InjectIndex struct{}
 
 // ErrInjected is never returned.

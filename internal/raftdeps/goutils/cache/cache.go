@@ -1,5 +1,5 @@
-// Package cache stands for the table of dragonboat's client sessions. Skein registers no
-// session, so the table is always empty, and every use of an entry panics.
+// Package cache replaces the table of dragonboat's client sessions. Skein registers no session, so the table is always
+// empty, and every use of an entry panics.
 package cache
 
 const unsupported = "skein/internal/raftdeps: client sessions of dragonboat are not supported"

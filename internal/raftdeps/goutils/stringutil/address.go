@@ -9,7 +9,7 @@ func CleanAddress(a string) string { return strings.ToLower(strings.TrimSpace(a)
 
 const unsupported = "skein/internal/raftdeps: the transport and the gossip of dragonboat are not supported"
 
-// IsValidAddress panics. Dragonboat asks Skein's transport instead.
+// IsValidAddress panics. dragonboat calls the Validate method of Skein's transport instead.
 func IsValidAddress(string) bool { panic(unsupported) }
 
 // IPV4Regex panics when it is used.

@@ -15,8 +15,8 @@ type Stopper struct {
 // NewStopper returns a Stopper without goroutines.
 func NewStopper() *Stopper { return &Stopper{stop: make(chan struct{})} }
 
-// RunWorker calls f in a new goroutine. Dragonboat still sends messages while its transport
-// stops. The goroutines for those run, to release what they were given, but are not waited for.
+// RunWorker calls f in a new goroutine. dragonboat still calls it while its transport stops. After Stop, f still runs
+// so that it can release its resources, but nothing waits for it.
 func (s *Stopper) RunWorker(f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

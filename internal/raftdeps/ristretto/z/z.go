@@ -1,5 +1,5 @@
-// Package z passes Badger's calls on to ristretto 0.2, which has the same utilities under
-// another module path. Only OpenMmapFile differs.
+// Package z forwards Badger's calls to ristretto 0.2, which has the same utilities under another module path. Only
+// OpenMmapFile differs.
 package z
 
 import (
@@ -10,7 +10,8 @@ import (
 	"github.com/lni/vfs/hook"
 )
 
-// OpenMmapFile maps a file that hook.Map opens. It returns NewFile with a file that was empty.
+// OpenMmapFile maps a file that hook.Map opens. If the file was empty, it returns the file together with the error
+// NewFile.
 func OpenMmapFile(path string, flag, size int) (file *MmapFile, err error) {
 	var created error
 	err = hook.Map(path, flag, int64(size), func(f *os.File) (err error) {

@@ -40,7 +40,7 @@ func (g guardedFS) Link(from, to string) error {
 }
 
 func (g guardedFS) Rename(from, to string) error {
-	defer hook.Freed(to) // which it may replace
+	defer hook.Freed(to) // The rename may replace a file.
 	return hook.Write(to, entryBytes, func() error { return g.FS.Rename(from, to) })
 }
 
@@ -70,8 +70,8 @@ func open(name string, attempt func() (vfs.File, error)) (vfs.File, error) {
 	return f, nil
 }
 
-// file continues a write where it failed. It does not repeat a sync, because the operating
-// system may have dropped the pages that it could not write.
+// file resumes a write at the offset where it failed. It never retries a sync, because the operating system may have
+// dropped the pages that it could not write.
 type file struct {
 	vfs.File
 	name string

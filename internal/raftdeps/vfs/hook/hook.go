@@ -1,5 +1,5 @@
-// Package hook lets Skein take part in the file writes of its libraries, so that a full disk
-// does not end the process. Skein sets the variables while it initializes.
+// Package hook lets Skein intercept the file writes of Pebble, dragonboat and Badger, so that a full disk does not end
+// the process. Skein sets the variables during initialization.
 package hook
 
 import "os"
@@ -10,7 +10,7 @@ var Write = func(path string, bytes int64, attempt func() error) error {
 	return attempt()
 }
 
-// Freed is told that the file at path was deleted.
+// Freed is called after the file at path was deleted.
 var Freed = func(path string) {}
 
 // Map opens a file and passes it to use, which maps it into memory and owns it unless it fails.

@@ -1,4 +1,4 @@
-// Package capnslog is dragonboat's logger until Skein installs its own. It prints warnings and worse.
+// Package capnslog is dragonboat's logger until Skein installs its own. It prints only warnings and errors.
 package capnslog
 
 import "log"
