@@ -46,7 +46,7 @@ func (a *admission) admitRows(id catalog.TabletID) error {
 				nodes = append(nodes, fmt.Sprintf("worker %d has %d MiB free", node, a.space.of(node).Free>>20))
 			}
 			space := a.space.of(low[0])
-			return sqlstate.New(sqlstate.DiskFull, "%w: tablet %d takes no rows, because only %d of its %d replicas are on reachable workers with space (%s)",
+			return sqlstate.New(sqlstate.DiskFull, "%w: tablet %d accepts no new rows, because only %d of its %d replicas are on reachable workers with space (%s)",
 				ErrNoRoom, id, len(withSpace), len(r.memberNodes()), strings.Join(nodes, ", ")).
 				WithHint("Leave at least %d MiB free on the data volumes of these workers, or add workers. DELETE, TRUNCATE, DROP TABLE and VACUUM still work.", (space.Free-space.Room)>>20)
 		}

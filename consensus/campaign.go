@@ -87,7 +87,7 @@ func (s *campaigner) onDisconnect(address string) {
 // failOver schedules a campaign in every group that a node led.
 func (s *campaigner) failOver(node catalog.NodeID) {
 	led := s.host.leaderships.ledBy(node)
-	s.host.log.Info("the process of a node has ended, others take over what it led", "peer", uint64(node), "groups", len(led))
+	s.host.log.Info("a node's process has exited, starting elections in the groups that it led", "peer", uint64(node), "groups", len(led))
 	for g, members := range led {
 		s.schedule(g, members, 0)
 	}

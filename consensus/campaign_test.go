@@ -88,7 +88,7 @@ func TestMembersCampaignInTurn(t *testing.T) {
 		{name: "its turn", id: 2, stands: true},
 		{name: "not yet its turn", id: 3},
 		{name: "nobody has stood", id: 3, after: 2 * campaignStagger, stands: true},
-		{name: "another one stands", id: 3, after: 2 * campaignStagger, heard: &raftio.LeaderInfo{Term: 8}},
+		{name: "another one campaigns", id: 3, after: 2 * campaignStagger, heard: &raftio.LeaderInfo{Term: 8}},
 		{name: "another one leads", id: 2, heard: &raftio.LeaderInfo{LeaderID: 6, Term: 8}, over: true},
 		{name: "the former leader was elected again", id: 2, heard: &raftio.LeaderInfo{LeaderID: 4, Term: 8}, over: true},
 		{name: "too late", id: 2, after: 2 * campaignLimit, over: true},

@@ -22,7 +22,7 @@ func (h *Host) damaged(r *replica, cause error) bool {
 		return !unreplicated
 	}
 	if unreplicated {
-		r.log.Error("the only replica of this tablet is damaged: there is nothing to rebuild it from", "error", cause)
+		r.log.Error("the only replica of this tablet is damaged: there is no other replica to rebuild it from", "error", cause)
 		return false
 	}
 	r.log.Error("replica is damaged and will be rebuilt", "error", cause)
@@ -40,7 +40,7 @@ func (r *replica) stepDown(ctx context.Context) {
 		return
 	}
 	if err := r.transferToAny(ctx, others); err != nil {
-		r.log.Warn("damaged replica leads: no other member took over", "error", err)
+		r.log.Warn("a damaged replica is still the leader: the leadership transfer failed", "error", err)
 	}
 }
 

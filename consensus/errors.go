@@ -15,10 +15,10 @@ var (
 	ErrTabletNotHere = errors.New("tablet has no replica on this node")
 	// ErrTabletReplaced: the tablet was split or merged, and the call had no effect. Refresh the metadata and retry on
 	// the tablets that replaced it.
-	ErrTabletReplaced = errors.New("other tablets have taken the tablet's place")
+	ErrTabletReplaced = errors.New("the tablet was split or merged")
 	// ErrOtherTablet: the tablet already runs here with different bounds or for a different table. Ids are never
 	// reused, so one of the two descriptors is wrong.
-	ErrOtherTablet = errors.New("the tablet runs here with another description")
+	ErrOtherTablet = errors.New("the tablet already runs here with other bounds or for another table")
 	// ErrNotReady: the replica or the node is starting or stopping. Retry soon.
 	ErrNotReady = errors.New("not ready")
 	// ErrUnavailable: no quorum answered in time. The outcome of a proposal is then ambiguous: it may still be applied.
@@ -45,7 +45,7 @@ var (
 type busyError struct{}
 
 func (busyError) Error() string {
-	return "the replica takes no more writes: the disks are too slow for those it has"
+	return "the replica refuses new writes: the disks cannot keep up with the earlier ones"
 }
 
 // Is makes ErrBusy match ErrUnavailable.
@@ -64,14 +64,14 @@ func SQLState(err error) *sqlstate.Error {
 	case errors.Is(err, ErrTabletNotHere):
 		return sqlstate.New(sqlstate.ConnectionFailure, "%w", err).WithHint("Refresh the table's placement and retry.")
 	case errors.Is(err, ErrNotTransferred):
-		return sqlstate.New(sqlstate.ObjectNotInState, "%w", err).WithHint("See skein.replicas for whether that replica runs and how far it is behind, and retry.")
+		return sqlstate.New(sqlstate.ObjectNotInState, "%w", err).WithHint("Check in skein.replicas that the target replica is running and has caught up, then retry.")
 	case errors.Is(err, ErrTabletReplaced):
 		return sqlstate.New(sqlstate.SerializationFailure, "%w", err).WithHint("Run the statement again.")
 	case errors.Is(err, ErrNotReady):
 		return sqlstate.New(sqlstate.CannotConnectNow, "%w", err).WithHint("Retry in a moment.")
 	case errors.Is(err, ErrBusy):
 		return sqlstate.New(sqlstate.ConnectionFailure, "%w", err).
-			WithHint("See whether other programs keep the workers' disks busy and, in skein.replicas, which replicas are behind. Then run the statement again, or load less at once.")
+			WithHint("Check whether other programs keep the workers' disks busy, and which replicas lag in skein.replicas. Then run the statement again, or load less data at a time.")
 	case errors.Is(err, ErrUnavailable):
 		return sqlstate.New(sqlstate.ConnectionFailure, "%w", err).WithHint("Check that a majority of the workers is running.")
 	case errors.Is(err, ErrReplicaFailed):

@@ -29,7 +29,7 @@ func (n *Node) forkDirectory(ctx context.Context, stored *metastore.MetaSnapshot
 		return nil
 	}
 	if len(stored.Nodes) == 0 {
-		return fmt.Errorf("fork is %q, but %s is new, and no copy of a cluster's data; remove the setting", n.cfg.Fork, n.cfg.DataDir)
+		return fmt.Errorf("fork is %q, but %s is a new directory, not a copy of a cluster's data; remove the setting", n.cfg.Fork, n.cfg.DataDir)
 	}
 	addresses, err := n.forkAddresses(stored)
 	if err != nil {
@@ -37,7 +37,7 @@ func (n *Node) forkDirectory(ctx context.Context, stored *metastore.MetaSnapshot
 	}
 	if address := n.findOriginal(ctx, addresses); address != "" {
 		return fmt.Errorf("fork is %q, but a worker of the original cluster runs at %s; give all workers of the copy other addresses, "+
-			"and the same fork; if this worker is no copy, remove the setting", n.cfg.Fork, address)
+			"and the same fork; if this worker is not a copy, remove the setting", n.cfg.Fork, address)
 	}
 	if err := generation.Unfence(generation.In(n.cfg.DataDir)); err != nil {
 		return err

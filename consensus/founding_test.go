@@ -95,7 +95,7 @@ func TestFirstFounderStartsLast(t *testing.T) {
 	c.commit(second, c.table, c.tablet, 1)
 	c.begin[first]()
 	if c.leaderOn(first, MaxWatch) == 0 {
-		t.Fatal("the first founder hears of no leader")
+		t.Fatal("the first founder sees no leader")
 	}
 	c.commit(first, c.table, c.tablet, 2)
 	c.expectRows(c.tablet, 2)

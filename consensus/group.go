@@ -195,12 +195,12 @@ func (g *group) truncateLog(ctx context.Context, upTo uint64) {
 	}, timeout)
 	if err != nil {
 		// The replica is stopping or busy with another snapshot. The next truncation covers these entries too.
-		g.log.Debug("log cut not started", "error", err)
+		g.log.Debug("log truncation not started", "error", err)
 		return
 	}
 	select {
 	case result := <-request.ResultC():
-		g.log.Debug("log cut", "upto", upTo, "done", result.Completed())
+		g.log.Debug("log truncation ended", "upto", upTo, "done", result.Completed())
 	case <-ctx.Done():
 	}
 }

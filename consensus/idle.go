@@ -34,7 +34,7 @@ func (d idleReplicas) run(ctx context.Context) {
 		}
 		for _, r := range d.list(time.Now()) {
 			if err := r.quiesceIfIdle(ctx); err != nil && ctx.Err() == nil {
-				r.log.Debug("the replica does not rest", "error", err)
+				r.log.Debug("quiescing the replica failed", "error", err)
 			}
 		}
 	}

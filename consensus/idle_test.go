@@ -23,7 +23,7 @@ func TestIdleReplicasAreParkedBeforeTheyQuiesce(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := newFakeHost(t)
-	sole, written := h.addReplica(1, 1, 1), time.Now()
+	single, written := h.addReplica(1, 1, 1), time.Now()
 	h.addReplica(2, 3, 1)
 	h.addReplica(3, 1, 0)
 	for _, r := range h.replicas.all() {
@@ -37,10 +37,10 @@ func TestIdleReplicasAreParkedBeforeTheyQuiesce(t *testing.T) {
 		}
 	}
 	expect("soon after a write", defaultQuiesceAfter/parkDivisor)
-	expect("when parking is due", defaultQuiesceAfter/parkDivisor+1, sole)
-	sole.quiescence.parked.Store(new(nodehost.Parked))
+	expect("when parking is due", defaultQuiesceAfter/parkDivisor+1, single)
+	single.quiescence.parked.Store(new(nodehost.Parked))
 	expect("while parked", defaultQuiesceAfter)
-	expect("when the rest is due", defaultQuiesceAfter+1, sole)
-	sole.quiescence.truncationPending.Store(true)
-	expect("before the log is cut", time.Hour)
+	expect("when quiescence is due", defaultQuiesceAfter+1, single)
+	single.quiescence.truncationPending.Store(true)
+	expect("before the log is truncated", time.Hour)
 }

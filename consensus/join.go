@@ -80,7 +80,7 @@ func (r JoinReply) Identity() datadir.Identity {
 // are out of range, and with 0A000 in a standalone cluster.
 func (m *Meta) NewToken(ctx context.Context, r NewTokenRequest) (NewTokenReply, error) {
 	if m.founding.Standalone {
-		return NewTokenReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "joining the cluster of one that skein dev runs").
+		return NewTokenReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "joining the single-node cluster of skein dev").
 			WithHint("Found a cluster with skein admin cluster init.")
 	}
 	snapshot, err := m.Snapshot(ctx)
@@ -130,7 +130,7 @@ func (m *Meta) Join(ctx context.Context, r JoinRequest) (JoinReply, error) {
 		}
 	}
 	if claims.Cluster != m.host.cfg.Cluster || claims.ClusterID != snapshot.ClusterID {
-		return JoinReply{}, jointoken.Refusal(fmt.Sprintf("is one of cluster %q, this is another one", claims.Cluster))
+		return JoinReply{}, jointoken.Refusal(fmt.Sprintf("belongs to another cluster, %q", claims.Cluster))
 	}
 	if !jointoken.Verify(r.Token, snapshot.Keys) {
 		return JoinReply{}, jointoken.Refusal("was not signed by this cluster")

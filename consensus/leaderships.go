@@ -43,7 +43,7 @@ func (l *leaderships) transferAll(ctx context.Context) {
 				members = withSpace
 			}
 			if err := g.transferToAny(ctx, members); err != nil {
-				g.log.Info("stopping while leading: no other member took over", "error", err)
+				g.log.Info("stopping as the leader: the leadership transfer failed", "error", err)
 			}
 			return nil
 		})

@@ -43,10 +43,10 @@ func (l *raftLogs) recheckBusy(group uint64) {
 	if now-before < int64(refusedTimeout) || !last.CompareAndSwap(before, now) {
 		return
 	}
-	l.log.Info("writes are refused for long, looking at the Raft log's store again", "group", group)
+	l.log.Info("writes have been refused as busy for a long time, flushing the Raft log store", "group", group)
 	l.background(func(ctx context.Context) {
 		if err := l.flush(ctx, group); err != nil {
-			l.log.Debug("looking at the Raft log's store", "error", err)
+			l.log.Debug("flushing the Raft log store failed", "error", err)
 		}
 	})
 }

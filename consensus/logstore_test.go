@@ -38,6 +38,6 @@ func TestLogsOfTablets(t *testing.T) {
 		t.Errorf("logs %v", got)
 	}
 	if _, err := h.logs.has(h.addReplica(7, 1, 0).group); err == nil {
-		t.Error("a panic of the library is no error")
+		t.Error("a panic of dragonboat is no error")
 	}
 }

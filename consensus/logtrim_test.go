@@ -104,9 +104,9 @@ func TestPostponedLogIsTruncatedBeforeQuiescence(t *testing.T) {
 	r, _ := c.nodes[1].Host().replicas.get(tablet)
 	position, cost := r.trimLog(ctx, logPosition{}, 0, true)
 	if exceeds, err := r.logExceeds(position.applied, smallEntry); cost != 0 || !exceeds || err != nil || r.quiesceAfter() <= defaultQuiesceAfter {
-		t.Fatalf("postponed: cost %d, log kept %t, rests after %v, error %v", cost, exceeds, r.quiesceAfter(), err)
+		t.Fatalf("postponed: cost %d, log kept %t, quiesces after %v, error %v", cost, exceeds, r.quiesceAfter(), err)
 	}
 	if _, cost := r.trimLog(ctx, position, 0, false); cost != truncationCost || r.quiesceAfter() != defaultQuiesceAfter {
-		t.Errorf("in its turn: cost %d, rests after %v", cost, r.quiesceAfter())
+		t.Errorf("in its turn: cost %d, quiesces after %v", cost, r.quiesceAfter())
 	}
 }

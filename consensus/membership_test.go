@@ -270,7 +270,7 @@ func TestRemovedNodeIsRefused(t *testing.T) {
 	if err := remove(2); err != nil {
 		t.Fatal(err)
 	}
-	g.until("a seat that moved", 4, voters(1, 3, 4))
+	g.until("a vote that moved", 4, voters(1, 3, 4))
 	select {
 	case <-g.nodes[2].Refused():
 	case <-time.After(60 * time.Second):

@@ -55,7 +55,7 @@ func (s *metaMembership) run(ctx context.Context) {
 		changed := s.meta.sm.changed.Next()
 		if s.meta.IsLeader() {
 			if err := s.pass(ctx); err != nil && ctx.Err() == nil {
-				s.host.log.Warn("the meta group's members are not what they should be, will retry", "error", err)
+				s.host.log.Warn("changing the meta group's membership failed, will retry", "error", err)
 			}
 		} else {
 			select { // A follower only waits for a change of leader.

@@ -223,7 +223,7 @@ func (m *mover) leavingFor(move metastore.Move) time.Duration {
 // applied everything committed.
 func (m *mover) confirmHealth(ctx context.Context, r *replica, move metastore.Move) error {
 	if err := r.readIndex(ctx); err != nil {
-		return fmt.Errorf("vouching for replica %d: %w", r.replica, err)
+		return fmt.Errorf("confirming the health of replica %d: %w", r.replica, err)
 	}
 	return m.submitConfirmation(ctx, r, move)
 }

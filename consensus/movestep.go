@@ -159,7 +159,7 @@ func (s *moveStep) transferLeader(ctx context.Context) error {
 		}
 		errs = append(errs, err)
 	}
-	return fmt.Errorf("handing over the leadership: %w", errors.Join(errs...))
+	return fmt.Errorf("transferring the leadership: %w", errors.Join(errs...))
 }
 
 // undo removes the new replica of an aborted move. It does so even if the membership lacks that replica, because an
@@ -219,7 +219,7 @@ func (s *moveStep) finish(ctx context.Context) error {
 		return err
 	}
 	s.host.reached(moveFinished)
-	s.leader.log.Info("a move of a replica is over", "from", uint64(s.move.Old.Node), "to", uint64(s.move.New.Node),
+	s.leader.log.Info("a replica move has ended", "from", uint64(s.move.Old.Node), "to", uint64(s.move.New.Node),
 		"aborted", s.move.Phase == metastore.MoveAborting)
 	return nil
 }
@@ -238,7 +238,7 @@ func (r *replica) leaveSingleReplicaMode(ctx context.Context) error {
 	}
 	r.singleReplica.Store(false)
 	if err := r.reads.coverServedReads(ctx); err != nil {
-		return fmt.Errorf("preparing the only replica for another: %w", err)
+		return fmt.Errorf("preparing the only replica for a second member: %w", err)
 	}
 	return nil
 }

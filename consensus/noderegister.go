@@ -216,6 +216,6 @@ func (n *Node) heartbeat(ctx context.Context) {
 		if n.refuse(err) {
 			return
 		}
-		n.log.Debug("a heartbeat was not taken", "error", err)
+		n.log.Debug("a heartbeat failed", "error", err)
 	}
 }

@@ -45,6 +45,6 @@ func (n *Node) noteVersion() error {
 	}
 	n.noted.Store(&version)
 	n.host.transport.Require(version.Required)
-	n.log.Info("noted the cluster's version", "active_version", version.Active, "required_version", version.Required)
+	n.log.Info("recorded the cluster's version in the data directory", "active_version", version.Active, "required_version", version.Required)
 	return nil
 }

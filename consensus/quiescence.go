@@ -99,7 +99,7 @@ func (g *group) acquire(ctx context.Context) error {
 	}
 	if g.quiescence.quiesced.Load() {
 		if err := g.unquiesce(ctx); err != nil {
-			return fmt.Errorf("starting a replica that rested: %w", err)
+			return fmt.Errorf("restarting a quiesced replica: %w", err)
 		}
 	}
 	g.unpark(ctx)
@@ -129,7 +129,7 @@ func (g *group) unquiesce(ctx context.Context) error {
 	}
 	g.quiescence.quiesced.Store(false)
 	g.host.campaigner.started(g, []uint64{g.replica}, 0)
-	g.log.Debug("the replica works again")
+	g.log.Debug("the replica has unquiesced")
 	return nil
 }
 
@@ -171,10 +171,10 @@ func (g *group) maybeQuiesce(ctx context.Context, parkAfter, quiesceAfter time.D
 	r.run.keepOpen = true
 	if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {
 		r.run.keepOpen = false
-		return fmt.Errorf("putting a replica to rest: %w", err)
+		return fmt.Errorf("quiescing a replica: %w", err)
 	}
 	r.quiesced.Store(true)
-	g.log.Debug("the replica rests")
+	g.log.Debug("the replica has quiesced")
 	return nil
 }
 

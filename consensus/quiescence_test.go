@@ -23,7 +23,7 @@ func (c *testCluster) awaitQuiesced(on catalog.NodeID, tablet catalog.TabletID) 
 	if !ok {
 		c.t.Fatalf("node %d has no tablet %d", on, tablet)
 	}
-	c.eventually(c.nodes[on], r.quiescence.quiesced.Load, "tablet %d does not rest", tablet)
+	c.eventually(c.nodes[on], r.quiescence.quiesced.Load, "tablet %d does not quiesce", tablet)
 }
 
 func TestTabletOfADroppedTableQuiescesSoon(t *testing.T) {
@@ -41,7 +41,7 @@ func TestTabletOfADroppedTableQuiescesSoon(t *testing.T) {
 	}
 	c.awaitQuiesced(1, tablet)
 	if r, _ := c.nodes[1].Host().replicas.get(tablet); r.quiesceAfter() >= defaultQuiesceAfter {
-		t.Errorf("it rests after %v", r.quiesceAfter())
+		t.Errorf("it quiesces after %v", r.quiesceAfter())
 	}
 	c.expectRows(tablet, 1)
 }
@@ -59,7 +59,7 @@ func TestIdleTabletQuiesces(t *testing.T) {
 			c.awaitQuiesced(1, tablet)
 			c.expectRows(tablet, 4*round+key)
 			if h := c.nodes[1].Host(); !h.IsLeader(tablet) || h.ReadAt(consensustest.Context(t), tablet, h.Clock().Now()) != nil {
-				t.Fatal("a tablet that rests is not led, or not read")
+				t.Fatal("a quiesced tablet is not led, or not read")
 			}
 			began := time.Now()
 			c.commit(1, table, tablet, int64(4*round+key))
@@ -85,7 +85,7 @@ func TestIdleTabletQuiesces(t *testing.T) {
 	c.awaitQuiesced(1, tablet)
 	h := c.nodes[1].Host()
 	if err := h.RemoveTablet(consensustest.Context(t), tablet, table.Tablets[0].Replicas[0].ID); err != nil || len(h.logs.tablets()) != 0 {
-		t.Fatalf("removing a tablet that rests: %v, logs %v", err, h.logs.tablets())
+		t.Fatalf("removing a quiesced tablet: %v, logs %v", err, h.logs.tablets())
 	}
 }
 
@@ -124,7 +124,7 @@ func TestTabletsQuiesceUnderLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	if naps.Load() == 0 {
-		t.Error("the tablet never rested")
+		t.Error("the tablet never quiesced")
 	}
 	c.expectRows(tablet, 3*each)
 	c.stop(1)
@@ -164,7 +164,7 @@ func TestParkedTabletWorks(t *testing.T) {
 			}
 		}
 		if _, listed := r.shardInfo(); listed || !h.IsLeader(tablet) {
-			t.Fatal("the library runs a parked replica, or it is not led")
+			t.Fatal("dragonboat runs a parked replica, or it is not led")
 		}
 		return r
 	}

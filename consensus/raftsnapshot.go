@@ -95,7 +95,7 @@ func (g *group) sync(flush func() error) error {
 		return truncationAborted{err}
 	}
 	if err := flush(); err != nil {
-		g.log.Error("syncing the store failed: this process must not go on", "error", err)
+		g.log.Error("syncing the store failed: this process must exit", "error", err)
 		return fmt.Errorf("syncing the store of group %d: %w", g.id, err)
 	}
 	return nil

@@ -48,6 +48,6 @@ func TestTruncationOfAFailedReplicaIsDropped(t *testing.T) {
 		t.Fatal(err)
 	}
 	if result := <-request.ResultC(); result.Completed() || c.firstLogged(1, tablet) != 1 {
-		t.Errorf("the log was cut and begins at %d", c.firstLogged(1, tablet))
+		t.Errorf("the log was truncated and begins at %d", c.firstLogged(1, tablet))
 	}
 }

@@ -171,7 +171,7 @@ func (r *readTracker) awaitWrites(ctx context.Context, timestamp uint64) (sessio
 		select {
 		case <-f.done:
 		case <-ctx.Done():
-			return 0, fmt.Errorf("waiting for writes under way at or below the read's timestamp: %w", unavailable(ctx))
+			return 0, fmt.Errorf("waiting for writes in flight at or below the read's timestamp: %w", unavailable(ctx))
 		}
 	}
 	return session, nil
@@ -219,7 +219,7 @@ func (r *readTracker) extend(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()
 	if err := r.renew(ctx, r.clock.Now()); err != nil {
-		r.group.log.Debug("extending the lease of reads", "error", err)
+		r.group.log.Debug("extending the read lease failed", "error", err)
 	}
 	r.mu.Lock()
 	r.extending = false
@@ -236,7 +236,7 @@ func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 		case <-running:
 			return r.group.err()
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for a lease of reads: %w", unavailable(ctx))
+			return fmt.Errorf("waiting for a read lease: %w", unavailable(ctx))
 		}
 	}
 	done := make(chan struct{})
@@ -257,7 +257,7 @@ func (r *readTracker) renew(ctx context.Context, timestamp uint64) error {
 	r.mu.Unlock()
 	close(done)
 	if err != nil {
-		return fmt.Errorf("asking for a lease of reads: %w", err)
+		return fmt.Errorf("acquiring a read lease: %w", err)
 	}
 	return nil
 }
@@ -320,7 +320,7 @@ func (r *readTracker) release(ctx context.Context) error {
 		_, err = r.group.propose(ctx, entry)
 	}
 	if err != nil {
-		return fmt.Errorf("releasing the lease of reads: %w", err)
+		return fmt.Errorf("releasing the read lease: %w", err)
 	}
 	return nil
 }

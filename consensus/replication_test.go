@@ -227,7 +227,7 @@ func (c *testCluster) truncateLogs(tablet catalog.TabletID) {
 	c.t.Helper()
 	for i := 0; i < 40 || c.firstLogged(1, tablet) < 10 || c.firstLogged(2, tablet) < 10; i++ {
 		if i > 400 {
-			c.t.Fatalf("the logs are not cut: %d, %d", c.firstLogged(1, tablet), c.firstLogged(2, tablet))
+			c.t.Fatalf("the logs are not truncated: %d, %d", c.firstLogged(1, tablet), c.firstLogged(2, tablet))
 		}
 		c.propose(1, tablet, bulk(fmt.Sprint("t", i), 100_000))
 	}

@@ -32,7 +32,7 @@ func TestFollowerCatchesUpWhileWritesGoOn(t *testing.T) {
 	behind := c.firstLogged(1, tablet)
 	for i := int64(1); c.firstLogged(1, tablet) <= behind+10 || c.firstLogged(2, tablet) <= behind+10; i++ {
 		if i > 500 {
-			t.Fatal("the logs are not cut")
+			t.Fatal("the logs are not truncated")
 		}
 		c.propose(1, tablet, bulk(fmt.Sprint("t", i), 100_000))
 		c.bulky(1, table, 1000*i)

@@ -58,7 +58,7 @@ func (s *resumer) pass(ctx context.Context) {
 			r.log.Warn("resuming a replica failed, will retry", "error", err)
 			continue
 		}
-		r.log.Info("replica resumes: there is disk space again")
+		r.log.Info("restarting a replica: there is disk space again")
 		s.reconcile()
 	}
 }

@@ -55,7 +55,7 @@ func (s *scrubber) run(ctx context.Context) {
 			case sqlstate.CodeOf(err) == sqlstate.DataCorrupted:
 				s.host.ReportDamage(status.Tablet, err)
 			case err != nil && !errors.Is(err, storage.ErrClosed):
-				s.log.Warn("reading a tablet for damage failed", "tablet", uint64(status.Tablet), "error", err)
+				s.log.Warn("scrubbing a tablet failed", "tablet", uint64(status.Tablet), "error", err)
 			}
 		}
 	}

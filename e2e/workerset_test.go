@@ -468,7 +468,7 @@ func TestRemovedVotersLeaveAQuorum(t *testing.T) {
 			notes := filepath.Join(s.data(0), "notes")
 			harness.NoError(t, os.WriteFile(notes, nil, 0o600))
 			s.start(0)
-			s.awaitWaiting(0, "was removed", "notes", "move that away")
+			s.awaitWaiting(0, "was removed", "notes", "move it elsewhere")
 			harness.NoError(t, os.Remove(notes))
 			s.workers[0].AwaitLog("joined the cluster")
 		})

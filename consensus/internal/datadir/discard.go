@@ -36,7 +36,7 @@ func Discard(dir string, removed Identity) error {
 		}
 		for _, e := range entries {
 			if name := strings.TrimSuffix(e.Name(), ".tmp"); !slices.Contains(nodeFiles, name) && name != lockFile && name != "lost+found" && name != discardedFile {
-				return fmt.Errorf("%w: it holds %q, which no worker has made; move that away", ErrForeignDirectory, e.Name())
+				return fmt.Errorf("%w: it holds %q, which no worker created; move it elsewhere", ErrForeignDirectory, e.Name())
 			}
 		}
 		if err := raftdir.ReplaceFile(filepath.Join(dir, discardedFile), []byte("1\n")); err != nil {

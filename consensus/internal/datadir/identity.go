@@ -240,7 +240,7 @@ func MarkStarted(dir string) error {
 		return nil
 	}
 	if err := raftdir.ReplaceFile(filepath.Join(dir, startedFile), []byte("1\n")); err != nil {
-		return fmt.Errorf("noting the node's first start: %w", err)
+		return fmt.Errorf("recording the node's first start: %w", err)
 	}
 	return nil
 }

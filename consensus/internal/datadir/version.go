@@ -40,7 +40,7 @@ func WriteVersion(dir string, version compat.Cluster) error {
 		err = raftdir.ReplaceFile(filepath.Join(dir, versionFile), append(data, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("noting the cluster's version: %w", err)
+		return fmt.Errorf("recording the cluster's version: %w", err)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (t *Tracker) Verify(address string, sent Vector, peer Report) error {
 	}
 	known := t.Vector()
 	elsewhere := peer.Caller != "" && peer.Caller != address
-	copied := fmt.Errorf("%w: node %d has gone on without it at %s, as node %d remembers", ErrCopy, t.node, peer.Caller, peer.Node)
+	copied := fmt.Errorf("%w: node %d has since run from another directory at %s, according to node %d", ErrCopy, t.node, peer.Caller, peer.Node)
 	if node, ok := known.firstDiverged(peer.Vector); ok {
 		switch {
 		case elsewhere:
@@ -62,7 +62,7 @@ func (t *Tracker) Verify(address string, sent Vector, peer Report) error {
 		case peer.Removed:
 			return nil
 		}
-		return fmt.Errorf("%w: while this worker was away, node %d was started from an older copy of its data directory, and formed a majority without it", ErrOverwritten, node)
+		return fmt.Errorf("%w: while this worker was down, node %d was started from an older copy of its data directory, and formed a majority without it", ErrOverwritten, node)
 	}
 	switch {
 	case peer.Removed:
@@ -70,9 +70,9 @@ func (t *Tracker) Verify(address string, sent Vector, peer Report) error {
 		if elsewhere {
 			return copied
 		}
-		return fmt.Errorf("%w: node %d remembers a later generation of node %d", ErrRolledBack, peer.Node, t.node)
+		return fmt.Errorf("%w: node %d has seen a later generation of node %d", ErrRolledBack, peer.Node, t.node)
 	case peer.Vector[peer.Node].compare(sent[peer.Node]) == behind:
-		return fmt.Errorf("%w: that of node %d has gone back in time", ErrStalePeer, peer.Node)
+		return fmt.Errorf("%w: the directory of node %d was rolled back", ErrStalePeer, peer.Node)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func open(cfg config.NodeHostConfig) (host *dragonboat.NodeHost, err error) {
 	err = catch(func() error {
 		// For some damaged files, dragonboat returns neither a host nor an error.
 		if host, err = dragonboat.NewNodeHost(cfg); host == nil {
-			return cmp.Or(err, fmt.Errorf("raft library: the files in %s are damaged", cfg.NodeHostDir))
+			return cmp.Or(err, fmt.Errorf("dragonboat: the files in %s are damaged", cfg.NodeHostDir))
 		}
 		return nil
 	})
@@ -81,7 +81,7 @@ func open(cfg config.NodeHostConfig) (host *dragonboat.NodeHost, err error) {
 func catch(f func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("raft library: %.300s", fmt.Sprint(r))
+			err = fmt.Errorf("dragonboat: %.300s", fmt.Sprint(r))
 		}
 	}()
 	return f()

@@ -28,6 +28,6 @@ func TestQueueGrowsAndKeepsItsElements(t *testing.T) {
 
 func TestDragonboatSizesAreFound(t *testing.T) {
 	if !sizesFound || maxMessages <= receiveQueueLen || maxProposals <= proposalQueueLen || maxReads <= readQueueLen {
-		t.Errorf("the library's queues have room for %d messages, %d proposals and %d reads", maxMessages, maxProposals, maxReads)
+		t.Errorf("dragonboat's queues have room for %d messages, %d proposals and %d reads", maxMessages, maxProposals, maxReads)
 	}
 }

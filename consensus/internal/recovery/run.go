@@ -276,7 +276,7 @@ func save(ctx context.Context, s *survivor) error {
 		err = writeJournal(s.dir, s.journal)
 	}
 	if err != nil {
-		return fmt.Errorf("noting the recovery in %s: %w; remove the cause and run the command again", s.dir, err)
+		return fmt.Errorf("writing the recovery journal in %s: %w; remove the cause and run the command again", s.dir, err)
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func (b *balancer) run(ctx context.Context) {
 	every := b.BalanceEvery
 	for b.pause(ctx, every/2+rand.N(every)) {
 		if err := b.report(ctx); err != nil && ctx.Err() == nil {
-			b.Logger.Debug("telling what this node leads", "error", err)
+			b.Logger.Debug("reporting the tablets that this node leads failed", "error", err)
 		}
 		b.round(ctx)
 	}
@@ -187,7 +187,7 @@ func (b *balancer) round(ctx context.Context) {
 	if leads {
 		b.endStranded(ctx, snapshot, plan.Stuck)
 		for _, m := range plan.Stuck {
-			b.Logger.Debug("a replica has nowhere to go", "tablet", uint64(m.Tablet), "node", uint64(m.From))
+			b.Logger.Debug("no node can accept a replica that must move", "tablet", uint64(m.Tablet), "node", uint64(m.From))
 		}
 		for _, m := range plan.Moves {
 			if even || m.Reason == placement.Evacuate || m.Reason == placement.Relieve || m.Reason == placement.Resize {
@@ -391,7 +391,7 @@ func (b *balancer) abortMoves(ctx context.Context, snapshot *metastore.MetaSnaps
 		case !ok || to.Status() != metastore.NodeActive:
 			why = fmt.Sprintf("node %d is %s", m.New.Node, to.Status())
 		case b.silence(m.New.Node) >= metastore.LivenessTimeout:
-			why = fmt.Sprintf("node %d is out of reach", m.New.Node)
+			why = fmt.Sprintf("node %d is unreachable", m.New.Node)
 		case snapshot.Space[m.New.Node].Low:
 			why = fmt.Sprintf("node %d is low on disk space", m.New.Node)
 		default:
@@ -401,7 +401,7 @@ func (b *balancer) abortMoves(ctx context.Context, snapshot *metastore.MetaSnaps
 		_, err := b.Meta.Submit(trying, metastore.AbortMove{RequestID: uuid.NewString(), Tablet: m.Tablet, Cause: why, AtUnixMS: time.Now().UnixMilli()})
 		cancel()
 		if err != nil && sqlstate.CodeOf(err) != sqlstate.ObjectNotInState && ctx.Err() == nil {
-			b.Logger.Info("giving up a move failed, will retry", "tablet", uint64(m.Tablet), "error", err)
+			b.Logger.Info("aborting a move failed, will retry", "tablet", uint64(m.Tablet), "error", err)
 		}
 	}
 }
@@ -420,7 +420,7 @@ func (b *balancer) transfer(ctx context.Context, transfers []placement.Move) boo
 		err := b.Host.TransferLeader(ctx, m.Tablet, m.To)
 		if err != nil && ctx.Err() == nil {
 			b.backoffs[m.Tablet] = backoff{time.Now(), min(max(2*last.length, minTransferBackoff), maxTransferBackoff)}
-			b.Logger.Info("a planned change of leaders did not come about", "tablet", uint64(m.Tablet), "to", uint64(m.To), "error", err)
+			b.Logger.Info("a planned leadership transfer failed", "tablet", uint64(m.Tablet), "to", uint64(m.To), "error", err)
 		}
 		if left--; left == 0 {
 			break

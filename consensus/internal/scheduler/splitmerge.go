@@ -128,7 +128,7 @@ func (r *reshaper) pass(ctx context.Context) {
 			err := r.drive(ctx, job)
 			r.end(job.ID, err)
 			if err != nil && ctx.Err() == nil {
-				r.Logger.Warn("a job on tablets has failed, it will be begun again", "job", job.ID, "kind", job.Kind, "error", err)
+				r.Logger.Warn("a split or merge failed, will retry", "job", job.ID, "kind", job.Kind, "error", err)
 			}
 		})
 	}
@@ -174,7 +174,7 @@ func (r *reshaper) releaseStaleSeals(ctx context.Context, snapshot *metastore.Me
 			continue
 		}
 		if err := r.release(ctx, status.Tablet, seal.Job, seal.Number+1); err != nil && ctx.Err() == nil {
-			r.Logger.Warn("opening a tablet again failed, will retry", "tablet", uint64(status.Tablet), "error", err)
+			r.Logger.Warn("releasing the seal of a tablet failed, will retry", "tablet", uint64(status.Tablet), "error", err)
 		}
 	}
 }
@@ -195,7 +195,7 @@ func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 		return r.retire(ctx, job)
 	}
 	if job.Epoch >= reshapeEpochs {
-		return r.abort(ctx, job, fmt.Errorf("it was begun %d times", job.Epoch))
+		return r.abort(ctx, job, fmt.Errorf("it was attempted %d times", job.Epoch))
 	}
 	reply, err := r.Meta.Submit(ctx, metastore.ClaimJob{
 		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, Owner: r.NodeID, AtUnixMS: time.Now().UnixMilli(),
@@ -204,7 +204,7 @@ func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 		return r.abort(ctx, job, err)
 	}
 	if err != nil {
-		return fmt.Errorf("claiming it: %w", err)
+		return fmt.Errorf("claiming the job: %w", err)
 	}
 	d := &reshape{reshaper: r, job: *reply.Job, firstSeen: map[string]time.Time{}}
 	d.detail, _ = d.job.Reshape()
@@ -236,9 +236,9 @@ func (r *reshaper) abort(ctx context.Context, job metastore.Job, why error) erro
 		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, From: job.Phase, State: metastore.JobAborted, Error: why.Error(), AtUnixMS: time.Now().UnixMilli(),
 	})
 	if err != nil {
-		return fmt.Errorf("giving it up because %w: %w", why, err)
+		return fmt.Errorf("aborting the job because %w: %w", why, err)
 	}
-	r.Logger.Warn("a job on tablets was given up", "job", job.ID, "kind", job.Kind, "tablets", job.Tablets, "error", why)
+	r.Logger.Warn("a split or merge was aborted", "job", job.ID, "kind", job.Kind, "tablets", job.Tablets, "error", why)
 	return nil
 }
 
@@ -252,7 +252,7 @@ func (r *reshaper) retire(ctx context.Context, job metastore.Job) error {
 		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, From: metastore.PhasePublished, State: metastore.JobDone, AtUnixMS: time.Now().UnixMilli(),
 	})
 	if err != nil && sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
-		return fmt.Errorf("ending it: %w", err)
+		return fmt.Errorf("ending the job: %w", err)
 	}
 	r.reached(FaultEnded)
 	return nil

@@ -57,7 +57,7 @@ type GenerationChecker interface {
 }
 
 // errHalted ends the connections of a halted transport.
-var errHalted = errors.New("this node takes no part in the cluster any more")
+var errHalted = errors.New("this node has halted its Raft traffic")
 
 // Halt permanently ends all Raft traffic. The node's replicas then neither vote nor acknowledge entries.
 func (t *Transport) Halt() { t.halted.Store(true) }

@@ -29,7 +29,7 @@ func newTestRegistry(t *testing.T) *testRegistry {
 func (r *testRegistry) passes(node catalog.NodeID, group, replica uint64) bool {
 	batch := raftpb.MessageBatch{SourceAddress: r.book.Target(node), Requests: []raftpb.Message{{ShardID: group, From: replica}}}
 	if r.filter(&batch); batch.SourceAddress != "" {
-		r.t.Error("the library would record the source as a member")
+		r.t.Error("dragonboat would record the source as a member")
 	}
 	return len(batch.Requests) == 1
 }
