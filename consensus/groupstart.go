@@ -55,7 +55,7 @@ func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied
 		return err
 	}
 	if applied > 0 && !known {
-		// A group that lost its log would be elected as a new, empty one.
+		// A replica that has lost its log would start again as a member of a new, empty group.
 		return fmt.Errorf("the store in use has applied entry %d of group %d but its Raft log is missing; restore the Raft directory", applied, g.id)
 	}
 	members, join := found.members, found.members == nil

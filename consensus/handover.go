@@ -146,7 +146,8 @@ func (o *handOvers) fence(ctx context.Context, id catalog.TabletID) error {
 	return nil
 }
 
-// send proposes a request in parts that fit a log entry.
+// send proposes a request, split into parts that each fit a log entry. Only the last part marks the tablets as handed
+// over.
 func (o *handOvers) send(ctx context.Context, last metastore.HandOver) error {
 	records, first, size := last.Records, 0, 0
 	for i, record := range records {

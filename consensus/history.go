@@ -19,8 +19,7 @@ const (
 	historyInterval = time.Second
 	// freeingTime is how long a deleted table's space may take to return to the volume.
 	freeingTime = 15 * time.Second
-	// endTimeout bounds one EndHistory.
-	endTimeout = 10 * time.Second
+	endTimeout  = 10 * time.Second
 )
 
 // endHistory deletes former table definitions and retired tables, until ctx ends. The meta group's leader deletes those

@@ -37,8 +37,8 @@ type truncationPacer struct {
 	first int // the position at which the next round begins
 }
 
-// round calls trim for each of n replicas that has a size, and postpones small ones beyond the budget.
-// The next round begins after the last small replica that was served.
+// round calls trim for each of n replicas for which size returns true. It postpones the small ones once the budget is
+// spent. The next round begins after the last small replica that was served.
 func (t *truncationPacer) round(n int, size func(at int) (bytes uint64, ok bool), trim func(at int, postpone bool) (cost int)) {
 	first, budget := t.first, smallBudget
 	for i := range n {

@@ -15,7 +15,7 @@ import (
 const (
 	// HiddenTableLife is how long a hidden table may wait to be published.
 	HiddenTableLife = 24 * time.Hour
-	// MaxWatch bounds one Watch.
+	// MaxWatch is the longest time that one Watch waits.
 	MaxWatch = 30 * time.Second
 )
 

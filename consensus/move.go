@@ -159,7 +159,7 @@ func (m *mover) advanceMove(ctx context.Context, move metastore.Move) error {
 			!slices.Contains(move.Vouched, r.replica) && m.mayConfirm(r, move) {
 			ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 			defer cancel()
-			return m.submitConfirmation(ctx, r, move) // For the old replica this only means that it is unused.
+			return m.submitConfirmation(ctx, r, move) // The old replica's confirmation means only that it is unused.
 		}
 		return nil
 	}

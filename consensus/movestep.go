@@ -66,15 +66,14 @@ func (s *moveStep) pace() {
 	defer s.mu.Unlock()
 	since, known := s.lagging[newReplica]
 	if !known || s.leader.streaming.Load() > 0 || s.leader.unreachable(newReplica) || slices.Contains(s.move.Vouched, newReplica) {
-		s.lagging[newReplica] = time.Now() // Slower writes would not help.
+		s.lagging[newReplica] = time.Now() // Throttling would not help, so restart the measurement.
 	} else if factor := int(time.Since(since) / catchUpTime); factor > 0 {
 		s.leader.pace.Slow(min(factor, maxPacing), repairTimeout)
 	}
 }
 
-// interruptsWrite reports whether a transaction is still open that was open when
-// the move began. Its stream may go through the old replica, and a move that only
-// balances load must not cut off a long ingest.
+// interruptsWrite reports whether a transaction from before the move is still open. Its stream may go through the old
+// replica, and a move that only balances load must not interrupt a long ingest.
 func (s *moveStep) interruptsWrite() bool {
 	now := s.leader.sm.tablet.Staged()
 	s.mu.Lock()

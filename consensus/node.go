@@ -45,7 +45,7 @@ type NodeConfig struct {
 	Self datadir.Peer
 	// InitIfEmpty provisions an empty directory as node NodeID of a new cluster whose founders are Members.
 	InitIfEmpty bool
-	// InitPrivileges takes pg_all_access from PUBLIC if the node takes part in founding its cluster.
+	// InitPrivileges revokes pg_all_access from PUBLIC if the node is a founder of a new cluster.
 	InitPrivileges bool
 	// Standalone is set for a single-node cluster that can never be joined.
 	Standalone bool
@@ -55,7 +55,8 @@ type NodeConfig struct {
 	Slot, SetSize int
 	// InSlot returns the addresses of the set's worker with a slot. It is nil outside a set.
 	InSlot func(slot int) datadir.Peer
-	// Fork makes a copy of a cluster's directories a cluster of its own. All its nodes need the same name.
+	// Fork, if not "", turns a copy of a cluster's directories into a separate cluster. All its nodes must use the same
+	// value.
 	Fork string
 	// Waiting, if not nil, is called with the reason while StartNode is blocked. Without it, StartNode fails with
 	// ErrCopy on a copied directory instead of waiting.
@@ -106,10 +107,9 @@ type Node struct {
 	refusal  error
 }
 
-// StartNode opens the node's directory and starts everything. It returns when
-// local replicas are being started; WaitReady waits for the quorum. The caller
-// must Close the node. ErrNotProvisioned, ErrForeignDirectory, ErrRolledBack,
-// ErrOverwritten and ErrCopy refuse the directory.
+// StartNode opens the node's directory and starts all layers. It returns while the local replicas are starting, and
+// WaitReady waits for their quorums. The caller must Close the node. An unusable directory causes ErrNotProvisioned,
+// ErrForeignDirectory, ErrRolledBack, ErrOverwritten or ErrCopy.
 func StartNode(ctx context.Context, cfg NodeConfig) (*Node, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
@@ -312,9 +312,8 @@ func (n *Node) founding() MetaFounding {
 	return f
 }
 
-// WaitReady returns once the meta group has a quorum, this node is registered
-// and every tablet replica that the metadata places here, unless it has failed,
-// is open and knows its leader.
+// WaitReady returns once the meta group has a quorum, this node is registered, and every replica placed here either has
+// failed or is open and has a leader.
 func (n *Node) WaitReady(ctx context.Context) error {
 	select {
 	case <-n.ready:

@@ -156,7 +156,7 @@ func (n *Node) startGossip(ctx context.Context) {
 		list := []string{cmp.Or(n.configured(node), provisioned[node.ID]).RaftAddress, node.RaftAddress}
 		list = slices.DeleteFunc(list, func(address string) bool { return address == "" })
 		if _, told := n.cfg.Members[node.ID]; told || n.movedPeers[node.ID] != "" {
-			return list[:min(len(list), 1)] // The operator has chosen the route.
+			return list[:min(len(list), 1)] // A configured address excludes the stored one.
 		}
 		return slices.Compact(list)
 	}}
@@ -174,7 +174,7 @@ func (m *Meta) checkAddressChange(ctx context.Context, moving metastore.NodeInfo
 	if !runs {
 		ctx, cancel := context.WithTimeout(ctx, 2*greetTimeout)
 		defer cancel()
-		// Both addresses may lead to the process that moves.
+		// Both addresses may lead to the same process, so compare the address that it reports.
 		peer, err := m.host.identify(ctx, known.RaftAddress, generation.Greeting{})
 		runs = errors.Is(err, transport.ErrSilent) || err == nil && peer.Node == moving.ID && peer.Address != moving.RaftAddress
 	}

@@ -263,7 +263,7 @@ func (g *group) callerError(ctx context.Context, err error) error {
 		return context.Cause(ctx)
 	case temporary(err):
 		if full := g.host.cfg.Store.Stalled(); full != nil {
-			// The code stays that of an unknown outcome: the entry may be waiting for the disk.
+			// Keep the SQLSTATE of an ambiguous outcome, because the entry may be waiting for the disk.
 			return fmt.Errorf("%w (%v)", ErrUnavailable, full)
 		}
 		return fmt.Errorf("%w (last attempt: %w)", ErrUnavailable, err)

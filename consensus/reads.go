@@ -54,7 +54,7 @@ type readTracker struct {
 
 	mu         sync.Mutex
 	session    uint64
-	served     uint64                     // greatest timestamp of a read
+	served     uint64                     // the highest timestamp of a read
 	pending    map[*pendingWrite]struct{} // this node's writes in flight
 	ambiguous  uint64                     // counts writes with an ambiguous outcome, for a single replica
 	resolved   uint64                     // how many of those precede an applied Hold

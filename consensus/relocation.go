@@ -49,7 +49,7 @@ func (n *Node) planRelocation(stored *metastore.MetaSnapshot, running *runningPe
 			continue
 		}
 		if at, _ := running.at.Load(node.RaftAddress); at == node.ID {
-			return nil // The workers move one by one.
+			return nil // The cluster still runs at its stored addresses, and its workers move one by one.
 		}
 		if peers == nil {
 			peers = map[catalog.NodeID]string{}

@@ -123,7 +123,7 @@ func (s *replicaSet) setLogOwner(id catalog.TabletID, replicaID uint64) {
 	s.logged[id] = replicaID
 }
 
-// purge forgets a tablet whose log and rows were deleted.
+// purge removes the records of a tablet whose log and rows were deleted.
 func (s *replicaSet) purge(id catalog.TabletID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -60,7 +60,7 @@ func (m *Meta) enroll(ctx context.Context, r EnrollRequest) (JoinReply, error) {
 	return m.joinReply(*reply.Node), nil
 }
 
-// scale replicates a ScaleSet.
+// scale replicates a ScaleSet, if the cluster's version supports it.
 func (m *Meta) scale(ctx context.Context, r metastore.ScaleSet) (metastore.TableReply, error) {
 	snapshot, err := m.Snapshot(ctx)
 	if err == nil {
@@ -95,7 +95,7 @@ func (f *forming) check(s *metastore.MetaSnapshot) error {
 	return fmt.Errorf("%w: the cluster is forming; %d of its first %d workers have joined, and %d vote", ErrNotReady, joined, want, countVoters(s))
 }
 
-// admit is check for a command. Reads and changes of the membership pass.
+// admit applies check to a command. Reads and membership changes are always admitted.
 func (f *forming) admit(s *metastore.MetaSnapshot, command string) error {
 	switch command {
 	case metastore.CallSnapshot, metastore.CallVersion, metastore.CallWatch, MetaJoin, MetaNewToken,
@@ -105,7 +105,7 @@ func (f *forming) admit(s *metastore.MetaSnapshot, command string) error {
 	return f.check(s)
 }
 
-// slot is the node's slot as it may be registered.
+// slot returns the slot to register, which is 0 while the cluster's version does not support worker sets.
 func (n *Node) slot() int {
 	if !n.noted.Load().Open(compat.ManagedWorkers) {
 		return 0

@@ -56,11 +56,11 @@ type Tablet struct {
 	Busy bool
 	// Want is how many replicas the tablet should have. 0 keeps the count.
 	Want int
-	// Set identifies tablets that queries scan together, by one of their ids. Their
-	// replicas and leaders are kept even over the nodes. 0 is no set.
+	// Set groups the tablets that queries scan together, and is the id of one of them. Their replicas and leaders are
+	// balanced over the nodes. 0 means no set.
 	Set catalog.TabletID
-	// Weight is the tablet's part of its set, in any unit. In a set without weights the tablets
-	// count alike, and no replica moves for the sake of a leadership.
+	// Weight is the tablet's part of its set, in any unit. In a set without weights, all tablets count equally, and no
+	// replica is moved only to balance the leaders.
 	Weight int64
 	// Anchor is the tablet whose nodes and leader this one should have, or 0. An anchor has
 	// no Anchor itself. It forms a unit with the tablets that name it.
@@ -105,7 +105,7 @@ type Move struct {
 type Plan struct {
 	Moves     []Move
 	Transfers []Move // of leaderships
-	// Stuck are replicas that should leave a node but have nowhere to go.
+	// Stuck lists the replicas that must leave a node but have no target.
 	Stuck []Move
 }
 

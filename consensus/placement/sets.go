@@ -51,7 +51,6 @@ type set struct {
 // matters reports whether a tablet is heavy enough to be moved for the sake of its set.
 func (s *set) matters(t *Tablet) bool { return t.weight()*negligible*int64(len(s.tablets)) >= s.total }
 
-// gatherSets fills p.sets.
 func (p *planner) gatherSets() {
 	eligible := int64(0)
 	for _, n := range p.nodes {
@@ -112,7 +111,7 @@ type leveling struct {
 	free     map[catalog.NodeID][]*Tablet // the tablets that may take a step, by leader
 }
 
-// levelOnce plans a step for the busiest node that has one.
+// levelOnce plans one step, for the busiest node that has a worthwhile one. It reports whether it found a step.
 func (p *planner) levelOnce(s *set) bool {
 	l := leveling{planner: p, set: s, free: map[catalog.NodeID][]*Tablet{}}
 	nodes, first := slices.Clone(p.nodes), s.tablets[0]

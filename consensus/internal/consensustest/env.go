@@ -25,8 +25,7 @@ func Logger() *slog.Logger {
 // connection takes a stopped node's port. Each process starts at a different offset.
 var nextPort atomic.Int64
 
-// FreeAddress returns a loopback address that is not in use. Each call returns a
-// different one.
+// FreeAddress returns a loopback address that is not in use. Each call returns a different one.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
 	const first, ports = 12_000, 18_000

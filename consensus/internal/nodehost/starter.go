@@ -52,7 +52,7 @@ func NewStarter(host *dragonboat.NodeHost, deployment uint64) (*Starter, error) 
 	})
 }
 
-// workers returns the goroutines that wait for the signals in two fields of their owner.
+// workers returns the goroutines whose signal channels are in the named fields of owner.
 func workers(owner any, reloads, works string) []worker {
 	reload := field(owner, reloads, "channels").Interface().([]chan struct{})
 	work := field(owner, works, "channels").Interface().([]chan struct{})

@@ -22,7 +22,7 @@ import (
 
 // Options say what to recover.
 type Options struct {
-	Dirs []string         // of stopped workers that survive
+	Dirs []string         // the data directories of the surviving workers, which must be stopped
 	Lost []catalog.NodeID // workers that are permanently lost
 	// Meta and Tablets select groups. Without either, all that have lost their majority are selected.
 	Meta    bool

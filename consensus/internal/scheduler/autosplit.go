@@ -80,7 +80,7 @@ func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot)
 	}
 }
 
-// next is the load after another survey.
+// next returns the load after another survey. l is nil at the first survey.
 func (l *tabletLoad) next(operations, bound uint64) *tabletLoad {
 	now := time.Now()
 	next := &tabletLoad{operations: operations, at: now}
@@ -154,7 +154,7 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 				RequestID: uuid.NewString(), Kind: metastore.JobMerge, Tablets: []catalog.TabletID{lower.ID, upper.ID}, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
 			})
 			if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
-				continue // their replicas are on different nodes
+				continue // Their replicas are on different nodes.
 			}
 			return err
 		}

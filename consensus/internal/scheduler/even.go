@@ -45,7 +45,8 @@ func (s *shape) cuts(snapshot *metastore.MetaSnapshot) []placement.Cut {
 	return placement.Cuts(nodes, tablets)
 }
 
-// gridSplitter splits a tablet at the grid's bounds inside it, or at as many as one split can. It is nil if there are none.
+// gridSplitter returns a splitter at the grid's bounds inside a tablet, limited to the parts of one split. It returns
+// nil if no bound lies inside.
 func gridSplitter(t *catalog.Table, tablet *catalog.Tablet, grid colocation.Bounds) *catalog.Splitter {
 	inside := grid[grid.Range(tablet.BucketLow):grid.Range(tablet.BucketHigh-1)]
 	var at *catalog.Splitter
@@ -56,8 +57,8 @@ func gridSplitter(t *catalog.Table, tablet *catalog.Tablet, grid colocation.Boun
 	return at
 }
 
-// even starts a split that spreads a table, unless this node runs one for it. Other nodes split their
-// tablets at the same time. It reports whether it tried one.
+// even starts a split that spreads a table over the workers, unless this node already runs a split of that table. Other
+// nodes may split their tablets concurrently. It reports whether it attempted a split.
 func (r *reshaper) even(ctx context.Context, snapshot *metastore.MetaSnapshot, s *shape) (bool, error) {
 	t := s.table
 	if slices.ContainsFunc(snapshot.Jobs, func(j metastore.Job) bool {
@@ -102,7 +103,7 @@ func (r *reshaper) even(ctx context.Context, snapshot *metastore.MetaSnapshot, s
 	return false, nil
 }
 
-// staysEven reports whether two tablets, by their ordinals, can be merged without calling for a split.
+// staysEven reports whether two tablets, given by their ordinals, can be merged without making another split necessary.
 func (s *shape) staysEven(lower, upper int) bool {
 	switch want := s.policy.Tablets(s.size.Plus(s.size)); {
 	case !s.steady:

@@ -30,7 +30,8 @@ type shape struct {
 	steady bool
 	// spreads says that the table's tablets may be split to spread it. Those that CREATE TABLE declared may not.
 	spreads bool
-	// grid has the bounds that a hashed table should have, or is nil. onGrid says that it has them.
+	// grid holds the tablet bounds that a hashed table should have, or is nil. onGrid says that the table has those
+	// bounds.
 	grid   colocation.Bounds
 	onGrid bool
 	// skewed says that the row counts of the grid's ranges differ too much.
@@ -126,8 +127,8 @@ func leadersReports(snapshot *metastore.MetaSnapshot, gone map[catalog.NodeID]bo
 	return reports, leaders
 }
 
-// chooseGrids gives a grid to each hashed table that spreads. The tables of a family take the grid of
-// their total size, up to the parts of one split. Then they are colocated, and do not crowd on few workers.
+// chooseGrids assigns a grid to each hashed table that spreads. The tables of a colocation family get the grid for
+// their total size, up to the parts of one split. They are then colocated, and not concentrated on a few workers.
 func chooseGrids(shapes []*shape) {
 	families := map[string][]*shape{}
 	for _, s := range shapes {
@@ -166,7 +167,7 @@ func chooseGrids(shapes []*shape) {
 	}
 }
 
-// role is how a tablet takes part in the evenness of its table and in colocation. See placement.Tablet.
+// role holds a tablet's fields of placement.Tablet for balance within its table and for colocation.
 type role struct {
 	set, anchor catalog.TabletID
 	weight      int64
@@ -183,7 +184,7 @@ func rolesOf(shapes []*shape) map[catalog.TabletID]role {
 		if len(t.Tablets) < 2 {
 			continue
 		}
-		// Rows make no difference where each tablet can have a worker of its own.
+		// Row counts do not matter if each tablet can have its own worker.
 		byRows := len(t.Tablets) > s.policy.Workers && s.policy.Weight(s.size) >= 1
 		for i := range t.Tablets {
 			r := role{set: t.Tablets[0].ID, weight: 1, fixed: byRows && !s.steady}

@@ -56,7 +56,7 @@ func (r *Registry) Track(group uint64) {
 	}
 }
 
-// Forget deletes a group. Late messages do not bring it back.
+// Forget deletes a group. Late messages do not recreate it.
 func (r *Registry) Forget(group uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
