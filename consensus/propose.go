@@ -81,7 +81,7 @@ func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure
 }
 
 // retryWhileApplying is retry for proposals. If ctx has no deadline, it keeps retrying while the group applies other
-// entries, so that a slow disk slows a bulk load down instead of failing it.
+// entries, so that a slow disk delays a proposal instead of failing it. Host.Propose always sets a deadline.
 func (g *group) retryWhileApplying(ctx context.Context, timeout time.Duration, start startFunc) (sm.Result, error) {
 	_, bounded := ctx.Deadline()
 	for began := time.Now(); ; {
