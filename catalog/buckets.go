@@ -8,21 +8,19 @@ import (
 // MaxBuckets bounds the hash space of a table.
 const MaxBuckets = 1 << 20
 
-// BucketRouter finds the owners of rows by the buckets of their partition keys, as
-// stored rows find their tablets. It has working memory: one goroutine uses it at a
-// time.
+// BucketRouter assigns rows to owners by the hash buckets of their partition keys, in the same way as stored rows are
+// assigned to tablets. It has scratch buffers, so it is not safe for concurrent use.
 type BucketRouter struct {
-	owner []int32 // by bucket; as many as there are
+	owner []int32 // the owner of each bucket
 	key   []byte
-	dict  []int32 // by code of a dictionary
+	dict  []int32 // the owner of each dictionary code
 }
 
-// NewBucketRouter routes to the owners of all buckets of a hash space, which are one
-// at least.
+// NewBucketRouter returns a router, given the owner of each bucket of a hash space. There must be at least one bucket.
 func NewBucketRouter(owner []int32) *BucketRouter { return &BucketRouter{owner: owner} }
 
-// Route appends to dst the owner of each row that sel lists, nil for the first rows
-// rows. keys are the key columns in order, with physical types.
+// Route appends to dst the owner of each row that sel lists. If sel is nil, it routes rows 0 to rows-1. keys are the
+// key columns in order, with physical types.
 func (r *BucketRouter) Route(keys []*columnar.Vector, sel []int32, rows int, dst []int32) []int32 {
 	if sel != nil {
 		rows = len(sel)
@@ -46,8 +44,7 @@ func (r *BucketRouter) ofKey(key []byte) int32 {
 	return r.owner[HashBucket(key, uint32(len(r.owner)))]
 }
 
-// routeColumn is Route for the only key column, if its layout saves encoding the key
-// of every row.
+// routeColumn is the fast path of Route for a single key column whose layout avoids encoding the key of every row.
 func (r *BucketRouter) routeColumn(v *columnar.Vector, sel []int32, rows int, dst []int32) ([]int32, bool) {
 	start := len(dst)
 	switch {
@@ -77,7 +74,7 @@ func (r *BucketRouter) routeColumn(v *columnar.Vector, sel []int32, rows int, ds
 	return dst, true
 }
 
-// routeCodes hashes every text of a dictionary once.
+// routeCodes hashes each entry of a dictionary only once.
 func (r *BucketRouter) routeCodes(v *columnar.Vector, sel []int32, rows int, dst []int32) []int32 {
 	r.dict = r.dict[:0]
 	for i := range v.Dict.Len {
@@ -103,7 +100,7 @@ func (r *BucketRouter) ofNull() int32 {
 	return r.ofKey(r.key)
 }
 
-// routeNulls corrects the owners of rows without a key.
+// routeNulls corrects the owners of the rows whose key is NULL.
 func (r *BucketRouter) routeNulls(v *columnar.Vector, sel, owners []int32) {
 	null := r.ofNull()
 	for i := range owners {
@@ -131,17 +128,16 @@ func routeInts[T int16 | int32 | int64](owner []int32, values []T, sel []int32, 
 	return dst
 }
 
-// intHasher is HashBucket for the encoded keys of single integers, computed in
-// registers. The bytes that go first are the same in most keys of a table, so what
-// they hash to is kept.
+// intHasher computes HashBucket for the encoded key of a single integer, without encoding it in memory. The leading
+// bytes are the same in most keys of a table, so their hash is cached.
 type intHasher struct {
 	buckets uint64
-	mask    uint64 // of a power of two above one: saves a division
+	mask    uint64 // set if buckets is a power of two above one, to avoid a division
 	high    uint64 // the leading bytes of the last key
-	hash    uint64 // of the tag and these
+	hash    uint64 // the hash of the tag and those bytes
 }
 
-// lowBits of an integer are hashed for every key.
+// lowBits is the number of an integer's low bits that are hashed for every key.
 const lowBits = 24
 
 func newIntHasher(buckets int) intHasher {
@@ -169,7 +165,7 @@ func (h *intHasher) bucket(x int64) uint64 {
 
 // hashHigh hashes the tag and the bytes above the low bits.
 func hashHigh(high uint64) uint64 {
-	h := uint64(fnvOffset) // a variable: the constant product overflows
+	h := uint64(fnvOffset) // a variable, because a product of constants would overflow at compile time
 	h = (h ^ uint64(keyValue)) * fnvPrime
 	for shift := 64 - lowBits - 8; shift >= 0; shift -= 8 {
 		h = (h ^ high>>shift&0xff) * fnvPrime

@@ -9,14 +9,14 @@ import (
 	"skein/sqlstate"
 )
 
-// Calls has copies of the SQL functions that an expression of a table's definition needs. The expression
-// names them as the copies do, with their schemas. So a worker binds it without a catalog, and an
-// outdated descriptor stays consistent. The functions read no relation and no enum type. A stored Calls
-// is immutable, and nil has no functions.
+// Calls holds copies of the SQL functions that an expression in a table's definition needs. The expression uses the
+// schema-qualified names of the copies. A worker can therefore bind it without a catalog, and a stale descriptor stays
+// consistent. The functions read no relation and no enum type. A stored Calls is immutable, and a nil Calls has no
+// functions.
 type Calls struct {
-	// Named are the functions that the expression itself calls. No two have one qualified name.
+	// Named are the functions that the expression itself calls. Their qualified names are distinct.
 	Named []*Object `json:"named"`
-	// Inner are the others, which their bodies call at any depth.
+	// Inner are the functions that the bodies of Named call, at any depth.
 	Inner []*Object `json:"inner,omitempty"`
 }
 
@@ -51,8 +51,8 @@ func (c *Calls) Map(f func(*Object) *Object) *Calls {
 	return out
 }
 
-// Overloaded returns one of two named functions that have one qualified name, or nil. A rename could not
-// tell their calls apart.
+// Overloaded returns a function of Named that shares its qualified name with another, or nil. A rename could not
+// distinguish the calls of the two.
 func (c *Calls) Overloaded() *Object {
 	for i, o := range c.Named {
 		if slices.ContainsFunc(c.Named[:i], func(other *Object) bool { return other.QualifiedName() == o.QualifiedName() }) {
@@ -62,7 +62,7 @@ func (c *Calls) Overloaded() *Object {
 	return nil
 }
 
-// Stale returns a copy whose function is gone from a catalog or has changed there, or nil.
+// Stale returns a copied function that has been dropped or changed in a catalog, or nil.
 func (c *Calls) Stale(object func(ObjectID) *Object) *Object {
 	for _, o := range c.All() {
 		if now := object(o.ID); now == nil || !o.Function.StandsFor(now.Function) || !slices.Equal(o.Function.Body.Objects, now.Function.Body.Objects) {
@@ -72,8 +72,8 @@ func (c *Calls) Stale(object func(ObjectID) *Object) *Object {
 	return nil
 }
 
-// StandsFor reports whether other, which may be nil, computes what f does.
-// It does not compare the functions that the bodies call.
+// StandsFor reports whether other, which may be nil, is equivalent to f. It does not compare the functions that the
+// bodies call.
 func (f *Function) StandsFor(other *Function) bool {
 	return other != nil && f.Body.Query == other.Body.Query && f.Body.NumericRules == other.Body.NumericRules && len(other.Body.Sources) == 0 &&
 		f.Set == other.Set && f.Strict == other.Strict &&
@@ -163,8 +163,8 @@ func (t *Table) MapCalls(f func(*Object) *Object) *Table {
 	return out
 }
 
-// WithFunctions returns the table with the present names of the functions that it calls, or t itself if
-// it has them. It fails if one is gone or has changed.
+// WithFunctions returns the table with the current names of the functions that it calls, or t itself if no name has
+// changed. It fails if a function has been dropped or changed.
 func (t *Table) WithFunctions(object func(ObjectID) *Object) (*Table, *sqlstate.Error) {
 	callers := t.Callers()
 	if callers == nil {

@@ -57,8 +57,8 @@ func (t *Table) HasRowExpressions() bool {
 	return len(t.Checks) > 0 || slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Generated != "" })
 }
 
-// MissingValue is the SQL of the constant that the column has in rows that are older
-// than the column. It is "" for NULL.
+// MissingValue returns the SQL of the constant that the column has in rows written before the column was added. It is
+// "" for NULL.
 func (c *Column) MissingValue() string {
 	if c.Missing == "NULL" {
 		return ""

@@ -2,15 +2,15 @@ package catalog
 
 import "slices"
 
-// Declared is what the declaration of a column says beyond its Type and MaxLength. For a list, it
-// describes the elements. Any value but the zero one needs the gate compat.DeclaredTypes.
+// Declared holds the parts of a column's declaration that Type and MaxLength do not express. For a list, it describes
+// the elements. Any non-zero value needs the gate compat.DeclaredTypes.
 type Declared struct {
-	// Text tells the character types apart.
+	// Text distinguishes the character types.
 	Text TextKind `json:"text,omitempty"`
-	// Precise says that the declaration has a precision which Type does not show: that of TIMESTAMP(p) with
-	// another p than 0, 3 and 9, of TIME(p), of INTERVAL(p), or of the NUMERIC(p,s) that plain NUMERIC is stored as.
+	// Precise says that the declaration has a precision that Type does not show. That applies to TIMESTAMP(p) with p
+	// other than 0, 3 and 9, to TIME(p), to INTERVAL(p), and to the NUMERIC(p,s) as which plain NUMERIC is stored.
 	Precise bool `json:"precise,omitempty"`
-	// Digits is that p, except for a NUMERIC.
+	// Digits is the declared precision p, except for a NUMERIC.
 	Digits int `json:"digits,omitempty"`
 	// Plain marks a NUMERIC without a precision under PostgreSQL's rules, whichever decimal type stores it.
 	Plain bool `json:"plain,omitempty"`
@@ -22,7 +22,7 @@ type Declared struct {
 	Collation string `json:"collation,omitempty"`
 }
 
-// TextKind is one of SQL's character types. A column of TEXT has "", and so may one with a MaxLength, which is a VARCHAR.
+// TextKind is one of SQL's character types. It is "" for TEXT. A column with "" and a MaxLength is a VARCHAR.
 type TextKind string
 
 const (
@@ -40,8 +40,8 @@ func (c *Column) TextKind() TextKind {
 	return c.Declared.Text
 }
 
-// IndexOptions are the clauses of an index that do not change which rows it finds or refuses. Tools compare
-// them with their models. Any value but the zero one needs the gate compat.DeclaredTypes.
+// IndexOptions are the clauses of an index that affect neither lookups nor uniqueness. They are stored because
+// migration tools compare them with their models. Any non-zero value needs the gate compat.DeclaredTypes.
 type IndexOptions struct {
 	// Method is the name after USING, or "" for btree.
 	Method string `json:"method,omitempty"`

@@ -1,13 +1,13 @@
 package catalog
 
-// Over returns the table as its holder sees a stored description of it. That is the stored one,
-// unless t is a Draft. A draft keeps its definition and its version, and takes the stored tablets.
+// Over combines t with the committed descriptor of the same table. If t is a Draft, the result keeps t's definition and
+// version, and takes the committed tablets. Otherwise the result is the committed descriptor.
 func (t *Table) Over(stored *Table) *Table {
 	if !t.Draft {
 		return stored
 	}
 	d := *t
 	d.Tablets, d.Layout, d.Replicas, d.Partitioning = stored.Tablets, stored.Layout, stored.Replicas, stored.Partitioning
-	d.Partitioning.Columns = d.SameColumns(stored, stored.Partitioning.Columns) // A split may have partitioned it.
+	d.Partitioning.Columns = d.SameColumns(stored, stored.Partitioning.Columns) // A split may have partitioned the committed table.
 	return &d
 }

@@ -44,7 +44,7 @@ func enumDefinition(t *coltype.EnumType) string {
 	return enumPrefix + strings.Join(words, " ") + " >"
 }
 
-// parseEnum reads what follows enumPrefix.
+// parseEnum parses the text that follows enumPrefix.
 func parseEnum(s string) (arrow.DataType, error) {
 	var words []string
 	ok := true

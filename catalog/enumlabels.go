@@ -11,17 +11,18 @@ import (
 	"skein/sqlstate"
 )
 
-// Stored SQL marks each string that is a constant of an enum type. An expression of a table casts
-// it, and a query lists it in View.Objects. A marked string follows RENAME VALUE. Any other string
-// may become a value later, or be compared with a label, so it must not spell a renamed label.
+// Stored SQL marks each string that is a constant of an enum type: an expression of a table casts it, and a query lists
+// it in View.Objects. RENAME VALUE updates the marked strings. Any other string may be converted to the enum later, or
+// be compared with a label, so it must not contain a renamed label.
 
-// Relabeling leads from one version of an enum type to another.
+// Relabeling is the change from one version of an enum type to another.
 type Relabeling struct {
 	was     *coltype.EnumType
 	renamed map[string]string
 }
 
-// NewRelabeling returns the change to a version with other values. It reports false if that lacks a value.
+// NewRelabeling returns the change from was to a version with the values now. It reports false if now lacks a value of
+// was.
 func NewRelabeling(was *coltype.EnumType, now []coltype.EnumValue) (Relabeling, bool) {
 	renamed, ok := RenamedLabels(was.Values, now)
 	return Relabeling{was, renamed}, ok
@@ -65,7 +66,7 @@ func (r Relabeling) Function(f Function, what string) (_ *Function, err *sqlstat
 // View returns a definition whose query has the new labels.
 func (r Relabeling) View(v View, what string) (*View, *sqlstate.Error) { return r.query(v, what, nil) }
 
-// query is View, and moves further offsets into the query in place.
+// query is like View. It also adjusts further, a list of offsets into the query, in place.
 func (r Relabeling) query(v View, what string, further []int) (_ *View, err *sqlstate.Error) {
 	types := map[int]ObjectID{}
 	v.Sources, v.Objects, v.RowColumns = slices.Clone(v.Sources), slices.Clone(v.Objects), slices.Clone(v.RowColumns)
@@ -92,8 +93,8 @@ func (r Relabeling) query(v View, what string, further []int) (_ *View, err *sql
 	return &v, err
 }
 
-// rewrite replaces the constants of the type, and moves the offsets behind them. mark tells whether a
-// string is a constant of some enum type, and whether that is this one.
+// rewrite replaces the constants of the type, and adjusts the offsets that follow them. mark reports whether a string
+// is a constant of any enum type, and whether it is a constant of the relabeled type.
 func (r Relabeling) rewrite(sql, what string, offsets []*int, mark func(t sqllex.Token, after []sqllex.Token) (marked, own bool)) (string, *sqlstate.Error) {
 	if !r.Renames() {
 		return sql, nil
@@ -153,7 +154,7 @@ func (r Relabeling) constant(text string) (string, bool) {
 	}), true
 }
 
-// spells reports whether a string in sql may be a label, or an array or a document that has it.
+// spells reports whether a string in sql may be the label, or an array or a document that contains the label.
 func spells(sql, label string) bool {
 	bare := strings.NewReplacer(`'`, "", `"`, "", `\`, "").Replace
 	tokens := tokensOf(sql)
@@ -191,8 +192,8 @@ func (t *Table) relabeled(r Relabeling) (_ *Table, first *sqlstate.Error) {
 	return out, first
 }
 
-// WithoutStaleLabels returns a copy of a table without the expressions that cannot follow a Relabeling,
-// and what those were. A generated column keeps its values.
+// WithoutStaleLabels returns a copy of a table without the expressions that a Relabeling cannot update, and a
+// description of each. A generated column keeps its values.
 func (t *Table) WithoutStaleLabels(r Relabeling) (_ *Table, lost []string) {
 	stale := func(what string, err *sqlstate.Error) bool {
 		if err != nil {

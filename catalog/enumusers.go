@@ -11,8 +11,8 @@ import (
 	"skein/sqlstate"
 )
 
-// A column has a copy of its enum type. The SQL in a table's definition spells names and labels as
-// those copies do, so a worker binds it without a catalog, and an outdated descriptor stays consistent.
+// A column has a copy of its enum type. The SQL in a table's definition uses the names and labels of those copies, so a
+// worker binds it without a catalog, and a stale descriptor stays consistent.
 
 // EnumType returns the type that an object with an Enum defines.
 func (o *Object) EnumType() *coltype.EnumType {
@@ -41,8 +41,8 @@ func (c *Column) Enum(id ObjectID) *coltype.EnumType {
 	return nil
 }
 
-// RenamedLabels maps the labels of one version of a type to the different ones that another version
-// has for the same values. It reports false if that version lacks a value.
+// RenamedLabels maps each label of was to the label that the same value has in now, if the two differ. It reports false
+// if now lacks a value.
 func RenamedLabels(was, now []coltype.EnumValue) (renamed map[string]string, ok bool) {
 	renamed = map[string]string{}
 	for _, v := range was {
@@ -80,8 +80,8 @@ func ColumnsWithEnum(columns []Column, now *coltype.EnumType) []Column {
 	return columns
 }
 
-// WithEnums returns the relation with the present versions of its enum types, or t itself if it has
-// them. It fails if a type is gone, or if an expression cannot follow a renamed label.
+// WithEnums returns the relation with the current versions of its enum types, or t itself if they are unchanged. It
+// fails if a type has been dropped, or if an expression cannot be updated for a renamed label.
 func (t *Table) WithEnums(object func(ObjectID) *Object) (_ *Table, err *sqlstate.Error) {
 	out, names, relabeled := t, map[string]string{}, map[ObjectID]bool{}
 	for i := range t.Columns {
@@ -117,8 +117,8 @@ func (t *Table) WithTypeNames(names map[string]string) *Table {
 	return t.mapExpressions(func(_ string, _ *Column, sql string) string { return RenameTypes(sql, names) })
 }
 
-// mapExpressions returns a copy of a table in which f has replaced the SQL of each expression.
-// defaultOf is nil unless that is a default.
+// mapExpressions returns a copy of a table in which f has replaced the SQL of each expression. defaultOf is nil unless
+// the expression is a column's default.
 func (t *Table) mapExpressions(f func(what string, defaultOf *Column, sql string) string) *Table {
 	out := *t
 	out.Columns, out.Checks, out.Indexes = slices.Clone(t.Columns), slices.Clone(t.Checks), slices.Clone(t.Indexes)

@@ -14,7 +14,7 @@ type ForeignKey struct {
 	// Parent is the referenced table, or 0 if that is the child itself. It changes without a
 	// new version of the child when the parent is rewritten.
 	Parent TableID `json:"parent,omitempty"`
-	// ParentColumns are the ids of the referenced columns, by place in Columns.
+	// ParentColumns are the ids of the referenced columns, in the order of Columns.
 	ParentColumns []int             `json:"parent_columns"`
 	OnDelete      ReferentialAction `json:"on_delete"`
 	OnUpdate      ReferentialAction `json:"on_update"`
@@ -36,7 +36,7 @@ const (
 	SetDefault ReferentialAction = "SET DEFAULT"
 )
 
-// ForeignKeyNamed returns the place of a constraint in ForeignKeys, or -1.
+// ForeignKeyNamed returns the index of a constraint in ForeignKeys, or -1.
 func (t *Table) ForeignKeyNamed(name string) int {
 	return slices.IndexFunc(t.ForeignKeys, func(k ForeignKey) bool { return k.Name == name })
 }
@@ -84,14 +84,13 @@ func CanReference(child, parent arrow.DataType) bool {
 	return arrow.TypeEqual(child, parent) || arrow.IsSignedInteger(child.ID()) && arrow.IsSignedInteger(parent.ID())
 }
 
-// MayChange reports whether an update that assigns some columns may change one of a key's. Both
-// lists have ordinals.
+// MayChange reports whether an update of the assigned columns may change a column of the key. Both lists hold ordinals.
 func (t *Table) MayChange(key, assigned []int) bool {
 	return slices.ContainsFunc(key, func(at int) bool { return slices.Contains(assigned, at) || t.Columns[at].Generated != "" })
 }
 
-// Referenced returns the ordinals of the columns of the keys that some foreign keys reference in the
-// table. Unless assigned is nil, it takes only the keys that an update of those columns may change.
+// Referenced returns the ordinals of the table's columns that the given foreign keys reference. If assigned is not nil,
+// it considers only the keys that an update of the assigned columns may change.
 func (t *Table) Referenced(references []Reference, assigned []int) (ordinals []int) {
 	for _, r := range references {
 		if key := t.Ordinals(r.Key.ParentColumns); !slices.Contains(key, -1) && (assigned == nil || t.MayChange(key, assigned)) {

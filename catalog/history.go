@@ -5,21 +5,20 @@ import (
 	"slices"
 )
 
-// History is what the catalog remembers of the past of one table id. It is immutable. A nil
-// History is that of a table which has not changed since Table.Defined, except for added columns.
+// History records the earlier definitions of one table id. It is immutable. A nil History means that the table has not
+// changed since Table.Defined, except for added columns.
 type History struct {
-	// Lineage is shared by a table and by those that it has replaced or was rewritten from.
-	// It is 0 for the first of them, whose id the others have here.
+	// Lineage links a table to the tables that it has replaced or was rewritten from. It is the id of the first table
+	// of that chain, and 0 in the first table itself.
 	Lineage TableID `json:"lineage,omitempty"`
 	// Since is the commit timestamp of the present definition, unless Table.Defined is later.
 	Since uint64 `json:"since,omitempty"`
-	// Former has the earlier definitions, oldest first. The time during which the table was
-	// dropped has none.
+	// Former has the earlier definitions, oldest first. A period in which the table was dropped has no entry.
 	Former []FormerDefinition `json:"former,omitempty"`
 }
 
-// FormerDefinition is the name and the columns that a table had from the commit timestamp From
-// to just before Until. A column counts from its Added on.
+// FormerDefinition is the name and the columns that a table had between the commit timestamps From (inclusive) and
+// Until (exclusive). A column exists only from its Added timestamp on.
 type FormerDefinition struct {
 	From    uint64   `json:"from"`
 	Until   uint64   `json:"until"`
@@ -44,15 +43,16 @@ func (h *History) OrEmpty() History {
 	return *h
 }
 
-// LineageOf returns the lineage of t, whose history h is.
+// LineageOf returns the lineage of t. h must be the history of t.
 func (h *History) LineageOf(t *Table) TableID { return cmp.Or(h.OrEmpty().Lineage, t.ID) }
 
-// Present returns the definition that t has now, as one that ends at until.
+// Present returns the current definition of t as a FormerDefinition that ends at until.
 func (h *History) Present(t *Table, until uint64) FormerDefinition {
 	return FormerDefinition{From: max(h.OrEmpty().Since, t.Defined), Until: until, Schema: t.Schema, Name: t.Name, Columns: t.Columns}
 }
 
-// Oldest returns the timestamp from which the definitions of t are known. No forgotten one reaches beyond it.
+// Oldest returns the timestamp from which the definitions of t are known. Every discarded definition ended at or before
+// it.
 func (h *History) Oldest(t *Table) uint64 {
 	if former := h.OrEmpty().Former; len(former) > 0 {
 		return former[0].From
@@ -101,8 +101,8 @@ func (h *History) DroppedColumns(t *Table) (dropped []DroppedColumn) {
 	return dropped
 }
 
-// Over returns a stored table with the name and the columns that it had at a timestamp within d.
-// The result has no checks, indexes, foreign keys and TTL, because the rows of then may violate those of now.
+// Over returns a stored table with the name and the columns that it had at a timestamp within d. The result has no
+// checks, indexes, foreign keys or TTL, because historical rows may violate the current ones.
 func (d FormerDefinition) Over(stored *Table, at uint64) *Table {
 	t := *stored
 	t.Schema, t.Name, t.Defined = d.Schema, d.Name, d.From

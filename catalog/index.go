@@ -11,8 +11,8 @@ import (
 // Index is a secondary index, which may also be a UNIQUE constraint.
 type Index struct {
 	Name string `json:"name"`
-	// Columns are the ids of the indexed columns. For a computed index they are all columns that
-	// Parts and Where read, and are no key.
+	// Columns are the ids of the indexed columns. For a computed index they are all the columns that Parts and Where
+	// read, and do not form its key.
 	Columns []int `json:"columns"`
 	// Parts has the SQL of each column or expression in the key of a computed index.
 	Parts []string `json:"key_parts,omitempty"`
@@ -33,7 +33,7 @@ type Index struct {
 	NotValid bool `json:"not_valid,omitempty"`
 	// Comment is the text of COMMENT ON CONSTRAINT.
 	Comment string `json:"comment,omitempty"`
-	// Options are kept for the catalog's tables.
+	// Options are stored only so that the system tables can show them.
 	Options IndexOptions `json:"options,omitzero"`
 }
 
@@ -62,7 +62,7 @@ func (t *Table) ComputedUniqueIndexes() (list []Index) {
 	return list
 }
 
-// IndexNamed returns the place of an index in Indexes, or -1.
+// IndexNamed returns the position of an index in Indexes, or -1.
 func (t *Table) IndexNamed(name string) int {
 	return slices.IndexFunc(t.Indexes, func(x Index) bool { return x.Name == name })
 }
@@ -94,7 +94,7 @@ func (t *Table) UniqueKeys() (keys [][]int) {
 	return keys
 }
 
-// DescribeKey spells the encoded values of some columns, as in "Key (a, b)=(1, 2)".
+// DescribeKey formats the encoded values of some columns, as in "Key (a, b)=(1, 2)".
 func (t *Table) DescribeKey(ordinals []int, key []byte) string {
 	names, types := make([]string, len(ordinals)), make([]arrow.DataType, len(ordinals))
 	for i, at := range ordinals {

@@ -37,7 +37,7 @@ func EncodeKeys(cols []*columnar.Vector, rows int) *Keys {
 	return k
 }
 
-// KeysOf returns given keys as they are.
+// KeysOf returns a Keys of keys that are already encoded.
 func KeysOf(keys ...[]byte) *Keys {
 	k := &Keys{offsets: make([]uint32, 1, len(keys)+1), rows: len(keys)}
 	for _, key := range keys {
@@ -70,8 +70,8 @@ func encodeVariableKeys(cols []*columnar.Vector, rows int) *Keys {
 	return k
 }
 
-// fixedKeyWidth is the bytes of a column's encoded values, tag excluded, when
-// no value is null and all are equally long; else 0.
+// fixedKeyWidth returns the size in bytes of each of a column's encoded values, without the tag. It returns 0 if a
+// value is null or the sizes differ.
 func fixedKeyWidth(v *columnar.Vector) int {
 	if v.Valid != nil || v.Const {
 		return 0

@@ -21,8 +21,7 @@ import (
 
 var errKeyTruncated = errors.New("encoded key ends early")
 
-// KeyText spells an encoded key for people, one text per column, in the
-// manner of PostgreSQL's error details.
+// KeyText formats an encoded key for messages, with one text per column, in the style of PostgreSQL's error details.
 func KeyText(types []arrow.DataType, key []byte) ([]string, error) {
 	texts := make([]string, len(types))
 	for i, dt := range types {
@@ -37,7 +36,7 @@ func KeyText(types []arrow.DataType, key []byte) ([]string, error) {
 	return texts, nil
 }
 
-// keyColumnText spells the first value of key and returns the rest.
+// keyColumnText formats the first value of key, and returns the rest of key.
 func keyColumnText(dt arrow.DataType, key []byte) (string, []byte, error) {
 	if len(key) == 0 {
 		return "", nil, errKeyTruncated
@@ -182,7 +181,7 @@ func fixedKeyText(dt arrow.DataType, b []byte) string {
 	return strconv.FormatInt(keyInt(b), 10)
 }
 
-// intervalText spells a length in nanoseconds as days and clock time.
+// intervalText formats a length in nanoseconds as days and clock time.
 func intervalText(n decimal128.Num) string {
 	days, rest := new(big.Int).QuoRem(n.BigInt(), big.NewInt(86400*1_000_000_000), new(big.Int))
 	if days.Sign() == 0 {
@@ -254,7 +253,7 @@ func KeyValue(dt arrow.DataType, key []byte) any {
 	case arrow.FIXED_SIZE_BINARY:
 		return append([]byte{}, key...)
 	case arrow.INTERVAL_MONTH_DAY_NANO:
-		return nil // the parts are not kept, only the length
+		return nil // the key has only the interval's total length, not its months and days
 	}
 	return keyInt(key)
 }

@@ -5,7 +5,7 @@ import "skein/sqlstate"
 const (
 	// MirrorOption is the table option that sets Table.Mirror.
 	MirrorOption = "mirror"
-	// MirrorSetting is the setting that makes a session that of a mirror.
+	// MirrorSetting is the setting that marks a session as belonging to a mirror.
 	MirrorSetting = "skein.mirror"
 	// MirrorsTable is the name of the table in which mirrors keep their positions.
 	MirrorsTable = "skein_mirrors"

@@ -11,7 +11,7 @@ import (
 	"skein/internal/privilege"
 )
 
-// ObjectID names an Object for ever. No relation has the same number.
+// ObjectID identifies an Object, and is never reused. No relation has the same number.
 type ObjectID uint64
 
 // Object is a member of a schema that is not a relation. Exactly one of Function and Enum is set.
@@ -89,7 +89,7 @@ func (o *Object) QualifiedName() string {
 	return sqllex.QuoteIfNeeded(o.Schema) + "." + sqllex.QuoteIfNeeded(o.Name)
 }
 
-// Signature tells the object from all others of its kind, as in public.f(integer, text).
+// Signature distinguishes the object from all others of its kind, as in public.f(integer, text).
 func (o *Object) Signature() string {
 	if o.Function == nil {
 		return o.QualifiedName()
@@ -122,7 +122,8 @@ func SameTypes(a, b []Column) bool {
 	return slices.EqualFunc(a, b, func(a, b Column) bool { return arrow.TypeEqual(a.Type, b.Type) })
 }
 
-// BrokenBy names the change by which a function of the same signature would break the callers of f, or returns "".
+// BrokenBy describes the change that would break the callers of f if next, which has the same signature, replaced f. It
+// returns "" if there is none.
 func (f *Function) BrokenBy(next *Function) string {
 	same := func(a, b Column) bool {
 		return a.Name == b.Name && QualifiedTypeName(a.Type) == QualifiedTypeName(b.Type)

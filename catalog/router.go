@@ -164,7 +164,7 @@ func (r *Router) RouteKey(key []byte) int {
 		return int(r.owner[HashBucket(key, uint32(len(r.owner)))])
 	case r.order != nil:
 		at := sort.Search(len(r.lows), func(i int) bool { return bytes.Compare(r.lows[i], key) > 0 }) - 1
-		return int(r.order[max(at, 0)]) // the first lower bound is empty: at is never -1 for it
+		return int(r.order[max(at, 0)]) // the first lower bound is empty, so no key sorts before it
 	}
 	return 0
 }

@@ -64,9 +64,8 @@ func (s *Sequence) StoredName() string {
 	return s.QualifiedName()
 }
 
-// Reference is the text by which a stored default passes the sequence to a function,
-// from the opening parenthesis on. The text cannot occur inside a string constant,
-// where quotes are doubled.
+// Reference returns the text with which a stored default passes the sequence to a function, starting at the opening
+// parenthesis. The text cannot occur inside a string constant, where quotes are doubled.
 func (s *Sequence) Reference() string {
 	name := sqllex.QuoteString(s.StoredName())
 	if strings.Contains(name, `\`) {

@@ -11,12 +11,12 @@ import (
 type SigningKey struct {
 	ID     uint64 `json:"id"` // never reused
 	Secret []byte `json:"secret"`
-	// ValidUntil is when the last envelope expires that was signed with a key that
-	// is replaced, in milliseconds of the Unix epoch; 0 is the key that signs.
+	// ValidUntil is 0 for the current signing key. For a replaced key, it is when the last envelope signed with the key
+	// expires, in milliseconds since the Unix epoch.
 	ValidUntil int64 `json:"valid_until_unix_ms,omitempty"`
 }
 
-// ValidAt reports whether envelopes may be signed with the key at a time.
+// ValidAt reports whether an envelope that was signed with the key can still be valid at a time.
 func (k SigningKey) ValidAt(now time.Time) bool {
 	return k.ValidUntil == 0 || now.UnixMilli() <= k.ValidUntil
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// Splitter divides the rows of a tablet between two others by their partition
-// key: the upper one gets the buckets from Bucket on, or the keys from Key on.
-// Without Columns it divides a keyless tablet into equal runs of rows, or in two at Bucket/1024 of them.
+// Splitter divides the rows of a tablet between two new tablets by their partition key. The upper tablet gets the
+// buckets from Bucket on, or the keys from Key on. Without Columns, it divides a keyless tablet into equal runs of
+// rows, or in two at the fraction Bucket/1024 of its rows.
 type Splitter struct {
 	// Columns are the ids of the partition columns in key order.
 	Columns []int `json:"columns"`
@@ -63,9 +63,9 @@ func (s *Splitter) Upper(key []byte) bool {
 	return bytes.Compare(key, s.Key) >= 0
 }
 
-// PartitionIDs are the ids of the columns that a table's tablets divide rows by:
-// its partition columns, or the primary key of an unpartitioned table, by whose
-// ranges it can be divided. Empty means that there is nothing to divide by.
+// PartitionIDs returns the ids of the columns by which a table's rows are divided among tablets. These are the
+// partition columns, or the primary key of an unpartitioned table, which can be split into key ranges. The result is
+// empty for a keyless table.
 func (t *Table) PartitionIDs() []int {
 	ordinals := t.Partitioning.Columns
 	if t.Partitioning.Kind == Unpartitioned || t.Partitioning.Kind == "" {
@@ -78,8 +78,8 @@ func (t *Table) PartitionIDs() []int {
 	return ids
 }
 
-// Divide returns the descriptors, without ids, of the two tablets that a tablet
-// of the table is divided into. It fails if one of them would own nothing.
+// Divide returns the descriptors, without ids, of the two tablets into which a tablet is split. It fails if either
+// would own an empty range.
 func (t *Table) Divide(tablet *Tablet, at *Splitter) (lower, upper Tablet, err error) {
 	if t.Keyless() {
 		return lower, upper, nil

@@ -13,12 +13,11 @@ import (
 	"skein/internal/privilege"
 )
 
-// TableID names a table for ever: ids are handed out by the meta group and are
-// never reused, so a dropped and re-created table has another id.
+// TableID identifies a table. The meta group assigns ids and never reuses them, so a table that is dropped and created
+// again has a new id.
 type TableID uint64
 
-// TabletID names one tablet and is also the id of its Raft group. Ids are
-// handed out by the meta group and never reused.
+// TabletID identifies a tablet, and is also the id of its Raft group. The meta group assigns ids and never reuses them.
 type TabletID uint64
 
 // NodeID names one worker process.
@@ -30,8 +29,7 @@ const MetaGroupID = 1
 // DefaultSchema is the SQL schema of an unqualified table name.
 const DefaultSchema = "public"
 
-// TempSchemaPrefix begins the names of schemas of temporary tables; no others
-// may.
+// TempSchemaPrefix begins the name of each schema of temporary tables. No other schema may have this prefix.
 const TempSchemaPrefix = "pg_temp_"
 
 // ReservedSchema reports whether a schema of that name is the system's own.
@@ -51,7 +49,7 @@ type Table struct {
 	Partitioning Partitioning `json:"partitioning"`
 	Replicas     int          `json:"replicas"`
 	Tablets      []Tablet     `json:"tablets"` // layout order: ascending bucket or range
-	// ManualSplit says that tablets are split and merged only when somebody asks.
+	// ManualSplit says that tablets are split and merged only on request.
 	ManualSplit bool `json:"manual_split,omitempty"`
 	// HistoryRetention is how long the table's history lasts, or nil for the cluster's setting.
 	HistoryRetention *time.Duration `json:"history_retention,omitempty"`
@@ -59,14 +57,14 @@ type Table struct {
 	TTL *TTL `json:"ttl,omitempty"`
 	// Mirror is the id of the mirror that alone may change the rows and columns, or "". It needs the gate compat.MirroredTables.
 	Mirror string `json:"mirror,omitempty"`
-	// Layout is the metadata version that last changed which tablets there are, 0
-	// while they are those that the table was created with.
+	// Layout is the metadata version that last changed the set of tablets. It is 0 while the table has the tablets that
+	// it was created with.
 	Layout uint64 `json:"layout,omitempty"`
 	// NextColumnID is the id of the next column to be added, 0 in descriptors
 	// whose columns have no ids.
 	NextColumnID int `json:"next_column_id,omitempty"`
-	// Temporary names the session that the table belongs to, and which it ends
-	// with; nil for a lasting table.
+	// Temporary names the session that owns the table. The table is dropped when that session ends. It is nil for a
+	// permanent table.
 	Temporary *Temporary `json:"temporary,omitempty"`
 	// View is the definition of a view or materialized view, and nil for a table.
 	View *View `json:"view,omitempty"`
@@ -95,24 +93,24 @@ type Table struct {
 	Defined uint64 `json:"defined,omitempty"`
 	// Draft marks the uncommitted definition of a transaction that has locked or created the table. See Over.
 	Draft bool `json:"-"`
-	// AsOf, if not 0, is the timestamp whose rows a scan of this definition reads, whatever the
-	// snapshot of its query. Such a table is a Draft, and may be retired. See At.
+	// AsOf, if not 0, is the timestamp at which a scan of this definition reads, regardless of its query's snapshot.
+	// Such a table is a Draft, and may since have been dropped or replaced. See At.
 	AsOf uint64 `json:"-"`
 	// ChangesAfter, if not 0, makes a scan return the rows that were inserted or deleted after this
 	// timestamp, up to AsOf. See ChangesSince.
 	ChangesAfter uint64 `json:"-"`
-	// EnumConflict says why the columns of such a table cannot be restored with today's enum types, or is "".
+	// EnumConflict says why the columns of a historical table cannot be restored with the current enum types, or is "".
 	EnumConflict string `json:"-"`
-	// System marks a table without tablets, whose rows a gateway makes when it
-	// is read. The meta group has none of these.
+	// System marks a table without tablets, whose rows a gateway generates when it is read. The meta group stores no
+	// such table.
 	System bool `json:"-"`
 }
 
 // Temporary is the owner of a table that lasts as long as a client's session.
 type Temporary struct {
-	// Gateway is the gateway that has the session, by the name of its lease.
+	// Gateway is the name of the lease of the gateway that holds the session.
 	Gateway string `json:"gateway"`
-	// Session is the session's name, which its tables' schema is made of.
+	// Session is the session's name, from which the name of its temporary schema is derived.
 	Session string `json:"session"`
 }
 
@@ -132,9 +130,8 @@ type Column struct {
 	// WrittenDefault is the SQL that a constant Default was computed from, or "". Only the catalog's
 	// tables show it. It needs the gate compat.DeclaredTypes.
 	WrittenDefault string
-	// ID names the column within its table for ever, whatever its name and
-	// place: ids start at 1 and are never reused. 0 stands for ordinal + 1. See
-	// Table.ColumnID.
+	// ID identifies the column within its table, regardless of its name and position. Ids start at 1 and are never
+	// reused. 0 stands for ordinal + 1. See Table.ColumnID.
 	ID int
 	// Comment is the text of COMMENT ON COLUMN.
 	Comment string
@@ -162,9 +159,8 @@ type Column struct {
 // PartitionKind says how rows map onto tablets.
 type PartitionKind string
 
-// The ways of partitioning. Tenant and TimeRange are declared as Hash and
-// Range over the tenant or time column; they are kinds of their own so that
-// the planner and operators can tell them apart.
+// The kinds of partitioning. Tenant and TimeRange work like Hash and Range on the tenant or time column. They are
+// separate kinds so that the planner and operators can distinguish them.
 const (
 	Unpartitioned PartitionKind = "none"
 	Hash          PartitionKind = "hash"
@@ -194,12 +190,11 @@ type Tablet struct {
 	KeyLow   []byte    `json:"key_low,omitempty"`
 	KeyHigh  []byte    `json:"key_high,omitempty"`
 	Replicas []Replica `json:"replicas"`
-	// Founders are the replicas that the Raft group began with, when they are not
-	// those of now.
+	// Founders are the initial replicas of the Raft group, if they differ from the current replicas.
 	Founders []Replica `json:"founders,omitempty"`
-	// Added is the metadata version that added the tablet to a visible keyless
-	// table, or 0. A plan made from older metadata would miss the tablet's rows.
-	// Splits and merges pass the value on. It is 1 in the copy of a keyed table that had spread.
+	// Added is the metadata version that added the tablet to a visible keyless table, or 0. A plan made from older
+	// metadata would miss the tablet's rows. Splits and merges pass the value on. It is 1 in the copy of a keyed table
+	// that had been split into several tablets.
 	Added uint64 `json:"added,omitempty"`
 }
 
@@ -207,9 +202,9 @@ type Tablet struct {
 type Replica struct {
 	ID   uint64 `json:"id"` // Raft replica id, unique within the tablet
 	Node NodeID `json:"node"`
-	// Joined says that the replica was added to a group that had begun before.
+	// Joined says that the replica was added to an existing Raft group.
 	Joined bool `json:"joined,omitempty"`
-	// Learner says that it had no vote at first, as its Raft log remembers.
+	// Learner says that the replica joined as a non-voting member, which its Raft log records.
 	Learner bool `json:"learner,omitempty"`
 }
 
@@ -261,9 +256,8 @@ func (t *Table) ColumnByID(id int) int {
 	return -1
 }
 
-// AssignColumnIDs gives ids to the columns that have none: above all ids that
-// were ever given in the table. Call it on a Table that is not published yet
-// and whose Columns are not shared.
+// AssignColumnIDs gives ids to the columns that have none. The new ids are greater than any that the table has ever
+// used. Call it on a Table that is not published yet and whose Columns are not shared.
 func (t *Table) AssignColumnIDs() {
 	next := max(t.NextColumnID, 1)
 	for i := range t.Columns {
@@ -320,7 +314,7 @@ type columnJSON struct {
 	WrittenDefault string   `json:"written_default,omitempty"`
 }
 
-// MarshalJSON spells the type as SQL.
+// MarshalJSON writes the type as its SQL name.
 func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
 		c.Name, TypeDefinition(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
@@ -329,8 +323,8 @@ func (c Column) MarshalJSON() ([]byte, error) {
 	})
 }
 
-// UnmarshalJSON reverses MarshalJSON. It refuses unknown fields, because the strictness of the
-// caller's decoder does not reach it. A replica that dropped one would diverge from a later release.
+// UnmarshalJSON reverses MarshalJSON. It refuses unknown fields itself, because the caller's DisallowUnknownFields does
+// not apply to a custom unmarshaler. A replica that dropped a field would diverge from replicas of a later release.
 func (c *Column) UnmarshalJSON(b []byte) error {
 	var j columnJSON
 	decoder := json.NewDecoder(bytes.NewReader(b))

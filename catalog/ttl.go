@@ -23,7 +23,7 @@ type TTL struct {
 	Zone string `json:"zone,omitempty"`
 }
 
-// Interval returns how long rows last.
+// Interval returns the time after which rows expire.
 func (t *TTL) Interval() arrow.MonthDayNanoInterval {
 	return arrow.MonthDayNanoInterval{Months: t.Months, Days: t.Days, Nanoseconds: t.Nanos}
 }

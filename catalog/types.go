@@ -65,10 +65,10 @@ var timestampDigits = map[arrow.TimeUnit]int{
 	arrow.Second: 0, arrow.Millisecond: 3, arrow.Microsecond: 6, arrow.Nanosecond: 9,
 }
 
-// structPrefix begins the name of a struct's type, which goes on with its fields.
+// structPrefix begins the name of a struct type. The fields follow it.
 const structPrefix = "struct<"
 
-// TypeName spells a type as SQL; ParseType reads it back, unless it has an enum type.
+// TypeName returns the SQL name of a type. ParseType reads it back, unless it contains an enum type.
 func TypeName(dt arrow.DataType) string { return spellType(dt, enumName) }
 
 func spellType(dt arrow.DataType, enum func(*coltype.EnumType) string) string {
@@ -127,7 +127,7 @@ func spellType(dt arrow.DataType, enum func(*coltype.EnumType) string) string {
 	return dt.String()
 }
 
-// ParseType reads a type as TypeName spells it.
+// ParseType parses a result of TypeName.
 func ParseType(s string) (arrow.DataType, error) { return parseType(s, false) }
 
 func parseType(s string, enums bool) (arrow.DataType, error) {
@@ -211,7 +211,7 @@ func parseStruct(s string, enums bool) (arrow.DataType, error) {
 	return arrow.StructOf(fields...), nil
 }
 
-// cutIdent reads a name as QuoteIdent writes it, and the blank behind it.
+// cutIdent reads a name as QuoteIdent writes it, and the space after it.
 func cutIdent(s string) (name, rest string, ok bool) {
 	if !strings.HasPrefix(s, `"`) {
 		return strings.Cut(s, " ")
@@ -230,8 +230,8 @@ func cutIdent(s string) (name, rest string, ok bool) {
 	}
 }
 
-// fieldEnd is where the type that s begins with ends: at the first comma or
-// closing bracket that is not within brackets or quotes; -1 if there is none.
+// fieldEnd returns the end of the type at the start of s: the first comma or closing bracket that is not within
+// brackets or quotes. It returns -1 if there is none.
 func fieldEnd(s string) int {
 	depth, quoted := 0, false
 	for i, c := range []byte(s) {

@@ -22,7 +22,8 @@ type View struct {
 	Unpopulated bool `json:"unpopulated,omitempty"`
 	// Barrier says that a reader's conditions see only the rows that Query returns. It needs the gate compat.RowSecurity.
 	Barrier bool `json:"barrier,omitempty"`
-	// Invoker says that Query reads as the current role, and not as the view's owner. It needs the same gate.
+	// Invoker says that Query reads with the privileges of the current role, and not of the view's owner. It needs the
+	// gate compat.RowSecurity.
 	Invoker bool `json:"invoker,omitempty"`
 	// RowColumns has the offsets at which the condition of a policy names a column of its first source, in order.
 	RowColumns []int `json:"row_columns,omitempty"`
@@ -57,7 +58,7 @@ type ViewColumn struct {
 // Used reports whether the view depends on the column.
 func (c ViewColumn) Used() bool { return c.Type != "" }
 
-// Ordinal returns the place of the column in the source's current descriptor, or -1.
+// Ordinal returns the position of the column in the source's current descriptor, or -1.
 func (c ViewColumn) Ordinal(t *Table) int {
 	switch {
 	case t.System:
@@ -68,8 +69,8 @@ func (c ViewColumn) Ordinal(t *Table) int {
 	return t.ColumnByID(c.ID)
 }
 
-// Retyped returns a copy of the view that records the types which the used columns have in t. It
-// returns nil if the view does so already.
+// Retyped returns a copy of the view in which the used columns of t have their new types. It returns nil if no type has
+// changed.
 func (v View) Retyped(t *Table) (changed *View) {
 	v.Sources = slices.Clone(v.Sources)
 	for i, source := range v.Sources {

@@ -1,8 +1,6 @@
-// Package sql is the front end: SQL text becomes bound statements whose
-// queries are lite IR. It is the facade of its subpackages parse, which
-// owns the text, and bind, which owns names and types.
+// Package sql is the front end: it turns SQL text into bound statements, whose queries are logical plans. It is the
+// facade of its subpackages parse, which handles the text, and bind, which handles names and types.
 //
-// It may import planner, exec (for the function registry), catalog and
-// sqlstate; it must never know of the network, of plans' fragments or of how
-// tables are stored.
+// It may import planner, exec (for the function registry), catalog and sqlstate. It must not depend on the network, on
+// plan fragments or on how tables are stored.
 package sql

@@ -16,13 +16,13 @@ import (
 type (
 	// Statement is one parsed statement, immutable and shareable.
 	Statement = parse.Statement
-	// Catalog answers what binding asks about tables.
+	// Catalog looks up tables for the binder. Package bind lists the optional interfaces that it may also implement.
 	Catalog = bind.Catalog
 	// BoundStatement is a bound statement with the types of its parameters.
 	BoundStatement = bind.Bound
 	// Bound is a bound statement of any type. Package bind declares the types.
 	Bound = bind.Statement
-	// Query is a bound SELECT or VALUES, or what describes or lists what there is.
+	// Query is a bound SELECT or VALUES, or a statement that describes or lists objects.
 	Query = bind.Query
 	// Insert is a bound INSERT.
 	Insert = bind.Insert
@@ -54,13 +54,13 @@ type (
 	AlterUser = bind.AlterUser
 	// DropUser is a bound DROP USER.
 	DropUser = bind.DropUser
-	// Password is one as a statement spells it, which prints as stars.
+	// Password is a password as a statement gives it. It prints as stars.
 	Password = bind.Password
 	// Set is a bound SET or RESET.
 	Set = bind.Set
 	// Show is a bound SHOW.
 	Show = bind.Show
-	// Session is what binding takes from the client's session.
+	// Session holds the properties of the client's session that affect binding.
 	Session = bind.Session
 	// Call is a bound CALL of a Procedure.
 	Call = bind.Call
@@ -88,21 +88,18 @@ const (
 	CancelJob      = bind.CancelJob
 )
 
-// Parse cuts text into statements; a text of white space and comments has
-// none. `?` placeholders count as $1, $2, ... from left to right. Errors are
-// *sqlstate.Error with the position of the offending token.
+// Parse splits text into statements and parses them. A text of only white space and comments has none. `?` placeholders
+// count as $1, $2, ... from left to right. Errors are *sqlstate.Error with the position of the offending token.
 func Parse(text string) ([]*Statement, error) { return parse.Parse(text) }
 
-// Bind resolves a statement against the catalog, as a session without settings
-// sees it: see BindIn.
+// Bind is BindIn for a session that has changed no setting.
 func Bind(ctx context.Context, stmt *Statement, tables Catalog, params []arrow.DataType) (*BoundStatement, error) {
 	return bind.Bind(ctx, stmt, Session{}, tables, params)
 }
 
-// BindIn resolves a statement against the catalog for a session. params gives
-// the types of parameters the client knows, nil entries and missing ones are
-// inferred; BoundStatement.Params holds them all. Errors are *sqlstate.Error
-// with position and hint, or what the catalog returned.
+// BindIn resolves a statement against the catalog for a session. params has the parameter types that the client
+// declared. Nil and missing entries are inferred, and BoundStatement.Params holds all types. Errors are *sqlstate.Error
+// with a position and a hint, or errors of the catalog.
 func BindIn(ctx context.Context, stmt *Statement, session Session, tables Catalog, params []arrow.DataType) (*BoundStatement, error) {
 	return bind.Bind(ctx, stmt, session, tables, params)
 }
@@ -135,6 +132,6 @@ const (
 // PostgresVersion is the version of PostgreSQL whose grammar is read.
 const PostgresVersion = "17.0"
 
-// PostgresVersionFor returns the version of PostgreSQL that a client is told. For a PostgreSQL client it is that of
-// the catalog, and otherwise PostgresVersion.
+// PostgresVersionFor returns the version of PostgreSQL that is reported to a client. A PostgreSQL client gets the
+// version of the emulated catalog, and other clients get PostgresVersion.
 func PostgresVersionFor(postgresClient bool) string { return infobind.PostgresVersion(postgresClient) }

@@ -1,8 +1,8 @@
-// Package sqlstate is the error type that reaches users: a SQLSTATE code of
-// PostgreSQL's list, what happened, where, and what to do about it.
+// Package sqlstate defines the error type that reaches users. An error has one of PostgreSQL's SQLSTATE codes, and says
+// what happened, where, and what to do about it.
 //
-// It sits at the bottom of the import order and imports nothing of Skein.
-// Package flightproto carries these errors over gRPC.
+// The package is at the bottom of the import order and imports no other package of Skein. Package flightproto carries
+// these errors over gRPC.
 package sqlstate
 
 import (
@@ -160,7 +160,7 @@ func (e *Error) At(position int) *Error {
 	return &c
 }
 
-// Error formats everything but the code's meaning on one line.
+// Error formats the error on one line.
 func (e *Error) Error() string {
 	s := e.Message + " (SQLSTATE " + string(e.Code)
 	if e.Position > 0 {

@@ -23,8 +23,8 @@ func CastIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
 // MaxTableRefs bounds how many FROM entries one statement may expand to.
 const MaxTableRefs = querybind.MaxTableRefs
 
-// Session is what binding takes from the client's session. The zero value is that of
-// a client that has set nothing.
+// Session holds the properties of the client's session that affect binding. The zero value describes a client that has
+// changed no setting.
 type Session = querybind.Session
 
 // UpgradeCatalog is a Catalog whose cluster may still have nodes of release 0.3.
@@ -69,7 +69,8 @@ func FormatCreateTable(t *catalog.Table) string {
 	return ddltext.FormatCreateTable(t)
 }
 
-// FormatCreateTableIn is FormatCreateTable with the foreign keys whose parents relation finds.
+// FormatCreateTableIn is like FormatCreateTable, and includes the foreign keys whose parent tables the function
+// relation finds.
 func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
 	return ddltext.FormatCreateTableIn(t, relation)
 }
@@ -106,9 +107,8 @@ func Default(ctx context.Context, c *catalog.Column) (planner.Expr, error) {
 	return DefaultIn(ctx, Session{}, c)
 }
 
-// DefaultIn is the value that a column takes when a write leaves it out: its DEFAULT,
-// or NULL. The expression has exactly the column's type. Its clock is the time of
-// this call.
+// DefaultIn returns the value that a column takes when a write omits it: its DEFAULT, or NULL. The expression has
+// exactly the column's type. In it, now() is the time of WithTransactionTime, or else the time of this call.
 func DefaultIn(ctx context.Context, session Session, c *catalog.Column) (planner.Expr, error) {
 	return tabledef.DefaultIn(ctx, session, c)
 }
@@ -118,8 +118,7 @@ func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planne
 	return tabledef.Generated(ctx, t, c)
 }
 
-// Violates is true for the rows of a table that fail a check. Its clock is the time of
-// this call.
+// Violates returns a predicate that is true for the rows of a table that fail a check. In it, now() is as in DefaultIn.
 func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (planner.Expr, error) {
 	return tabledef.Violates(ctx, t, check)
 }
@@ -140,7 +139,7 @@ type AlterPlan = tabledef.AlterPlan
 // Validation is a query that must have no rows.
 type Validation = tabledef.Validation
 
-// What can be altered.
+// The kinds of AlterAction.
 const (
 	AddColumn        = tabledef.AddColumn
 	DropColumn       = tabledef.DropColumn
@@ -186,7 +185,7 @@ const (
 // FunctionText is the SQL of a function and of its parts.
 type FunctionText = ddltext.FunctionText
 
-// FormatFunction spells a function. relation and object find what its body names.
+// FormatFunction returns the SQL of a function. relation and object look up what its body refers to.
 func FormatFunction(o *catalog.Object, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object) FunctionText {
 	return ddltext.FormatFunction(o, relation, object)
 }

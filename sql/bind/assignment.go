@@ -13,7 +13,8 @@ import (
 	"skein/sqlstate"
 )
 
-// assigner binds the columns that a statement writes, and the values of SET. It knows nothing of the statement.
+// assigner binds the columns that a statement writes, and the values of SET. It is independent of the kind of
+// statement.
 type assigner struct {
 	*syntax.Reporter
 	query *querybind.Binder
@@ -21,7 +22,7 @@ type assigner struct {
 
 func (b *binder) assigner() assigner { return assigner{b.Reporter, b.Binder} }
 
-// valueBinder binds a value of SET. It may give an untyped one the wanted type.
+// valueBinder binds a value of SET. It may give an untyped value the wanted type.
 type valueBinder = func(n *pgquery.Node, wanted arrow.DataType) (planner.Expr, error)
 
 // byField binds the subquery of (a, b) = (SELECT ...) for the first column, and gives each column its field.
@@ -105,8 +106,8 @@ func (b assigner) noTargetColumn(t *catalog.Table, name string, location int32) 
 	return b.query.Scalar.Columns.NoColumn(name, name, rel.Columns, location)
 }
 
-// assigned is the expression that a column is set to; of (a, b) = (x, y) the
-// one at the column's place.
+// assigned returns the expression that a column is set to. For (a, b) = (x, y), that is the expression at the column's
+// position.
 func (b assigner) assigned(r *pgquery.ResTarget) (*pgquery.Node, error) {
 	multi := r.Val.GetMultiAssignRef()
 	if multi == nil || multi.Source.GetSubLink().GetSubLinkType() == pgquery.SubLinkType_EXPR_SUBLINK {

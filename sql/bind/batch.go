@@ -20,18 +20,17 @@ const (
 	maxBatchBytes = 1 << 20
 )
 
-// Batcher joins the parameter sets of an UPDATE or DELETE into few statements.
+// Batcher combines the parameter sets of an UPDATE or DELETE into a few statements.
 //
-// The statement must read only its own table, and compare parameters for equality with columns that
-// it does not assign. Sets that differ in those values change different rows, so their order does
-// not matter.
+// The statement must read only its own table, and compare parameters for equality with columns that it does not assign.
+// Sets that differ in those values change different rows, so their order does not matter.
 type Batcher struct {
 	bound   *Bound
 	project *planner.Project
 	scan    *planner.Scan
 	// keys[i] must equal values[i], which has parameters and no columns.
 	keys, values []planner.Expr
-	// fixed are the other conditions without parameters, and residual those with.
+	// fixed and residual are the remaining conditions, without and with parameters respectively.
 	fixed, residual []planner.Expr
 }
 
@@ -41,7 +40,7 @@ func (s *Bound) Batcher() *Batcher {
 	var assigned []int
 	switch b := s.Statement.(type) {
 	case *Update:
-		if assigned = b.Columns; b.Returning == nil && len(b.Referenced) == 0 && !b.Check.ReadsTable() { // Actions may change the rows of later sets.
+		if assigned = b.Columns; b.Returning == nil && len(b.Referenced) == 0 && !b.Check.ReadsTable() { // Referential actions may change the rows of later sets.
 			source = b.Source
 		}
 	case *Delete:
@@ -164,10 +163,10 @@ func literalBytes(l *planner.Literal) int {
 	return fixed
 }
 
-// join returns the statement's source for the sets that are rows.
+// join returns the statement's source for a batch of parameter sets, which are given as rows.
 func (b *Batcher) join(scan planner.Node, rows *planner.Values) planner.Node {
 	conditions := slices.Clone(b.fixed)
-	for i, key := range b.keys { // These let the scan use the table's keys and indexes.
+	for i, key := range b.keys { // These conditions let the scan use the table's keys and indexes.
 		list := &planner.InList{Arg: key}
 		for _, row := range rows.Rows {
 			list.List = append(list.List, row[i].(*planner.Literal))

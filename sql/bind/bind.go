@@ -22,7 +22,7 @@ import (
 // binder binds one statement. The embedded Binder binds its queries and expressions.
 type binder struct {
 	*querybind.Binder
-	// locks has the subqueries that lock rows. It is nil unless the statement may have steps.
+	// locks has the subqueries that lock rows. It is nil unless the statement may become a ModifyingWith.
 	locks map[*pgquery.SelectStmt]*LockRows
 	// prepared may be nil. It is not part of the Env, because its interface names a type of this package.
 	prepared PreparedCatalog
@@ -76,9 +76,8 @@ func (b *ddlBinder) definitions() *tabledef.Binder {
 	return tabledef.New(b.lookup.Binder, func(name []string) (*catalog.Sequence, error) { return b.sequence(name, false) })
 }
 
-// Bind resolves a statement against the catalog. params gives the types of
-// parameters that the client declared: nil entries and missing ones are
-// inferred from where they stand, and are text where nothing tells.
+// Bind resolves a statement against the catalog. params has the parameter types that the client declared. Nil and
+// missing entries are inferred from their context, and default to text.
 func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) (*Bound, error) {
 	if len(params) > parse.MaxParams {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement declares %d parameters, the limit is %d", len(params), parse.MaxParams)
@@ -121,10 +120,10 @@ type Bound struct {
 	clock  bool // the statement asks for the time of its execution
 
 	openFrames     bool             // a parameter decides a window frame
-	present        *planner.Literal // the time of its execution, if the binding has used that
+	present        *planner.Literal // the time of execution, if the binder has already used it
 	transaction    time.Time        // the value of now(), or zero for the time of its execution
 	statementClock bool             // it is a query that calls statement_timestamp
-	failure        error            // of each execution; see querybind.RowSecurity
+	failure        error            // the error that each execution must return; see querybind.RowSecurity
 }
 
 // Styled names the types whose text form a session has changed.
@@ -157,9 +156,8 @@ func readsStatementClock(n planner.Node) bool {
 		slices.ContainsFunc(n.Inputs(), readsStatementClock)
 }
 
-// Timeless reports whether the statement may be executed as it is: it has no
-// parameters and does not ask for the time. Otherwise Substitute makes what is
-// executed.
+// Timeless reports whether the statement can be executed unchanged, because it has no parameters and does not read the
+// clock. Otherwise, execute the result of Substitute.
 func (b *Bound) Timeless() bool { return len(b.Params) == 0 && !b.clock && b.failure == nil }
 
 // TableName is the name of a table, with an empty schema if it has none.

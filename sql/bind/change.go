@@ -12,9 +12,8 @@ import (
 	"skein/sql/internal/querybind"
 )
 
-// change is an UPDATE or DELETE while it is bound: a selection over the table
-// that is changed, whose scan also yields where each row lives, and the tables
-// of FROM or USING beside it.
+// change is an UPDATE or DELETE that is being bound. It is a selection over the target table and the tables of FROM or
+// USING. The scan of the target also returns the tablet and the id of each row.
 type change struct {
 	*querybind.Selection
 	binder   *binder
@@ -23,9 +22,8 @@ type change struct {
 	policies targetPolicies
 }
 
-// targetScan reads the table of an UPDATE or DELETE with all its columns and,
-// without names that the statement could use, the tablet and id of each row.
-// The last arguments are those of RequireTarget.
+// targetScan scans all columns of the table of an UPDATE or DELETE, and the tablet and id of each row, which the
+// statement cannot name. The last arguments are passed to RequireTarget.
 func (b *binder) targetScan(r *pgquery.RangeVar, wanted privilege.Set, clauses ...*pgquery.Node) (*querybind.Source, *catalog.Table, error) {
 	if err := b.CheckTableRef(r, "alias"); err != nil {
 		return nil, nil, err
@@ -49,8 +47,8 @@ func (b *binder) targetScan(r *pgquery.RangeVar, wanted privilege.Set, clauses .
 	return &querybind.Source{Node: scan, Scope: &querybind.Scope{Relations: []*querybind.Relation{rel}, Columns: rel.Columns}, Width: len(projection)}, t, nil
 }
 
-// change binds what UPDATE and DELETE share: the tables and the condition.
-// The action is UPDATE or DELETE, and lists are the statement's other expressions. Selects is as in bindChange.
+// change binds what UPDATE and DELETE share: the tables and the condition. action is UPDATE or DELETE, and lists has
+// the statement's other expressions. selects says that the SELECT policies apply; see bindChange.
 func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgquery.Node, action privilege.Set, lists []*pgquery.Node, selects bool) (*change, error) {
 	from, t, err := b.targetScan(r, action, append(slices.Concat(lists, others), where)...)
 	if err != nil {
@@ -81,7 +79,7 @@ func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgqu
 	return &change{s, b, t, target, policies}, nil
 }
 
-// location is where a changed row lives: its tablet and its id.
+// location returns the tablet and the id of the changed row.
 func (c *change) location() []querybind.Target {
 	n := len(c.table.Columns)
 	return []querybind.Target{

@@ -184,7 +184,7 @@ func (f *CopyFormat) check() error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot specify HEADER in BINARY mode")
 	case f.CSV && f.Delimiter == f.Quote:
 		return sqlstate.New(sqlstate.InvalidParameter, "COPY delimiter and quote must be different")
-	case !f.CSV && strings.IndexByte(`\.abcdefghijklmnopqrstuvwxyz0123456789`, f.Delimiter) >= 0: // A backslash gives them a meaning.
+	case !f.CSV && strings.IndexByte(`\.abcdefghijklmnopqrstuvwxyz0123456789`, f.Delimiter) >= 0: // These characters have a meaning after a backslash.
 		return sqlstate.New(sqlstate.InvalidParameter, "COPY delimiter cannot be %q", string(f.Delimiter))
 	}
 	return nil

@@ -8,13 +8,15 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// TypeModifier returns PostgreSQL's type modifier of a column, and reports whether its declaration decides that.
+// TypeModifier returns PostgreSQL's type modifier of a column, and reports whether the column's declaration determines
+// it.
 func TypeModifier(c *catalog.Column) (int32, bool) { return sqltype.DeclaredModifier(c) }
 
 // IntervalSuffix writes the fields and the precision of an INTERVAL.
 func IntervalSuffix(d catalog.Declared) string { return ddltext.IntervalSuffix(d) }
 
-// Fitted returns what a column stores for a value of its type, or nil if that is the value itself.
+// Fitted adjusts a value of a column's type to the column's declaration. It returns nil if the value is stored
+// unchanged.
 func Fitted(e planner.Expr, c *catalog.Column) planner.Expr { return typecheck.Fitted(e, c) }
 
 // FormatKeyOptions writes the clauses after one part of an index's key.

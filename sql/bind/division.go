@@ -18,7 +18,7 @@ func (b *binder) noteTruncation(stmt *parse.Statement, params []arrow.DataType) 
 	}
 	trial := newBinder(b.Ctx, stmt, b.Session, b.Env.Catalog, params)
 	trial.Types.Divisions, trial.Files.Known = b.Types.Divisions.Trial(), b.Files.Opened
-	_, _ = trial.statement(stmt.Tree) // PostgreSQL's types need not suit the statement. The divisions before an error count.
+	_, _ = trial.statement(stmt.Tree) // The statement may fail to bind with PostgreSQL's types. The divisions that precede the error still count.
 	if trial.Types.Divisions.Truncates {
 		client.Notice(divisionNotice)
 	}

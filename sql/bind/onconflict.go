@@ -14,35 +14,33 @@ import (
 	"skein/sqlstate"
 )
 
-// OnConflict says what an INSERT does with a row whose key is taken:
-// leave it out (Set is nil), or change the stored row.
+// OnConflict says what an INSERT does with a row whose key already exists: it skips the row if Set is nil, and
+// otherwise updates the stored row.
 type OnConflict struct {
-	// Set are the values of the changed row, one per column of the table, of
-	// exactly the column's type. They and Where are over the columns of the
-	// stored row followed by those of the row that was to be inserted.
+	// Set has the values of the updated row, one per column of the table, of exactly the column's type. Set and Where
+	// read the columns of the stored row, followed by those of the proposed row (EXCLUDED).
 	Set []planner.Expr
-	// Where, when not nil, says which stored rows are changed; rows in conflict
-	// with others are left out.
+	// Where, unless nil, selects the stored rows to update. A proposed row that conflicts with any other stored row is
+	// skipped.
 	Where planner.Expr
-	// Replace says that the changed row is the row that was to be inserted, so
-	// that the stored one need not be read.
+	// Replace says that the updated row equals the proposed row, so that the stored row need not be read.
 	Replace bool
-	// Keys are the column ordinals of the unique keys that the clause is about. It is nil if
-	// that is the primary key alone, or none. With Set, there is at most one.
+	// Keys are the column ordinals of the unique keys that the clause applies to. It is nil if that is only the primary
+	// key, or no key. With Set, there is at most one.
 	Keys [][]int
-	// Computed are the partial and expression indexes that the clause is about. If there is one, Keys
-	// omits no key. With Set, the two have at most one entry together.
+	// Computed are the partial and expression indexes that the clause applies to. If it is not empty, Keys lists the
+	// primary key explicitly where it applies. With Set, Keys and Computed have at most one entry together.
 	Computed []catalog.Index
 	// VisibleCheck is for the stored rows that Where reads, StoredCheck for those that are changed, and
 	// UpdatedCheck for the results of Set.
 	VisibleCheck, StoredCheck, UpdatedCheck *RowCheck
 }
 
-// OnPrimaryKey reports whether the clause is about no other key than the primary one.
+// OnPrimaryKey reports whether the clause applies to no key other than the primary key.
 func (c *OnConflict) OnPrimaryKey() bool { return c.Keys == nil && c.Computed == nil }
 
-// onConflict binds ON CONFLICT. The rows that its expressions are over are a
-// stored row's columns followed by those of the row that was to be inserted.
+// onConflict binds ON CONFLICT. Its expressions read the columns of the stored row, followed by those of the proposed
+// row.
 func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.Alias) (*OnConflict, error) {
 	if clause == nil {
 		return nil, nil
@@ -58,7 +56,7 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	if err != nil {
 		return nil, err
 	}
-	if clause.Infer != nil { // The outcome tells which values the key has.
+	if clause.Infer != nil { // The outcome reveals the stored values of the key, so it needs SELECT on them.
 		read := slices.Concat(keys...)
 		for _, x := range computed {
 			read = append(read, n.table.Ordinals(x.Columns)...)
@@ -142,7 +140,7 @@ func (n *insertion) orReplace(clause *pgquery.OnConflictClause) (*pgquery.OnConf
 	return out, nil
 }
 
-// conflictContext is where the expressions of DO UPDATE stand.
+// conflictContext returns the context for the expressions of DO UPDATE.
 func (n *insertion) conflictContext(alias *pgquery.Alias) (*querybind.ExprContext, error) {
 	stored, _ := querybind.TableRelation(n.table, n.location)
 	if err := n.Resolver.ApplyAlias(stored, alias); err != nil {
@@ -157,8 +155,8 @@ func (n *insertion) conflictContext(alias *pgquery.Alias) (*querybind.ExprContex
 	return &querybind.ExprContext{Scope: both, Clause: "ON CONFLICT DO UPDATE"}, nil
 }
 
-// replaces reports whether SET makes a stored row be the row that was to be
-// inserted: every column outside the key is assigned EXCLUDED's.
+// replaces reports whether SET turns the stored row into the proposed row, because it assigns EXCLUDED's value to every
+// column outside the key.
 func (n *insertion) replaces(set []planner.Expr) bool {
 	width := len(n.table.Columns)
 	for i, e := range set {

@@ -14,8 +14,8 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// ColumnPlaces returns the check of the values that a writer with some rules stores into a column. It is
-// nil unless the column is a plain NUMERIC.
+// ColumnPlaces returns the check on the decimal places of the values that a writer with the given rules stores into a
+// column. It is nil unless the column is a plain NUMERIC.
 func ColumnPlaces(c *catalog.Column, rules catalog.NumericRules) *casts.PlacesCheck {
 	if scale, plain := typecheck.PlainScale(c, rules); plain {
 		return &casts.PlacesCheck{Scale: scale}
@@ -36,8 +36,8 @@ func (b *Bound) ParamPlaces(i int) *casts.PlacesCheck {
 	return nil
 }
 
-// writableTable binds a CREATE TABLE AS whose table takes further rows. Under PostgreSQL's rules, a decimal without a
-// declared precision gets the places of a plain NUMERIC, because its own type fits only the query's values.
+// writableTable binds a CREATE TABLE AS whose table can be written later. Under PostgreSQL's rules, a decimal without a
+// declared precision gets the scale of a plain NUMERIC, because its own type fits only the query's values.
 func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
 	computed, err := b.tableFromQuery(into, query, ifNotExists)
 	if err != nil || b.Types.Decimals.Rules != catalog.PostgreSQLNumerics {

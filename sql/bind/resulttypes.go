@@ -14,11 +14,11 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// resultBinder converts the values that leave a statement to the types that clients and tables know.
+// resultBinder converts the results of a statement to the types that clients and tables support.
 type resultBinder struct{ *querybind.Binder }
 
-// returnText makes a statement whose rows leave the system return enum values and references as text.
-// A PostgreSQL client gets CHAR(n) with its padding.
+// returnText makes a statement whose rows go to a client or a file return enum values and object references, such as
+// regclass, as text. A PostgreSQL client gets CHAR(n) with its padding.
 func (b resultBinder) returnText(statement Statement) (err error) {
 	switch s := statement.(type) {
 	case *Query:
@@ -49,8 +49,8 @@ func (b resultBinder) texts(exprs []planner.Expr) ([]planner.Expr, error) {
 	return exprs, err
 }
 
-// resultSchema has only the types that clients know. In a PostgreSQL session, a field's metadata
-// names the enum or alias type that it had.
+// resultSchema returns a schema with only the types that clients support. In a PostgreSQL session, a field's metadata
+// names its original enum or alias type.
 func (b resultBinder) resultSchema(s *arrow.Schema) *arrow.Schema {
 	if s == nil || !slices.ContainsFunc(s.Fields(), func(f arrow.Field) bool { return leavesAsText(f) || pgtypes.IsAlias(f.Type) }) {
 		return s
@@ -73,7 +73,7 @@ func (b resultBinder) resultSchema(s *arrow.Schema) *arrow.Schema {
 	return arrow.NewSchema(fields, nil)
 }
 
-// projectText converts the columns of a query, whose first ones are those of result.
+// projectText converts the leading columns of a query to the types of result.
 func (b resultBinder) projectText(n planner.Node, result *arrow.Schema) (_ planner.Node, _ *arrow.Schema, err error) {
 	if slices.ContainsFunc(result.Fields(), func(f arrow.Field) bool { return leavesAsText(f) || b.Session.PostgreSQL && typecheck.IsPadded(f.Type) }) {
 		n, err = projectColumns(n, result, b.texts)
@@ -81,7 +81,8 @@ func (b resultBinder) projectText(n planner.Node, result *arrow.Schema) (_ plann
 	return n, b.resultSchema(result), err
 }
 
-// storeNames makes the query of a new table return its references as text, because no column has such a type.
+// storeNames makes the query of a new table return object references, such as regclass, as text, because no column can
+// have such a type.
 func (b resultBinder) storeNames(q *Query) (err error) {
 	if !slices.ContainsFunc(q.Schema.Fields(), func(f arrow.Field) bool { return pgtypes.IsReference(f.Type) }) {
 		return nil

@@ -14,12 +14,11 @@ import (
 // statement wrote or deleted; see the statement for their columns.
 type Returning struct {
 	Exprs []planner.Expr
-	// Schema is the result as the client is told of it.
+	// Schema is the result schema that the client receives.
 	Schema *arrow.Schema
 }
 
-// returned are the columns that RETURNING can name, the changed row's first,
-// and their names.
+// returned returns the columns that RETURNING can name, starting with those of the changed row, and their names.
 func (c *change) returned(row []querybind.Target) ([]querybind.Target, *querybind.Scope) {
 	names := &querybind.Scope{}
 	n := len(c.table.Columns)

@@ -27,8 +27,8 @@ type RowCheck struct {
 type RowTest struct {
 	// Holds is the condition over one of the Rows, if it has no subquery.
 	Holds planner.Expr
-	// Passing scans the Rows, and returns one row for each that meets the condition. A query for the
-	// others would read all rows of a subquery, because no key could filter its scans.
+	// Passing scans Rows, and returns one row for each row that meets the condition. A query for the failing rows would
+	// read all rows of a subquery, because no key could filter its scans.
 	Passing planner.Node
 	// Violation is the error for a row that fails.
 	Violation error
@@ -73,7 +73,7 @@ type MergeChecks struct {
 	Inserted, Updated *RowCheck
 	// Replaced and Deleted are for the stored rows.
 	Replaced, Deleted *RowCheck
-	// StoredAt is the column of the statement's Source from which it has the stored row, if Replaced is not nil.
+	// StoredAt is the column of the statement's Source at which the stored row begins, if Replaced is not nil.
 	StoredAt int
 }
 

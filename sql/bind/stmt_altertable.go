@@ -22,7 +22,7 @@ type AlterTable struct {
 	IfExists bool
 	Actions  []AlterAction
 
-	origin *binder // that bound the statement
+	origin *binder // the binder of the statement
 }
 
 func (a *AlterTable) substitute(*substitution) (Statement, error) { return a, nil }

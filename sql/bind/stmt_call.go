@@ -36,19 +36,19 @@ type Procedure string
 const (
 	// CancelQuery cancels the statement whose query id is its argument.
 	CancelQuery Procedure = "skein.cancel_query"
-	// RotateKey has the cluster sign with a new key.
+	// RotateKey makes the cluster sign with a new key.
 	RotateKey Procedure = "skein.rotate_key"
-	// SetSetting gives a setting of the cluster a value, or with NULL its default.
+	// SetSetting sets a cluster setting. NULL restores its default.
 	SetSetting Procedure = "skein.set_setting"
 	// MoveReplica moves a tablet's replica from one node to another.
 	MoveReplica Procedure = "skein.move_replica"
-	// AbortMove gives up the move of a tablet's replica.
+	// AbortMove aborts the move of a tablet's replica.
 	AbortMove Procedure = "skein.abort_move"
-	// TransferLeader makes a node lead a tablet that it has a replica of.
+	// TransferLeader makes a node the leader of a tablet of which it has a replica.
 	TransferLeader Procedure = "skein.transfer_leader"
 	// DrainNode moves all replicas away from a node.
 	DrainNode Procedure = "skein.drain_node"
-	// ActivateNode lets a node take replicas again that was drained.
+	// ActivateNode lets a drained node receive replicas again.
 	ActivateNode Procedure = "skein.activate_node"
 	// RemoveNode removes a drained node from the cluster.
 	RemoveNode Procedure = "skein.remove_node"
@@ -56,9 +56,9 @@ const (
 	// MergeTablets joins two neighbours.
 	SplitTablet  Procedure = "skein.split_tablet"
 	MergeTablets Procedure = "skein.merge_tablets"
-	// CancelJob gives up a split, merge or move that has not taken effect.
+	// CancelJob cancels a split, merge or move that has not taken effect.
 	CancelJob Procedure = "skein.cancel_job"
-	// RecordBackup notes a finished backup, whose snapshot is some seconds old.
+	// RecordBackup records a finished backup, given the age of its snapshot in seconds.
 	RecordBackup Procedure = "skein.record_backup"
 	// FinalizeUpgrade makes the version of the nodes' release the cluster's active one.
 	FinalizeUpgrade Procedure = "skein.finalize_upgrade"
@@ -70,7 +70,7 @@ const (
 	StageDefinition Procedure = "skein.stage_definition"
 )
 
-// parameter is one of a procedure's.
+// parameter is a parameter of a procedure.
 type parameter struct {
 	name string
 	dt   arrow.DataType
@@ -81,7 +81,7 @@ type parameter struct {
 var procedures = []struct {
 	name       Procedure
 	parameters []parameter
-	optional   int // of the last ones
+	optional   int // how many of the last parameters may be omitted
 }{
 	{CancelQuery, []parameter{{"query_id", catalog.Text}}, 0},
 	{RotateKey, nil, 0},
@@ -102,7 +102,7 @@ var procedures = []struct {
 	{StageDefinition, []parameter{{"request", catalog.Text}}, 0},
 }
 
-// parameters are a procedure's, those of a number of arguments.
+// parameters returns the parameters of a procedure for a call with the given number of arguments.
 func (p Procedure) parameters(arguments int) ([]parameter, bool) {
 	for _, known := range procedures {
 		if all := len(known.parameters); known.name == p && arguments <= all && arguments >= all-known.optional {
@@ -112,7 +112,7 @@ func (p Procedure) parameters(arguments int) ([]parameter, bool) {
 	return nil, false
 }
 
-// usage says how a procedure is called, or what can be called if it is none.
+// usage returns a hint on how to call a procedure. For an unknown name, it lists the procedures.
 func (p Procedure) usage() string {
 	list := make([]string, 0, len(procedures))
 	for _, known := range procedures {

@@ -118,7 +118,7 @@ func (n *insertion) where(source planner.Node, condition *pgquery.Node) (planner
 func (n *insertion) condition(condition *pgquery.Node, rows *arrow.Schema) (planner.Expr, error) {
 	rel, _ := querybind.TableRelation(n.table, n.location)
 	for i := range n.table.Columns {
-		rel.Columns[i] = rel.Columns[i].Unguarded() // The values are the statement's own.
+		rel.Columns[i] = rel.Columns[i].Unguarded() // The values come from the statement's own input, so reading them needs no privilege.
 		rel.Columns[i].Null = rows == nil || rows.Field(i).Nullable
 	}
 	// Generated columns are computed later, by the writer.

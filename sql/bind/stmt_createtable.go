@@ -22,13 +22,12 @@ type CreateTable struct {
 	IfNotExists bool
 	// Replace drops the table of the same name, if there is one.
 	Replace bool
-	// Temporary tables are the session's own; their schema, which is empty here, is
-	// for whoever runs the statement to give.
+	// Temporary says that the table belongs to the session. Its schema is empty here, and the executor fills it in.
 	Temporary bool
 	// DropOnCommit says that the temporary table ends with its transaction.
 	DropOnCommit bool
-	// Tablets is how many tablets to cut the table into: for hash partitioning
-	// even runs of buckets, for ranges len(Splits)+1, else 1.
+	// Tablets is the initial number of tablets. Hash partitioning gives each an equal run of buckets. It is
+	// len(Splits)+1 for range partitioning, and 1 without partitioning.
 	Tablets int
 	// Replicas of each tablet; 0 leaves the choice to the cluster.
 	Replicas int
@@ -87,8 +86,8 @@ func (b *ddlBinder) newTable(stmt *pgquery.CreateStmt) (*CreateTable, error) {
 	return c, nil
 }
 
-// newTableSchema is the schema that a CREATE TABLE puts its table into, none for
-// a temporary one. UNLOGGED changes nothing, because every table is durable.
+// newTableSchema returns the schema in which CREATE TABLE creates its table, or "" for a temporary table. UNLOGGED
+// changes nothing, because every table is durable.
 func (b *ddlBinder) newTableSchema(r *pgquery.RangeVar) (schema string, temporary bool, err error) {
 	handled := []string{"schemaname", "relname", "inh", "relpersistence"}
 	if err := b.OnlyFields(r, handled...); err != nil {

@@ -143,9 +143,8 @@ func queryColumns(report *syntax.Reporter, t *catalog.Table, rows *Query, names 
 	return nil
 }
 
-// widenDecimals gives 38 digits and at least the places of plain NUMERIC to the columns that are a decimal
-// constant or a cast to plain NUMERIC. Their own types fit only the present values, so
-// later writes would be rounded.
+// widenDecimals gives 38 digits, and at least the scale of plain NUMERIC, to the columns that are a decimal constant or
+// a cast to plain NUMERIC. Their own types fit only the query's values, so later writes would be rounded.
 func (b *binder) widenDecimals(rows *Query, query *pgquery.SelectStmt) (err error) {
 	unconstrained := map[string]bool{}
 	for _, n := range firstOperand(query).TargetList {

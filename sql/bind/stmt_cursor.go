@@ -35,7 +35,7 @@ type Fetch struct {
 	Name string
 	// Count is negative for a move backward, or for a position that counts from the end.
 	Count int64
-	// One says that only the last of the rows counts. Absolute says that Count is its position.
+	// One says that only the last of the rows is returned. Absolute says that Count is the position of that row.
 	One, Absolute bool
 	// Schema is nil if the cursor does not exist.
 	Schema *arrow.Schema

@@ -17,14 +17,14 @@ import (
 	"skein/sqlstate"
 )
 
-// columnFields are the result of DESCRIBE, named as in skein.columns. Of a query's
-// columns the first few say all.
+// columnFields are the result columns of DESCRIBE, named as in skein.columns. DESCRIBE of a query returns only the
+// first few.
 var columnFields = []arrow.Field{
 	{Name: "column_name", Type: catalog.Text},
 	{Name: "type", Type: catalog.Text},
 	{Name: "nullable", Type: catalog.Boolean},
 	{Name: "default_value", Type: catalog.Text, Nullable: true},
-	{Name: "primary_key", Type: catalog.BigInt, Nullable: true}, // the place in it, from 1
+	{Name: "primary_key", Type: catalog.BigInt, Nullable: true}, // the position in the key, from 1
 }
 
 // describer binds DESCRIBE and SHOW CREATE. Each becomes a query of constant rows.
@@ -87,18 +87,18 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		if t.System {
 			return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%s is a system table: no statement creates it", t.QualifiedName())
 		}
-		if err := b.lookup.Resolver.Require(t, privilege.Select, r.Location); err != nil { // The splits are values of the table.
+		if err := b.lookup.Resolver.Require(t, privilege.Select, r.Location); err != nil { // The split points are values from the table's rows.
 			return nil, err
 		}
 		result := []arrow.Field{{Name: "ddl", Type: catalog.Text}}
-		if t.View != nil { // It has no policies to ask for.
+		if t.View != nil { // A view has no policies.
 			return constants(result, [][]any{{FormatCreateView(WithObjectNames(t, b.lookup.Resolver.ObjectByID), b.lookup.Resolver.RelationByID)}}), nil
 		}
 		policies, err := b.lookup.Policies(t, r.Location)
 		if err != nil {
 			return nil, err
 		}
-		if policies.Apply() && len(t.Tablets) > 1 && len(t.Tablets[1].KeyLow) > 0 { // A split may be the key of a hidden row.
+		if policies.Apply() && len(t.Tablets) > 1 && len(t.Tablets[1].KeyLow) > 0 { // A split point may be the key of a hidden row.
 			t = new(*t)
 			t.Tablets = t.Tablets[:1]
 		}

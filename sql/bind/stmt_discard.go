@@ -8,7 +8,7 @@ func init() {
 	registerOn((*binder).session, (*sessionBinder).discard)
 }
 
-// Discard drops state of the session. All implies the others. DISCARD PLANS sets no field.
+// Discard drops state of the session. All implies the other fields. DISCARD PLANS sets no field.
 type Discard struct{ All, Sequences, Temporary bool }
 
 func (d *Discard) substitute(*substitution) (Statement, error) { return d, nil }

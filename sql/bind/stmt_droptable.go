@@ -14,7 +14,7 @@ func init() {
 	registerDDL((*ddlBinder).refuseDrop)
 }
 
-// DropTable removes tables or views. Without IfExists all must exist before any goes.
+// DropTable drops tables or views. Without IfExists, it drops none unless all exist.
 type DropTable struct {
 	Names    []TableName
 	IfExists bool

@@ -58,7 +58,8 @@ func (b *ddlBinder) alterEnum(stmt *pgquery.AlterEnumStmt) (*DefineObject, error
 	return &DefineObject{Object: o}, checkEnum(&o)
 }
 
-// wordAfterString tells the forms of ALTER TYPE apart. Its tree has "" both for an empty label and for none.
+// wordAfterString distinguishes the forms of ALTER TYPE. The syntax tree has "" both for an empty label and for a
+// missing one.
 func (b *ddlBinder) wordAfterString() (word string) {
 	stmt := b.Statement()
 	lexer, last := sqllex.New(stmt.Text[stmt.Start:stmt.End]), sqllex.EOF

@@ -18,11 +18,11 @@ type Explain struct {
 	Statement Statement
 	Analyze   bool
 	Verbose   bool
-	Costs     bool // estimates
+	Costs     bool // show estimates
 	Timing    bool // with Analyze: how long operators take
 	Summary   bool // how long planning and execution take
 	JSON      bool // instead of text
-	Rules     bool // instead of the plan: the rules that it depends on
+	Rules     bool // list the rules that the plan depends on, instead of the plan
 	// NoStatistics says that row-level security hides rows from the role. The plan must not depend on them.
 	NoStatistics bool
 }
@@ -34,13 +34,13 @@ func (e *Explain) substitute(s *substitution) (Statement, error) {
 	return &out, err
 }
 
-// explainUnsupported are options of PostgreSQL's that ask for what is not kept.
+// explainUnsupported lists PostgreSQL's options that ask for data which Skein does not collect.
 var explainUnsupported = map[string]bool{
 	"buffers": true, "wal": true, "settings": true, "generic_plan": true, "memory": true, "serialize": true,
 }
 
-// explain binds EXPLAIN. As in PostgreSQL the last of an option given twice
-// counts, and SUMMARY goes with ANALYZE unless said otherwise.
+// explain binds EXPLAIN. As in PostgreSQL, the last occurrence of a repeated option counts, and SUMMARY defaults to the
+// value of ANALYZE.
 func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 	if err := b.OnlyFields(s, "query", "options"); err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func (b *roleBinder) roleNames(roles []*pgquery.Node) (names []string) {
 	return names
 }
 
-// grantClauses binds all of a GRANT or REVOKE but its objects.
+// grantClauses binds all parts of a GRANT or REVOKE except its objects.
 func (b *roleBinder) grantClauses(stmt *pgquery.GrantStmt, action privilege.Action) (*ChangeAccess, privilege.Kind, error) {
 	kind, ok := privilegeKinds[stmt.Objtype]
 	if !ok {

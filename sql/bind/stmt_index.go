@@ -21,7 +21,7 @@ func init() {
 
 // CreateIndex is CREATE INDEX.
 type CreateIndex struct {
-	// Name is "" if the statement leaves it to the table.
+	// Name is "" if the statement has none. A name is then derived from the table's.
 	Name        string
 	IfNotExists bool
 	// Alter adds the index.
@@ -80,7 +80,7 @@ func (b *ddlBinder) dropIndex(stmt *pgquery.DropStmt) (*DropIndex, error) {
 	return d, nil
 }
 
-// From returns the statement that drops an index of a table. It refuses that of a constraint.
+// From returns the statement that drops an index of a table. It refuses an index that belongs to a constraint.
 func (d *DropIndex) From(t *catalog.Table, name string) (*AlterTable, error) {
 	if at := t.IndexNamed(name); at < 0 || t.Indexes[at].Constraint {
 		return nil, sqlstate.New(sqlstate.DependentObjects, "index %q belongs to a constraint of table %s", name, t.QualifiedName()).

@@ -20,18 +20,17 @@ func init() {
 	register((*binder).insert)
 }
 
-// Insert appends the rows of Source to Table. Source has one column per column
-// of the table, in table order, of exactly the column's type: expressions are
-// cast, defaults filled in, other unnamed columns NULL. What depends on
-// values (NOT NULL, MaxLength, keys) is for the writer to check.
+// Insert appends the rows of Source to Table. Source has one column per column of the table, in table order, of exactly
+// the column's type. Expressions are cast, and omitted columns have their default or NULL. The writer checks everything
+// that depends on values: NOT NULL, MaxLength and keys.
 type Insert struct {
 	Table *catalog.Table
 	// Columns are the ordinals that the statement names, in its order.
 	Columns []int
 	Source  planner.Node
-	// Conflict is nil when a taken key is an error.
+	// Conflict is nil if a duplicate key is an error.
 	Conflict *OnConflict
-	// Returning is over the columns of the table, of the rows as stored.
+	// Returning reads the table's columns, with the values that were stored.
 	Returning *Returning
 	// Check is for the rows of Source, also for those in conflict.
 	Check *RowCheck
@@ -123,7 +122,7 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	return out, insertChecks(b, out, stmt.Relation.Location, selects)
 }
 
-// plainValues reports a bare VALUES list, where DEFAULT may stand.
+// plainValues reports whether a query is a bare VALUES list, which may contain DEFAULT.
 func plainValues(s *pgquery.SelectStmt) bool {
 	return len(s.ValuesLists) > 0 && len(s.SortClause) == 0 && s.LimitCount == nil && s.LimitOffset == nil && s.WithClause == nil
 }
@@ -135,10 +134,10 @@ type insertion struct {
 	location int32
 	columns  []int // ordinals named, or all
 	explicit bool
-	byName   bool // the query's columns name the table's
+	byName   bool // BY NAME: the query's column names select the table's columns
 	allowed  bool // INSERT on the columns has been checked
 	override pgquery.OverridingKind
-	fill     []planner.Expr // by ordinal: what a column gets by default
+	fill     []planner.Expr // the default of each column, by ordinal
 }
 
 // namedColumns resolves the column list.
@@ -179,8 +178,7 @@ func (n *insertion) columnsNamedAs(fields []arrow.Field) error {
 	return n.namedColumns(cols)
 }
 
-// width checks how many values a row gives; with the columns implied, the last ones
-// may be missing.
+// width checks the number of values in a row. Without a column list, trailing values may be omitted.
 func (n *insertion) width(values int, location int32) error {
 	switch {
 	case values > len(n.columns):
@@ -192,8 +190,8 @@ func (n *insertion) width(values int, location int32) error {
 	return nil
 }
 
-// row is a full row of the table: values for the named columns, the defaults
-// for the others. A nil value is the default too.
+// row returns a full row of the table: values for the named columns, and defaults for the other columns. A nil value
+// also stands for the default.
 func (n *insertion) row(values []planner.Expr) ([]planner.Expr, error) {
 	if !n.allowed {
 		if err := n.Resolver.RequireColumns(n.table, privilege.Insert, n.location, n.columns...); err != nil {
@@ -291,8 +289,7 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 	return n.Decorrelator.Values(n.valuesNode(rows))
 }
 
-// valuesNode makes rows of the table a node; its columns are nullable where a
-// value is.
+// valuesNode returns a Values node with rows of the table. A column is nullable if any of its values is.
 func (n *insertion) valuesNode(rows [][]planner.Expr) *planner.Values {
 	fields := make([]arrow.Field, len(n.table.Columns))
 	for i, c := range n.table.Columns {
@@ -352,7 +349,7 @@ func (n *insertion) query(sel *pgquery.SelectStmt) (planner.Node, error) {
 	return p, nil
 }
 
-// expandRow plans the one row of INSERT ... VALUES if it contains sets.
+// expandRow plans the single row of INSERT ... VALUES if it calls set-returning functions.
 func (n *insertion) expandRow(row []planner.Expr) (_ planner.Node, err error) {
 	p := &planner.Project{Input: ir.OneRow(), Exprs: row}
 	for i, c := range n.table.Columns {

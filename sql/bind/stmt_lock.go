@@ -20,14 +20,14 @@ type LockRows struct {
 	NoWait bool
 	// Shared locks conflict only with writes and with locks that are not shared.
 	Shared bool
-	// SkipLocked leaves out the rows that cannot be locked at once. LIMIT and OFFSET count the others.
+	// SkipLocked skips the rows that cannot be locked at once. LIMIT and OFFSET count only the remaining rows.
 	SkipLocked bool
 
 	referenced *[]int // a pointer, because released programs may compare the struct
 }
 
-// Referenced returns the ordinals of the columns that foreign keys reference. Only FOR UPDATE has them,
-// because it also keeps new children from its rows.
+// Referenced returns the ordinals of the columns that foreign keys reference. Only FOR UPDATE has them, because it also
+// blocks new rows that would reference the locked rows.
 func (l *LockRows) Referenced() []int {
 	if l.referenced == nil {
 		return nil
@@ -57,8 +57,8 @@ func (l *LockRows) Bounds() (offset, limit int64) {
 	return offset, limit
 }
 
-// Candidates returns Source without its OFFSET, and with another LIMIT if it has either. A negative
-// one stands for none.
+// Candidates returns Source without its OFFSET. If Source has a LIMIT or an OFFSET, limit becomes its LIMIT. A negative
+// limit stands for none.
 func (l *LockRows) Candidates(limit int64) planner.Node {
 	return replaceLimit(l.Source, func(n *planner.Limit) planner.Node {
 		if limit < 0 {

@@ -13,17 +13,18 @@ func init() {
 
 // LockTables is LOCK TABLE.
 type LockTables struct {
-	// Tables are those whose write locks it takes. There are none for ACCESS SHARE: a query sees the
-	// definitions of its snapshot, or fails.
+	// Tables are the tables whose write locks the statement acquires. It is empty for ACCESS SHARE, because a query
+	// either sees the definitions of its snapshot or fails.
 	Tables []*catalog.Table
 	NoWait bool
-	// Keys says that it also keeps new children from the rows, as FOR UPDATE does.
+	// Keys says that the statement also blocks new rows that would reference the locked rows, as FOR UPDATE does.
 	Keys bool
 }
 
 func (l *LockTables) substitute(*substitution) (Statement, error) { return l, nil }
 
-// PostgreSQL's numbers of lock modes. Those from shareMode on keep writers out, and those from exclusiveMode on new children too.
+// PostgreSQL's numbers for lock modes. Modes from shareMode on block writers. Modes from exclusiveMode on also block
+// new referencing rows.
 const (
 	accessShareMode = 1
 	shareMode       = 5

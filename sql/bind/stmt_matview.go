@@ -15,7 +15,7 @@ func init() {
 	register((*binder).refreshMaterializedView)
 }
 
-// createMaterializedView binds a CREATE TABLE AS whose table remembers its query.
+// createMaterializedView binds a CREATE TABLE AS whose table also stores its query.
 func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*CreateTableAs, error) {
 	v, err := b.defineView(stmt.Into.Rel, stmt.Into.ColNames, stmt.Query)
 	if err != nil {
@@ -40,9 +40,9 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	return out, nil
 }
 
-// holdsPlaces reports whether a column is another decimal than its query computes, with 38
-// digits and all its places. Such are the columns of constants, and the wide products that
-// earlier releases stored.
+// holdsPlaces reports whether a column has a different decimal type than its query computes, with 38 digits and at
+// least the computed scale. That applies to columns of constants, and to the wide products that earlier releases
+// stored.
 func holdsPlaces(column, computed arrow.DataType) bool {
 	to, ok := column.(*arrow.Decimal128Type)
 	from, also := computed.(*arrow.Decimal128Type)

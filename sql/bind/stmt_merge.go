@@ -81,7 +81,7 @@ type merging struct {
 	// marker that is NULL without a source row.
 	joined *arrow.Schema
 	scopes map[pgquery.MergeMatchKind]*querybind.Scope // the names that each kind of clause sees
-	// skips hold for the rows that do not reach the expression that is being bound.
+	// skips are conditions that are true for the rows which do not reach the expression that is being bound.
 	skips []planner.Expr
 }
 

@@ -29,10 +29,10 @@ func init() {
 	registerOn((*binder).session, (*sessionBinder).deallocate)
 }
 
-// PreparedCatalog is a Catalog that knows the prepared statements of a session.
+// PreparedCatalog is a Catalog that provides the prepared statements of a session.
 type PreparedCatalog interface {
-	// Prepared returns a statement, or an error if the session has none of that name. What is
-	// bound with the answer is valid for one execution in that session.
+	// Prepared returns a statement, or an error if the session has none of that name. A statement that is bound with
+	// the result is valid for one execution in that session.
 	Prepared(ctx context.Context, name string) (*Prepare, error)
 }
 
@@ -66,8 +66,9 @@ func (b *binder) prepare(*pgquery.PrepareStmt) (*Prepare, error) {
 	return p, err
 }
 
-// WithFixedTimes returns the text from which a statement was bound, for a session that prepares it now. Under
-// PostgreSQL's value rules, the constants of a query or a change of rows no longer depend on the time zone or the clock.
+// WithFixedTimes returns the statement's text in the form that a session stores when it prepares the statement. Under
+// PostgreSQL's value rules, the time constants of a query or of DML are replaced, so that they do not depend on a later
+// time zone or clock.
 func (b *Bound) WithFixedTimes(ctx context.Context, session Session, text string) string {
 	if target, _ := (Step{Statement: b.Statement}).Target(); !session.PostgresValues || target == nil && resultFields(b.Statement) == nil {
 		return text
@@ -75,7 +76,7 @@ func (b *Bound) WithFixedTimes(ctx context.Context, session Session, text string
 	return ddltext.NewTimeFixer(ctx, session).Text(b.notes, text, 0)
 }
 
-// checkPrepare binds a PREPARE with open parameters, and also returns its statement.
+// checkPrepare binds a PREPARE without values for its parameters, and also returns its statement.
 func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, _ *Bound, err error) {
 	stmt := s.Tree.GetPrepareStmt()
 	var declared []arrow.DataType

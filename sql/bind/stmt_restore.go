@@ -19,12 +19,12 @@ func init() {
 // Restoration plans the restore of one table.
 type Restoration = tabledef.Restoration
 
-// RestoreTables is RESTORE TABLE. It gives all tables their rows and columns of one time, or none.
+// RestoreTables is RESTORE TABLE. It atomically gives all its tables the rows and columns that they had at one time.
 type RestoreTables struct {
 	Tables []RestoredTable
 }
 
-// RestoredTable is a present table, with the one that had its name then.
+// RestoredTable pairs a current table with the table that had its name at the time to restore.
 type RestoredTable struct {
 	Name TableName
 	Past *catalog.Table
@@ -82,7 +82,7 @@ func (b *binder) restoredTable(r *pgquery.RangeVar, at *pgquery.Node) (RestoredT
 	if err != nil {
 		return RestoredTable{}, err
 	}
-	for _, table := range []*catalog.Table{t, past} { // A rewrite discards the rows of one, and copies those of the other.
+	for _, table := range []*catalog.Table{t, past} { // The restore discards the rows of the current table, and copies those of the historical table.
 		if policies, err := b.Policies(table, r.Location); err != nil {
 			return RestoredTable{}, err
 		} else if policies.Apply() {

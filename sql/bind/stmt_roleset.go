@@ -15,7 +15,7 @@ func init() {
 
 // SetForRole changes the defaults and the limits of a role.
 type SetForRole struct {
-	// Role is "" for the one who asks, and privilege.Public for all roles.
+	// Role is "" for the current role, and privilege.Public for all roles.
 	Role string
 	Set
 	// FromCurrent takes the session's value in place of Values.

@@ -17,13 +17,12 @@ func init() {
 type CreateSchema struct {
 	Name        string
 	IfNotExists bool
-	Owner       string // "" is the role that asks
+	Owner       string // "" is the current role
 }
 
 func (c *CreateSchema) substitute(*substitution) (Statement, error) { return c, nil }
 
-// DropSchema removes schemas, with Cascade also the tables in them. Without
-// IfExists all must exist before any goes.
+// DropSchema drops schemas, and with Cascade also the tables in them. Without IfExists, it drops none unless all exist.
 type DropSchema struct {
 	Names    []string
 	IfExists bool

@@ -12,12 +12,11 @@ func init() {
 	register((*binder).selectOrInto)
 }
 
-// Query is a SELECT or VALUES statement, or one that describes or lists what there is.
+// Query is a SELECT or VALUES statement, or a statement that describes or lists objects.
 type Query struct {
 	Node planner.Node
-	// Schema is what the client is told and what must be streamed to it. It
-	// does not change when parameters get values, while Node's nullability may
-	// become stricter.
+	// Schema is the result schema that the client receives, and that the stream must have. It does not change when
+	// parameters get values, although Node's nullability may become stricter.
 	Schema *arrow.Schema
 	// Copy is the format of the rows of COPY TO STDOUT. It is nil for other statements.
 	Copy *CopyFormat

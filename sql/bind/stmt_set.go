@@ -21,7 +21,7 @@ type Set struct {
 	Name string
 	// Values are the constants given, as text: one unless the setting is a list.
 	Values []string
-	// Reset gives back the value that the session began with.
+	// Reset restores the value that the session began with.
 	Reset bool
 	// Local changes last until the transaction ends.
 	Local bool
@@ -31,8 +31,7 @@ type Set struct {
 
 func (s *Set) substitute(*substitution) (Statement, error) { return s, nil }
 
-// set binds SET and RESET. Which settings there are, and what values they take, is
-// for whoever runs it to say.
+// set binds SET and RESET. The executor validates the names and values of settings.
 func (b *sessionBinder) set(stmt *pgquery.VariableSetStmt) (Statement, error) {
 	if err := b.OnlyFields(stmt, "kind", "name", "args", "is_local"); err != nil {
 		return nil, err

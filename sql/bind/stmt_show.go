@@ -36,8 +36,8 @@ func (b *binder) show(stmt *pgquery.VariableShowStmt) (Statement, error) {
 	return &Show{Name: name}, nil
 }
 
-// listing is the query that a SHOW of more than settings stands for, "" for none.
-// Temporary tables have the schema by which their session can name them.
+// listing returns the query behind a SHOW that lists objects, or "" for the name of a setting. Temporary tables are
+// listed under the schema name by which their session can refer to them.
 func listing(name string) string {
 	const relations = `SELECT CASE WHEN table_schema LIKE 'pg\_temp\_%' THEN 'pg_temp' ELSE table_schema END AS table_schema, table_name
 		FROM information_schema.tables WHERE table_schema NOT IN ('skein', 'information_schema', 'pg_catalog')`
@@ -59,7 +59,7 @@ func listing(name string) string {
 	return ""
 }
 
-// list binds a query of ours.
+// list binds a query that the binder has generated.
 func (b *binder) list(query string) (Statement, error) {
 	statements, err := parse.Parse(query)
 	if err != nil {

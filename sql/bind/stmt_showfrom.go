@@ -115,7 +115,7 @@ func (l *lister) ownTables(schema, condition string, location int32) (Statement,
 		if _, err := objects.SchemaOID(schema); err != nil {
 			return nil, b.WithLocation(err, location)
 		}
-		source = "information_schema.tables" // It has the system's schemas too.
+		source = "information_schema.tables" // This source includes the system schemas.
 	}
 	return b.list("SELECT table_schema, table_name FROM " + source + " WHERE table_name " + condition + " ORDER BY 1, 2")
 }

@@ -9,7 +9,7 @@ func init() {
 // UndropTable is UNDROP TABLE.
 type UndropTable struct {
 	Name TableName
-	// As is the new name. Each empty part is that of the dropped table.
+	// As is the new name. An empty part keeps the value that the dropped table had.
 	As TableName
 }
 

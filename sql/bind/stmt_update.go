@@ -26,8 +26,8 @@ type Update struct {
 	Table   *catalog.Table
 	Columns []int // ordinals that SET names
 	Source  planner.Node
-	// Joined says that Source may have a row of the table more than once; one
-	// of the repetitions is as good as another.
+	// Joined says that Source may have a row of the table more than once. Any one of the duplicates may then be
+	// applied.
 	Joined    bool
 	Returning *Returning
 	// Referenced are the ordinals of columns that foreign keys reference. Source ends with
@@ -104,7 +104,7 @@ func bindUpdate(b *binder, stmt *pgquery.UpdateStmt, selects bool) (*Update, *ch
 // assignments binds SET: the new value of each column, nil for those that stay.
 func (c *change) assignments(list []*pgquery.Node) ([]planner.Expr, error) {
 	return c.binder.assigner().assignments(c.table, list, func(val *pgquery.Node, wanted arrow.DataType) (planner.Expr, error) {
-		// As a select list, so that whatever may stand there may stand here.
+		// The value is bound as an entry of a select list, so that it may use everything that a select list allows.
 		before := len(c.Targets)
 		c.Stmt.TargetList = []*pgquery.Node{{Node: &pgquery.Node_ResTarget{ResTarget: &pgquery.ResTarget{Val: val}}}}
 		types := make([]arrow.DataType, before+1)

@@ -15,8 +15,7 @@ func init() {
 	registerOn((*binder).roles, (*roleBinder).dropUser)
 }
 
-// Password is one as a statement spells it. It prints as stars, so that it gets
-// into no log by accident.
+// Password is a password as a statement gives it. It prints as stars, so that it cannot be logged by accident.
 type Password string
 
 // String hides the password.
@@ -28,7 +27,7 @@ func (Password) GoString() string { return "***" }
 // CreateUser makes a user or a role.
 type CreateUser struct {
 	Name      string
-	Password  Password // "" is none: nobody can log in
+	Password  Password // "" means no password, and so no login by password
 	Superuser bool
 	NoLogin   bool
 	BypassRLS bool
@@ -42,8 +41,8 @@ func (c *CreateUser) substitute(*substitution) (Statement, error) { return c, ni
 
 // AlterUser changes a user; nil fields stay as they are.
 type AlterUser struct {
-	Name      string    // "" is the one who asks
-	Password  *Password // of "" is none
+	Name      string    // "" is the current role
+	Password  *Password // a pointer to "" removes the password
 	Superuser *bool
 	NoLogin   *bool
 	BypassRLS *bool
@@ -53,7 +52,7 @@ type AlterUser struct {
 
 func (a *AlterUser) substitute(*substitution) (Statement, error) { return a, nil }
 
-// DropUser removes users. Without IfExists all must exist before any goes.
+// DropUser drops users. Without IfExists, it drops none unless all exist.
 type DropUser struct {
 	Names    []string
 	IfExists bool
@@ -98,7 +97,7 @@ func (b *roleBinder) alterUser(stmt *pgquery.AlterRoleStmt) (*AlterUser, error) 
 	if err := b.OnlyFields(stmt, "role", "options", "action"); err != nil {
 		return nil, err
 	}
-	if stmt.Action != 1 { // adding members to a group says -1 or has them as an option
+	if stmt.Action != 1 { // ALTER GROUP changes members with the action -1, or lists them in an option
 		return nil, b.Unsupported(-1, "ALTER GROUP")
 	}
 	name, err := b.userName(stmt.Role)
@@ -127,7 +126,7 @@ func (b *roleBinder) dropUser(stmt *pgquery.DropRoleStmt) (*DropUser, error) {
 	return out, nil
 }
 
-// userName is the name of a user, "" for the one who asks.
+// userName returns the name of a user, or "" for the current role.
 func (b *roleBinder) userName(role *pgquery.RoleSpec) (string, error) {
 	switch role.GetRoletype() {
 	case pgquery.RoleSpecType_ROLESPEC_CSTRING:
@@ -138,13 +137,13 @@ func (b *roleBinder) userName(role *pgquery.RoleSpec) (string, error) {
 	return "", b.Unsupported(role.GetLocation(), "this form of a user's name")
 }
 
-// isMD5Hash reports whether PostgreSQL takes a text for the hash of a password, and not for the password.
+// isMD5Hash reports whether PostgreSQL would treat a text as the hash of a password, and not as the password itself.
 func isMD5Hash(text Password) bool {
 	digits, ok := strings.CutPrefix(string(text), "md5")
 	return ok && len(digits) == 32 && strings.Trim(digits, "0123456789abcdef") == ""
 }
 
-// fixedRoleOptions are the attributes that all roles have, or lack. A statement may say so.
+// fixedRoleOptions are the attributes that have the same value for all roles. A statement may specify that value.
 var fixedRoleOptions = map[string]bool{"inherit": true, "createdb": false, "createrole": false, "isreplication": false}
 
 func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {

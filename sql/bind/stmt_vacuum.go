@@ -18,7 +18,7 @@ func init() {
 type Vacuum struct {
 	// Tables and Missing are empty for all tables.
 	Tables []*catalog.Table
-	// Missing has the names that no table has now. VACUUM frees the dropped tables that had them.
+	// Missing has the names that belong to no current table. VACUUM frees the dropped tables that had them.
 	Missing []MissingTable
 	Compact bool
 	Analyze bool

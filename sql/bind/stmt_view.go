@@ -84,8 +84,9 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 	return out, nil
 }
 
-// interimView returns the Interim of a view, or nil. pg_dump exchanges a view that has readers with a placeholder,
-// which has no sources and plain NUMERIC columns. Under readers, only an unchanged query may change its digits.
+// interimView returns the Interim of a view, or nil. pg_dump replaces a view that others depend on with a placeholder,
+// which has no sources and plain NUMERIC columns. While a view has dependents, its decimal types may change only if its
+// query stays the same.
 func (b *binder) interimView(v *catalog.Table) *catalog.Table {
 	old, err := b.Env.Catalog.Table(b.Ctx, v.Schema, v.Name)
 	if err != nil || old == nil || old.Kind() != catalog.KindView {
@@ -108,8 +109,8 @@ func (b *binder) interimView(v *catalog.Table) *catalog.Table {
 	return &interim
 }
 
-// defineView returns the descriptor of a new view. A view that reads a temporary
-// relation is temporary too. Its constants do not follow the reader's time zone.
+// defineView returns the descriptor of a new view. A view that reads a temporary relation is temporary too. The view's
+// constants do not depend on the time zone of a session that reads it.
 func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, query *pgquery.Node) (*catalog.Table, error) {
 	if name.Relpersistence == "u" {
 		return nil, b.Unsupported(name.Location, "an unlogged view")

@@ -68,7 +68,7 @@ func mayHaveSteps(node any) bool {
 
 type hasWithClause interface{ GetWithClause() *pgquery.WithClause }
 
-// withSteps binds a statement that mayHaveSteps. The result is a *ModifyingWith if it has some.
+// withSteps binds a statement for which mayHaveSteps holds. The result is a *ModifyingWith if the statement has steps.
 func (b *binder) withSteps(n *pgquery.Node) (Statement, error) {
 	b.allowLocks()
 	clause := unwrap(n).(hasWithClause).GetWithClause()
@@ -113,7 +113,7 @@ func (b *binder) modifyingWith(n *pgquery.Node, clause *pgquery.WithClause) (*Mo
 	return b.around(main, changes), nil
 }
 
-// around puts the steps of a statement around its main part.
+// around combines the main statement with its other steps.
 func (b *binder) around(main Statement, changes map[*pgquery.Node]Statement) *ModifyingWith {
 	steps := func(list []querybind.WithStep) []Step {
 		out := make([]Step, len(list))

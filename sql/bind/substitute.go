@@ -47,15 +47,15 @@ func (s *Bound) Substitute(values []*planner.Literal) (*Bound, error) {
 	return &Bound{Statement: statement}, nil
 }
 
-// At returns a copy whose executions take place at one time, unless the binding has chosen theirs.
+// At returns a copy whose executions all use the time t, unless the binder has already fixed their time.
 func (s *Bound) At(t time.Time) *Bound {
 	out := *s
 	out.present = cmp.Or(s.present, querybind.TimeValue(t))
 	return &out
 }
 
-// parameterValue is a value as a literal of the parameter's type. A nil one and
-// one without a value are NULL.
+// parameterValue converts a value to a literal of the parameter's type. A nil literal, or a literal without a value, is
+// NULL.
 func parameterValue(v *planner.Literal, dt arrow.DataType, zone string) (*planner.Literal, error) {
 	if v == nil || v.Value == nil {
 		return &planner.Literal{DataType: dt}, nil
@@ -176,10 +176,9 @@ func (s *substitution) value(p *planner.Param) (planner.Expr, error) {
 	return l, nil
 }
 
-// Arguments converts values, one per entry of Params, to the parameters' types
-// as Substitute would. Index n of the result is the value of every Param with
-// ordinal n; index 0, where the statement asks for it, is the time of this
-// execution, else NULL.
+// Arguments converts values, one per entry of Params, to the parameters' types as Substitute would. Index n of the
+// result is the value of every Param with ordinal n. Index 0 is the time of this execution if the statement reads the
+// clock, and otherwise NULL.
 func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error) {
 	if len(values) != len(s.Params) {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation,
@@ -199,9 +198,8 @@ func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error)
 	return out, nil
 }
 
-// Templatable reports whether a plan of the statement can be made once for all
-// values of its parameters. How many rows LIMIT and OFFSET let through is part
-// of a plan, and so are window frames.
+// Templatable reports whether one plan can serve all values of the statement's parameters. That fails for parameters in
+// LIMIT, OFFSET or a window frame, whose values are part of a plan.
 func (s *Bound) Templatable() bool { return len(s.limits) == 0 && !s.openFrames && !s.statementClock }
 
 // window gives the frames of a window their offsets.

@@ -29,8 +29,9 @@ func policiesOf(b *binder, t *catalog.Table, location int32, selects bool) (targ
 	return targetPolicies{query: b.Binder, table: t, policies: policies, selects: selects}, err
 }
 
-// bindChange binds an UPDATE or DELETE with the SELECT policies, if it reads a column of its table. Those
-// filter the scan, which is bound before the clauses. So a wrong guess makes it bind the statement again.
+// bindChange binds an UPDATE or DELETE, with the SELECT policies if it reads a column of its table. Those policies
+// filter the scan, which is bound before the clauses. So bindChange guesses whether they apply, and binds the statement
+// again if the guess was wrong.
 func bindChange[S Statement](b *binder, where *pgquery.Node, returning []*pgquery.Node, bind func(selects bool) (S, *change, error)) (S, error) {
 	guess, before := where != nil || len(returning) > 0, b.RowSecurity
 	bound, c, err := bind(guess)
@@ -103,7 +104,7 @@ func (p targetPolicies) onConflict(c *OnConflict) (err error) {
 	if c == nil || c.Set == nil {
 		return nil
 	}
-	// PostgreSQL calls the stored row new here.
+	// PostgreSQL's message calls the stored row "new row" here.
 	if c.StoredCheck, err = p.check("new row", usingNote, p.withSelect(policyTest{privilege.Update, querybind.Using})...); err != nil {
 		return err
 	}
@@ -118,7 +119,7 @@ func (p targetPolicies) onConflict(c *OnConflict) (err error) {
 	return err
 }
 
-// check binds tests in their order. Subject and note word their errors.
+// check binds tests in their order. subject and note are parts of their error messages.
 func (p targetPolicies) check(subject, note string, tests ...policyTest) (*RowCheck, error) {
 	if !p.policies.Apply() {
 		return nil, nil

@@ -25,7 +25,7 @@ func ArrayModifier(element int64, dimensions int) int64 {
 	return infobind.ArrayModifier(element, dimensions)
 }
 
-// StoredCatalog finds what stored SQL names. It checks no privileges.
+// StoredCatalog looks up the objects that stored SQL refers to. It checks no privileges.
 type StoredCatalog struct {
 	Relation func(catalog.TableID) *catalog.Table
 	Object   func(catalog.ObjectID) *catalog.Object

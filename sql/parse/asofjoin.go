@@ -10,10 +10,10 @@ import (
 	"skein/sql/internal/dialect"
 )
 
-// In FROM a ASOF JOIN b, PostgreSQL's grammar reads the word as an alias of a. In a client's statement
-// it is the keyword, unless the statement uses it as a name. In stored SQL it stays an alias unless
-// the statement would then be wrong: it has an ASOF that can be no alias, or it uses the name
-// that the alias would hide. FROM first and PIVOT also show that a statement is in DuckDB's dialect.
+// In FROM a ASOF JOIN b, PostgreSQL's grammar reads the word as an alias of a. In a client's statement it is the
+// keyword, unless the statement uses it as a name. In stored SQL it stays an alias, unless the statement would then be
+// invalid: either it has an ASOF that cannot be an alias, or it uses the name that the alias would hide. A leading FROM
+// and PIVOT also show that a statement is in DuckDB's dialect.
 
 // AsOfWord returns the location of the word ASOF before a join, or 0. With alias, the word was
 // read as an alias that the statement does not use, and the join is a plain one.
@@ -116,8 +116,8 @@ func qualifiers(ref *pgquery.ColumnRef, visible []string) (names []string) {
 	return names
 }
 
-// eachReference calls fn for each column reference, with the names of the FROM entries
-// that the column may see. outer are those of visible that belong to the queries around m's own.
+// eachReference calls fn for each column reference, with the names of the FROM entries that are visible there. outer is
+// the part of visible that belongs to outer queries.
 func eachReference(m protoreflect.Message, outer, visible []string, fn func(ref *pgquery.ColumnRef, visible []string)) {
 	enter := func(target *pgquery.RangeVar, from ...*pgquery.Node) {
 		outer, visible = visible, append(appendKeywordEntries(slices.Clip(visible), from...), cmp.Or(target.GetAlias().GetAliasname(), target.GetRelname()))

@@ -47,8 +47,8 @@ func (s *scanner) withBareKeywords() ([]*Statement, error) {
 	return statements, nil
 }
 
-// usedAliases returns the names with which column references and locking clauses begin, except where such
-// a name means an entry of FROM that has it anyway.
+// usedAliases returns the names with which column references and locking clauses begin. It omits a name that refers to
+// a FROM entry which has that name regardless of the keyword.
 func (s *Statement) usedAliases() map[string]bool {
 	used := map[string]bool{}
 	eachReference(s.Tree.ProtoReflect(), nil, nil, func(ref *pgquery.ColumnRef, visible []string) {
@@ -95,7 +95,7 @@ type keywordJoin struct {
 	offset int
 }
 
-// ForStorage returns a query that Stored reads as Parse reads the given one.
+// ForStorage rewrites a query so that Stored parses the result as Parse parses the original.
 func ForStorage(query string) string {
 	statement, joins, others := ambiguities(query)
 	var edits []dialect.Edit
@@ -103,7 +103,7 @@ func ForStorage(query string) string {
 		edits = append(edits, w.Edit)
 	}
 	for i, j := range joins {
-		// An alias takes the place in which the keyword would be one.
+		// Fill the position of the alias, so that the keyword cannot be read as one.
 		text := fmt.Sprintf("CROSS JOIN (SELECT) AS unnamed_%d", i+1)
 		switch last := j.Larg; {
 		case last.GetRangeSubselect() != nil:
@@ -116,7 +116,7 @@ func ForStorage(query string) string {
 	return dialect.Rewritten{SQL: query}.Apply(edits).SQL
 }
 
-// FromStorage returns a query that Parse reads as Stored reads the given one.
+// FromStorage rewrites a query so that Parse parses the result as Stored parses the original.
 func FromStorage(query string) string {
 	_, joins, others := ambiguities(query)
 	var edits []dialect.Edit

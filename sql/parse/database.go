@@ -64,7 +64,7 @@ func stripList(n *pgquery.Node, full int) {
 	}
 }
 
-// withoutDatabase shortens a name that has all of its full number of parts.
+// withoutDatabase removes the database from a name that is fully qualified, with full parts.
 func withoutDatabase(parts []*pgquery.Node, full int) []*pgquery.Node {
 	if len(parts) == full && parts[0].GetString_().GetSval() == Database {
 		return parts[1:]

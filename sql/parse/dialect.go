@@ -32,8 +32,8 @@ func (s *scanner) withDialect(plain dialect.Rewritten) dialect.Rewritten {
 	})
 }
 
-// asWritten makes a syntax error name the client's token where the grammar saw an edit. It also
-// returns the hint of that edit.
+// asWritten makes a syntax error quote the client's token where the grammar saw an edit. It also returns the hint of
+// that edit.
 func (s *scanner) asWritten(message string, at int, edit *dialect.Edit) (written, hint string) {
 	const near = "syntax error at or near "
 	if !strings.HasPrefix(message, near) || edit == nil {
@@ -101,7 +101,7 @@ func (s *Statement) restoreOperators() {
 // semiJoins has the kind of join that each marker of the dialect stands for.
 var semiJoins = map[string]pgquery.JoinType{"SEMI": pgquery.JoinType_JOIN_SEMI, "ANTI": pgquery.JoinType_JOIN_ANTI}
 
-// resolveSemiJoins replaces those markers by the kind of the join behind them.
+// resolveSemiJoins removes those markers, and sets the kind of the join that follows each.
 func (s *Statement) resolveSemiJoins() {
 	for _, j := range FindAll[*pgquery.JoinExpr](s.Tree) {
 		cross := j.Larg.GetJoinExpr()

@@ -13,7 +13,7 @@ import (
 // FormatExpr returns SQL that parses to the same expression.
 func FormatExpr(n *pgquery.Node) (string, error) {
 	want := withoutLocations(proto.CloneOf(n))
-	for _, cast := range FindAll[*pgquery.TypeCast](want) { // the library would print 't'::boolean as true
+	for _, cast := range FindAll[*pgquery.TypeCast](want) { // libpg_query would print 't'::boolean as true
 		if text := cast.Arg.GetAConst().GetSval(); text != nil && cast.TypeName.Names[len(cast.TypeName.Names)-1].GetString_().GetSval() == "bool" {
 			text.Sval = strings.ToUpper(text.Sval)
 		}
@@ -22,7 +22,7 @@ func FormatExpr(n *pgquery.Node) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// The library omits some necessary parentheses, so its text is parsed and compared.
+	// libpg_query omits some necessary parentheses, so its text is parsed again and compared.
 	for _, tree := range []*pgquery.Node{want, parenthesized(proto.CloneOf(want))} {
 		query.Stmts[0].Stmt.GetSelectStmt().TargetList[0].GetResTarget().Val = tree
 		text, err := deparse(query)
@@ -49,8 +49,8 @@ func withoutLocations(n *pgquery.Node) *pgquery.Node {
 	return n
 }
 
-// parenthesized wraps each operation inside an expression in a row of one value, which is
-// printed as a pair of parentheses. It also quotes the names of arguments, which the library does not.
+// parenthesized wraps each operation inside an expression in a row of one value, which is printed as a pair of
+// parentheses. It also quotes the names of arguments, which libpg_query does not.
 func parenthesized(n *pgquery.Node) *pgquery.Node {
 	for _, named := range FindAll[*pgquery.NamedArgExpr](n) {
 		named.Name = sqllex.QuoteName(named.Name)

@@ -12,7 +12,7 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// MaxNameBytes is the length to which PostgreSQL's lexer cuts a name.
+// MaxNameBytes is the length to which PostgreSQL's lexer truncates a name.
 const MaxNameBytes = 63
 
 // maxLongName bounds the names that Parse keeps whole. A column can have such a name.
@@ -34,8 +34,8 @@ func nameOf(t sqllex.Token) string {
 	}, t.Text)
 }
 
-// parseLongNames is guardedParse for a text with names that the lexer would cut. The grammar sees
-// short placeholders, which are padded so that all locations stay.
+// parseLongNames is like guardedParse for a text with names that the lexer would truncate. The grammar sees short
+// placeholders, which are padded so that all locations stay the same.
 func parseLongNames(text string) (tree *pgquery.ParseResult, message string, position int, err error) {
 	// A text cannot contain its own hash, so no other string equals a placeholder.
 	sum := sha256.Sum256([]byte(text))

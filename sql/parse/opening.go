@@ -6,12 +6,12 @@ import (
 	"skein/sql/internal/dialect"
 )
 
-// Description is what a statement asks about a table or query. PostgreSQL's grammar
-// has no such statements.
+// Description is the kind of a statement that describes a table or query, such as DESCRIBE. PostgreSQL's grammar has no
+// such statements.
 type Description int
 
 const (
-	// Nothing is what all other statements ask.
+	// Nothing is the Description of all other statements.
 	Nothing Description = iota
 	// Columns is DESCRIBE and SHOW COLUMNS. The tree is a REINDEX TABLE of the table,
 	// or the query.
@@ -24,8 +24,8 @@ const (
 	Tables
 )
 
-// Verb is the first word of a statement that PostgreSQL lacks and that changes something. The tree
-// of such a statement is that of another one. All other statements have an empty Verb.
+// Verb is the first word of a statement that PostgreSQL lacks and that changes something. Such a statement borrows the
+// syntax tree of another statement. All other statements have an empty Verb.
 type Verb string
 
 const (
@@ -43,7 +43,7 @@ var (
 // opening is how a statement begins.
 type opening struct {
 	dialect.Opening
-	offset int // behind the semicolon before it
+	offset int // after the preceding semicolon
 }
 
 // begin looks at how the statement that starts here begins.
@@ -53,7 +53,7 @@ func (s *scanner) begin(offset int) {
 	s.openings = append(s.openings, o)
 }
 
-// opening is that of the statement around an offset.
+// opening returns the opening of the statement that contains an offset.
 func (s *scanner) opening(at int) opening {
 	after := sort.Search(len(s.openings), func(i int) bool { return s.openings[i].offset > at })
 	return s.openings[after-1]

@@ -16,12 +16,11 @@ type Statement struct {
 	// Tree is the statement's node in PostgreSQL's syntax tree. Locations in
 	// it are meaningful to Position only.
 	Tree *pgquery.Node
-	// Describes says what the statement asks about the table or query in Tree
-	// instead of running it.
+	// Describes is set if the statement describes the table or query in Tree instead of running it.
 	Describes Description
 	// ReplacesTable says that the CREATE TABLE in Tree was written with OR REPLACE.
 	ReplacesTable bool
-	// Verb names the statement if Tree only stands for it.
+	// Verb names the statement if Tree is only a stand-in for it.
 	Verb Verb
 	// Text is the whole request that the statement came from.
 	Text string
@@ -66,10 +65,9 @@ func (s *Statement) Source(from, to int32) string {
 	return s.rewritten.SQL[lo:hi]
 }
 
-// Parse cuts text into statements; a text of white space and comments has
-// none. Errors are *sqlstate.Error: SyntaxError with the position and the token
-// that the grammar did not expect, ProgramLimitExceeded for texts too large or
-// too deeply nested, InvalidByteSequence for what is not UTF-8 text.
+// Parse splits text into statements and parses them. A text of only white space and comments has none. Errors are
+// *sqlstate.Error: SyntaxError with the position and the unexpected token, ProgramLimitExceeded for a text that is too
+// large or too deeply nested, and InvalidByteSequence for invalid UTF-8.
 func Parse(text string) ([]*Statement, error) { return parseText(text, true, false) }
 
 // Stored is Parse for the query of a view, a function or a policy. See ForStorage.
@@ -163,7 +161,7 @@ func WarmUp() {
 	_, _, _, _ = guardedParse("SELECT 1") // The first statement reports a failure.
 }
 
-// refusal is the error for what the grammar says of a text.
+// refusal converts an error message of the grammar to an error with a SQLSTATE.
 func refusal(message string) *sqlstate.Error {
 	code := sqlstate.SyntaxError
 	if strings.HasPrefix(message, "invalid byte sequence") {
@@ -172,8 +170,8 @@ func refusal(message string) *sqlstate.Error {
 	return sqlstate.New(code, "%s", message)
 }
 
-// guardedParse turns a parser that gives up, by a trap of the WebAssembly
-// machine or by the depth limit of protobuf, into an error of this statement.
+// guardedParse turns a crash of the parser into an error of this statement. The cause may be a WebAssembly trap or
+// protobuf's depth limit.
 func guardedParse(text string) (tree *pgquery.ParseResult, message string, position int, err error) {
 	defer func() {
 		if r := recover(); r != nil {

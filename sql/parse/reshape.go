@@ -10,7 +10,8 @@ import (
 	"skein/sql/internal/dialect"
 )
 
-// reshape moves the parts of the tree that the dialect had to leave in the order of the text.
+// reshape moves parts of the tree to their proper places, where a dialect rewrite had to keep them in the order of the
+// text.
 func (s *Statement) reshape() {
 	for _, m := range slices.Backward(FindAll[proto.Message](s.Tree)) {
 		switch n := m.(type) {

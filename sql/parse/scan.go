@@ -17,15 +17,15 @@ const MaxTextBytes = 1 << 20
 // MaxParams is the highest parameter number, as in PostgreSQL's protocol.
 const MaxParams = 65535
 
-// maxNesting bounds an upper estimate of the depth of the syntax tree, in tree
-// nodes: WebAssembly's stack, the smallest one involved, takes more than it.
+// maxNesting bounds an upper estimate of the depth of the syntax tree, in nodes. The smallest stack involved, that of
+// WebAssembly, can hold a deeper tree.
 const maxNesting = 1400
 
-// A bracket costs several levels, since a subquery in it does.
+// A bracket counts as several levels, because a subquery inside it takes several.
 const bracketLevels = 4
 
-// scanner walks SQL text token by token, as PostgreSQL's lexer cuts it, to find what
-// the grammar has to see as something else and to bound nesting before it runs.
+// scanner walks SQL text token by token, with the token boundaries of PostgreSQL's lexer. It finds what must be
+// rewritten for the grammar, and bounds the nesting before the grammar runs.
 type scanner struct {
 	text         string
 	lexer        sqllex.Lexer
@@ -47,8 +47,8 @@ type scanner struct {
 	depth        int
 }
 
-// frame is one open bracket or CASE. chain counts the tokens that may each add
-// a level since the last separator; joins those of the current query.
+// frame is one open bracket or CASE. chain counts the tokens since the last separator that may each add a level to the
+// tree. joins counts the joins of the current query.
 type frame struct {
 	kind   byte
 	chain  int
@@ -177,9 +177,8 @@ func (s *scanner) keyword(word string, t sqllex.Token) {
 	}
 }
 
-// operator takes a `?` in a run of operator characters for a placeholder if the
-// rest of the run is made of SQL's own operators. "=?" holds a placeholder; "?|"
-// and "@?" do not.
+// operator treats a `?` in a run of operator characters as a placeholder if the rest of the run consists of standard
+// SQL operators. "=?" contains a placeholder, but "?|" and "@?" do not.
 func (s *scanner) operator(run string, start int) {
 	s.link()
 	if !strings.Contains(run, "?") {
@@ -212,7 +211,7 @@ func (s *scanner) dialectOperator(run string, start int) {
 	}
 }
 
-// plainOperator reports whether an operator run may touch a placeholder.
+// plainOperator reports whether an operator may be written next to a placeholder without a space.
 func plainOperator(op string) bool {
 	switch op {
 	case "", "=", "<>", "!=", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^", "||", "=>",
@@ -244,13 +243,13 @@ func (s *scanner) punctuation(t sqllex.Token) {
 	}
 }
 
-// link accounts for a token that may put a level on what precedes it.
+// link counts a token that may add a level of the tree above the preceding operand.
 func (s *scanner) link() {
 	s.frames[len(s.frames)-1].chain++
 	s.depth++
 }
 
-// separate ends the chain of links of the innermost bracket.
+// separate resets the count of link for the innermost bracket.
 func (s *scanner) separate() {
 	top := &s.frames[len(s.frames)-1]
 	s.depth -= top.chain
@@ -274,7 +273,7 @@ func (s *scanner) close(kind byte) {
 	s.link()
 }
 
-// rewrite makes the edits that every text needs, and those of some keywords.
+// rewrite applies the edits that every text needs, and the edits of the given keywords.
 func (s *scanner) rewrite(keywords ...dialect.BareKeyword) dialect.Rewritten {
 	edits := slices.Clip(s.edits)
 	for _, w := range keywords {

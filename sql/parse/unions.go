@@ -12,14 +12,14 @@ import (
 const (
 	plainBranches = 128 // at the start of a chain, without brackets
 	groupBranches = 64  // in one pair of brackets
-	unionLevels   = 2   // that one set operator adds to the nesting
+	unionLevels   = 2   // the levels that one set operator adds to the nesting
 )
 
-// unionChain follows the set operators within one pair of brackets.
+// unionChain tracks the set operators within one pair of brackets.
 type unionChain struct {
 	operators int
 	joins     int  // the most levels of joins in an earlier branch
-	levels    int  // that the operators and those joins add to the nesting
+	levels    int  // the levels that the operators and those joins add to the nesting
 	all       bool // the open group is joined by UNION ALL
 	branches  int  // of the open group, with the current one; 0 if there is no group
 	start     int  // the offset of the group's first branch

@@ -44,7 +44,7 @@ type wasmParser struct {
 	functions map[string]api.Function
 }
 
-// parse returns the tree as protobuf. The grammar's refusal is a *parser.Error.
+// parse returns the tree as protobuf. A syntax error is a *parser.Error.
 func (p *wasmParser) parse(text string) ([]byte, error) {
 	return p.run([]byte(text), func(frame, input uint32) ([]byte, error) {
 		// The result is {size_t len; char *data; char *stderr; PgQueryError *error}.
@@ -69,8 +69,8 @@ func (p *wasmParser) deparse(tree []byte) ([]byte, error) {
 	})
 }
 
-// run passes use the addresses of a frame of 16 bytes for C's structs, and of the input
-// with a NUL after it. A trap becomes an error, and the next call gets a new instance.
+// run calls use with two addresses: that of a 16-byte frame for C's structs, and that of the NUL-terminated input. A
+// trap becomes an error, and the next call gets a new instance.
 func (p *wasmParser) run(input []byte, use func(frame, input uint32) ([]byte, error)) (output []byte, err error) {
 	const frameSize = 16
 	p.mu.Lock()

@@ -25,7 +25,7 @@ func (c sessionCatalog) RelationOn(path []string, schema, name string) *catalog.
 }
 
 func (c sessionCatalog) ObjectOn(path []string, schema, name string, like *catalog.Object) *catalog.Object {
-	found, _ := c.on(path).ObjectsNamed(like.Kind(), schema, name) // A schema that the role may not use has none.
+	found, _ := c.on(path).ObjectsNamed(like.Kind(), schema, name) // An error means that the role may not use the schema, so nothing is found.
 	renamed := *like
 	renamed.Name = name
 	if at := slices.IndexFunc(found, renamed.SameSignature); at >= 0 {
@@ -46,7 +46,8 @@ func (c sessionCatalog) NoteVolatileRead(function *catalog.Object, source *catal
 	}
 }
 
-// missedChange returns the error for a statement whose changes the function would see in PostgreSQL, or nil.
+// missedChange returns an error if the statement changes rows that the function would see in PostgreSQL but cannot see
+// in Skein. Otherwise it returns nil.
 func (r volatileRead) missedChange(b sql.Bound) error {
 	t, _ := bind.Step{Statement: b}.Target()
 	if t == nil || t.ID != r.source.Table {
@@ -62,8 +63,8 @@ func (r volatileRead) missedChange(b sql.Bound) error {
 		WithHint("Change one row in each statement, or declare the function STABLE to read the table as it was before the statement.")
 }
 
-// missedChanges returns the first missedChange of a statement. It reports whether that concerns only the rows that the
-// statement counts as changed, and so is harmless for a single one.
+// missedChanges returns the first missedChange of a statement. counted says that it concerns the main step, whose rows
+// are counted. The error then applies only if more than one row changes.
 func (s *sources) missedChanges(b sql.Bound) (counted bool, _ error) {
 	steps, main := []bind.Step{{Statement: b}}, 0
 	if with, ok := b.(*bind.ModifyingWith); ok {

@@ -54,7 +54,7 @@ func commandOf(s *sql.Statement, bound bind.Statement) (name string, counted boo
 // objectModifiers are the words between CREATE and the kind of object.
 var objectModifiers = strings.Fields("OR REPLACE GLOBAL LOCAL TEMP TEMPORARY UNLOGGED UNIQUE RECURSIVE")
 
-// commandNames has the words that a command tag spells in another way.
+// commandNames maps the keywords that have a different name in a command tag.
 var commandNames = map[string]string{
 	"USER": "ROLE", "GROUP": "ROLE", "TEMPORARY": "TEMP", "ANALYSE": "ANALYZE", "END": "COMMIT", "ABORT": "ROLLBACK",
 	"START": "START TRANSACTION", "TRUNCATE": "TRUNCATE TABLE", "LOCK": "LOCK TABLE", "REASSIGN": "REASSIGN OWNED",

@@ -7,7 +7,7 @@ import (
 	"skein/internal/exec/scalar/objectfn"
 )
 
-// Directory includes what other gateways have just created or dropped.
+// Directory refreshes the metadata first, so that it includes objects that other gateways have just created or dropped.
 func (c infoCatalog) Directory(ctx context.Context, class objectfn.Class) (objectfn.Directory, error) {
 	if !c.sources.directory {
 		if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
@@ -17,7 +17,7 @@ func (c infoCatalog) Directory(ctx context.Context, class objectfn.Class) (objec
 			c.sources.directory = true
 		}
 	}
-	switch class { // The definitions of a dump name functions and types through these two.
+	switch class { // A dump names functions and types through these two classes.
 	case objectfn.Signature:
 		return system.Signatures(c.describedState(), c.in.Schemas(""))
 	case objectfn.Type:
@@ -26,7 +26,7 @@ func (c infoCatalog) Directory(ctx context.Context, class objectfn.Class) (objec
 	return system.Directory(c.state(), class, c.in.Schemas(""))
 }
 
-// Sizes asks the workers once for each statement.
+// Sizes polls the workers once for each statement.
 func (c infoCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
 	state := asOwner(ctx, c.state())
 	if state.Status = c.sources.status; state.Status == nil {

@@ -10,7 +10,7 @@ import (
 
 func (c infoCatalog) EnumNames() []catalog.EnumName {
 	return system.EnumNames(c.state(), func(o *catalog.Object) bool {
-		found, _ := c.ObjectsNamed(privilege.Type, "", o.Name) // Only a named schema can be refused.
+		found, _ := c.ObjectsNamed(privilege.Type, "", o.Name) // The lookup can fail only if it names a schema.
 		return len(found) > 0 && found[0].ID == o.ID
 	})
 }
@@ -21,7 +21,7 @@ func (c historyCatalog) WithSnapshotLabels(ctx context.Context, t *catalog.Table
 	if len(catalog.EnumsOf(t.Columns)) == 0 {
 		return t, err
 	}
-	c.sources.settings = true // The plan holds for one transaction.
+	c.sources.settings = true // The plan is valid for one transaction, so it must not be cached.
 	if in == nil {
 		return t, err
 	}

@@ -24,11 +24,11 @@ func (f *Failure) Unwrap() error { return f.Err }
 
 const hiddenStatement = "a statement that may hold a password"
 
-// refused returns the Failure of a request that does not compile. Nobody knows what a text with a
-// syntax error was meant to say, so its strings are masked.
+// refused returns the Failure of a request that does not compile. After a syntax error, any string in the text could be
+// a secret, so all strings are masked.
 func refused(text string, began time.Time, err error) error {
 	switch {
-	case sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege: // It has parsed, so its strings are where they seem.
+	case sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege: // The text has been parsed, so its secrets can be located reliably.
 		text = redact.Statement(text)
 	case sqllex.MayHoldPassword(text):
 		text = hiddenStatement
@@ -49,7 +49,7 @@ func (f *Failure) Recorded() string {
 	return f.Err.Error()
 }
 
-// listed returns the text by which a parsed statement is listed while it is bound.
+// listed returns the text that the list of running statements shows while a statement is bound.
 func listed(s *sql.Statement, text string) string {
 	if mayDefine(s) && s.Tree.GetExplainStmt() == nil && s.Tree.GetCreateStmt() == nil && sqllex.MayHoldPassword(text) {
 		return hiddenStatement

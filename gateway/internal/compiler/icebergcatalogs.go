@@ -10,7 +10,7 @@ import (
 // CatalogNames implements bind.IcebergCatalogs.
 func (c lakes) CatalogNames() (names []string, readable bool) {
 	c.sources.files = true // The statement is bound again for each execution.
-	// The check must not become a need of the statement.
+	// The check uses new sources, so that it is not recorded as a privilege that the statement needs.
 	return c.compiler.catalogs.Names(), accessCatalog{&binding{c.compiler, c.in, new(sources)}}.Require(nil, privilege.Select, nil) == nil
 }
 

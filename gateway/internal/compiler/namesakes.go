@@ -10,15 +10,18 @@ import (
 	"skein/sqlstate"
 )
 
-// guardedRead is a read of the past with its metastore.Namesakes at the time of binding.
+// guardedRead is a historical read of a table, with its namesakes at the time of binding. A namesake is a table that
+// has since taken the name. See metastore.Namesakes.
 type guardedRead struct {
 	metastore.PastRead
 	namesakes []*catalog.Table
-	// withheld has the ids of the columns whose namesakes the role may not read.
+	// withheld has the ids of the columns that are hidden because the role may not read the matching column of a
+	// namesake.
 	withheld []int
 }
 
-// requireNamesakes checks today's privileges for the name of a table of the past, and records them with the statement.
+// requireNamesakes checks the current privileges on the tables that have taken the name of a historical table, and
+// records them with the statement.
 func (c historyCatalog) requireNamesakes(meta *metastore.MetaSnapshot, past *catalog.Table, schema, name string) error {
 	a := meta.AccessOf(c.in.Role)
 	if a.Superuser {
@@ -28,12 +31,12 @@ func (c historyCatalog) requireNamesakes(meta *metastore.MetaSnapshot, past *cat
 	read.namesakes = metastore.Namesakes(meta, a, read.PastRead)
 	stored, ok := meta.Stored(past.ID)
 	if !ok {
-		return nil // requirePast has reported it.
+		return nil // requirePast has reported the missing table.
 	}
 	last, dropped := metastore.LastOfLineage(meta, stored)
 	var needs []privilege.Need
 	for _, t := range read.namesakes {
-		if a.Owns(last.ACL) { // The owner could bring the table back.
+		if a.Owns(last.ACL) { // The owner could restore the table anyway.
 			break
 		}
 		need := privilege.Need{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Privileges: privilege.Select, Role: c.in.Role, Past: true}
@@ -52,8 +55,9 @@ func (c historyCatalog) requireNamesakes(meta *metastore.MetaSnapshot, past *cat
 	return meta.CheckNeeds(needs)
 }
 
-// matchColumns applies the column grants of a namesake to a table of the past. A column needs a grant under its name of then,
-// and under its last name. The results are the ordinals of those grants' columns, and withheld with the ids of the other columns.
+// matchColumns applies the column grants of a namesake to a historical table. A column needs a grant both under the
+// name that it had at that time and under its latest name. The first result has the ordinals of the granted columns in
+// the namesake. The second is withheld plus the ids of the remaining columns.
 func matchColumns(a metastore.Access, past, stored, namesake *catalog.Table, withheld []int) (readable, _ []int) {
 	for i := range past.Columns {
 		then := namesake.Column(past.Columns[i].Name)
@@ -70,7 +74,7 @@ func matchColumns(a metastore.Access, past, stored, namesake *catalog.Table, wit
 	return readable, withheld
 }
 
-// withholds reports whether a namesake keeps the column with an ordinal from the role.
+// withholds reports whether a namesake hides the column with an ordinal from the role.
 func (p *pastReads) withholds(past *catalog.Table, ordinal int) bool {
 	return slices.ContainsFunc(p.guarded, func(r guardedRead) bool {
 		return r.Table == past.ID && slices.Contains(r.withheld, past.ColumnID(ordinal))
@@ -89,7 +93,8 @@ func (c accessCatalog) Namesakes(past *catalog.Table) (list []*catalog.Table) {
 	return list
 }
 
-// checkNewNamesakes fails if a table of the past has got a namesake since the binding, which shows less than all to the role.
+// checkNewNamesakes fails if, since the binding, a historical table has gained a namesake that the role may not read in
+// full.
 func (st *Statement) checkNewNamesakes(meta *metastore.MetaSnapshot) error {
 	for _, r := range st.reads.past.guarded {
 		a := meta.AccessOf(st.Scope.Role)

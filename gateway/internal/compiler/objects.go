@@ -103,7 +103,7 @@ func (c *binding) state() system.State {
 		Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role, PostgreSQL: c.in.PostgreSQL}
 }
 
-// describedState is the state whose definitions the catalog's functions describe.
+// describedState returns the state from which functions such as pg_get_viewdef take their definitions.
 func (c *binding) describedState() system.State {
 	state := c.state()
 	state.Meta = c.in.Definitions(state.Meta)

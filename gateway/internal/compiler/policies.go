@@ -23,7 +23,7 @@ func (c accessCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catal
 	}
 	snap := c.snapshot()
 	found, err := metastore.PoliciesFor(c.in.Catalog(snap), need)
-	if need.Past && sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // The transaction has dropped it.
+	if need.Past && sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // The transaction has dropped the table.
 		found, err = metastore.PoliciesFor(snap.Meta, need)
 	}
 	if err != nil {
@@ -35,7 +35,8 @@ func (c accessCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catal
 	return found.Table, found.Policies, nil
 }
 
-// PolicyDigests returns one text for each table that policies restrict in the statement. It differs for other policies.
+// PolicyDigests returns a digest for each table that policies restrict in the statement. Different policies have
+// different digests.
 func (st *Statement) PolicyDigests() (digests []string) {
 	for _, n := range st.Needs() {
 		if metastore.HidesRows(n) {

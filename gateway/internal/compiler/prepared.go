@@ -53,7 +53,7 @@ func (c *Compiler) endsWithRows(ctx context.Context, statements []*sql.Statement
 			return returnsRows(s.WithTree(p.Query))
 		}
 	}
-	p, err := c.prepared(ctx, execute.Name) // EXECUTE reports the error in its turn.
+	p, err := c.prepared(ctx, execute.Name) // EXECUTE reports the error when it runs.
 	return err == nil && p.ResultTypes != nil
 }
 

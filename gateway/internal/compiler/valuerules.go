@@ -8,8 +8,8 @@ import (
 	"skein/sqlstate"
 )
 
-// checkValueRules refuses a definition whose comment asks for PostgreSQL's value rules, while other
-// gateways would ignore it. No session has those rules until then.
+// checkValueRules refuses a definition whose comment asks for PostgreSQL's value rules, until the upgrade is finalized.
+// Gateways of the previous release would ignore the comment, and no session can have those rules before then.
 func checkValueRules(s *sql.Statement, cluster compat.Cluster) error {
 	if !strings.Contains(s.Text[s.Start:s.End], "value_rules=postgresql") || cluster.Open(compat.PostgresValues) {
 		return nil

@@ -8,14 +8,15 @@ import (
 	"skein/sqlstate"
 )
 
-// resolution is a relation that the binder has found: by a name, or by id if that is empty.
+// resolution is a relation that the binder has found, either by name or, if name is empty, by id.
 type resolution struct {
 	schema, name string
 	relation     *catalog.Table
 	object       *catalog.Object // a function or type, in place of the other fields
 }
 
-// resolved records a relation for Verifier. Later timestamps of the gateway are above its definition.
+// resolved records a relation for Verifier. It advances the gateway's clock past the commit of the relation's
+// definition.
 func (c relationCatalog) resolved(schema, name string, t *catalog.Table) {
 	if t == nil || t.System || c.sources.bound {
 		return
@@ -27,8 +28,8 @@ func (c relationCatalog) resolved(schema, name string, t *catalog.Table) {
 	}
 }
 
-// Verifier returns the check that a statement's relations are those of the timestamp that it reads at.
-// The check expects that the gateway knows all changes up to that timestamp. St may be nil.
+// Verifier returns a function that checks that a statement was bound to the definitions that are valid at its read
+// timestamp. The gateway must have received all catalog changes up to that timestamp. st may be nil.
 func (c *Compiler) Verifier(st *Statement) func(at uint64) error {
 	if st == nil || len(st.reads.relations) == 0 {
 		return nil
@@ -53,7 +54,7 @@ func (c *Compiler) Verifier(st *Statement) func(at uint64) error {
 			if now == nil || now.ID != bound.ID || now.Defined != bound.Defined || len(now.Columns) != len(bound.Columns) {
 				return coordinator.Redefined(bound)
 			}
-			// Who names a table by id also names its columns so, and sees no rename.
+			// Stored SQL that refers to a table by id also refers to its columns by id, so a rename does not affect it.
 			if bound.Defined > at && (r.name != "" || bound.Kind() == catalog.KindView) {
 				return txn.TooNew(bound)
 			}

@@ -40,7 +40,7 @@ func formatColumn(c *catalog.Column) string {
 	return out
 }
 
-// DeclaredType is the type of a column as CREATE TABLE has it, in a spelling that means the same in every session.
+// DeclaredType returns the type of a column for CREATE TABLE, in a form that means the same in every session.
 func DeclaredType(c *catalog.Column) string {
 	leaf, dims := coltype.Leaf(c.Type)
 	brackets := strings.Repeat("[]", dims)

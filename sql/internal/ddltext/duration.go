@@ -30,8 +30,8 @@ func lifetimeOptions(t *catalog.Table) (options []TableOption) {
 	return options
 }
 
-// impliedZone names the zone UTC of a ttl that reads local times. Without it, the statement would
-// take the zone of its session, and rows could expire early.
+// impliedZone returns the option that names UTC for a TTL that reads local times. Without it, the statement would take
+// the zone of its session, and rows could expire early.
 func impliedZone(t *catalog.Table) []TableOption {
 	if t.TTL == nil || t.TTL.Zone != "" {
 		return nil

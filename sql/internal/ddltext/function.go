@@ -21,18 +21,20 @@ type FunctionText struct {
 	Arguments, IdentityArguments string
 }
 
-// FormatFunction spells a function. relation and object find what its body names.
+// FormatFunction returns the SQL of a function. relation and object look up what its body refers to.
 func FormatFunction(o *catalog.Object, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object) FunctionText {
 	body := currentQuery(bodyOf(o, object, unlessOwnPath(o, inDefaultSchema)), relation, unlessOwnPath(o, onDefaultPath))
 	return formatFunction(o, body, functionType, (*catalog.Column).DeclaredDefault)
 }
 
-// unlessOwnPath restricts a test of which names need no schema. In a function with a search path, all do.
+// unlessOwnPath wraps bare, which reports whether a name needs no schema. In a function with its own search path, every
+// name needs a schema.
 func unlessOwnPath[T any](o *catalog.Object, bare func(T) bool) func(T) bool {
 	return func(named T) bool { return o.Function.SearchPath == nil && bare(named) }
 }
 
-// inDefaultSchema reports whether a Flight client finds an object by its name alone. A built-in function may win that.
+// inDefaultSchema reports whether a Flight client finds an object by its unqualified name. A built-in function may take
+// precedence over it.
 func inDefaultSchema(o *catalog.Object) bool {
 	return o.Schema == catalog.DefaultSchema && (o.Function == nil || !inline.IsPostgresName(o.Name))
 }
@@ -123,7 +125,8 @@ type edit struct {
 	text       string
 }
 
-// objectEdits qualifies the names of functions and types that would not be found as written. bare tells which need no schema.
+// objectEdits qualifies the names of functions and types that would not be found as written. bare reports whether a
+// name needs no schema.
 func objectEdits(view *catalog.View, object func(catalog.ObjectID) *catalog.Object, bare func(*catalog.Object) bool) (edits []edit) {
 	for _, use := range view.Objects {
 		if lexer := sqllex.New(view.Query[use.Offset:]); lexer.Next().Kind == sqllex.String { // a constant of an enum type
@@ -137,7 +140,7 @@ func objectEdits(view *catalog.View, object func(catalog.ObjectID) *catalog.Obje
 	return edits
 }
 
-// edited returns a definition with an edited query, in which the sources keep their places.
+// edited returns a definition with an edited query, and with the offsets of its sources adjusted.
 func edited(view catalog.View, edits []edit) *catalog.View {
 	view.Sources, view.Lakes, view.Objects = slices.Clone(view.Sources), slices.Clone(view.Lakes), nil
 	slices.SortFunc(edits, func(a, b edit) int { return b.at - a.at })

@@ -30,7 +30,7 @@ func IndexElements(t *catalog.Table, x catalog.Index) (list []IndexElement) {
 	}
 	for _, text := range x.Parts {
 		element := IndexElement{"(" + text + ")", "expr", -1}
-		_, n, _ := querybind.ParseStored(text) // Parentheses suit any text.
+		_, n, _ := querybind.ParseStored(text) // Any text is valid in parentheses, so a parse error does not matter.
 		if fields := n.GetColumnRef().GetFields(); len(fields) == 1 {
 			name := fields[0].GetString_().GetSval()
 			element = IndexElement{text, name, t.Column(name)}

@@ -18,9 +18,9 @@ import (
 	"skein/sql/parse"
 )
 
-// TimeFixer gives the constants of a definition the values that they have in the defining session, so that
-// no later session reads them otherwise. A TIMESTAMPTZ gets an offset. Under PostgreSQL's value rules, a word
-// such as 'today' becomes its present value.
+// TimeFixer replaces the time constants of a definition by the values that they have in the defining session, so that
+// no later session interprets them differently. A TIMESTAMPTZ gets an offset. Under PostgreSQL's value rules, a word
+// such as 'today' becomes its current value.
 type TimeFixer struct {
 	session querybind.Session
 	now     *planner.Literal
@@ -40,7 +40,7 @@ func (f TimeFixer) Text(notes syntax.Notes, text string, offset int) string {
 	copied, lexer := 0, sqllex.New(text)
 	for t := lexer.Next(); t.Kind != sqllex.EOF; {
 		first, end := t, t.End()
-		for t = lexer.Next(); first.Kind == sqllex.String && t.Kind == sqllex.String; t = lexer.Next() { // It goes on in another line.
+		for t = lexer.Next(); first.Kind == sqllex.String && t.Kind == sqllex.String; t = lexer.Next() { // The string continues on another line.
 			end = t.End()
 		}
 		if first.Kind != sqllex.String {
@@ -54,12 +54,12 @@ func (f TimeFixer) Text(notes syntax.Notes, text string, offset int) string {
 	return out.String() + text[copied:]
 }
 
-// Constant returns the text that replaces a constant, or "" if that stays.
+// Constant returns the text that replaces a constant, or "" if the constant stays unchanged.
 func (f TimeFixer) Constant(c syntax.TimeConstant) string {
 	switch {
 	case c.Type == nil, c.Relative && !f.session.PostgresValues:
 		return ""
-	case !c.Relative && f.read(c, "Asia/Tokyo", "") == f.read(c, "America/Lima", ""): // It has an offset.
+	case !c.Relative && f.read(c, "Asia/Tokyo", "") == f.read(c, "America/Lima", ""): // The constant already has an offset.
 		return ""
 	}
 	return f.read(c, f.session.Zone, f.session.Zone)

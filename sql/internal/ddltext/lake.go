@@ -13,15 +13,15 @@ import (
 	"skein/sql/parse"
 )
 
-// withLakeColumns returns a definition whose text says which columns it sees of its Delta and
-// Iceberg tables. A table becomes a subquery of these columns if a further one could change the
-// result. The table's present columns do not matter, because it may gain one before the text runs.
+// withLakeColumns returns a definition whose text lists the columns that it sees in its Delta and Iceberg tables. A
+// table is replaced by a subquery of those columns if an added column could change the result. The table's current
+// columns do not matter, because it may gain one before the text runs.
 func withLakeColumns(view *catalog.View) *catalog.View {
 	if len(view.Lakes) == 0 {
 		return view
 	}
 	statements, err := parse.Parse(view.Query)
-	if err != nil || len(statements) != 1 { // Binding the definition reports that.
+	if err != nil || len(statements) != 1 { // Binding the definition reports the error.
 		return view
 	}
 	var edits []edit
@@ -47,7 +47,7 @@ func subqueryEdits(query string, offset int, entry dialect.FromEntry, columns []
 		list = append(list, QuoteIdent(name))
 	}
 	from, start := offset, "(SELECT "+strings.Join(list, ", ")+" FROM "
-	switch before := strings.ToLower(entry.Before.Text); before { // These take a bare name only.
+	switch before := strings.ToLower(entry.Before.Text); before { // These keywords accept only a table name, not a subquery.
 	case "table":
 		from, start = entry.Before.Start, "SELECT * FROM "+start
 	case "only":
@@ -125,7 +125,8 @@ func visibleColumns(stmt *parse.Statement, lake catalog.LakeSource, entry dialec
 	}), pins
 }
 
-// listsColumns reports whether a query begins like a subquery of subqueryEdits, which needs no second one.
+// listsColumns reports whether a query already looks like a subquery from subqueryEdits, and so needs no further
+// subquery.
 func listsColumns(query *pgquery.SelectStmt, lake catalog.LakeSource) bool {
 	return len(query.FromClause) == 1 && query.FromClause[0].GetJoinExpr() == nil && len(query.DistinctClause) == 0 &&
 		!slices.ContainsFunc(query.TargetList, func(n *pgquery.Node) bool {

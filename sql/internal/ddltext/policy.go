@@ -117,7 +117,8 @@ func enclosed(text string) bool {
 	return false
 }
 
-// conditionText writes a condition of a policy of t with the present names. The bare functions tell what needs no schema.
+// conditionText writes a condition of a policy of t with the current names. The functions whose names begin with bare
+// report whether a name needs no schema.
 func conditionText(t *catalog.Table, v *catalog.View, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object,
 	bareRelation func(*catalog.Table) bool, bareObject func(*catalog.Object) bool,
 ) string {
@@ -125,7 +126,7 @@ func conditionText(t *catalog.Table, v *catalog.View, relation func(catalog.Tabl
 	start := row.Offset + nameLength(v.Query[row.Offset:]) + len(conditionWhere)
 	refs := rowReferences(t, v)
 	edits, inPlace := presentNames(t, v, v.Query[start:], refs, relation)
-	var aliases []string // of the subqueries that give the row the names that it had, innermost first
+	var aliases []string // of the subqueries that restore the row's former column names, innermost first
 	if !inPlace {
 		edits, aliases = nil, []string{row.Name}
 		// A subquery has no schema, and the table's name alone may be hidden.
@@ -163,7 +164,7 @@ func rowReferences(t *catalog.Table, v *catalog.View) (refs []rowReference) {
 	row := &v.Sources[0]
 	for _, at := range v.RowColumns {
 		names, ends := dottedNames(v.Query[at:])
-		// The names may go on with the fields of a struct.
+		// The column's name may be followed by the fields of a struct.
 		for i := min(len(names), 4) - 1; i >= 0; i-- {
 			k := slices.IndexFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Name == names[i] })
 			if k < 0 {
@@ -178,8 +179,8 @@ func rowReferences(t *catalog.Table, v *catalog.View) (refs []rowReference) {
 	return refs
 }
 
-// presentNames returns the edits that give the references their present names. It reports false if a new name
-// could mean something else in the condition, or if that reads a changed row as a whole.
+// presentNames returns the edits that give the references their current names. It reports false if a new name could
+// mean something else in the condition, or if the condition reads a changed row as a whole.
 func presentNames(t *catalog.Table, v *catalog.View, condition string, refs []rowReference, relation func(catalog.TableID) *catalog.Table) (edits []edit, ok bool) {
 	row, nested := &v.Sources[0], mentions(condition, "select") || mentions(condition, "from") || mentions(condition, "values")
 	inSubquery := func(column string) bool {
@@ -196,7 +197,7 @@ func presentNames(t *catalog.Table, v *catalog.View, condition string, refs []ro
 			continue
 		case nested && (r.parts == 1 && inSubquery(r.now) || r.parts > 1 && t.Name != row.Name && mentions(condition, t.Name)):
 			return nil, false
-		case r.parts > 2 && nested: // The schema may tell the table from another of its name.
+		case r.parts > 2 && nested: // The schema may distinguish the table from another table with its name.
 			text, qualified = QuoteIdent(t.Schema)+"."+QuoteIdent(t.Name)+"."+text, qualified+1
 		case r.parts > 1:
 			text, qualified = QuoteIdent(t.Name)+"."+text, qualified+1

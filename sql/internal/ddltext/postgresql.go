@@ -75,7 +75,8 @@ func (p PostgreSQL) ViewQuery(stored *catalog.Table) string {
 	return " " + withRules(querybind.Session{NumericRules: v.View.NumericRules}, viewQuery(v, p.Relation, p.bareIn(v.View))) + ";"
 }
 
-// bareIn tells which relations a query may name without their schemas. A WITH query could hide any.
+// bareIn returns a function that reports whether a query may name a relation without its schema. A WITH query could
+// hide any unqualified name.
 func (p PostgreSQL) bareIn(view *catalog.View) func(*catalog.Table) bool {
 	with := mentions(view.Query, "with")
 	return func(t *catalog.Table) bool { return t.Temporary != nil || !with && p.FindsRelation(t.Schema, t.Name) }
@@ -208,7 +209,7 @@ func (PostgreSQL) Condition(t *catalog.Table, check catalog.Check) string {
 
 // Index returns a copy of an index whose expressions are written for printing.
 func (PostgreSQL) Index(t *catalog.Table, x catalog.Index) catalog.Index {
-	out, _ := x.Rewritten(func(text string) (string, error) { // It fails only if this function does.
+	out, _ := x.Rewritten(func(text string) (string, error) { // Rewritten fails only if the callback does.
 		return withNeededRules(querybind.Session{Zone: x.Zone, NumericRules: x.NumericRules}, text, x.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 			return b.IndexExpr(n, t, false)
 		}), nil
@@ -216,9 +217,9 @@ func (PostgreSQL) Index(t *catalog.Table, x catalog.Index) catalog.Index {
 	return out
 }
 
-// Options lists the options of a table or materialized view that pg_dump's statements would not restore.
-// Those declare the columns first, and the primary key after the rows. A table with the defaults has none,
-// so PostgreSQL accepts its definition. Tablets that have split by themselves do so again.
+// Options lists the options of a table or materialized view that pg_dump's statements would not restore. pg_dump
+// declares the columns first, and the primary key after the rows. A table with the defaults has no options, so
+// PostgreSQL accepts its definition. Automatic splits are omitted, because the restored table splits again.
 func (PostgreSQL) Options(t *catalog.Table, defaultReplicas, defaultBuckets int) []TableOption {
 	options := slices.DeleteFunc(append(TableOptions(t), impliedZone(t)...), func(o TableOption) bool {
 		switch o.Name {

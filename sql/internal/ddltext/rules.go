@@ -14,10 +14,10 @@ import (
 	"skein/sqlstate"
 )
 
-// Stored SQL keeps the numeric rules, the value rules and the time zone of the session that declared it. A dump runs in
-// one session with PostgreSQL's rules. A comment before the SQL therefore names the others, as in
-// /* skein: numeric_rules=skein time_zone=Europe/Berlin */. PostgreSQL can read such a dump too.
-// Skein's numeric rules imply its value rules, unless the comment names those.
+// Stored SQL keeps the numeric rules, the value rules and the time zone of the session that declared it. A dump is
+// restored in one session with PostgreSQL's rules. A comment before the SQL therefore names any other rules, as in /*
+// skein: numeric_rules=skein time_zone=Europe/Berlin */. PostgreSQL can read such a dump too. Skein's numeric rules
+// imply Skein's value rules, unless the comment names the value rules.
 const (
 	rulesOpen  = "/* skein: "
 	rulesClose = " */"
@@ -25,7 +25,8 @@ const (
 	zoneWord   = "time_zone"
 )
 
-// withRules is commented for a stored query. One that names no value rules gets those that its numeric rules imply.
+// withRules applies the function commented to a stored query. A query that names no value rules gets those that its
+// numeric rules imply.
 func withRules(s querybind.Session, stored string) string {
 	text, postgres := syntax.CutValueRules(stored)
 	s.PostgresValues = postgres || impliesPostgresValues(s)
@@ -54,7 +55,8 @@ func commented(s querybind.Session, text string) string {
 	return rulesOpen + strings.Join(words, " ") + rulesClose + " " + text
 }
 
-// withNeededRules is commented for a stored expression, and leaves out what does not change its meaning.
+// withNeededRules applies the function commented to a stored expression, and omits the rules that do not change its
+// meaning.
 func withNeededRules(s querybind.Session, text string, calls *catalog.Calls, bind func(*querybind.ExprBinder, *pgquery.Node) (planner.Expr, error)) string {
 	text, s.PostgresValues = syntax.CutValueRules(text)
 	means := func(other querybind.Session) bool {
@@ -78,8 +80,8 @@ func withNeededRules(s querybind.Session, text string, calls *catalog.Calls, bin
 	return commented(s, text)
 }
 
-// SessionAt returns the session under which the SQL at an offset of a text is stored. That is s,
-// unless such comments stand before the SQL or its opening parentheses.
+// SessionAt returns the session under which the SQL at an offset of a text is stored. The result is s, unless comments
+// with rules precede the SQL or its opening parentheses.
 func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Session, err error) {
 	before, closed := strings.CutSuffix(strings.TrimRight(text[:offset], "( \t\r\n"), rulesClose)
 	start := max(strings.LastIndex(before, "/*"), 0)

@@ -18,7 +18,8 @@ func FormatCreateTable(t *catalog.Table) string {
 	return FormatCreateTableIn(t, func(catalog.TableID) *catalog.Table { return nil })
 }
 
-// FormatCreateTableIn is FormatCreateTable with the foreign keys whose parents relation finds.
+// FormatCreateTableIn is like FormatCreateTable, and includes the foreign keys whose parent tables the function
+// relation finds.
 func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
 	var out strings.Builder
 	name := QuoteIdent(t.Name)
@@ -134,8 +135,7 @@ func TableOptions(t *catalog.Table) []TableOption {
 	return append(options, lifetimeOptions(t)...)
 }
 
-// formatSplits shows where range tablets are cut, when it is on the values of
-// one column.
+// formatSplits writes the split points of range tablets, if they are values of a single column.
 func formatSplits(t *catalog.Table) string {
 	if len(t.Partitioning.Columns) != 1 || len(t.Tablets) < 2 {
 		return ""

@@ -22,7 +22,7 @@ func onDefaultPath(t *catalog.Table) bool {
 	return t.Schema == catalog.DefaultSchema || t.Temporary != nil
 }
 
-// viewQuery is FormatViewQuery. bare tells which relations need no schema.
+// viewQuery is like FormatViewQuery. bare reports whether a relation needs no schema.
 func viewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table, bare func(*catalog.Table) bool) string {
 	query := currentQuery(v.View, relation, bare)
 	if list := viewColumnList(v); list != "" {
@@ -67,7 +67,7 @@ func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Ta
 			t = &catalog.Table{Schema: source.Schema, Name: source.Name, System: true}
 		}
 		before := view.Query[last:source.Offset]
-		for _, keyword := range [][2]string{{"only", ""}, {"table", "SELECT * FROM "}} { // These take a bare name only.
+		for _, keyword := range [][2]string{{"only", ""}, {"table", "SELECT * FROM "}} { // These keywords accept only a table name, not a subquery.
 			if trimmed := strings.TrimRight(before, " \t\r\n"); strings.HasSuffix(strings.ToLower(trimmed), keyword[0]) && !strings.Contains(before, "--") {
 				before = trimmed[:len(trimmed)-len(keyword[0])] + keyword[1]
 			}
@@ -88,8 +88,8 @@ func nameLength(text string) int {
 	}
 }
 
-// fromEntry spells t as a view's query must see it. A subquery restores the columns if
-// they have changed in a way that the query could notice.
+// fromEntry writes t as a FROM entry for a view's query. A subquery restores the original columns if they have changed
+// in a way that could affect the query.
 func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string, bare bool) string {
 	entry := QuoteIdent(t.Name)
 	if !bare {
@@ -108,7 +108,7 @@ func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string, bare 
 		case t.Columns[at].Name != c.Name:
 			item, changed = QuoteIdent(t.Columns[at].Name)+" AS "+item, true
 		}
-		if !c.Used() && len(t.ACL.ColumnGrants()) > 0 { // A reader may lack SELECT on it.
+		if !c.Used() && len(t.ACL.ColumnGrants()) > 0 { // A reader may lack SELECT on the unused column.
 			item = "NULL AS " + QuoteIdent(c.Name)
 		}
 		list, changed, star = append(list, item), changed || at != i, star && c.Used()

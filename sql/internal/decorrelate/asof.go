@@ -14,26 +14,26 @@ import (
 	"skein/sql/internal/ir"
 )
 
-// In the order of t, the rows with "t <= outer value" are a prefix. A window over that order
-// tells each row the t of its neighbour, and so the interval of outer values for which it is the
-// nearest row. A range join on these intervals then finds one row for each outer row, where a
-// join on the inequality alone would find half of them.
+// This file decorrelates subqueries with an inequality. When the inner rows are sorted by t, the rows with "t <= outer
+// value" form a prefix. A window over that order gives each row the t of its neighbour, and thus the interval of outer
+// values for which it is the nearest row. A range join on these intervals then finds one inner row for each outer row.
+// A join on the inequality alone would find half of the inner rows.
 
-// threshold is an inequality of a subquery's own value with the query around.
+// threshold is an inequality between an inner value and a value of the outer query.
 type threshold struct {
 	correlation      // inner op outer
-	upper       bool // the inner value must be the lesser
+	upper       bool // the outer value is an upper bound: the operator is < or <=
 }
 
-// ordered is the conditions of a subquery that has equalities and thresholds.
+// ordered holds the conditions of a subquery that is correlated only by equalities and thresholds.
 type ordered struct {
 	keys       []correlation
 	thresholds []threshold
-	outer      []planner.Expr // read only the query around
+	outer      []planner.Expr // conditions that read only the outer query
 }
 
-// asOrdered returns nil unless conds have thresholds, and nothing else that relates both queries
-// but equalities.
+// asOrdered classifies conds. It returns nil unless they include a threshold, and all other correlations are
+// equalities.
 func asOrdered(conds []planner.Expr) *ordered {
 	o := &ordered{}
 	for _, c := range conds {
@@ -67,8 +67,8 @@ func asThreshold(cond planner.Expr) (threshold, bool) {
 	return newThreshold(c), ok
 }
 
-// newThreshold compares a date with a timestamp without their cast. It fails for distant dates, and
-// deferring that error would cost more than the join.
+// newThreshold builds a threshold. It avoids the plain cast of a date to a timestamp, which fails for distant dates.
+// Deferring that error would cost more than the join.
 func newThreshold(c correlation) threshold {
 	if date := castDate(c.outer); date != nil {
 		c.outer = midnightOf(date)
@@ -89,17 +89,18 @@ func castDate(e planner.Expr) planner.Expr {
 	return nil
 }
 
-// midnightOf casts a date to a timestamp. A date beyond the timestamps gets the last value before infinity.
+// midnightOf casts a date to a timestamp. A date beyond the range of timestamps becomes the last value before infinity.
 func midnightOf(date planner.Expr) planner.Expr {
 	last := onlyIf(isNotNull(date), &planner.Literal{Value: coltype.Infinity(catalog.Timestamp) - 1, DataType: catalog.Timestamp})
 	cast := planner.OrNull(&planner.Cast{Arg: date, DataType: catalog.Timestamp})
 	return &planner.Call{Func: "coalesce", Args: []planner.Expr{cast, last}, DataType: catalog.Timestamp, Null: true}
 }
 
-// holds is the threshold for a value in place of its inner one.
+// holds returns the threshold's comparison, with value in place of the inner operand.
 func (t threshold) holds(value planner.Expr) planner.Expr { return compare(t.op, value, t.outer) }
 
-// fails is true where the threshold is false for a neighbour's value, or there is no neighbour.
+// fails returns a predicate that is true if the threshold is false for a neighbour's value, or if there is no
+// neighbour.
 func (t threshold) fails(value planner.Expr) planner.Expr {
 	return planner.Or(compare(cmpop.Negate(t.op), value, t.outer), &planner.Call{Func: "is null", Args: []planner.Expr{value}, DataType: catalog.Boolean})
 }
@@ -108,7 +109,7 @@ func compare(op string, x, y planner.Expr) planner.Expr {
 	return &planner.Call{Func: op, Args: []planner.Expr{x, y}, DataType: catalog.Boolean, Null: true}
 }
 
-// follows reports whether e never falls as key grows: it is key, or a cast that keeps its order.
+// follows reports whether e is non-decreasing in key: e is key itself, or an order-preserving cast of key.
 func follows(e, key planner.Expr) bool {
 	if planner.EqualExpr(e, key) || key.Type().ID() == arrow.DATE32 && planner.EqualExpr(e, midnightOf(key)) {
 		return true
@@ -128,15 +129,15 @@ type neighbours struct {
 	window planner.Window
 }
 
-// neighboursOf partitions the rows of p by the keys. It drops those that no threshold accepts for
-// a NULL. It returns nil if an output reads the query around.
+// neighboursOf partitions the rows of p by the equality keys. It drops the rows whose threshold operand is NULL,
+// because they can never match. It returns nil if an output reads the outer query.
 func neighboursOf(p *pulled, o *ordered) *neighbours {
 	if p.global || slices.ContainsFunc(p.outputs, hasOuter) {
 		return nil
 	}
 	var present []planner.Expr
 	for _, t := range o.thresholds {
-		// A value that fails stays, and raises its error for the outer rows with its keys.
+		// A row whose operand raises an error is kept, and raises the error for the outer rows with its keys.
 		present = append(present, planner.Tolerate(isNotNull(t.inner)))
 	}
 	rows := &planner.Filter{Input: p.node, Predicate: planner.And(present...)}
@@ -168,8 +169,8 @@ func (n *neighbours) shift(function planner.WindowFunc, value planner.Expr, rows
 	n.window.Calls = append(n.window.Calls, planner.WindowCall{Func: function, Args: args, Frame: planner.DefaultFrame(), DataType: value.Type(), Name: string(function)})
 }
 
-// finish returns the window as a subquery under all conditions of o, its columns, and the results
-// of its calls. It returns nil if an error may leave open which rows are neighbours.
+// finish returns the window as a subquery under all conditions of o, with the window's columns and the results of its
+// calls. It returns nil if a deferred error could make it unknown which rows are neighbours.
 func (d *Decorrelator) finish(n *neighbours, o *ordered) (p *pulled, columns, results []planner.Expr) {
 	if r := d.deferErrors(n.input); r.eager || r.row != nil || r.errorIn(n.window.PartitionBy...) != nil {
 		return nil, nil, nil
@@ -182,16 +183,17 @@ func (d *Decorrelator) finish(n *neighbours, o *ordered) (p *pulled, columns, re
 	return p, columns, columns[len(n.input.Exprs):]
 }
 
-// endsAt restricts p to the rows whose neighbour fails t. A row that equals its neighbour never does.
+// endsAt restricts p to the rows whose neighbour fails t. It drops each row that equals its neighbour, because t cannot
+// hold for one and fail for the other.
 func (p *pulled) endsAt(t threshold, own, neighbour planner.Expr) {
 	differs := &planner.Call{Func: "is distinct from", Args: []planner.Expr{own, neighbour}, DataType: catalog.Boolean}
 	p.node, p.conds = &planner.Filter{Input: p.node, Predicate: differs}, append(p.conds, t.fails(neighbour))
 }
 
-// pullNearest is pullLimit for thresholds on the first sort key. It returns nil for other conditions.
+// pullNearest is the variant of pullLimit for thresholds on the first sort key. It returns nil for other conditions.
 //
-// The rows that pass are a run of the order. A row is among the first k of it if the row k places
-// earlier is not in it.
+// The matching rows form a contiguous run in the sort order. A row is among the first k of that run if the row k
+// positions earlier is not in the run.
 func (d *Decorrelator) pullNearest(in *pulled, order []planner.SortKey, limit *planner.Limit) *pulled {
 	o := asOrdered(in.conds)
 	if o == nil || limit.Limit < 0 || !d.on(rules.InequalityPullUp) {
@@ -201,11 +203,11 @@ func (d *Decorrelator) pullNearest(in *pulled, order []planner.SortKey, limit *p
 	if n == nil {
 		return nil
 	}
-	if first := o.thresholds[0]; len(order) == 0 { // any rows will do
+	if first := o.thresholds[0]; len(order) == 0 { // without ORDER BY, any order is correct
 		order = []planner.SortKey{{Column: n.column(first.inner), Descending: !first.upper}}
 	}
 	n.window.OrderBy = order
-	var starts []threshold // those that the first rows of the order fail
+	var starts []threshold // the thresholds that the first rows of the order fail
 	for _, t := range o.thresholds {
 		if !follows(t.inner, n.input.Exprs[order[0].Column]) {
 			return nil
@@ -218,7 +220,7 @@ func (d *Decorrelator) pullNearest(in *pulled, order []planner.SortKey, limit *p
 	case 0:
 		n.window.Calls = []planner.WindowCall{ir.RowNumber()}
 	case 1:
-		if at := n.column(starts[0].inner); at != order[0].Column { // A cast of the key comes first, which changes no order.
+		if at := n.column(starts[0].inner); at != order[0].Column { // Sort by the cast of the key first, which does not change the order.
 			n.window.OrderBy = slices.Insert(slices.Clone(order), 0, planner.SortKey{Column: at, Descending: order[0].Descending})
 		}
 		n.shift(planner.Lag, starts[0].inner, ir.SaturatingAdd(limit.Offset, limit.Limit))
@@ -289,8 +291,8 @@ func runs(c planner.AggCall) bool {
 	return slices.Contains(runningAggregates, c.Func) && len(c.OrderBy) == 0 && c.Decomposable()
 }
 
-// running is the left join of the domain with the running aggregates of n, which are its columns
-// from the returned ordinal on. It is nil if n has no such form, or may fail.
+// running returns the left join of the domain with the running aggregates of n, and the ordinal of the first aggregate
+// column. It returns nil if n cannot be computed that way, or may raise an error.
 func (d *domain) running(n *planner.Aggregate) (planner.Node, int) {
 	if len(n.GroupBy) > 0 || readsWorkingTable(n) || planner.IsVolatileNode(n) {
 		return nil, 0

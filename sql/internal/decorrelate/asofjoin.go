@@ -10,9 +10,9 @@ import (
 	"skein/sqlstate"
 )
 
-// AsOfJoin builds a join that gives each left row only the nearest of the right
-// rows that satisfy conds. One of them is an inequality between the inputs, and says what is near.
-// A right or full join also returns each right row that is the nearest of none.
+// AsOfJoin builds a join that pairs each left row with only the nearest of the right rows that satisfy conds. Exactly
+// one condition is an inequality between the inputs, and it defines what is nearest. A right or full join also returns
+// each right row that is not the nearest for any left row.
 func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node, conds []planner.Expr, location int32) (planner.Node, error) {
 	width := ir.Width(left)
 	var o ordered // The inner operands read the right input alone, and the outer ones the left.
@@ -51,7 +51,7 @@ func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node,
 		n.window.PartitionBy = append(n.window.PartitionBy, n.column(k.inner))
 	}
 	eligible := -1
-	if filters != nil && keepsRight(kind) { // The other rows stay, but are nobody's neighbours.
+	if filters != nil && keepsRight(kind) { // The right rows that fail the filters are kept, in a separate partition.
 		eligible = n.column(planner.And(filters...))
 		n.window.PartitionBy = append(n.window.PartitionBy, eligible)
 	}
@@ -74,8 +74,8 @@ func keepsRight(kind planner.JoinKind) bool {
 	return kind == planner.RightJoin || kind == planner.FullJoin
 }
 
-// acrossInputs takes apart a call with one operand from each input of a join, of which the left has
-// width columns. The operator is empty for another condition.
+// acrossInputs splits a call that has one operand from each input of a join. The left input has width columns. For any
+// other condition, the result's operator is empty.
 func acrossInputs(cond planner.Expr, width int) correlation {
 	call, ok := cond.(*planner.Call)
 	if !ok || len(call.Args) != 2 {
@@ -92,8 +92,8 @@ func acrossInputs(cond planner.Expr, width int) correlation {
 	return c
 }
 
-// nearestPairs is AsOfJoin for any conditions. It numbers the left rows, finds all pairs, and keeps
-// the nearest pair of each number.
+// nearestPairs is the fallback of AsOfJoin for arbitrary conditions. It numbers the left rows, finds all pairs, and
+// keeps the nearest pair for each number.
 func (d *Decorrelator) nearestPairs(kind planner.JoinKind, left, right planner.Node, conds []planner.Expr, t threshold) planner.Node {
 	width, on := ir.Width(left), make([]planner.Expr, len(conds))
 	for i, cond := range conds {

@@ -50,7 +50,8 @@ func (d *Decorrelator) Share(n planner.Node) planner.Node {
 	return d.build.NewCTE("", n).Scan()
 }
 
-// DrawOnce lets an uncorrelated node run once, even if it is volatile and lies inside a correlated subquery.
+// DrawOnce marks an uncorrelated node to be evaluated only once, even if it is volatile and lies inside a correlated
+// subquery.
 func (d *Decorrelator) DrawOnce(n planner.Node) { d.drawnOnce[n] = true }
 
 // Shareable reports whether n can be a shared subplan: it depends on no outer row and no recursion.

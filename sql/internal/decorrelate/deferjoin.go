@@ -7,8 +7,8 @@ import (
 	"skein/sql/internal/ir"
 )
 
-// deferJoin is deferErrors for a join of the two plans. An input whose errors the join
-// cannot pass on is taken in its original form, which raises them.
+// deferJoin implements deferErrors for a join of two plans. If the join cannot pass on the errors of an input, it uses
+// the input's original plan, which raises them at once.
 func deferJoin(n *planner.Join, l, r *deferred) *deferred {
 	inner := n.Kind == planner.InnerJoin || n.Kind == planner.CrossJoin
 	pairs := n.Kind != planner.SemiJoin && n.Kind != planner.AntiJoin && n.Kind != planner.MarkJoin
@@ -31,7 +31,7 @@ func deferJoin(n *planner.Join, l, r *deferred) *deferred {
 			return c
 		})
 	}
-	// A left row with a failed key has no match. It must leave the join with its error.
+	// A left row whose key raised an error has no match. The join must still return that row with its error.
 	keyError := l.errorIn(keys[0]...)
 	nullSafe := slices.ContainsFunc(n.On, func(k planner.JoinKey) bool { return k.NullSafe })
 	losesKey := inner || both || n.Kind == planner.AntiJoin && nullSafe || n.Kind == planner.SemiJoin && (len(n.On) > 1 || n.Residual != nil)
@@ -79,7 +79,7 @@ func deferJoin(n *planner.Join, l, r *deferred) *deferred {
 		}
 		match := firstError(keyError, shifted(r.row))
 		if row = firstError(row, match); inner {
-			match = nil // otherwise the right values might have been NULLs
+			match = nil // only in an outer join does the error also affect the right values, which might have been NULL
 		}
 		for i, e := range r.errors {
 			values, errs = append(values, columns[at+i]), append(errs, firstError(match, shifted(e)))
@@ -92,8 +92,8 @@ func deferJoin(n *planner.Join, l, r *deferred) *deferred {
 	return joined
 }
 
-// computesFragile reports whether the input of a join ends in a fragile expression. The
-// optimizer computes such a key after the join with the domain.
+// computesFragile reports whether the input of a join ends in a projection with an expression for which planner.Fragile
+// holds. The optimizer computes such a key after the join with the domain.
 func computesFragile(n planner.Node) bool {
 	p, ok := n.(*planner.Project)
 	return ok && slices.ContainsFunc(p.Exprs, planner.Fragile)

@@ -8,16 +8,17 @@ import (
 	"skein/sql/internal/ir"
 )
 
-// A join computes a subquery for all inner rows, whether or not an outer row asks for
-// them. So the subquery must not raise its data errors. It returns them in further
-// columns, and the outer query raises those of the values that it reads.
+// A join computes a subquery for all inner rows, whether or not an outer row needs them. So the subquery must not raise
+// its data errors, such as division by zero. It returns them in extra columns, and the outer query raises an error only
+// when it reads the affected value.
 
-// deferred is a plan that returns errors. Its first columns are those of the original plan.
+// deferred is a plan that returns its errors in columns instead of raising them. Its first columns are those of the
+// original plan.
 type deferred struct {
 	node planner.Node
 	// errors has, for each original column, the column with the error of that value or nil.
 	errors []planner.Expr
-	// row is the column with an error that leaves open whether the row exists, or nil.
+	// row is the column with an error that makes it unknown whether the row exists, or nil.
 	row planner.Expr
 	// eager says that an operator still raises errors that a smaller input would avoid.
 	eager bool
@@ -30,8 +31,8 @@ func unchanged(n planner.Node, eager bool) *deferred {
 // clean reports whether the plan returns no errors. It is then the original.
 func (r *deferred) clean() bool { return r.row == nil && firstError(r.errors...) == nil }
 
-// read restates an expression over the original plan. The result raises the errors of the
-// columns that it evaluates.
+// read rewrites an expression over the original plan to read this plan. The result raises the errors of the columns
+// that it evaluates.
 func (r *deferred) read(e planner.Expr) planner.Expr {
 	if r.clean() {
 		return e
@@ -68,8 +69,8 @@ func firstError(errs ...planner.Expr) planner.Expr {
 	return &planner.Call{Func: "coalesce", Args: some, DataType: catalog.Text, Null: true}
 }
 
-// returning projects input to the values, and then to their errors and that of the row.
-// like names the values.
+// returning projects input to the values, followed by the error columns of the row and of the values. The values get
+// the column names of like.
 func returning(like, input planner.Node, values, errs []planner.Expr, row planner.Expr, eager bool) *deferred {
 	p := &planner.Project{Input: input, Exprs: slices.Clone(values)}
 	for _, f := range like.Schema().Fields() {
@@ -82,7 +83,7 @@ func returning(like, input planner.Node, values, errs []planner.Expr, row planne
 	return out
 }
 
-// errorColumn makes an error a column of p, once. It returns nil for nil.
+// errorColumn adds an error as a column of p, unless p already has it. It returns nil for nil.
 func errorColumn(p *planner.Project, e planner.Expr) planner.Expr {
 	if e == nil {
 		return nil
@@ -102,7 +103,7 @@ func columnsOf(n planner.Node) []planner.Expr { return ir.Identity(n).Exprs }
 
 func ordinal(column planner.Expr) int { return column.(*planner.Column).Index }
 
-// deferErrors returns the plan of n that returns its errors.
+// deferErrors returns a version of n that returns its errors in columns instead of raising them.
 func (d *Decorrelator) deferErrors(n planner.Node) *deferred {
 	switch n := n.(type) {
 	case *planner.Project:
@@ -156,7 +157,8 @@ func (r *deferred) project(n *planner.Project) *deferred {
 	return returning(n, r.node, values, errs, r.row, r.eager)
 }
 
-// filter keeps the rows for which cond fails. n is the original of the result.
+// filter applies cond, and also keeps the rows for which cond raises an error. n is the original plan that the result
+// stands for.
 func (r *deferred) filter(n planner.Node, cond planner.Expr) *deferred {
 	if r.clean() && !planner.CanFail(cond) {
 		return unchanged(n, r.eager)
@@ -219,8 +221,8 @@ func (r *deferred) aggregate(n *planner.Aggregate) *deferred {
 	return &deferred{out, errs, row, r.eager}
 }
 
-// window gives each result the errors of its whole partition. A running aggregate whose
-// rows are certain has those of its frame.
+// window gives each result the errors of its whole partition. A running aggregate gets only the errors of its frame, if
+// no error affects the existence or the order of rows.
 func (r *deferred) window(n *planner.Window) *deferred {
 	if r.clean() {
 		return unchanged(n, r.eager)
@@ -252,7 +254,7 @@ func (r *deferred) window(n *planner.Window) *deferred {
 	return returning(n, out, slices.Concat(columns[:len(r.errors)], columns[len(in.Exprs):][:len(n.Calls)]), errs, row, r.eager)
 }
 
-// unnest returns one row for a set that has failed.
+// unnest returns one row with the error for a set whose computation has failed.
 func (r *deferred) unnest(n *planner.Unnest) *deferred {
 	if r.clean() {
 		return unchanged(n, r.eager)
@@ -276,8 +278,8 @@ func isNotNull(e planner.Expr) planner.Expr {
 	return &planner.Call{Func: "is not null", Args: []planner.Expr{e}, DataType: catalog.Boolean}
 }
 
-// withRowError gives a row and all its values an error, which may be nil. Below a limit
-// such a row displaces another, so no later condition may drop it. like names the values.
+// withRowError attaches an error, which may be nil, to a row and to all its values. Below a limit, such a row displaces
+// another row, so no later condition may drop it. The values get the column names of like.
 func (r *deferred) withRowError(like planner.Node, row planner.Expr) *deferred {
 	if row == nil {
 		return r
@@ -289,7 +291,7 @@ func (r *deferred) withRowError(like planner.Node, row planner.Expr) *deferred {
 	return returning(like, r.node, columnsOf(r.node)[:len(errs)], errs, row, r.eager)
 }
 
-// sort puts the rows whose place is unknown first, so that a limit keeps one.
+// sort puts the rows whose position is unknown because of an error first, so that a limit keeps at least one of them.
 func (r *deferred) sort(n *planner.Sort) *deferred {
 	if r.clean() {
 		return unchanged(n, r.eager)

@@ -11,16 +11,15 @@ import (
 	"skein/sql/internal/ir"
 )
 
-// What pull cannot take out of a subquery is computed for all rows of the query
-// around at once, after "Unnesting Arbitrary Queries" by Neumann and Kemper (BTW
-// 2015): the different values that the subquery refers to are its domain, which
-// is joined to the tables of the subquery where it reads them and carried along
-// as further columns. Every operator above works for each row of the domain on
-// its own: groups and partitions get the domain's columns as further keys, joins
-// compare them. In the end they are compared with the rows around.
+// If pull cannot remove the correlation from a subquery, the subquery is computed for all outer rows at once, following
+// "Unnesting Arbitrary Queries" by Neumann and Kemper (BTW 2015). The distinct values of the outer references are the
+// subquery's domain. The domain is joined to the subquery's tables where the references are read, and is carried
+// upwards as extra columns. Every operator above then works separately for each row of the domain: groups and
+// partitions get the domain's columns as extra keys, and joins compare them. Finally, those columns are joined with the
+// outer rows.
 
-// byDomain unnests with the domain of what the subquery refers to, in the rows of node
-// that pass g. The node returned has the same columns and stands for it.
+// byDomain decorrelates a subquery with the domain of its outer references, taken from the rows of node that pass g.
+// The returned node has the same columns as node, and replaces it.
 func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef, g guard) (planner.Node, *pulled, error) {
 	if err := d.checkDraws(s.plan); err != nil {
 		return nil, nil, err
@@ -31,8 +30,8 @@ func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef, g guard) (pla
 		dom.refs = append(dom.refs, s.number)
 	}
 	dom.addIdentities(s.plan)
-	// The rows around are read twice, as what they are and as the domain.
-	// A shared subplan cannot read the working table of a recursion, so such rows are computed twice.
+	// The outer rows are read twice: as the input of the join, and to compute the domain. A shared subplan cannot read
+	// the working table of a recursion, so rows that come from one are computed twice.
 	shared := func(n planner.Node) bool { return !Correlated(n) && !readsWorkingTable(n) }
 	if !Correlated(node) && !shared(node) && planner.IsVolatileNode(node) {
 		return nil, nil, tooCorrelated("in a recursive term with random values")
@@ -76,10 +75,9 @@ func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef, g guard) (pla
 	return node, p, nil
 }
 
-// domainSource moves the projection of a domain below the operators that earlier
-// subqueries added to a correlated input. Such an input cannot be shared, so every
-// subquery would otherwise copy all those before it. Operators that drop rows are
-// skipped only in a large input: the domain then has values that no row asks for.
+// domainSource moves the projection of a domain below the operators that earlier subqueries added to a correlated
+// input. Such an input cannot be shared, so every subquery would otherwise copy all the subqueries before it. Operators
+// that drop rows are skipped only in a large input, because the domain then has values that no outer row needs.
 func domainSource(values *planner.Project) *planner.Project {
 	for {
 		var below planner.Node
@@ -109,8 +107,8 @@ func domainSource(values *planner.Project) *planner.Project {
 // maxDomainNodes is the largest correlated input that is copied for an exact domain.
 const maxDomainNodes = 64
 
-// throughProjection restates expressions over the input of a projection. It returns
-// nil if one of them reads a computed column.
+// throughProjection rewrites expressions to read the input of a projection. It returns nil if one of them reads a
+// computed column.
 func throughProjection(exprs []planner.Expr, p *planner.Project) []planner.Expr {
 	out := make([]planner.Expr, len(exprs))
 	computed := false
@@ -130,7 +128,7 @@ func throughProjection(exprs []planner.Expr, p *planner.Project) []planner.Expr 
 	return out
 }
 
-// sameValue is whether two values are the same, NULLs included.
+// sameValue returns a predicate that compares two values and treats NULLs as equal.
 func sameValue(x, y planner.Expr) planner.Expr {
 	op := "is not distinct from"
 	if !x.Nullable() && !y.Nullable() {
@@ -139,21 +137,23 @@ func sameValue(x, y planner.Expr) planner.Expr {
 	return &planner.Call{Func: op, Args: []planner.Expr{x, y}, DataType: catalog.Boolean}
 }
 
-// domain is the different values that a subquery refers to: the columns of node.
+// domain holds the distinct values of a subquery's outer references, as the columns of node.
 type domain struct {
 	*Decorrelator
 	refs    []*outerRef
 	node    planner.Node
 	working map[planner.CommonID]bool // recursions that carry the domain
-	// withValues is node followed by the values of which node holds digests. digested maps
-	// the ordinal of each digest to that of its value.
+	// withValues has the columns of node, followed by the original values for which node holds digests. digested maps
+	// the ordinal of each digest to the ordinal of its value.
 	withValues planner.Node
 	digested   map[int]int
-	// identities is how many of the last refs repeat an earlier one, to hold its digest.
+	// identities is the number of trailing refs that repeat an earlier ref, in order to hold its digest. See
+	// addIdentities.
 	identities int
 }
 
-// addIdentities keeps equal values such as 0 and -0 apart, where plan can tell them apart.
+// addIdentities keeps values that compare equal, such as 0 and -0, in separate rows of the domain, if plan can
+// distinguish them.
 func (d *domain) addIdentities(plan planner.Node) {
 	var differs func(n planner.Node, r *outerRef) bool
 	differs = func(n planner.Node, r *outerRef) bool {
@@ -215,8 +215,8 @@ func (d *domain) needs(n planner.Node) bool {
 	return slices.ContainsFunc(n.Inputs(), d.needs)
 }
 
-// carry returns the rows of n for each row of the domain: n's columns, then the
-// domain's.
+// carry returns the rows of n for each row of the domain. The result has the columns of n, followed by those of the
+// domain.
 func (d *domain) carry(n planner.Node) (planner.Node, error) {
 	if err := d.ctx.Err(); err != nil {
 		return nil, err
@@ -252,7 +252,7 @@ func (d *domain) carry(n planner.Node) (planner.Node, error) {
 	case *planner.Window:
 		return d.window(n)
 	case *planner.Sort:
-		// An operator that relies on this order has its keys. See LostOrder.
+		// An operator that relies on this order has its own copy of the sort keys. See LostOrder.
 		return d.carry(n.Input)
 	case *planner.Limit:
 		return d.limit(n)
@@ -302,7 +302,7 @@ func (d *domain) pick(n planner.Node, columns []int, at int) planner.Node {
 	return d.withDomain(n, exprs, names, at)
 }
 
-// interval lists the ordinals from low to high, which is not one.
+// interval lists the ordinals from low up to, but not including, high.
 func interval(low, high int) []int {
 	out := make([]int, 0, high-low)
 	for i := low; i < high; i++ {
@@ -311,8 +311,7 @@ func interval(low, high int) []int {
 	return out
 }
 
-// values computes a row of VALUES for each row of the domain, and so for each of
-// the rows.
+// values computes each row of VALUES once for each row of the domain.
 func (d *domain) values(n *planner.Values) planner.Node {
 	names := make([]string, n.Fields.NumFields())
 	for i, f := range n.Fields.Fields() {
@@ -332,8 +331,8 @@ func (d *domain) values(n *planner.Values) planner.Node {
 	return &planner.Union{Branches: branches}
 }
 
-// join carries the domain on the side whose rows the join keeps, and on the
-// other one if its rows depend on it.
+// join carries the domain on the side whose rows the join preserves, and also on the other side if that side depends on
+// the domain.
 func (d *domain) join(n *planner.Join) (planner.Node, error) {
 	lw, rw, k := ir.Width(n.Left), ir.Width(n.Right), len(d.refs)
 	onLeft, onRight := d.needs(n.Left), d.needs(n.Right)
@@ -349,7 +348,7 @@ func (d *domain) join(n *planner.Join) (planner.Node, error) {
 	}
 	out := &planner.Join{Kind: n.Kind, Left: n.Left, Right: n.Right, On: slices.Clone(n.On)}
 	var err error
-	extra := 0 // columns between the left's own and the right's
+	extra := 0 // the domain's columns between the columns of the two inputs
 	if onLeft {
 		extra = k
 		if out.Left, err = d.carry(n.Left); err != nil {
@@ -390,7 +389,7 @@ func (d *domain) join(n *planner.Join) (planner.Node, error) {
 	return d.pick(out, append(interval(0, lw), interval(lw+extra, lw+extra+rw)...), at), nil
 }
 
-// fullJoin takes the domain from whichever side there is.
+// fullJoin takes the domain's columns from whichever side of the join has a row.
 func (d *domain) fullJoin(join *planner.Join, lw, rw int) planner.Node {
 	schema := join.Schema()
 	k := len(d.refs)
@@ -408,8 +407,8 @@ func (d *domain) fullJoin(join *planner.Join, lw, rw int) planner.Node {
 	return p
 }
 
-// aggregate groups by the domain too. Without GROUP BY every row of the domain
-// has a group: where there are no rows its counts are 0, its other results NULL.
+// aggregate adds the domain to the grouping keys. Without GROUP BY, every row of the domain has a group. For an empty
+// group, counts are 0 and other results are NULL.
 func (d *domain) aggregate(n *planner.Aggregate) (planner.Node, error) {
 	if join, results := d.running(n); join != nil {
 		return d.totals(n, join, results), nil
@@ -444,7 +443,7 @@ func (d *domain) totals(n *planner.Aggregate, join planner.Node, at int) planner
 	return d.withDomain(join, exprs, names, 0)
 }
 
-// countOrZero is a count that is missing where there is nothing to count.
+// countOrZero replaces the NULL that a left join yields for an empty group by 0.
 func countOrZero(count planner.Expr) planner.Expr {
 	return &planner.Call{
 		Func: "coalesce", DataType: catalog.BigInt,
@@ -463,7 +462,7 @@ func (d *domain) window(n *planner.Window) (planner.Node, error) {
 	return d.pick(out, append(interval(0, at), interval(at+k, at+k+len(n.Calls))...), at), nil
 }
 
-// limit numbers the rows of each row of the domain and keeps the first ones.
+// limit numbers the rows separately for each row of the domain, and keeps the first ones.
 func (d *domain) limit(n *planner.Limit) (planner.Node, error) {
 	if d.parameterized(n) {
 		return nil, tooCorrelated("below a LIMIT that is a parameter")
@@ -483,7 +482,7 @@ func (d *domain) limit(n *planner.Limit) (planner.Node, error) {
 	return ir.FirstColumns(kept, at+k), nil
 }
 
-// recursive carries the domain through every round.
+// recursive carries the domain through every iteration of a recursion.
 func (d *domain) recursive(n *planner.Recursive) (planner.Node, error) {
 	d.working[n.ID] = true
 	defer delete(d.working, n.ID)

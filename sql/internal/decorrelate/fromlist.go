@@ -11,20 +11,20 @@ import (
 	"skein/sql/internal/ir"
 )
 
-// In "FROM a, b, LATERAL (...) t WHERE a.id = b.id" the subquery is bound over the cross join of a and b.
-// The optimizer cannot move the condition into a domain, and cannot reorder joins across a projection or
-// a left join. So the binder notes how it builds FROM, and Where builds it again with all conditions known:
-// a LATERAL entry then follows the joins of the entries that it reads.
+// In "FROM a, b, LATERAL (...) t WHERE a.id = b.id", the subquery is bound over the cross join of a and b. The
+// optimizer cannot move the condition into a domain, and cannot reorder joins across a projection or a left join. So
+// the binder records how it builds FROM, and Where rebuilds FROM once all conditions are known. A LATERAL entry is then
+// evaluated after the joins of the entries that it reads.
 
-// fromStep is how a node of FROM was made from left.
+// fromStep records how a node of FROM was built from left.
 type fromStep struct {
 	left  planner.Node
-	right planner.Node   // of an inner join, or nil
-	conds []planner.Expr // over the result; they filter it
-	// extend is nil unless the step adds columns that depend on left. It repeats the step over other rows.
+	right planner.Node   // the right input of an inner join, or nil
+	conds []planner.Expr // predicates on the result
+	// extend is nil unless the step adds columns that depend on left. It repeats the step with another left input.
 	extend   extender
-	operands []planner.Expr // of extend, over the result
-	lateral  bool           // the step is worth building FROM again
+	operands []planner.Expr // the operands of extend, which read the result's columns
+	lateral  bool           // the step benefits from rebuilding FROM
 	computes bool           // the operands are the added columns, and each row stays one row
 	picks    []int          // the columns of left that the result has; nil for all
 }
@@ -35,7 +35,7 @@ type extender func(left planner.Node, operands []planner.Expr) (planner.Node, er
 // NoteJoin notes that out is a join of two FROM entries on conds.
 func (d *Decorrelator) NoteJoin(out planner.Node, kind planner.JoinKind, left, right planner.Node, conds []planner.Expr) {
 	switch {
-	case slices.ContainsFunc(conds, planner.IsVolatile): // It must see the rows of this join.
+	case slices.ContainsFunc(conds, planner.IsVolatile): // A volatile condition must be evaluated on exactly the rows of this join.
 	case kind == planner.InnerJoin, kind == planner.CrossJoin:
 		d.steps[out] = &fromStep{left: left, right: right, conds: conds}
 	case kind == planner.LeftJoin:
@@ -58,8 +58,8 @@ func (d *Decorrelator) NoteDependent(out, left planner.Node, operands []planner.
 	d.steps[out] = &fromStep{left: left, operands: operands, lateral: lateral, extend: extend}
 }
 
-// NoteProjection notes the select list of a subquery, whose LATERAL entries may still wait for the
-// conditions of the query around it.
+// NoteProjection records the select list of a subquery, so that its LATERAL entries can still benefit from the
+// conditions of the outer query.
 func (d *Decorrelator) NoteProjection(p *planner.Project) {
 	if _, blocked := d.blocksJoins(p.Input); blocked && len(p.Exprs) > 0 && !slices.ContainsFunc(p.Exprs, planner.IsVolatile) {
 		width := ir.Width(p.Input)
@@ -90,7 +90,7 @@ func (d *Decorrelator) Where(from planner.Node, cond planner.Expr) (planner.Node
 	return d.Filter(from, cond)
 }
 
-// blocksJoins reports whether n has a LATERAL entry above an inner join. It also reports whether n has such a join.
+// blocksJoins reports whether n has an inner join, and whether it has a LATERAL entry above such a join.
 func (d *Decorrelator) blocksJoins(n planner.Node) (joins, blocked bool) {
 	step := d.steps[n]
 	if step == nil {
@@ -104,30 +104,32 @@ func (d *Decorrelator) blocksJoins(n planner.Node) (joins, blocked bool) {
 	return joins, blocked || joins && step.lateral
 }
 
-// fromList is a FROM clause taken apart. Its expressions number the columns of all entries in one sequence.
+// fromList is a FROM clause that has been split into its entries. Its expressions number the columns of all entries in
+// one sequence.
 type fromList struct {
 	*Decorrelator
 	parts      []*fromPart // in the order of the clause
 	owners     []*fromPart // by column; nil until the entry is joined
 	dependents []dependent
 	conds      []planner.Expr // not yet applied
-	rechecks   []planner.Expr // raise the errors that applied conditions have tolerated
+	rechecks   []planner.Expr // raise the errors that conditions suppressed when they were applied early
 }
 
-// fromPart is some joined entries.
+// fromPart is a group of entries that have been joined.
 type fromPart struct {
 	node    planner.Node
-	columns []int // of the list, for each column of node
+	columns []int // for each column of node, its number in the fromList
 }
 
-// dependent is an entry that reads others. Its own columns are [first, end).
+// dependent is an entry that reads other entries. Its own columns are [first, end).
 type dependent struct {
 	extend     extender
 	operands   []planner.Expr
 	first, end int
 }
 
-// add takes n apart and returns its columns. The values of an entry without tables stand in place of its columns.
+// add splits n into its entries and returns its columns. An entry without tables contributes its expressions in place
+// of columns.
 func (l *fromList) add(n planner.Node) (columns []planner.Expr) {
 	step := l.steps[n]
 	if step == nil {
@@ -228,14 +230,15 @@ func isEquality(e planner.Expr) bool {
 	return ok && (c.Func == "=" || c.Func == "is not distinct from")
 }
 
-// movable reports whether a condition may filter rows before all entries are joined. Pull-up would
-// not recognize a correlation whose errors are tolerated.
+// movable reports whether a condition may filter rows before all entries are joined. A correlation that can fail may
+// not, because pull-up would not recognize it inside planner.Tolerate.
 func movable(cond planner.Expr) bool {
 	return !HasSubquery(cond) && !planner.IsVolatile(cond) && !(hasOuter(cond) && planner.CanFail(cond))
 }
 
-// inputsOf chooses the parts to join before an entry: those that it reads, and the earlier ones that a
-// condition links with these, unless the entry has their key. Others are added only to avoid a cross join.
+// inputsOf chooses the parts to join before an entry. These are the parts that the entry reads, and the earlier parts
+// that a condition links with them, except parts whose join key comes from the entry. Other parts are added only to
+// avoid a cross join.
 func (l *fromList) inputsOf(entry dependent) partSet {
 	inputs, later := partSet{}, partSet{}
 	for _, e := range entry.operands {
@@ -283,7 +286,7 @@ func (l *fromList) cross(chosen func(*fromPart) bool) *fromPart {
 	return out
 }
 
-// over restates expressions over the part.
+// over rewrites expressions to read the columns of the part.
 func (p *fromPart) over(exprs []planner.Expr) []planner.Expr {
 	position := make(map[int]int, len(p.columns))
 	for at, c := range p.columns {
@@ -296,7 +299,7 @@ func (p *fromPart) over(exprs []planner.Expr) []planner.Expr {
 	return out
 }
 
-// join joins an entry to its inputs, after the conditions on these.
+// join applies the conditions on an entry's inputs, and then joins the entry to those inputs.
 func (l *fromList) join(entry dependent) (err error) {
 	inputs := l.inputsOf(entry)
 	part := l.cross(inputs.has)
@@ -306,7 +309,7 @@ func (l *fromList) join(entry dependent) (err error) {
 		if !movable(c) || len(parts) == 0 || parts.count(inputs.has) < len(parts) {
 			return false
 		}
-		// A later join may drop the rows for which the condition fails.
+		// The error is deferred, because a later join may drop the rows for which the condition raises it.
 		if early = append(early, planner.Tolerate(c)); planner.CanFail(c) {
 			l.rechecks = append(l.rechecks, planner.Recheck(c))
 		}

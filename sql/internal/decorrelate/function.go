@@ -15,7 +15,7 @@ func (o *OuterRefs) Argument(value planner.Expr, name string) planner.Expr {
 	return ref
 }
 
-// origin identifies a subquery in the body of a function. Its zero value is that of other subqueries.
+// origin identifies a subquery in the body of a function. Other subqueries have the zero value.
 type origin struct{ body, ordinal int }
 
 // MarkBody makes the subqueries of e equal to those of other bindings of the same body, so that
@@ -87,5 +87,5 @@ func computeOnce(node planner.Node, value planner.Expr, g guard) (planner.Node, 
 	return node, planner.ColumnOf(node.Schema(), at)
 }
 
-// ReadsColumns reports whether a reference reads the enclosing query itself, and not one around that.
+// ReadsColumns reports whether a reference reads the immediately enclosing query, and not a query further out.
 func (o *OuterRefs) ReadsColumns() bool { return slices.ContainsFunc(o.args, ir.HasColumn) }

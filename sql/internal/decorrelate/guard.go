@@ -12,16 +12,16 @@ import (
 const (
 	// maxGuardBranches bounds the earlier operands that a guard repeats.
 	maxGuardBranches = 16
-	// maxGuardTerms bounds the size of each.
+	// maxGuardTerms bounds the size of each such operand.
 	maxGuardTerms = 1 << 10
 )
 
-// guard describes the rows for which a subexpression is evaluated. The join that computes a
-// subquery must not fail for the other rows. A guard may let more rows pass than it should.
+// guard describes the rows for which a subexpression is evaluated, for example under CASE. The join that computes a
+// subquery must not raise errors for the other rows. A guard is conservative: it may pass rows that are not evaluated.
 type guard struct {
 	// skips are tested in order. The first true one means that the row is not evaluated.
 	skips []planner.When
-	// conditional says that some rows may be skipped, and never that all are.
+	// conditional says that some rows may be skipped. never says that all rows are skipped.
 	conditional, never bool
 	lets               []planner.Expr // the values of the innermost let expression
 }
@@ -71,8 +71,8 @@ func isPlaceholder(e planner.Expr) bool {
 	return true
 }
 
-// conditions returns the guard as join conditions. A row whose test fails passes the guard.
-// Without a match, its subquery could reject the row and hide the error of that test.
+// conditions returns the guard as join conditions. A row whose test raises an error passes the guard. Otherwise it
+// would have no match, so its subquery could reject the row and hide that error.
 func (g guard) conditions() []planner.Expr {
 	if len(g.skips) == 0 {
 		return nil
@@ -105,5 +105,6 @@ func (g guard) rebuild(e planner.Expr, replace func(planner.Expr, guard) (planne
 	})
 }
 
-// decidedBy has the test under which an operand makes the later ones needless.
+// decidedBy has, for each short-circuiting function, the test under which an operand makes the later operands
+// unnecessary.
 var decidedBy = map[string]string{"coalesce": "is not null", "and": "is false", "or": "is true"}

@@ -8,11 +8,9 @@ import (
 	"skein/sql/internal/ir"
 )
 
-// Subqueries become joins. Where a WHERE or HAVING condition is a subquery, a
-// semi or anti join filters; elsewhere a join adds a column with the value: the
-// mark of a mark join for EXISTS and IN, the output of a left or single join for
-// a subquery used as a value. Columns that are added stand behind the others,
-// so that expressions over the node keep their meaning.
+// Subqueries become joins. If a WHERE or HAVING condition is a subquery, a semi or anti join filters the rows.
+// Elsewhere a join adds a column with the value: a mark join for EXISTS and IN, and a left or single join for a scalar
+// subquery. Added columns follow the existing ones, so that expressions over the node keep their meaning.
 
 // Filter filters node by a condition that may contain subqueries. The result may have
 // extra columns after those of node.
@@ -73,12 +71,11 @@ func argsHaveSubquery(s *subqueryRef) bool {
 	return s.cond != nil && HasSubquery(s.cond)
 }
 
-// filterJoin is the semi or anti join for [NOT] EXISTS and [NOT] IN, nil where
-// none has the meaning.
+// filterJoin returns the semi or anti join for [NOT] EXISTS and [NOT] IN, or nil if no such join is equivalent.
 func (d *Decorrelator) filterJoin(node planner.Node, s *subqueryRef, negated bool) (planner.Node, error) {
 	open := negated && s.kind == anySubquery && s.cond.Nullable()
 	if open && (!isInequality(s.cond) || Correlated(s.plan)) {
-		return nil, nil // NULL and false differ
+		return nil, nil // an anti join cannot distinguish NULL from false
 	}
 	p, err := d.pairUp(node, s, guard{}, forFilter)
 	if err != nil || p.global || p.raises && !negated {
@@ -102,7 +99,7 @@ func isInequality(e planner.Expr) bool {
 	return ok && slices.Contains([]string{"<", "<=", ">", ">=", "<>"}, c.Func)
 }
 
-// comparison is the condition of IN over the pair.
+// comparison returns the condition of IN, over the joined outer and inner columns.
 func (s *subqueryRef) comparison(p *pulled, width int) planner.Expr {
 	return ir.Replace(s.cond, func(e planner.Expr) planner.Expr {
 		if i, ok := e.(*innerRef); ok {
@@ -112,8 +109,8 @@ func (s *subqueryRef) comparison(p *pulled, width int) planner.Expr {
 	})
 }
 
-// overPair restates an expression over the subquery's node and its arguments
-// over the pair of the node around and the subquery's.
+// overPair rewrites an expression over the subquery's columns and outer references, so that it reads the join of the
+// outer node, which has width columns, with the subquery.
 func (s *subqueryRef) overPair(e planner.Expr, width int) planner.Expr {
 	return ir.Replace(e, func(x planner.Expr) planner.Expr {
 		switch x := x.(type) {
@@ -251,7 +248,7 @@ func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner
 	if !cond.Nullable() {
 		return found, value
 	}
-	// A comparison that is NULL for some row leaves the answer open.
+	// Without a match, the result is NULL if the comparison is NULL for some row.
 	open := isOpen(cond)
 	again := ir.ShiftColumnsFrom(open, width, 1)
 	shifted := make([]planner.Expr, len(chosen))
@@ -268,8 +265,8 @@ func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner
 	}
 }
 
-// isOpen returns the test whether a condition that is not true is NULL. It tests each operand
-// of an OR alone, which the optimizer can do without comparing all pairs.
+// isOpen returns a predicate that tests whether a condition, which is known not to be true, is NULL. It tests each
+// operand of an OR separately, which the optimizer can do without comparing all pairs.
 func isOpen(cond planner.Expr) planner.Expr {
 	if or, ok := cond.(*planner.Call); ok && or.Func == "or" && len(or.Args) == 2 {
 		return planner.Or(isOpen(or.Args[0]), isOpen(or.Args[1]))
@@ -281,8 +278,7 @@ func isTrue(e planner.Expr) planner.Expr {
 	return &planner.Call{Func: "is true", Args: []planner.Expr{e}, DataType: catalog.Boolean}
 }
 
-// scalarValue joins a subquery used as a value: NULL where it has no row, an
-// error where it has several.
+// scalarValue joins a scalar subquery. The value is NULL if the subquery has no row, and an error if it has several.
 func (d *Decorrelator) scalarValue(s *subqueryRef, p *pair, g guard) (planner.Node, planner.Expr) {
 	node, width, conds := p.around, p.width, p.on
 	value := p.outputs[0]
@@ -305,7 +301,8 @@ func (d *Decorrelator) scalarValue(s *subqueryRef, p *pair, g guard) (planner.No
 	case single:
 		kind = planner.CrossJoin
 	case len(conds)+len(g.conditions()) == 0 && at >= 0 && d.build.IsLockedRows(p.node):
-		// The query runs in any case. As exactly one row, it can filter the scan of a job queue.
+		// The locking query runs in any case. As an input of exactly one row, it can filter the outer scan, as a job
+		// queue needs.
 		one := ir.OneRow()
 		kind, right, at = planner.CrossJoin, d.build.Join(planner.SingleJoin, one, right, nil), at+one.Schema().NumFields()
 	case p.unique:
@@ -327,9 +324,8 @@ func (d *Decorrelator) scalarValue(s *subqueryRef, p *pair, g guard) (planner.No
 	}
 }
 
-// globalValue joins a correlated aggregate without GROUP BY, which has been
-// grouped by what it correlates on. Where no group is found its counts are 0
-// and its other aggregates NULL.
+// globalValue joins a correlated aggregate without GROUP BY, which has been grouped by its correlation keys. For an
+// outer row without a group, counts are 0 and other aggregates are NULL.
 func (d *Decorrelator) globalValue(s *subqueryRef, p *pair) (planner.Node, planner.Expr) {
 	width := p.width
 	joined := d.build.Join(planner.LeftJoin, p.around, p.node, p.on)
@@ -365,7 +361,7 @@ func (d *Decorrelator) globalValue(s *subqueryRef, p *pair) (planner.Node, plann
 		value, missing = over(p.outputs[0]), &planner.Literal{DataType: s.dt}
 	}
 	if p.running && s.kind != existsSubquery && !value.Nullable() {
-		// Clients of earlier releases know such a result as a nullable column.
+		// Earlier releases return such a result as a nullable column, and clients may rely on that.
 		value = &planner.Call{Func: "coalesce", Args: []planner.Expr{value, &planner.Literal{DataType: value.Type()}}, DataType: value.Type(), Null: true}
 	}
 	if p.having == nil {

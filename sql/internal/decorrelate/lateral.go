@@ -34,8 +34,8 @@ func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, w
 	return out, nil
 }
 
-// outerConditions returns the conditions of an inner LATERAL join that read only the outer row, which has
-// around columns. They stand in conds or in the subquery, and may hold the keys of the joins below.
+// outerConditions returns the conditions of an inner LATERAL join that read only the outer row, whose width is around.
+// They come from conds or from the subquery, and may contain the keys of the joins below.
 func outerConditions(s *subqueryRef, around int, conds []planner.Expr) []planner.Expr {
 	own := slices.DeleteFunc(slices.Clone(conds), func(c planner.Expr) bool {
 		return !ir.HasColumn(c) || !planner.ColumnsWithin(c, 0, around) || planner.IsVolatile(c)
@@ -88,9 +88,9 @@ func onlyIf(cond, value planner.Expr) planner.Expr {
 	return &planner.Case{Whens: []planner.When{{Cond: cond, Then: value}}, Else: &planner.Literal{DataType: value.Type()}, DataType: value.Type()}
 }
 
-// lateralValues returns the columns of a subquery without tables as expressions over the outer row, which
-// has around columns. tests are the conditions under which it has a row that passes conds. values is nil for
-// any other subquery.
+// lateralValues returns the columns of a subquery without tables, as expressions over the outer row, whose width is
+// around. tests are the conditions under which the subquery has a row that passes conds. values is nil for any other
+// subquery.
 func (d *Decorrelator) lateralValues(kind planner.JoinKind, around int, s *subqueryRef, width int, conds []planner.Expr) (values, tests []planner.Expr) {
 	row, own := d.soleRow(s.plan)
 	if len(row) < width || width == 0 || planner.IsVolatileNode(s.plan) || slices.ContainsFunc(conds, planner.IsVolatile) {
@@ -151,7 +151,7 @@ func (d *Decorrelator) soleRow(n planner.Node) (row, conds []planner.Expr) {
 	return nil, nil
 }
 
-// inlined restates exprs over the operands of columns. It returns nil if one of them would grow too much.
+// inlined replaces each column in exprs by its expression in columns. It returns nil if a result would grow too much.
 func inlined(exprs, columns []planner.Expr) []planner.Expr {
 	for _, e := range exprs {
 		if growth, ok := planner.Inlining(e, columns); !ok || growth > maxInlinedTerms {

@@ -22,8 +22,8 @@ func (d *Decorrelator) LostOrder(n planner.Node, operands ...planner.Expr) *ir.O
 	return nil
 }
 
-// lateralOrder is the order of a LATERAL join: that of node, and for each of its rows that of the
-// subquery. In between, the arguments keep the rows of one evaluation together.
+// lateralOrder returns the order of a LATERAL join: the order of node, and within each of its rows the order of the
+// subquery. Sort keys on the arguments come in between, to keep the rows of one evaluation together.
 func (d *Decorrelator) lateralOrder(kind planner.JoinKind, node planner.Node, s *subqueryRef, conds []planner.Expr, anyJoin bool) *ir.Order {
 	var inner *ir.Order
 	if !d.build.AtMostOneRow(s.plan) {

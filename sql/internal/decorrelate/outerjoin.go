@@ -30,7 +30,7 @@ func (d *Decorrelator) OuterJoin(kind planner.JoinKind, left, right planner.Node
 		}
 		var at int
 		sides[side], at = withColumn(node, value)
-		// Columns behind a side's own are out of the way until the join is made.
+		// The added column gets a temporary, very high ordinal, until the widths of both inputs are final.
 		plain = append(plain, &planner.Column{Index: outOfTheWay + side*outOfTheWay + at, Name: "condition", DataType: value.Type(), Null: value.Nullable()})
 	}
 	lw := ir.Width(sides[0])
@@ -61,7 +61,7 @@ func (d *Decorrelator) OuterJoin(kind planner.JoinKind, left, right planner.Node
 	return pickColumns(joined, append(interval(0, leftWidth), interval(lw, lw+rightWidth)...)), nil
 }
 
-// outOfTheWay is beyond the ordinals of any join's columns.
+// outOfTheWay is an offset for temporary ordinals. It exceeds the ordinals of any join's columns.
 const outOfTheWay = 1 << 24
 
 // pickColumns projects a node to some of its columns.
@@ -74,9 +74,9 @@ func pickColumns(n planner.Node, columns []int) planner.Node {
 	return p
 }
 
-// matchedFirst is a left or right join on conditions of which the last ones hold
-// subqueries over both sides: the rows of the kept side are numbered, the pairs
-// that match found by an inner join, and these joined to the kept rows by number.
+// matchedFirst builds a left or right join whose hard conditions have subqueries over both sides. It numbers the rows
+// of the preserved side, finds the matching pairs with an inner join, and joins those pairs to the preserved rows by
+// number.
 func (d *Decorrelator) matchedFirst(kind planner.JoinKind, left, right planner.Node, plain, hard []planner.Expr) (planner.Node, error) {
 	kept, width := left, ir.Width(left)
 	if kind == planner.RightJoin {

@@ -10,26 +10,26 @@ import (
 	"skein/sqlstate"
 )
 
-// pair is a subquery that is ready to be joined to the rows around it. The join and the
-// value raise only the errors that evaluating the subquery for each of those rows would.
+// pair is a subquery that is ready to be joined to the outer rows. The join and the value raise only the errors that
+// evaluating the subquery for each outer row would raise.
 type pair struct {
 	*pulled
 	around planner.Node
-	width  int // of around
-	// on chooses the inner rows of an outer row. compared is the comparison of IN. Both
-	// read the columns of around and then those of the subquery's node.
+	width  int // of the outer input
+	// on selects the inner rows for an outer row. compared is the comparison of IN. Both read the outer columns,
+	// followed by those of the subquery's node.
 	on, compared []planner.Expr
 	// guarded says that on contains the guard.
 	guarded bool
 	// keyError is the error of the outer row's join keys, which the value must raise, or nil.
 	keyError planner.Expr
-	// raises says that around raises the errors of inner rows. The join must then keep the
-	// outer rows without a match: a dynamic filter would drop them before they raise.
+	// raises says that the outer input raises the errors of inner rows. The join must then keep the outer rows without
+	// a match, because a runtime filter would drop them before they raise the error.
 	raises bool
 }
 
-// withErrors returns a value of the joined rows that raises the error of the outer keys.
-// If around raises errors, a condition on that value cannot make the join an inner one.
+// withErrors wraps a value of the joined rows so that it raises the error of the outer keys. If the outer input raises
+// errors, the wrapper also keeps a predicate on the value from turning the join into an inner join.
 func (p *pair) withErrors(value planner.Expr) planner.Expr {
 	if p.raises && p.keyError == nil {
 		return planner.UnlessError(value, &planner.Literal{DataType: catalog.Text})
@@ -46,12 +46,13 @@ const (
 	forRows       // LATERAL
 )
 
-// pairUp decorrelates a subquery for the rows of node that pass g. The returned around has
-// the same columns as node and stands for it.
+// pairUp decorrelates a subquery for the rows of node that pass g. The outer input of the result has the same columns
+// as node, and replaces it.
 func (d *Decorrelator) pairUp(node planner.Node, s *subqueryRef, g guard, u use) (*pair, error) {
 	correlated := Correlated(s.plan)
 	postpone := func(p *pulled) *deferred {
-		// An uncorrelated filter runs in PostgreSQL too, whichever rows it filters.
+		// PostgreSQL also evaluates an uncorrelated filter regardless of the outer rows, so its errors need no
+		// deferral.
 		if u == forFilter && !correlated || planner.IsVolatileNode(p.node) {
 			return unchanged(p.node, false)
 		}
@@ -78,7 +79,7 @@ func (d *Decorrelator) pairUp(node planner.Node, s *subqueryRef, g guard, u use)
 	}
 	if err == nil {
 		r := postpone(p)
-		if r.eager && correlated { // the domain has only the values that are asked for
+		if r.eager && correlated { // the domain has only the values that outer rows need
 			if around, exact, err := d.byDomain(node, s, g); err == nil {
 				return d.newPair(around, s, exact, postpone(exact), g, u), nil
 			}
@@ -123,8 +124,8 @@ func (d *Decorrelator) newPair(node planner.Node, s *subqueryRef, p *pulled, r *
 		row = nil
 	}
 
-	// An inner row with a failed key matches nothing, so a second join raises its error.
-	// That join also sees the rows that the comparison of IN would pass over.
+	// An inner row whose key raised an error matches nothing, so a second join raises that error. The second join also
+	// sees the rows that the comparison of IN would skip.
 	var innerErrors, others []planner.Expr
 	soleKey := u == forFilter && len(out.on)+len(out.compared) == 1 && row == nil
 	for i, c := range slices.Concat(out.on, out.compared) {
@@ -171,8 +172,7 @@ func (p *pair) guard(g guard) {
 	}
 }
 
-// raising returns the rows of node. It raises the failure of any inner row that conds pair
-// with one of them.
+// raising returns the rows of node. It raises the error of any inner row that matches a row of node under conds.
 func (d *Decorrelator) raising(node, inner planner.Node, failure planner.Expr, conds []planner.Expr) planner.Node {
 	width := ir.Width(node)
 	inner, at := withColumn(inner, failure)

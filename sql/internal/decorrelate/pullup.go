@@ -12,17 +12,16 @@ import (
 	"skein/sqlstate"
 )
 
-// pulled is a subquery without references to the query around it: node, the
-// conditions that have been taken out of it, and its output columns as
-// expressions. Conditions and outputs are over node's columns and outerRefs.
+// pulled is a subquery whose outer references have been pulled up. It consists of an uncorrelated node, the conditions
+// that were removed from the node, and the output columns as expressions. Conditions and outputs read node's columns
+// and outerRefs.
 type pulled struct {
 	node    planner.Node
 	conds   []planner.Expr
 	outputs []planner.Expr
 	unique  bool // at most one row of node satisfies conds
-	// global: node is an aggregate without GROUP BY, grouped by what it
-	// correlates on. Then counts says which of its columns are counts, and having
-	// is the condition above it, nil for none.
+	// global says that node was an aggregate without GROUP BY, and is grouped by its correlation keys. counts then
+	// marks its columns that are counts, and having is the condition above it, or nil.
 	global bool
 	counts map[int]bool
 	having planner.Expr
@@ -30,7 +29,7 @@ type pulled struct {
 	running bool
 }
 
-// pull takes the references to the query around out of a subquery's node.
+// pull removes the outer references from a subquery's plan.
 func (d *Decorrelator) pull(n planner.Node) (*pulled, error) {
 	if err := d.ctx.Err(); err != nil {
 		return nil, err
@@ -50,7 +49,7 @@ func (d *Decorrelator) pull(n planner.Node) (*pulled, error) {
 	case *planner.Aggregate:
 		return d.pullAggregate(n)
 	case *planner.Sort:
-		// An operator that relies on this order has its keys. See LostOrder.
+		// An operator that relies on this order has its own copy of the sort keys. See LostOrder.
 		return d.pull(n.Input)
 	case *planner.Limit:
 		return d.pullLimit(n)
@@ -89,7 +88,7 @@ func Correlated(n planner.Node) bool {
 	return slices.ContainsFunc(n.Inputs(), Correlated)
 }
 
-// over restates an expression over a node's outputs.
+// over rewrites an expression over the subquery's outputs to read the columns of p.node.
 func (p *pulled) over(e planner.Expr) planner.Expr {
 	return ir.Replace(e, func(x planner.Expr) planner.Expr {
 		if c, ok := x.(*planner.Column); ok {
@@ -99,7 +98,7 @@ func (p *pulled) over(e planner.Expr) planner.Expr {
 	})
 }
 
-// maxInlinedTerms bounds what an expression may gain from the outputs of a subquery.
+// maxInlinedTerms bounds how much an expression may grow when the outputs of a subquery are inlined into it.
 const maxInlinedTerms = 512
 
 // boundInlining turns p's outputs into columns if inlining them would make one of
@@ -175,8 +174,7 @@ func (d *Decorrelator) pullProject(n *planner.Project) (*pulled, error) {
 	return p, nil
 }
 
-// pullJoin takes conditions out of both sides of an inner join, and out of the
-// side whose rows other joins keep.
+// pullJoin pulls conditions out of both sides of an inner join, and out of the preserved side of other joins.
 func (d *Decorrelator) pullJoin(n *planner.Join) (*pulled, error) {
 	inner := n.Kind == planner.InnerJoin || n.Kind == planner.CrossJoin
 	if !inner && n.Kind != planner.LeftJoin && n.Kind != planner.SingleJoin && n.Kind != planner.SemiJoin &&
@@ -206,7 +204,7 @@ func (d *Decorrelator) pullJoin(n *planner.Join) (*pulled, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Columns of l come first now, outputs and what conditions read.
+	// The columns of l come first: its outputs, and the columns that its conditions read.
 	width := l.Schema().NumFields()
 	rightAt := func(c *planner.Column) planner.Expr { return planner.ShiftColumns(c, width-leftWidth) }
 	pair := func(e planner.Expr) planner.Expr {
@@ -250,8 +248,8 @@ func (d *Decorrelator) pullJoin(n *planner.Join) (*pulled, error) {
 	return p, nil
 }
 
-// materialize makes p's outputs the first columns of a node, with what its
-// conditions read behind them, and returns the conditions over that node.
+// materialize returns a node whose first columns are p's outputs, followed by the columns that p's conditions read. It
+// also returns the conditions, rewritten to read that node.
 func materialize(p *pulled) (planner.Node, []planner.Expr, error) {
 	plain := true
 	for i, e := range p.outputs {
@@ -285,14 +283,14 @@ func materialize(p *pulled) (planner.Node, []planner.Expr, error) {
 	return out, conds, nil
 }
 
-// correlation is one equality of a subquery's own value with the query around.
+// correlation is an equality between an inner value and a value of the outer query.
 type correlation struct {
 	op    string       // = or IS NOT DISTINCT FROM
 	inner planner.Expr // over the subquery's node
 	outer planner.Expr // over outerRefs
 }
 
-// correlations are conditions as equalities, if they are nothing else.
+// correlations converts conditions to correlations. It fails if one of them is not an equality.
 func correlations(conds []planner.Expr, of string) ([]correlation, error) {
 	var out []correlation
 	for _, c := range conds {
@@ -312,8 +310,7 @@ func correlations(conds []planner.Expr, of string) ([]correlation, error) {
 	return out, nil
 }
 
-// keyed gives the node columns for the inner sides of correlations, behind its
-// others, and returns their ordinals.
+// keyed appends columns for the inner operands of correlations to a node, and returns their ordinals.
 func keyed(n planner.Node, list []correlation) (planner.Node, []int) {
 	at := make([]int, len(list))
 	var project *planner.Project
@@ -409,7 +406,7 @@ func (d *Decorrelator) pullWindow(n *planner.Window) (*pulled, error) {
 	return p, nil
 }
 
-// pullLimit numbers the rows of each correlation and keeps the first ones.
+// pullLimit numbers the rows for each value of the correlation keys, and keeps the first ones.
 func (d *Decorrelator) pullLimit(n *planner.Limit) (*pulled, error) {
 	if d.parameterized(n) {
 		return nil, tooCorrelated("below a LIMIT that is a parameter")
@@ -454,7 +451,7 @@ func (d *Decorrelator) pullLimit(n *planner.Limit) (*pulled, error) {
 	return p, nil
 }
 
-// equalities restates correlations over the columns that now hold them.
+// equalities rewrites correlations to read the columns that hold their inner operands.
 func equalities(list []correlation, at []int, field func(int) arrow.Field) []planner.Expr {
 	var out []planner.Expr
 	for i, c := range list {

@@ -39,8 +39,8 @@ func onlyInSets(plan planner.Node, r *outerRef) bool {
 	return columnar.Width(r.Type()) == 0 && !readsOutsideSets(plan, r)
 }
 
-// digestSets replaces those of the domain's values that only sets of plan read with
-// their digests. It appends the replaced values to the projection.
+// digestSets replaces each value of the domain that plan reads only to compute sets by its digest. It appends the
+// original values to the projection.
 func (d *domain) digestSets(plan planner.Node, values *planner.Project) {
 	d.digested = make(map[int]int)
 	for i, r := range d.refs {

@@ -54,8 +54,8 @@ func Any(plan planner.Node, outer *OuterRefs, cond planner.Expr) planner.Expr {
 // OutputColumn refers to an output column of a subquery in the condition of Any.
 func OutputColumn(index int, field arrow.Field) planner.Expr { return &innerRef{index, field} }
 
-// outerRef is a column of the query around a subquery, argument slot of the
-// subquery's scope. It lives until the subquery is attached.
+// outerRef is a reference from a subquery to the outer query. It stands for the argument with index slot in the
+// subquery's scope, and exists until the subquery is attached.
 type outerRef struct {
 	scope *OuterRefs
 	slot  int
@@ -81,8 +81,8 @@ func (o *outerRef) Equal(other planner.Expr) bool {
 	return ok && o.scope == y.scope && o.slot == y.slot
 }
 
-// innerRef is an output column of a subquery in the comparison of IN and its
-// like. It lives until the subquery is attached.
+// innerRef is an output column of a subquery in the comparison of IN, ANY or ALL. It exists until the subquery is
+// attached.
 type innerRef struct {
 	index int
 	field arrow.Field
@@ -117,7 +117,7 @@ type subqueryRef struct {
 	plan  planner.Node
 	scope *OuterRefs
 	args  []planner.Expr // of the scope
-	cond  planner.Expr   // of anySubquery: over innerRefs and the columns around
+	cond  planner.Expr   // of anySubquery; reads innerRefs and the outer columns
 	dt    arrow.DataType
 	// number refers to the argument that numbered adds, or is nil.
 	number *outerRef
@@ -165,8 +165,8 @@ func (s *subqueryRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) 
 	return out, nil
 }
 
-// argument is what a reference of the subquery reads, over the columns of the
-// query around. References further out stay what they are.
+// argument returns the expression, over the outer query's columns, that a reference of the subquery stands for. A
+// reference to a query further out is returned unchanged.
 func (s *subqueryRef) argument(o *outerRef) planner.Expr {
 	if o.scope == s.scope {
 		return s.args[o.slot]

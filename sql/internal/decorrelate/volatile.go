@@ -10,14 +10,14 @@ import (
 	"skein/sql/internal/syntax"
 )
 
-// A correlated subquery that calls a volatile function runs anew for each outer row, also for rows
-// with equal arguments. Those rows are numbered, and the number becomes a column of the domain.
+// A correlated subquery that calls a volatile function must run again for each outer row, even for rows with equal
+// arguments. Those rows are numbered, and the number becomes a column of the domain.
 
 // DrawsPerRow reports whether a subquery is correlated and calls a volatile function.
 func DrawsPerRow(plan planner.Node) bool { return Correlated(plan) && planner.IsVolatileNode(plan) }
 
-// numbered adds a column to node that tells the rows with equal arguments of s apart, and returns s
-// with that column as its last argument. Every evaluation of node gives the same set of arguments.
+// numbered adds a column to node that distinguishes the rows with equal arguments of s, and returns s with that column
+// as its last argument. Every evaluation of node gives the same set of arguments.
 func numbered(node planner.Node, s *subqueryRef, g guard) (planner.Node, *subqueryRef) {
 	if !DrawsPerRow(s.plan) || !slices.ContainsFunc(s.args, ir.HasColumn) {
 		return node, s
@@ -54,7 +54,8 @@ func (d *Decorrelator) pairIfReached(node planner.Node, s *subqueryRef, g guard)
 	return d.newPair(around, &reached, p, unchanged(p.node, false), g, forValue), nil
 }
 
-// withoutSelectList drops the select list of EXISTS if it has an effect. As in PostgreSQL, that of an aggregate runs.
+// withoutSelectList drops the select list of EXISTS if it has a side effect. As in PostgreSQL, the select list of an
+// aggregate query is still evaluated.
 func withoutSelectList(plan planner.Node) planner.Node {
 	list, ok := plan.(*planner.Project)
 	if !ok || !slices.ContainsFunc(list.Exprs, planner.HasEffect) {
@@ -66,7 +67,8 @@ func withoutSelectList(plan planner.Node) planner.Node {
 	return &planner.Project{Input: list.Input, Exprs: []planner.Expr{planner.BoolLiteral(true)}, Names: []string{"exists"}}
 }
 
-// checkDraws refuses a subquery in which one volatile operator stands twice. Its copies would disagree.
+// checkDraws refuses a subquery in which one volatile operator occurs twice, because the two evaluations would return
+// different rows.
 func (d *Decorrelator) checkDraws(plan planner.Node) error {
 	seen := map[planner.Node]bool{}
 	var repeats func(planner.Node) bool
@@ -85,7 +87,7 @@ func (d *Decorrelator) checkDraws(plan planner.Node) error {
 	return nil
 }
 
-// RereadError returns the refusal of correlated rows that are volatile and are needed twice.
+// RereadError returns the error for a correlated, volatile subquery whose rows would have to be read twice.
 func RereadError(report *syntax.Reporter, location int32) error {
 	return report.Unsupported(location, "reading the random rows of a correlated subquery twice").
 		WithHint("Compute the random values in a WITH query that does not refer to the outer query.")

@@ -16,9 +16,9 @@ var joinKinds = strings.Fields("inner left right full")
 //
 //	a ASOF LEFT JOIN b    a CROSS JOIN "ASOF" LEFT JOIN b
 //
-// They apply to every text, because the grammar may accept the word as an alias of a. Only the
-// tree tells which of both it is, so the caller must replace each marker. placeholders has the
-// sorted offsets of the question marks that are no operators.
+// They apply to every text, because the grammar may accept the word as an alias of a. Only the syntax tree shows which
+// meaning applies, so the caller must replace each marker. placeholders has the sorted offsets of the question marks
+// that are not operators.
 func AsOfJoins(sql string, placeholders []int) []Edit {
 	x := tokenize(sql)
 	x.markPlaceholders(placeholders)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// BareKeyword is a word that PostgreSQL's grammar may take for an alias without AS, and DuckDB for a keyword.
+// BareKeyword is a word that PostgreSQL's grammar may read as an alias without AS, but that DuckDB reads as a keyword.
 type BareKeyword struct {
 	Word   string // in lower case
 	Offset int

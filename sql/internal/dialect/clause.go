@@ -8,7 +8,7 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// clauses lists the rewrites within a statement. Each reads the text that the one before it wrote.
+// clauses lists the rewrites within a statement. Each reads the text that the previous rewrite produced.
 var clauses = []func(*text){
 	isNew(summarize), isNew(pivotStatement), isNew(usingSample),
 	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, filePath, pivot,
@@ -27,8 +27,8 @@ func isNew(rewrite func(*text)) func(*text) {
 	}
 }
 
-// Clauses rewrites a text that the grammar has refused. It leaves a statement alone if accepted
-// reports true for an offset of that statement in the first text.
+// Clauses rewrites a text that the grammar has refused. It skips a statement if accepted reports true for an offset of
+// that statement in the original text.
 func Clauses(r Rewritten, accepted func(offset int) bool) Rewritten {
 	x := tokenize(r.SQL)
 	for _, rewrite := range clauses {

@@ -54,7 +54,7 @@ func (x *text) begunClause(i int) string {
 	return t.word
 }
 
-// isLabel reports whether a word stands where any keyword is a name.
+// isLabel reports whether a word is at a position where any keyword counts as a name.
 func (x *text) isLabel(i int) bool {
 	return x.word(i-1) == "." || x.word(i-1) == "as" && x.at(i).clause != "" && x.word(i-2) != "as" && x.word(i-2) != "."
 }

@@ -9,11 +9,11 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// Edit puts text for the grammar in the place of the bytes from From up to To.
+// Edit replaces the bytes from From up to To by text for the grammar.
 type Edit struct {
 	From, To int
 	Text     string
-	// Hint goes with a syntax error that the grammar reports at the edit.
+	// Hint is added to a syntax error that the grammar reports at the edit.
 	Hint string
 	// New says that release 0.3 lacks the rewrite.
 	New bool
@@ -31,9 +31,9 @@ type applied struct {
 	start, end int
 }
 
-// Apply makes one pass of edits, set off by spaces where they would run into a neighbour. At one
-// position, insertions come first and keep their order. Of two edits that overlap it makes the
-// first. Only the edits of a malformed text overlap.
+// Apply makes one pass of edits, and adds spaces where an edit would merge with a neighbouring token. At one position,
+// insertions come first and keep their order. If two edits overlap, only the first is applied. That happens only in
+// malformed text.
 func (r Rewritten) Apply(edits []Edit) Rewritten {
 	if len(edits) == 0 {
 		return r
@@ -60,14 +60,14 @@ func (r Rewritten) Apply(edits []Edit) Rewritten {
 	return Rewritten{out.String(), append(slices.Clip(r.passes), pass)}
 }
 
-// Original converts a byte offset of SQL to one of the first text.
+// Original converts a byte offset of SQL to an offset of the original text.
 func (r Rewritten) Original(at int) int {
 	at, _ = r.Trace(at)
 	return at
 }
 
-// Trace is Original, and also returns the earliest edit that wrote the byte, or nil. Every byte
-// that an edit wrote stands for the first one that it replaced.
+// Trace is like Original, and also returns the earliest edit that wrote the byte, or nil. Every byte that an edit wrote
+// maps to the first byte that the edit replaced.
 func (r Rewritten) Trace(at int) (original int, edit *Edit) {
 	for _, pass := range slices.Backward(r.passes) {
 		switch i := sort.Search(len(pass), func(i int) bool { return pass[i].start > at }) - 1; {

@@ -23,7 +23,7 @@ func filePath(x *text) {
 // tables yields the index of each token that stands in the place of a table.
 func (x *text) tables() iter.Seq[int] {
 	return func(yield func(int) bool) {
-		inTables := map[int]bool{} // by scope: its FROM or USING lists tables, and no arguments
+		inTables := map[int]bool{} // by scope: whether its FROM or USING lists tables, and not function arguments
 		for i, t := range x.tokens {
 			previous := x.word(i - 1)
 			if inTables[t.scope] && !x.isLabel(i-1) && (x.begunClause(i-1) == "from" || previous == "join" || previous == "using" || previous == "," && t.clause == "from") && !yield(i) {

@@ -6,13 +6,13 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// FromEntry is a table or the call of a function in FROM. Its places are in bytes.
+// FromEntry is a table or the call of a function in FROM. Its positions are byte offsets.
 type FromEntry struct {
 	Before sqllex.Token // the previous token
 	Name   []string     // the parts of its name, as they are written
 	// AliasFrom and AliasTo enclose AS, the alias and its columns. They are equal without an alias.
 	AliasFrom, AliasTo int
-	// End follows the entry with its alias and its AS OF SYSTEM TIME.
+	// End is the offset after the entry, including its alias and its AS OF SYSTEM TIME.
 	End int
 }
 

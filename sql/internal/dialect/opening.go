@@ -6,7 +6,7 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// Form is a statement that PostgreSQL lacks. Its opener says which tree stands for it.
+// Form is a kind of statement that PostgreSQL lacks. Its entry in openers defines which syntax tree represents it.
 type Form int
 
 // The forms. Plain is any statement of PostgreSQL.
@@ -50,7 +50,7 @@ func Open(lexer sqllex.Lexer) Opening {
 	return o
 }
 
-// cursor is on one token. Copy it to look ahead.
+// cursor points at one token. Copy it to look ahead.
 type cursor struct {
 	sqllex.Token
 	lexer sqllex.Lexer
@@ -73,6 +73,6 @@ func (c *cursor) nextName() string {
 	}
 }
 
-// oneName is a statement that takes one name and nothing else. What is wrong behind the name is
-// then a syntax error in its place.
+// oneName is a statement that takes one name and nothing else. Any stray text after the name then causes a syntax error
+// at the right position.
 const oneName = "REINDEX TABLE"

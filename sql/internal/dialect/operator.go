@@ -2,7 +2,7 @@ package dialect
 
 import "strings"
 
-// operators has the operator of PostgreSQL with the precedence of each of DuckDB's.
+// operators maps each of DuckDB's operators to a PostgreSQL operator of the same precedence.
 var operators = map[string]string{"==": "=", "//": "/", "**": "^"}
 
 // Operator rewrites the operator characters at an offset, if they are one of DuckDB's operators and any signs:

@@ -47,7 +47,7 @@ func (x *text) endOfPivotSource(i int) int {
 	if t := x.at(i); !isAlias(t) && t.Kind != sqllex.String && t.word != "(" {
 		return -1
 	}
-	for conditions := 0; ; i = x.skip(i) { // that the joins so far lack
+	for conditions := 0; ; i = x.skip(i) { // the number of join conditions that are still expected
 		i = x.endOfValues(i)
 		switch word := x.word(i); {
 		case x.word(i-1) == ".":
@@ -67,7 +67,7 @@ func (x *text) endOfPivotSource(i int) int {
 	}
 }
 
-// pivotParts rewrites what follows the source of PIVOT, and returns the index behind that.
+// pivotParts rewrites what follows the source of PIVOT, and returns the index after it.
 func (x *text) pivotParts(at int) int {
 	if x.word(at) == "on" {
 		first := at
@@ -110,7 +110,7 @@ func (x *text) unpivotParts(at int) int {
 	return at
 }
 
-// pivotPart makes a subquery of the list behind a keyword, and returns the index behind the list.
+// pivotPart turns the list after a keyword into a subquery, and returns the index after the list.
 func (x *text) pivotPart(keyword int, alias, next string) int {
 	end := keyword + 1
 	for !x.endsList(end) && (x.word(end) != next || x.word(end-1) == ".") {

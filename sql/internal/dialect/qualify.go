@@ -18,7 +18,7 @@ var (
 		tablesample and or is in between like ilike then else end = <> != < <= > >= * / ||`)
 )
 
-// selectState follows the SELECT within one pair of brackets.
+// selectState tracks the SELECT within one pair of brackets.
 type selectState struct {
 	selecting bool // it may still get a QUALIFY clause
 	window    bool // it has a WINDOW clause

@@ -14,7 +14,7 @@ var beforeTable = strings.Fields("from join lateral only , (")
 //
 // The parser replaces the marker by the kind of the join.
 func semiJoin(x *text) {
-	aliases := map[int]bool{} // the places of those after a table
+	aliases := map[int]bool{} // the indexes of the aliases that follow a table
 	for i, t := range x.tokens {
 		if slices.Contains(beforeTable, t.word) || t.word == "using" && (x.word(i+1) != "(" || x.startsQuery(i+2)) {
 			aliases[x.endOfTable(i+1)] = true

@@ -4,7 +4,7 @@ package dialect
 //
 //	TRY_CAST(x AS t)    try_cast(CAST(x AS t))
 func tryCast(x *text) {
-	done := map[int]bool{} // the calls that have had their AS, or that hold a query
+	done := map[int]bool{} // the calls whose AS has been seen, or that hold a query
 	for _, t := range x.keywords() {
 		if !x.are(t.scope-1, "try_cast", "(") || done[t.scope] {
 			continue

@@ -10,7 +10,7 @@ func undrop(c cursor) (Form, []Edit) {
 		return Plain, nil
 	}
 	opening := Edit{From: from, To: c.End(), Text: oneName}
-	if ahead := c; ahead.next() == "concurrently" { // REINDEX would take it
+	if ahead := c; ahead.next() == "concurrently" { // REINDEX would accept this keyword
 		return Plain, nil
 	}
 	if c.nextName() != "as" {
@@ -18,7 +18,7 @@ func undrop(c cursor) (Form, []Edit) {
 	}
 	opening.Text = "ALTER TABLE"
 	edits := []Edit{opening, {From: c.Start, To: c.End(), Text: "INHERIT"}}
-	if c.nextName() == "," { // ALTER TABLE would take more actions
+	if c.nextName() == "," { // ALTER TABLE would accept further actions
 		edits = append(edits, Edit{From: c.Start, To: c.End(), Text: ")"})
 	}
 	return Undrop, edits

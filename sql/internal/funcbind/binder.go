@@ -11,7 +11,7 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// Operands binds the arguments of a call, in the place where the call stands.
+// Operands binds the arguments of a call, in the context of the call.
 type Operands interface {
 	// Expr binds an expression. The result may be untyped.
 	Expr(*pgquery.Node) (planner.Expr, error)
@@ -76,8 +76,8 @@ func (b *Binder) texts(args []planner.Expr) ([]planner.Expr, error) {
 	return args, nil
 }
 
-// toPlaces gives a decimal that was rounded to a constant number of places that
-// many, as PostgreSQL prints it. The value fits: its digits are no more than before.
+// toPlaces gives a decimal that was rounded to a constant number of places that scale, so that it prints as in
+// PostgreSQL. The value fits, because it has no more digits than before.
 func (b *Binder) toPlaces(e planner.Expr, args []planner.Expr) planner.Expr {
 	places, ok := args[1].(*planner.Literal)
 	if !ok {

@@ -10,7 +10,7 @@ import (
 	"skein/planner"
 )
 
-// roundedNow is the time of the statement with so many digits after the seconds.
+// roundedNow returns the time of the statement, rounded to the given number of fractional digits.
 func (b *Binder) roundedNow(digits, location int32) (planner.Expr, error) {
 	nanos := func(n int64) planner.Expr {
 		return &planner.Literal{Value: arrow.MonthDayNanoInterval{Nanoseconds: n}, DataType: catalog.Interval}

@@ -98,7 +98,7 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 	e, err := b.types.Call(name, args, location)
 	if _, constant := args[1].(*planner.Literal); constant && err == nil {
 		if call, open := e.(*planner.Call); open && timefn.ExtractsGrowingField(call) {
-			inFloats, _ := b.types.Call("date_part", args, location) // It takes what extract takes.
+			inFloats, _ := b.types.Call("date_part", args, location) // date_part accepts the same arguments as extract.
 			if l, ok := inFloats.(*planner.Literal); ok && l.Value != nil && math.IsInf(l.Value.(float64), 0) {
 				return l, nil
 			}

@@ -79,8 +79,8 @@ func postgresTypeName(dt arrow.DataType) string {
 	return catalog.TypeName(dt)
 }
 
-// substring decides between a position and a pattern. substr has no patterns. A parameter
-// without a cast is a position, unless an escape character follows it.
+// substring decides whether an argument is a position or a pattern. substr has no patterns. A parameter without a cast
+// is a position, unless an escape character follows it.
 func (b *Binder) substring(name string, args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	if name == "substr" && sqltype.IsText(args[1].Type()) {
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "function substr does not take a pattern").WithHint("Use substring, or cast the position to integer.")
@@ -128,7 +128,7 @@ func (b *Binder) trimScale(args []planner.Expr, location int32) (planner.Expr, e
 	return b.toPlaces(e, []planner.Expr{e, places}), nil
 }
 
-// TryCast binds try_cast(CAST(x AS t)), which the parser makes of TRY_CAST(x AS t).
+// TryCast binds try_cast(CAST(x AS t)), into which the parser rewrites TRY_CAST(x AS t).
 func (b *Binder) TryCast(f *pgquery.FuncCall) (planner.Expr, error) {
 	if len(f.Args) != 1 || f.Args[0].GetTypeCast() == nil {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, f.Location, "TRY_CAST must have the form TRY_CAST(value AS type)")

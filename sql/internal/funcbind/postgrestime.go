@@ -20,7 +20,7 @@ type signature struct {
 	count int
 }
 
-// dateOperands has the first and the last argument that PostgreSQL takes for a TIMESTAMPTZ if it is a DATE.
+// dateOperands has the first and the last argument that PostgreSQL converts to TIMESTAMPTZ if it is a DATE.
 var dateOperands = map[signature][2]int{
 	{"date_trunc", 2}: {1, 1}, {"date_bin", 3}: {1, 2}, {"timezone", 1}: {0, 0}, {"timezone", 2}: {1, 1}, {"generate_series", 3}: {0, 1},
 }
@@ -58,7 +58,8 @@ func (b *Binder) datesAsInstants(operands []planner.Expr) (err error) {
 	return err
 }
 
-// abbreviationFirst makes CET and its like mean their offsets, and not the zones of those names.
+// abbreviationFirst makes abbreviations such as CET mean their fixed offsets, and not the time zones with the same
+// names.
 func (b *Binder) abbreviationFirst(zone planner.Expr, location int32) (_ planner.Expr, err error) {
 	if zone, err = b.types.DefaultToText(zone); err != nil || !sqltype.IsText(zone.Type()) {
 		return zone, err

@@ -26,10 +26,10 @@ var synonyms = map[string]string{
 	"reservoir_quantile": "approx_quantile",
 }
 
-// overFloats has the aggregate that each of these applies to floats.
+// overFloats maps each of these names to the aggregate that it applies to floats.
 var overFloats = map[string]string{"favg": "avg", "fsum": "sum", "kahan_sum": "sum", "sumkahan": "sum"}
 
-// extrema says for each of these aggregates whether it looks for the greatest key.
+// extrema says, for each of these aggregates, whether it looks for the greatest key.
 var extrema = map[string]bool{
 	"min": false, "arg_min": false, "argmin": false, "min_by": false, "arg_min_null": false,
 	"max": true, "arg_max": true, "argmax": true, "max_by": true, "arg_max_null": true,
@@ -85,7 +85,7 @@ func onlyKnown(f *pgquery.FuncCall, value *pgquery.Node) *pgquery.FuncCall {
 	return f
 }
 
-// byKey makes a new call see the rows that have a key, in its order.
+// byKey makes a new call aggregate only the rows whose key is not NULL, sorted by that key.
 func byKey(f *pgquery.FuncCall, key *pgquery.Node, descending bool) *pgquery.FuncCall {
 	direction := pgquery.SortByDir_SORTBY_ASC
 	if descending {

@@ -47,11 +47,11 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 	}
 	o.Function.Body.Query = parse.ForStorage(o.Function.Body.Query)
 	tables := b.Env.Catalog
-	if as != nil { // As in PostgreSQL, RETURN and BEGIN ATOMIC are read on the session's path.
+	if as != nil { // As in PostgreSQL, the names in RETURN and BEGIN ATOMIC are resolved on the session's path.
 		tables = b.onOwnPath(o.Function)
 	}
 	err := b.storeQuery(o, tables, session, as == nil)
-	if err == nil && as != nil { // What was trimmed may be an open comment.
+	if err == nil && as != nil { // The trimmed text may be an unterminated comment.
 		written = strs[0]
 		_, err = parse.Parse(written)
 	}
@@ -65,8 +65,9 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 	return cause.At(s.Position(as.GetLocation())) // The string has escapes.
 }
 
-// storeQuery binds the body as it is written, and gives it the form that keeps its meaning. As in PostgreSQL, the
-// constants of a standard body are read now, and those of a quoted one by each call. Positions in errors are those of the written query.
+// storeQuery binds the body as it is written, and stores it in a form that keeps its meaning. As in PostgreSQL, the
+// time constants of an SQL-standard body are evaluated now, and those of a quoted body by each call. Positions in
+// errors refer to the written query.
 func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session querybind.Session, standard bool) error {
 	body, written := &o.Function.Body, o.Function.Body.Query
 	body.Query = syntax.WithValueRules(written, session.PostgresValues)

@@ -21,7 +21,8 @@ type Binder struct {
 	Definitions *tabledef.Binder
 }
 
-// Create gives a named object its function. If that replaces one, the object takes its identity.
+// Create sets the function of a named object. If it replaces an existing function, the object takes over that
+// function's identity.
 func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error {
 	if stmt.IsProcedure {
 		return b.Unsupported(-1, "CREATE PROCEDURE")

@@ -153,7 +153,7 @@ func (b Binder) setDefault(c *catalog.Column, n *pgquery.Node) (err error) {
 	for call := range querybind.SequenceNames(n) {
 		return b.Unsupported(call.Location, "a sequence in the default of a parameter")
 	}
-	if c.Default, err = b.Definitions.Default(n, c); err == nil && sqltype.IsDecimal(c.Type) { // It keeps its digits.
+	if c.Default, err = b.Definitions.Default(n, c); err == nil && sqltype.IsDecimal(c.Type) { // The default keeps its digits.
 		c.NumericRules = b.Session.NumericRules
 		c.Default, err = parse.FormatExpr(n)
 	}

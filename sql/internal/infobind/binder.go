@@ -12,7 +12,7 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// Operands binds the arguments of a call, in the place where the call stands.
+// Operands binds the arguments of a call, in the context of the call.
 type Operands interface {
 	// Exprs binds a list of expressions, in order.
 	Exprs([]*pgquery.Node) ([]planner.Expr, error)

@@ -29,7 +29,7 @@ func textKey(t bindenv.ObjectText) [2]any {
 // objectFuncs are the functions that describe an object, with the number of their arguments.
 var objectFuncs = map[string]struct {
 	least, most int
-	second      arrow.DataType // nil for a layout, which is always the author's
+	second      arrow.DataType // nil for a formatting option, which is ignored because the text keeps its author's layout
 }{
 	"obj_description": {1, 2, catalog.Text}, "shobj_description": {2, 2, catalog.Text}, "col_description": {2, 2, catalog.BigInt},
 	"pg_get_indexdef": {1, 3, catalog.BigInt}, "pg_get_partkeydef": {1, 1, catalog.Text}, "pg_table_is_visible": {1, 1, catalog.Text},
@@ -71,7 +71,7 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 			return b.formulaCall(name, formula{1, always("pg_get_viewdef($1::regclass::oid)")}, named)
 		}
 	}
-	args = args[:min(len(args), 2)] // a third argument chooses a layout
+	args = args[:min(len(args), 2)] // a third argument only selects formatting
 	for i, dt := range []arrow.DataType{catalog.BigInt, fn.second}[:len(args)] {
 		if args[i], err = b.types.Convert(args[i], dt); err != nil {
 			return nil, err
@@ -137,8 +137,8 @@ func (b *Binder) objectTexts(function string) []bindenv.ObjectText {
 	})
 }
 
-// chooseText returns the text whose object is args[0] and, if there is an args[1], whose
-// column or class is that.
+// chooseText returns an expression that selects the text whose oid is args[0]. If there is an args[1], the text's
+// column or class must match it too.
 func (b *Binder) chooseText(texts []bindenv.ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
 	null := &planner.Literal{DataType: catalog.Text}
 	if oid, ok := args[0].(*planner.Literal); ok {
@@ -169,8 +169,8 @@ func (b *Binder) chooseText(texts []bindenv.ObjectText, args []planner.Expr, loc
 	return shared.Around(b.At(out, location)), b.operands.Step(len(texts))
 }
 
-// lookUpText is chooseText by a hash table, whose time does not grow with the number of texts. Workers
-// of earlier releases may lack its kernel, so Flight sessions do not use it.
+// lookUpText is like chooseText, but uses a hash table, so its time does not grow with the number of texts. Workers of
+// earlier releases may lack its kernel, so Flight sessions do not use it.
 func (b *Binder) lookUpText(texts []bindenv.ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
 	var d objectfn.Directory
 	for _, t := range texts { // The prefix keeps an empty text from being NULL.
@@ -200,8 +200,8 @@ func (b *Binder) lookUpText(texts []bindenv.ObjectText, args []planner.Expr, loc
 	return b.types.Call("substr", []planner.Expr{found, typecheck.IntegerLiteral(2)}, location)
 }
 
-// withOID replaces a reference by the object's identifier, also under a cast to oid. That of a
-// named table or schema is a constant, so the plan can be cached. It returns other nodes as they are.
+// withOID replaces an object reference by the object's oid, also under a cast to oid. The oid of a named table or
+// schema becomes a constant, so the plan can be cached. Other nodes are returned unchanged.
 func (b *Binder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
 	cast := n.GetTypeCast()
 	if cast == nil {
@@ -215,7 +215,7 @@ func (b *Binder) withOID(n *pgquery.Node) (*pgquery.Node, error) {
 		return b.withOID(cast.Arg)
 	case text != nil && (name == "regclass" || name == "regnamespace"):
 		oid, err := b.namedOID(name, text.Sval, syntax.Location(cast.Arg))
-		if b.env.Info.Directory == nil || sqlstate.CodeOf(err) != sqlstate.UndefinedTable { // or it names an index
+		if b.env.Info.Directory == nil || sqlstate.CodeOf(err) != sqlstate.UndefinedTable { // otherwise the name may be that of an index
 			return oid, err
 		}
 	}

@@ -42,7 +42,7 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 	if nodes[len(nodes)-2], err = b.withOID(nodes[len(nodes)-2]); err != nil {
 		return nil, err
 	}
-	implied := len(nodes) == 2 // the role
+	implied := len(nodes) == 2 // the role is omitted
 	if column != nil {
 		nodes = append(nodes, column)
 	}
@@ -114,8 +114,9 @@ func (b *Binder) exists(kind privilege.Kind, arg planner.Expr, byOID, holder boo
 	return in, err
 }
 
-// unlessDenied returns whether the computed ones of a role, an object and a column match none of the denials.
-// It returns NULL if one is NULL or names nothing. An error would quote the value, which may be in a hidden row.
+// unlessDenied returns an expression that is true if the non-constant arguments among role, object and column match
+// none of the denials. It is NULL if one of them is NULL or names nothing. An error would quote the value, which may
+// come from a hidden row.
 func (b *Binder) unlessDenied(q bindenv.PrivilegeQuestion, denials [][2]any, args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
 	shared := b.types.Let()

@@ -75,7 +75,7 @@ func asOID(n *pgquery.Node) *pgquery.Node {
 	return &pgquery.Node{Node: &pgquery.Node_TypeCast{TypeCast: &pgquery.TypeCast{Arg: n, TypeName: oid, Location: r.location}}}
 }
 
-// ReferenceCast binds a cast that is a reference, or that makes a number of one. It returns nil for other casts.
+// ReferenceCast binds a cast to a reference type, or a cast of a reference to a number. It returns nil for other casts.
 func (b *Binder) ReferenceCast(cast *pgquery.TypeCast) (planner.Expr, error) {
 	if b.caller.PostgresCatalog {
 		return nil, nil
@@ -98,7 +98,7 @@ func (b *Binder) ReferenceCast(cast *pgquery.TypeCast) (planner.Expr, error) {
 	return b.At(&planner.Cast{Arg: digits, DataType: number}, r.location), nil
 }
 
-// referenceCall binds to_regclass and its like.
+// referenceCall binds to_regclass and similar functions.
 func (b *Binder) referenceCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	if err := b.plainCall(name, f, 1); err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (b *Binder) referenceCall(name string, f *pgquery.FuncCall) (planner.Expr, 
 	return b.identifier(key, pgtypes.Alias(strings.TrimPrefix(name, "to_")), false, f.Location)
 }
 
-// plainCall checks that a call has from one to most arguments, and no clause.
+// plainCall checks that a call has between 1 and most arguments, and no clause such as FILTER or OVER.
 func (b *Binder) plainCall(name string, f *pgquery.FuncCall, most int) error {
 	if len(f.Args) == 0 || len(f.Args) > most {
 		return b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s with %d arguments does not exist", name, len(f.Args))

@@ -29,7 +29,7 @@ func classOf(dt arrow.DataType) objectfn.Class {
 	return referenceTypes[t.Name]
 }
 
-// NameOf returns the name of a referenced object, or the digits of an identifier that none has.
+// NameOf returns the name of a referenced object, or the digits of its oid if no such object exists.
 func (b *Binder) NameOf(reference planner.Expr, location int32) (planner.Expr, error) {
 	d, err := b.directory(classOf(reference.Type()), location)
 	if err != nil {
@@ -61,8 +61,8 @@ func (b *Binder) Named(text planner.Expr, dt arrow.DataType, location int32) (pl
 	case notNumber == nil || name == noObject:
 		found = oidConstant(int64(oid), location)
 	case dt == pgtypes.RegProcedure:
-		if found, err = b.signatureOID(name, location); err != nil { // Its types may be those that only built-in functions take.
-			d, _ := b.directory(objectfn.Signature, location) // The first error says more.
+		if found, err = b.signatureOID(name, location); err != nil { // The signature may have types that only built-in functions take.
+			d, _ := b.directory(objectfn.Signature, location) // If this fails too, the first error is more informative.
 			if at := slices.IndexFunc(d.Objects, func(o objectfn.Object) bool { return o.Value == name && strings.HasSuffix(name, ")") }); at >= 0 {
 				found, err = oidConstant(d.Objects[at].OID, location), nil
 			}

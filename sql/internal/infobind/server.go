@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// userName is who everybody is where nobody has to say who they are.
+	// userName is the current user in a cluster without authentication.
 	userName = "anonymous"
 )
 
-// infoFunc is a function about the server and what is in it. Arguments are bound,
-// and so checked, before it is asked.
+// infoFunc is a function that reports on the server or its contents. Its arguments are bound, and thereby checked,
+// before it is called.
 type infoFunc struct {
 	least, most int // arguments
 	result      func(b *Binder, args []planner.Expr, location int32) (planner.Expr, error)
@@ -69,7 +69,7 @@ func infoFuncs(name string) (infoFunc, bool) {
 	case "pg_get_triggerdef":
 		return infoFunc{1, 2, constantly(nil)}, true
 	case "pg_get_statisticsobjdef", "pg_get_statisticsobjdef_columns", "pg_get_partition_constraintdef", "pg_partition_root",
-		"pg_get_function_sqlbody", "pg_relation_filepath": // Nothing has these. A function's body is in prosrc.
+		"pg_get_function_sqlbody", "pg_relation_filepath": // No object has these properties. A function's body is in prosrc.
 		return infoFunc{1, 1, constantly(nil)}, true
 	case "pg_stat_get_numscans": // Scans are not counted.
 		return infoFunc{1, 1, func(b *Binder, _ []planner.Expr, location int32) (planner.Expr, error) {
@@ -81,8 +81,8 @@ func infoFuncs(name string) (infoFunc, bool) {
 	return infoFunc{}, false
 }
 
-// constantly answers the same text or truth value for all arguments, NULL of
-// type text for nil.
+// constantly returns a function whose result is the same text or boolean for all arguments. nil gives a NULL of type
+// text.
 func constantly(value any) func(*Binder, []planner.Expr, int32) (planner.Expr, error) {
 	dt := catalog.Text
 	if _, ok := value.(bool); ok {
@@ -108,13 +108,13 @@ func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (p
 		return nil, nil
 	}
 	if len(args) < fn.least || len(args) > fn.most {
-		return b.types.Call(name, args, location) // which says that there is no such function
+		return b.types.Call(name, args, location) // this reports that the function does not exist
 	}
 	return fn.result(b, args, location)
 }
 
-// formatType is the name of a type, with the parameters of a VARCHAR, a DECIMAL
-// or a timestamp: a CASE over the identifiers that pg_type has.
+// formatType binds format_type as a CASE over the oids in pg_type. The name includes the parameters of a VARCHAR, a
+// DECIMAL or a timestamp.
 func (b *Binder) formatType(args []planner.Expr, location int32) (planner.Expr, error) {
 	oid, err := b.types.Convert(args[0], catalog.BigInt)
 	if err != nil {
@@ -175,8 +175,8 @@ func (b *Binder) formatType(args []planner.Expr, location int32) (planner.Expr, 
 	return b.At(out, location), nil
 }
 
-// Who binds CURRENT_USER and its like, and what else PostgreSQL writes without
-// parentheses; false for others.
+// Who binds CURRENT_USER and the similar functions that PostgreSQL writes without parentheses. It reports false for
+// other functions.
 func (b *Binder) Who(f *pgquery.SQLValueFunction) (planner.Expr, bool) {
 	text := ""
 	switch f.Op {

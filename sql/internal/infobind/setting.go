@@ -6,8 +6,9 @@ import (
 	"skein/sqlstate"
 )
 
-// PostgresVersion returns the version of PostgreSQL that a client is told. A PostgreSQL client chooses its
-// catalog queries by that, and so gets the version of the catalog. Other clients get that of the grammar.
+// PostgresVersion returns the version of PostgreSQL that is reported to a client. A PostgreSQL client chooses its
+// catalog queries by the version, and so gets the version of the emulated catalog. Other clients get the version of the
+// grammar.
 func PostgresVersion(postgresClient bool) string {
 	if postgresClient {
 		return "15.0"
@@ -15,7 +16,7 @@ func PostgresVersion(postgresClient bool) string {
 	return "17.0"
 }
 
-// version begins as PostgreSQL's does, whose clients read it.
+// version binds version(). The text begins like PostgreSQL's, because clients parse it.
 func (b *Binder) version(args []planner.Expr, location int32) (planner.Expr, error) {
 	return constantly("PostgreSQL "+PostgresVersion(b.caller.PostgreSQL)+" (Skein)")(b, args, location)
 }

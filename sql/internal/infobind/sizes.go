@@ -9,7 +9,8 @@ import (
 	"skein/sqlstate"
 )
 
-// sizeFuncs are the functions that measure an object. Each counts its own bytes, and those of its indexes, once or not at all.
+// sizeFuncs are the functions that return the size of an object. Each entry says whether the object's own bytes count,
+// and whether those of its indexes do.
 var sizeFuncs = map[string]struct {
 	class        objectfn.Class
 	arguments    int

@@ -36,8 +36,8 @@ var signatures = sync.OnceValue(func() map[string][]string {
 	return byName
 })
 
-// BeatsBuiltIn reports whether PostgreSQL would prefer the function of a call to its own ones of that name. The call
-// has its arguments by position. First says that the function's schema precedes pg_catalog, and so wins a tie.
+// BeatsBuiltIn reports whether PostgreSQL would prefer the function of a call to its built-in functions of that name.
+// The call has only positional arguments. first says that the function's schema precedes pg_catalog, and so wins a tie.
 func (c Call) BeatsBuiltIn(first bool) bool {
 	overloads, known := signatures()[c.Name]
 	args, own := slices.DeleteFunc(slices.Clone(c.Args), func(a planner.Expr) bool { return a == nil }), c.score()

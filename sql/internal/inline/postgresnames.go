@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// IsPostgresName reports whether PostgreSQL has a built-in function of a name too. Only such a function
-// goes before a user's. Programs for PostgreSQL define their own year or median, and must get those.
-// A new built-in function that is not listed here therefore changes the meaning of no call.
+// IsPostgresName reports whether PostgreSQL also has a built-in function with the name. Only such a built-in function
+// takes precedence over a user's function. Programs for PostgreSQL define their own year or median, and must get their
+// own. A new built-in function that is not listed here therefore changes the meaning of no existing call.
 func IsPostgresName(name string) bool {
 	return slices.Contains(postgresNames, name) || slices.ContainsFunc(postgresPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }

@@ -24,7 +24,7 @@ type placeholder struct {
 // Type is the argument's.
 func (p *placeholder) Type() arrow.DataType { return p.value.Type() }
 
-// Nullable holds at least if the argument is.
+// Nullable is true if the argument is nullable, or may become so.
 func (p *placeholder) Nullable() bool { return p.null }
 
 // String is the argument's.
@@ -116,8 +116,8 @@ func (c Call) Substitute(body planner.Expr) planner.Expr {
 	return planner.Let(values, ir.Replace(readShared(body, shared, 0), copied))
 }
 
-// readShared replaces placeholders by the values of the innermost let expression, from a position
-// on. An inner let expression hides those values, so it passes them on as further ones of its own.
+// readShared replaces placeholders by the values of the innermost let expression, starting at index first. A nested let
+// expression hides those values, so it gets them as additional values of its own.
 func readShared(e planner.Expr, shared []planner.Expr, first int) planner.Expr {
 	return ir.Replace(e, func(x planner.Expr) planner.Expr {
 		if at := slices.Index(shared, x); at >= 0 {

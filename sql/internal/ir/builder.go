@@ -14,14 +14,14 @@ import (
 // Builder builds the conditions and joins of one statement, and holds its shared
 // subplans.
 type Builder struct {
-	// LimitCopied, if not nil, learns of each Limit that takes the place of another.
+	// LimitCopied, if not nil, is called for each Limit that replaces another.
 	LimitCopied func(from, to *planner.Limit)
 
 	report    *syntax.Reporter
 	commons   []*planner.Common // in the order of their creation
 	commonIDs planner.CommonID  // the last one allocated
 	locked    []*catalog.Table  // the results of queries that lock rows
-	// originals maps the id of each variant to the subplan that it varies.
+	// originals maps the id of each variant to the subplan from which it was derived.
 	originals map[planner.CommonID]*planner.Common
 	orders    orders
 }
@@ -46,8 +46,8 @@ func (b *Builder) Fold(e planner.Expr) (planner.Expr, error) {
 	return folded, nil
 }
 
-// FoldConstant is Fold for an expression without columns. It returns any other unchanged, because a
-// grouping key may stand for one of its operands, but not for a copy.
+// FoldConstant is like Fold for an expression without columns. It returns any other expression unchanged, because a
+// grouping key may match one of its operands, but would not match a copy.
 func (b *Builder) FoldConstant(e planner.Expr) (planner.Expr, error) {
 	if HasColumn(e) {
 		return e, nil

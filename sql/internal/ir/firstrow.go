@@ -6,7 +6,7 @@ import (
 	"skein/planner"
 )
 
-// FirstRow limits a query to the first row of its order. Further columns may follow its own.
+// FirstRow limits a query to the first row of its order. The result may have extra columns after the query's own.
 func (b *Builder) FirstRow(n planner.Node) (planner.Node, error) {
 	if b.AtMostOneRow(n) || isKeyLookup(n) {
 		return n, nil

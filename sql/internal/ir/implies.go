@@ -13,8 +13,8 @@ import (
 // maxProofSteps bounds the work of Implies.
 const maxProofSteps = 2000
 
-// Implies reports whether wanted is true for every row for which given is. It knows AND, OR, IN,
-// IS NOT NULL and comparisons with constants. False means that it has found no proof.
+// Implies reports whether wanted is true for every row for which given is true. It handles AND, OR, IN, IS NOT NULL and
+// comparisons with constants. False means only that it found no proof.
 func Implies(given, wanted planner.Expr) bool {
 	steps := 0
 	var implies func(given, wanted planner.Expr) bool
@@ -39,8 +39,8 @@ func Implies(given, wanted planner.Expr) bool {
 	return implies(given, wanted)
 }
 
-// asCall spells IN as OR, NOT IN as AND, and a test of a truth value as a comparison. It moves the
-// constant of a comparison to the right.
+// asCall rewrites IN as OR, NOT IN as AND, and a test of a truth value as a comparison. It moves the constant of a
+// comparison to the right.
 func asCall(e planner.Expr) *planner.Call {
 	switch e := e.(type) {
 	case *planner.InList:

@@ -122,7 +122,7 @@ func (s *joinSide) build() planner.Node {
 	return &planner.Project{Input: s.node, Exprs: s.exprs, Names: s.names}
 }
 
-// dropKeys projects a join to what it would be of its sides without keys.
+// dropKeys projects away the computed keys of both sides of a join.
 func dropKeys(join *planner.Join, l, r *joinSide) planner.Node {
 	p := &planner.Project{Input: join}
 	schema := join.Schema()
@@ -176,8 +176,7 @@ func splitEquality(e planner.Expr, width int) (x, y planner.Expr, ok bool) {
 	return x, y, onSide(x, 0, width) && onSide(y, width, 1<<31)
 }
 
-// splitKey is splitEquality that also takes IS NOT DISTINCT FROM; safe says which
-// of both it is.
+// splitKey is like splitEquality, and also accepts IS NOT DISTINCT FROM, for which safe is true.
 func splitKey(e planner.Expr, width int) (x, y planner.Expr, safe, ok bool) {
 	if call, is := e.(*planner.Call); is && call.Func == "is not distinct from" && len(call.Args) == 2 {
 		x, y, ok = splitEquality(&planner.Call{Func: "=", Args: call.Args, DataType: call.DataType}, width)
@@ -187,9 +186,8 @@ func splitKey(e planner.Expr, width int) (x, y planner.Expr, safe, ok bool) {
 	return x, y, false, ok
 }
 
-// KeyOperands returns the left and right operands of a condition that becomes a join key,
-// and the function that makes the condition of other operands. That is nil for any other
-// condition. The left input has width columns.
+// KeyOperands returns the left and right operands of a condition that becomes a join key, and a function that rebuilds
+// the condition from other operands. The function is nil for any other condition. The left input has width columns.
 func KeyOperands(e planner.Expr, width int) (x, y planner.Expr, rebuild func(x, y planner.Expr) planner.Expr) {
 	x, y, safe, ok := splitKey(e, width)
 	if !ok {
@@ -203,8 +201,8 @@ func KeyOperands(e planner.Expr, width int) (x, y planner.Expr, rebuild func(x, 
 	}
 }
 
-// guardedKey computes a key that can fail only for the rows that pass the conditions on
-// the columns in [low, high). An outer join keeps the other rows, which match nothing.
+// guardedKey wraps a key that can fail, so that it is computed only for the rows that pass the conditions on the
+// columns in [low, high). An outer join keeps the other rows, which match nothing.
 func (b *Builder) guardedKey(key planner.Expr, conds []planner.Expr, low, high int) planner.Expr {
 	if !planner.CanFail(key) {
 		return key

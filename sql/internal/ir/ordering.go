@@ -17,8 +17,8 @@ const maxOrderKeys = 1024
 // Order is the order that the rows of a plan have if each subquery runs once per outer row. The
 // joins that replace subqueries do not keep it, so an operator that relies on it must sort by its keys.
 type Order struct {
-	// Source is a Sort or a Window that orders the rows. It is nil if they only have the order
-	// in which a set, VALUES or UNION ALL lists them.
+	// Source is the Sort or Window that orders the rows. It is nil if their only order is that in which a set-returning
+	// function, VALUES or UNION ALL produces them.
 	Source planner.Node
 	// Joined says that the rows pass through the join of a subquery.
 	Joined bool
@@ -48,7 +48,7 @@ func (o *Order) Sorted(n planner.Node) (planner.Node, error) {
 	return &planner.Sort{Input: rows, Keys: keys, Limit: -1}, nil
 }
 
-// resorted gives the Rows of o the sort back that they have lost.
+// resorted sorts the result of o.Rows again, if the order came from a Sort.
 func (o *Order) resorted(rows planner.Node, keys []planner.SortKey) planner.Node {
 	if _, lost := o.Source.(*planner.Sort); lost {
 		return &planner.Sort{Input: rows, Keys: keys, Limit: -1}
@@ -70,7 +70,7 @@ func (o *Order) through(rebuild func(planner.Node, []planner.SortKey) (planner.N
 	}}
 }
 
-// CombineOrders returns an order that is made of some others, or nil if all are nil.
+// CombineOrders returns an order that is composed of parts, or nil if all parts are nil.
 func CombineOrders(parts []*Order, rows func() (planner.Node, []planner.SortKey, error)) (out *Order) {
 	for _, o := range parts {
 		if o != nil {
@@ -85,7 +85,7 @@ func orderBy(source, n planner.Node, keys []planner.SortKey) *Order {
 	return &Order{Source: source, Rows: func() (planner.Node, []planner.SortKey, error) { return n, keys, nil }}
 }
 
-// orders is what a Builder knows of the order of rows beyond what the operators show.
+// orders is what a Builder has recorded about the order of rows, beyond what the operators show.
 type orders struct {
 	subqueryJoins map[*planner.Join]bool
 	declared      map[planner.Node]func(anyJoin bool) *Order
@@ -107,13 +107,13 @@ func (b *Builder) NoteSubqueryJoins(n, outer planner.Node) {
 	}
 }
 
-// DeclareOrder makes order answer OrderOf for n.
+// DeclareOrder makes OrderOf call order for n.
 func (b *Builder) DeclareOrder(n planner.Node, order func(anyJoin bool) *Order) {
 	b.orders.declared[n] = order
 }
 
-// OrderOf returns the order of n, or nil if it has none. The inner and left joins of FROM keep the
-// order of an input that a subquery's join has reordered, and with anyJoin that of any sorted input.
+// OrderOf returns the order of n, or nil if it has none. The inner and left joins of FROM keep the order of an input
+// that a subquery's join has reordered. With anyJoin, they keep the order of any sorted input.
 func (b *Builder) OrderOf(n planner.Node, anyJoin bool) *Order {
 	if declared := b.orders.declared[n]; declared != nil {
 		return declared(anyJoin)
@@ -218,7 +218,7 @@ func (b *Builder) unnestOrder(n *planner.Unnest, anyJoin bool) *Order {
 	})
 }
 
-// singleRow is AtMostOneRow that sees through the joins of subqueries.
+// singleRow is like AtMostOneRow, and looks through the joins that stand for subqueries.
 func (b *Builder) singleRow(n planner.Node) bool {
 	switch n := n.(type) {
 	case *planner.Project:
@@ -275,7 +275,7 @@ func valuesOrder(n *planner.Values) *Order {
 	}}
 }
 
-// unionOrder is by the number of the branch, and then by the keys of each, which are NULL in the others.
+// unionOrder orders by the number of the branch, and then by each branch's keys, which are NULL in the other branches.
 func (b *Builder) unionOrder(n *planner.Union, anyJoin bool) *Order {
 	parts := make([]*Order, len(n.Branches))
 	for i, branch := range n.Branches {
@@ -309,20 +309,20 @@ func (b *Builder) unionOrder(n *planner.Union, anyJoin bool) *Order {
 	})
 }
 
-// sharedOrder is the order of a shared subplan. A new one computes the rows with their keys, and c
-// then reads that, so that the rows are still computed once.
+// sharedOrder returns the order of a shared subplan. A new subplan computes the rows with their sort keys, and c is
+// changed to read it, so that the rows are still computed only once.
 func (b *Builder) sharedOrder(c *planner.Common, anyJoin bool) *Order {
 	o := b.OrderOf(c.Input, anyJoin)
 	var keyed *planner.Common
 	var keys []planner.SortKey
 	return CombineOrders([]*Order{o}, func() (planner.Node, []planner.SortKey, error) {
 		if keyed == nil {
-			// The other mode of OrderOf may have changed c since.
+			// A call of OrderOf with the other value of anyJoin may have changed c in the meantime.
 			rows, found, err := b.OrderOf(c.Input, anyJoin).Keyed(c.Input)
 			if err != nil {
 				return nil, nil, err
 			}
-			if keys = found; c.Name != "" { // Another reader may take the rows as they come.
+			if keys = found; c.Name != "" { // Another reader of the WITH query may rely on the order without sorting.
 				rows = o.resorted(rows, keys)
 			}
 			keyed = &planner.Common{ID: b.NewCTEID(), Name: c.Name, Input: rows, Keep: c.Keep}
@@ -335,7 +335,7 @@ func (b *Builder) sharedOrder(c *planner.Common, anyJoin bool) *Order {
 	})
 }
 
-// MoveToEnd moves the columns of n in [low, high) behind the others, and restates keys.
+// MoveToEnd moves the columns of n in [low, high) after the others, and adjusts the ordinals of keys.
 func MoveToEnd(n planner.Node, low, high int, keys []planner.SortKey) (planner.Node, []planner.SortKey) {
 	p := Identity(n)
 	p.Exprs = slices.Concat(p.Exprs[:low], p.Exprs[high:], p.Exprs[low:high])

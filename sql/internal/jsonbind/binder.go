@@ -9,7 +9,7 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// Operands binds the arguments of a JSON construct, in the place where the construct stands.
+// Operands binds the arguments of a JSON construct, in the context of the construct.
 type Operands interface {
 	// Expr binds an expression. The result may be untyped.
 	Expr(*pgquery.Node) (planner.Expr, error)
@@ -17,7 +17,7 @@ type Operands interface {
 	Exprs([]*pgquery.Node) ([]planner.Expr, error)
 	// FuncCall binds a call, which may be that of an aggregate or a window function.
 	FuncCall(*pgquery.FuncCall) (planner.Expr, error)
-	// SetOf returns the set of a list's elements, or an error where no set may stand.
+	// SetOf returns the set of a list's elements, or an error where set-returning functions are not allowed.
 	SetOf(list planner.Expr, location int32) (planner.Expr, error)
 	// RecordType is the column definition list of a function in FROM, or nil.
 	RecordType() *arrow.StructType

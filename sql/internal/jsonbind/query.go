@@ -84,7 +84,8 @@ func (b *Binder) apply(f *pgquery.JsonFuncExpr, document, path, vars planner.Exp
 	return b.query(f, args)
 }
 
-// zoneFor returns the session's time zone, unless a call has no use for it. An index can then hold the call.
+// zoneFor returns the session's time zone, unless the call does not depend on it. Such a call can then be used in an
+// index.
 func (b *Binder) zoneFor(path planner.Expr, temporalVars bool) planner.Expr {
 	if l, ok := path.(*planner.Literal); ok && l.Value != nil && !temporalVars {
 		if parsed, err := jsonpath.Parse(l.Value.(string)); err == nil && !parsed.Temporal {
@@ -94,8 +95,8 @@ func (b *Binder) zoneFor(path planner.Expr, temporalVars bool) planner.Expr {
 	return b.types.Zone()
 }
 
-// passing binds the variables as an object. Of two with one name, the first counts. temporal says
-// that one is a date or a time.
+// passing binds the variables of PASSING as an object. If two have the same name, the first counts. temporal says that
+// a variable is a date or a time.
 func (b *Binder) passing(arguments []*pgquery.Node, location int32) (vars planner.Expr, temporal bool, err error) {
 	var members []planner.Expr
 	for _, n := range slices.Backward(arguments) {

@@ -58,8 +58,8 @@ func (b *Binder) checkNames(columns []*pgquery.Node, used map[string]bool) error
 	return nil
 }
 
-// TableRows expands a JSON_TABLE for each row of input, over which its operands are. The result has the
-// columns of input, and then its own. With outer, a row of input that gets no rows is kept.
+// TableRows expands a JSON_TABLE for each row of input, whose columns its operands read. The result has the columns of
+// input, followed by the table's own. With outer, a row of input that produces no rows is kept.
 func (b *Binder) TableRows(t Table, input planner.Node, operands []planner.Expr, outer bool) (*planner.Project, error) {
 	x := &expansion{Binder: b, Table: t, node: input}
 	out := ir.Identity(input)
@@ -168,7 +168,7 @@ func (x *expansion) items(spec *pgquery.JsonTablePathSpec, document planner.Expr
 	return x.types.Convert(text, catalog.JSONB)
 }
 
-// path checks a path. Without one, a column reads the member of its name.
+// path checks a path. A column without a path reads the member with the column's name.
 func (x *expansion) path(spec *pgquery.JsonTablePathSpec, name string) (planner.Expr, error) {
 	if spec == nil {
 		quoted, err := json.Marshal(name)

@@ -9,7 +9,7 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// Operands binds the operands of an operator, in the place where the operator stands.
+// Operands binds the operands of an operator, in the context of the operator.
 type Operands interface {
 	// Expr binds an expression. The result may be untyped.
 	Expr(*pgquery.Node) (planner.Expr, error)

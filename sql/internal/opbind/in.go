@@ -8,8 +8,8 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// in binds e [NOT] IN (list): constants of e's type make an InList, the other
-// elements comparisons beside it.
+// in binds e [NOT] IN (list). The constants of e's type become an InList, and each other element becomes a separate
+// comparison.
 func (b *Binder) in(e *pgquery.A_Expr) (planner.Expr, error) {
 	list := e.Rexpr.GetList()
 	if list == nil {

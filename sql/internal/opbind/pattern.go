@@ -67,7 +67,7 @@ func isCaseless(n *pgquery.Node) bool {
 	return text != nil && !strings.ContainsFunc(text.Sval, unicode.IsLetter)
 }
 
-// isLikeEscape recognises what the grammar makes of LIKE ... ESCAPE.
+// isLikeEscape recognizes the call into which the grammar turns LIKE ... ESCAPE.
 func isLikeEscape(f *pgquery.FuncCall) bool {
 	parts := syntax.Strings(f.Funcname)
 	return len(parts) == 2 && parts[0] == "pg_catalog" && parts[1] == "like_escape" && len(f.Args) == 2

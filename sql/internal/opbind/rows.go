@@ -71,8 +71,8 @@ func (b *Binder) rowComparisonOf(op string, left, right []planner.Expr, location
 	return b.rowOrder(op, left, right, location)
 }
 
-// wideRowOrder is rowOrder as one CASE, whose depth does not grow with the fields.
-// The first pair that is not equal decides.
+// wideRowOrder is like rowOrder, but builds one CASE, whose depth does not grow with the number of fields. The first
+// unequal pair decides.
 func (b *Binder) wideRowOrder(op string, left, right []planner.Expr, location int32) (planner.Expr, error) {
 	shared, last := b.types.Let(), len(left)-1
 	out := &planner.Case{Whens: make([]planner.When, last), DataType: catalog.Boolean}

@@ -1,5 +1,5 @@
-// Package pivotbind takes PIVOT and UNPIVOT apart. A PIVOT becomes one filtered aggregate for each
-// output column. An UNPIVOT becomes lists that are unnested side by side. Both read their source once.
+// Package pivotbind decomposes PIVOT and UNPIVOT. A PIVOT becomes one filtered aggregate for each output column. An
+// UNPIVOT becomes lists that are unnested side by side. Both read their source once.
 //
 // The package does not resolve names. It may import typecheck and the packages below it.
 package pivotbind
@@ -22,9 +22,9 @@ type Clause struct {
 	Location int32
 	values   []*pgquery.Node // the select list before FOR
 	Keys     []Key
-	// condensed has what stands for each of the values after ReadCondensed.
+	// condensed maps each of the values to its replacement after ReadCondensed.
 	condensed map[*pgquery.Node]*pgquery.Node
-	// Statement says that it is written as the statement of the same name.
+	// Statement says that the query uses the statement form of PIVOT or UNPIVOT, and not the clause in FROM.
 	Statement bool
 }
 
@@ -32,8 +32,8 @@ type Clause struct {
 type Key struct {
 	Exprs   []*pgquery.Node
 	Entries []*pgquery.Node // a select list
-	// Searched says that the entries of this key of PIVOT come from the rows of Query, or without one from
-	// those of the source. The key has one expression, and Found sets the entries.
+	// Searched says that the entries of this PIVOT key are found by running Query, or by reading the source if Query is
+	// nil. Such a key has one expression, and Found sets its entries.
 	Searched bool
 	Query    *pgquery.SelectStmt
 }
@@ -102,7 +102,7 @@ func (c *Clause) malformed(location int32, format string, args ...any) error {
 	return err.WithHint(dialect.PivotHint)
 }
 
-// Deduplicate appends _1, _2 and so on to the names of a statement that repeat an earlier one in any case.
+// Deduplicate appends _1, _2 and so on to the names of a statement that repeat an earlier name, ignoring case.
 func (c *Clause) Deduplicate(names []string) {
 	if !c.Statement {
 		return

@@ -95,7 +95,7 @@ func (c *Clause) entries(key Key) ([]Cell, error) {
 			if names[k] = constantText(value); names[k] == "" && t.Name == "" {
 				return nil, c.malformed(t.Location, "a value of PIVOT that is not a literal needs an alias")
 			}
-			if t.Name == "" { // The text of the value names a column, so it must not follow an enum's label.
+			if t.Name == "" { // The text of the value names a column, so renaming an enum's label must not change it.
 				for _, literal := range parse.FindAll[*pgquery.A_Const](value) {
 					c.report.NoteConstant(literal.Location, catalog.Text)
 					c.report.NoteTime(literal.Location, syntax.TimeConstant{})

@@ -19,7 +19,7 @@ func (c *Clause) HasAllValues() bool {
 	return len(c.Keys) > 0 && !slices.ContainsFunc(c.Keys, func(k Key) bool { return !k.Searched || k.Query != nil })
 }
 
-// Present returns the conditions that no key begins with NULL.
+// Present returns, for each key, the condition that its first expression is not NULL.
 func (c *Clause) Present() (conditions []*pgquery.Node) {
 	for _, key := range c.Keys {
 		conditions = append(conditions, c.present(key))
@@ -31,8 +31,8 @@ func (c *Clause) present(key Key) *pgquery.Node {
 	return &pgquery.Node{Node: &pgquery.Node_NullTest{NullTest: &pgquery.NullTest{Arg: key.Exprs[0], Nulltesttype: pgquery.NullTestType_IS_NOT_NULL, Location: c.Location}}}
 }
 
-// Found gives the searched keys their entries, from the texts of each key's values. For each key whose
-// values are those of the source, it returns the condition that a row has another one.
+// Found sets the entries of the searched keys from the texts of each key's values. For each key whose values came from
+// the source, it returns a condition that is true for a row with any other value.
 func (c *Clause) Found(values [][]string) (others []*pgquery.Node) {
 	for i := range c.Keys {
 		key := &c.Keys[i]
@@ -52,8 +52,9 @@ func (c *Clause) Found(values [][]string) (others []*pgquery.Node) {
 	return others
 }
 
-// ReadCondensed makes a clause that HasAllValues read a source with at most one row for each cell. Its
-// columns are the keys and then the results of the Aggregates. Counts says which of these are 0 without rows.
+// ReadCondensed changes a clause for which HasAllValues holds to read a pre-aggregated source, with at most one row for
+// each cell. The source's columns are the keys, followed by the results of Aggregates. counts says which of those
+// results are 0 for an empty cell.
 func (c *Clause) ReadCondensed(columns []string, counts []bool) {
 	column := func(i int) *pgquery.Node {
 		return pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeStrNode(columns[i])}, c.Location)

@@ -7,12 +7,12 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// A relation with grants on single columns is checked in two steps. Naming it takes the privilege on any one
-// column. Each expression that reads a column then takes SELECT on that column, when ColumnResolver makes it.
-// So a check does not depend on what the optimizer keeps.
+// A relation with column grants is checked in two steps. Naming the relation needs the privilege on at least one
+// column. Each expression that reads a column then needs SELECT on that column, which is checked when ColumnResolver
+// creates the expression. So no check depends on what the optimizer keeps.
 
-// RequireColumns checks privileges on the columns with some ordinals, or without ordinals on any one column.
-// A privilege on the whole relation includes them.
+// RequireColumns checks privileges on the columns with the given ordinals. Without ordinals, a privilege on any column
+// suffices. A privilege on the whole relation includes all its columns.
 func (b *Resolver) RequireColumns(t *catalog.Table, wanted privilege.Set, location int32, ordinals ...int) error {
 	access := b.Env.Access.Columns
 	if access == nil || wanted == 0 || len(t.ACL.ColumnGrants()) == 0 {
@@ -28,7 +28,7 @@ type columnGuard struct {
 	checked bool
 }
 
-// tableColumn returns a column of a table or view as the index of its ordinal.
+// tableColumn returns a column of a table or view as a ScopeColumn whose index is its ordinal.
 func tableColumn(t *catalog.Table, ordinal int) ScopeColumn {
 	c := &t.Columns[ordinal]
 	out := ScopeColumn{Name: c.Name, Index: ordinal, Type: typecheck.ValueType(c), Null: c.Nullable, traits: typecheck.ColumnTraits(c)}
@@ -38,7 +38,8 @@ func tableColumn(t *catalog.Table, ordinal int) ScopeColumn {
 	return out
 }
 
-// Unguarded returns the column for a use that shows nothing of its values to the client.
+// Unguarded returns the column without its privilege check, for a use that reveals nothing about its values to the
+// client.
 func (c ScopeColumn) Unguarded() ScopeColumn {
 	c.guard = nil
 	return c
@@ -66,8 +67,8 @@ func (r *columnReads) offer(e planner.Expr, guard *columnGuard, location int32) 
 	r.candidates[e] = mention{guard, location}
 }
 
-// read checks SELECT for a result of ColumnResolver.candidate, and ignores other expressions. Binding goes on after
-// a refusal, because a name must not get another meaning by it. See Denied.
+// read checks SELECT for a result of ColumnResolver.candidate, and ignores other expressions. Binding continues after a
+// denial, because the denial must not make the name resolve to something else. See Denied.
 func (b *Resolver) read(e planner.Expr) {
 	column, ok := e.(*planner.Column)
 	if !ok {

@@ -67,7 +67,7 @@ func failureOf(b *Binder, e planner.Expr) error {
 	return nil
 }
 
-// varies reports whether an operation may have another result for the same operands.
+// varies reports whether an operation may return different results for the same operands.
 func varies(e planner.Expr) bool {
 	switch e := e.(type) {
 	case *planner.Call:

@@ -82,11 +82,10 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables bin
 	return b
 }
 
-// Session is what binding takes from the client's session. The zero value is
-// that of a client that has set nothing.
+// Session holds the properties of the client's session that affect binding. The zero value describes a client that has
+// changed no setting.
 type Session struct {
-	// CreateIn is the schema of new tables whose names have none; "" is
-	// catalog.DefaultSchema.
+	// CreateIn is the schema of new tables with unqualified names. "" is catalog.DefaultSchema.
 	CreateIn string
 	// Zone is the time zone, as exec.CheckZone takes it; "" is UTC.
 	Zone string
@@ -104,9 +103,9 @@ type Session struct {
 	NoRowSecurity bool
 	// Styled are the types whose text form the session has changed.
 	Styled Styled
-	// User is who asks, "" where nobody has to say who they are.
+	// User is the current role, or "" in a cluster without authentication.
 	User string
-	// Login is who has logged in, if SET ROLE has made User another role. Otherwise it is "".
+	// Login is the role that has logged in, if SET ROLE has made User another role. Otherwise it is "".
 	Login string
 	// AsLastRelease makes the binder refuse the queries that release 0.4 cannot bind. That release considers fewer expressions
 	// equal for GROUP BY and DISTINCT: it keeps redundant casts, and gives the operator // another type.

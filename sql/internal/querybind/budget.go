@@ -27,8 +27,8 @@ func (b *ExprBinder) step(exprs int) error {
 
 // refBudget counts the FROM entries and subqueries that a statement expands to.
 type refBudget struct {
-	refs      int // so far; of a union, those of its largest branch
-	unionRefs int // those of the other branches
+	refs      int // so far; for a union, only its largest branch counts
+	unionRefs int // in the other branches of unions
 }
 
 // take counts one more, and reports whether the statement is still within MaxTableRefs.

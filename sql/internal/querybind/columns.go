@@ -15,8 +15,8 @@ import (
 	"skein/sqlstate"
 )
 
-// ColumnResolver resolves column names in a Scope, and then in the scopes of the queries around it.
-// A column of an outer query becomes an argument of each subquery in between.
+// ColumnResolver resolves column names in a Scope, and then in the scopes of the outer queries. A column of an outer
+// query becomes an argument of each subquery in between.
 type ColumnResolver struct {
 	*syntax.Reporter
 	names *Resolver
@@ -26,14 +26,15 @@ type ColumnResolver struct {
 	groupingSets map[*Scope]*setOperands
 }
 
-// Column returns the expression that reads a column. That takes SELECT on the column, unless it is Unguarded.
+// Column returns the expression that reads a column. It checks SELECT on the column, unless the column is Unguarded.
 func (b *ColumnResolver) Column(c ScopeColumn, location int32) planner.Expr {
 	e := b.candidate(c, location)
 	b.names.read(e)
 	return e
 }
 
-// candidate is Column for a column that the statement may leave out yet. Pass the result to Resolver.read if it stays.
+// candidate is like Column for a column that the statement may still omit, and checks no privilege. Pass the result to
+// Resolver.read if the column is used.
 func (b *ColumnResolver) candidate(c ScopeColumn, location int32) planner.Expr {
 	if c.hidden() {
 		c.Type = pgtypes.OID

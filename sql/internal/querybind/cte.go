@@ -13,8 +13,8 @@ import (
 	"skein/sqlstate"
 )
 
-// WithBinder binds WITH clauses, and knows which of their queries are visible. It also collects the
-// queries that run apart from the main statement, because they change or lock rows.
+// WithBinder binds WITH clauses, and tracks which of their queries are visible. It also collects the queries that run
+// separately from the main statement, because they change or lock rows.
 type WithBinder struct {
 	*syntax.Reporter
 	types   *typecheck.Checker
@@ -28,17 +28,16 @@ type WithBinder struct {
 	steps   withSteps
 }
 
-// cte is one query of a WITH clause. It is bound once, to a common table that is
-// scanned wherever it is named, seeing the WITH queries before it and, in WITH
-// RECURSIVE, all of its clause. It is bound anew at each place if the statement
-// says NOT MATERIALIZED, or if it refers to the query around the clause.
+// cte is one query of a WITH clause. It can refer to the WITH queries before it and, in WITH RECURSIVE, to all queries
+// of its clause. It is normally bound once, to a shared subplan that each reference scans. It is bound again for each
+// reference if the statement says NOT MATERIALIZED, or if it refers to an outer query.
 type cte struct {
 	name     string
 	query    *pgquery.SelectStmt
 	columns  []string // renames
 	location int32
 	mode     pgquery.CTEMaterialize
-	outer    []*cte // that it sees
+	outer    []*cte // the WITH queries that it can refer to
 	frame    *frame // where it was defined
 
 	search *pgquery.CTESearchClause // may be nil
@@ -46,10 +45,10 @@ type cte struct {
 
 	recursive bool // it may name itself
 	state     cteState
-	common    *planner.Common    // once bound, unless it is to be bound anew
+	common    *planner.Common    // set once it is bound, unless it is bound for each reference
 	fields    []arrow.Field      // of common
 	traits    []typecheck.Traits // of those fields
-	readAt    *pgquery.RangeVar  // the last entry for which it was bound anew
+	readAt    *pgquery.RangeVar  // the last reference for which it was bound again
 	working   *workingTable      // while the recursive term is bound
 
 	// These serve a WITH clause that changes rows.
@@ -60,7 +59,7 @@ type cte struct {
 
 	// These serve queries with a locking clause.
 	locks  bool // the entry stands for such a query, and rows is its result
-	within *cte // the WITH query whose text has this one, or nil
+	within *cte // the WITH query that contains this one, or nil
 }
 
 type cteState int

@@ -19,7 +19,7 @@ type withSteps struct {
 	bindChange ChangeBinder
 	bindLock   LockBinder
 	binding    *cte   // the innermost WITH query that is being bound
-	bound      []*cte // each after those that it reads
+	bound      []*cte // each follows the queries that it reads
 	tables     int    // result tables so far
 }
 

@@ -48,7 +48,7 @@ func DeclareColumns(b *Binder, columns []catalog.Column, fields []arrow.Field, n
 			c.MaxLength, c.Declared.Text = length, catalog.Char
 		case !b.Session.PostgreSQL:
 		case cast != nil:
-			// The types of the catalog, such as regclass, are stored as others.
+			// Catalog types such as regclass are stored as other types.
 			if t, err := sqltype.Resolve(b.Reporter, cast.TypeName); err == nil && t.Declared.Text != catalog.Char && !t.RoundsIntervals() {
 				c.MaxLength, c.Declared = t.MaxLength, t.OfColumn()
 			}

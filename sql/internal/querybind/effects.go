@@ -10,8 +10,8 @@ import (
 	"skein/sql/internal/ir"
 )
 
-// checkLockedEffects refuses a locking query that would store a value of a row which it does not return. With
-// SKIP LOCKED, the select list runs for more rows than it locks.
+// checkLockedEffects refuses a locking query that would pass set_config or setval a value from a row that it does not
+// return. With SKIP LOCKED, the select list runs for more rows than the query locks.
 func checkLockedEffects(s *Selection, stmt *pgquery.SelectStmt) error {
 	skips := stmt.LockingClause[0].GetLockingClause().WaitPolicy == pgquery.LockWaitPolicy_LockWaitSkip
 	stores := func(x planner.Expr) bool {
@@ -24,7 +24,8 @@ func checkLockedEffects(s *Selection, stmt *pgquery.SelectStmt) error {
 	return nil
 }
 
-// computeVolatileRows makes the volatile values that are rows columns of node. Each of their fields would otherwise evaluate them.
+// computeVolatileRows turns the volatile values of a struct type into columns of node. Otherwise each access to a field
+// would evaluate the value again.
 func computeVolatileRows(node planner.Node, values []planner.Expr) planner.Node {
 	p := ir.Identity(node)
 	for i, e := range values {

@@ -45,7 +45,7 @@ type ExprBinder struct {
 	depth   int       // of the expressions that are being bound
 	pending []operand // their operands so far
 
-	// picked has the column that each call of COLUMNS stands for at present.
+	// picked has the column that each call of COLUMNS currently stands for.
 	picked map[*pgquery.FuncCall]planner.Expr
 
 	aliasUses []*pgquery.ColumnRef // whose expressions are being bound, innermost last
@@ -76,17 +76,16 @@ func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, 
 // OpenFrames reports whether a parameter decides a window frame.
 func (b *ExprBinder) OpenFrames() bool { return b.windows.openFrames }
 
-// ExprContext is where an expression stands.
+// ExprContext describes the position of an expression in its statement, and what is allowed there.
 type ExprContext struct {
 	Scope *Scope
 	// aggregates collects aggregate calls; nil where they are not allowed.
 	aggregates *aggregates
 	// Clause names the place for errors, as in "WHERE".
 	Clause string
-	// windows says that window functions may stand here.
+	// windows says that window functions are allowed.
 	windows bool
-	// inWindow says that an aggregate being bound is a window's, whose argument
-	// is over the grouped rows.
+	// inWindow says that the aggregate being bound is a window function, whose argument reads the grouped rows.
 	inWindow bool
 	// named are the windows of the WINDOW clause.
 	named []*pgquery.WindowDef
@@ -94,13 +93,14 @@ type ExprContext struct {
 	outputs *Selection
 	// aliases are the entries of the select list whose aliases may be named here.
 	aliases []*pgquery.Node
-	// ungrouped, unless nil, reports whether an alias hides a column of FROM.
+	// ungrouped, unless nil, reports whether a column of FROM has no single value per group, so that an alias of the
+	// same name hides it.
 	ungrouped func(*planner.Column) bool
 	// filters are conditions that PIVOT adds to the FILTER of each aggregate.
 	filters []*pgquery.Node
-	// Subqueries says that subqueries may stand here.
+	// Subqueries says that subqueries are allowed.
 	Subqueries bool
-	// Sets says that set-returning functions may stand here.
+	// Sets says that set-returning functions are allowed.
 	Sets bool
 	// record is the column definition list of a function in FROM, or nil.
 	record *arrow.StructType
@@ -108,7 +108,7 @@ type ExprContext struct {
 	stored bool
 	// parametersFirst says that a function's parameter hides a column of its name.
 	parametersFirst bool
-	// noColumns, when not empty, is why columns cannot be named here.
+	// noColumns, unless empty, forbids column references. It names the construct for the error.
 	noColumns string
 }
 
@@ -414,7 +414,7 @@ func (b *ExprBinder) Constants(nodes []*pgquery.Node, what string) ([]planner.Ex
 	return b.exprs(nodes, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
 }
 
-// ConstantExpr binds an expression that must have a value now, of a type.
+// ConstantExpr binds an expression that must not refer to columns, and converts it to a type.
 func (b *ExprBinder) ConstantExpr(n *pgquery.Node, dt arrow.DataType, what string) (planner.Expr, error) {
 	return b.typedExpr(n, dt, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
 }

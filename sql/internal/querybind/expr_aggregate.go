@@ -93,7 +93,7 @@ func (c *aggregateCall) equal(d *aggregateCall) bool {
 		slices.EqualFunc(c.order, d.order, aggregateOrder.equal)
 }
 
-// aggregateArgument is where the arguments of aggregates stand, for errors.
+// aggregateArgument is the name of the clause in errors about the arguments of an aggregate.
 const aggregateArgument = "the argument of an aggregate"
 
 // aggregate binds an aggregate call. Its arguments are over the input rows, and
@@ -114,7 +114,7 @@ type variant struct {
 	argument arrow.Type
 }
 
-// variants has the aggregates that compute another for some types.
+// variants maps an aggregate and an argument type to the aggregate that computes it for that type.
 var variants = map[variant]string{
 	{"min", arrow.BOOL}: "bool_and", {"max", arrow.BOOL}: "bool_or", {"avg", arrow.DATE32}: "avg_instant", {"avg", arrow.TIMESTAMP}: "avg_instant",
 }
@@ -222,7 +222,7 @@ func (b *aggregateBinder) orderAggregate(call *aggregateCall, written []planner.
 		call.operands = append(call.operands, o.expr)
 		same := func(a planner.Expr) bool { return planner.EqualExpr(a, o.expr) }
 		if fn.Name == "string_agg" && b.isTextOf(call.args[0], o.expr) {
-			continue // Its text has another order.
+			continue // The value's text sorts differently from the value.
 		}
 		if at := max(slices.IndexFunc(written, same), slices.IndexFunc(call.args, same)); at >= 0 {
 			order[i].expr = call.args[at]
@@ -250,8 +250,9 @@ func (b *aggregateBinder) isTextOf(text, value planner.Expr) bool {
 	return err == nil && planner.EqualExpr(cast, text)
 }
 
-// followsOrder reports whether an aggregate without ORDER BY takes that of its input. Rounding errors and
-// the ties of arg_min count only if the correlated subquery itself sorts: a lookup by order needs its own.
+// followsOrder reports whether the result of an aggregate without ORDER BY depends on the order of its input. Rounding
+// errors and the ties of arg_min count only if the correlated subquery itself sorts, because decorrelating an
+// inequality needs an order of its own.
 func followsOrder(fn *aggregate.Func, args []planner.Expr, input *ir.Order) bool {
 	if fn.Name == "arg_min" || fn.Name == "arg_max" || fn.RoundsFloats && sqltype.IsFloat(args[0].Type()) {
 		sort, ok := input.Source.(*planner.Sort)
@@ -260,7 +261,8 @@ func followsOrder(fn *aggregate.Func, args []planner.Expr, input *ir.Order) bool
 	return fn.OrderSensitive || fn.Holistic != nil && fn.Holistic.Concatenates
 }
 
-// orderCalls gives the aggregates that rely on the order of their input its keys, where a plan would lose it.
+// orderCalls adds the sort keys of the input to the aggregates that rely on its order, where the plan would otherwise
+// lose that order.
 func (s *Selection) orderCalls(g *grouping) (err error) {
 	operands := slices.Clone(g.computed)
 	for _, c := range g.calls {
@@ -310,7 +312,7 @@ func (b *aggregateBinder) aggregateArgument(call *aggregateCall, e planner.Expr,
 	if strings.HasPrefix(name, "json") {
 		e = typecheck.Padded(e)
 	} else if name == "string_agg" && sqltype.IsText(e.Type()) || (name == "min" || name == "max") && e.Type() == pgtypes.Varchar {
-		// These take TEXT. The type of the argument would otherwise pass to the separator and the result.
+		// These aggregates take TEXT. The type of the argument would otherwise pass to the separator and the result.
 		e = b.types.Aliases.Retype(e, catalog.Text)
 	}
 	dt := e.Type()

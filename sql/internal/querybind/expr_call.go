@@ -14,8 +14,8 @@ import (
 	"skein/sqlstate"
 )
 
-// foreignFunctions are PostgreSQL functions that need what the language does
-// not have; saying so helps more than "does not exist".
+// foreignFunctions are the PostgreSQL functions that need a feature which Skein lacks. "Not supported" helps the user
+// more than "does not exist".
 var foreignFunctions = []string{
 	"setseed", "to_ascii", "hashtext",
 	"to_regprocedure", "to_regoper", "to_regoperator", "to_regcollation", "to_regtypemod", "pg_column_size", "pg_tablespace_size",

@@ -13,7 +13,7 @@ import (
 const (
 	// ClockParam is now(): the time of the transaction, if the environment has one, and otherwise the time of the statement.
 	ClockParam = 0
-	// StatementClockParam is the time of the statement. A plan cannot keep it open.
+	// StatementClockParam is the time of the statement. A cached plan cannot keep it as a parameter.
 	StatementClockParam = -1
 )
 
@@ -23,7 +23,7 @@ var clockFuncs = map[string]int{"now": ClockParam, "transaction_timestamp": Cloc
 // IsClock reports whether a parameter stands for a time.
 func IsClock(p *planner.Param) bool { return p.Ordinal <= ClockParam }
 
-// now is the same time wherever a statement asks for it.
+// now returns now(), which has the same value everywhere in a statement.
 func (b *ExprBinder) now(location int32) planner.Expr { return b.clock(ClockParam, location) }
 
 func (b *ExprBinder) clock(ordinal int, location int32) planner.Expr {
@@ -34,7 +34,7 @@ func (b *ExprBinder) clock(ordinal int, location int32) planner.Expr {
 // Clock has the times of one execution.
 type Clock struct{ Now, Statement *planner.Literal }
 
-// NewClock returns the times of an execution. The time of its transaction may be zero. That of the statement is the present if it is nil.
+// NewClock returns the times of an execution. transaction may be zero. A nil statement stands for the current time.
 func NewClock(transaction time.Time, statement *planner.Literal) Clock {
 	if statement == nil {
 		statement = TimeValue(time.Now())

@@ -8,9 +8,8 @@ import (
 	"skein/sql/internal/opbind"
 )
 
-// DigitsText is the type of a partition column that is text but has only digits, as in
-// month=09. It is text in every respect, and only its address tells it apart. The address
-// follows the column through subqueries, joins and views.
+// DigitsText is the type of a partition column that is text but has only digits, as in month=09. It is text in every
+// respect, and only its address distinguishes it. The address follows the column through subqueries, joins and views.
 var DigitsText arrow.DataType = &new(struct {
 	text arrow.StringType
 	_    byte // Values without a size may share an address.

@@ -145,7 +145,7 @@ func (b *ExprBinder) indirection(n *pgquery.A_Indirection, c *ExprContext) (plan
 	return e, nil
 }
 
-// parted is indirection for any number of subscripts.
+// parted implements indirection, without a limit on the number of subscripts.
 func (b *ExprBinder) parted(n *pgquery.A_Indirection, c *ExprContext) (e planner.Expr, err error) {
 	if inner := n.Arg.GetAIndirection(); inner != nil {
 		e, err = b.parted(inner, c)

@@ -35,7 +35,7 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 	if name == "range" {
 		return b.rangeCall(f, c, false)
 	}
-	if name == "regexp_matches" && !c.Sets { // DuckDB's is a condition.
+	if name == "regexp_matches" && !c.Sets { // DuckDB's function of this name is a predicate.
 		b.NoteNewForm()
 		f = proto.CloneOf(f)
 		name, f.Funcname = "regexp_like", []*pgquery.Node{pgquery.MakeStrNode("regexp_like")}

@@ -104,8 +104,7 @@ func (b *sublinkBinder) sublink(e *pgquery.SubLink, c *ExprContext) (planner.Exp
 	return nil, b.Unsupported(e.Location, "this form of a subquery")
 }
 
-// quantified binds IN, ANY and ALL over a subquery. ALL is the opposite of the
-// opposite comparison holding for any row.
+// quantified binds IN, ANY and ALL over a subquery. "x op ALL" is bound as NOT of ANY with the negated comparison.
 func (b *sublinkBinder) quantified(e *pgquery.SubLink, query *Output, outer *decorrelate.OuterRefs, c *ExprContext) (planner.Expr, error) {
 	op := "="
 	if len(e.OperName) > 0 {
@@ -153,8 +152,7 @@ func (b *sublinkBinder) quantified(e *pgquery.SubLink, query *Output, outer *dec
 	return value, nil
 }
 
-// rowComparison binds (a, b) = (SELECT x, y ...): a subquery used as a value,
-// that of the comparison.
+// rowComparison binds (a, b) = (SELECT x, y ...) as a scalar subquery that returns the result of the comparison.
 func (b *sublinkBinder) rowComparison(e *pgquery.SubLink, query *Output, outer *decorrelate.OuterRefs, c *ExprContext) (planner.Expr, error) {
 	names := syntax.Strings(e.OperName)
 	op := names[len(names)-1]
@@ -187,7 +185,7 @@ func (b *sublinkBinder) rowComparison(e *pgquery.SubLink, query *Output, outer *
 	return b.At(decorrelate.Scalar(p, outer, catalog.Boolean), e.Location), nil
 }
 
-// settledAs settles an untyped expression as a type that it is compared with.
+// settledAs gives an untyped expression the type that it is compared with.
 func (b *sublinkBinder) settledAs(e planner.Expr, dt arrow.DataType) (planner.Expr, error) {
 	if typecheck.IsUntyped(e) {
 		return b.types.Convert(e, dt)

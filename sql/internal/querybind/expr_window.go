@@ -171,16 +171,16 @@ func (b *windowBinder) windowCall(name string, f *pgquery.FuncCall, c *ExprConte
 	return b.At(w, f.Location), nil
 }
 
-// aggregateCallIn binds an aggregate's call over a window: unlike that of a
-// grouped aggregate, its argument may hold aggregates.
+// aggregateCallIn binds an aggregate that is called with OVER. Unlike the argument of a grouped aggregate, its argument
+// may contain aggregates.
 func (b *windowBinder) aggregateCallIn(fn *aggregate.Func, f *pgquery.FuncCall, c *ExprContext) (*aggregateCall, error) {
 	context := *c
 	context.inWindow = true
 	return b.aggregates.aggregateCall(fn, f, &context)
 }
 
-// windowArguments binds the arguments of a function of windows' own; those that
-// are left out get their defaults.
+// windowArguments binds the arguments of a window function that is not an aggregate. Omitted arguments get their
+// defaults.
 func (b *windowBinder) windowArguments(w *windowRef, fn planner.WindowFunc, f *pgquery.FuncCall, c *ExprContext) error {
 	low, high := 0, 0
 	w.fn, w.dt = fn, catalog.BigInt
@@ -252,9 +252,9 @@ func (b *windowBinder) shiftArguments(w *windowRef, args []planner.Expr, count f
 	return nil
 }
 
-// namedWindow is what a window definition says, together with the one that it
-// builds on: `OVER name` is that, `OVER (name ...)` copies its partitions and the
-// order that it does not give itself. named are the definitions it may build on.
+// namedWindow merges a window definition with the named window that it builds on. `OVER name` is the named window
+// itself. `OVER (name ...)` copies its partitions, and its order unless the definition has one. named lists the
+// definitions that it may build on.
 func (b *windowBinder) namedWindow(def *pgquery.WindowDef, named []*pgquery.WindowDef, over bool) (*pgquery.WindowDef, error) {
 	name := def.Refname
 	if over && def.Name != "" {

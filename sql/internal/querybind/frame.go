@@ -9,16 +9,16 @@ import (
 	"skein/sqlstate"
 )
 
-// frame is the boundary between a subquery being bound and the query around
-// it. What the subquery reads of that query's columns become its arguments.
+// frame is the boundary between a subquery that is being bound and its outer query. The outer columns that the subquery
+// reads become its arguments.
 type frame struct {
 	outer   *frame // of the query around
 	context *ExprContext
 	refs    decorrelate.OuterRefs
 }
 
-// mark returns a function that forgets the outer references which f and the frames around it
-// gain from now on. f may be nil.
+// mark returns a function that removes the outer references which are added after this call to f and its outer frames.
+// f may be nil.
 func (f *frame) mark() (rewind func()) {
 	if f == nil {
 		return func() {}
@@ -30,7 +30,7 @@ func (f *frame) mark() (rewind func()) {
 	}
 }
 
-// argument passes a value from the top of a body down to the subquery of f, which may be nil.
+// argument passes a value from the top level of a function's body down to the subquery of f, which may be nil.
 func (f *frame) argument(value planner.Expr, name string) planner.Expr {
 	if f == nil {
 		return value
@@ -49,8 +49,8 @@ func (b *ColumnResolver) nested(c *ExprContext, bind func() (*Output, error)) (*
 	return out, &f.refs, err
 }
 
-// outerColumn resolves a name that the innermost query does not know in the
-// queries around it; known reports whether any does.
+// outerColumn looks in the outer queries for a name that the innermost query lacks. known reports whether one of them
+// has the name.
 func (b *ColumnResolver) outerColumn(ref *pgquery.ColumnRef) (e planner.Expr, known bool, err error) {
 	f := b.frame
 	if f == nil || f.context == nil {
@@ -70,9 +70,9 @@ func (b *ColumnResolver) outerColumn(ref *pgquery.ColumnRef) (e planner.Expr, kn
 	return b.types.Traits.Set(b.At(f.refs.Ref(found, name[len(name)-1]), ref.Location), b.types.Traits.Of(found)), true, nil
 }
 
-// inOwningQuery binds an aggregate or GROUPING in the innermost query whose columns its
-// operands read. A subquery refers to the result of an outer query as to a column. bind
-// runs for each query that is tried, and result runs for the owner.
+// inOwningQuery binds an aggregate or GROUPING in the innermost query whose columns its operands read. A subquery
+// refers to an aggregate of an outer query in the same way as to a column. bind runs for each query that is tried, and
+// result runs for the owner.
 func (b *ColumnResolver) inOwningQuery(name string, location int32, c *ExprContext,
 	bind func(*ExprContext) (operands []planner.Expr, err error), result func(*aggregates) (planner.Expr, error),
 ) (planner.Expr, error) {

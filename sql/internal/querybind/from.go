@@ -21,9 +21,8 @@ type Source struct {
 	Width int
 }
 
-// from binds a FROM list; entries after the first join by cross joins. Without
-// FROM there is one row, which has a column since a batch needs one, but no
-// name for it.
+// from binds a FROM list as the cross join of its entries. Without FROM the source is one row. That row has a column,
+// because a batch needs one, but no name refers to it.
 func (b *Binder) from(items []*pgquery.Node) (*Source, error) {
 	if len(items) == 0 {
 		return &Source{Node: ir.OneRow(), Scope: &Scope{}, Width: 1}, nil
@@ -136,7 +135,7 @@ func (b *Binder) namedRelation(r *pgquery.RangeVar) (*Source, error) {
 // relationSource makes a table or a view a FROM entry. Pinned may be nil.
 func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *catalog.ViewSource) (*Source, error) {
 	rel := &Relation{Alias: t.Name, Schema: t.Schema, Location: r.Location, table: t}
-	if t.AsOf != 0 { // It may have had another name.
+	if t.AsOf != 0 { // The table may have had another name at that time.
 		rel.Alias, rel.Schema = r.Relname, cmp.Or(r.Schemaname, t.Schema)
 	}
 	scan := &planner.Scan{Table: t, Projection: make([]int, len(t.Columns))}
@@ -185,8 +184,8 @@ func (b *Binder) relationSource(t *catalog.Table, r *pgquery.RangeVar, pinned *c
 	return &Source{node, &Scope{[]*Relation{rel}, rel.Columns}, len(t.Columns)}, nil
 }
 
-// derived binds (SELECT ...) AS alias. It cannot see its siblings; with LATERAL,
-// it has none to see.
+// derived binds (SELECT ...) AS alias, which cannot refer to the other entries of FROM. A LATERAL subquery gets here
+// only if no entry precedes it.
 func (b *Binder) derived(r *pgquery.RangeSubselect) (*Source, error) {
 	if err := b.OnlyFields(r, "subquery", "alias", "lateral"); err != nil {
 		return nil, err

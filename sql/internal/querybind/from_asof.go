@@ -16,11 +16,11 @@ import (
 	"skein/sqlstate"
 )
 
-// HistoryBinder binds the reads of the past: AS OF SYSTEM TIME and the changes of a table.
+// HistoryBinder binds historical reads: AS OF SYSTEM TIME and the changes of a table.
 type HistoryBinder struct {
 	*syntax.Reporter
-	// Present is the time from which the statement's reads of the past count, or nil. It is also the
-	// time of execution, so that now() has one value.
+	// Present is the time from which the statement's relative times count, or nil. It is also the time of execution, so
+	// that now() has one value.
 	Present *planner.Literal
 
 	session Session
@@ -29,8 +29,8 @@ type HistoryBinder struct {
 	types   *typecheck.Checker
 }
 
-// Withheld returns the ordinals of the columns that the session may not read in a table of the past. The
-// table keeps them, because its tablets may be keyed by them.
+// Withheld returns the ordinals of the columns that the session may not read in a historical table. The descriptor
+// keeps those columns, because its tablets may be keyed by them.
 func (b *Resolver) Withheld(t *catalog.Table, location int32) ([]int, error) {
 	guard := b.Env.History.Columns
 	if guard == nil || t.AsOf == 0 {
@@ -80,7 +80,7 @@ func (b *HistoryBinder) PastTable(r *pgquery.RangeVar, at *pgquery.Node) (*catal
 	return t, b.WithLocation(err, r.Location)
 }
 
-// clock returns the times of the statement, and makes them those of its execution.
+// clock returns the times of the statement, and fixes them as the times of its execution.
 func (b *HistoryBinder) clock(history bindenv.HistoryCatalog) Clock {
 	b.Present = TimeValue(history.Now())
 	return NewClock(b.names.Env.Session.TransactionTime, b.Present)

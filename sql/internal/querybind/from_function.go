@@ -45,7 +45,7 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 	}
 	if call := b.History.changesCall(r); call != nil {
 		from, err := b.History.changes(r, call)
-		if err == nil { // Each version of a row is judged by its own values.
+		if err == nil { // The policies apply to each version of a row separately.
 			from.Node, err = b.visibleRows(from.Node.(*planner.Scan), call.Location)
 		}
 		return from, err
@@ -268,7 +268,7 @@ func (b *Binder) lateralFunctions(entry *functionEntry, left *Source, outer bool
 	return out, nil
 }
 
-// joinAsSubquery joins a function entry as it would a LATERAL subquery.
+// joinAsSubquery joins a function entry in the same way as a LATERAL subquery.
 func (b *Binder) joinAsSubquery(kind planner.JoinKind, left *Source, n *pgquery.Node, j *pgquery.JoinExpr) (*Source, error) {
 	var right *Source
 	_, outer, err := b.Scalar.Columns.nested(&ExprContext{Scope: left.Scope, Clause: "FROM"}, func() (_ *Output, err error) {
@@ -288,7 +288,7 @@ func (b *Binder) joinAsSubquery(kind planner.JoinKind, left *Source, n *pgquery.
 	if outer.ReadsColumns() {
 		return nil, refusal
 	}
-	// The call reads only the queries around this one, as any entry may.
+	// The call reads only outer queries, which any entry of FROM may do.
 	if right, err = b.FromItem(n); err != nil {
 		return nil, err
 	}

@@ -44,7 +44,8 @@ func (b *FileBinder) catalogTable(r *pgquery.RangeVar, at *pgquery.Node) (*Sourc
 	return from, err
 }
 
-// setTime gives a request the time of its own clause, which may be nil, or that of the view around it.
+// setTime sets the time of a request from its own AS OF clause, which may be nil, or from the clause after the
+// enclosing view.
 func (b *FileBinder) setTime(r *bindenv.FileRequest, at *pgquery.Node, location int32) (err error) {
 	if !isLake(*r) {
 		return b.readsPresent(r.Function, location)
@@ -74,7 +75,7 @@ func (b *FileBinder) twoTimes(at *pgquery.Node) error {
 	return b.ErrorAt(sqlstate.SyntaxError, syntax.Location(at), "a table cannot be read at two times").WithHint("Remove one of them.")
 }
 
-// readsPresent refuses a source that is no lake table, within a view that is read at a time.
+// readsPresent refuses a source other than a lake table within a view that is read with AS OF SYSTEM TIME.
 func (b *FileBinder) readsPresent(source string, location int32) error {
 	if b.viewTime == nil {
 		return nil
@@ -83,8 +84,8 @@ func (b *FileBinder) readsPresent(source string, location int32) error {
 		WithHint("Only a view of Delta and Iceberg tables has one. Run its query with AS OF SYSTEM TIME after each table.")
 }
 
-// pastView binds today's definition of a view over the past of its lake tables. It returns
-// refusal for any other relation.
+// pastView binds the current definition of a view over historical versions of its lake tables. It returns refusal for
+// any other relation.
 func pastView(b *Binder, r *pgquery.RangeVar, at *pgquery.Node, refusal error) (*Source, error) {
 	if t, _, err := b.Resolver.resolve(r); err != nil || t.Kind() != catalog.KindView {
 		return nil, refusal
@@ -93,7 +94,7 @@ func pastView(b *Binder, r *pgquery.RangeVar, at *pgquery.Node, refusal error) (
 	if err != nil {
 		return nil, err
 	}
-	// A grant on the view is not enough, because it may have shown other rows then.
+	// A grant on the view is not enough, because the view may have shown other rows at that time.
 	if b.Resolver.Require(nil, privilege.Select, r.Location) != nil {
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "view %q has no history for a role that may not read files", r.Relname).
 			WithHint("For a view of lake tables, grant the role pg_read_server_files. Otherwise run its query with AS OF SYSTEM TIME after each table.")

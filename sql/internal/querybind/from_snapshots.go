@@ -16,7 +16,8 @@ import (
 	"skein/sqlstate"
 )
 
-// snapshotsCall returns the call of a FROM entry that lists a lake table's past, or nil. A user's function hides it.
+// snapshotsCall returns the call of a FROM entry that lists a lake table's history, or nil. A user's function of the
+// same name takes precedence.
 func (b *FileBinder) snapshotsCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
 	call := r.Functions[0].GetList().GetItems()[0].GetFuncCall()
 	switch name := syntax.Strings(call.GetFuncname()); strings.Join(name, ".") {

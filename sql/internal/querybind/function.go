@@ -30,8 +30,9 @@ const (
 type inliner struct {
 	*Binder
 	parsed map[catalog.ObjectID]*parse.Statement
-	bodies []inline.Call // the different ones that have subqueries
-	// builtIn has the calls that a built-in function has won. Without it, nested ones would take exponential time.
+	bodies []inline.Call // the distinct bodies that have subqueries
+	// builtIn caches the calls that have resolved to a built-in function. Without it, nested calls would take
+	// exponential time.
 	builtIn map[*pgquery.FuncCall]bool
 	probed  map[string]bool // the results of isBuiltIn, by signature
 	// stored has the functions that the statement's definitions call, by the locations of the calls.

@@ -29,15 +29,15 @@ func (b *ExprBinder) userCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	return b.inliner.value(*call, c, f.Location)
 }
 
-// resolveCall finds the SQL function of a call and converts the arguments. It returns nil if there is
-// none of that name, or if a built-in function takes the arguments and goes first.
+// resolveCall finds the SQL function of a call and converts the arguments. It returns nil if there is no such function,
+// or if a built-in function accepts the arguments and takes precedence.
 func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call, error) {
 	candidates, err := b.Resolver.FindObjects(privilege.Function, syntax.Strings(f.Funcname), f.Location)
 	if len(candidates) == 0 || err != nil || b.builtIn[f] {
 		return nil, err
 	}
 	if s := b.Statement(); s.Offset(f.Location) == s.Offset(f.Location+1) {
-		return nil, nil // A rewrite has inserted the call, possibly at the offset of a user's.
+		return nil, nil // A dialect rewrite has inserted this call, possibly at the offset of a call that the user wrote.
 	}
 	rewind := b.Scalar.Columns.frame.mark()
 	args, names, err := b.Scalar.functions(c).NamedArguments(f)
@@ -84,7 +84,7 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 }
 
 func (b *inliner) defaultArgument(p *catalog.Column) (e planner.Expr, err error) {
-	if session := b.Session; arrow.IsDecimal(p.Type.ID()) { // It keeps its digits.
+	if session := b.Session; arrow.IsDecimal(p.Type.ID()) { // The default keeps its digits.
 		session.NumericRules = p.NumericRules
 		e, err = BindStored(b.Ctx, session, p.Default, nil, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 			e, err := b.Expr(n, &ExprContext{Scope: &Scope{}})
@@ -100,8 +100,9 @@ func (b *inliner) defaultArgument(p *catalog.Column) (e planner.Expr, err error)
 	return e, err
 }
 
-// isBuiltIn reports whether a built-in function takes the arguments of a call. A binder without a
-// catalog tries it with parameters of their types. DuckDB's forms such as max(x, n) do not count if the user's function fits.
+// isBuiltIn reports whether a built-in function accepts the arguments of a call. To find out, a binder without a
+// catalog binds the call with parameters of the same types. DuckDB's forms such as max(x, n) do not count if the user's
+// function fits.
 func (b *inliner) isBuiltIn(f *pgquery.FuncCall, args []planner.Expr, names []string, fits bool) bool {
 	probe := &pgquery.FuncCall{Funcname: f.Funcname, AggStar: f.AggStar, Location: -1}
 	types := make([]arrow.DataType, len(args))

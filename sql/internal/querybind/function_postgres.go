@@ -13,9 +13,9 @@ import (
 	"skein/sqlstate"
 )
 
-// PostgreSQL runs the body of a function anew for each call: it looks the names of a quoted body up again, and
-// lets a volatile one see the statement's changes. Skein inlines a body whose names are resolved. So a
-// PostgreSQL client gets an error where that would make a difference.
+// PostgreSQL evaluates the body of a function separately for each call: it looks up the names in a quoted body again,
+// and lets a volatile function see the statement's changes. Skein inlines a body whose names were resolved when it was
+// defined. A PostgreSQL client gets an error where that would make a difference.
 
 // postgresCaller returns the catalog of a PostgreSQL client's statement, and nil for another.
 func (b *Resolver) postgresCaller() bindenv.CallerCatalog {
@@ -34,7 +34,7 @@ func (b *Resolver) quotedBody() bindenv.CallerCatalog {
 	return b.postgresCaller()
 }
 
-// checkSource checks a relation that stored SQL names. T is the relation of source as it is now.
+// checkSource checks a relation that stored SQL names. t is the current definition of source.
 func (b *Resolver) checkSource(r *pgquery.RangeVar, t *catalog.Table, source *catalog.ViewSource) error {
 	if t.System {
 		return nil
@@ -47,7 +47,7 @@ func (b *Resolver) checkSource(r *pgquery.RangeVar, t *catalog.Table, source *ca
 		return nil
 	}
 	switch named := c.RelationOn(b.view.call.Function.SearchPath, r.Schemaname, r.Relname); {
-	case named == nil: // PostgreSQL fails.
+	case named == nil: // PostgreSQL would fail here, so the results cannot differ.
 		return nil
 	case named.ID != t.ID:
 		return b.meansAnother(r.Relname, named.QualifiedName(), t.QualifiedName(), r.Location)

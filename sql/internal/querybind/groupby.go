@@ -10,11 +10,10 @@ import (
 	"skein/sqlstate"
 )
 
-// maxGroupingSets bounds what CUBE and its like may multiply to.
+// maxGroupingSets bounds the grouping sets that CUBE, ROLLUP and GROUPING SETS may expand to.
 const maxGroupingSets = 4096
 
-// groupBy binds the GROUP BY clause: its keys and, where it says more than a
-// list of them, its grouping sets.
+// groupBy binds the GROUP BY clause: its keys, and its grouping sets if it is more than a plain list.
 func (s *Selection) groupBy(g *grouping) error {
 	sets := [][]int{{}}
 	var always []int // keys of every set
@@ -43,7 +42,7 @@ func (s *Selection) groupBy(g *grouping) error {
 	return nil
 }
 
-// checkSets refuses count grouping sets over the keys bound so far if they exceed a limit.
+// checkSets fails if count grouping sets, over the keys bound so far, would exceed a limit.
 func (s *Selection) checkSets(g *grouping, count int, n *pgquery.Node) error {
 	if count > maxGroupingSets {
 		return s.Binder.ErrorAt(sqlstate.ProgramLimitExceeded, syntax.Location(n), "GROUP BY has more than %d grouping sets", maxGroupingSets)

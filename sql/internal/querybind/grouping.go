@@ -27,11 +27,10 @@ type grouping struct {
 
 	callNames []string
 	operands  *setOperands // nil unless GROUP BY uses ROLLUP, CUBE or GROUPING SETS
-	// sets are the grouping sets, each the keys it has by index; nil for plain
-	// GROUP BY.
+	// sets are the grouping sets, each as the indexes of its keys. It is nil for a plain GROUP BY.
 	sets [][]int
-	// repeated are the keys that name an output column which repeats an earlier one. In
-	// grouping sets they are keys of their own, and stand for that output column only.
+	// repeated are the keys that name an output column which is a duplicate of an earlier one. In grouping sets they
+	// are separate keys, and stand for that output column only.
 	repeated []planner.Expr
 	// setsOf lists, for each key, the numbers of the sets that have it.
 	setsOf [][]*planner.Literal
@@ -141,7 +140,7 @@ func (g *grouping) keyOf(e planner.Expr) int {
 	if slices.Contains(g.repeated, e) {
 		return slices.Index(g.keys, e)
 	}
-	// Among equal keys, the one that is written as e comes first, and a repeated one last.
+	// Among equal keys, prefer the one that is written like e. A repeated key comes last.
 	found, least := -1, math.MaxInt
 	for i, k := range g.keys {
 		if !g.b.Types.Places.Equal(k, e) {
@@ -210,9 +209,9 @@ func (g *grouping) keyColumn(key int, e planner.Expr) planner.Expr {
 	return g.b.At(&planner.Column{Index: key, Name: g.names[key], DataType: k.Type(), Null: k.Nullable() || g.sets != nil}, g.b.LocationOf(e))
 }
 
-// means reports whether e, which equals a key, stands for it. In grouping sets the two differ,
-// because the key is NULL in the sets that lack it. As in PostgreSQL, a key captures no constant,
-// and nothing that the binder has made up, such as the comparisons of CASE x WHEN.
+// means reports whether e, which equals a key, refers to that key. That matters in grouping sets, where the key is NULL
+// in the sets that lack it. As in PostgreSQL, a key matches no constant, and no expression that the binder has
+// generated, such as the comparisons of CASE x WHEN.
 func (g *grouping) means(e planner.Expr, key int) bool {
 	switch x := e.(type) {
 	case *planner.Column, *constantKey:
@@ -233,11 +232,11 @@ func isConstant(e planner.Expr) bool {
 	})
 }
 
-// setOperands collects what may stand for a key of grouping sets, while the clauses are bound that
-// read the groups. The keys themselves are bound later, because GROUP BY may name output columns.
+// setOperands collects the expressions that may refer to a key of grouping sets, while the clauses that read the groups
+// are bound. The keys themselves are bound later, because GROUP BY may name output columns.
 type setOperands struct {
-	written   map[planner.Expr]bool       // the expressions that the text of the query has
-	spellings map[planner.Expr][]spelling // of each, with one more for each part around it that has vanished
+	written   map[planner.Expr]bool       // the expressions that occur in the text of the query
+	spellings map[planner.Expr][]spelling // of each expression, plus one for each enclosing construct that binding has removed
 	named     map[*pgquery.Node]bool      // the entries of the select list that GROUP BY names
 }
 
@@ -274,8 +273,8 @@ func (s *Selection) expectSets() {
 // its nullability says now. A decision that outlives such a replacement must not rely on NOT NULL.
 func (b *ColumnResolver) mayBeNulled(s *Scope) bool { return b.groupingSets[s] != nil }
 
-// noteWritten records that n is bound to e. PostgreSQL's parser spells out the comparisons of
-// BETWEEN and IN, so these count as written too.
+// noteWritten records that n is bound to e. PostgreSQL's parser expands BETWEEN and IN to comparisons, so those
+// comparisons count as written too.
 func (o *setOperands) noteWritten(n *pgquery.Node, e planner.Expr) {
 	o.written[e] = true
 	switch n.GetAExpr().GetKind() {
@@ -289,7 +288,8 @@ func (o *setOperands) noteWritten(n *pgquery.Node, e planner.Expr) {
 	}
 }
 
-// output returns what stands for an entry of the select list that is bound to e. o may be nil.
+// output returns the expression for an entry of the select list that is bound to e: a constantKey if GROUP BY names a
+// constant entry, and otherwise e. o may be nil.
 func (o *setOperands) output(entry *pgquery.Node, e planner.Expr) planner.Expr {
 	if o == nil || !o.named[entry] || !isConstant(e) {
 		return e
@@ -324,8 +324,8 @@ func holdsConstant(e, value planner.Expr) bool {
 	return ok && planner.EqualExpr(c.value, value)
 }
 
-// constantKey returns the key for a constant that n, an entry of GROUP BY, is bound to. The key
-// stands for the output column that n names, or else for the first equal one.
+// constantKey returns the key for an entry n of GROUP BY that is bound to a constant. The key stands for the output
+// column that n names, or else for the first equal output column.
 func (s *Selection) constantKey(g *grouping, n *pgquery.Node, value planner.Expr) planner.Expr {
 	at := slices.IndexFunc(s.Targets, func(t Target) bool { return t.Expr == value })
 	if at < 0 {
@@ -356,8 +356,8 @@ func (g *grouping) overRows(e planner.Expr) planner.Expr {
 	})
 }
 
-// dependent returns the names of the columns of tables whose primary key is among the keys, by their
-// ordinals. They have one value per group.
+// dependent returns the functionally dependent columns, as names by ordinal. These belong to tables whose primary key
+// is among the grouping keys, and so have one value per group.
 func (g *grouping) dependent() map[int]string {
 	if len(g.keys) == 0 {
 		return nil
@@ -374,7 +374,7 @@ func (g *grouping) dependent() map[int]string {
 	return free
 }
 
-// dependentKeys makes keys of the dependent columns that expressions refer to.
+// dependentKeys adds the dependent columns that expressions refer to as grouping keys.
 func (s *Selection) dependentKeys(g *grouping, having planner.Expr) {
 	free := g.dependent()
 	if len(free) == 0 {

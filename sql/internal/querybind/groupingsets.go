@@ -37,7 +37,7 @@ func (g *groupingRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) 
 	return &groupingRef{args}, err
 }
 
-// groupingValue is the bits of the arguments that a row's grouping set lacks.
+// groupingValue returns the value of GROUPING: a bit for each argument that a row's grouping set lacks.
 func (g *grouping) groupingValue(r *groupingRef) (planner.Expr, error) {
 	keys := make([]int, len(r.args))
 	for i, a := range r.args {
@@ -71,8 +71,8 @@ func (g *grouping) setColumn(at int) *planner.Column {
 	return &planner.Column{Index: at, Name: "grouping_set", DataType: catalog.Integer}
 }
 
-// ifGrouped chooses by whether a row's grouping set, whose number is in a column,
-// has a key. The cost per row does not depend on the number of sets.
+// ifGrouped returns an expression that chooses between two values by whether a row's grouping set has a key. The column
+// set holds the number of the row's set. The cost per row does not depend on the number of sets.
 func (g *grouping) ifGrouped(key int, set *planner.Column, then, otherwise planner.Expr) planner.Expr {
 	if g.setsOf == nil {
 		g.setsOf = make([][]*planner.Literal, len(g.keys))
@@ -95,11 +95,10 @@ func (g *grouping) firstCall() int {
 	return len(g.keys)
 }
 
-// setsNode aggregates by all grouping sets: every input row is repeated for
-// each of them, with the keys that the set lacks made NULL and the set's number
-// as one more key. If one set has all keys, its groups are repeated instead of the rows.
-// Otherwise empty sets, which have a group even over no rows, are aggregates of their
-// own. a is over the columns of p.
+// setsNode aggregates by all grouping sets. Every input row is repeated for each set, with NULL in the keys that the
+// set lacks, and with the set's number as an extra key. If one set has all keys, its groups are repeated instead of the
+// rows. Otherwise each empty set, which has a group even without rows, is a separate aggregate. a reads the columns of
+// p.
 func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.Node {
 	if len(p.Exprs) == 0 {
 		p.Exprs, p.Names = []planner.Expr{planner.BoolLiteral(true)}, []string{"one"}
@@ -127,15 +126,15 @@ func (g *grouping) setsNode(a *planner.Aggregate, p *planner.Project) planner.No
 	return &planner.Union{Branches: []planner.Node{g.expanded(a, p, setNumbers(filled)), g.totals(a, p, empty)}}
 }
 
-// The finest sets of a ROLLUP have by far the most groups, so it pays not to repeat these for
-// all other sets.
+// The finest sets of a ROLLUP, which have the most keys, also have by far the most groups. So it is cheaper not to
+// repeat their groups for all other sets.
 const (
 	maxSeparateSets = 2
-	minRepeatedSets = 4 // that are worth a further stage
+	minRepeatedSets = 4 // with fewer sets, another level does not pay
 )
 
-// inLevels aggregates the finest sets one from another, and derives the remaining sets from the
-// last of them. finest and merges are the phases of a.
+// inLevels aggregates each of the finest sets from the previous one, and derives the remaining sets from the last of
+// them. finest is the partial phase of a, and merges are its final phase.
 func (g *grouping) inLevels(a, finest *planner.Aggregate, merges []planner.AggCall, empty []int) planner.Node {
 	sets, keys := make([]int, len(g.sets)), make([]int, len(g.keys))
 	for i := range sets {
@@ -181,8 +180,8 @@ func (g *grouping) covering(sets []int) int {
 	return widest
 }
 
-// withAllKeys projects groups by some keys to all keys, with NULL for the missing ones, and to
-// their columns from first on.
+// withAllKeys widens groups that have only some keys to all keys, with NULL for the missing ones. Their columns from
+// first on follow the keys.
 func (g *grouping) withAllKeys(groups planner.Node, keys []int, first int) *planner.Project {
 	out, schema := &planner.Project{Input: groups}, groups.Schema()
 	for k, key := range g.keys {

@@ -6,8 +6,7 @@ import (
 	"skein/planner"
 )
 
-// join binds a JOIN of any spelling. Unless before is nil, its first entry is
-// crossed with that.
+// join binds any form of JOIN. Unless before is nil, the join's first entry is cross-joined with before.
 func (b *Binder) join(j *pgquery.JoinExpr, before *Source) (*Source, error) {
 	if err := b.OnlyFields(j, "jointype", "is_natural", "larg", "rarg", "using_clause", "quals", "rtindex", "alias", "join_using_alias"); err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func (b *Joiner) nameJoin(j *pgquery.JoinExpr, joined, before *Source) (*Source,
 		if err := b.scalar.names.ApplyAlias(rel, j.Alias); err != nil {
 			return nil, err
 		}
-		// The list counts columns, so a view must keep all that it names.
+		// The alias list names columns by position, so a view depends on all the columns that it covers.
 		b.scalar.names.dependOn(own, rel.Columns[:len(j.Alias.Colnames)]...)
 		own = &Scope{Relations: append(unnamed(own.Relations), rel), Columns: rel.Columns}
 	}
@@ -44,7 +44,7 @@ func (b *Joiner) nameJoin(j *pgquery.JoinExpr, joined, before *Source) (*Source,
 	return &Source{joined.Node, names, joined.Width}, err
 }
 
-// unnamed returns relations without their names. They still tell which table a column is from.
+// unnamed returns relations without their names. They still identify the table of each column.
 func unnamed(relations []*Relation) []*Relation {
 	out := make([]*Relation, len(relations))
 	for i, r := range relations {

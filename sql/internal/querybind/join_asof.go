@@ -20,7 +20,8 @@ func (b *Binder) isAsOf(j *pgquery.JoinExpr, left *Source) bool {
 	if location == 0 {
 		return false
 	}
-	// The name of the table may stand for a struct column, and then does not rule out the alias.
+	// The table's name may also be that of a struct column. A use of the name then does not prove that ASOF is the
+	// keyword.
 	namesakes := find(left.Scope.Columns, parse.NameBeforeAsOf(j))
 	if !alias && b.Statement().IsStored() && slices.ContainsFunc(namesakes, func(c ScopeColumn) bool { return c.Type.ID() == arrow.STRUCT }) {
 		last := left.Scope.Relations[len(left.Scope.Relations)-1]

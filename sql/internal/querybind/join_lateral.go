@@ -26,7 +26,7 @@ func (b *Binder) firstItem(n *pgquery.Node, before *Source) (*Source, error) {
 	return b.Joins.Cross(before, first)
 }
 
-// fromLocation is where a FROM entry starts, as well as it is known.
+// fromLocation returns the best known location of the start of a FROM entry.
 func fromLocation(n *pgquery.Node) int32 {
 	if j := n.GetJoinExpr(); j != nil {
 		return fromLocation(j.Larg)
@@ -86,8 +86,8 @@ func isLateral(n *pgquery.Node) bool {
 		(n.GetJsonTable() != nil || n.GetRangeFunction() != nil && fileCall(n.GetRangeFunction()) == nil) && syntax.NamesColumn(n)
 }
 
-// startsFrom reports whether a JOIN tree keeps all rows of its first entry next
-// to those before it: then it may as well begin with these.
+// startsFrom reports whether the FROM entries before a JOIN tree can be cross-joined with its first entry instead of
+// with its result. That holds for inner and left joins without USING or NATURAL.
 func startsFrom(j *pgquery.JoinExpr) bool {
 	if len(j.UsingClause) > 0 || j.IsNatural || j.Jointype != pgquery.JoinType_JOIN_INNER && j.Jointype != pgquery.JoinType_JOIN_LEFT {
 		return false

@@ -11,15 +11,15 @@ import (
 	"skein/sqlstate"
 )
 
-// meansSemiJoin reports whether the alias SEMI or ANTI before a join is a keyword, because the condition would
-// be wrong otherwise: it names the table that the alias hides. That table then gets its name back.
+// meansSemiJoin reports whether SEMI or ANTI before a join, which the grammar read as an alias, must be the keyword.
+// That is the case if the condition names the table that the alias would hide. The table then gets its name back.
 func (b *Binder) meansSemiJoin(j *pgquery.JoinExpr, left, right *Source) (pgquery.JoinType, bool) {
 	kind, name := parse.WithoutSemiAlias(j)
 	if name == "" || j.Quals == nil {
 		return 0, false
 	}
 	both, err := b.Joins.Joined(left.Scope, right.Scope, left.Width)
-	if err != nil { // The plain join reports it.
+	if err != nil { // The plain join reports the error.
 		return 0, false
 	}
 	defer b.Scalar.Columns.frame.mark()()

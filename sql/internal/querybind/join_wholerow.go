@@ -11,8 +11,9 @@ import (
 	"skein/sql/parse"
 )
 
-// The whole row of a FROM entry is NULL where an outer join has found no match. A row of NULLs looks the same, unless a
-// column cannot be NULL. Under PostgreSQL's value rules, an entry without such a column gets one before the join.
+// The whole row of a FROM entry is NULL where an outer join has found no match. That cannot be distinguished from a row
+// of NULLs, unless some column is NOT NULL. Under PostgreSQL's value rules, an entry without such a column gets a
+// marker column before the join.
 
 // presenceAlias names the relation that holds this column. Errors may show the name.
 func presenceAlias(r *Relation) string { return r.Alias + " (whole row)" }

@@ -105,9 +105,9 @@ func (b *Joiner) joinCondition(s *Scope, quals *pgquery.Node, kind planner.JoinK
 	return planner.Conjuncts(cond), nil
 }
 
-// joinUsing joins on the equality of like-named columns, which stand first
-// and once in the result: the left one's, the right one's of a right join, and
-// whichever there is of a full join. An ASOF join compares the last pair with >=.
+// joinUsing joins on the equality of columns with the same names. Each such column appears once, at the start of the
+// result. It has the left value, the right value in a right join, and whichever exists in a full join. An ASOF join
+// compares the last pair with >=.
 func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []string, location int32, asOf bool) (*Source, error) {
 	s, err := b.Joined(left.Scope, right.Scope, left.Width)
 	if err != nil {
@@ -275,8 +275,7 @@ func (b *Joiner) Joined(left, right *Scope, width int) (*Scope, error) {
 	return out, nil
 }
 
-// filledBy is the scope of a join of the given kind: the columns of a side that
-// it fills in may be NULL.
+// filledBy returns the scope of a join of the given kind, in which the columns of a null-extended side are nullable.
 func (s *Scope) filledBy(kind planner.JoinKind, width int) *Scope {
 	left := kind == planner.RightJoin || kind == planner.FullJoin
 	right := kind == planner.LeftJoin || kind == planner.FullJoin

@@ -24,8 +24,7 @@ type LimitBinder struct {
 	decorrelator *decorrelate.Decorrelator
 }
 
-// LimitExprs are the bounds of a Limit node that parameters decide; nil where
-// the node says it.
+// LimitExprs are the bounds of a Limit node that depend on parameters. A bound is nil if the node holds its value.
 type LimitExprs struct{ Limit, Offset planner.Expr }
 
 // limit applies LIMIT, OFFSET and FETCH FIRST. own has the columns of the query, which they must not read.
@@ -58,7 +57,7 @@ func (b *LimitBinder) limit(stmt *pgquery.SelectStmt, own *Scope, input planner.
 		if stmt.LimitOffset == nil || decorrelate.Correlated(input) {
 			return input, nil
 		}
-		return node, nil // OFFSET 0 keeps the outer query's expressions away from excluded rows.
+		return node, nil // OFFSET 0 is an optimization fence: it keeps the outer query's expressions from being evaluated on excluded rows.
 	}
 	if _, sorted := input.(*planner.Sort); sorted {
 		return node, nil
@@ -87,8 +86,8 @@ func (b *LimitBinder) deferLimit(node *planner.Limit, open LimitExprs) {
 	b.Deferred[node] = open
 }
 
-// rowCount is the value of a LIMIT or OFFSET, or the expression that parameters,
-// outer rows or subqueries will decide. NULL means absent.
+// rowCount returns the value of a LIMIT or OFFSET, or its expression if it depends on parameters, outer rows or
+// subqueries. NULL means that the clause is absent.
 func (b *LimitBinder) rowCount(n *pgquery.Node, own *Scope, what string, absent int64) (int64, planner.Expr, error) {
 	e, err := b.scalar.typedExpr(n, catalog.BigInt, &ExprContext{Scope: own, Clause: what, Subqueries: true, parametersFirst: true})
 	switch {
@@ -183,7 +182,7 @@ func (s *Selection) limitWithTies() error {
 // tiesByParameters filters the rows of w, whose last columns are the row number and the rank.
 // An expression in open takes the place of count or offset.
 func (s *Selection) tiesByParameters(w *planner.Window, count, offset int64, open LimitExprs) planner.Node {
-	// A Limit node refuses a negative parameter, and gets NULL for any other.
+	// A Limit node checks the parameter: it gets the value only if that is negative, and then raises the error.
 	bound := func(e planner.Expr, otherwise int64) (value, negative planner.Expr) {
 		if e == nil {
 			return bigint(otherwise), nil

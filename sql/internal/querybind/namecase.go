@@ -13,9 +13,9 @@ import (
 	"skein/sqlstate"
 )
 
-// spelling returns the name under which columns has the column that parts refers to.
-// A column of an enclosing query with the folded name takes precedence over a match that
-// ignores case, but not over a column that is spelled as the statement writes it.
+// spelling returns the exact name of the column that parts refers to. A column of an outer query that has the
+// lower-case name takes precedence over a case-insensitive match, but not over a column whose name is exactly as the
+// statement writes it.
 func (b *ColumnResolver) spelling(parts []string, location int32, columns []ScopeColumn) (string, error) {
 	name := parts[len(parts)-1]
 	if len(find(columns, name)) > 0 {
@@ -38,8 +38,8 @@ func (b *ColumnResolver) spelling(parts []string, location int32, columns []Scop
 	return found, err
 }
 
-// checkFolded refuses a name of a PostgreSQL client that finds a column of another case, where PostgreSQL finds
-// something else. SQL that is stored already keeps its meaning.
+// checkFolded refuses a name from a PostgreSQL client that matches a column only by ignoring case, where PostgreSQL
+// would resolve it to something else. SQL that is already stored keeps its meaning.
 func (b *ColumnResolver) checkFolded(name, column, other string, location int32) error {
 	if view := b.names.view; b.names.postgresCaller() == nil || view != nil && !view.Defining {
 		return nil
@@ -83,7 +83,7 @@ func (s *Selection) outputSpelling(name string, location int32) (string, error) 
 
 // outputName names a select list entry without an alias. A column keeps its own spelling.
 func (s *Selection) outputName(n *pgquery.Node, e planner.Expr) string {
-	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Binder.Session.PostgreSQL { // Flight has released CURRENT_USER without a name.
+	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Binder.Session.PostgreSQL { // Released versions give CURRENT_USER no column name over Flight.
 		return strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(keyword.Op.String(), "SVFOP_"), "_N"))
 	}
 	name := syntax.ColumnName(n)

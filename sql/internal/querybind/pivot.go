@@ -28,7 +28,7 @@ func (s pivotBinder) pivot() (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The aggregates over the rows that have all keys tell which columns are left for the groups.
+	// Bind the aggregates first. The columns that they do not read are left for the groups.
 	perKey := s.over(s.From)
 	var values []planner.Expr
 	for _, n := range clause.Aggregates() {
@@ -149,9 +149,9 @@ func (s pivotBinder) pivotCell(cell pivotbind.Cell) (planner.Expr, error) {
 	return e, err
 }
 
-// condense computes the values, which are aggregates of s, once for each group and combination of keys. It
-// returns a SELECT over these rows, and makes the clause and the groups read them. The conditions of the
-// cells are then not tested for each row of the source.
+// condense pre-aggregates the source: it computes the values, which are aggregates of s, once for each group and
+// combination of keys. It returns a SELECT over the resulting rows, and makes the clause and the groups read them. The
+// conditions of the cells are then not tested for each row of the source.
 func (s pivotBinder) condense(clause *pivotbind.Clause, groups []Target, keys, values []planner.Expr) (pivotBinder, error) {
 	grouped := slices.Clone(groups)
 	for _, e := range keys {

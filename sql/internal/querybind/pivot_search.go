@@ -101,8 +101,8 @@ func (s pivotBinder) search(query planner.Node, location int32, emit func(string
 	return cluster.Search(s.Binder.Ctx, query, emit)
 }
 
-// pivotCheck returns a condition on the groups, which fails if a row of a group meets one of some
-// conditions. The source is read again after the search, and such a row would be in no column.
+// pivotCheck returns a condition on the groups that raises an error if any row meets one of the conditions in missed.
+// The source is read again after the search for the values, and a row with a new value would belong to no column.
 func (s pivotBinder) pivotCheck(missed []*pgquery.Node, location int32) (planner.Expr, error) {
 	if len(missed) == 0 {
 		return nil, nil

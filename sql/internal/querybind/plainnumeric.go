@@ -10,7 +10,8 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// IsPlainNumeric reports whether PostgreSQL has an output column as a numeric without a precision, or as an array of it.
+// IsPlainNumeric reports whether an output column would be a numeric without a precision, or an array of it, in
+// PostgreSQL.
 func (o *Output) IsPlainNumeric(column int) bool {
 	leaf, _ := coltype.Leaf(o.Fields[column].Type)
 	return sqltype.IsDecimal(leaf) && o.Traits(column).Plain

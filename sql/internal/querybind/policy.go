@@ -20,12 +20,12 @@ import (
 // This file is the one place that applies row-level security. Every scan of a stored table passes through
 // RowPolicies.Restrict, and a statement with any other scan of a table that has policies is refused.
 
-// RowSecurity is what a Binder knows of the policies in its statement.
+// RowSecurity is a Binder's state for the policies in its statement.
 type RowSecurity struct {
 	// Applies says that policies restrict a table of the statement.
 	Applies bool
-	// Failure is the error that a policy or a barrier view raises whatever the row, or nil. Each execution must return it at
-	// once. Otherwise the error would show that a hidden row has met the statement's conditions.
+	// Failure is an error that a policy or a barrier view raises regardless of the row, or nil. Each execution must
+	// return it at once. Otherwise the error would reveal that a hidden row has met the statement's conditions.
 	Failure error
 
 	binding []boundCondition // outermost first
@@ -46,7 +46,8 @@ type RowPolicies struct {
 	policies []catalog.Policy
 	reader   *catalog.Table // the view whose owner is that role, or nil
 	location int32
-	// namesakes are the policies of the tables that have taken the name of a table of the past. Their columns are matched by name.
+	// namesakes are the policies of the tables that have since taken the name of a historical table. Their columns are
+	// matched by name.
 	namesakes []*RowPolicies
 	byName    bool
 }
@@ -123,9 +124,9 @@ func (b *Binder) visibleRows(scan *planner.Scan, location int32) (planner.Node, 
 	return p.Restrict(scan, privilege.Select)
 }
 
-// Restrict returns the rows of a scan that the policies of each of the commands allow. The result has the
-// scan's columns. Conditions on the row alone become the first ones of the scan, which tests them before any that
-// the optimizer adds. All others stand below a barrier.
+// Restrict returns the rows of a scan that the policies of each of the commands allow. The result has the scan's
+// columns. Conditions on the row alone become the scan's first predicates, which it tests before any that the optimizer
+// adds. All other conditions are placed below a barrier.
 func (p *RowPolicies) Restrict(scan *planner.Scan, commands privilege.Set) (planner.Node, error) {
 	out := *scan
 	if scan.Table.RowSecurity != nil { // CheckScan accepts this copy.
@@ -190,7 +191,7 @@ func CheckScan(n planner.Node) error {
 	return nil
 }
 
-// Conditions binds one clause of the policies for one command. Row has the place of each column of the table in the
+// Conditions binds one clause of the policies for one command. row has the position of each column of the table in the
 // input of the conditions. The result has the permissive policies first, and then each restrictive one.
 func (p *RowPolicies) Conditions(command privilege.Set, clause PolicyClause, row []ScopeColumn) (all []PolicyCondition, _ error) {
 	for _, one := range append([]*RowPolicies{p}, p.namesakes...) {
@@ -238,7 +239,8 @@ func (p *RowPolicies) ownConditions(command privilege.Set, clause PolicyClause, 
 	return out, p.explain(err)
 }
 
-// bind binds a condition, which sees nothing of the statement around it. Its subqueries read as the table's reader.
+// bind binds a condition, which cannot refer to the enclosing statement. Its subqueries run with the privileges of the
+// role that reads the table.
 func (p *RowPolicies) bind(policy catalog.Policy, condition *catalog.View, row []ScopeColumn) (planner.Expr, error) {
 	b := p.b
 	if p.recurses(policy, condition) {
@@ -270,7 +272,7 @@ func (p *RowPolicies) bind(policy catalog.Policy, condition *catalog.View, row [
 	return e, p.explain(err)
 }
 
-// explain moves an error of a policy's text to the place of the table in the statement. Err may be nil.
+// explain moves an error in a policy's text to the position of the table in the statement. err may be nil.
 func (p *RowPolicies) explain(err error) error {
 	cause, ok := errors.AsType[*sqlstate.Error](err)
 	if !ok {
@@ -282,8 +284,8 @@ func (p *RowPolicies) explain(err error) error {
 	return cause.At(p.b.Statement().Position(p.location))
 }
 
-// recurses reports whether a condition is needed within itself. As in PostgreSQL, a policy with a subquery also must not
-// be needed within another such policy of its table.
+// recurses reports whether binding a condition requires that same condition. As in PostgreSQL, a policy with a subquery
+// also must not be needed within another such policy of its table.
 func (p *RowPolicies) recurses(policy catalog.Policy, condition *catalog.View) bool {
 	return slices.ContainsFunc(p.b.RowSecurity.binding, func(outer boundCondition) bool {
 		return outer.table == p.table.ID && (outer.condition == condition && outer.reader == p.reader ||
@@ -310,8 +312,8 @@ func (p *RowPolicies) scope(policy catalog.Policy, source *catalog.ViewSource, r
 	return &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, nil
 }
 
-// ordinal returns the place of a policy's column in the table, or -1. In a table that the present one has taken the
-// place of, an id may mean another column, so the name must agree too.
+// ordinal returns the position of a policy's column in the table, or -1. In a table that the current one has replaced,
+// the same id may belong to another column, so the name must match too.
 func (p *RowPolicies) ordinal(c catalog.ViewColumn) int {
 	at, now := c.Ordinal(p.table), c.Ordinal(p.present)
 	if p.byName && now >= 0 {

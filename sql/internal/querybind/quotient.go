@@ -7,8 +7,8 @@ import (
 	"skein/sql/parse"
 )
 
-// ExplicitQuotients is RewriteQuotients for an expression that is about to be stored. It refuses one whose
-// functions would need that too.
+// ExplicitQuotients applies RewriteQuotients to an expression that is about to be stored. It fails if a function that
+// the expression calls would need that rewrite too.
 func (b *ExprBinder) ExplicitQuotients(n *pgquery.Node) error {
 	for site := range b.types.Quotients.Corrected {
 		if site.Statement != b.Statement() {
@@ -20,8 +20,8 @@ func (b *ExprBinder) ExplicitQuotients(n *pgquery.Node) error {
 	return nil
 }
 
-// RewriteQuotients adds casts to each // in a bound expression of a table's definition, if BindStored would divide
-// otherwise. n must be a copy.
+// RewriteQuotients adds casts to each // in a bound expression of a table's definition, where BindStored would
+// otherwise compute a different quotient. n must be a copy.
 func (b *ExprBinder) RewriteQuotients(n *pgquery.Node) {
 	for _, part := range parse.FindAll[*pgquery.Node](n) {
 		e := part.GetAExpr()

@@ -16,8 +16,7 @@ import (
 	"skein/sqlstate"
 )
 
-// workingTable is what a recursive term reads under the name of its own query:
-// the rows of the round before.
+// workingTable is what a recursive term reads under the name of its own query: the rows of the previous iteration.
 type workingTable struct {
 	id     planner.CommonID
 	name   string
@@ -76,12 +75,12 @@ func (b *WithBinder) isRecursive(c *cte) (bool, error) {
 type selfReferences struct {
 	*syntax.Reporter
 	name     string
-	counting bool // wherever they are
+	counting bool // only count the references, and allow them anywhere
 	count    int
 }
 
-// search goes through syntax. place names where references may not be; it is
-// empty where they may.
+// search walks a syntax tree. place names the enclosing construct if references are forbidden there, and is otherwise
+// empty.
 func (s *selfReferences) search(m protoreflect.Message, place string) error {
 	switch n := m.Interface().(type) {
 	case *pgquery.RangeVar:
@@ -141,8 +140,8 @@ func (s *selfReferences) reference(r *pgquery.RangeVar, place string) error {
 	return nil
 }
 
-// SelectStmt knows that another WITH query may take the name, and that the
-// operands of INTERSECT and EXCEPT need all rows at once.
+// selectStmt searches a query. A nested WITH query may hide the name. The operands of INTERSECT and EXCEPT restrict
+// references, because they need all rows at once.
 func (s *selfReferences) selectStmt(q *pgquery.SelectStmt, place string) error {
 	for _, n := range q.GetWithClause().GetCtes() {
 		if n.GetCommonTableExpr().GetCtename() == s.name {
@@ -172,7 +171,8 @@ func (s *selfReferences) selectStmt(q *pgquery.SelectStmt, place string) error {
 	return s.search(q.Rarg.ProtoReflect(), right)
 }
 
-// join knows that the side which an outer join fills in needs all rows at once.
+// join searches a join. The null-extended side of an outer join must not have a reference, because it needs all rows at
+// once.
 func (s *selfReferences) join(j *pgquery.JoinExpr, place string) error {
 	left, right := place, place
 	if place == "" {
@@ -278,9 +278,8 @@ func (b *WithBinder) recursiveTerm(c *cte, term *pgquery.SelectStmt, fields []ar
 	}
 }
 
-// recursiveType is the type of a column of a recursion that begins with a type:
-// a DECIMAL gets all the digits that there may be before the point, and some more
-// behind it, for the rounds to come.
+// recursiveType returns the type of a recursion's column, given its type in the first term. A DECIMAL gets the greatest
+// precision, and a somewhat greater scale, to leave room for later iterations.
 func (b *WithBinder) recursiveType(dt arrow.DataType) arrow.DataType {
 	if !sqltype.IsDecimal(dt) {
 		return dt
@@ -320,8 +319,8 @@ func (b *WithBinder) asColumns(c *cte, rows *Output, fields []arrow.Field) (plan
 	return p, nil
 }
 
-// readsItself reports whether a recursive query that is being bound stands in a
-// FROM list itself, not in a subquery there.
+// readsItself reports whether a FROM list refers directly, and not through a subquery, to a recursive query that is
+// being bound.
 func (b *WithBinder) readsItself(items []*pgquery.Node) bool {
 	for _, n := range items {
 		if j := n.GetJoinExpr(); j != nil && b.readsItself([]*pgquery.Node{j.Larg, j.Rarg}) {

@@ -134,7 +134,7 @@ func (t *traversal) extend(rows planner.Node) (planner.Node, error) {
 	return p, nil
 }
 
-// sequence returns the value by which a row sorts in the search order. previous is nil in the first round.
+// sequence returns the value by which a row sorts in the search order. previous is nil in the first iteration.
 func (t *traversal) sequence(keys []planner.Expr, previous planner.Expr) (planner.Expr, error) {
 	if t.search.SearchBreadthFirst {
 		depth := bigint(0)

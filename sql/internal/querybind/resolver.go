@@ -23,7 +23,7 @@ type Resolver struct {
 	Explaining bool
 
 	view *ViewScope // nil outside the query of a view or function
-	// refreshed is the materialized view whose query is being bound, or nil. Its owner is the caller.
+	// refreshed is the materialized view whose query is being bound, or nil. Its owner counts as the caller.
 	refreshed *catalog.Table
 	// volatile is the outermost volatile function whose body is being bound for each row, or nil.
 	volatile *catalog.Object

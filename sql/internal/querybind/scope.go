@@ -13,8 +13,7 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// ScopeColumn is a column that expressions can name: ordinal index of the
-// input they are over.
+// ScopeColumn is a column that expressions can name. Index is its ordinal in the input that they read.
 type ScopeColumn struct {
 	Name  string
 	Index int
@@ -49,12 +48,12 @@ type Relation struct {
 	scalar bool
 	// nullExtended says that an outer join may fill the columns with NULLs.
 	nullExtended bool
-	// restates says that other relations of the scope have the same columns.
+	// restates says that the columns also belong to other relations of the scope, as for the alias of a join.
 	restates bool
 }
 
-// Scope is what names mean in one SELECT: its relations, and the columns as
-// `*` lists them, where a column joined by USING stands once.
+// Scope holds the names that are visible in one SELECT: its relations, and the columns as `*` lists them. A column that
+// is joined by USING appears once.
 type Scope struct {
 	Relations []*Relation
 	Columns   []ScopeColumn
@@ -68,7 +67,7 @@ func shifted(columns []ScopeColumn, by int) []ScopeColumn {
 	return out
 }
 
-// find returns the columns of a name, without those that are the same column.
+// find returns the distinct columns with a name.
 func find(columns []ScopeColumn, name string) []ScopeColumn {
 	var out []ScopeColumn
 	for _, c := range columns {

@@ -16,7 +16,7 @@ import (
 type Output struct {
 	Node    planner.Node
 	Fields  []arrow.Field
-	places  []int              // the places that each column needs in a UNION; nil if unknown
+	places  []int              // the decimal places that each column needs in a UNION; nil if unknown
 	untyped []int              // the columns that are text only for lack of a context
 	traits  []typecheck.Traits // nil if unknown
 }
@@ -49,9 +49,8 @@ type Selection struct {
 	candidates bool // the caller picks among the columns of the stars
 }
 
-// SelectStmt binds a SELECT or VALUES. wanted are the types that untyped
-// output columns get, as the target of INSERT ... SELECT gives them; nil and
-// missing ones are text.
+// SelectStmt binds a SELECT or VALUES. wanted has the types for untyped output columns, such as those of the target of
+// INSERT ... SELECT. Nil and missing entries stand for text.
 func (b *Binder) SelectStmt(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (_ *Output, err error) {
 	defer func() {
 		if err == nil {
@@ -109,7 +108,7 @@ func (b *Binder) exprSubquery(stmt *pgquery.SelectStmt, location int32) (*Output
 	return b.SelectStmt(stmt, nil)
 }
 
-// bind runs the clauses in the order of their meaning.
+// bind binds the clauses in their logical order of evaluation.
 func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	if err := s.FilterRows(); err != nil {
 		return nil, err
@@ -120,7 +119,7 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	}
 	s.Targets = append(s.Targets, s.location...)
 	s.visible = len(s.Targets)
-	for _, t := range s.Targets { // Later steps copy the expressions, and so lose their digits.
+	for _, t := range s.Targets { // Record this now, because later steps copy the expressions, and the copies have no recorded digits or traits.
 		s.places = append(s.places, s.Binder.Types.Decimals.NeededPlaces(t.Expr))
 		s.types, s.traits = append(s.types, t.Expr.Type()), append(s.traits, s.Binder.Types.Traits.Of(t.Expr))
 	}
@@ -204,7 +203,7 @@ func (s *Selection) finish(visible int) (*Output, error) {
 		out.Node = p
 	}
 	out.Fields = append([]arrow.Field(nil), out.Fields...)
-	for i, dt := range s.types { // Folding and grouping do not tell alias types apart.
+	for i, dt := range s.types { // Folding and grouping do not distinguish alias types.
 		if i < visible && !sqltype.SameAlias(dt, out.Fields[i].Type) {
 			out.Fields[i].Type = dt
 		}
@@ -369,7 +368,7 @@ func (s *Selection) project() {
 		s.Binder.Decorrelator.NoteProjection(p)
 		return
 	}
-	// Without FROM the one row may as well be the result.
+	// Without FROM, the targets become a single row of Values.
 	fields := make([]arrow.Field, len(p.Exprs))
 	for i, e := range p.Exprs {
 		fields[i] = arrow.Field{Name: p.Names[i], Type: e.Type(), Nullable: e.Nullable()}

@@ -18,8 +18,8 @@ const maxAliasDepth = 64
 // aliasCost is what one use of an alias counts towards maxBoundExprs. Uses can double at each level.
 const aliasCost = 64
 
-// selectAlias binds the expression whose alias is the first part of a name, as if it stood in
-// the name's place. It returns nil if neither this query nor one around it has that alias.
+// selectAlias binds the expression whose alias is the first part of a name, as if the expression were written in place
+// of the name. It returns nil if neither this query nor an outer query has that alias.
 func (b *ExprBinder) selectAlias(ref *pgquery.ColumnRef, c *ExprContext) (planner.Expr, error) {
 	names := aliasNames(c.aliases)
 	name, err := b.MatchColumn(ref.Fields[0].GetString_().GetSval(), ref.Location, names)
@@ -53,8 +53,8 @@ func (b *ExprBinder) selectAlias(ref *pgquery.ColumnRef, c *ExprContext) (planne
 	return b.Columns.groupingSets[c.Scope].output(entry, e), nil
 }
 
-// hidingAlias is selectAlias for a name in HAVING that also means a column without a value in a group,
-// or several columns. It returns nil for other names.
+// hidingAlias applies selectAlias to a name in HAVING that is an alias, and is also either an ungrouped column or an
+// ambiguous column name. It returns nil for other names.
 func (b *ExprBinder) hidingAlias(ref *pgquery.ColumnRef, c *ExprContext) (planner.Expr, error) {
 	if c.ungrouped == nil || len(ref.Fields) != 1 || ref.Fields[0].GetString_() == nil {
 		return nil, nil
@@ -81,7 +81,7 @@ func aliasNames(entries []*pgquery.Node) []string {
 	return names
 }
 
-// outerAlias is selectAlias for the query around a subquery.
+// outerAlias is like selectAlias for the outer query of a subquery.
 func (b *ExprBinder) outerAlias(ref *pgquery.ColumnRef, name string) (planner.Expr, error) {
 	f := b.Columns.frame
 	if f == nil || f.context == nil {
@@ -100,8 +100,8 @@ func (b *ExprBinder) outerAlias(ref *pgquery.ColumnRef, name string) (planner.Ex
 	return b.At(f.refs.Ref(e, name), ref.Location), nil
 }
 
-// repeatable passes a bound call on. It refuses a volatile one within the expression of an alias,
-// which is evaluated again for each use.
+// repeatable returns a bound call unchanged, unless it is volatile and lies within the expression of an alias. That is
+// an error, because the expression is evaluated again for each use.
 func (b *ExprBinder) repeatable(call planner.Expr, err error) (planner.Expr, error) {
 	if err != nil || len(b.aliasUses) == 0 || !planner.IsVolatile(call) {
 		return call, err

@@ -23,7 +23,7 @@ func (s *Selection) orderByAll(key planner.SortKey) {
 // groupByAll groups by the output columns that contain no aggregate or window function.
 func (s *Selection) groupByAll(g *grouping) {
 	for _, t := range s.Targets[:s.visible] {
-		// A constant is no key next to an aggregate, which has a row even without input.
+		// A constant must not become a key next to an aggregate, which returns a row even for empty input.
 		constant := !ir.HasColumn(t.Expr) && len(s.Context.aggregates.calls) > 0
 		if !constant && !planner.ContainsExpr(t.Expr, followsGrouping) {
 			g.add(t.Expr, t.Name)

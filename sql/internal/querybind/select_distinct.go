@@ -46,8 +46,8 @@ func (s *Selection) sortsWithinGroups(n int) bool {
 	return slices.ContainsFunc(s.keys[:n], func(k planner.SortKey) bool { return !slices.Contains(s.on, k.Column) })
 }
 
-// distinctOn keeps, of the rows that agree on the DISTINCT ON columns, the
-// first in the order of ORDER BY, or else in that of the input.
+// distinctOn keeps the first of the rows that are equal in the DISTINCT ON columns. The order is that of ORDER BY, or
+// else that of the input.
 func (s *Selection) distinctOn() error {
 	if len(s.on) == 0 {
 		return nil

@@ -101,8 +101,8 @@ func (g *grouping) add(key planner.Expr, name string) int {
 	return len(g.keys) - 1
 }
 
-// callNames names aggregate results: as the output column that shows just the
-// aggregate, else by number.
+// callNames names the results of aggregates. A result gets the name of an output column that is exactly that aggregate,
+// and otherwise a number.
 func (s *Selection) callNames(calls int) []string {
 	names := make([]string, calls)
 	for i, c := range s.Context.aggregates.calls {
@@ -116,8 +116,8 @@ func (s *Selection) callNames(calls int) []string {
 	return names
 }
 
-// having binds HAVING, where an alias hides a column that has no value in a group. A column that a key
-// reads is hidden only if the condition would be invalid otherwise, because it may be part of that key.
+// having binds HAVING, where an alias hides an ungrouped column of the same name. A column that a key reads is hidden
+// only if the condition would otherwise be invalid, because the name may be part of that key's expression.
 func (s *Selection) having(g *grouping) (planner.Expr, error) {
 	if s.Stmt.HavingClause == nil {
 		return s.check, nil
@@ -146,7 +146,7 @@ func (s *Selection) having(g *grouping) (planner.Expr, error) {
 	return s.Binder.Types.ToBoolean(e, "HAVING")
 }
 
-// reads reports whether e has such a column outside the keys.
+// reads reports whether e, outside the keys, reads a column for which such returns true.
 func (g *grouping) reads(e planner.Expr, such func(*planner.Column) bool) (found bool) {
 	ir.Replace(e, func(x planner.Expr) planner.Expr {
 		if g.keyOf(x) >= 0 {

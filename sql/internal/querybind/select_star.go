@@ -54,7 +54,8 @@ func (s *Selection) modifyStar(t *pgquery.ResTarget, star *pgquery.Node, first i
 		}
 		matches, err := s.starColumns(ref, columns, clause)
 		if key, sides := s.hiddenKey(ref, star); err != nil && key != nil {
-			// The star has one column for all sides. It goes with the last of them, and is changed through the first.
+			// The star has one column for a key of USING. EXCLUDE removes it once all sides are excluded. Other clauses
+			// change it through the first side.
 			excluded[key.Index], err = true, nil
 			if clause == "EXCLUDE" && !slices.ContainsFunc(sides, func(c ScopeColumn) bool { return !excluded[c.Index] }) || clause != "EXCLUDE" && key.Index == sides[0].Index {
 				matches, err = s.starColumns(&pgquery.ColumnRef{Fields: ref.Fields[len(ref.Fields)-1:], Location: ref.Location}, columns, clause)
@@ -85,8 +86,8 @@ func (s *Selection) modifyStar(t *pgquery.ResTarget, star *pgquery.Node, first i
 	return nil
 }
 
-// hiddenKey returns the column that a qualified name means, if it is a key of USING for which a plain *
-// shows another. sides are the columns of that name in all entries of FROM.
+// hiddenKey returns the column that a qualified name means, if it is a key of USING for which a plain * shows a merged
+// column instead. sides are the columns of that name in all entries of FROM.
 func (s *Selection) hiddenKey(ref *pgquery.ColumnRef, star *pgquery.Node) (key *planner.Column, sides []ScopeColumn) {
 	if len(ref.Fields) == 1 || len(star.GetColumnRef().GetFields()) != 1 {
 		return nil, nil

@@ -10,8 +10,8 @@ import (
 	"skein/sqlstate"
 )
 
-// planSubqueriesAndWindows makes columns of both. A subquery may be the operand of a window
-// function, and a window function may be compared with a subquery.
+// planSubqueriesAndWindows turns subqueries and window functions into columns. A subquery may be the operand of a
+// window function, and a window function may be compared with a subquery.
 func (s *Selection) planSubqueriesAndWindows() (err error) {
 	var attach func(e planner.Expr) (planner.Expr, error)
 	attach = func(e planner.Expr) (_ planner.Expr, err error) {
@@ -63,7 +63,8 @@ func (w *windowRef) followsOrder(input *ir.Order) bool {
 	return slices.Contains(valueFuncs, w.fn) || !w.distinct && len(w.argOrder) == 0 && followsOrder(aggregate.Get(w.fn), w.args, input)
 }
 
-// orderWindows gives the windows that rely on the order of their input its keys, where a plan would lose it.
+// orderWindows adds the sort keys of the input to the windows that rely on its order, where the plan would otherwise
+// lose that order.
 func (s *Selection) orderWindows() error {
 	var windows []planner.Expr
 	for _, t := range s.Targets {
@@ -84,7 +85,7 @@ func (s *Selection) orderWindows() error {
 	keys, err := s.inputOrder(order)
 	for _, e := range windows {
 		if w := e.(*windowRef); err == nil && w.followsOrder(order) {
-			if w.order = keys; w.frame.Mode != planner.RowsFrame { // All rows were peers.
+			if w.order = keys; w.frame.Mode != planner.RowsFrame { // Without ORDER BY all rows were peers, so the frame was the whole partition.
 				w.frame.Mode = planner.RowsFrame
 				w.frame.Start, w.frame.End = planner.FrameBound{Kind: planner.UnboundedPreceding}, planner.FrameBound{Kind: planner.UnboundedFollowing}
 			}
@@ -93,8 +94,8 @@ func (s *Selection) orderWindows() error {
 	return err
 }
 
-// planWindows computes the window functions of the targets: what they read
-// becomes columns, and each different window one node.
+// planWindows computes the window functions of the targets. Their operands become columns, and each distinct window
+// becomes one node.
 func (s *Selection) planWindows() error {
 	var refs []*windowRef
 	for _, t := range s.Targets {

@@ -75,7 +75,7 @@ func (b *setOpBinder) combine(stmt *pgquery.SelectStmt, name string, left, right
 	node := b.combined(stmt.Op, stmt.All, l, r)
 	out := &Output{Node: node}
 	if name == "UNION" && len(stmt.SortClause) == 0 && stmt.LimitCount == nil && stmt.LimitOffset == nil {
-		// The schema of the node would visit all earlier branches again.
+		// Asking the node for its schema would visit all earlier branches again.
 		out.Fields = slices.Clone(left.fieldsAs(l))
 		for i, f := range right.fieldsAs(r) {
 			out.Fields[i].Nullable = out.Fields[i].Nullable || f.Nullable
@@ -99,7 +99,7 @@ func (o *Output) fieldsAs(n planner.Node) []arrow.Field {
 	return n.Schema().Fields()
 }
 
-// neededPlaces returns the places that a column of a query may not give up in a UNION.
+// neededPlaces returns the decimal places that a column of a query must keep in a UNION.
 func (b *setOpBinder) neededPlaces(query *Output, column int) int {
 	if column < len(query.places) {
 		return query.places[column]
@@ -107,8 +107,8 @@ func (b *setOpBinder) neededPlaces(query *Output, column int) int {
 	return b.types.Decimals.NeededPlaces(ir.Column(column, query.Fields[column]))
 }
 
-// operands binds both sides of a set operation. Constants without a type, as NULL
-// and texts, take that of the other side's column.
+// operands binds both sides of a set operation. Untyped constants, such as NULL and strings, take the type of the other
+// side's column.
 func (b *setOpBinder) operands(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (left, right *Output, err error) {
 	first, second := &left, &right
 	sides := [2]*pgquery.SelectStmt{stmt.Larg, stmt.Rarg}
@@ -269,9 +269,8 @@ func (b *setOpBinder) sameColumns(what string, all bool, left, right *Output) (l
 	return l, r, nil
 }
 
-// combined applies the operation. INTERSECT and EXCEPT look for equal rows by
-// semi and anti joins that take NULLs as equal; with ALL, the copies of a row are
-// numbered, so that each finds one partner.
+// combined applies the operation. INTERSECT and EXCEPT find equal rows with semi and anti joins that treat NULLs as
+// equal. With ALL, the duplicates of a row are numbered, so that each matches at most one row.
 func (b *setOpBinder) combined(op pgquery.SetOperation, all bool, l, r planner.Node) planner.Node {
 	width := ir.Width(l)
 	if op == pgquery.SetOperation_SETOP_UNION {
@@ -325,7 +324,7 @@ func isDistinct(a *planner.Aggregate) bool {
 	return len(a.Calls) == 0 && len(a.GroupBy) == ir.Width(a.Input)
 }
 
-// numbered adds a column that tells equal rows apart.
+// numbered adds a column that numbers the duplicates of each row.
 func numbered(n planner.Node) planner.Node {
 	w := &planner.Window{Input: n, Calls: []planner.WindowCall{ir.RowNumber()}}
 	for i := range n.Schema().NumFields() {

@@ -94,7 +94,8 @@ func sameFieldNames(x, y arrow.DataType) bool {
 // Untyped reports whether a column is text only because nothing has given its constants a type.
 func (o *Output) Untyped(column int) bool { return slices.Contains(o.untyped, column) }
 
-// alignedTo gives a query the columns of a UNION BY NAME. ordinals has its own by their names in lower case.
+// alignedTo projects a query to the result columns of a UNION BY NAME. ordinals maps the lower-case names of the
+// query's own columns to their positions.
 func (b *setOpBinder) alignedTo(result []arrow.Field, query *Output, ordinals map[string]int) (*Output, error) {
 	p, places := &planner.Project{Input: query.Node}, make([]int, len(result))
 	same, traits := true, make([]typecheck.Traits, len(result))

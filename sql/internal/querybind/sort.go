@@ -64,7 +64,7 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, error) {
 	return len(s.Targets) - 1, nil
 }
 
-// inputOrder gives the rows of the SELECT the keys of an order as columns, and returns them.
+// inputOrder adds the sort keys of an order to the rows of the SELECT as columns, and returns those keys.
 func (s *Selection) inputOrder(order *ir.Order) (entries []aggregateOrder, err error) {
 	var keys []planner.SortKey
 	if s.Node, keys, err = order.Keyed(s.Node); err != nil {
@@ -122,7 +122,8 @@ func effectsAfterLimit(n planner.Node) planner.Node {
 	return &planner.Project{Input: limit, Exprs: list.Exprs, Names: list.Names}
 }
 
-// sortableField replaces a sort key that is a field of extract by one that an infinite value has too.
+// sortableField replaces a sort key that is a field of extract by an equivalent key that is also defined for infinite
+// values.
 func sortableField(key planner.Expr) planner.Expr {
 	field := key
 	if cast, ok := key.(*planner.Cast); ok && arrow.TypeEqual(cast.DataType, sqltype.IntegerDecimal(catalog.Integer)) && sqltype.IsInteger(cast.Arg.Type()) {
@@ -133,7 +134,7 @@ func sortableField(key planner.Expr) planner.Expr {
 	case !ok || !timefn.ExtractsGrowingField(call):
 		return key
 	case call.Func == "extract_fraction" && call.Args[1].Type().ID() != arrow.INTERVAL_MONTH_DAY_NANO:
-		return call.Args[1] // The epoch has its order.
+		return call.Args[1] // The operand sorts in the same order as its epoch.
 	}
 	return &planner.Call{Func: "date_part", Args: call.Args, DataType: catalog.Double, Null: true}
 }

@@ -11,9 +11,9 @@ import (
 	"skein/sql/internal/typecheck"
 )
 
-// PostgreSQL compares the keys of grouping sets as they are written. So x::varchar and x are two keys,
-// and each is NULL in the sets that lack it, although both are bound to the same expression. The
-// spelling of an expression lists those of its parts that may leave no trace in the bound one.
+// PostgreSQL compares the keys of grouping sets as they are written. So x::varchar and x are two keys, and each is NULL
+// in the sets that lack it, although both are bound to the same expression. The spelling of an expression lists the
+// written parts that binding may remove.
 
 // spelling describes how an expression was written.
 type spelling struct {
@@ -87,12 +87,14 @@ func (o *setOperands) spelled(e planner.Expr) string {
 	return o.spellings[e][len(o.spellings[e])-1].text
 }
 
-// alike reports whether two equal expressions are also written alike. Without grouping sets, o is nil and all are.
+// alike reports whether two equal expressions are also written the same way. Without grouping sets, o is nil and the
+// result is always true.
 func (o *setOperands) alike(a, b planner.Expr) bool {
 	return o.spelled(a) == o.spelled(b) || isConstant(a)
 }
 
-// depth returns how many vanished parts of e lie around the one that is written as an equal key. It returns -1 if none is.
+// depth returns how many removed parts of e enclose the part that is written like key. It returns -1 if no part is
+// written that way.
 func (o *setOperands) depth(e, key planner.Expr) int {
 	if o.alike(e, key) {
 		return 0

@@ -65,7 +65,7 @@ func (b *ExprBinder) DefaultValue(n *pgquery.Node, column *catalog.Column) (plan
 // ColumnValue binds an expression and converts it to the type of a column.
 func (b *ExprBinder) ColumnValue(n *pgquery.Node, column *catalog.Column, c *ExprContext) (planner.Expr, error) {
 	defer func(checkable func() bool) { b.types.Places.Checkable = checkable }(b.types.Places.Checkable)
-	if column.Declared.Plain { // The mark shows that the gate is open, also without a catalog.
+	if column.Declared.Plain { // A column with this mark proves that the gate is open, even without a catalog.
 		b.types.Places.Checkable = func() bool { return true }
 	}
 	e, err := b.storedExpr(n, c, *column)

@@ -19,7 +19,7 @@ func (copiedFunctions) Table(context.Context, string, string) (*catalog.Table, e
 func (copiedFunctions) TableNames(context.Context, string) []string  { return nil }
 func (c copiedFunctions) Object(id catalog.ObjectID) *catalog.Object { return c.Function(id) }
 
-// RequireObject accepts every role. The one that defined the expression had EXECUTE.
+// RequireObject accepts every role, because the role that defined the expression had EXECUTE.
 func (copiedFunctions) RequireObject(*catalog.Object, privilege.Set, *catalog.Table) error {
 	return nil
 }

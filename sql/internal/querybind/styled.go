@@ -14,7 +14,7 @@ import (
 // those settings, so an expression that makes such a text is refused.
 type Styled struct{ Intervals, Bytea, Floats bool }
 
-// textMakers begin the names of the functions that write a value of any type as text.
+// textMakers are the name prefixes of the functions that convert a value of any type to text.
 var textMakers = []string{"concat", "format", "quote_", "array_to_string", "array_to_json", "row_to_json", "to_json", "json"}
 
 // Conflict returns the setting that the outermost operation of e would ignore, or "".

@@ -38,8 +38,8 @@ func eitherTraits(left, right *Output) []typecheck.Traits {
 	return traits
 }
 
-// traitRules derives the traits of an expression from its syntax and its operands. The bound
-// expression cannot tell them, because constants are folded and some casts vanish.
+// traitRules derives the traits of an expression from its syntax and its operands. The bound expression alone is not
+// enough, because constants are folded and some casts are removed.
 type traitRules struct {
 	known    typecheck.TraitTable
 	operands []operand // in the order in which they were bound
@@ -85,7 +85,8 @@ func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
 	r.known.Set(e, t.Resolved(e.Type()))
 }
 
-// find returns what some nodes are bound to, and omits the others. The nodes are in the order of their binding.
+// find returns the bound expressions of those nodes that are among the operands. The nodes must be in the order in
+// which they were bound.
 func (r traitRules) find(nodes ...*pgquery.Node) (exprs []planner.Expr) {
 	rest := r.operands
 	for _, n := range nodes {
@@ -233,7 +234,7 @@ func (r traitRules) call(f *pgquery.FuncCall, e planner.Expr) typecheck.Traits {
 	return t
 }
 
-// fieldKind says how DuckDB returns a field of a date, which is "" unless it is constant.
+// fieldKind says whether DuckDB returns a field of a date as an integer. field is "" if it is not a constant.
 func fieldKind(field string) typecheck.NumberKind {
 	switch field {
 	case "":

@@ -96,8 +96,8 @@ func (b *Binder) UnevenRows(items []*pgquery.Node) error {
 	return b.ErrorAt(sqlstate.SyntaxError, location, "VALUES lists must all be the same length")
 }
 
-// orderedRows sorts and limits rows whose columns ORDER BY sees as a SELECT's,
-// as those of VALUES and of set operations.
+// orderedRows sorts and limits the rows of VALUES or of a set operation. ORDER BY sees their columns as it sees the
+// output of a SELECT.
 func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node) (*Output, error) {
 	schema := node.Schema()
 	if len(stmt.SortClause) == 0 {

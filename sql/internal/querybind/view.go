@@ -20,7 +20,7 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	}
 	rules := b.Types.Decimals.Rules
 	if view.View != nil {
-		if rules = view.View.View.NumericRules; view.View.View.Invoker { // It reads as a function does, also within another view.
+		if rules = view.View.View.NumericRules; view.View.View.Invoker { // A security_invoker view reads with the caller's privileges, as a function does, even within another view.
 			view.View = b.Resolver.refreshed
 		}
 	}
@@ -48,7 +48,8 @@ func parseQuery(text string) (*parse.Statement, error) {
 	return statements[0], nil
 }
 
-// enterStored hides the statement behind the query of a view or function, until leave is called.
+// enterStored switches to the text and scope of a view or function, and hides the enclosing statement until leave is
+// called.
 func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules catalog.NumericRules) (leave func()) {
 	s, leaveText := b.Scalar, b.Enter(stmt)
 	ctes, frame, outer, ownRules, refreshed := b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules, b.Resolver.refreshed
@@ -77,7 +78,8 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	before := b.Files.Scans
 	out, err := storedViewQuery(b, &ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, Lakes: v.View.Lakes, View: v})
-	// The error may name the columns of the files. One about a privilege or a missing object names only what the view does.
+	// The error may reveal column names of the files. An error about a privilege or a missing object reveals only names
+	// that the view contains.
 	aboutCatalog := slices.Contains([]sqlstate.Code{sqlstate.InsufficientPrivilege, sqlstate.UndefinedTable, sqlstate.UndefinedObject}, sqlstate.CodeOf(err))
 	if opened := b.Files.Opened; err != nil && !aboutCatalog && b.Files.Scans > before && opened[len(opened)-1].set.Redacted {
 		err = planner.WithoutFileContents(err)

@@ -14,8 +14,8 @@ import (
 	"skein/sqlstate"
 )
 
-// storedColumns records the columns of a lake table for a new view or function, and gives a stored
-// one those of them that the table still has.
+// storedColumns records the columns of a lake table for a new view or function. For a stored one, it restricts the scan
+// to the recorded columns that the table still has.
 func (b *FileBinder) storedColumns(scan *planner.Scan, location int32) (planner.Node, error) {
 	view, all, offset := b.names.view, ir.Identity(scan), b.Statement().Offset(location)
 	at := slices.IndexFunc(view.Lakes, func(s catalog.LakeSource) bool { return s.Offset == offset })
@@ -32,7 +32,7 @@ func (b *FileBinder) storedColumns(scan *planner.Scan, location int32) (planner.
 	for position, name := range view.Lakes[at].Columns {
 		if i := slices.Index(all.Names, name); i >= 0 {
 			kept.Exprs, kept.Names = append(kept.Exprs, all.Exprs[i]), append(kept.Names, name)
-		} else if position < mostAliases(b.Statement().Tree) { // Its alias could pass to the next column.
+		} else if position < mostAliases(b.Statement().Tree) { // The missing column's alias could pass to the next column.
 			return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the files of a definition with column aliases no longer have the columns that it was created with").
 				WithDetail("The table lacks the column %q.", name).WithHint("Drop the definition and create it again.")
 		}
@@ -61,9 +61,9 @@ func (l *lakeColumns) admit(r bindenv.FileRequest, column string) bool {
 	return !slices.Contains(l.hidden, column)
 }
 
-// storedViewQuery binds the query of scope.View. If the result has gained columns of lake tables,
-// it binds the query again without them, so that DISTINCT and ordinals keep their meaning too.
-// A name that several tables have stays, because one of them may always have had it.
+// storedViewQuery binds the query of scope.View. If the result has gained columns of lake tables, it binds the query
+// again without them, so that DISTINCT and ordinals keep their meaning too. A column name that several tables have is
+// kept, because one of them may always have had it.
 func storedViewQuery(b *Binder, scope *ViewScope) (*Output, error) {
 	v := scope.View
 	out, err := b.ViewQuery(v.View.Query, scope)
@@ -81,7 +81,7 @@ func storedViewQuery(b *Binder, scope *ViewScope) (*Output, error) {
 	if stmt, err := parseQuery(v.View.Query); err != nil || mostAliases(stmt.Tree) > 0 {
 		return out, err
 	}
-	scope.View = v // ViewQuery may have changed it.
+	scope.View = v // ViewQuery may have changed this field.
 	return b.ViewQuery(v.View.Query, scope)
 }
 

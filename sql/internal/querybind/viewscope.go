@@ -84,8 +84,8 @@ func (b *Resolver) dependOnExpr(s *Scope, e planner.Expr) {
 	})
 }
 
-// pin gives a relation the name and the columns that a view's source had. A column that
-// has been dropped since, and so is unused, gets a negative index.
+// pin gives a relation the name and the columns that it had when a view was created. A column that has since been
+// dropped, which the view therefore cannot use, gets a negative index.
 func (r *Relation) pin(source *catalog.ViewSource) {
 	now := r.Columns
 	r.Alias, r.Schema, r.Columns = source.Name, source.Schema, nil

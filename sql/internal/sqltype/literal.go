@@ -171,9 +171,8 @@ func unitsPerSecond(unit arrow.TimeUnit) int64 {
 	return 1e9
 }
 
-// ParseDecimal parses a string that is cast to NUMERIC as the narrowest DECIMAL that
-// holds it. It reports false for a number with a plus sign or an exponent that the default
-// type holds too.
+// ParseDecimal parses a string that is cast to NUMERIC as the narrowest DECIMAL that holds it. It reports false for a
+// number with a plus sign or an exponent, if the default type of NUMERIC can hold that number.
 func ParseDecimal(text string) (*planner.Literal, bool) {
 	l, ok := ExactDecimal(text)
 	if ok && strings.ContainsAny(text, "+eE") {
@@ -205,12 +204,12 @@ func FormatLiteral(l *planner.Literal) string {
 	if l.Value == nil || leaf.ID() != arrow.STRUCT && !labels {
 		return l.String()
 	}
-	// String names the type of an array of structs in a form that the grammar lacks.
+	// String would write the type of an array of structs in a form that the grammar lacks.
 	var items []string
 	for _, part := range l.Parts() {
 		items = append(items, FormatLiteral(part))
 	}
-	if labels { // The text outlives the type's name.
+	if labels { // Cast to text, because the enum type may be renamed after this SQL is stored.
 		return "array[" + strings.Join(items, ", ") + "]::text" + strings.Repeat("[]", dims)
 	}
 	if l.DataType.ID() == arrow.STRUCT {

@@ -11,7 +11,8 @@ import (
 // modifierOffset is what PostgreSQL adds to the modifiers of text and numbers.
 const modifierOffset = 4
 
-// OfColumn returns what a column of the type records. A length says that it is a VARCHAR.
+// OfColumn returns the declaration that a column of the type stores. A length already implies VARCHAR, so the kind of
+// text is then omitted.
 func (t Type) OfColumn() catalog.Declared {
 	if t.Declared.Text == catalog.Varchar && t.MaxLength > 0 {
 		t.Declared.Text = ""

@@ -90,7 +90,7 @@ var knownTypeNames = []string{
 	"int2", "int4", "int8", "float4", "float8", "bool",
 }
 
-// foreignTypes are PostgreSQL's types that the language does not have.
+// foreignTypes are PostgreSQL's types that Skein does not support.
 var foreignTypes = []string{
 	"serial", "bigserial", "smallserial", "serial2", "serial4", "serial8", "jsonpath", "xml", "money",
 	"inet", "cidr", "macaddr", "macaddr8", "bit", "varbit", "char", "name", "oid", "regclass", "regtype", "timetz", "point",
@@ -146,8 +146,8 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	return applyModifiers(r, name, dt, mods, t.Location)
 }
 
-// structType reads struct('name type, ...'), and struct('name'::type, ...), which the parser makes of
-// struct(name type, ...).
+// structType reads struct('name type, ...'), and struct('name'::type, ...), into which the parser rewrites struct(name
+// type, ...).
 func structType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	const hint = "Write each field with its type, as in struct(a integer, b text)."
 	if len(t.Typmods) > 0 && !slices.ContainsFunc(t.Typmods, func(n *pgquery.Node) bool { return n.GetTypeCast().GetArg().GetAConst().GetSval() == nil }) {

@@ -98,8 +98,8 @@ func AsDecimal(dt arrow.DataType) *arrow.Decimal128Type {
 	return IntegerDecimal(dt)
 }
 
-// commonTemporal joins DATE, TIMESTAMP and TIMESTAMPTZ, in this order, at the
-// finer of their units.
+// commonTemporal returns the common type of two temporal types. DATE widens to TIMESTAMP, and TIMESTAMP to TIMESTAMPTZ.
+// The result has the finer of the two units.
 func commonTemporal(a, b arrow.DataType) (arrow.DataType, bool) {
 	x, xStamp := a.(*arrow.TimestampType)
 	y, yStamp := b.(*arrow.TimestampType)

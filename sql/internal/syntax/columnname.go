@@ -18,8 +18,8 @@ func ColumnName(n *pgquery.Node) string {
 	return noName
 }
 
-// figureName returns a name and how good it is: 2 for a column's or function's,
-// 1 for a type's or CASE, which an enclosing node may better.
+// figureName returns a name and its priority, as PostgreSQL's FigureColname does: 2 for the name of a column or
+// function, and 1 for that of a type or CASE, which an enclosing node may override.
 func figureName(n *pgquery.Node) (string, int) {
 	switch e := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
@@ -95,7 +95,7 @@ func figureName(n *pgquery.Node) (string, int) {
 	return "", 0
 }
 
-// sublinkName names a subquery: a value after its one column.
+// sublinkName names a subquery. A scalar subquery is named after its only column.
 func sublinkName(e *pgquery.SubLink) (string, int) {
 	switch e.SubLinkType {
 	case pgquery.SubLinkType_EXISTS_SUBLINK:

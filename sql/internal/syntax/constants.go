@@ -26,8 +26,8 @@ func (r *Reporter) NoteConstant(location int32, dt arrow.DataType) {
 	r.constants[offset] = dt
 }
 
-// EnumConstant returns the enum type as whose value or array the string at an offset of the text is
-// read, and the dimensions of the array. It returns nil if the string has any other use.
+// EnumConstant returns the enum type of the string at an offset of the text, and its dimensions if the string is an
+// array. It returns nil if the string has any other use.
 func (r *Reporter) EnumConstant(offset int) (_ *coltype.EnumType, dims int) {
 	dt, ok := r.constants[offset]
 	if !ok {

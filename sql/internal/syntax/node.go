@@ -120,7 +120,7 @@ func (r *Reporter) BoolOption(def *pgquery.DefElem) (bool, error) {
 		text = strconv.Itoa(int(v.Integer.Ival))
 	case *pgquery.Node_Boolean:
 		text = strconv.FormatBool(v.Boolean.Boolval)
-	case *pgquery.Node_TypeName: // as the grammar takes bare words that are not reserved
+	case *pgquery.Node_TypeName: // the grammar parses a bare, unreserved word as a type name
 		text = strings.Join(Strings(v.TypeName.Names), ".")
 	}
 	switch strings.ToLower(text) {

@@ -14,7 +14,8 @@ type Notes struct {
 	Times map[int]TimeConstant
 }
 
-// TimeConstant is a string that is read as a date or a time, or as an array of them. The zero value must stay as it is written.
+// TimeConstant is a string that is read as a date or a time, or as an array of them. The zero value marks a string that
+// must stay as it is written.
 type TimeConstant struct {
 	Text string
 	Type arrow.DataType
@@ -22,8 +23,8 @@ type TimeConstant struct {
 	Relative bool
 }
 
-// NoteTime records the string at a location. A word that is read as several types counts as a TIMESTAMPTZ,
-// whose text all of them can read.
+// NoteTime records the string at a location. A word that is read as several types counts as a TIMESTAMPTZ, because all
+// those types can parse the text of a TIMESTAMPTZ.
 func (r *Reporter) NoteTime(location int32, c TimeConstant) {
 	if location < 0 {
 		return

@@ -24,11 +24,12 @@ type Reporter struct {
 	// OnNewForm, unless nil, is called by NoteNewForm.
 	OnNewForm func()
 
-	// PostgresValues says that the text has PostgreSQL's value rules. The binder asks FollowsPostgreSQL.
+	// PostgresValues says that the text has PostgreSQL's value rules. The binder reads it through FollowsPostgreSQL.
 	PostgresValues bool
 	// InIndex says that an expression of an index is being bound, which must not depend on the time zone.
 	InIndex bool
-	// Notes describe the text so far. Entered describes the statement of the last Enter, after it is left.
+	// Notes describe the text that has been bound so far. Entered has the notes of the statement of the last Enter,
+	// after that statement has been left.
 	Notes, Entered Notes
 
 	stmt *parse.Statement

@@ -26,14 +26,14 @@ func storedUnderPostgres(query string) bool {
 	return postgres
 }
 
-// FollowsPostgreSQL reports whether the text has PostgreSQL's value rules. Ask only where the answer changes
-// the meaning, because a definition that has asked records its rules.
+// FollowsPostgreSQL reports whether the text has PostgreSQL's value rules. Call it only where the answer changes the
+// meaning, because each call makes a definition store its rules.
 func (r *Reporter) FollowsPostgreSQL() bool {
 	r.Notes.NeedsRules = true
 	return r.PostgresValues
 }
 
-// Stored returns the stored form of SQL that the Reporter has followed through the binder.
+// Stored returns the stored form of SQL that has been bound with this Reporter.
 func (r *Reporter) Stored(text string) string {
 	return WithValueRules(text, r.PostgresValues && r.Notes.NeedsRules)
 }

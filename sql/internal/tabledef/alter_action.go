@@ -15,7 +15,7 @@ import (
 // AlterKind is a kind of AlterAction.
 type AlterKind string
 
-// What can be altered.
+// The kinds of AlterAction.
 const (
 	AddColumn    AlterKind = "add column"
 	DropColumn   AlterKind = "drop column"
@@ -163,7 +163,7 @@ func (b *Binder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterAction, 
 			return nil, err
 		}
 		given[def.Defname] = true
-		if action.Kind != SetTTL || len(ttl) <= 1 { // One action has all options of the ttl.
+		if action.Kind != SetTTL || len(ttl) <= 1 { // One action holds all options of the TTL.
 			actions = append(actions, action)
 		}
 	}

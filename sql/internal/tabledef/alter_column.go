@@ -63,7 +63,7 @@ func (a *alterer) add(action AlterAction) error {
 	return a.fill(c)
 }
 
-// fill decides the value of a new column in the stored rows.
+// fill determines the value that a new column has in the existing rows.
 func (a *alterer) fill(c *catalog.Column) error {
 	if c.Sequence != nil || c.Generated != "" {
 		a.needs(ByRewrite)

@@ -53,7 +53,7 @@ func (a *alterer) addConstraint(k *pgquery.Constraint, columns []string) error {
 		return err
 	}
 	a.table.Checks[a.checkNamed(name)].NotValid = true
-	a.needs(ByValidation) // also with NOT VALID, to stop the writes that do not know it
+	a.needs(ByValidation) // also with NOT VALID, to fence off the writes that do not check the constraint yet
 	if k.SkipValidation {
 		return nil
 	}

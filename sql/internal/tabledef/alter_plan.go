@@ -30,12 +30,12 @@ type AlterPlan struct {
 	Method AlterMethod
 	// Table has the new columns, constraints and partitioning.
 	Table *catalog.Table
-	// Actions are those that the meta group knows, with exact column names.
+	// Actions are the actions that the meta group can apply, with exact column names.
 	Actions []AlterAction
 	// Restarts has the next values of identity sequences.
 	Restarts map[catalog.SequenceID]int64
-	// Unique are the new unique indexes. The stored rows must have no duplicates in them. The list
-	// also has the other new indexes whose expressions a stored row may make fail.
+	// Unique are the new unique indexes, in which the stored rows must have no duplicates. The list also has the other
+	// new indexes whose expressions may fail for a stored row.
 	Unique []catalog.Index
 	// ForeignKeys are those that the stored rows must be checked against.
 	ForeignKeys []catalog.ForeignKey
@@ -43,7 +43,7 @@ type AlterPlan struct {
 	Parents []catalog.TableID
 	// Cascade allows the table to lose a key that foreign keys reference. They are then dropped.
 	Cascade bool
-	// Past is set for RESTORE TABLE. The rewrite copies its rows instead of the present ones.
+	// Past is set for RESTORE TABLE. The rewrite copies the rows of this historical table instead of the current rows.
 	Past *catalog.Table
 
 	unchecked []string             // names of the constraints that the rows of Past are exempt from
@@ -73,9 +73,9 @@ type alterer struct {
 	*creation
 	plan *AlterPlan
 	old  *catalog.Table
-	// later are the steps that run once all columns are there.
+	// later are the steps that run once all columns exist.
 	later []func() error
-	// last are those that run once all keys are there.
+	// last are the steps that run once all keys exist.
 	last []func() error
 	// namesTTLZone says that the statement sets ttl_time_zone, or resets the ttl.
 	namesTTLZone bool
@@ -123,7 +123,7 @@ func (a *alterer) apply(action AlterAction) error {
 		return a.tuneHeap(action.cmd)
 	case SetMirror:
 		if action.NewName != a.old.Mirror && a.old.View == nil {
-			a.needs(ByValidation) // Its lock fences the writes that were checked against the former value.
+			a.needs(ByValidation) // The validation's lock fences off the writes that were checked against the former value.
 		}
 	case SetTTL:
 		a.alterTTL(action.ttl)
@@ -202,8 +202,8 @@ func (p *AlterPlan) Rows(ctx context.Context, locked, target *catalog.Table) (_ 
 	return out, nil
 }
 
-// Validations returns the queries for rows of the locked table that violate a new
-// constraint. A rewrite checks those as it copies, and so has only the query for rows that would expire earlier.
+// Validations returns the queries that find rows of the locked table which violate a new constraint. A rewrite checks
+// the constraints as it copies, so it has only the query for rows whose TTL would expire earlier.
 func (p *AlterPlan) Validations(ctx context.Context, locked *catalog.Table) (list []Validation, err error) {
 	if p.Method == ByRewrite {
 		if p.aging == nil {

@@ -66,7 +66,7 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 	return nil
 }
 
-// restates reports whether USING only casts a column of text to the new type, as migration tools write it.
+// restates reports whether USING only casts a text column to the new type, as migration tools write it.
 func (a *alterer) restates(def *pgquery.ColumnDef, was *catalog.Column) bool {
 	cast := def.RawDefault.GetTypeCast()
 	if fields := cast.GetArg().GetColumnRef().GetFields(); len(fields) != 1 || fields[0].GetString_().GetSval() != was.Name || was.Generated != "" {
@@ -129,7 +129,7 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 	if constant, err = ir.Evaluate(value); err == nil {
 		c.Default = sqltype.FormatLiteral(constant)
 	}
-	if c.WrittenDefault != "" { // It stays if it means the new value too.
+	if c.WrittenDefault != "" { // The written default is kept if it also denotes the new value.
 		_, written, failed := querybind.ParseStored(c.WrittenDefault)
 		if c.WrittenDefault = ""; err == nil && failed == nil {
 			c.WrittenDefault = a.writtenDefault(written, c, constant)

@@ -34,8 +34,8 @@ func (b *Binder) declaration(name string, def *pgquery.ColumnDef, t sqltype.Type
 	if b.session.PostgreSQL {
 		return d
 	}
-	// Over Flight, CHAR(n) means VARCHAR(n), and the precision of a timestamp is rounded up. The grammar
-	// gives a schema to the keyword CHAR, and none to the name bpchar.
+	// Over Flight, CHAR(n) means VARCHAR(n), and the precision of a timestamp is rounded up. The grammar qualifies the
+	// keyword CHAR with a schema, but not the name bpchar.
 	if d.Text == catalog.Char && len(def.TypeName.Names) > 1 {
 		d.Text = ""
 	}
@@ -71,8 +71,9 @@ func isDecimal(dt arrow.DataType) bool {
 	return sqltype.IsDecimal(leaf)
 }
 
-// writtenDefault returns the SQL of a constant default for the catalog of PostgreSQL's clients. It returns ""
-// if they see the same without it, or if the SQL could have another value in the session that restores a dump.
+// writtenDefault returns the SQL of a constant default, for the system tables that PostgreSQL clients read. It returns
+// "" if those clients would see the same text without it, or if the SQL could have another value in the session that
+// restores a dump.
 func (b *Binder) writtenDefault(n *pgquery.Node, column *catalog.Column, value *planner.Literal) string {
 	operand := n
 	if cast := n.GetTypeCast(); cast != nil {
@@ -101,8 +102,8 @@ func (b *Binder) writtenDefault(n *pgquery.Node, column *catalog.Column, value *
 	return text
 }
 
-// clockDefault recognizes ('now'::text)::type, which old versions of PostgreSQL print for CURRENT_DATE and its
-// like, and which TypeORM writes. It returns the same cast of now(), or nil, and the text that the catalog shows.
+// clockDefault recognizes ('now'::text)::type, which old versions of PostgreSQL print for CURRENT_DATE and similar
+// functions, and which TypeORM writes. It returns the same cast of now(), or nil, and the text that the catalog shows.
 func (b *Binder) clockDefault(n *pgquery.Node) (clock *pgquery.Node, written string) {
 	outer := n.GetTypeCast()
 	inner := outer.GetArg().GetTypeCast()

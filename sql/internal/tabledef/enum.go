@@ -22,7 +22,7 @@ func (b *Binder) markEnums(n *pgquery.Node) {
 		return []*pgquery.Node{pgquery.MakeStrNode(e.Schema), pgquery.MakeStrNode(e.TypeName)}
 	}
 	for _, name := range parse.FindAll[*pgquery.TypeName](n) {
-		if t, err := sqltype.Resolve(b.Reporter, name); err == nil { // Names such as regclass are no types.
+		if t, err := sqltype.Resolve(b.Reporter, name); err == nil { // Names such as regclass do not resolve to a type here.
 			for _, e := range coltype.Enums(t.DataType) {
 				name.Names = qualified(e)
 			}

@@ -252,9 +252,8 @@ func (c *creation) verifyExpressions() (err error) {
 	return nil
 }
 
-// DefaultIn is the value that a column takes when a write leaves it out: its DEFAULT,
-// or NULL. The expression has exactly the column's type. Its clock is the time of
-// this call.
+// DefaultIn returns the value that a column takes when a write omits it: its DEFAULT, or NULL. The expression has
+// exactly the column's type. In it, now() is the transaction time in ctx, or else the time of this call.
 func DefaultIn(ctx context.Context, session querybind.Session, c *catalog.Column) (planner.Expr, error) {
 	e, err := querybind.StoredDefault(ctx, session, c)
 	if err != nil {
@@ -270,8 +269,7 @@ func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planne
 	})
 }
 
-// Violates is true for the rows of a table that fail a check. Its clock is the time of
-// this call.
+// Violates returns a predicate that is true for the rows of a table that fail a check. In it, now() is as in DefaultIn.
 func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (planner.Expr, error) {
 	return querybind.BindStored(ctx, querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, check.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		e, err := b.CheckCondition(n, t)

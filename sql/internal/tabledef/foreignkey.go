@@ -173,7 +173,7 @@ func (a *alterer) addForeignKey(k *pgquery.Constraint, columns []string) error {
 	if key.NotValid = k.SkipValidation; !key.NotValid {
 		a.plan.ForeignKeys = append(a.plan.ForeignKeys, *key)
 	}
-	a.needs(ByValidation) // also with NOT VALID, to stop the writes that do not know it
+	a.needs(ByValidation) // also with NOT VALID, to fence off the writes that do not check the constraint yet
 	return nil
 }
 

@@ -9,8 +9,8 @@ import (
 	"skein/sqlstate"
 )
 
-// PostgreSQL's scripts and dumps tune its pages, its vacuum and its statistics. Those clauses
-// change no result, so they are accepted and not kept.
+// Scripts and dumps for PostgreSQL tune its page layout, vacuum and statistics. Those clauses change no result, so they
+// are accepted and ignored.
 
 // tunesHeap reports whether a table's option is such a clause.
 func tunesHeap(def *pgquery.DefElem) bool {

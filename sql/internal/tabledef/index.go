@@ -135,7 +135,7 @@ func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
 	return a.indexAdded(a.appendIndex(x, -1))
 }
 
-// indexAdded plans the work for the newest index, unless adding it has failed.
+// indexAdded plans the work for the newest index, unless failure says that adding it has failed.
 func (a *alterer) indexAdded(failure error) error {
 	if a.needs(ByDefinition); failure != nil {
 		return failure

@@ -157,7 +157,8 @@ func (c *creation) immutable(n *pgquery.Node, predicate bool) (planner.Expr, err
 
 // checkComputed checks a computed index against the present types of its columns.
 func checkComputed(ctx context.Context, t *catalog.Table, x catalog.Index) error {
-	// The binder writes the time zone into each expression that depends on it.
+	// To detect a dependency on the time zone, bind in two zones. The binder writes the zone into each expression that
+	// depends on it.
 	var in [2]BoundIndex
 	for i, zone := range []string{"Asia/Tokyo", "America/Lima"} {
 		var err error
@@ -179,7 +180,8 @@ func checkComputed(ctx context.Context, t *catalog.Table, x catalog.Index) error
 	return nil
 }
 
-// withoutInstants blanks the timestamp constants. The zone that the index records fixes their values.
+// withoutInstants replaces the timestamp constants by NULL. Their values do not vary, because the index records its
+// time zone.
 func withoutInstants(e planner.Expr) planner.Expr {
 	return ir.Replace(e, func(e planner.Expr) planner.Expr {
 		if in, ok := e.(*planner.InList); ok {

@@ -15,11 +15,12 @@ import (
 	"skein/sqlstate"
 )
 
-// InferKey resolves ON CONFLICT (...) WHERE ... It returns the column ordinals of a plain unique key
-// if one fits. Otherwise it returns the computed unique indexes that fit, without those whose rows
-// another one has too. The clause knows the table under the name alias.
+// InferKey resolves ON CONFLICT (...) WHERE ... It returns the column ordinals of a plain unique key if one matches.
+// Otherwise it returns the matching computed unique indexes, except those whose rows another of them covers. alias is
+// the table's name in the clause.
 func (b *Binder) InferKey(t *catalog.Table, alias string, infer *pgquery.InferClause) (plain [][]int, computed []catalog.Index, err error) {
-	// The target is read as the text of an index is. One that a release before 0.5 has stored has // as it was written.
+	// The target is bound by the same rules as the text of an index. An index that a release before 0.5 has stored
+	// contains // as it was written.
 	quotients := &b.types.Quotients
 	quotients.ByTypes = true
 	defer func() { quotients.ByTypes = false }()
@@ -61,7 +62,7 @@ func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	}
 	bound := map[string]BoundIndex{}
 	for _, x := range candidates {
-		// The clause repeats the text of an index, whichever value rules that has.
+		// The clause repeats the text of an index, so compare the two under the same value rules.
 		alike, _ := x.Rewritten(func(text string) (string, error) { return syntax.WithValueRules(text, b.PostgresValues), nil })
 		own, err := BindIndex(b.scalar.Ctx, t, alike)
 		if err != nil {

@@ -27,7 +27,7 @@ func (c *creation) indexOptions(stmt *pgquery.IndexStmt) (catalog.IndexOptions, 
 	for _, n := range stmt.IndexParams {
 		o.Keys = append(o.Keys, keyOptions(n.GetIndexElem()))
 	}
-	// PostgreSQL could not restore any other index with that method.
+	// PostgreSQL could not restore any other kind of index with the hash method.
 	if stmt.AccessMethod == "hash" && !stmt.Unique && len(o.Keys) == 1 && o.Include == nil && !o.Keys[0].Descending && !o.Keys[0].NullsFirst {
 		o.Method = stmt.AccessMethod
 	}

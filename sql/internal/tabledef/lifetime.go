@@ -173,7 +173,7 @@ func (c *creation) onlyTimeColumn(location int32) (id int, err error) {
 		WithHint("Set ttl_column to one of %s.", strings.Join(names, ", "))
 }
 
-// alterTTL applies a SET or RESET of the ttl. A SET waits until the statement's columns are there.
+// alterTTL applies a SET or RESET of the TTL. A SET is postponed until the statement's new columns exist.
 func (a *alterer) alterTTL(given *ttlOptions) {
 	a.namesTTLZone = a.namesTTLZone || given == nil || (*given)[catalog.TTLZoneOption] != nil
 	a.later = append(a.later, func() error {

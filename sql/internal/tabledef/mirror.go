@@ -16,7 +16,7 @@ func (b *Binder) mirrorOption(def *pgquery.DefElem) (string, error) {
 	return id, err
 }
 
-// SparesMirror reports whether others than its mirror may apply the action to a mirrored table.
+// SparesMirror reports whether a session other than the table's mirror may apply the action to a mirrored table.
 func (a AlterAction) SparesMirror(t *catalog.Table) bool {
 	switch a.Kind {
 	case AddIndex, SetAutoSplit, SetReplicas, SetHistoryRetention, tuneHeap,

@@ -17,7 +17,7 @@ import (
 	"skein/sqlstate"
 )
 
-// tableOptions is the WITH clause of CREATE TABLE; 0 is not given.
+// tableOptions is the WITH clause of CREATE TABLE. A zero value means that the option is absent.
 type tableOptions struct {
 	tablets, replicas, buckets int
 	splits, partitionBy        *pgquery.DefElem
@@ -82,8 +82,8 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 	return err
 }
 
-// partition decides how the table is cut. Without PARTITION BY a table is hashed on
-// the first column of its primary key; without a key it starts as one tablet.
+// partition decides how the table is divided into tablets. Without PARTITION BY, a table is hashed on the first column
+// of its primary key. Without a key, it starts as one tablet.
 func (c *creation) partition() error {
 	c.table.Replicas = c.options.replicas
 	spec, err := c.partitionSpec()
@@ -174,8 +174,7 @@ func (c *creation) declared(spec *pgquery.PartitionSpec) error {
 	return nil
 }
 
-// partitionKind applies WITH (partition_kind = ...), which tells a tenant
-// column and a time column from others.
+// partitionKind applies WITH (partition_kind = ...), which marks the partition column as a tenant or time column.
 func (c *creation) partitionKind() error {
 	p := &c.table.Partitioning
 	location := c.options.at["partition_kind"]
@@ -217,7 +216,7 @@ func (c *creation) hashLayout() error {
 	return nil
 }
 
-// rangeLayout reads the split points: without them the first tablet owns all.
+// rangeLayout reads the split points. Without them, the first tablet owns the whole key range.
 func (c *creation) rangeLayout() error {
 	if err := c.optionUnused("buckets", "only a table partitioned by HASH has buckets"); err != nil {
 		return err

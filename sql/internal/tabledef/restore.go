@@ -17,27 +17,27 @@ import (
 	"skein/sqlstate"
 )
 
-// Restoration is what RESTORE TABLE makes the new definition of one table from.
+// Restoration is the input from which RESTORE TABLE derives the new definition of one table.
 type Restoration struct {
-	// Now is the table to restore, and Past the one whose rows and columns it gets.
+	// Now is the current table. Past is the historical table whose rows and columns it gets.
 	Now, Past *catalog.Table
 	// Stored is the last definition of the table with the id of Past.
 	Stored *catalog.Table
 	// SameIDs says that a column has the same id in Past and in Now.
 	SameIDs bool
-	// Succeeded says that Now has taken the place of Stored, and was not altered from it.
+	// Succeeded says that Now is a new table that has replaced Stored, and not an altered version of it.
 	Succeeded bool
 	// Violated names checks and indexes of Stored that the rows of Past do not fit. They are left out.
 	Violated []string
 	// Children are the foreign keys that reference Now.
 	Children []catalog.Reference
-	// Parent returns the present table that a former foreign key means, or nil.
+	// Parent returns the current table that a former foreign key refers to, or nil.
 	Parent func(catalog.TableID) *catalog.Table
 	// IndexTaken reports whether another table of the schema has an index with a name.
 	IndexTaken func(name string) bool
 	// Sequences are all that exist.
 	Sequences []*catalog.Sequence
-	// Object finds today's functions.
+	// Object looks up the current functions.
 	Object func(catalog.ObjectID) *catalog.Object
 }
 
@@ -49,7 +49,7 @@ type restorer struct {
 	notices []string
 }
 
-// Plan returns the rewrite that restores the table, and notices of what the table loses by it.
+// Plan returns the rewrite that restores the table, and notices of what the table loses in the restore.
 func (r Restoration) Plan(ctx context.Context) (*AlterPlan, []string, error) {
 	if conflict := r.Past.EnumConflict; conflict != "" {
 		return nil, nil, sqlstate.New(sqlstate.ObjectNotInState, "cannot restore table %s: %s", r.Now.QualifiedName(), conflict).
@@ -94,8 +94,8 @@ func (p *restorer) notef(format string, args ...any) {
 	p.notices = append(p.notices, "table "+p.Now.QualifiedName()+": "+fmt.Sprintf(format, args...))
 }
 
-// columns gives the table the columns of then. A column that is still there keeps its present id, by
-// which views, foreign keys and sequences know it.
+// columns gives the table its historical columns. A column that still exists keeps its current id, by which views,
+// foreign keys and sequences refer to it.
 func (p *restorer) columns() {
 	present, past := p.table.Columns, p.Past.Columns
 	matches := slices.Repeat([]int{-1}, len(past)) // the ordinals in present
@@ -104,7 +104,7 @@ func (p *restorer) columns() {
 	}
 	for i, c := range past {
 		at := p.table.Column(c.Name)
-		// The grants on a later column of the same name must not open the values of a dropped one.
+		// The grants on a later column of the same name must not give access to the values of a dropped column.
 		granted := p.SameIDs && at >= 0 && p.Now.ACL.OfColumn(p.table.ColumnID(at)) != nil
 		if matches[i] < 0 && !granted && !slices.Contains(matches, at) {
 			matches[i] = at
@@ -128,7 +128,8 @@ func (p *restorer) columns() {
 	}
 }
 
-// columnDefault settles the default and the sequence of a column. Now is its present counterpart, or zero.
+// columnDefault determines the default and the sequence of a column. now is the corresponding current column, or the
+// zero value.
 func (p *restorer) columnDefault(c *catalog.Column, now catalog.Column, survives bool) {
 	alike := now.ID != 0 && arrow.TypeEqual(c.Type, now.Type)
 	switch {
@@ -173,8 +174,8 @@ func (p *restorer) ids(from origin, ids []int) (converted []int, ok bool) {
 	return converted, true
 }
 
-// constraints gives the table its checks, indexes, foreign keys and TTL. The catalog does not keep those
-// of then. They are today's, or the last ones of the table that today's has succeeded.
+// constraints gives the table its checks, indexes, foreign keys and TTL. The catalog does not keep historical
+// constraints. So they are the current ones or, if the table has been replaced, the last ones of the replaced table.
 func (p *restorer) constraints() error {
 	t := p.table
 	today, former := origin{p.Now, t.ColumnByID}, origin{p.Stored, p.Past.ColumnByID}
@@ -205,8 +206,7 @@ func (p *restorer) constraints() error {
 	return nil
 }
 
-// take adds those constraints of an origin whose columns the table has, and which wanted accepts by the
-// ids of these columns.
+// take adds each constraint of an origin whose columns the table has, if wanted accepts the ids of those columns.
 func (p *restorer) take(from origin, wanted func(ids []int) bool) (err error) {
 	for _, check := range from.Checks {
 		ids, ok := p.ids(from, check.Columns)
@@ -285,7 +285,8 @@ func (p *restorer) enums(from origin) map[*coltype.EnumType]*coltype.EnumType {
 	return versions
 }
 
-// stale reports whether the SQL of a former constraint cannot follow a renamed label, and notes that it is left out.
+// stale reports whether the SQL of a former constraint cannot be updated for a renamed label. If so, it adds a notice
+// that the constraint is omitted.
 func (p *restorer) stale(from origin, name, sql string) bool {
 	for was, now := range p.enums(from) {
 		r, _ := catalog.NewRelabeling(was, now.Values)
@@ -297,7 +298,7 @@ func (p *restorer) stale(from origin, name, sql string) bool {
 	return false
 }
 
-// violated reports whether a former constraint is left out, and notes that.
+// violated reports whether a former constraint is omitted because the rows violate it. If so, it adds a notice.
 func (p *restorer) violated(name string) bool {
 	if !slices.Contains(p.Violated, name) {
 		return false
@@ -326,7 +327,7 @@ func (p *restorer) takeForeignKey(from origin, key catalog.ForeignKey, wanted fu
 	}
 }
 
-// keepReferences adds today's foreign keys, and the unique indexes that other tables reference.
+// keepReferences adds the current foreign keys, and the unique indexes that other tables reference.
 func (p *restorer) keepReferences(today origin) {
 	for _, r := range p.Children {
 		name := r.ParentKeyName()
@@ -342,8 +343,8 @@ func (p *restorer) keepReferences(today origin) {
 	}
 }
 
-// ttl keeps today's TTL if its column is the one that it was set for. A former TTL never comes back,
-// because its removal of rows may be the mistake that is being undone.
+// ttl keeps the current TTL if its column is still the one that it was set for. A former TTL is never restored, because
+// its removal of rows may be the mistake that is being undone.
 func (p *restorer) ttl(today, former origin) {
 	p.table.TTL = nil
 	if ttl := today.TTL; ttl != nil {
@@ -370,7 +371,7 @@ func (p *restorer) ttl(today, former origin) {
 	p.plan.Actions = append(p.plan.Actions, AlterAction{Kind: SetTTL, TTL: p.table.TTL})
 }
 
-// noteLosses names today's constraints that the restored table lacks.
+// noteLosses adds a notice for the current constraints that the restored table lacks.
 func (p *restorer) noteLosses() {
 	note := func(kind, name string) {
 		if !p.hasConstraint(name) {

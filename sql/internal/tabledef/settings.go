@@ -37,14 +37,14 @@ func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (plann
 	return n, e, err
 }
 
-// followsWriter reports whether a default without variables is still computed by each write. PostgreSQL
-// converts between local times and instants in the writer's time zone.
+// followsWriter reports whether a default without variables must still be computed by each write. PostgreSQL converts
+// between local times and instants in the writer's time zone.
 func (b *Binder) followsWriter(n *pgquery.Node, column *catalog.Column) bool {
 	if !b.PostgresValues || n.GetAConst() != nil {
 		return false
 	}
 	text, err := parse.FormatExpr(n)
-	if err != nil { // Only the value of such an expression can be stored.
+	if err != nil { // An expression that cannot be formatted can only be stored as its value.
 		return false
 	}
 	trial := *column

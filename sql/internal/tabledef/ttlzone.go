@@ -20,8 +20,8 @@ func isLocalTime(dt arrow.DataType) bool {
 	return !ok || timestamp.TimeZone == ""
 }
 
-// westernZone returns the zone in which a local time is the later instant, over summer and winter.
-// It is a if neither is. "" is UTC.
+// westernZone returns whichever of two zones maps a local time to the later instant, summed over summer and winter. It
+// returns a if they tie. "" is UTC.
 func westernZone(a, b string) string {
 	ahead := func(name string) int64 {
 		zone, err := casts.NewZone(cmp.Or(name, "UTC"))
@@ -40,8 +40,8 @@ func westernZone(a, b string) string {
 	return b
 }
 
-// keepAges sees to it that a new column or type of a ttl makes no row older than it is, unless the
-// statement names the time zone.
+// keepAges ensures that changing the column or the type of a TTL makes no row expire earlier, unless the statement
+// names the time zone.
 func (a *alterer) keepAges() error {
 	was, ttl := a.old.TTL, a.table.TTL
 	if was == nil || ttl == nil || a.namesTTLZone {
@@ -49,7 +49,7 @@ func (a *alterer) keepAges() error {
 	}
 	at := a.old.ColumnByID(was.Column)
 	before, column := &a.old.Columns[at], &a.table.Columns[a.table.ColumnByID(ttl.Column)]
-	// The session's zone makes the local times, and other writers may still use the former one.
+	// The conversion produces local times in the session's zone, and other writers may still use the former zone.
 	if isLocalTime(column.Type) && (ttl.Column != was.Column || !isLocalTime(before.Type)) {
 		if zone := westernZone(ttl.Zone, a.session.Zone); zone != ttl.Zone {
 			ttl = new(*ttl)
@@ -96,10 +96,10 @@ func (a *alterer) generatedValue(column *catalog.Column) (planner.Expr, error) {
 	}), nil
 }
 
-// aging finds the rows that a conversion of the ttl's column makes older.
+// aging finds the rows that would expire earlier after a conversion of the TTL's column.
 type aging struct {
 	values  []planner.Expr // the old and the new value, over the old columns
-	older   planner.Expr   // over these two
+	older   planner.Expr   // a predicate over those two values
 	failure *sqlstate.Error
 }
 

@@ -31,7 +31,7 @@ type Aliases struct {
 	types *Checker
 }
 
-// maxName is the length to which a cast to name cuts.
+// maxName is the length to which a cast to the type name truncates.
 const maxName = 63
 
 // Retype gives an expression another type of the same representation.
@@ -163,8 +163,8 @@ func (a *Aliases) vectorOf(e planner.Expr, dt arrow.DataType, location int32) (p
 	return a.cast(e, sqltype.Type{DataType: dt}, location)
 }
 
-// prefersNames reports whether a call takes its references as text. That holds if it fails with
-// their identifiers, or makes text or JSON of them.
+// prefersNames reports whether a call takes its object references as names. That holds if the call fails with their
+// oids, or converts them to text or JSON.
 func prefersNames(args []planner.Expr, result arrow.DataType, failure error) bool {
 	if !slices.ContainsFunc(args, func(e planner.Expr) bool { return pgtypes.IsReference(e.Type()) }) {
 		return false

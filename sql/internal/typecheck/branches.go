@@ -8,9 +8,9 @@ import (
 	"skein/planner"
 )
 
-// UnifyBranches is Unify for the results of CASE, COALESCE, UNION and the like. A computed
-// decimal gives up its surplus places if another branch needs the room before the point.
-// places is empty, or has the NeededPlaces of what each expression stands for.
+// UnifyBranches is like Unify for the results of CASE, COALESCE, UNION and similar constructs. A computed decimal loses
+// its surplus decimal places if another branch needs those digits before the point. places is empty, or has the
+// NeededPlaces of what each expression stands for.
 func (c *Checker) UnifyBranches(what string, exprs []planner.Expr, places ...int) ([]planner.Expr, arrow.DataType, error) {
 	return c.unify(what, exprs, func(common arrow.DataType) arrow.DataType {
 		d, ok := common.(*arrow.Decimal128Type)

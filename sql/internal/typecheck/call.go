@@ -39,7 +39,7 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		}
 		return c.call(resolve, args, location)
 	}
-	if err != nil && !slices.Equal(written, args) { // The lists of a function may differ in type.
+	if err != nil && !slices.Equal(written, args) { // The list arguments of a function may have different types.
 		if own, ownErr := resolveFor(written); ownErr == nil {
 			args, signature, err = written, own, nil
 		}

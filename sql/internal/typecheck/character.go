@@ -35,8 +35,8 @@ func IsVarchar(dt arrow.DataType) bool {
 	return leaf == pgtypes.Varchar
 }
 
-// relabeled returns a copy of e with another of the character types, or nil if only a cast can change the type.
-// Unlike a cast, the copy equals e, so it matches the same indexes and groups.
+// relabeled returns a copy of e with a different character type, or nil if only a cast can change the type. Unlike a
+// cast, the copy equals e, so it matches the same indexes and groups.
 func relabeled(e planner.Expr, dt arrow.DataType) planner.Expr {
 	character := func(dt arrow.DataType) bool {
 		leaf, _ := coltype.Leaf(dt)
@@ -70,7 +70,8 @@ func withoutTrailingSpaces(e planner.Expr) planner.Expr {
 	return &planner.Call{Func: "rtrim", Args: []planner.Expr{e}, DataType: catalog.Text, Null: e.Nullable()}
 }
 
-// Fitted returns what a column stores for a value of its type, or nil if that is the value itself.
+// Fitted adjusts a value of a column's type to the column's declaration. It returns nil if the value is stored
+// unchanged.
 func Fitted(e planner.Expr, c *catalog.Column) planner.Expr {
 	leaf, _ := coltype.Leaf(c.Type)
 	if t, ok := leaf.(*arrow.TimestampType); ok && c.Declared.Precise && c.Declared.Digits < unitPlaces(t) {
@@ -174,13 +175,13 @@ func Padded(e planner.Expr) planner.Expr {
 	}
 	length, _ := pgtypes.CharacterLength(dt)
 	own := &planner.Call{Func: "length", Args: []planner.Expr{e}, DataType: catalog.Integer, Null: e.Nullable()}
-	width := &planner.Call{Func: "greatest", Args: []planner.Expr{own, IntegerLiteral(length)}, DataType: catalog.Integer} // rpad would cut a longer text.
+	width := &planner.Call{Func: "greatest", Args: []planner.Expr{own, IntegerLiteral(length)}, DataType: catalog.Integer} // rpad would truncate a longer text.
 	space := &planner.Literal{Value: " ", DataType: catalog.Text}
 	return &planner.Call{Func: "rpad", Args: []planner.Expr{e, width, space}, DataType: catalog.Text, Null: e.Nullable()}
 }
 
-// PaddedResult is Padded for a result column. A padded call keeps the type CHAR(n), by which
-// planner.Origins knows that it passes a column on.
+// PaddedResult is like Padded for a result column. The padding call keeps the type CHAR(n), from which planner.Origins
+// recognizes that it passes a column through.
 func PaddedResult(e planner.Expr) planner.Expr {
 	padded := Padded(e)
 	if padded == e || !pgtypes.IsCharacter(e.Type()) {

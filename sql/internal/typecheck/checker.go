@@ -11,12 +11,13 @@ import (
 	"skein/sql/internal/syntax"
 )
 
-// Checker converts and unifies the expressions of one statement, and resolves its calls of scalar
-// functions. Its fields hold what the statement's expressions have revealed so far.
+// Checker converts and unifies the expressions of one statement, and resolves its calls of scalar functions. Its fields
+// hold what has been inferred from the statement's expressions so far.
 type Checker struct {
 	// Now returns the time of execution. Without it, strings such as 'today' are refused.
 	Now func(location int32) planner.Expr
-	// CutsAlways makes each cast to VARCHAR(n) or CHAR(n) cut its text and nothing else, as in release 0.4.
+	// CutsAlways makes each cast to VARCHAR(n) or CHAR(n) a plain truncation, even where that is redundant, as in
+	// release 0.4.
 	CutsAlways bool
 
 	Params       Params

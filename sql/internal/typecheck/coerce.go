@@ -139,7 +139,7 @@ func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, 
 	return c.withoutExcessSpaces(e, column.MaxLength), nil
 }
 
-// withoutExcessSpaces cuts a constant text to a length, if only spaces follow.
+// withoutExcessSpaces truncates a constant text to a length, if only spaces follow.
 func (c *Checker) withoutExcessSpaces(e planner.Expr, length int) planner.Expr {
 	text, _ := constantText(e)
 	excess := utf8.RuneCountInString(text) - length
@@ -211,7 +211,7 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 		return nil, err
 	}
 	if own := c.Traits.Of(converted); t.MaxLength > 0 && (c.CutsAlways || own.Text != catalog.Varchar || own.Length != t.MaxLength) {
-		// A cast to VARCHAR(n) cuts, unlike storing into such a column.
+		// A cast to VARCHAR(n) truncates, whereas storing a longer text into such a column fails.
 		length := &planner.Literal{Value: int64(t.MaxLength), DataType: catalog.Integer}
 		return c.Call("left", []planner.Expr{converted, c.report.At(length, location)}, location)
 	}

@@ -13,14 +13,15 @@ import (
 	"skein/sqlstate"
 )
 
-// Constructors remembers the rows, structs and lists that the statement spells out. Their untyped
-// parts get a default type at first, and take another from the expressions that they meet.
+// Constructors tracks the rows, structs and lists that the statement writes as constructors. Their untyped parts get a
+// default type at first, and later take their types from the expressions that they are combined with.
 type Constructors struct {
 	report *syntax.Reporter
 	cast   func(e planner.Expr, dt arrow.DataType, location int32) planner.Expr
 	rows   map[planner.Expr][]planner.Expr // the fields of each row constructor, as written
 	nested map[planner.Expr]bool           // the struct literals and the empty lists
-	// rowTypes has the types of the row constructors and whole rows. A column of a subquery has the very type of its expression.
+	// rowTypes has the types of the row constructors and whole rows, by identity. A column of a subquery has the
+	// identical type value as its expression.
 	rowTypes map[arrow.DataType]bool
 }
 
@@ -55,8 +56,8 @@ func (c *Constructors) TestsFields(e planner.Expr) bool {
 	return c.IsRow(e) || c.rowTypes[e.Type()] && c.report.FollowsPostgreSQL()
 }
 
-// rowsByPosition gives whole rows the field names of the first one, where their own names would move a field.
-// That happens only under PostgreSQL's value rules.
+// rowsByPosition gives whole rows the field names of the first row, where matching by their own names would reorder
+// fields. That happens only under PostgreSQL's value rules.
 func (c *Constructors) rowsByPosition(exprs []planner.Expr) []planner.Expr {
 	at := slices.IndexFunc(exprs, func(e planner.Expr) bool { return c.rowTypes[e.Type()] })
 	if at < 0 {
@@ -152,8 +153,8 @@ func (c *Constructors) retypeLists(exprs ...planner.Expr) []planner.Expr {
 	return out
 }
 
-// byPosition returns the right one of two whole rows without its field names, if those
-// would move a field. PostgreSQL compares whole rows by position.
+// byPosition returns the right operand of two whole rows without its field names, if matching by those names would
+// reorder fields. PostgreSQL compares whole rows by position.
 func (c *Constructors) byPosition(left, right planner.Expr) planner.Expr {
 	if !c.IsRow(left) || !c.IsRow(right) || pairsByPosition(left.Type(), right.Type()) {
 		return right

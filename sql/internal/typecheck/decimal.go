@@ -104,20 +104,20 @@ func (ds *Decimals) castTarget(e planner.Expr, t sqltype.Type) sqltype.Type {
 	return t
 }
 
-// printsTrimmed reports whether the text of a type has no trailing zeros. Under PostgreSQL's
-// rules that holds for the decimals that stand for values with a scale of their own.
+// printsTrimmed reports whether the text of a type has no trailing zeros. Under PostgreSQL's rules, that holds for the
+// decimals that emulate plain NUMERIC, in which each value has its own scale.
 func (ds *Decimals) printsTrimmed(dt arrow.DataType) bool {
 	d, ok := dt.(*arrow.Decimal128Type)
 	return ok && ds.Rules == catalog.PostgreSQLNumerics && d.Precision == catalog.MaxDecimalPrecision && d.Scale >= scalar.UnboundedScale
 }
 
-// NeededPlaces returns the places that e may not give up.
+// NeededPlaces returns the decimal places that e must keep.
 func (ds *Decimals) NeededPlaces(e planner.Expr) int {
 	if e == nil || IsUntyped(e) || !sqltype.IsDecimal(e.Type()) {
 		return 0
 	}
 	scale, places := int(sqltype.AsDecimal(e.Type()).Scale), 0
-	if scale <= scalar.UnboundedScale { // no branch goes below that
+	if scale <= scalar.UnboundedScale { // no branch is rounded below this scale
 		return scale
 	}
 	switch x := e.(type) {

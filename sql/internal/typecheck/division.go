@@ -10,19 +10,20 @@ import (
 	"skein/sql/internal/sqltype"
 )
 
-// Divisions finds the integer divisions whose operand is a decimal in PostgreSQL. A statement
-// with a Suspect division is bound again, as a trial in which the integers in question are
-// decimals. The binder's own rules then carry that type through any construct.
+// Divisions finds the integer divisions whose operand is a decimal in PostgreSQL. If Suspect holds, the statement is
+// bound again as a trial, in which the integer results in question are decimals. The binder's normal rules then carry
+// that type through any construct.
 type Divisions struct {
 	sites    map[divisionSite]divisionCount
 	integral bool       // some division has integer operands
 	narrowed bool       // some integer result is a decimal in PostgreSQL
-	actual   *Divisions // of the real binding, in a trial
+	actual   *Divisions // in a trial, the state of the real binding
 	// Truncates says that a trial has found such a division.
 	Truncates bool
 }
 
-// divisionSite is the place of an operator. The length tells a statement's text from those of its views.
+// divisionSite is the position of an operator. The length of the text distinguishes a statement from the queries of its
+// views.
 type divisionSite struct {
 	textLength int
 	location   int32
@@ -37,7 +38,7 @@ func (d *Divisions) Suspect() bool { return d.integral && d.narrowed }
 // Trial returns the state in which the trial of the same statement begins.
 func (d *Divisions) Trial() Divisions { return Divisions{actual: d} }
 
-// UsesDecimal reports whether a function has PostgreSQL's decimal result, instead of its own of type dt.
+// UsesDecimal reports whether a function must return a decimal, as in PostgreSQL, instead of its usual type dt.
 func (c *Checker) UsesDecimal(dt arrow.DataType) bool {
 	if c.Decimals.Rules == catalog.PostgreSQLNumerics {
 		return true

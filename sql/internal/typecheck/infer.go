@@ -11,9 +11,9 @@ import (
 	"skein/sql/internal/sqltype"
 )
 
-// Infer gives an untyped expression the type dt of its neighbour. The precision of a
-// decimal or timestamp limits what a column stores, and not what it is compared or
-// computed with. So a string that dt would round, or cannot hold, keeps its own digits.
+// Infer gives an untyped expression the type dt of the other operand. The precision of a decimal or timestamp limits
+// what a column stores, not what it can be compared or computed with. So a string that dt would round, or cannot hold,
+// keeps its own digits.
 func (c *Checker) Infer(e planner.Expr, dt arrow.DataType) (planner.Expr, error) {
 	converted, err := c.Convert(e, dt)
 	u, ok := e.(*untyped)
@@ -86,7 +86,7 @@ func (c *Checker) commonWithStrings(common arrow.DataType, exprs []planner.Expr)
 		}
 		own, err := c.Infer(e, common)
 		if err != nil {
-			continue // The conversion reports it.
+			continue // The conversion reports the error.
 		}
 		if isNanoseconds(common) {
 			common = own.Type()

@@ -40,7 +40,7 @@ func (l *Let) Share(e planner.Expr, uses int) planner.Expr {
 	return l.report.At(planner.LetValue(len(l.values)-1, e), l.report.LocationOf(e))
 }
 
-// Around binds the shared operands for a body.
+// Around wraps a body in a let expression that defines the shared operands.
 func (l *Let) Around(body planner.Expr) planner.Expr {
 	if len(l.values) == 0 {
 		return body
@@ -48,8 +48,8 @@ func (l *Let) Around(body planner.Expr) planner.Expr {
 	return l.report.At(planner.Let(l.values, body), l.report.LocationOf(body))
 }
 
-// Repeatable refuses an expression that is going to be evaluated several times
-// where SQL means once, if that makes a difference.
+// Repeatable refuses an expression that will be evaluated several times where SQL evaluates it once, if the results
+// could differ.
 func (c *Checker) Repeatable(e planner.Expr, location int32, what string) error {
 	if !planner.IsVolatile(e) {
 		return nil

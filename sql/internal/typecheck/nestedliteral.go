@@ -9,8 +9,8 @@ import (
 	"skein/planner"
 )
 
-// List builds [elements]. A list without elements or with only NULLs takes the type of a list that it
-// meets. Otherwise the former is an integer[], and the latter a text[].
+// List builds [elements]. A list without elements, or with only NULLs, takes the type of a list that it is combined
+// with. Otherwise an empty list is an integer[], and a list of NULLs a text[].
 func (c *Checker) List(elements []planner.Expr, location int32) (planner.Expr, error) {
 	if len(elements) == 0 {
 		return c.Constructors.markNested(c.report.At(EmptyArray(arrow.ListOf(catalog.Integer)), location)), nil

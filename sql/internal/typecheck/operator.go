@@ -121,8 +121,8 @@ func (o *Operators) InferOperands(left, right planner.Expr) (planner.Expr, plann
 	return left, right, nil
 }
 
-// decimals makes the integers among operands decimals: constants of just
-// their digits, others of all the digits that their type can have.
+// decimals converts the integer operands to decimals. A constant gets exactly its own digits, and any other integer the
+// digits of its type.
 func (o *Operators) decimals(left, right planner.Expr) (planner.Expr, planner.Expr, error) {
 	operands := []planner.Expr{left, right}
 	for i, e := range operands {
@@ -181,9 +181,8 @@ func (o *Operators) Arithmetic(op string, left, right planner.Expr, location int
 	return o.types.Call(op, []planner.Expr{left, right}, location)
 }
 
-// guessOperand takes an untyped operand for the type of the other one if
-// the operator then exists, and else leaves the choice to the registry. Dates
-// and timestamps are moved by intervals.
+// guessOperand gives an untyped operand the type of the other operand, if the operator exists for those types.
+// Otherwise it leaves the choice to the registry. What is added to a date or timestamp is an interval.
 func (o *Operators) guessOperand(op string, left, right planner.Expr) (planner.Expr, planner.Expr, error) {
 	known, guess := left, right
 	if IsUntyped(left) {

@@ -12,8 +12,8 @@ import (
 	"skein/sql/internal/sqltype"
 )
 
-// PlainScale returns the scale of a column that is a plain NUMERIC, or an array of it, to a writer with some rules.
-// Such a column refuses the values that it cannot hold, where other decimals round them.
+// PlainScale returns the scale of a column, and whether a writer with the given rules treats it as a plain NUMERIC or
+// an array of it. Such a column refuses the values that it cannot hold exactly, whereas other decimals round them.
 func PlainScale(c *catalog.Column, rules catalog.NumericRules) (scale int, plain bool) {
 	leaf, _ := coltype.Leaf(c.Type)
 	d, ok := leaf.(*arrow.Decimal128Type)
@@ -27,7 +27,7 @@ func PlainScale(c *catalog.Column, rules catalog.NumericRules) (scale int, plain
 // ParamPlain marks a parameter that is stored into a plain NUMERIC.
 const ParamPlain = ParamConverted << 1
 
-// Places keeps values from losing digits on their way into a plain NUMERIC.
+// Places keeps values from silently losing digits when they are converted to a plain NUMERIC.
 type Places struct {
 	// Checkable reports whether plans may call casts.CheckedPlaces.
 	Checkable func() bool
@@ -110,7 +110,7 @@ func checkedArg(e planner.Expr) planner.Expr {
 	return nil
 }
 
-// Equal is planner.EqualExpr, but for the checks of casts, which depend on where a cast stands.
+// Equal is like planner.EqualExpr, but ignores the checks of casts, which depend on the context of a cast.
 func (p *Places) Equal(a, b planner.Expr) bool {
 	return planner.EqualExpr(a, b) || p.checked && planner.EqualExpr(unchecked(a), unchecked(b))
 }

@@ -55,8 +55,8 @@ func (c *Checker) roundedTime(e planner.Expr, dt arrow.DataType, declared catalo
 	return c.build.FoldConstant(c.report.At(roundElements(exact, places), c.report.LocationOf(e)))
 }
 
-// mayRoundOtherwise reports whether a plain cast of e to dt could differ from PostgreSQL's. Such a cast rounds
-// halves up, and PostgreSQL rounds them down before the year 2000.
+// mayRoundOtherwise reports whether a plain cast of e to dt could differ from PostgreSQL's. A plain cast rounds halves
+// up, and PostgreSQL rounds them down before the year 2000.
 func (c *Checker) mayRoundOtherwise(e planner.Expr, dt arrow.DataType) bool {
 	to, _ := coltype.Leaf(dt)
 	from, _ := coltype.Leaf(e.Type())

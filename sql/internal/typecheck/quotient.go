@@ -13,8 +13,8 @@ import (
 
 // Quotients is the state of the operator // in a statement.
 type Quotients struct {
-	// ByTypes makes Skein's types alone decide whether a quotient is truncated. The expressions of a
-	// table's definition keep this rule of release 0.4, with which their indexes may have been built.
+	// ByTypes makes Skein's types alone decide whether a quotient is truncated. The expressions of a table's definition
+	// keep this rule of release 0.4, because their indexes may have been built with it.
 	ByTypes bool
 	// Corrected has the quotients that differ under that rule, and says whether each is truncated.
 	Corrected map[QuotientSite]bool
@@ -26,7 +26,8 @@ type QuotientSite struct {
 	Location  int32
 }
 
-// Quotient applies DuckDB's //. It truncates the quotient of what DuckDB has as integers, and divides other numbers as floats.
+// Quotient applies DuckDB's //. It truncates the quotient of operands that are integers in DuckDB, and divides other
+// numbers as floats.
 func (o *Operators) Quotient(left, right planner.Expr, location int32) (_ planner.Expr, err error) {
 	if err := o.checkNumbers("//", left, right, location); err != nil {
 		return nil, err

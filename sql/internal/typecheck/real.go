@@ -20,7 +20,7 @@ import (
 // where it is printed, becomes a decimal, or is compared with a REAL.
 type widenedReals map[planner.Expr]bool
 
-// widened reports whether e is a DOUBLE PRECISION value or array that PostgreSQL has as REAL.
+// widened reports whether e is a DOUBLE PRECISION value or array that is REAL in PostgreSQL.
 func (r widenedReals) widened(e planner.Expr) bool {
 	if len(r) == 0 {
 		return false
@@ -36,7 +36,7 @@ func (r widenedReals) widened(e planner.Expr) bool {
 	return r[e]
 }
 
-// mark records that PostgreSQL has exprs as REAL.
+// mark records that exprs are REAL in PostgreSQL.
 func (r widenedReals) mark(exprs ...planner.Expr) {
 	for _, e := range exprs {
 		r[e] = true
@@ -58,7 +58,7 @@ func printsDigits(dt arrow.DataType) bool {
 	return sqltype.IsText(leaf) || sqltype.IsDecimal(leaf)
 }
 
-// isReal reports whether PostgreSQL has e as REAL.
+// isReal reports whether e is REAL in PostgreSQL.
 func (r widenedReals) isReal(e planner.Expr) bool {
 	return e.Type().ID() == arrow.FLOAT32 || e.Type().ID() == arrow.FLOAT64 && r.widened(e)
 }

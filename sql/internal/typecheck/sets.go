@@ -36,9 +36,8 @@ func HasSet(e planner.Expr) bool {
 	return planner.ContainsExpr(e, func(x planner.Expr) bool { return SetList(x) != nil })
 }
 
-// ExpandSets completes u, of which Input and the flags are set, so that it produces the
-// innermost sets of exprs side by side. It rewrites exprs in place to read u. The columns
-// of the input keep their ordinals.
+// ExpandSets completes u, whose Input and flags are already set, so that it produces the innermost sets of exprs side
+// by side. It rewrites exprs in place to read u. The columns of the input keep their ordinals.
 func ExpandSets(u *planner.Unnest, exprs []planner.Expr) {
 	p := ir.Identity(u.Input)
 	width := len(p.Exprs)

@@ -11,8 +11,8 @@ import (
 	"skein/planner"
 )
 
-// Timestamps in nanoseconds span the years 1677 to 2262. The other units reach further,
-// and hold fewer digits. This file converts between units without an overflow or a loss.
+// Timestamps in nanoseconds span the years 1677 to 2262. The other units have a wider range and fewer digits. This file
+// converts between units without overflow or loss of digits.
 
 func withUnit(t *arrow.TimestampType, unit arrow.TimeUnit) arrow.DataType {
 	return &arrow.TimestampType{Unit: unit, TimeZone: t.TimeZone}

@@ -12,13 +12,13 @@ import (
 	"skein/sql/internal/sqltype"
 )
 
-// Traits are what PostgreSQL and DuckDB know about an expression or a column, and its type does not show.
-// Those of an array describe its elements. The zero value adds nothing to the type.
+// Traits are the properties that an expression or a column has in PostgreSQL or DuckDB, and that its Skein type does
+// not show. The traits of an array describe its elements. The zero value adds nothing to the type.
 type Traits struct {
 	Number NumberKind
 	// Plain says that PostgreSQL's type has no modifier, such as the precision of a numeric.
 	Plain bool
-	// Exact says that no operation has added places to the value, so all of them count.
+	// Exact says that no operation has added decimal places to the value, so all its places are significant.
 	Exact bool
 	// Text is the character type, unless that is TEXT, and Length its modifier.
 	Text   catalog.TextKind
@@ -27,13 +27,13 @@ type Traits struct {
 	Fields *[]Traits
 }
 
-// NumberKind says whether DuckDB has a value as an integer.
+// NumberKind says whether a value is an integer in DuckDB.
 type NumberKind uint8
 
 const (
-	AsTyped    NumberKind = iota // it has if Skein has
-	Integer                      // it has
-	NonInteger                   // it has not
+	AsTyped    NumberKind = iota // an integer in DuckDB exactly if it is one in Skein
+	Integer                      // an integer in DuckDB
+	NonInteger                   // not an integer in DuckDB
 	AnyNumber                    // the value takes its type from others, as NULL does
 )
 
@@ -88,7 +88,7 @@ func ColumnTraits(c *catalog.Column) Traits {
 	leaf, _ := coltype.Leaf(c.Type)
 	if d, ok := leaf.(*arrow.Decimal128Type); ok && d.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise {
 		t.Plain = t.Plain || d.Scale == scalar.UnboundedScale
-		t.Exact = d.Scale <= scalar.UnboundedScale // CREATE TABLE AS gives quotients more.
+		t.Exact = d.Scale <= scalar.UnboundedScale // CREATE TABLE AS gives quotients a greater scale.
 	}
 	if c.Declared.Integer {
 		t.Number = Integer

@@ -14,8 +14,7 @@ import (
 	"skein/sql/internal/ir"
 )
 
-// untyped is a constant or parameter whose type its surroundings decide: a
-// string constant, NULL, or $n. It lives during binding only.
+// untyped is a string constant, NULL or parameter whose type comes from its context. It exists only during binding.
 type untyped struct {
 	text  string
 	null  bool

@@ -13,9 +13,8 @@ import (
 	"skein/sql/internal/sqltype"
 )
 
-// The operators know no sessions: what depends on the session's time zone is bound
-// to calls that name it. Where the zone is UTC, casts and functions without a zone
-// do the same, and cheaper.
+// Operators have no access to the session, so whatever depends on the session's time zone is bound to a call that takes
+// the zone as an argument. For UTC, the casts and functions without a zone give the same results and are cheaper.
 
 const utc = "UTC"
 
@@ -57,8 +56,8 @@ func CastIn(zone string, e planner.Expr, dt arrow.DataType) planner.Expr {
 	return CastIfNeeded(atZone(zone, e), dt)
 }
 
-// atZone is e AT TIME ZONE: of TIMESTAMPTZ what the zone's clocks show, of
-// TIMESTAMP the instant at which they show it.
+// atZone returns e AT TIME ZONE zone. That converts a TIMESTAMPTZ to the zone's local time, and a TIMESTAMP in the
+// zone's local time to an instant.
 func atZone(zone string, e planner.Expr) planner.Expr {
 	out := &arrow.TimestampType{Unit: e.Type().(*arrow.TimestampType).Unit}
 	if !HasZone(e.Type()) {
@@ -93,7 +92,8 @@ func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planne
 	return c.report.At(CastIn(c.timeZone, e, dt), location)
 }
 
-// argumentsBeforeZone has the functions that take a time zone as an optional last argument.
+// argumentsBeforeZone has the functions that take a time zone as an optional last argument, with the number of
+// arguments before it.
 var argumentsBeforeZone = map[string]int{
 	"date_trunc": 2, "to_char": 2, "to_timestamp": 2, "strftime": 2, "extract": 2, "extract_fraction": 2, "date_part": 2,
 	"date_add": 2, "date_subtract": 2, "date_diff": 3, "date_sub": 3, "make_timestamptz": 6,
@@ -103,9 +103,8 @@ var argumentsBeforeZone = map[string]int{
 var localFieldFunctions = strings.Fields(`millennium century decade year isoyear quarter month week yearweek day dayofweek
 	isodow dayofyear hour minute second millisecond microsecond dayname monthname last_day`)
 
-// inZone replaces a call of a function that depends on the session's time zone by
-// one that names it; args have the types of its signature. ok is false when the
-// call stays as it is.
+// inZone replaces a call that depends on the session's time zone by a call that takes the zone as an argument. args
+// have the types of the signature. ok is false if the call needs no change.
 func (c *Checker) inZone(s exec.Signature, args []planner.Expr, location int32) (e planner.Expr, ok bool, err error) {
 	if s.Name == "timezone" {
 		c.Params.noteUse(ParamZoned, args[1])
