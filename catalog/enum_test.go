@@ -32,7 +32,7 @@ func TestStoredSQLThatMaySpellALabel(t *testing.T) {
 		`m = 'it''s'`: true, `m = $$it's$$`: true, `m = E'\x69t\'s'`: true, `m = U&'\0069t''s'`: true, "m = 'it'\n'''s'": true,
 		`m = ANY ('{a,"it''s"}')`: true, `m = 'it''s not' -- 'it''s'`: false, `"it's" ~ '\d'`: false,
 	} {
-		if got := spells(sql, "it's"); got != want {
+		if got := mayContainLabel(sql, "it's"); got != want {
 			t.Errorf("spells(%s) = %v", sql, got)
 		}
 	}

@@ -122,7 +122,7 @@ func (r Relabeling) rewrite(sql, what string, offsets []*int, mark func(t sqllex
 		}
 	}
 	for _, label := range slices.Sorted(maps.Keys(r.renamed)) {
-		if spells(string(unmarked), label) {
+		if mayContainLabel(string(unmarked), label) {
 			return "", sqlstate.New(sqlstate.FeatureNotSupported, "label %q of type %s cannot become %q, because %s has a string that may spell it", label, qualifiedEnumName(r.was), r.renamed[label], what).
 				WithDetail("Only constants of the enum type follow a rename.").
 				WithHint("Drop that object, rename the label, and create the object again.")
@@ -154,8 +154,8 @@ func (r Relabeling) constant(text string) (string, bool) {
 	}), true
 }
 
-// spells reports whether a string in sql may be the label, or an array or a document that contains the label.
-func spells(sql, label string) bool {
+// mayContainLabel reports whether a string in sql may be the label, or an array or a document that contains the label.
+func mayContainLabel(sql, label string) bool {
 	bare := strings.NewReplacer(`'`, "", `"`, "", `\`, "").Replace
 	tokens := tokensOf(sql)
 	for i, t := range tokens {

@@ -69,9 +69,9 @@ var timestampDigits = map[arrow.TimeUnit]int{
 const structPrefix = "struct<"
 
 // TypeName returns the SQL name of a type. ParseType reads it back, unless it contains an enum type.
-func TypeName(dt arrow.DataType) string { return spellType(dt, enumName) }
+func TypeName(dt arrow.DataType) string { return formatType(dt, enumName) }
 
-func spellType(dt arrow.DataType, enum func(*coltype.EnumType) string) string {
+func formatType(dt arrow.DataType, enum func(*coltype.EnumType) string) string {
 	switch t := dt.(type) {
 	case *coltype.EnumType:
 		return enum(t)
@@ -90,11 +90,11 @@ func spellType(dt arrow.DataType, enum func(*coltype.EnumType) string) string {
 			return "uuid"
 		}
 	case *arrow.ListType:
-		return spellType(t.Elem(), enum) + "[]"
+		return formatType(t.Elem(), enum) + "[]"
 	case *arrow.StructType:
 		parts := make([]string, t.NumFields())
 		for i, f := range t.Fields() {
-			parts[i] = QuoteIdent(f.Name) + " " + spellType(f.Type, enum)
+			parts[i] = QuoteIdent(f.Name) + " " + formatType(f.Type, enum)
 		}
 		return structPrefix + strings.Join(parts, ", ") + ">"
 	}

@@ -125,7 +125,7 @@ func conditionText(t *catalog.Table, v *catalog.View, relation func(catalog.Tabl
 	row := &v.Sources[0]
 	start := row.Offset + nameLength(v.Query[row.Offset:]) + len(conditionWhere)
 	refs := rowReferences(t, v)
-	edits, inPlace := presentNames(t, v, v.Query[start:], refs, relation)
+	edits, inPlace := currentNames(t, v, v.Query[start:], refs, relation)
 	var aliases []string // of the subqueries that restore the row's former column names, innermost first
 	if !inPlace {
 		edits, aliases = nil, []string{row.Name}
@@ -179,9 +179,9 @@ func rowReferences(t *catalog.Table, v *catalog.View) (refs []rowReference) {
 	return refs
 }
 
-// presentNames returns the edits that give the references their current names. It reports false if a new name could
+// currentNames returns the edits that give the references their current names. It reports false if a new name could
 // mean something else in the condition, or if the condition reads a changed row as a whole.
-func presentNames(t *catalog.Table, v *catalog.View, condition string, refs []rowReference, relation func(catalog.TableID) *catalog.Table) (edits []edit, ok bool) {
+func currentNames(t *catalog.Table, v *catalog.View, condition string, refs []rowReference, relation func(catalog.TableID) *catalog.Table) (edits []edit, ok bool) {
 	row, nested := &v.Sources[0], mentions(condition, "select") || mentions(condition, "from") || mentions(condition, "values")
 	inSubquery := func(column string) bool {
 		return mentions(condition, column) || slices.ContainsFunc(v.Sources[1:], func(s catalog.ViewSource) bool {

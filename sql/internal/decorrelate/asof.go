@@ -109,8 +109,8 @@ func compare(op string, x, y planner.Expr) planner.Expr {
 	return &planner.Call{Func: op, Args: []planner.Expr{x, y}, DataType: catalog.Boolean, Null: true}
 }
 
-// follows reports whether e is non-decreasing in key: e is key itself, or an order-preserving cast of key.
-func follows(e, key planner.Expr) bool {
+// isMonotonicIn reports whether e is non-decreasing in key: e is key itself, or an order-preserving cast of key.
+func isMonotonicIn(e, key planner.Expr) bool {
 	if planner.EqualExpr(e, key) || key.Type().ID() == arrow.DATE32 && planner.EqualExpr(e, midnightOf(key)) {
 		return true
 	}
@@ -120,7 +120,7 @@ func follows(e, key planner.Expr) bool {
 	}
 	number := func(id arrow.Type) bool { return arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id) }
 	from, to := c.Arg.Type().ID(), c.DataType.ID()
-	return (number(from) && number(to) || from == arrow.DATE32 && to == arrow.TIMESTAMP) && follows(c.Arg, key)
+	return (number(from) && number(to) || from == arrow.DATE32 && to == arrow.TIMESTAMP) && isMonotonicIn(c.Arg, key)
 }
 
 // neighbours is a window under construction. Its input has the outputs of a subquery first.
@@ -209,7 +209,7 @@ func (d *Decorrelator) pullNearest(in *pulled, order []planner.SortKey, limit *p
 	n.window.OrderBy = order
 	var starts []threshold // the thresholds that the first rows of the order fail
 	for _, t := range o.thresholds {
-		if !follows(t.inner, n.input.Exprs[order[0].Column]) {
+		if !isMonotonicIn(t.inner, n.input.Exprs[order[0].Column]) {
 			return nil
 		}
 		if n.column(t.inner); t.upper == order[0].Descending {

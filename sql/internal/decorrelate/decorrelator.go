@@ -26,8 +26,8 @@ type Decorrelator struct {
 	parameterized func(*planner.Limit) bool
 	ctes          map[planner.CommonID]*deferred // the results of deferCTE
 	steps         map[planner.Node]*fromStep
-	// drawnOnce has the uncorrelated subqueries, which run once even inside a correlated one.
-	drawnOnce map[planner.Node]bool
+	// evaluatedOnce has the uncorrelated subqueries, which run once even inside a correlated one.
+	evaluatedOnce map[planner.Node]bool
 }
 
 // New returns a Decorrelator. parameterized reports whether a Limit takes a count from a
@@ -35,7 +35,7 @@ type Decorrelator struct {
 func New(ctx context.Context, report *syntax.Reporter, build *ir.Builder, parameterized func(*planner.Limit) bool) *Decorrelator {
 	return &Decorrelator{
 		ctx: ctx, report: report, build: build, parameterized: parameterized,
-		ctes: make(map[planner.CommonID]*deferred), steps: make(map[planner.Node]*fromStep), drawnOnce: make(map[planner.Node]bool),
+		ctes: make(map[planner.CommonID]*deferred), steps: make(map[planner.Node]*fromStep), evaluatedOnce: make(map[planner.Node]bool),
 	}
 }
 
@@ -50,9 +50,9 @@ func (d *Decorrelator) Share(n planner.Node) planner.Node {
 	return d.build.NewCTE("", n).Scan()
 }
 
-// DrawOnce marks an uncorrelated node to be evaluated only once, even if it is volatile and lies inside a correlated
+// EvaluateOnce marks an uncorrelated node to be evaluated only once, even if it is volatile and lies inside a correlated
 // subquery.
-func (d *Decorrelator) DrawOnce(n planner.Node) { d.drawnOnce[n] = true }
+func (d *Decorrelator) EvaluateOnce(n planner.Node) { d.evaluatedOnce[n] = true }
 
 // Shareable reports whether n can be a shared subplan: it depends on no outer row and no recursion.
 func Shareable(n planner.Node) bool { return !Correlated(n) && !readsWorkingTable(n) }

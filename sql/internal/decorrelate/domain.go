@@ -21,7 +21,7 @@ import (
 // byDomain decorrelates a subquery with the domain of its outer references, taken from the rows of node that pass g.
 // The returned node has the same columns as node, and replaces it.
 func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef, g guard) (planner.Node, *pulled, error) {
-	if err := d.checkDraws(s.plan); err != nil {
+	if err := d.checkVolatileReuse(s.plan); err != nil {
 		return nil, nil, err
 	}
 	dom := &domain{Decorrelator: d, working: make(map[planner.CommonID]bool)}
@@ -49,7 +49,7 @@ func (d *Decorrelator) byDomain(node planner.Node, s *subqueryRef, g guard) (pla
 	}
 	dom.digestSets(s.plan, values)
 	dom.node = ir.Distinct(domainSource(values), len(values.Exprs))
-	if DrawsPerRow(dom.node) {
+	if VolatilePerRow(dom.node) {
 		return nil, nil, RereadError(d.report, -1)
 	}
 	if shared(dom.node) {
@@ -206,7 +206,7 @@ func (d *domain) needs(n planner.Node) bool {
 	if w, ok := n.(*planner.WorkingScan); ok {
 		return d.working[w.ID]
 	}
-	if d.drawnOnce[n] {
+	if d.evaluatedOnce[n] {
 		return false
 	}
 	if slices.ContainsFunc(planner.NodeExprs(n), func(e planner.Expr) bool { return hasOuter(e) || planner.IsVolatile(e) }) {

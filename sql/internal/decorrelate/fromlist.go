@@ -76,7 +76,7 @@ func (d *Decorrelator) Where(from planner.Node, cond planner.Expr) (planner.Node
 	if _, blocked := d.blocksJoins(from); blocked && d.on(rules.LateralAfterJoins) {
 		l := &fromList{Decorrelator: d}
 		columns := l.add(from)
-		if l.conds = append(l.conds, restated(conds, columns)...); len(l.conds) > 0 {
+		if l.conds = append(l.conds, substituteColumns(conds, columns)...); len(l.conds) > 0 {
 			out, err := l.rebuild(from, columns)
 			if err == nil {
 				d.NoteFilter(out, from, conds)
@@ -149,14 +149,14 @@ func (l *fromList) add(n planner.Node) (columns []planner.Expr) {
 		columns = append(columns, values...)
 	case step.extend != nil:
 		columns = append(columns, l.newColumns(n.Schema().Fields()[len(columns):], nil)...)
-		l.dependents = append(l.dependents, dependent{step.extend, restated(step.operands, columns), first, len(l.owners)})
+		l.dependents = append(l.dependents, dependent{step.extend, substituteColumns(step.operands, columns), first, len(l.owners)})
 	case step.picks != nil:
 		for _, c := range step.picks {
 			values = append(values, columns[c])
 		}
 		columns = values
 	}
-	l.conds = append(l.conds, restated(step.conds, columns)...)
+	l.conds = append(l.conds, substituteColumns(step.conds, columns)...)
 	return columns
 }
 
@@ -167,8 +167,8 @@ func (l *fromList) newColumns(fields []arrow.Field, owner *fromPart) (columns []
 	return columns
 }
 
-// restated returns exprs with each column i replaced by columns[i].
-func restated(exprs, columns []planner.Expr) []planner.Expr {
+// substituteColumns returns exprs with each column i replaced by columns[i].
+func substituteColumns(exprs, columns []planner.Expr) []planner.Expr {
 	out := make([]planner.Expr, len(exprs))
 	for i, e := range exprs {
 		out[i] = planner.MapColumns(e, func(c *planner.Column) planner.Expr { return columns[c.Index] })

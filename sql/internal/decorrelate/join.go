@@ -46,7 +46,7 @@ func (d *Decorrelator) filterBySubquery(node planner.Node, cond planner.Expr) (p
 	if not, ok := cond.(*planner.Call); ok && not.Func == "not" {
 		ref, negated = not.Args[0], true
 	}
-	if s, ok := ref.(*subqueryRef); ok && s.kind != scalarSubquery && !argsHaveSubquery(s) && !planner.IsVolatile(s) && !DrawsPerRow(s.plan) {
+	if s, ok := ref.(*subqueryRef); ok && s.kind != scalarSubquery && !argsHaveSubquery(s) && !planner.IsVolatile(s) && !VolatilePerRow(s.plan) {
 		if out, err := d.filterJoin(node, s, negated); out != nil || err != nil {
 			return out, err
 		}
@@ -87,9 +87,9 @@ func (d *Decorrelator) filterJoin(node planner.Node, s *subqueryRef, negated boo
 	}
 	if open { // a comparison that is NULL rejects the row too
 		cond := planner.And(p.compared...)
-		p.compared = []planner.Expr{planner.Or(cond, isOpen(cond))}
+		p.compared = []planner.Expr{planner.Or(cond, isUnknown(cond))}
 	}
-	joined := d.build.Join(kind, p.around, p.node, append(p.on, p.compared...))
+	joined := d.build.Join(kind, p.outerInput, p.node, append(p.on, p.compared...))
 	d.build.NoteSubqueryJoins(joined, node)
 	return joined, nil
 }
@@ -230,7 +230,7 @@ func fixOperands(node planner.Node, s *subqueryRef, g guard) (planner.Node, *sub
 
 // markValue adds the marks for EXISTS and IN.
 func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner.Expr) {
-	node, width, chosen := p.around, p.width, p.on
+	node, width, chosen := p.outerInput, p.width, p.on
 	if s.kind == existsSubquery {
 		node = d.build.MarkJoin(node, p.node, chosen, nil)
 		return node, isTrue(planner.ColumnOf(node.Schema(), width))
@@ -249,7 +249,7 @@ func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner
 		return found, value
 	}
 	// Without a match, the result is NULL if the comparison is NULL for some row.
-	open := isOpen(cond)
+	open := isUnknown(cond)
 	again := ir.ShiftColumnsFrom(open, width, 1)
 	shifted := make([]planner.Expr, len(chosen))
 	for i, c := range chosen {
@@ -265,11 +265,11 @@ func (d *Decorrelator) markValue(s *subqueryRef, p *pair) (planner.Node, planner
 	}
 }
 
-// isOpen returns a predicate that tests whether a condition, which is known not to be true, is NULL. It tests each
+// isUnknown returns a predicate that tests whether a condition, which is known not to be true, is NULL. It tests each
 // operand of an OR separately, which the optimizer can do without comparing all pairs.
-func isOpen(cond planner.Expr) planner.Expr {
+func isUnknown(cond planner.Expr) planner.Expr {
 	if or, ok := cond.(*planner.Call); ok && or.Func == "or" && len(or.Args) == 2 {
-		return planner.Or(isOpen(or.Args[0]), isOpen(or.Args[1]))
+		return planner.Or(isUnknown(or.Args[0]), isUnknown(or.Args[1]))
 	}
 	return &planner.Call{Func: "is null", DataType: catalog.Boolean, Args: []planner.Expr{cond}}
 }
@@ -280,7 +280,7 @@ func isTrue(e planner.Expr) planner.Expr {
 
 // scalarValue joins a scalar subquery. The value is NULL if the subquery has no row, and an error if it has several.
 func (d *Decorrelator) scalarValue(s *subqueryRef, p *pair, g guard) (planner.Node, planner.Expr) {
-	node, width, conds := p.around, p.width, p.on
+	node, width, conds := p.outerInput, p.width, p.on
 	value := p.outputs[0]
 	right := p.node
 	single := len(conds) == 0 && d.build.ExactlyOneRow(p.node)
@@ -328,7 +328,7 @@ func (d *Decorrelator) scalarValue(s *subqueryRef, p *pair, g guard) (planner.No
 // outer row without a group, counts are 0 and other aggregates are NULL.
 func (d *Decorrelator) globalValue(s *subqueryRef, p *pair) (planner.Node, planner.Expr) {
 	width := p.width
-	joined := d.build.Join(planner.LeftJoin, p.around, p.node, p.on)
+	joined := d.build.Join(planner.LeftJoin, p.outerInput, p.node, p.on)
 	schema := joined.Schema()
 	over := func(e planner.Expr) planner.Expr {
 		return ir.Replace(e, func(x planner.Expr) planner.Expr {

@@ -22,7 +22,7 @@ func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, w
 		return d.projectAfterJoin(kind, node, s, width, conds)
 	}
 	out, err := d.joinLateral(kind, node, s, width, conds)
-	if err != nil || DrawsPerRow(plan) { // Such a subquery runs for the rows of all entries before it.
+	if err != nil || VolatilePerRow(plan) { // Such a subquery runs for the rows of all entries before it.
 		return out, err
 	}
 	d.NoteDependent(out, node, slices.Concat(s.args, conds), true, func(left planner.Node, operands []planner.Expr) (planner.Node, error) {
@@ -34,11 +34,11 @@ func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, w
 	return out, nil
 }
 
-// outerConditions returns the conditions of an inner LATERAL join that read only the outer row, whose width is around.
+// outerConditions returns the conditions of an inner LATERAL join that read only the outer row, whose width is outerWidth.
 // They come from conds or from the subquery, and may contain the keys of the joins below.
-func outerConditions(s *subqueryRef, around int, conds []planner.Expr) []planner.Expr {
+func outerConditions(s *subqueryRef, outerWidth int, conds []planner.Expr) []planner.Expr {
 	own := slices.DeleteFunc(slices.Clone(conds), func(c planner.Expr) bool {
-		return !ir.HasColumn(c) || !planner.ColumnsWithin(c, 0, around) || planner.IsVolatile(c)
+		return !ir.HasColumn(c) || !planner.ColumnsWithin(c, 0, outerWidth) || planner.IsVolatile(c)
 	})
 	for n := s.plan; ; n = n.Inputs()[0] {
 		switch n := n.(type) {
@@ -58,25 +58,25 @@ func outerConditions(s *subqueryRef, around int, conds []planner.Expr) []planner
 // projectAfterJoin is Lateral for a subquery whose select list reads the outer row. It computes that list
 // above the join, because a domain would pair each of its values with all rows of the subquery.
 func (d *Decorrelator) projectAfterJoin(kind planner.JoinKind, node planner.Node, s *subqueryRef, width int, conds []planner.Expr) (planner.Node, error) {
-	list, around := s.plan.(*planner.Project), ir.Width(node)
+	list, outerWidth := s.plan.(*planner.Project), ir.Width(node)
 	rows, values := list.Input, make([]planner.Expr, width)
 	for i := range values {
-		values[i] = s.overPair(list.Exprs[i], around)
+		values[i] = s.overPair(list.Exprs[i], outerWidth)
 	}
 	if kind == planner.LeftJoin {
 		rows, _ = withColumn(rows, planner.BoolLiteral(true))
 	}
-	joined, err := d.Lateral(kind, node, rows, ir.Width(rows), s.scope, restated(conds, append(columnsOf(node), values...)))
+	joined, err := d.Lateral(kind, node, rows, ir.Width(rows), s.scope, substituteColumns(conds, append(columnsOf(node), values...)))
 	if err != nil {
 		return nil, err
 	}
 	columns := columnsOf(joined)
 	if kind == planner.LeftJoin {
-		for i, e := range restated(values, columns) {
+		for i, e := range substituteColumns(values, columns) {
 			values[i] = onlyIf(isNotNull(columns[len(columns)-1]), e)
 		}
 	}
-	picks := append(interval(0, around), interval(len(columns), len(columns)+width)...)
+	picks := append(interval(0, outerWidth), interval(len(columns), len(columns)+width)...)
 	joined = d.withValues(kind, joined, values, list.Schema(), nil)
 	out := pickColumns(joined, picks)
 	d.steps[out] = &fromStep{left: joined, picks: picks}
@@ -89,9 +89,9 @@ func onlyIf(cond, value planner.Expr) planner.Expr {
 }
 
 // lateralValues returns the columns of a subquery without tables, as expressions over the outer row, whose width is
-// around. tests are the conditions under which the subquery has a row that passes conds. values is nil for any other
+// outerWidth. tests are the conditions under which the subquery has a row that passes conds. values is nil for any other
 // subquery.
-func (d *Decorrelator) lateralValues(kind planner.JoinKind, around int, s *subqueryRef, width int, conds []planner.Expr) (values, tests []planner.Expr) {
+func (d *Decorrelator) lateralValues(kind planner.JoinKind, outerWidth int, s *subqueryRef, width int, conds []planner.Expr) (values, tests []planner.Expr) {
 	row, own := d.soleRow(s.plan)
 	if len(row) < width || width == 0 || planner.IsVolatileNode(s.plan) || slices.ContainsFunc(conds, planner.IsVolatile) {
 		return nil, nil
@@ -105,10 +105,10 @@ func (d *Decorrelator) lateralValues(kind planner.JoinKind, around int, s *subqu
 	for _, c := range conds {
 		if l, ok := c.(*planner.Literal); !ok || l.Value != true {
 			tests = append(tests, planner.MapColumns(c, func(c *planner.Column) planner.Expr {
-				if c.Index < around {
+				if c.Index < outerWidth {
 					return c
 				}
-				return values[c.Index-around]
+				return values[c.Index-outerWidth]
 			}))
 		}
 	}
@@ -158,7 +158,7 @@ func inlined(exprs, columns []planner.Expr) []planner.Expr {
 			return nil
 		}
 	}
-	return restated(exprs, columns)
+	return substituteColumns(exprs, columns)
 }
 
 // withValues adds the values of a LATERAL subquery to the rows of node that pass tests. names has their names.
@@ -227,10 +227,10 @@ func (d *Decorrelator) joinRows(kind planner.JoinKind, node planner.Node, s *sub
 	var joined planner.Node
 	if p.raises && kind != planner.LeftJoin {
 		right, marker := withColumn(p.node, planner.BoolLiteral(true))
-		joined = d.build.Join(planner.LeftJoin, p.around, right, p.on)
+		joined = d.build.Join(planner.LeftJoin, p.outerInput, right, p.on)
 		joined = &planner.Filter{Input: joined, Predicate: p.withErrors(isNotNull(columnsOf(joined)[p.width+marker]))}
 	} else {
-		joined = d.build.Join(kind, p.around, p.node, p.on)
+		joined = d.build.Join(kind, p.outerInput, p.node, p.on)
 	}
 	if !slices.ContainsFunc(p.outputs, planner.CanFail) {
 		return ir.FirstColumns(joined, p.width+width), nil

@@ -31,16 +31,16 @@ func (d *Decorrelator) OuterJoin(kind planner.JoinKind, left, right planner.Node
 		var at int
 		sides[side], at = withColumn(node, value)
 		// The added column gets a temporary, very high ordinal, until the widths of both inputs are final.
-		plain = append(plain, &planner.Column{Index: outOfTheWay + side*outOfTheWay + at, Name: "condition", DataType: value.Type(), Null: value.Nullable()})
+		plain = append(plain, &planner.Column{Index: tempOrdinal + side*tempOrdinal + at, Name: "condition", DataType: value.Type(), Null: value.Nullable()})
 	}
 	lw := ir.Width(sides[0])
 	for i, c := range plain {
 		plain[i] = planner.MapColumns(c, func(c *planner.Column) planner.Expr {
 			switch {
-			case c.Index >= 2*outOfTheWay:
-				return planner.ShiftColumns(c, lw-2*outOfTheWay)
-			case c.Index >= outOfTheWay:
-				return planner.ShiftColumns(c, -outOfTheWay)
+			case c.Index >= 2*tempOrdinal:
+				return planner.ShiftColumns(c, lw-2*tempOrdinal)
+			case c.Index >= tempOrdinal:
+				return planner.ShiftColumns(c, -tempOrdinal)
 			case c.Index >= leftWidth:
 				return planner.ShiftColumns(c, lw-leftWidth)
 			}
@@ -61,8 +61,8 @@ func (d *Decorrelator) OuterJoin(kind planner.JoinKind, left, right planner.Node
 	return pickColumns(joined, append(interval(0, leftWidth), interval(lw, lw+rightWidth)...)), nil
 }
 
-// outOfTheWay is an offset for temporary ordinals. It exceeds the ordinals of any join's columns.
-const outOfTheWay = 1 << 24
+// tempOrdinal is an offset for temporary ordinals. It exceeds the ordinals of any join's columns.
+const tempOrdinal = 1 << 24
 
 // pickColumns projects a node to some of its columns.
 func pickColumns(n planner.Node, columns []int) planner.Node {

@@ -14,8 +14,8 @@ import (
 // evaluating the subquery for each outer row would raise.
 type pair struct {
 	*pulled
-	around planner.Node
-	width  int // of the outer input
+	outerInput planner.Node
+	width      int // of the outer input
 	// on selects the inner rows for an outer row. compared is the comparison of IN. Both read the outer columns,
 	// followed by those of the subquery's node.
 	on, compared []planner.Expr
@@ -58,16 +58,16 @@ func (d *Decorrelator) pairUp(node planner.Node, s *subqueryRef, g guard, u use)
 		}
 		return d.deferErrors(p.node)
 	}
-	draws := DrawsPerRow(s.plan)
+	draws := VolatilePerRow(s.plan)
 	if !correlated && u != forRows {
-		d.drawnOnce[s.plan] = true
+		d.evaluatedOnce[s.plan] = true
 	}
 	if draws || correlated && !d.on(rules.SubqueryPullUp) {
-		if around, p, err := d.byDomain(node, s, g); draws || sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
+		if outerInput, p, err := d.byDomain(node, s, g); draws || sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
 			if err != nil {
 				return nil, err
 			}
-			return d.newPair(around, s, p, postpone(p), g, u), nil
+			return d.newPair(outerInput, s, p, postpone(p), g, u), nil
 		}
 	}
 	p, err := d.pull(s.plan)
@@ -80,8 +80,8 @@ func (d *Decorrelator) pairUp(node planner.Node, s *subqueryRef, g guard, u use)
 	if err == nil {
 		r := postpone(p)
 		if r.eager && correlated { // the domain has only the values that outer rows need
-			if around, exact, err := d.byDomain(node, s, g); err == nil {
-				return d.newPair(around, s, exact, postpone(exact), g, u), nil
+			if outerInput, exact, err := d.byDomain(node, s, g); err == nil {
+				return d.newPair(outerInput, s, exact, postpone(exact), g, u), nil
 			}
 		}
 		return d.newPair(node, s, p, r, g, u), nil
@@ -105,7 +105,7 @@ func (p *pulled) asRows() error {
 }
 
 func (d *Decorrelator) newPair(node planner.Node, s *subqueryRef, p *pulled, r *deferred, g guard, u use) *pair {
-	out := &pair{pulled: p, around: node, width: ir.Width(node)}
+	out := &pair{pulled: p, outerInput: node, width: ir.Width(node)}
 	p.node, p.outputs = r.node, slices.Clone(p.outputs)
 	for i, e := range p.outputs {
 		p.outputs[i] = r.read(e)
@@ -151,7 +151,7 @@ func (d *Decorrelator) newPair(node planner.Node, s *subqueryRef, p *pulled, r *
 	}
 	if len(innerErrors) > 0 {
 		p.node, out.raises = d.Share(p.node), true
-		out.around = d.raising(node, p.node, firstError(innerErrors...), append(g.conditions(), others...))
+		out.outerInput = d.raising(node, p.node, firstError(innerErrors...), append(g.conditions(), others...))
 	}
 	if row != nil {
 		out.on = append(out.on, planner.Recheck(planner.UnlessError(planner.BoolLiteral(true), planner.ShiftColumns(row, out.width))))

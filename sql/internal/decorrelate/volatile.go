@@ -13,13 +13,13 @@ import (
 // A correlated subquery that calls a volatile function must run again for each outer row, even for rows with equal
 // arguments. Those rows are numbered, and the number becomes a column of the domain.
 
-// DrawsPerRow reports whether a subquery is correlated and calls a volatile function.
-func DrawsPerRow(plan planner.Node) bool { return Correlated(plan) && planner.IsVolatileNode(plan) }
+// VolatilePerRow reports whether a subquery is correlated and calls a volatile function.
+func VolatilePerRow(plan planner.Node) bool { return Correlated(plan) && planner.IsVolatileNode(plan) }
 
 // numbered adds a column to node that distinguishes the rows with equal arguments of s, and returns s with that column
 // as its last argument. Every evaluation of node gives the same set of arguments.
 func numbered(node planner.Node, s *subqueryRef, g guard) (planner.Node, *subqueryRef) {
-	if !DrawsPerRow(s.plan) || !slices.ContainsFunc(s.args, ir.HasColumn) {
+	if !VolatilePerRow(s.plan) || !slices.ContainsFunc(s.args, ir.HasColumn) {
 		return node, s
 	}
 	read := map[int]bool{}
@@ -67,9 +67,9 @@ func withoutSelectList(plan planner.Node) planner.Node {
 	return &planner.Project{Input: list.Input, Exprs: []planner.Expr{planner.BoolLiteral(true)}, Names: []string{"exists"}}
 }
 
-// checkDraws refuses a subquery in which one volatile operator occurs twice, because the two evaluations would return
+// checkVolatileReuse refuses a subquery in which one volatile operator occurs twice, because the two evaluations would return
 // different rows.
-func (d *Decorrelator) checkDraws(plan planner.Node) error {
+func (d *Decorrelator) checkVolatileReuse(plan planner.Node) error {
 	seen := map[planner.Node]bool{}
 	var repeats func(planner.Node) bool
 	repeats = func(n planner.Node) bool {

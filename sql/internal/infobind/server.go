@@ -175,9 +175,9 @@ func (b *Binder) formatType(args []planner.Expr, location int32) (planner.Expr, 
 	return b.At(out, location), nil
 }
 
-// Who binds CURRENT_USER and the similar functions that PostgreSQL writes without parentheses. It reports false for
+// SessionValue binds CURRENT_USER and the similar functions that PostgreSQL writes without parentheses. It reports false for
 // other functions.
-func (b *Binder) Who(f *pgquery.SQLValueFunction) (planner.Expr, bool) {
+func (b *Binder) SessionValue(f *pgquery.SQLValueFunction) (planner.Expr, bool) {
 	text := ""
 	switch f.Op {
 	case pgquery.SQLValueFunctionOp_SVFOP_SESSION_USER:

@@ -16,14 +16,14 @@ func barrierOver(b *Binder, query planner.Node) planner.Node {
 		rows = list.Input
 	}
 	if !b.ReadsNoRows {
-		b.RowSecurity.Failure = cmp.Or(b.RowSecurity.Failure, certainFailure(b, rows))
+		b.RowSecurity.Failure = cmp.Or(b.RowSecurity.Failure, constantFailure(b, rows))
 	}
 	return &planner.Barrier{Input: query}
 }
 
-// certainFailure returns the error of an expression in a plan that is the same for all rows: a constant that
+// constantFailure returns the error of an expression in a plan that is the same for all rows: a constant that
 // fails, or a setting without a value. It returns nil if there is none.
-func certainFailure(b *Binder, n planner.Node) (failure error) {
+func constantFailure(b *Binder, n planner.Node) (failure error) {
 	for _, e := range planner.NodeExprs(n) {
 		folded, err := b.Build.Fold(e) // It drops the branches that constants rule out.
 		if err != nil {
@@ -38,7 +38,7 @@ func certainFailure(b *Binder, n planner.Node) (failure error) {
 		}
 	}
 	for _, in := range n.Inputs() {
-		if failure = certainFailure(b, in); failure != nil {
+		if failure = constantFailure(b, in); failure != nil {
 			break
 		}
 	}

@@ -220,7 +220,7 @@ func (b *WithBinder) cteReference(c *cte, r *pgquery.RangeVar) (*Source, error) 
 	if err != nil {
 		return nil, err
 	}
-	if first := c.readAt; c.mode != pgquery.CTEMaterialize_CTEMaterializeNever && first != nil && first != r && decorrelate.DrawsPerRow(out.Node) {
+	if first := c.readAt; c.mode != pgquery.CTEMaterialize_CTEMaterializeNever && first != nil && first != r && decorrelate.VolatilePerRow(out.Node) {
 		return nil, decorrelate.RereadError(b.Reporter, r.Location)
 	}
 	c.readAt = r

@@ -64,7 +64,7 @@ func TimeValue(t time.Time) *planner.Literal {
 
 // sqlValue binds the functions that are written without parentheses.
 func (b *ExprBinder) sqlValue(f *pgquery.SQLValueFunction, c *ExprContext) (planner.Expr, error) {
-	if e, ok := b.info(c).Who(f); ok {
+	if e, ok := b.info(c).SessionValue(f); ok {
 		return e, nil
 	}
 	if f.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA {

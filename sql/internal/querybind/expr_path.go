@@ -124,7 +124,7 @@ func fieldsOf(e planner.Expr, name string) (fields []Target) {
 
 // indirection binds an expression followed by subscripts and field names.
 func (b *ExprBinder) indirection(n *pgquery.A_Indirection, c *ExprContext) (planner.Expr, error) {
-	e, err := b.parted(n, c)
+	e, err := b.indirectionSteps(n, c)
 	if err != nil || e.Type().ID() != arrow.LIST {
 		return e, err
 	}
@@ -145,10 +145,10 @@ func (b *ExprBinder) indirection(n *pgquery.A_Indirection, c *ExprContext) (plan
 	return e, nil
 }
 
-// parted implements indirection, without a limit on the number of subscripts.
-func (b *ExprBinder) parted(n *pgquery.A_Indirection, c *ExprContext) (e planner.Expr, err error) {
+// indirectionSteps implements indirection, without a limit on the number of subscripts.
+func (b *ExprBinder) indirectionSteps(n *pgquery.A_Indirection, c *ExprContext) (e planner.Expr, err error) {
 	if inner := n.Arg.GetAIndirection(); inner != nil {
-		e, err = b.parted(inner, c)
+		e, err = b.indirectionSteps(inner, c)
 	} else {
 		e, err = b.Expr(n.Arg, c)
 	}

@@ -178,7 +178,7 @@ func (g *grouping) rewrite(e planner.Expr) (planner.Expr, error) {
 		return nil, err
 	}
 	key := g.keyOf(e)
-	if key >= 0 && g.means(e, key) {
+	if key >= 0 && g.refersToKey(e, key) {
 		return g.keyColumn(key, e), nil
 	}
 	location := g.b.LocationOf(e)
@@ -209,10 +209,10 @@ func (g *grouping) keyColumn(key int, e planner.Expr) planner.Expr {
 	return g.b.At(&planner.Column{Index: key, Name: g.names[key], DataType: k.Type(), Null: k.Nullable() || g.sets != nil}, g.b.LocationOf(e))
 }
 
-// means reports whether e, which equals a key, refers to that key. That matters in grouping sets, where the key is NULL
+// refersToKey reports whether e, which equals a key, refers to that key. That matters in grouping sets, where the key is NULL
 // in the sets that lack it. As in PostgreSQL, a key matches no constant, and no expression that the binder has
 // generated, such as the comparisons of CASE x WHEN.
-func (g *grouping) means(e planner.Expr, key int) bool {
+func (g *grouping) refersToKey(e planner.Expr, key int) bool {
 	switch x := e.(type) {
 	case *planner.Column, *constantKey:
 		return true

@@ -71,5 +71,5 @@ func (b *Binder) asOfJoin(kind planner.JoinKind, left *Source, j *pgquery.JoinEx
 		return nil, err
 	}
 	node, err := b.Decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, location)
-	return &Source{node, s.filledBy(kind, left.Width), left.Width + right.Width}, err
+	return &Source{node, s.nullExtendedBy(kind, left.Width), left.Width + right.Width}, err
 }

@@ -69,11 +69,11 @@ func (b *Joiner) JoinOn(kind planner.JoinKind, left, right *Source, quals *pgque
 		if err != nil {
 			return nil, err
 		}
-		return &Source{node, s.filledBy(kind, left.Width), left.Width + right.Width}, nil
+		return &Source{node, s.nullExtendedBy(kind, left.Width), left.Width + right.Width}, nil
 	}
 	node := b.build.Join(kind, left.Node, right.Node, plain)
 	b.decorrelator.NoteJoin(node, kind, left.Node, right.Node, plain)
-	return b.filtered(&Source{node, s.filledBy(kind, left.Width), left.Width + right.Width}, hard, quals)
+	return b.filtered(&Source{node, s.nullExtendedBy(kind, left.Width), left.Width + right.Width}, hard, quals)
 }
 
 // filtered applies conds, which are parts of the ON condition quals of an inner join, to the joined rows.
@@ -142,7 +142,7 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 		conds = append(conds, cond)
 		pairs = append(pairs, [2]ScopeColumn{l, r})
 	}
-	out := &Source{Scope: s.filledBy(kind, left.Width), Width: left.Width + right.Width}
+	out := &Source{Scope: s.nullExtendedBy(kind, left.Width), Width: left.Width + right.Width}
 	if !asOf {
 		out.Node = b.build.Join(kind, left.Node, right.Node, conds)
 		b.decorrelator.NoteJoin(out.Node, kind, left.Node, right.Node, conds)
@@ -239,7 +239,7 @@ func (b *Joiner) joinLateral(kind planner.JoinKind, left, right *Source, outer *
 	if err != nil {
 		return nil, err
 	}
-	return b.filtered(&Source{joined, s.filledBy(kind, left.Width), left.Width + right.Width}, hard, quals)
+	return b.filtered(&Source{joined, s.nullExtendedBy(kind, left.Width), left.Width + right.Width}, hard, quals)
 }
 
 // checkLateral refuses the joins in which a function cannot read the left side.
@@ -275,8 +275,8 @@ func (b *Joiner) Joined(left, right *Scope, width int) (*Scope, error) {
 	return out, nil
 }
 
-// filledBy returns the scope of a join of the given kind, in which the columns of a null-extended side are nullable.
-func (s *Scope) filledBy(kind planner.JoinKind, width int) *Scope {
+// nullExtendedBy returns the scope of a join of the given kind, in which the columns of a null-extended side are nullable.
+func (s *Scope) nullExtendedBy(kind planner.JoinKind, width int) *Scope {
 	left := kind == planner.RightJoin || kind == planner.FullJoin
 	right := kind == planner.LeftJoin || kind == planner.FullJoin
 	if !left && !right {

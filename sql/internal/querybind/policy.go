@@ -172,9 +172,9 @@ func (p *RowPolicies) Restrict(scan *planner.Scan, commands privilege.Set) (plan
 			return nil, p.explain(err)
 		}
 		rows = &planner.Barrier{Input: ir.FirstColumns(joined, len(scan.Projection))}
-		p.b.Decorrelator.DrawOnce(rows)
+		p.b.Decorrelator.EvaluateOnce(rows)
 	}
-	p.b.RowSecurity.Failure = cmp.Or(p.b.RowSecurity.Failure, p.explain(certainFailure(p.b, rows)))
+	p.b.RowSecurity.Failure = cmp.Or(p.b.RowSecurity.Failure, p.explain(constantFailure(p.b, rows)))
 	return rows, nil
 }
 

@@ -144,7 +144,7 @@ func RowContext(t *catalog.Table, clause string) *ExprContext {
 // binder turns those into constants.
 func (b *ExprBinder) ReadsSession(n *pgquery.Node) bool {
 	return slices.ContainsFunc(parse.FindAll[*pgquery.SQLValueFunction](n), func(f *pgquery.SQLValueFunction) bool {
-		_, ok := b.info(&ExprContext{stored: true}).Who(f)
+		_, ok := b.info(&ExprContext{stored: true}).SessionValue(f)
 		return ok || f.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA
 	}) || slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](n), func(f *pgquery.FuncCall) bool {
 		return slices.Contains(syntax.Strings(f.Funcname), "current_schema")

@@ -86,7 +86,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 	if d.calls, err = b.calls(inDefault, false, n); err != nil {
 		return d, err
 	}
-	if d.calls == nil && !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) && !b.followsWriter(n, column) {
+	if d.calls == nil && !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) && !b.dependsOnWriterZone(n, column) {
 		l, err := ir.Evaluate(e)
 		if err != nil {
 			return d, b.WithLocation(err, syntax.Location(n))

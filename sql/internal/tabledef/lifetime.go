@@ -200,7 +200,7 @@ func (a *alterer) finishTTL() error {
 				WithHint("Use RESET (ttl) first.")
 		}
 	}
-	if err := a.keepAges(); err != nil {
+	if err := a.preserveExpiry(); err != nil {
 		return err
 	}
 	if t.TTL != a.old.TTL {

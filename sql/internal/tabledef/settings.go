@@ -37,9 +37,9 @@ func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (plann
 	return n, e, err
 }
 
-// followsWriter reports whether a default without variables must still be computed by each write. PostgreSQL converts
+// dependsOnWriterZone reports whether a default without variables must still be computed by each write. PostgreSQL converts
 // between local times and instants in the writer's time zone.
-func (b *Binder) followsWriter(n *pgquery.Node, column *catalog.Column) bool {
+func (b *Binder) dependsOnWriterZone(n *pgquery.Node, column *catalog.Column) bool {
 	if !b.PostgresValues || n.GetAConst() != nil {
 		return false
 	}

@@ -40,9 +40,9 @@ func westernZone(a, b string) string {
 	return b
 }
 
-// keepAges ensures that changing the column or the type of a TTL makes no row expire earlier, unless the statement
+// preserveExpiry ensures that changing the column or the type of a TTL makes no row expire earlier, unless the statement
 // names the time zone.
-func (a *alterer) keepAges() error {
+func (a *alterer) preserveExpiry() error {
 	was, ttl := a.old.TTL, a.table.TTL
 	if was == nil || ttl == nil || a.namesTTLZone {
 		return nil

@@ -45,7 +45,7 @@ func (c *Checker) roundedTime(e planner.Expr, dt arrow.DataType, declared catalo
 	places := unitPlaces(t)
 	if declared.Precise && declared.Digits < places {
 		places = declared.Digits
-	} else if t.Unit >= arrow.Microsecond || !c.mayRoundOtherwise(e, dt) || !c.report.FollowsPostgreSQL() {
+	} else if t.Unit >= arrow.Microsecond || !c.mayRoundDifferently(e, dt) || !c.report.FollowsPostgreSQL() {
 		return e, nil
 	}
 	exact, err := c.Convert(e, UnroundedType(dt))
@@ -55,9 +55,9 @@ func (c *Checker) roundedTime(e planner.Expr, dt arrow.DataType, declared catalo
 	return c.build.FoldConstant(c.report.At(roundElements(exact, places), c.report.LocationOf(e)))
 }
 
-// mayRoundOtherwise reports whether a plain cast of e to dt could differ from PostgreSQL's. A plain cast rounds halves
+// mayRoundDifferently reports whether a plain cast of e to dt could differ from PostgreSQL's. A plain cast rounds halves
 // up, and PostgreSQL rounds them down before the year 2000.
-func (c *Checker) mayRoundOtherwise(e planner.Expr, dt arrow.DataType) bool {
+func (c *Checker) mayRoundDifferently(e planner.Expr, dt arrow.DataType) bool {
 	to, _ := coltype.Leaf(dt)
 	from, _ := coltype.Leaf(e.Type())
 	if t, ok := from.(*arrow.TimestampType); ok && t.Unit <= to.(*arrow.TimestampType).Unit || from.ID() == arrow.DATE32 {
