@@ -173,7 +173,7 @@ func (t *Table) WithFunctions(object func(ObjectID) *Object) (*Table, *sqlstate.
 	for _, c := range callers {
 		if o := c.Stale(object); o != nil {
 			return nil, sqlstate.New(sqlstate.DependentObjects, "%s of %s depends on the present definition of %s", c, t.QualifiedName(), o).
-				WithHint("Drop what calls the function, change the function, and add that again. Or give the new function another name.")
+				WithHint("Drop the dependent expression, change the function, and add the expression again. Or give the new function another name.")
 		}
 	}
 	out := t.MapCalls(func(was *Object) *Object {

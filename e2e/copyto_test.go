@@ -214,7 +214,7 @@ func TestCopyTo(t *testing.T) {
 		{"t TO 's3://bucket/out.csv'", "42501", "file_roots"},
 		{"t TO 'parts' (FORMAT csv)", "42809", "slash"},
 		{"t TO 'one.csv/'", "58030", "not a directory"},
-		{"t TO 'out.xls'", "22023", "does not tell the format"},
+		{"t TO 'out.xls'", "22023", "does not indicate a format"},
 		{"t TO 'out.parquet' (DELIMITER ';')", "22023", "apply to CSV"},
 		{"t TO 'out.csv' (ENDPOINT 'x')", "22023", "no option endpoint"},
 		{"t TO 'out.csv' (APPEND)", "22023", "is a file"},

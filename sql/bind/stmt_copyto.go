@@ -74,7 +74,7 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "option append adds files to a folder, but %s is a file", stmt.Filename).
 			WithHint("End the path with a slash.")
 	case format.Format == "" && !folder:
-		return nil, sqlstate.New(sqlstate.InvalidParameter, "the name %s does not tell the format", stmt.Filename).
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "the name %s does not indicate a format", stmt.Filename).
 			WithHint("End it in .parquet, .csv, .jsonl, .arrow or .xlsx, or add (FORMAT csv). End it with a slash to write a folder.")
 	case format.Format == "":
 		format.Format = writer.Parquet

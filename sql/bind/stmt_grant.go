@@ -189,7 +189,7 @@ func (b *roleBinder) grantRole(stmt *pgquery.GrantRoleStmt) (*ChangeAccess, erro
 		case def.Defname == "admin" && (c.Revoke || def.Arg.GetBoolean().GetBoolval()):
 			c.Option = true
 		case c.Revoke || def.Defname != "inherit" && def.Defname != "set" || !def.Arg.GetBoolean().GetBoolval():
-			return nil, b.Unsupported(def.Location, "this option of a membership").WithHint("Members always inherit. There is WITH ADMIN OPTION.")
+			return nil, b.Unsupported(def.Location, "this option of a membership").WithHint("Members always inherit privileges. The only option is WITH ADMIN OPTION.")
 		}
 	}
 	return &ChangeAccess{c}, nil

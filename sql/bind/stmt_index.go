@@ -37,7 +37,7 @@ func (b *ddlBinder) createIndex(stmt *pgquery.IndexStmt) (*CreateIndex, error) {
 		return nil, b.Unsupported(location, "NULLS NOT DISTINCT")
 	case !slices.Contains([]string{"btree", "hash", "art"}, stmt.AccessMethod):
 		return nil, b.Unsupported(location, "the index method %q", stmt.AccessMethod).
-			WithHint("An index serves = and IN. For JSON, index an expression such as ((doc ->> 'key')). Other conditions need no index.")
+			WithHint("An index speeds up = and IN. For JSON, index an expression such as ((doc ->> 'key')). Other conditions need no index.")
 	}
 	if err := b.OnlyFields(stmt, "idxname", "relation", "access_method", "index_params", "index_including_params", "unique", "concurrent", "if_not_exists", "where_clause", "options"); err != nil {
 		return nil, err

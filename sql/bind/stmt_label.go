@@ -19,7 +19,7 @@ func (l *LinkUser) substitute(*substitution) (Statement, error) { return l, nil 
 
 func (b *roleBinder) securityLabel(stmt *pgquery.SecLabelStmt) (*LinkUser, error) {
 	if stmt.Provider != "oidc" || stmt.Objtype != pgquery.ObjectType_OBJECT_ROLE {
-		return nil, b.Unsupported(-1, "this SECURITY LABEL").WithHint("There is only SECURITY LABEL FOR oidc ON ROLE.")
+		return nil, b.Unsupported(-1, "this SECURITY LABEL").WithHint("Only SECURITY LABEL FOR oidc ON ROLE is supported.")
 	}
 	return &LinkUser{Name: stmt.Object.GetString_().GetSval(), Label: stmt.Label}, nil
 }

@@ -94,7 +94,7 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*L
 	for _, n := range stmt.FromClause {
 		if at, _ := b.Statement().AsOf(n.GetRangeTableSample()); at != nil {
 			return nil, b.Unsupported(n.GetRangeTableSample().Location, "FOR UPDATE or FOR SHARE with AS OF SYSTEM TIME").
-				WithHint("Only present rows can be locked. Read the past in a subquery.")
+				WithHint("Only current rows can be locked. Use AS OF SYSTEM TIME in a subquery.")
 		}
 	}
 	if len(stmt.FromClause) != 1 || stmt.FromClause[0].GetRangeVar() == nil || len(stmt.LockingClause) > 1 {

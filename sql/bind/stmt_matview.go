@@ -27,7 +27,7 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	for _, n := range stmt.Into.Options {
 		if def := n.GetDefElem(); def.Defname == catalog.TTLOption {
 			return nil, b.ErrorAt(sqlstate.WrongObjectType, def.Location, "a materialized view cannot have a ttl").
-				WithHint("Leave the old rows out in its query.")
+				WithHint("Filter out the old rows in the view's query.")
 		}
 	}
 	b.ReadsNoRows = stmt.Into.SkipData

@@ -157,7 +157,7 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 			text := Password(option.Arg.GetString_().GetSval())
 			if option.Arg != nil && text == "" {
 				return out, b.ErrorAt(sqlstate.InvalidParameter, option.Location, "a password cannot be empty").
-					WithHint("PASSWORD NULL is none.")
+					WithHint("Use PASSWORD NULL for a role without a password.")
 			}
 			if b.session.PostgreSQL && isMD5Hash(text) {
 				return out, b.ErrorAt(sqlstate.FeatureNotSupported, option.Location, "a password in the form of an MD5 hash is not supported").
@@ -182,7 +182,7 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 		default:
 			if always, fixed := fixedRoleOptions[option.GetDefname()]; !fixed || always != option.Arg.GetBoolean().GetBoolval() {
 				return out, b.Unsupported(option.GetLocation(), "the user option %s", strings.ToUpper(option.GetDefname())).
-					WithHint("There are PASSWORD, SUPERUSER, NOSUPERUSER, LOGIN, NOLOGIN, BYPASSRLS, NOBYPASSRLS, CONNECTION LIMIT and IN ROLE.")
+					WithHint("The options are PASSWORD, SUPERUSER, NOSUPERUSER, LOGIN, NOLOGIN, BYPASSRLS, NOBYPASSRLS, CONNECTION LIMIT and IN ROLE.")
 			}
 		}
 		if again {

@@ -176,7 +176,7 @@ func guardedParse(text string) (tree *pgquery.ParseResult, message string, posit
 	defer func() {
 		if r := recover(); r != nil {
 			tree, message, position = nil, "", 0
-			err = tooComplex(fmt.Errorf("the parser gave up: %v", r))
+			err = tooComplex(fmt.Errorf("the parser failed: %v", r))
 		}
 	}()
 	tree, message, position, err = parseTree(text)

@@ -103,7 +103,7 @@ func (s *scanner) longName(t sqllex.Token) error {
 		limit = MaxNameBytes
 	}
 	if n > limit {
-		return sqlstate.New(sqlstate.NameTooLong, "a name has %d bytes, %d are possible", n, limit).
+		return sqlstate.New(sqlstate.NameTooLong, "a name has %d bytes, the limit is %d", n, limit).
 			At(characters(s.text, t.Start)).
 			WithHint("Give it a shorter name.")
 	}

@@ -80,7 +80,7 @@ func (p *wasmParser) run(input []byte, use func(frame, input uint32) ([]byte, er
 			if p.instance != nil {
 				_ = p.instance.Close(context.Background()) // It only frees memory.
 			}
-			p.instance, output, err = nil, nil, fmt.Errorf("the parser gave up: %v", trap)
+			p.instance, output, err = nil, nil, fmt.Errorf("the parser failed: %v", trap)
 		}
 	}()
 	if p.instance == nil {

@@ -96,12 +96,12 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 		switch name, value, _ := strings.Cut(word, "="); name {
 		case catalog.NumericRulesSetting:
 			if s.NumericRules, found = catalog.ParseNumericRules(value); !found {
-				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown numeric rules %q", value).WithHint("They are skein or postgresql.")
+				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown numeric rules %q", value).WithHint("The valid values are skein and postgresql.")
 			}
 			s.PostgresValues = s.PostgresValues && impliesPostgresValues(s)
 		case valuesWord:
 			if s.PostgresValues = value == "postgresql"; !s.PostgresValues && value != "skein" {
-				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown value rules %q", value).WithHint("They are skein or postgresql.")
+				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown value rules %q", value).WithHint("The valid values are skein and postgresql.")
 			}
 		case zoneWord:
 			if s.Zone, err = exec.CheckZone(value); err != nil {

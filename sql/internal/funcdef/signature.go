@@ -44,7 +44,7 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 	}
 	switch len(found) {
 	case 0:
-		return nil, b.ErrorAt(sqlstate.UndefinedFunction, -1, "function %s does not exist", name).WithHint("information_schema.routines lists the user-defined functions.")
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, -1, "function %s does not exist", name).WithHint("The view information_schema.routines lists the user-defined functions.")
 	case 1:
 		return found[0], nil
 	}

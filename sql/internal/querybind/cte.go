@@ -170,7 +170,7 @@ func (b *WithBinder) cteQuery(c *cte) (*Output, error) {
 	case recursive:
 		out, err = b.recursion(c)
 	case c.search != nil || c.cycle != nil:
-		return nil, b.ErrorAt(sqlstate.SyntaxError, c.location, "SEARCH and CYCLE need a recursive query, and %q is none", c.name)
+		return nil, b.ErrorAt(sqlstate.SyntaxError, c.location, "SEARCH and CYCLE need a recursive query, but %q is not recursive", c.name)
 	default:
 		out, err = b.queries.SelectStmt(c.query, nil)
 	}

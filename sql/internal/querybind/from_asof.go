@@ -51,7 +51,7 @@ func (b *Binder) pastRelation(r *pgquery.RangeVar, at *pgquery.Node) (*Source, e
 		return nil, err
 	}
 	if b.Scalar.names.view != nil {
-		return nil, b.Unsupported(r.Location, asOfClause+" in a %s", b.Scalar.names.view.kind()).WithHint("History ends. Keep the rows with CREATE TABLE AS.")
+		return nil, b.Unsupported(r.Location, asOfClause+" in a %s", b.Scalar.names.view.kind()).WithHint("History is kept only for a limited time. Store the rows with CREATE TABLE AS.")
 	}
 	if b.CTEs.findCTE(r) != nil {
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, r.Location, "%q is a WITH query, which has no history", r.Relname).

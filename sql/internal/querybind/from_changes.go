@@ -40,7 +40,7 @@ func (b *HistoryBinder) changes(r *pgquery.RangeFunction, call *pgquery.FuncCall
 	case history == nil:
 		return nil, b.Unsupported(call.Location, changesClause+" without a cluster")
 	case b.scalar.names.view != nil:
-		return nil, b.Unsupported(call.Location, changesClause+" in a %s", b.scalar.names.view.kind()).WithHint("History ends. Keep the rows with CREATE TABLE AS.")
+		return nil, b.Unsupported(call.Location, changesClause+" in a %s", b.scalar.names.view.kind()).WithHint("History is kept only for a limited time. Store the rows with CREATE TABLE AS.")
 	case r.Ordinality || r.IsRowsfrom || len(r.Coldeflist) > 0:
 		return nil, b.Unsupported(call.Location, changesClause+" with WITH ORDINALITY, ROWS FROM or a column definition list")
 	}

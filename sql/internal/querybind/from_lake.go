@@ -81,7 +81,7 @@ func (b *FileBinder) readsPresent(source string, location int32) error {
 		return nil
 	}
 	return b.ErrorAt(sqlstate.WrongObjectType, location, "a view that reads %s has no history", source).
-		WithHint("Only a view of Delta and Iceberg tables has one. Run its query with AS OF SYSTEM TIME after each table.")
+		WithHint("Only a view of Delta and Iceberg tables has a history. Run its query with AS OF SYSTEM TIME after each table.")
 }
 
 // pastView binds the current definition of a view over historical versions of its lake tables. It returns refusal for

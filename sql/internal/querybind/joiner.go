@@ -118,7 +118,7 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 	used := make(map[string]bool, len(names))
 	for _, name := range names {
 		if used[name] {
-			return nil, b.ErrorAt(sqlstate.DuplicateColumn, location, "column %q is twice in USING", name)
+			return nil, b.ErrorAt(sqlstate.DuplicateColumn, location, "column %q appears twice in USING", name)
 		}
 		used[name] = true
 		l, err := b.usingColumn(left.Scope.Columns, name, "left", location)

@@ -306,7 +306,7 @@ func (p *RowPolicies) scope(policy catalog.Policy, source *catalog.ViewSource, r
 			rel.Columns = append(rel.Columns, ScopeColumn{Name: c.Name, Index: row[at].Index, Type: row[at].Type, Null: row[at].Null})
 		} else if c.Used() {
 			return nil, p.b.ErrorAt(sqlstate.InsufficientPrivilege, p.location, "policy %q of table %s reads column %q, which the table did not have at that time",
-				policy.Name, p.present.QualifiedName(), c.Name).WithHint("Today's policies apply to the past. Read a later time, or as a role with BYPASSRLS.")
+				policy.Name, p.present.QualifiedName(), c.Name).WithHint("The current policies also apply to historical reads. Read a later time, or as a role with BYPASSRLS.")
 		}
 	}
 	return &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, nil

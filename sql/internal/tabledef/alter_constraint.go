@@ -37,7 +37,7 @@ func (a *alterer) alterConstraint(cmd *pgquery.AlterTableCmd) error {
 
 func (a *alterer) noConstraint(name string) error {
 	return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", name, a.table.Name).
-		WithHint("information_schema.table_constraints lists the constraints.")
+		WithHint("The view information_schema.table_constraints lists the constraints.")
 }
 
 // addConstraint adds a CHECK, or a primary or unique key on the named columns.

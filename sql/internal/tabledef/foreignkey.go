@@ -49,7 +49,7 @@ func (c *creation) foreignKey(k *pgquery.Constraint, columns []string) error {
 	case len(k.FkDelSetCols) > 0:
 		return c.Unsupported(k.Location, "a list of columns after SET NULL or SET DEFAULT")
 	case len(t.ForeignKeys) == maxForeignKeys:
-		return c.ErrorAt(sqlstate.ProgramLimitExceeded, k.Location, "a table can have %d foreign keys", maxForeignKeys)
+		return c.ErrorAt(sqlstate.ProgramLimitExceeded, k.Location, "a table can have at most %d foreign keys", maxForeignKeys)
 	}
 	err := c.OnlyFields(k, "contype", "conname", "pktable", "fk_attrs", "pk_attrs", "fk_matchtype", "fk_upd_action", "fk_del_action", "initially_valid", "skip_validation")
 	if err != nil {

@@ -49,7 +49,7 @@ func (c *creation) appendIndex(x catalog.Index, location int32) error {
 	t := c.table
 	elements := ddltext.IndexElements(t, x)
 	if len(t.Indexes) == maxIndexes || len(elements)+len(x.Options.Include) > maxIndexColumns {
-		return c.ErrorAt(sqlstate.ProgramLimitExceeded, location, "a table can have %d indexes of %d columns each", maxIndexes, maxIndexColumns)
+		return c.ErrorAt(sqlstate.ProgramLimitExceeded, location, "a table can have at most %d indexes, of at most %d columns each", maxIndexes, maxIndexColumns)
 	}
 	stem, label := t.Name, "idx"
 	for _, element := range elements {

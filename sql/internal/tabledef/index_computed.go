@@ -69,7 +69,7 @@ func (c *creation) elementExpr(elem *pgquery.IndexElem, location int32) (*pgquer
 		return nil, err
 	}
 	if class := strings.Join(syntax.Strings(elem.Opclass), "."); class != "" && !slices.Contains(byteClasses, strings.TrimPrefix(class, "pg_catalog.")) {
-		return nil, c.Unsupported(location, "the operator class %q", class).WithHint("Leave it out. An index serves = and IN.")
+		return nil, c.Unsupported(location, "the operator class %q", class).WithHint("Leave it out. An index speeds up = and IN.")
 	}
 	if elem.Expr != nil {
 		return elem.Expr, sqltype.CheckCollation(c.Reporter, elem.Collation, nil, location)
