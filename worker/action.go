@@ -80,7 +80,7 @@ func (s *Server) ListActions(_ *flight.Empty, stream flight.FlightService_ListAc
 	return nil
 }
 
-// DoAction runs one action; each answers with one result, but for skein.meta and skein.status_changes.
+// DoAction runs one action. Every action returns one result, except skein.meta and skein.status_changes.
 func (s *Server) DoAction(action *flight.Action, stream flight.FlightService_DoActionServer) error {
 	leave, err := s.enter()
 	if err != nil {
@@ -98,7 +98,7 @@ func (s *Server) DoAction(action *flight.Action, stream flight.FlightService_DoA
 		}
 		results, err := a.run(ctx, action.GetBody())
 		if err != nil {
-			return flightproto.ToStatus(surfaced(ctx, err))
+			return flightproto.ToStatus(withCause(ctx, err))
 		}
 		for _, result := range results {
 			if err := stream.Send(&flight.Result{Body: result}); err != nil {
@@ -110,16 +110,16 @@ func (s *Server) DoAction(action *flight.Action, stream flight.FlightService_DoA
 	return flightproto.ToStatus(sqlstate.New(sqlstate.FeatureNotSupported, "a worker has no action %q", action.GetType()))
 }
 
-// surfaced replaces the error of a cancelled context by what cancelled it.
-func surfaced(ctx context.Context, err error) error {
+// withCause replaces the error of a cancelled context with the cause of the cancellation.
+func withCause(ctx context.Context, err error) error {
 	if ctx.Err() != nil && isCancellation(err) {
 		return context.Cause(ctx)
 	}
 	return toWireError(err)
 }
 
-// What gateways can be told is four times what tables take when no more are made: they grow,
-// and the metadata has more than tables.
+// The metadata sent to gateways may be four times the size at which CREATE TABLE is refused, because existing tables
+// grow and the metadata holds more than tables.
 const _ = uint(flightproto.MaxMetaBytes - 4*metastore.MaxTableBytes)
 
 // metaAction answers skein.meta.

@@ -19,20 +19,20 @@ import (
 // operatorUser is the name under which skein admin signs its requests.
 const operatorUser = "operator"
 
-// auditOperator records a change that skein admin has sent past the gateways. The record has the message
-// and the keys of their audit log.
+// auditOperator logs a change that skein admin has sent directly to this worker. The record has the same message and
+// keys as the gateways' audit log.
 func (s *Server) auditOperator(ctx context.Context, request *pb.MetaRequest, failure error) {
 	switch request.GetCommand() {
 	case metastore.CmdPutUser, metastore.CmdDropUser, consensus.MetaNewToken, membership.CmdScaleSet, membership.CmdSetNodeState:
 	case membership.CmdEnrollNode:
-		if failure != nil { // A worker that waits asks every few seconds.
+		if failure != nil { // A waiting worker retries every few seconds.
 			return
 		}
 	default:
 		return
 	}
 	claims, err := s.auth.claims(ctx, flightproto.SubjectMeta, request.GetAuthorization())
-	if err == nil && (claims == nil || claims.User != operatorUser) { // A gateway records its own.
+	if err == nil && (claims == nil || claims.User != operatorUser) { // A gateway audits its own requests.
 		return
 	}
 	host, code := "", "00000"

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// keyWait is how long a request waits for a key that is on its way to here.
+	// keyWait is how long a request waits for a new signing key to replicate to this worker.
 	keyWait = 2 * time.Second
-	// ownEnvelope is how long envelopes that a worker signs are good for.
+	// ownEnvelope is the lifetime of the envelopes that a worker signs.
 	ownEnvelope = time.Minute
 )
 
@@ -31,15 +31,14 @@ type authorizer struct {
 	now       func() time.Time
 }
 
-// authorize checks an envelope for its subject, the id of a query or transaction
-// or one of flightproto's subjects, before anything is done for a request.
+// authorize verifies that an envelope covers a subject: a query id, a transaction id, or one of flightproto's fixed
+// subjects. It must precede any work for the request.
 func (z *authorizer) authorize(ctx context.Context, subject string, envelope []byte) error {
 	_, err := z.claims(ctx, subject, envelope)
 	return err
 }
 
-// claims is authorize with what the envelope vouches for, nil where workers ask for
-// none.
+// claims is like authorize, but also returns the envelope's claims. They are nil if the worker requires no envelopes.
 func (z *authorizer) claims(ctx context.Context, subject string, envelope []byte) (*flightproto.Claims, error) {
 	if n := len(envelope); n > flightproto.MaxAuthorizationBytes {
 		return nil, &flightproto.SizeError{What: "authorization", Size: n, Limit: flightproto.MaxAuthorizationBytes}
@@ -49,13 +48,13 @@ func (z *authorizer) claims(ctx context.Context, subject string, envelope []byte
 	})
 }
 
-// unvouched is up to what size a request is decoded before its envelope is checked.
-const unvouched = 64 << 10
+// maxUnverifiedBytes is the size of the largest request that is decoded before its envelope is verified.
+const maxUnverifiedBytes = 64 << 10
 
-// decode reads a request. Of a large one the envelope is looked at first; what it is
-// for is checked later, with the request.
+// decode decodes a request. It verifies the envelope of a large request first. The caller must still authorize the
+// envelope's subject.
 func (z *authorizer) decode(ctx context.Context, frame []byte, request proto.Message) error {
-	if len(frame) > unvouched && len(frame) <= flightproto.MaxMessageBytes {
+	if len(frame) > maxUnverifiedBytes && len(frame) <= flightproto.MaxMessageBytes {
 		envelope, err := flightproto.EnvelopeIn(frame, request)
 		if err != nil {
 			return err
@@ -92,7 +91,7 @@ func (z *authorizer) authorizeWrite(ctx context.Context, header *pb.WriteHeader)
 	return claims.Covers(flightproto.Coverage{Tables: []catalog.TableID{catalog.TableID(header.GetTableId())}})
 }
 
-// verified has an envelope checked, for a second time if its key is new.
+// verified runs verify, and retries it if the envelope's key has not reached this worker yet.
 func (z *authorizer) verified(ctx context.Context, verify func(*flightproto.Authority) (*flightproto.Claims, error)) (*flightproto.Claims, error) {
 	if z.authority == nil {
 		return nil, nil
@@ -103,7 +102,7 @@ func (z *authorizer) verified(ctx context.Context, verify func(*flightproto.Auth
 	if !errors.As(err, &unknown) {
 		return claims, err
 	}
-	// A gateway may hear of a new key first.
+	// A gateway may receive a new key before this worker does.
 	waiting, cancel := context.WithTimeout(ctx, keyWait)
 	defer cancel()
 	if werr := z.node.WaitMetadata(waiting, known+1); werr != nil {
@@ -112,9 +111,8 @@ func (z *authorizer) verified(ctx context.Context, verify func(*flightproto.Auth
 	return verify(z.authority)
 }
 
-// authorizeMeta checks the envelope of a request to the meta group. The keys come
-// with its reads, so those need none unless the cluster has a secret. Who joins
-// shows a token, which the meta group checks.
+// authorizeMeta checks the envelope of a request to the meta group. Reads distribute the signing keys, so they need no
+// envelope unless the cluster has a secret. A joining node presents a token instead, which the meta group checks.
 func (z *authorizer) authorizeMeta(ctx context.Context, request *pb.MetaRequest) error {
 	switch request.GetCommand() {
 	case metastore.CallSnapshot, metastore.CallVersion, metastore.CallWatch:
@@ -122,12 +120,12 @@ func (z *authorizer) authorizeMeta(ctx context.Context, request *pb.MetaRequest)
 			return nil
 		}
 	case consensus.MetaJoin:
-		return nil // it shows a token instead
+		return nil // The request carries a join token.
 	}
 	return z.authorize(ctx, flightproto.SubjectMeta, request.GetAuthorization())
 }
 
-// signed is an envelope for a request that this worker makes on its own behalf.
+// signed returns an envelope for a request that this worker makes on its own behalf.
 func (z *authorizer) signed(subject string) ([]byte, error) {
 	if z.authority == nil {
 		return nil, nil

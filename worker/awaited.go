@@ -14,7 +14,7 @@ import (
 	"skein/planner"
 )
 
-// ticketWaitShare divides a producer's timeout. The result is how long a consumer's ticket waits for the keys.
+// A consumer delays its ticket for the join keys by at most the producer's timeout divided by ticketWaitShare.
 const ticketWaitShare = 4
 
 // awaitedLocal is a localExchange whose producer waits for keys.
@@ -23,24 +23,24 @@ type awaitedLocal struct{ *localExchange }
 // Announce implements exec.KeyAwaiter.
 func (e awaitedLocal) Announce(_ context.Context, keys []exec.KeySet) {
 	f := e.out.fragment
-	_, err := f.keys.announce(e.out.index, keys) // The sets are whole, so none is asked for.
+	_, err := f.keys.announce(e.out.index, keys) // The sets are complete, so the producer requests none.
 	e.service.announced(f.query, e.out.exchange, err)
 }
 
-// awaitedStream is an exchange from elsewhere whose producer waits for keys. The stream opens
-// when the keys are known, so that the ticket can carry them. After a short wait it opens without
-// them, because only a claimed exchange keeps its producer's lease and starts its timeout.
+// awaitedStream is a remote exchange whose producer waits for join keys. The stream opens when the keys are known, so
+// that the ticket can carry them. After a short wait it opens without them, because only a claimed exchange extends its
+// producer's lease and starts its timeout.
 type awaitedStream struct {
-	service  *fragmentService
-	query    *query
-	exchange *planner.Exchange
-	schema   *arrow.Schema
-	life     context.Context
-	fetch    func(context.Context, *pb.KeysRequest) (*flightproto.Stream, error)
-	timer    *time.Timer
-	told     bool
+	service   *fragmentService
+	query     *query
+	exchange  *planner.Exchange
+	schema    *arrow.Schema
+	life      context.Context
+	fetch     func(context.Context, *pb.KeysRequest) (*flightproto.Stream, error)
+	timer     *time.Timer
+	announced bool
 
-	opening sync.Once // Others read stream and err only after it.
+	opening sync.Once // must have run before stream and err are read
 	stream  *flightproto.Stream
 	err     error
 }
@@ -58,7 +58,7 @@ func (e *awaitedStream) Schema() *arrow.Schema { return e.schema }
 
 // Announce implements exec.KeyAwaiter.
 func (e *awaitedStream) Announce(ctx context.Context, keys []exec.KeySet) {
-	e.told = true
+	e.announced = true
 	if !e.open(e.life, flightproto.TicketKeys(keys, e.query.authorization)) && e.err == nil {
 		e.service.announced(e.query, e.exchange, e.stream.TellKeysWithin(ctx, keys, sendKeysFactor*e.service.cfg.joinKeyWait))
 	}
@@ -72,22 +72,22 @@ func (e *awaitedStream) Next(ctx context.Context) (*columnar.Batch, error) {
 }
 
 // Buffered implements operator.Buffered.
-func (e *awaitedStream) Buffered() bool { return e.told && e.err == nil && e.stream.Buffered() }
+func (e *awaitedStream) Buffered() bool { return e.announced && e.err == nil && e.stream.Buffered() }
 
-// ReceivedBytes is what came over the network.
+// ReceivedBytes returns the number of bytes received over the network.
 func (e *awaitedStream) ReceivedBytes() int64 {
-	if !e.told || e.err != nil {
+	if !e.announced || e.err != nil {
 		return 0
 	}
 	return e.stream.ReceivedBytes()
 }
 
-// Close tells the producer that nothing is looked for, if it has not been told what is, as by a join
-// with an empty build side. Other consumers wait until it has been told. That takes a call of its own,
-// because a stream that closes at once may never deliver its ticket.
+// Close announces an empty key set if no keys were announced, as happens in a join with an empty build side. The
+// producer's other consumers wait for that announcement. It needs a separate call, because a stream that closes at once
+// may never deliver its ticket.
 func (e *awaitedStream) Close() error {
 	e.timer.Stop()
-	if ctx := e.query.ctx; !e.told && ctx.Err() == nil {
+	if ctx := e.query.ctx; !e.announced && ctx.Err() == nil {
 		e.open(ctx, nil)
 		e.Announce(ctx, exec.NoKeys(e.exchange.Schema))
 	}
@@ -98,7 +98,7 @@ func (e *awaitedStream) Close() error {
 	return e.stream.Close()
 }
 
-// announced notes keys that did not reach the producer, which then goes on without.
+// announced logs a failure to deliver keys. The producer then continues without filtering.
 func (s *fragmentService) announced(q *query, x *planner.Exchange, err error) {
 	if err != nil {
 		s.log.Debug("telling keys failed", "query_id", q.id, "exchange", x.ID, "err", err)

@@ -10,10 +10,10 @@ import (
 	"skein/sqlstate"
 )
 
-// logPosition is a Tablet that knows the log index that it has applied.
+// logPosition is a Tablet that reports its applied log index.
 type logPosition interface{ Applied() uint64 }
 
-// requestBarriers asks the leaders of the tablets that a query reads here from followers.
+// requestBarriers requests a read barrier from the leader of each tablet that the query reads from a local follower.
 func (s *fragmentService) requestBarriers(q *query, tablets []tabletOf) {
 	if len(q.uncommitted) > 0 {
 		return
@@ -59,9 +59,9 @@ func (s *fragmentService) barrier(ctx context.Context, request *pb.BarrierReques
 			tablet, _ := s.node.Tablet(id)
 			log, ok := tablet.(logPosition)
 			if !ok || s.node.ReadAt(ctx, id, request.GetSnapshot()) != nil {
-				return nil // The follower then asks the log, and meets any error itself.
+				return nil // The follower falls back to a log entry, and reports any error itself.
 			}
-			if now, _ := s.node.Tablet(id); now == tablet { // It has not been rebuilt in between.
+			if now, _ := s.node.Tablet(id); now == tablet { // The replica was not rebuilt during the wait.
 				response.Applied[i] = log.Applied()
 			}
 			return nil

@@ -35,8 +35,8 @@ func (c *callerCheck) fits(version int) bool {
 	return cluster.WorksWith(version) && cluster.Admit("", version) == nil
 }
 
-// admit returns the refusal of an incompatible caller. action is nil for other calls. The
-// reason Unavailable makes the caller turn to the workers that it can work with.
+// admit returns an error for an incompatible caller. action is nil for calls other than DoAction. The reason
+// Unavailable makes the caller try other workers.
 func (c *callerCheck) admit(ctx context.Context, action *flight.Action) error {
 	version := flightproto.CallerVersion(ctx)
 	if c.fits(version) {
@@ -70,7 +70,7 @@ func (c *callerCheck) admit(ctx context.Context, action *flight.Action) error {
 func registration(action *flight.Action) (metastore.NodeInfo, bool) {
 	var request pb.MetaRequest
 	var body metastore.RegisterNode
-	ok := action.GetType() == flightproto.ActionMeta && flightproto.Decode(action.GetBody(), &request, unvouched) == nil &&
+	ok := action.GetType() == flightproto.ActionMeta && flightproto.Decode(action.GetBody(), &request, maxUnverifiedBytes) == nil &&
 		request.GetCommand() == membership.CmdRegisterNode && json.Unmarshal(request.GetBody(), &body) == nil
 	return body.Node, ok
 }

@@ -35,8 +35,8 @@ func (s *fragmentService) cancelQuery(ctx context.Context, request *pb.CancelReq
 	return &pb.CancelResponse{Fragments: uint32(n)}, nil
 }
 
-// mayEnd reports whether a statement of that id runs here that is for a user to
-// end; superusers may end any, also before it has come here. Another user's is SQLSTATE 42501.
+// mayEnd reports whether a statement runs here and the user may cancel it. A superuser may cancel any statement, even
+// before it has arrived. Another user's statement gives SQLSTATE 42501.
 func (s *fragmentService) mayEnd(claims *flightproto.Claims, statement string) (bool, error) {
 	if claims == nil || slices.Contains(claims.Roles, flightproto.RoleSuperuser) {
 		return true, nil
@@ -52,13 +52,13 @@ func (s *fragmentService) mayEnd(claims *flightproto.Claims, statement string) (
 	return len(envelopes) > 0, nil
 }
 
-// cancelQuery ends a query for a reason and returns how many fragments it had.
-// It is remembered, known or not, so that a late start is refused.
+// cancelQuery cancels a query, and returns how many fragments it had. It leaves a tombstone even for an unknown query,
+// so that a late start is refused.
 func (r *registry) cancelQuery(id string, cause error) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := r.cancel(id, cause)
-	r.forget(id)
+	r.dropReport(id)
 	return n
 }
 
@@ -72,7 +72,7 @@ func (r *registry) cancelStatement(statement string, cause error) int {
 	for id := range r.queries {
 		if flightproto.StatementOf(id) == statement {
 			n += r.cancel(id, cause)
-			r.forget(id)
+			r.dropReport(id)
 		}
 	}
 	return n

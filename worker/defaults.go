@@ -13,9 +13,8 @@ import (
 	"skein/worker/internal/pushdown"
 )
 
-// defaultsOf answers the values of columns in rows that are older than the
-// columns. A default that cannot be read fails the scan's decoding of those
-// rows, not of others; it was checked when the column was added.
+// defaultsOf returns a function that gives a column's value in rows that predate the column. If a default cannot be
+// evaluated, only the decoding of those rows fails. Defaults are checked when their columns are added.
 func defaultsOf(ctx context.Context, table *catalog.Table) func(column int) *columnar.Vector {
 	return func(column int) *columnar.Vector {
 		v, err := defaultOf(ctx, &table.Columns[column])
@@ -26,8 +25,7 @@ func defaultsOf(ctx context.Context, table *catalog.Table) func(column int) *col
 	}
 }
 
-// ColumnDefault is storage.Options.DefaultOf: what a column reads as in rows
-// that are older than the column.
+// ColumnDefault implements storage.Options.DefaultOf. It returns a column's value in rows that predate the column.
 func ColumnDefault(table *catalog.Table, column int) (*columnar.Vector, error) {
 	return defaultOf(context.Background(), &table.Columns[column])
 }

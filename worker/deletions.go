@@ -10,23 +10,22 @@ import (
 	"skein/storage"
 )
 
-// deletions are the rows that a write deletes on their way into lists. Lists
-// are staged by the goroutine that receives: a list is small and its rows
-// arrive far faster than they are read elsewhere.
+// deletions buffers the ids of the rows that a write deletes, until they are staged as a list. The receiving goroutine
+// stages the lists itself, because a list is small and is staged much faster than the scan produces its ids.
 type deletions struct {
 	pending []uint64
-	lists   uint32 // staged
+	lists   uint32 // number of lists staged
 }
 
 // deleteListRows is how many rows a staged list has at most.
 const deleteListRows = storage.MaxDeleteRows / 2
 
-// rowIDSchema is what a stream of rows to delete holds.
+// rowIDSchema is the schema of a stream of row ids to delete.
 func rowIDSchema() *arrow.Schema {
 	return arrow.NewSchema([]arrow.Field{{Name: planner.RowIDName, Type: catalog.BigInt}}, nil)
 }
 
-// rowSetSchema is what a stream of sets of rows to delete holds.
+// rowSetSchema is the schema of a stream of encoded sets of row ids to delete.
 func rowSetSchema() *arrow.Schema {
 	return arrow.NewSchema([]arrow.Field{{Name: planner.RowIDName, Type: arrow.BinaryTypes.Binary}}, nil)
 }
@@ -68,8 +67,7 @@ func (w *write) addDeletes(batch *columnar.Batch, from, to int) error {
 	return nil
 }
 
-// stageDeletes stages what rows to delete are left, those that came in the
-// header included.
+// stageDeletes stages the remaining row ids, including those in the header.
 func (w *write) stageDeletes() error {
 	w.deletes.pending = append(w.deletes.pending, w.deleted...)
 	return w.stageList()

@@ -1,26 +1,22 @@
-// Package worker is the Flight service of one node that hosts tablets: it runs
-// the fragments of queries next to the data, receives rows and commits them,
-// and passes metadata requests to the meta group.
+// Package worker is the Flight service of a node that hosts tablets. It runs query fragments next to the data, stages
+// and commits rows, and forwards metadata requests to the meta group.
 //
-// It owns the fragment registry, the fan-out of repartition and broadcast
-// exchanges, the adapter from tablet snapshots to exec's table reader, the
-// staging of writes and the resolution of transactions left in doubt. It may
-// import flightproto, exec, planner, consensus and storage and everything
-// below them. It must never know of SQL text, sessions or package gateway.
+// It owns the fragment registry, the fan-out of repartition and broadcast exchanges, the adapter from tablet snapshots
+// to exec's table reader, the staging of writes and the resolution of in-doubt transactions. It may import flightproto,
+// exec, planner, consensus, storage and everything below them. It must not depend on SQL text, sessions or package
+// gateway.
 //
-// Server only admits calls and passes them on. The fragmentService runs queries,
-// and the writeService stages and commits rows.
+// Server only admits and dispatches calls. The fragmentService runs queries, and the writeService stages and commits
+// rows. The invariants of the write path are described in resolve.go (transaction recovery), release.go (commit
+// records) and package locktable (row locks).
 //
 // # Life of a fragment
 //
-// skein.start registers fragments; each DoGet claims one output of one
-// fragment. A fragment with a single consumer runs in that consumer's DoGet,
-// so gRPC's flow control is its backpressure. A fragment with several
-// consumers is started by the first of them and runs in a goroutine of its
-// own, which feeds one bounded queue per consumer. It leaves the registry when
-// it has ended for whatever reason: finished, failed, cancelled, abandoned by
-// its consumers, or swept because its lease ran out.
+// skein.start registers fragments, and each DoGet claims one output of one fragment. A fragment with a single consumer
+// runs in that consumer's DoGet, so gRPC's flow control provides backpressure. A fragment with several consumers is
+// started by the first of them. It runs in its own goroutine, which feeds one bounded queue per consumer. A fragment
+// leaves the registry when it finishes, fails, is cancelled, loses all its consumers, or its lease expires.
 //
-// A consumer that goes away early only drops its own output: a LIMIT above it
-// may simply have enough. Errors and cancellation end the whole query.
+// A consumer that disconnects early closes only its own output, because a LIMIT above it may simply have enough rows.
+// Errors and cancellation end the whole query.
 package worker

@@ -19,9 +19,9 @@ type exchangeReader struct {
 	connect  sync.Once
 }
 
-// OpenExchange claims the exchange at once, rows flow as they are read: were it
-// claimed later, its producer could stall siblings that wait for the same rows. A producer that awaits
-// keys sends nothing before it has those of all consumers, so its stream can open with the keys.
+// OpenExchange claims the exchange at once, although rows flow only as they are read. With a later claim, the producer
+// could stall other consumers of the same rows. A producer that awaits keys sends nothing until it has the keys of all
+// consumers, so its stream can open later, with the keys.
 func (r *exchangeReader) OpenExchange(ctx context.Context, source *planner.ExchangeSource) (exec.Operator, error) {
 	end, ok := r.fragment.inputs[source.Exchange]
 	if !ok {

@@ -15,15 +15,15 @@ import (
 	"skein/planner"
 )
 
-// shared is a running fragment with several consumers. Whoever claims an output
-// waits for ready, uses only its own entry of outputs, closes it, and leaves.
+// shared is a running fragment with several consumers. Each consumer waits for ready, uses only its own entry of
+// outputs, and then closes and releases that entry.
 type shared struct {
 	ready   chan struct{} // closed when outputs or err is set
 	outputs []exec.Operator
 	err     error
 
-	left atomic.Int32  // outputs not left yet
-	over chan struct{} // closed when all are left
+	left atomic.Int32  // outputs not yet released
+	over chan struct{} // closed when all outputs are released
 }
 
 func newShared(outputs int) *shared {
@@ -38,8 +38,7 @@ func (s *shared) leave() {
 	}
 }
 
-// runShared builds a fragment that fans out, and looks after the outputs that
-// nobody claims, in a goroutine of its own.
+// runShared builds a fragment that fans out, and cleans up its unclaimed outputs, in a new goroutine.
 func (s *fragmentService) runShared(f *fragment) {
 	defer s.registry.end(f)
 	growstack.Now()
@@ -112,7 +111,7 @@ func (o *output) slot() int {
 	return o.index
 }
 
-// closeOutput gives one output up; the fragment's other consumers go on.
+// closeOutput closes one output. The fragment's other consumers continue.
 func (s *fragmentService) closeOutput(f *fragment, index int) {
 	defer f.shared.leave()
 	f.keys.leave(index)

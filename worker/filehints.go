@@ -15,7 +15,8 @@ import (
 	"skein/worker/internal/pushdown"
 )
 
-// fileHints is what later operators have told a scan about the rows that they need. Only the scan of a table uses it.
+// fileHints holds the runtime filters and other hints that downstream operators have pushed into a scan. Only the scan
+// of a lake table uses them.
 type fileHints struct {
 	counts bool
 	tests  []lakescan.Test

@@ -39,7 +39,7 @@ func (s *fileScan) take(ctx context.Context, task int, hints fileHints) fileTask
 	end := min(task+1+min(2+4*int(s.done.Load()), tasksAhead), len(s.tasks))
 	for ; p.next < end; p.next++ {
 		t := s.tasks[p.next]
-		p.running.Go(func() { // The task meets an error again, and reports it.
+		p.running.Go(func() { // The task itself hits any error again, and reports it.
 			_ = execerr.Guard("prefetching a file", func() error { return t.shared.data.Prefetch(p.ctx, s.readOptions(t, hints)) })
 		})
 	}

@@ -154,8 +154,7 @@ func (s *fileScan) open(ctx context.Context, t fileTask, hints fileHints) (sourc
 	})
 }
 
-// explain names this worker in an error that other nodes, which have listed the file,
-// may not have.
+// explain adds this worker's id to an error, because the node that listed the file may be able to read it.
 func (s *fileScan) explain(err error) error {
 	var e *sqlstate.Error
 	if !errors.As(err, &e) {

@@ -65,8 +65,8 @@ func spillLimit(f *planner.Fragment, own uint64) uint64 {
 	return min(lowerLimit(f.MaxSpill, own), math.MaxInt64/shares) * shares
 }
 
-// siblings returns how many fragments on this worker, f included, get the partitions of the
-// same rows and scan nothing. They have equal work, so they divide the cores.
+// siblings counts the fragments on this worker, including f, that consume partitions of the same rows and scan nothing.
+// They have equal work, so they share the cores equally.
 func (r *registry) siblings(f *fragment) int {
 	source := func(f *fragment) (planner.FragmentID, bool) {
 		first, ok := f.plan.Operators[0].(*planner.ExchangeSource)
@@ -117,7 +117,7 @@ func (s *fragmentService) open(ctx context.Context, f *fragment, env *exec.Env) 
 	return op, nil
 }
 
-// matches checks that a fragment yields what its exchanges promise.
+// matches checks that a fragment's schema is the schema of its exchange.
 func matches(got *arrow.Schema, out *output) error {
 	x, want := out.exchange, out.exchange.Schema
 	same := got.NumFields() == want.NumFields()
@@ -155,7 +155,7 @@ func (s *fragmentService) send(ctx context.Context, f *fragment, to *flightproto
 	return drain(ctx, op.Next, func(b *columnar.Batch) error { return sent(func() error { return to.Write(b) }) })
 }
 
-// drain passes all batches on that have rows.
+// drain sends all non-empty batches.
 func drain[T any, B interface {
 	*T
 	Rows() int
@@ -174,9 +174,8 @@ func drain[T any, B interface {
 	}
 }
 
-// ended turns how a fragment stopped into the error its consumers see. A real
-// failure ends the query's other fragments here as well, so that nobody waits
-// for rows that nobody will use.
+// ended converts the error that stopped a fragment into the error for its consumers. A real failure also cancels the
+// query's other local fragments, so that none waits for rows that will not be used.
 func (s *fragmentService) ended(ctx context.Context, f *fragment, err error) error {
 	if err == nil {
 		return nil
@@ -196,7 +195,7 @@ func (s *fragmentService) ended(ctx context.Context, f *fragment, err error) err
 		return err
 	}
 	level := slog.LevelWarn
-	if flightproto.ReasonOf(err) == flightproto.Cancelled { // a producer heard of it first
+	if flightproto.ReasonOf(err) == flightproto.Cancelled { // a producer was cancelled first
 		level = slog.LevelDebug
 	}
 	s.log.Log(ctx, level, "fragment failed", "query_id", f.query.id, "fragment", f.plan.ID, "tablet", f.plan.Assignment.Tablet, "err", err)

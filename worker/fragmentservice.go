@@ -34,7 +34,7 @@ type fragmentConfig struct {
 type fragmentService struct {
 	serviceEnv
 	cfg         fragmentConfig
-	resolver    *resolver // settles the in-doubt transactions that a scan meets
+	resolver    *resolver // resolves the in-doubt transactions that block a scan
 	registry    *registry
 	plans       *plans
 	budget      *exec.Budget // memory of all queries

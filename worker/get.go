@@ -31,7 +31,7 @@ func (s *fragmentService) get(t *flight.Ticket, stream flight.FlightService_DoGe
 		return err
 	}
 	if ticket.GetStart() != nil { // whose envelope is for the same query
-		err = s.startRiding(stream, ticket)
+		err = s.startFromTicket(stream, ticket)
 	} else {
 		err = s.auth.authorizeTicket(stream.Context(), ticket)
 	}
@@ -51,11 +51,11 @@ func (s *fragmentService) get(t *flight.Ticket, stream flight.FlightService_DoGe
 	return s.stream(out, start, ticket, stream)
 }
 
-// startRiding registers the fragments that a ticket brings along. The answer to
-// a start, the clock, goes behind the rows.
-func (s *fragmentService) startRiding(stream flight.FlightService_DoGetServer, ticket *pb.Ticket) error {
+// startFromTicket registers the fragments that a ticket carries. The response to the start, which holds the clock, is
+// sent after the rows.
+func (s *fragmentService) startFromTicket(stream flight.FlightService_DoGetServer, ticket *pb.Ticket) error {
 	if ctx := stream.Context(); !s.callers.fits(flightproto.CallerVersion(ctx)) {
-		// A client announces no version either. Only the envelope tells it from a node.
+		// Clients announce no version either, so only the envelope distinguishes a client from a node.
 		if err := s.auth.authorize(ctx, ticket.GetQueryId(), ticket.GetStart().GetAuthorization()); err != nil {
 			return err
 		}
@@ -71,10 +71,9 @@ func (s *fragmentService) startRiding(stream flight.FlightService_DoGetServer, t
 	return nil
 }
 
-// stream runs a claimed output to its end, or until its query or its consumer
-// ends. Sending blocks while a consumer does not read, whatever happens to the
-// query, and only the end of the RPC unblocks it: so it is done by a goroutine
-// that the RPC need not wait for.
+// stream runs a claimed output until it is exhausted, or its query or consumer ends. A send blocks while the consumer
+// does not read, even after a cancellation, and only the end of the RPC unblocks it. A separate goroutine therefore
+// sends, and the RPC can return without waiting for it.
 func (s *fragmentService) stream(out *output, start bool, ticket *pb.Ticket, stream flight.FlightService_DoGetServer) error {
 	f := out.fragment
 	ctx, cancel := context.WithCancelCause(stream.Context())
@@ -91,14 +90,13 @@ func (s *fragmentService) stream(out *output, start bool, ticket *pb.Ticket, str
 		return err
 	case <-ctx.Done():
 		if errors.Is(context.Cause(ctx), errQueryOver) {
-			return <-done // all is sent, this was the last fragment
+			return <-done // The query ended because this was its last fragment. All rows are sent.
 		}
 		return context.Cause(ctx)
 	}
 }
 
-// deliver sends the rows of an output, with dictionaries and packed if the consumer
-// takes that and the rows move between workers.
+// deliver sends the rows of an output. Between workers, it uses dictionaries and packing if the consumer supports them.
 func (s *fragmentService) deliver(ctx context.Context, out *output, ticket *pb.Ticket, stream flight.FlightService_DoGetServer) (err error) {
 	f := out.fragment
 	writer := flightproto.NewStreamWriter(stream, out.stream, nil)
@@ -136,14 +134,13 @@ func (s *fragmentService) deliver(ctx context.Context, out *output, ticket *pb.T
 	return s.ended(ctx, f, err)
 }
 
-// lostConsumer is a failure to send, which says nothing about the fragment.
+// lostConsumer is a failure to send. It does not mean that the fragment has failed.
 type lostConsumer struct{ err error }
 
 func (e *lostConsumer) Error() string { return "sending to a consumer: " + e.err.Error() }
 func (e *lostConsumer) Unwrap() error { return e.err }
 
-// sent runs what sends rows. A panic in it is an error of the query, as one of
-// its operators is.
+// sent calls send, and turns a panic into an error of the query.
 func sent(send func() error) error {
 	err := exec.Guard("sending rows", send)
 	if _, transport := status.FromError(err); err != nil && transport {

@@ -11,7 +11,8 @@ import (
 	"skein/flightproto/pb"
 )
 
-// keep answers skein.keep.
+// keep answers skein.keep, a gateway's heartbeat for its transactions. It releases the locks of ended transactions,
+// extends the leases of open ones, and returns the wait-for graph.
 func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.KeepResponse, error) {
 	if err := s.auth.authorize(ctx, flightproto.SubjectKeep, request.GetAuthorization()); err != nil {
 		return nil, err
@@ -29,7 +30,7 @@ func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.K
 	if len(request.GetOpen()) == 0 {
 		return response, nil
 	}
-	s.resolver.keep(request.GetOpen()...)
+	s.resolver.heartbeat(request.GetOpen()...)
 	response.Waits = s.tableWaits.update(request, s.now())
 	for _, w := range s.locks.Waits() {
 		response.Waits = append(response.Waits, &pb.KeepResponse_Wait{Waiter: w.Waiter, Holder: w.Holder})
@@ -39,8 +40,8 @@ func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.K
 
 // snapshots are the oldest snapshots of each gateway's transactions.
 type snapshots struct {
-	mu    sync.Mutex
-	heard map[string]reportedSnapshot // by gateway
+	mu       sync.Mutex
+	reported map[string]reportedSnapshot // by gateway
 }
 
 type reportedSnapshot struct {
@@ -48,16 +49,16 @@ type reportedSnapshot struct {
 	at        time.Time
 }
 
-// retainHistory replaces the snapshot that a gateway has reported, with 0 by none. The store
-// keeps the history of all that were reported lately.
+// retainHistory records the oldest snapshot of a gateway, or removes the record if snapshot is 0. The store retains the
+// history that any recently reported snapshot needs.
 func (s *writeService) retainHistory(gateway string, snapshot uint64) {
 	s.snapshots.mu.Lock()
 	defer s.snapshots.mu.Unlock()
-	heard, now := s.snapshots.heard, s.now()
-	heard[gateway] = reportedSnapshot{snapshot, now}
-	maps.DeleteFunc(heard, func(_ string, r reportedSnapshot) bool { return r.timestamp == 0 || now.Sub(r.at) > s.cfg.stagedAlone })
+	reported, now := s.snapshots.reported, s.now()
+	reported[gateway] = reportedSnapshot{snapshot, now}
+	maps.DeleteFunc(reported, func(_ string, r reportedSnapshot) bool { return r.timestamp == 0 || now.Sub(r.at) > s.cfg.stagedAlone })
 	oldest := uint64(math.MaxUint64)
-	for _, r := range heard {
+	for _, r := range reported {
 		oldest = min(oldest, r.timestamp)
 	}
 	if store, ok := s.node.(interface{ RetainHistory(uint64) }); ok {

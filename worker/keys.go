@@ -14,34 +14,33 @@ import (
 	"skein/sqlstate"
 )
 
-// keyGate holds a fragment back until all its consumers have said which keys they
-// look for, or have left.
+// keyGate delays a fragment until each of its consumers has announced its join keys or has disconnected.
 type keyGate struct {
-	over    atomic.Bool // the fragment has ended
-	mu      sync.Mutex  // released by unlock
-	union   *exec.KeyUnion
-	heard   []bool // by output
-	asked   []bool // by output: it was asked for sets that it has offered
-	missing int
-	closed  bool          // what is said now comes too late
-	first   chan struct{} // closed when one is heard
-	all     chan struct{} // closed when nobody is missing
+	over      atomic.Bool // the fragment has ended
+	mu        sync.Mutex  // released by unlock
+	union     *exec.KeyUnion
+	announced []bool // by output
+	asked     []bool // by output: the sets that its consumer offered were requested
+	missing   int
+	closed    bool          // later announcements are ignored
+	first     chan struct{} // closed at the first announcement
+	all       chan struct{} // closed when missing reaches 0
 }
 
 func newKeyGate(f *fragment) *keyGate {
 	return &keyGate{
-		union: exec.NewKeyUnion(f.outputs[0].exchange.Schema, f.query.budget),
-		heard: make([]bool, len(f.outputs)), asked: make([]bool, len(f.outputs)),
+		union:     exec.NewKeyUnion(f.outputs[0].exchange.Schema, f.query.budget),
+		announced: make([]bool, len(f.outputs)), asked: make([]bool, len(f.outputs)),
 		missing: len(f.outputs), first: make(chan struct{}), all: make(chan struct{}),
 	}
 }
 
-// announce takes what the consumer of one output looks for. If that consumer is the first to
-// offer some sets, announce returns their columns instead, and expects a second call.
+// announce records the join keys of one output's consumer. If that consumer is the first to offer some key sets,
+// announce instead returns the columns whose sets it needs, and expects a second call.
 func (g *keyGate) announce(output int, keys []exec.KeySet) (wanted []int, err error) {
 	g.mu.Lock()
 	defer g.unlock()
-	if g.closed || g.heard[output] {
+	if g.closed || g.announced[output] {
 		return nil, nil
 	}
 	if !g.asked[output] {
@@ -53,25 +52,24 @@ func (g *keyGate) announce(output int, keys []exec.KeySet) (wanted []int, err er
 	if err := g.union.Add(keys); err != nil {
 		return nil, err
 	}
-	g.hear(output)
+	g.markAnnounced(output)
 	return nil, nil
 }
 
-// leave notes that nobody reads an output any more. A fragment that waits for
-// nothing has no gate.
+// leave records that an output has no consumer any more. g is nil for a fragment that waits for no keys.
 func (g *keyGate) leave(output int) {
 	if g == nil {
 		return
 	}
 	g.mu.Lock()
 	defer g.unlock()
-	if !g.closed && !g.heard[output] {
-		g.hear(output)
+	if !g.closed && !g.announced[output] {
+		g.markAnnounced(output)
 	}
 }
 
-func (g *keyGate) hear(output int) {
-	if g.heard[output] = true; g.missing == len(g.heard) {
+func (g *keyGate) markAnnounced(output int) {
+	if g.announced[output] = true; g.missing == len(g.announced) {
 		close(g.first)
 	}
 	if g.missing--; g.missing == 0 {
@@ -88,12 +86,12 @@ const (
 	sendKeysFactor = 5
 )
 
-// wait returns what all consumers look for together, or nil for any row if one stays silent. After
-// the first consumer, the others get as long again, and at least timeout.
+// wait returns the union of all consumers' keys, or nil, which matches every row, if a consumer announces none in time.
+// The other consumers get as much extra time as the first one took, and at least timeout.
 func (g *keyGate) wait(ctx context.Context, timeout time.Duration) *exec.KeyUnion {
-	await := func(heard <-chan struct{}, limit time.Duration) bool {
+	await := func(announced <-chan struct{}, limit time.Duration) bool {
 		select {
-		case <-heard:
+		case <-announced:
 			return true
 		case <-time.After(limit):
 		case <-ctx.Done():
@@ -112,9 +110,8 @@ func (g *keyGate) wait(ctx context.Context, timeout time.Duration) *exec.KeyUnio
 	return g.union
 }
 
-// close gives the memory of the keys back, when the fragment has ended. Its caller holds
-// the registry's lock, so it does not wait for g.mu: whoever has that, to add keys, calls
-// close again as it unlocks.
+// close releases the memory of the keys when the fragment has ended. The caller holds the registry's lock, so close
+// must not block on g.mu. If g.mu is held, its holder calls close again in unlock.
 func (g *keyGate) close() {
 	if g == nil {
 		return
@@ -145,7 +142,7 @@ func (s *fragmentService) keys(ctx context.Context, request *pb.KeysRequest) (*p
 	return s.takeKeys(request.GetQueryId(), request.GetFragment(), request.GetExchange(), request.GetSets())
 }
 
-// takeKeys gives a producer what the consumer of one exchange looks for.
+// takeKeys passes the join keys of one exchange's consumer to the producer.
 func (s *fragmentService) takeKeys(query string, fragment, exchange uint32, sets []*pb.KeySet) (*pb.KeysResponse, error) {
 	out, err := s.registry.awaiting(query, planner.FragmentID(fragment), planner.ExchangeID(exchange))
 	if err != nil {
@@ -162,7 +159,7 @@ func (s *fragmentService) takeKeys(query string, fragment, exchange uint32, sets
 	return response, nil
 }
 
-// awaiting is an output of a fragment that waits for keys.
+// awaiting returns an output of a fragment that waits for keys.
 func (r *registry) awaiting(queryID string, id planner.FragmentID, exchange planner.ExchangeID) (*output, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

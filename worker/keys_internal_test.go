@@ -21,7 +21,7 @@ func TestKeyGateWaitsLongerForTheFirstConsumer(t *testing.T) {
 		"both are silent":      {[2]time.Duration{time.Hour, time.Hour}, firstKeysFactor * s, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			g := &keyGate{union: &exec.KeyUnion{}, heard: make([]bool, 2), missing: 2, first: make(chan struct{}), all: make(chan struct{})}
+			g := &keyGate{union: &exec.KeyUnion{}, announced: make([]bool, 2), missing: 2, first: make(chan struct{}), all: make(chan struct{})}
 			for output, after := range c.heard {
 				defer time.AfterFunc(after, func() { g.leave(output) }).Stop()
 			}

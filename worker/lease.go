@@ -10,7 +10,7 @@ import (
 	"skein/sqlstate"
 )
 
-// sweepLeases ends queries that were forgotten by whoever started them.
+// sweepLeases periodically cancels the queries whose leases have expired.
 func (s *fragmentService) sweepLeases() {
 	tick := time.NewTicker(s.cfg.sweepInterval)
 	defer tick.Stop()
@@ -38,8 +38,7 @@ func (s *fragmentService) renew(ctx context.Context, request *pb.RenewRequest) (
 	return &pb.RenewResponse{}, s.registry.renew(request.GetQueryId(), planner.FragmentID(request.GetFragment()), s.now().Add(lease))
 }
 
-// renew lets the lease of a query end no earlier than at a time, for a fragment
-// that nobody reads yet.
+// renew extends a query's lease to at least the given time, for a fragment that has no consumer yet.
 func (r *registry) renew(queryID string, id planner.FragmentID, lease time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -56,9 +55,8 @@ func (r *registry) renew(queryID string, id planner.FragmentID, lease time.Time)
 	return nil
 }
 
-// sweep cancels the queries whose lease has run out and returns their ids. One
-// that is being read keeps its lease: when its consumers go, their streams end and
-// the fragments with them. Of one whose context has ended only what is ending is left.
+// sweep cancels the queries whose leases have expired, and returns their ids. It skips a query that is being read,
+// because its fragments end when their consumers disconnect. It also skips a query that is already cancelled.
 func (r *registry) sweep() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,14 +75,13 @@ func (r *registry) sweep() []string {
 	return swept
 }
 
-// read reports whether the query has consumers. They claim all that they read at
-// once, so none will come any more to a fragment that the lease has outlived and
-// that was left by all who came: whoever started the query is gone. Its inputs
-// count as read, though, by this worker or another, until it ends.
+// read reports whether the query has consumers. Consumers claim all their inputs at once. If the lease has expired and
+// all consumers of a fragment have left, its unclaimed outputs will therefore never be claimed, and the query's gateway
+// is gone. The inputs of that fragment still count as read, here or on another worker, until it ends.
 func (q *query) read() bool {
 	running := false
 	for _, f := range q.fragments {
-		if f.left() {
+		if f.abandoned() {
 			return false
 		}
 		running = running || f.running

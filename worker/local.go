@@ -14,9 +14,8 @@ import (
 	"skein/planner"
 )
 
-// localExchange is the consuming end of an exchange whose producer runs on the
-// same worker: the batches that wait in its queue are handed over as they are,
-// without encoding, transport and decoding.
+// localExchange is the consuming end of an exchange whose producer runs on the same worker. It passes queued batches
+// directly, without encoding them.
 type localExchange struct {
 	service *fragmentService
 	out     *output
@@ -24,8 +23,8 @@ type localExchange struct {
 	closed  bool
 }
 
-// openLocal claims an exchange of a fragment on this worker, and
-// sets the fragment running if nobody has. It returns nil for all others.
+// openLocal claims an exchange of a local fragment, and starts the fragment if it is not running. It returns nil for
+// any other exchange.
 func (s *fragmentService) openLocal(q *query, end input) (exec.Operator, error) {
 	if !s.registry.queueHere(q, end.exchange.Producer) {
 		return nil, nil
@@ -103,8 +102,7 @@ func (e *localExchange) Close() error {
 	return nil
 }
 
-// leaveOutput gives an output up as soon as it exists, which is once its
-// fragment is built.
+// leaveOutput waits until the fragment is built, and then releases the output.
 func (s *fragmentService) leaveOutput(out *output) {
 	f := out.fragment
 	leave := func() {

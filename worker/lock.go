@@ -21,7 +21,8 @@ const (
 	lockWait = 2 * time.Second
 	// writersWait is how long one request waits for the writers of a tablet that it has closed.
 	writersWait = 250 * time.Millisecond
-	// closedFor is how long a tablet stays closed after the last such request.
+	// closedFor is how long a tablet stays closed after the last CLOSE or SEAL request, so that a dead gateway leaves
+	// nothing closed.
 	closedFor = 2 * time.Second
 )
 
@@ -87,8 +88,8 @@ func decodeLocks(request *pb.LockRequest) (*locktable.Request, error) {
 	return wanted, err
 }
 
-// admitWriter serves the part of a request that concerns the whole table. It returns no response
-// if the request may go on to its rows and keys.
+// admitWriter handles the table-level part of a lock request. It returns a nil response if the request may proceed to
+// its rows and keys.
 func (s *writeService) admitWriter(ctx context.Context, request *pb.LockRequest, table *catalog.Table) (*pb.LockResponse, error) {
 	id, owner := catalog.TabletID(request.GetUncommitted().GetTabletId()), request.GetTransactionId()
 	mode, join := request.GetMode(), request.GetJoin()
@@ -124,8 +125,8 @@ func (s *writeService) admitWriter(ctx context.Context, request *pb.LockRequest,
 	return &pb.LockResponse{Outcome: pb.LockResponse_GRANTED}, nil
 }
 
-// acquire reports whether a request is granted in the time that its mode allows. It notes a wait
-// in the response.
+// acquire reports whether a request is granted within the time that its mode allows. It sets response.Contended if it
+// had to wait.
 func (s *writeService) acquire(ctx context.Context, mode pb.LockRequest_Mode, wanted *locktable.Request, response *pb.LockResponse) bool {
 	switch {
 	case mode == pb.LockRequest_CHECK || s.locks.Try(wanted):
@@ -165,8 +166,8 @@ func (s *writeService) lockAll(ctx context.Context, request *pb.LockRequest, wan
 	return k.lockStaged(ctx)
 }
 
-// unlock frees the locks of a transaction that has ended on a tablet. An aborted
-// subtransaction leaves its parent's alone.
+// unlock releases the locks of a transaction that has ended on a tablet. The abort of a subtransaction does not release
+// its parent's locks.
 func (s *writeService) unlock(tablet catalog.TabletID, txn string, outcome storage.Outcome) {
 	switch outcome {
 	case storage.Committed:

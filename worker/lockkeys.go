@@ -14,8 +14,8 @@ import (
 	"skein/worker/internal/locktable"
 )
 
-// stagedPoll is how often a request that waits for another transaction's staged keys looks at them
-// again. A statement that is undone drops its rows without telling the lock table.
+// stagedPoll is how often a request that waits for another transaction's staged keys checks them again. Polling is
+// needed because a statement that is rolled back drops its rows without notifying the lock table.
 const stagedPoll = 100 * time.Millisecond
 
 // keyLocker locks and checks the new keys of one request. Its methods leave the outcome BUSY if
@@ -29,15 +29,15 @@ type keyLocker struct {
 	own      *storage.Uncommitted
 }
 
-// lockListed locks the request's keys, and checks that no row has one.
+// lockListed locks the request's keys, and checks that no existing row has one of them.
 //
-// If a row has a key and is being changed, lockListed waits for that transaction without the key's
-// lock, which the transaction may need. It waits only once: a key that is there afterwards has been
-// committed while the statement ran.
+// If such a row exists and another transaction is changing it, lockListed releases the key before it waits, because
+// that transaction may need the key. It waits only once, so constant updates cannot starve it. A key that still exists
+// afterwards was committed while the statement ran.
 func (k *keyLocker) lockListed(ctx context.Context) error {
 	var found [][]byte
 	for waited := false; len(k.wanted.Keys) > 0; waited = true {
-		if free, err := k.passStaged(ctx); !free || !k.acquire(ctx, k.request.GetMode(), k.wanted, k.response) {
+		if free, err := k.awaitStagedKeys(ctx); !free || !k.acquire(ctx, k.request.GetMode(), k.wanted, k.response) {
 			return err
 		}
 		var committed [][]byte
@@ -66,7 +66,8 @@ func (k *keyLocker) lockListed(ctx context.Context) error {
 	return k.compareWithSnapshot(found)
 }
 
-// compareWithSnapshot sets the outcome, given the keys that rows have now.
+// compareWithSnapshot sets the outcome by comparing the requested keys that exist now with those that existed at the
+// request's snapshot.
 func (k *keyLocker) compareWithSnapshot(now [][]byte) (err error) {
 	var then []byte
 	if len(k.wanted.Keys) > 0 {
@@ -86,15 +87,16 @@ func (k *keyLocker) compareWithSnapshot(now [][]byte) (err error) {
 	return err
 }
 
-// passStaged reports true once no other transaction has staged one of the request's keys.
-func (k *keyLocker) passStaged(ctx context.Context) (free bool, err error) {
-	return k.outwait(ctx, func() (*locktable.Request, error) {
+// awaitStagedKeys waits until no other transaction has staged one of the request's keys. It returns false on a timeout.
+func (k *keyLocker) awaitStagedKeys(ctx context.Context) (free bool, err error) {
+	return k.awaitConflicts(ctx, func() (*locktable.Request, error) {
 		return k.stagedConflict(k.tablet, k.wanted, k.locks.HeldByOthers(k.wanted.Tablet, k.wanted.Owner).Staged), nil
 	})
 }
 
-// outwait reports true once conflict returns no request. Until then it waits for each that it returns.
-func (k *keyLocker) outwait(ctx context.Context, conflict func() (*locktable.Request, error)) (free bool, _ error) {
+// awaitConflicts calls conflict, and waits for the request that it returns, until it returns nil. It returns false on a
+// timeout, or if the request may not wait.
+func (k *keyLocker) awaitConflicts(ctx context.Context, conflict func() (*locktable.Request, error)) (free bool, _ error) {
 	if k.request.GetMode() == pb.LockRequest_CHECK {
 		return true, nil
 	}
@@ -118,8 +120,8 @@ func (s *writeService) awaitBriefly(ctx context.Context, wait *locktable.Request
 	s.locks.Acquire(ctx, wait)
 }
 
-// stagedConflict returns the request that waits for one of some owners, if that has staged a key of
-// wanted. A key that wanted's owner has locked already is no conflict: the other waits for it.
+// stagedConflict finds an owner that has staged a key of wanted, and returns a request that waits for that owner, or
+// nil. A key that wanted's owner has already locked is no conflict, because the other owner waits for that lock.
 func (s *writeService) stagedConflict(tablet transactionalTablet, wanted *locktable.Request, owners []string) *locktable.Request {
 	for _, owner := range owners {
 		conflict := false
@@ -135,14 +137,14 @@ func (s *writeService) stagedConflict(tablet transactionalTablet, wanted *lockta
 	return nil
 }
 
-// lockStaged makes the keys of the transaction's staged rows count as locked, and checks those of its
-// last subtransaction. The upload has passed the locks that were held before it.
+// lockStaged makes the keys of the transaction's staged rows count as locked, and checks the keys of its last
+// subtransaction. The upload has already waited for the locks that were held before it.
 func (k *keyLocker) lockStaged(ctx context.Context) error {
 	var others locktable.Others
 	if k.request.GetMode() != pb.LockRequest_CHECK {
 		others = k.locks.LockStaged(k.wanted.Tablet, k.wanted.Owner, k.wanted.Savepoint)
 	}
-	free, err := k.outwait(ctx, func() (*locktable.Request, error) { return k.conflictOfStaged(others) })
+	free, err := k.awaitConflicts(ctx, func() (*locktable.Request, error) { return k.conflictOfStaged(others) })
 	if !free {
 		k.response.Outcome = pb.LockResponse_BUSY
 		return err
@@ -154,7 +156,8 @@ func (k *keyLocker) lockStaged(ctx context.Context) error {
 	return err
 }
 
-// conflictOfStaged returns the request that waits for one of others, if that holds a key of the transaction's staged rows.
+// conflictOfStaged finds an owner in others that holds a key of the transaction's staged rows, and returns a request
+// that waits for that owner, or nil.
 func (k *keyLocker) conflictOfStaged(others locktable.Others) (*locktable.Request, error) {
 	wait := &locktable.Request{Owner: k.wanted.Owner, Tablet: k.wanted.Tablet, Transient: true}
 	if len(k.own.Subtransactions) == 0 {
@@ -172,7 +175,8 @@ func (k *keyLocker) conflictOfStaged(others locktable.Others) (*locktable.Reques
 			return wait, err
 		}
 	}
-	// collides also holds for a key that a committed row has. An error says that the owners' rows have just gone.
+	// collides is also true for a key that a committed row has. CheckKeys fails if the owners' staged rows have just
+	// been committed or dropped.
 	collides := func(owners ...string) bool {
 		both := &storage.Uncommitted{Deleted: k.own.Deleted}
 		for _, owner := range owners {

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// registerMetrics makes the worker's metrics known; a nil registerer has none.
+// registerMetrics registers the worker's metrics. It does nothing for a nil registerer.
 func registerMetrics(to prometheus.Registerer, fragments *fragmentService, writes *writeService) error {
 	if to == nil {
 		return nil
@@ -27,7 +27,7 @@ func registerMetrics(to prometheus.Registerer, fragments *fragmentService, write
 		gauge("skein_worker_file_cache_bytes", "Bytes of lake tables' files in the cache.", func() float64 { return float64(fragments.fileCache.Bytes()) }),
 		gauge("skein_worker_writes", "Streams of rows being written.", func() float64 { return float64(writes.openStreams()) }),
 		gauge("skein_worker_commit_records", "Commit records of groups led here that wait for their participants.", func() float64 {
-			return float64(releaser{writes}.waiting())
+			return float64(releaser{writes}.pendingCount())
 		}),
 		gauge("skein_worker_dropped_tablets", "Dropped tablets in the cluster that have yet to hand over their commit records.", func() (n float64) {
 			for _, d := range writes.node.Metadata().Dropped {

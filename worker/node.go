@@ -27,15 +27,15 @@ type Node interface {
 	// Propose replicates a command and returns its answer once it is durable
 	// and applied here.
 	Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error)
-	// ReadAt returns when the local replica can be read at a timestamp that the
-	// clock has observed: what a snapshot then holds never changes.
+	// ReadAt waits until the local replica is readable at a timestamp, which the clock must have observed. The data
+	// visible at that timestamp never changes afterwards.
 	ReadAt(ctx context.Context, id catalog.TabletID, timestamp uint64) error
 	// Leader is the node that leads a tablet hosted here.
 	Leader(id catalog.TabletID) (catalog.NodeID, bool)
 	// Tablet is the open local replica of a tablet.
 	Tablet(id catalog.TabletID) (Tablet, bool)
-	// ReportDamage says that the local replica of a tablet has data that failed its
-	// checksum. The answer is whether others can serve the tablet instead.
+	// ReportDamage reports that data of a local replica has failed its checksum. It returns whether other replicas can
+	// serve the tablet.
 	ReportDamage(id catalog.TabletID, cause error) bool
 	// Tablets lists the local replicas by id.
 	Tablets() []consensus.TabletStatus
@@ -56,9 +56,9 @@ type Tablet interface {
 	Staged() []storage.StagedTxn
 	// Rows is how many rows are committed.
 	Rows() uint64
-	// Table is the version of the table that the replica knows.
+	// Table returns the replica's version of the table.
 	Table() *catalog.Table
-	// SetTable tells the replica of a newer version.
+	// SetTable installs a newer version of the table.
 	SetTable(*catalog.Table) error
 }
 
@@ -69,7 +69,7 @@ type Snapshot interface {
 	Scan(options storage.ScanOptions) ([]Source, error)
 	// Stats summarises the snapshot per column.
 	Stats() storage.Stats
-	// Err is why the replica has stopped, nil while it has not.
+	// Err returns why the replica has stopped, or nil if it is running.
 	Err() error
 	Release()
 }
@@ -77,8 +77,8 @@ type Snapshot interface {
 // Source yields batches, nil at the end; a batch is valid until the next call.
 type Source = tabletscan.Source
 
-// toWireError translates errors of the consensus layer into what peers understand: a
-// SQLSTATE and what a gateway may do about it.
+// toWireError converts an error of the consensus layer into a SQLSTATE, with a reason from which a gateway decides
+// whether and where to retry.
 func toWireError(err error) error {
 	if err == nil || flightproto.ReasonOf(err) != flightproto.NoReason {
 		return err

@@ -36,9 +36,9 @@ func (r *resolver) outcome(ctx context.Context, tablet catalog.TabletID, t stora
 	return outcome, timestamp, err
 }
 
-// askSiblings finds the outcome of a transaction whose dropped primary has left no commit record.
-// It may have committed even so, under an earlier release or on replicas that are lost. It is
-// committed if any tablet of the participant's table has committed it.
+// askSiblings finds the outcome of a transaction whose primary was dropped without leaving a commit record. The
+// transaction may still have committed, under an earlier release or on replicas that are lost. It counts as committed
+// if any tablet of the participant's table has committed it.
 func (r *resolver) askSiblings(ctx context.Context, table *catalog.Table, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
 	for _, sibling := range table.Tablets {
 		t.Primary = sibling.ID
@@ -53,7 +53,7 @@ func (r *resolver) askSiblings(ctx context.Context, table *catalog.Table, t stor
 // askMeta finds the outcome of a transaction that also changes the catalog, or whose primary
 // has handed over its commit records.
 func (r *resolver) askMeta(ctx context.Context, txn string) (pb.TransactResponse_Outcome, uint64, error) {
-	if r.lives(txn, r.service.cfg.resolveAfter) {
+	if r.coordinatorAlive(txn, r.service.cfg.resolveAfter) {
 		return pb.TransactResponse_STAGED, 0, nil
 	}
 	body, err := json.Marshal(metastore.ResolveTransaction{RequestID: "resolve-" + txn, Txn: txn, Now: r.service.node.Clock().Now()})

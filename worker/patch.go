@@ -17,13 +17,14 @@ import (
 	"skein/storage"
 )
 
-// patchWrite is a write that receives only the row ids and the changed columns of updated rows. It stages
-// a patch for each segment that is worth it. It completes the other rows from the local replica.
+// patchWrite is a write that receives only the row ids and the changed columns of updated rows. It stages a patch for
+// each segment whose unchanged columns are worth sharing. For the other rows, it reads the unchanged columns from the
+// local replica and stages whole rows.
 type patchWrite struct {
 	*write
-	builder *storage.PatchBuilder
-	release func()
-	roomy   bool // see haveRoom
+	builder  *storage.PatchBuilder
+	release  func()
+	hasSpace bool // see haveRoom
 }
 
 // changedColumns returns the ordinals of the columns that an upload changes, and the schema of its stream.
@@ -70,7 +71,7 @@ func (w *write) patching(changed []int, replicas replicaCounts) (*patchWrite, er
 	return &patchWrite{w, builder, release, replicas.haveRoom(w.service.node.Metadata().Space, placed, int64(local.Bytes()))}, nil
 }
 
-// replicaCounts says how many tablets of a table each worker has.
+// replicaCounts is the number of a table's replicas on each worker.
 type replicaCounts map[catalog.NodeID]int64
 
 func countReplicas(table *catalog.Table) replicaCounts {
@@ -83,9 +84,9 @@ func countReplicas(table *catalog.Table) replicaCounts {
 	return counts
 }
 
-// haveRoom reports whether each worker of a tablet could store its tablets of the table once more, if they
-// all have so many bytes. A replica that encodes patches anew writes much more than its log has announced,
-// so the workers could otherwise fill up before one of them refuses rows.
+// haveRoom reports whether each worker of a tablet has space for a second copy of its replicas of the table, assuming
+// that each has the given size. A replica that must re-encode a patch writes much more than the log entry's size, so
+// without this check the disks could fill before any worker refuses rows.
 func (c replicaCounts) haveRoom(spaces map[catalog.NodeID]metastore.NodeSpace, tablet *catalog.Tablet, bytes int64) bool {
 	return !slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool {
 		space := spaces[r.Node]
@@ -93,7 +94,7 @@ func (c replicaCounts) haveRoom(spaces map[catalog.NodeID]metastore.NodeSpace, t
 	})
 }
 
-// errUnreadable has the gateway send whole rows instead, which need no local replica.
+// errUnreadable makes the gateway retry with whole rows, which need no local replica.
 func (w *write) errUnreadable(cause error) error {
 	return flightproto.WithReason(flightproto.TabletMoved,
 		sqlstate.New(sqlstate.SerializationFailure, "reading the updated rows of tablet %d: %v", w.tablet, cause).WithHint("Run the statement again."))
@@ -125,7 +126,7 @@ func (w *patchWrite) stagePieces(pieces []*storage.PatchPiece) error {
 		}
 		stage := w.stageWhole
 		// Whole rows fill their segments, so they need fewer of them.
-		if w.roomy && w.segments < rowid.MaxSegments/2 && piece.WorthSharing() {
+		if w.hasSpace && w.segments < rowid.MaxSegments/2 && piece.WorthSharing() {
 			stage = w.stagePatch
 		}
 		if err := stage(piece); err != nil {

@@ -41,7 +41,7 @@ func (s *writeService) send(ctx context.Context, request *pb.TransactRequest) (r
 
 type stepFunc func(context.Context, *pb.TransactRequest) (*pb.TransactResponse, error)
 
-// peers returns a way to reach each other node that hosts a tablet.
+// peers returns a function that sends a step, for each other node that hosts a tablet.
 func (s *writeService) peers(id catalog.TabletID) (steps []stepFunc) {
 	metadata := s.node.Metadata()
 	table := metadata.TableOf(id)

@@ -24,7 +24,7 @@ import (
 func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
 	return q.pins.get(pinKey{tablet.ID, table.AsOf}, func() (Snapshot, error) {
 		if table.AsOf != 0 {
-			return s.pinPast(ctx, table, tablet)
+			return s.pinHistorical(ctx, table, tablet)
 		}
 		if len(q.uncommitted) == 1 && q.uncommitted[0].GetPrepared() != "" {
 			return s.pinForValidation(ctx, table, tablet, q.snapshot, q.uncommitted[0])
@@ -42,8 +42,8 @@ func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.T
 	})
 }
 
-// pinPast pins a tablet at the timestamp of an AS OF SYSTEM TIME, without the writes of any transaction.
-func (s *fragmentService) pinPast(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
+// pinHistorical pins a tablet at the timestamp of an AS OF SYSTEM TIME clause, without any uncommitted writes.
+func (s *fragmentService) pinHistorical(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
 	if err := s.observe(table.AsOf); err != nil {
 		return nil, err
 	}
@@ -51,8 +51,8 @@ func (s *fragmentService) pinPast(ctx context.Context, table *catalog.Table, tab
 	return pinned, historyGone(table, err)
 }
 
-// historyGone makes a snapshot that is too old final if the statement has asked for its time.
-// Another attempt would ask for the same.
+// historyGone turns "snapshot too old" into a non-retryable error for an AS OF SYSTEM TIME read, because a retry would
+// use the same timestamp.
 func historyGone(table *catalog.Table, err error) error {
 	old, ok := errors.AsType[*storage.TooOldError](err)
 	if !ok || table.AsOf == 0 {
@@ -62,10 +62,9 @@ func historyGone(table *catalog.Table, err error) error {
 		table.QualifiedName(), table.At(cmp.Or(table.ChangesAfter, table.AsOf)).AsOfText(), table.At(old.Oldest).AsOfText())
 }
 
-// pinEarly takes the snapshots that fragments will read as soon as they are
-// registered: by the time somebody pulls them, history may have moved on. They
-// are released with the query. What fails here is tried again, and reported, by
-// the scan.
+// pinEarly pins the snapshots of fragments as soon as they are registered, because the horizon may pass the timestamp
+// before a consumer pulls them. The snapshots are released with the query. If pinning fails, the scan retries it and
+// reports the error.
 func (s *fragmentService) pinEarly(q *query, fragments []*fragment) {
 	var wanted []tabletOf
 	seen := map[pinKey]bool{}
@@ -94,10 +93,10 @@ type tabletOf struct {
 	tablet *catalog.Tablet
 }
 
-// concurrentReads bounds the tablets for whose logs one request waits at a time.
+// concurrentReads bounds the tablets that one request makes readable concurrently.
 const concurrentReads = 256
 
-// pinAll pins tablets for a query, and returns those for which that has worked.
+// pinAll pins tablets for a query, and returns the ids of those that it has pinned.
 func (s *fragmentService) pinAll(ctx context.Context, q *query, tablets []tabletOf) []catalog.TabletID {
 	pinned := make([]catalog.TabletID, len(tablets))
 	var group errgroup.Group
@@ -116,9 +115,9 @@ func (s *fragmentService) pinAll(ctx context.Context, q *query, tablets []tablet
 	return slices.DeleteFunc(pinned, func(id catalog.TabletID) bool { return id == 0 })
 }
 
-// pin waits until the replica has applied all that was committed at or below the
-// timestamp and nothing can be committed there any more, and pins it. The snapshot also
-// has the writes of own. barriers are for that timestamp. Both may be nil.
+// pin pins a snapshot of a tablet. It first waits until the replica has applied every commit at or below the timestamp
+// and no further commit can land there, which makes the read repeatable. The snapshot includes the uncommitted writes
+// in own. barriers must belong to the same timestamp. own and barriers may be nil.
 func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64, own *storage.Uncommitted, barriers *barrier.Set) (Snapshot, error) {
 	tablet, err := s.replicas.replica(ctx, table, descriptor)
 	if err != nil {
@@ -148,7 +147,8 @@ func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descrip
 	return pinned, nil
 }
 
-// pinForValidation pins a snapshot that knows all that was prepared before the call.
+// pinForValidation pins a snapshot for a constraint check. The snapshot reflects every transaction that was prepared
+// before the call.
 func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.Table, descriptor *catalog.Tablet, timestamp uint64, of *pb.Uncommitted) (Snapshot, error) {
 	tablet, err := s.replicas.replica(ctx, table, descriptor)
 	if err != nil {
@@ -192,8 +192,7 @@ func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.T
 	return pinned, err
 }
 
-// awaitSeal waits, within bounds, until a tablet that is being split or merged can
-// be read again or others have taken its place.
+// awaitSeal waits, with a timeout, until a tablet that is being split or merged is readable again or has been replaced.
 func (s *fragmentService) awaitSeal(ctx context.Context, table *catalog.Table, id catalog.TabletID, read func() (Snapshot, error)) (Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.metadataWait)
 	defer cancel()
@@ -212,8 +211,7 @@ func (s *fragmentService) awaitSeal(ctx context.Context, table *catalog.Table, i
 		sqlstate.New(sqlstate.SerializationFailure, "tablet %d is being split or merged", id).WithHint("Run the statement again."))
 }
 
-// pins are the tablet snapshots that a query holds: all its scans of a tablet at one
-// time read the same one, which is what makes its reads repeatable.
+// pins holds a query's tablet snapshots. All its scans of one tablet at one timestamp share a snapshot.
 type pins struct {
 	mu      sync.Mutex
 	tablets map[pinKey]*pin
@@ -232,7 +230,7 @@ type pin struct {
 
 func newPins() *pins { return &pins{tablets: map[pinKey]*pin{}} }
 
-// get returns the query's snapshot of a tablet, taking it if it is the first.
+// get returns the query's snapshot of a tablet. It calls take if there is none yet.
 func (p *pins) get(id pinKey, take func() (Snapshot, error)) (Snapshot, error) {
 	p.mu.Lock()
 	if p.over {
@@ -264,7 +262,7 @@ func (p *pins) get(id pinKey, take func() (Snapshot, error)) (Snapshot, error) {
 	return snapshot, nil
 }
 
-// release gives all snapshots back. No scan may be open.
+// release releases all snapshots. No scan may be open.
 func (p *pins) release() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"skein/sqlstate"
 )
 
-// plans keeps the programs that gateways have sent, decoded and checked, so that
-// another execution sends a digest and parameters only.
+// plans caches the decoded and checked programs that gateways have sent, so that a later execution sends only a digest
+// and parameters.
 type plans struct {
 	kept *lru.Cache[flightproto.Digest, *program]
 }
@@ -19,15 +19,14 @@ func newPlans(entries int, bytes int64) *plans {
 	return &plans{lru.New[flightproto.Digest, *program](entries, bytes)}
 }
 
-// program is a decoded Program. A kept one is shared by its executions and not
-// changed any more.
+// program is a decoded Program. A cached program is immutable, because its executions share it.
 type program struct {
 	fragments []*fragment
 	version   uint64 // of the metadata that tables and tablets were checked with
 }
 
-// find returns the program of a request that names one by its digest. What was
-// checked with other metadata than today's counts as unknown.
+// find returns the cached program with a request's digest. A program that was checked against another metadata version
+// counts as a miss.
 func (p *plans) find(s *fragmentService, request *pb.StartRequest) (*program, error) {
 	digest, err := flightproto.DigestFrom(request.GetPlanDigest())
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// poll waits a little longer each time, for conditions that nobody announces.
+// poll is an exponential backoff for conditions that have no notification.
 type poll struct {
 	next, most time.Duration
 }

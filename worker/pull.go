@@ -17,8 +17,8 @@ import (
 	"skein/sqlstate"
 )
 
-// DoExchange serves pulls, one after the other: queries of few rows that their
-// ticket starts. See flightproto.Conn.Pull.
+// DoExchange serves a sequence of pulls. A pull is a query with a small result that is started by its ticket. See
+// flightproto.Conn.Pull.
 func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error {
 	if err := s.callers.admit(stream.Context(), nil); err != nil {
 		return flightproto.ToStatus(err)
@@ -35,8 +35,8 @@ func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error 
 // its current pull.
 func (s *fragmentService) servePulls(stream flight.FlightService_DoExchangeServer, closing <-chan struct{}) (err error) {
 	p := &pulls{service: s, stream: stream, over: make(chan error, 1)}
-	// Receiving and sending block until the RPC ends, so it is another goroutine
-	// that waits for what ends it.
+	// Receiving and sending block until the RPC ends, so another goroutine runs the session while this one waits for a
+	// reason to end it.
 	p.idle = time.AfterFunc(flightproto.SessionIdle, p.expire)
 	defer p.idle.Stop()
 	s.tasks.Go(p.run)
@@ -61,9 +61,9 @@ type pulls struct {
 	idle    *time.Timer
 
 	mu     sync.Mutex
-	busy   bool   // with a pull
-	ended  bool   // no pull is begun any more
-	gone   bool   // nobody reads any more
+	busy   bool   // a pull is in progress
+	ended  bool   // no further pull may begin
+	gone   bool   // the consumer has disconnected
 	active *query // of the pull
 }
 
@@ -75,7 +75,7 @@ func (p *pulls) end(err error) {
 	}
 }
 
-// expire ends a session that nothing has come on for long.
+// expire ends a session that has reached its idle timeout.
 func (p *pulls) expire() { p.shut() }
 
 // shut ends the session as soon as no pull is under way.
@@ -88,7 +88,7 @@ func (p *pulls) shut() {
 	}
 }
 
-// abandon cancels the query that the session still works for when it ends.
+// abandon cancels the active query of a session that is ending.
 func (p *pulls) abandon() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -110,7 +110,7 @@ func (p *pulls) begin() bool {
 	return true
 }
 
-// work notes the query of the pull under way and reports whether anybody reads.
+// work records the query of the current pull, and reports whether the consumer is still connected.
 func (p *pulls) work(q *query) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -152,8 +152,7 @@ func (p *pulls) run() {
 	}
 }
 
-// serve answers one pull. What fails of the query is part of the answer; an error
-// is the session's.
+// serve answers one pull. A failure of the query is sent in the answer. A returned error ends the session.
 func (p *pulls) serve(raw []byte) error {
 	ticket := &pb.Ticket{}
 	if err := flightproto.Decode(raw, ticket, flightproto.MaxTicketBytes); err != nil {
@@ -201,7 +200,7 @@ func (s *fragmentService) startPull(ctx context.Context, ticket *pb.Ticket) (*ou
 	if ticket.GetStart().GetQueryId() != ticket.GetQueryId() {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the pull of query %s starts query %q", ticket.GetQueryId(), ticket.GetStart().GetQueryId())
 	}
-	err := exec.Guard("starting a query", func() error { // a session's goroutine has nobody else to catch a panic
+	err := exec.Guard("starting a query", func() error { // Nothing else recovers a panic in a session's goroutine.
 		_, _, err := s.register(ctx, ticket.GetStart())
 		return err
 	})
@@ -230,8 +229,7 @@ func (p *pulls) rows(out *output) error {
 	if !p.work(f.query) {
 		return errConsumerGone
 	}
-	// A query that is cancelled ends the session, for a consumer that does not read
-	// would not hear of it otherwise.
+	// Cancelling the query ends the session, because nothing else reaches a consumer that is not reading.
 	stop := context.AfterFunc(f.query.ctx, func() {
 		if cause := context.Cause(f.query.ctx); !errors.Is(cause, errQueryOver) {
 			p.end(cause)
@@ -244,8 +242,8 @@ func (p *pulls) rows(out *output) error {
 	if errors.As(err, &lost) {
 		return lost.err
 	}
-	// The answer tells what fails from here on, unless the session is ending: a consumer
-	// that had the end of its pull would ask for the next one there.
+	// From here on, failures are reported in the answer, unless the session is ending: a consumer that received the end
+	// of its pull would send its next pull on this session.
 	if !stop() {
 		if cause := context.Cause(f.query.ctx); !errors.Is(cause, errQueryOver) {
 			return cause

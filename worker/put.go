@@ -13,11 +13,10 @@ import (
 	"skein/sqlstate"
 )
 
-// DoPut receives the rows of one transaction for some tablets of a table, and answers with
-// one WriteResult.
+// DoPut receives the rows of one transaction for some tablets of a table, and answers with one WriteResult.
 //
-// A stream takes nothing that others need, and does not hold up the worker's end,
-// before its header has come and shown that it may write.
+// A stream takes no write slot until its header has arrived and is authorized. A stream without a header does not delay
+// the worker's shutdown.
 func (s *Server) DoPut(stream flight.FlightService_DoPutServer) error {
 	if err := s.callers.admit(stream.Context(), nil); err != nil {
 		return flightproto.ToStatus(err)
@@ -35,7 +34,7 @@ func (s *Server) DoPut(stream flight.FlightService_DoPutServer) error {
 	defer cancel()
 	result, err := s.writes.receive(ctx, first, stream)
 	if err != nil {
-		return flightproto.ToStatus(surfaced(ctx, err))
+		return flightproto.ToStatus(withCause(ctx, err))
 	}
 	raw, err := flightproto.Encode(result, flightproto.MaxMessageBytes)
 	if err != nil {
@@ -72,7 +71,7 @@ func (s *writeService) receive(ctx context.Context, first *flight.FlightData, st
 	return u.finish()
 }
 
-// header reads the header of a write that is authorized.
+// header decodes and authorizes the header of a write.
 func (s *writeService) header(ctx context.Context, first *flight.FlightData) (*pb.WriteHeader, error) {
 	header := &pb.WriteHeader{}
 	if err := s.auth.decode(ctx, first.GetFlightDescriptor().GetCmd(), header); err != nil {
@@ -84,8 +83,9 @@ func (s *writeService) header(ctx context.Context, first *flight.FlightData) (*p
 	if err := s.auth.authorizeWrite(ctx, header); err != nil {
 		return nil, err
 	}
-	// A stamp far in the future would make the tablet doubt every write once it is evicted.
-	// One nearby is not observed, because that would lengthen the commit wait.
+	// Once an outcome with a Since far in the future is evicted, the tablet would refuse every write as a possible
+	// repetition. observe rejects such a value. A nearby value is not observed, because advancing the clock would
+	// lengthen the commit wait.
 	if hlc.TimeOf(header.GetSince()).Sub(s.node.Clock().Wall()) > hlc.DefaultMaxAhead {
 		return header, s.observe(header.GetSince())
 	}

@@ -11,7 +11,7 @@ import (
 	"skein/worker/internal/tabletscan"
 )
 
-// NodeOf adapts a consensus node, which stays the caller's.
+// NodeOf adapts a consensus node. The caller still owns the node.
 func NodeOf(n *consensus.Node) Node { return realNode{n} }
 
 type realNode struct{ node *consensus.Node }
@@ -45,8 +45,8 @@ func (n realNode) Propose(ctx context.Context, id catalog.TabletID, command stor
 	return n.node.Host().Propose(consensus.FailFast(ctx), id, command)
 }
 
-// carriesRows reports whether a command adds rows. Others must go through on a
-// full disk: they end transactions and free space.
+// carriesRows reports whether a command adds rows. Other commands must be accepted even on a full disk, because they
+// end transactions and free space.
 func carriesRows(command storage.Command) bool {
 	switch c := command.(type) {
 	case storage.Stage:

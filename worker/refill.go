@@ -13,8 +13,8 @@ import (
 	"skein/sqlstate"
 )
 
-// portions is the top-k that a fragment sends the rows of in portions, nil if it
-// just sends its rows, as it does those of one that asks others for portions.
+// portions returns the top-k operator whose rows the fragment sends in portions, on request. It returns nil if the
+// fragment streams all its rows, as does a top-k that itself requests portions.
 func (f *fragment) portions() *planner.TopK {
 	ops := f.plan.Operators
 	for len(ops) > 0 {
@@ -61,8 +61,8 @@ func (s *fragmentService) sendPortions(ctx context.Context, f *fragment, op exec
 	}
 }
 
-// awaitRefill waits until a fragment is asked for more rows. Whoever cancels the
-// query, or goes, ends the wait, and so does the longest lease there is.
+// awaitRefill waits until the consumer requests more rows. The wait also ends if the query is cancelled, the consumer
+// disconnects, or the maximum lease passes.
 func (s *fragmentService) awaitRefill(ctx context.Context, f *fragment) (int64, error) {
 	lease := time.NewTimer(s.cfg.maxLease)
 	defer lease.Stop()

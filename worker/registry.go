@@ -17,7 +17,7 @@ import (
 	"skein/worker/internal/delivery"
 )
 
-// Bounds of the memory of cancelled queries.
+// Bounds on the tombstones of cancelled queries.
 const (
 	maxTombstones = 4096
 	tombstoneLife = 10 * time.Minute
@@ -39,19 +39,19 @@ type registry struct {
 	deliveries delivery.Log
 }
 
-// tombstone is what is left of a query that was cancelled.
+// tombstone records that a query was cancelled, so that a late start request is refused.
 type tombstone struct {
 	at    time.Time
 	cause error
 }
 
-// query is what one query has on this worker.
+// query is the state of one query on this worker.
 type query struct {
 	id              string
 	snapshot        uint64 // HLC timestamp of its reads
 	metadataVersion uint64
 	write           *pb.WriteHeader   // the transaction of its TabletWrites, or nil
-	forChange       bool              // its rows serve a change of a table
+	forChange       bool              // its rows feed a statement that changes a table
 	uncommitted     []*pb.Uncommitted // of its transaction
 	authorization   []byte            // envelope that the query was started with, for other workers
 	measured, timed bool              // its fragments are profiled, with their times
@@ -120,9 +120,8 @@ func errShuttingDown() error {
 		sqlstate.New(sqlstate.CannotConnectNow, "worker is shutting down").WithHint("Retry on another worker."))
 }
 
-// add registers all fragments of a start request, or none. A query may be
-// started in several requests, of which the first decides the query's settings:
-// candidate is used only if the query is new. It returns the query registered.
+// add registers all fragments of a start request, or none, and returns the registered query. A query may be started by
+// several requests. The first one decides its settings, so candidate is used only if the query is new.
 func (r *registry) add(candidate *query, fragments []*fragment, lease time.Time) (*query, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -167,10 +166,10 @@ func (r *registry) add(candidate *query, fragments []*fragment, lease time.Time)
 	return q, nil
 }
 
-// tooLate is the error of starting more of a query that was cancelled or has failed.
+// tooLate returns the error for a start request of a query that was cancelled or has failed.
 func tooLate(id string, cause error) error {
 	if flightproto.ReasonOf(cause) != flightproto.Cancelled {
-		return cause // which its consumers may not have heard yet
+		return cause // The consumers may not have received it yet.
 	}
 	return flightproto.WithReason(flightproto.Cancelled,
 		sqlstate.New(sqlstate.QueryCanceled, "query %s was canceled before it started here", id))
@@ -185,9 +184,8 @@ func repeats(fragments []*fragment, id planner.FragmentID) bool {
 	return false
 }
 
-// claim hands out one output of a fragment, once. The first claim on a fragment
-// with several outputs sets it running: start is then true, and the caller
-// must run it.
+// claim assigns one output of a fragment to its consumer. Each output can be claimed once. For the first claim on a
+// fragment, start is true, and the caller must run the fragment.
 func (r *registry) claim(queryID string, id planner.FragmentID, exchange planner.ExchangeID, generation uint64) (out *output, start bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -217,7 +215,7 @@ func (r *registry) claim(queryID string, id planner.FragmentID, exchange planner
 	return nil, false, sqlstate.New(sqlstate.UndefinedObject, "fragment %d of query %s does not send exchange %d", id, queryID, exchange)
 }
 
-// fragment is a registered one of a query that has not ended.
+// fragment returns a registered fragment of a query that has not ended.
 func (r *registry) fragment(queryID string, id planner.FragmentID) (*fragment, error) {
 	q, ok := r.queries[queryID]
 	if !ok {
@@ -233,7 +231,7 @@ func (r *registry) fragment(queryID string, id planner.FragmentID) (*fragment, e
 	return f, nil
 }
 
-// unknown is why there is no such query.
+// unknown returns the error for a query that is not registered.
 func (r *registry) unknown(queryID string) error {
 	if cause := r.causeOf(queryID); cause != nil {
 		return cause
@@ -241,8 +239,8 @@ func (r *registry) unknown(queryID string) error {
 	return notStarted("query %s has nothing started on this worker", queryID)
 }
 
-// notStarted is the error of asking for what this worker does not have: it was
-// restarted since, or the fragment's rows were read.
+// notStarted returns the error for a fragment that this worker does not have, because the worker has restarted or the
+// fragment's rows were already read.
 func notStarted(format string, args ...any) error {
 	return flightproto.WithReason(flightproto.NotStarted, sqlstate.New(sqlstate.UndefinedObject, format, args...).
 		WithHint("Run the statement again."))
@@ -280,8 +278,7 @@ func (r *registry) allClaimed(q *query) bool {
 	return true
 }
 
-// end removes a fragment that has stopped running. The last one of a query
-// takes the query with it.
+// end removes a fragment that has stopped running. Removing a query's last fragment also removes the query.
 func (r *registry) end(f *fragment) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -296,7 +293,7 @@ func (r *registry) remove(f *fragment) {
 	delete(q.fragments, f.plan.ID)
 	r.count--
 	f.keys.close()
-	r.settle(f)
+	r.recordEnd(f)
 	if len(q.fragments) == 0 && r.queries[q.id] == q {
 		delete(r.queries, q.id)
 		q.cancel(errQueryOver)
@@ -314,7 +311,7 @@ func (r *registry) query(id string) *query {
 	return r.queries[id]
 }
 
-// progress is how far the scans of a query are, nothing if it is not here.
+// progress returns the progress of a query's scans, which is empty for an unknown query.
 func (r *registry) progress(id string) *pb.ScanProgress {
 	r.mu.Lock()
 	q := r.queries[id]
@@ -331,8 +328,7 @@ func (r *registry) progress(id string) *pb.ScanProgress {
 	return p
 }
 
-// causeOf is why a query, or its statement, was cancelled or failed lately; nil if it
-// was not and has not.
+// causeOf returns why a query or its statement was recently cancelled or failed, or nil.
 func (r *registry) causeOf(id string) error {
 	if q, ok := r.queries[id]; ok && q.ctx.Err() != nil {
 		return context.Cause(q.ctx)
@@ -343,9 +339,9 @@ func (r *registry) causeOf(id string) error {
 	return r.cancelled[flightproto.StatementOf(id)].cause
 }
 
-// fail ends a query that cannot go on, unless it has ended. What does not run yet
-// gives its place and its snapshots back now: nobody else may come to cancel it, for
-// clients that read from workers do not, nor does a gateway that is gone.
+// fail cancels a query with an error, unless the query has ended. Fragments that are not running release their slots
+// and snapshots at once. No cancel request may follow, because clients that read directly from workers send none, and
+// the gateway may be dead.
 func (r *registry) fail(q *query, cause error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -390,8 +386,9 @@ func (r *registry) markDeleted(id string, cause error) {
 	r.order = r.order[drop:]
 }
 
-// left reports whether a fragment runs for nobody but consumers that have not come.
-func (f *fragment) left() bool {
+// abandoned reports whether all consumers that have claimed an output of a shared fragment have left, while other
+// outputs are still unclaimed.
+func (f *fragment) abandoned() bool {
 	if f.shared == nil {
 		return false
 	}
@@ -404,7 +401,7 @@ func (f *fragment) left() bool {
 	return missing > 0 && int(f.shared.left.Load()) == missing
 }
 
-// shut refuses further starts and, with a cause, cancels what there is.
+// shut refuses further starts. If cause is not nil, it also cancels all queries.
 func (r *registry) shut(cause error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -417,7 +414,7 @@ func (r *registry) shut(cause error) {
 	}
 }
 
-// size tells how many queries and fragments there are.
+// size returns the numbers of registered queries and fragments.
 func (r *registry) size() (queries, fragments int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -37,8 +37,8 @@ func (w *write) replicate(ctx context.Context, command storage.Command) (storage
 			}
 			return storage.DecodeResult(response.GetResult())
 		}
-		// An error that leaves the command's fate open must not give way to a refusal.
-		if !undecided(failure) && (undecided(err) || sqlstate.CodeOf(err) != sqlstate.DiskFull) {
+		// A refusal must not replace an ambiguous error, because the earlier proposal may still be applied.
+		if !isAmbiguous(failure) && (isAmbiguous(err) || sqlstate.CodeOf(err) != sqlstate.DiskFull) {
 			failure = err
 		}
 	}
@@ -50,18 +50,18 @@ func mayRelay(err error) bool {
 	return err != nil && (errors.Is(err, consensus.ErrTabletNotHere) || sqlstate.CodeOf(err) == sqlstate.DiskFull && !errors.Is(err, consensus.ErrNoRoom))
 }
 
-// undecided reports whether a proposal may take effect in spite of its error.
-func undecided(err error) bool {
+// isAmbiguous reports whether a proposal may take effect in spite of its error.
+func isAmbiguous(err error) bool {
 	return flightproto.ReasonOf(markAmbiguous(err)) == flightproto.Unavailable
 }
 
-// relay proposes a command of a write that another worker receives. It never passes it on.
+// relay proposes a command for a write that another worker is receiving. It never relays the command further.
 func (s *writeService) relay(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
 	claims, err := s.auth.claims(ctx, request.GetTransactionId(), request.GetAuthorization())
 	if err != nil {
 		return nil, err
 	}
-	if claims != nil && claims.Coverage != nil { // Workers sign without a limit.
+	if claims != nil && claims.Coverage != nil { // The envelope of a worker has no Coverage.
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the authorization of user %q does not cover relayed commands", claims.User)
 	}
 	command, err := storage.DecodeCommand(request.GetCommand())

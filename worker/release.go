@@ -21,7 +21,7 @@ import (
 const (
 	// releaseSubject stands in for the transaction id of an IN_DOUBT step.
 	releaseSubject = "release"
-	// releaseCalls bounds the participants that are asked, and the groups that release, at a time.
+	// releaseCalls bounds the concurrent calls to participants, and the concurrent proposals.
 	releaseCalls = 32
 )
 
@@ -33,12 +33,22 @@ type recordKeeper interface {
 
 var _ recordKeeper = realTablet{}
 
-// releaser deletes the commit records that all participants have applied. It looks after the
-// tablets that this node leads, and after the meta group if it leads that. A round asks each
-// participant once, and proposes one entry per primary.
+// releaser garbage-collects the commit records of the tablets that this node leads, and those of the meta group if this
+// node leads it. A round queries each participant once, and batches the releases of each primary.
+//
+// # Release of commit records
+//
+// Invariant: a commit record exists for as long as any participant is still prepared for its transaction. Recovery
+// presumes abort when the primary has no outcome (see resolver), so an early release could make one participant abort a
+// transaction that the others have committed.
+//
+// A record is therefore released only when every participant has answered and none lists the transaction as in doubt. A
+// participant that is unreachable keeps the record alive, with no timeout. The answer is trustworthy because the
+// replica first becomes readable at the commit timestamp (see listInDoubt). Otherwise a replica that has not yet
+// applied the Prepare would look like one that has applied the Commit.
 type releaser struct{ service *writeService }
 
-// run works until the server ends.
+// run runs rounds until the server closes.
 func (r releaser) run() {
 	tick := time.NewTicker(max(r.service.cfg.resolveAfter, r.service.cfg.resolveInterval))
 	defer tick.Stop()
@@ -54,8 +64,9 @@ func (r releaser) run() {
 
 func (r releaser) leadsMeta() bool { return r.service.node.MetaStatus().Leader == r.service.node.ID() }
 
-// keepers returns the tablets that this node leads. Replaced ones have passed their records on.
-func (r releaser) keepers() map[catalog.TabletID]recordKeeper {
+// ledPrimaries returns the tablets that this node leads and that have commit records. It omits tablets that a split or
+// merge has replaced, because their successors have the records.
+func (r releaser) ledPrimaries() map[catalog.TabletID]recordKeeper {
 	node, led := r.service.node, map[catalog.TabletID]recordKeeper{}
 	for _, status := range node.Tablets() {
 		tablet, _ := node.Tablet(status.Tablet)
@@ -66,9 +77,9 @@ func (r releaser) keepers() map[catalog.TabletID]recordKeeper {
 	return led
 }
 
-// waiting counts the records that this node has to release.
-func (r releaser) waiting() (n int) {
-	for _, keeper := range r.keepers() {
+// pendingCount counts the records that this node has to release.
+func (r releaser) pendingCount() (n int) {
+	for _, keeper := range r.ledPrimaries() {
 		n += keeper.CommitRecordCount()
 	}
 	if r.leadsMeta() {
@@ -80,7 +91,7 @@ func (r releaser) waiting() (n int) {
 // records lists the records that this node has to release, by primary.
 func (r releaser) records() map[catalog.TabletID][]metastore.CommitRecord {
 	all := map[catalog.TabletID][]metastore.CommitRecord{}
-	for id, keeper := range r.keepers() {
+	for id, keeper := range r.ledPrimaries() {
 		for _, c := range keeper.CommitRecords() {
 			all[id] = append(all[id], metastore.CommitRecord{Txn: c.Txn, Timestamp: c.Result.Timestamp, Participants: c.Participants})
 		}
@@ -123,7 +134,7 @@ func (r releaser) round(ctx context.Context) {
 // askAll returns the transactions that participants have yet to apply, among those committed up
 // to a timestamp. A participant that does not answer has no entry.
 func (r releaser) askAll(ctx context.Context, upTo map[catalog.TabletID]uint64) map[catalog.TabletID]map[string]bool {
-	// The local metadata may be older than a participant. Only the quorum can say that it is gone.
+	// The local metadata may predate a participant. Only a quorum read can prove that the participant was dropped.
 	latest := sync.OnceValues(func() (*metastore.MetaSnapshot, error) { return r.service.latestMetadata(ctx) })
 	var mu sync.Mutex
 	answers := map[catalog.TabletID]map[string]bool{}
@@ -151,8 +162,8 @@ func (r releaser) askAll(ctx context.Context, upTo map[catalog.TabletID]uint64) 
 	return answers
 }
 
-// ask lists the transactions in doubt on a tablet. A tablet that has left its table has none
-// that matter: a split, merge or rewrite waits for them, and a drop discards their rows.
+// ask lists the in-doubt transactions of a tablet. A tablet that belongs to no table has none that matter: a split,
+// merge or rewrite waits for them, and a drop discards their rows.
 func (r releaser) ask(ctx context.Context, id catalog.TabletID, upTo uint64, latest func() (*metastore.MetaSnapshot, error)) ([]string, error) {
 	if r.service.node.Metadata().TableOf(id) == nil {
 		if metadata, err := latest(); err != nil || metadata.TableOf(id) == nil {
@@ -181,9 +192,9 @@ func (r releaser) release(ctx context.Context, primary catalog.TabletID, txns []
 	return err
 }
 
-// listInDoubt answers IN_DOUBT. A replica that can be read at a commit timestamp has applied the
-// transaction's Prepare, however far it lagged and whatever a restart rolled back. If the
-// transaction is not in doubt there, its Commit is therefore durable in the tablet's log.
+// listInDoubt answers IN_DOUBT. A replica that is readable at a commit timestamp has applied the transaction's Prepare,
+// even if it was lagging or lost applied state in a restart. If the transaction is not in doubt there, its Commit is
+// therefore durable in the tablet's log.
 func (s *writeService) listInDoubt(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
 	id, timestamp := catalog.TabletID(request.GetTabletId()), request.GetCommitTimestamp()
 	if timestamp == 0 {

@@ -26,8 +26,7 @@ func (r *localReplicas) table(id catalog.TableID) (*catalog.Table, error) {
 	return table, nil
 }
 
-// awaitMetadata waits, within bounds, until this worker knows the metadata that
-// a plan was made with.
+// awaitMetadata waits, with a timeout, until this worker has the metadata version that a plan was made with.
 func (r *localReplicas) awaitMetadata(ctx context.Context, version uint64) error {
 	if r.node.Metadata().Version >= version {
 		return nil
@@ -42,8 +41,8 @@ func (r *localReplicas) awaitMetadata(ctx context.Context, version uint64) error
 	return nil
 }
 
-// replica returns the local replica of a tablet, waiting within bounds for one
-// that is being started: a table may be used as soon as it is created.
+// replica returns the local replica of a tablet. It waits, with a timeout, for a replica that is starting, because a
+// table may be used as soon as it is created.
 func (r *localReplicas) replica(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) (Tablet, error) {
 	if t, ok := r.node.Tablet(tablet.ID); ok {
 		return t, nil
@@ -71,8 +70,8 @@ func (r *localReplicas) replica(ctx context.Context, table *catalog.Table, table
 			WithHint("Retry in a moment."))
 }
 
-// current makes the local replica of a tablet know a version of its table, and
-// fails when it already knows a newer one. A replica never takes a draft.
+// current installs a version of a table in the local replica of a tablet. It fails if the replica already has a newer
+// version. A draft is never installed.
 func (r *localReplicas) current(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) error {
 	replica, err := r.replica(ctx, table, tablet)
 	if err != nil {
@@ -94,9 +93,8 @@ func staleTable(table *catalog.Table, planned uint64) error {
 		WithHint("Run the statement again."))
 }
 
-// stopped is an error that says why when the local replica of a tablet has
-// stopped itself. It comes back when there is disk space, the process is restarted or the
-// replica was rebuilt, none of which is worth a reader's wait.
+// stopped returns an error with the reason if the local replica of a tablet has stopped itself. The replica recovers
+// only after disk space is freed, a restart or a rebuild, so a reader should not wait for it.
 func (r *localReplicas) stopped(table *catalog.Table, tablet *catalog.Tablet) error {
 	for _, status := range r.node.Tablets() {
 		if status.Tablet == tablet.ID && status.OutOfSpace {
@@ -135,9 +133,8 @@ func hosts(tablet *catalog.Tablet, node catalog.NodeID) bool {
 	return false
 }
 
-// damaged turns an error of reading a local replica's data, pinned by a snapshot,
-// into what the reader is told. Damage has the replica rebuilt, if there are
-// others, which then are what the reader should ask.
+// damaged converts an error from reading a pinned snapshot into the error for the reader. If the data is corrupt and
+// other replicas exist, the local replica is rebuilt and the reader is redirected to the others.
 func (r *localReplicas) damaged(id catalog.TabletID, pinned Snapshot, err error) error {
 	if sqlstate.CodeOf(err) != sqlstate.DataCorrupted {
 		return err

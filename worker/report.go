@@ -13,12 +13,11 @@ import (
 	"skein/sqlstate"
 )
 
-// maxReports bounds the measured queries that this worker remembers.
+// maxReports bounds the reports that this worker keeps.
 const maxReports = 256
 
-// report is what the fragments of a measured query did here. It outlives them
-// until it is taken, or until the query's lease has run out. Guarded by the
-// registry's mutex.
+// report holds the statistics of a measured query's local fragments. It outlives the fragments until it is fetched or
+// the query's lease expires. The registry's mutex guards it.
 type report struct {
 	fragments []planner.FragmentStats
 	notices   notice.List   // of the file readers; it has its own lock
@@ -59,8 +58,8 @@ func (r *registry) noticesOf(id string) *notice.List {
 	return nil
 }
 
-// settle notes that a fragment is gone, with what it did if it ran.
-func (r *registry) settle(f *fragment) {
+// recordEnd records that a fragment has ended, with its statistics if it ran.
+func (r *registry) recordEnd(f *fragment) {
 	known := r.reports[f.query.id]
 	if known == nil {
 		return
@@ -74,8 +73,8 @@ func (r *registry) settle(f *fragment) {
 	}
 }
 
-// takeReport ends a query, waits until its fragments are gone or ctx ends, and
-// hands out what those that are gone did.
+// takeReport ends a query, waits until its fragments have ended or ctx ends, and returns the statistics of the
+// fragments that have ended.
 func (r *registry) takeReport(ctx context.Context, id string, cause error) ([]planner.FragmentStats, bool) {
 	r.mu.Lock()
 	known := r.reports[id]
@@ -103,8 +102,8 @@ func (r *registry) takeReport(ctx context.Context, id string, cause error) ([]pl
 	return known.fragments, true
 }
 
-// forget drops a query's report; whoever waits for it gets none.
-func (r *registry) forget(id string) {
+// dropReport drops a query's report. A caller that is waiting for it gets none.
+func (r *registry) dropReport(id string) {
 	if known := r.reports[id]; known != nil && known.idle != nil {
 		close(known.idle)
 		known.idle = nil
@@ -112,7 +111,7 @@ func (r *registry) forget(id string) {
 	delete(r.reports, id)
 }
 
-// sweepReports forgets reports that nobody came for.
+// sweepReports drops the expired reports that were never fetched.
 func (r *registry) sweepReports(now time.Time) {
 	for id, known := range r.reports {
 		if known.left == 0 && !now.Before(known.expires) {
@@ -131,7 +130,7 @@ func (s *fragmentService) report(ctx context.Context, request *pb.ReportRequest)
 	}
 	if request.GetRunning() {
 		progress := s.registry.progress(request.GetQueryId())
-		progress.Delivery = s.registry.deliveryOf(request.GetQueryId()) // Second, so that it covers the fragments that are gone.
+		progress.Delivery = s.registry.deliveryOf(request.GetQueryId()) // Read after the report, so that it covers the fragments that have ended.
 		return &pb.ReportResponse{Progress: progress}, nil
 	}
 	notices := s.registry.noticesOf(request.GetQueryId())
@@ -145,7 +144,7 @@ func (s *fragmentService) report(ctx context.Context, request *pb.ReportRequest)
 	return response, nil
 }
 
-// measured is what a fragment, now closed, did since it began.
+// measured returns the statistics of a closed fragment.
 func (s *fragmentService) measured(f *fragment, began time.Time) *planner.FragmentStats {
 	return &planner.FragmentStats{
 		Fragment: f.plan.ID, Node: uint64(s.node.ID()), Time: time.Since(began),

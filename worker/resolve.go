@@ -17,38 +17,52 @@ import (
 	"skein/storage"
 )
 
-// resolver finishes what coordinators left behind: prepared transactions whose
-// outcome never came, and rows that were staged and forgotten. It looks after
-// the tablets that this node leads.
+// resolver ends the transactions that their coordinators have abandoned, on the tablets that this node leads.
+//
+// # Transaction recovery
+//
+// A coordinator (a gateway) keeps no durable state. Its crash leaves a participant in one of two states:
+//
+//   - Staged: the tablet has rows but no Prepare. It has promised nothing, so it may abort by itself. It proposes
+//     Resolve and not Abort, because Resolve spares a transaction that has meanwhile been prepared for another primary.
+//   - Prepared: the tablet may neither commit nor abort by itself. It asks the primary, and applies the answer. Readers
+//     that need the outcome do the same (awaitOutcomes).
+//
+// The question is itself a Resolve entry in the primary's log, which aborts the transaction unless it has committed.
+// The log thus orders the question against the coordinator's Commit, and whichever comes first decides for everybody.
+// Merely reading the primary's state would let a delayed Commit succeed after a participant had aborted.
+//
+// Any node may therefore resolve any transaction at any time. Heartbeats and timeouts only avoid aborting a transaction
+// whose coordinator is alive. Presuming abort relies on the primary keeping its commit record (see releaser).
 type resolver struct {
 	service *writeService
-	asking  singleflight.Group   // by tablet and transaction
-	seen    map[waiting]sighting // of the last round; only run uses it
+	asking  singleflight.Group          // by tablet and transaction
+	seen    map[pendingTxn]lastProgress // of the last round; only run uses it
 
-	mu   sync.Mutex
-	kept map[string]time.Time // transactions whose coordinators have been heard of
+	mu         sync.Mutex
+	heartbeats map[string]time.Time // time of the last heartbeat, by transaction
 	// renewed has the transactions that sent Begin since the last round.
-	renewed []waiting
+	renewed []pendingTxn
 }
 
-// maxKept bounds the transactions that coordinators are known to live for. Those
-// beyond it may be aborted before their slowest participant is prepared.
-const maxKept = 10_000
+// maxTrackedTxns bounds the transactions whose heartbeats are tracked. A transaction beyond the bound may be aborted
+// before its slowest participant is prepared.
+const maxTrackedTxns = 10_000
 
-// keep notes that the coordinator of transactions lives.
-func (r *resolver) keep(txns ...string) {
+// heartbeat records that the coordinator of the transactions is alive, and renews their locks.
+func (r *resolver) heartbeat(txns ...string) {
 	r.service.locks.Renew(txns...)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.service.now()
-	for known, heard := range r.kept {
-		if now.Sub(heard) >= max(r.service.cfg.resolveAfter, r.service.cfg.stagedAlone) {
-			delete(r.kept, known)
+	for known, at := range r.heartbeats {
+		if now.Sub(at) >= max(r.service.cfg.resolveAfter, r.service.cfg.stagedAlone) {
+			delete(r.heartbeats, known)
 		}
 	}
 	for _, txn := range txns {
-		if _, known := r.kept[txn]; known || len(r.kept) < maxKept {
-			r.kept[txn] = now
+		if _, known := r.heartbeats[txn]; known || len(r.heartbeats) < maxTrackedTxns {
+			r.heartbeats[txn] = now
 		}
 	}
 }
@@ -58,28 +72,28 @@ func (r *resolver) keep(txns ...string) {
 func (r *resolver) renew(tablet catalog.TabletID, txn string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.renewed) < maxKept {
-		r.renewed = append(r.renewed, waiting{tablet, txn, storage.Staged})
+	if len(r.renewed) < maxTrackedTxns {
+		r.renewed = append(r.renewed, pendingTxn{tablet, txn, storage.Staged})
 	}
 }
 
-// lives reports whether the coordinator of a transaction was heard of within a time.
-func (r *resolver) lives(txn string, within time.Duration) bool {
+// coordinatorAlive reports whether a heartbeat for a transaction or its parent arrived within the given time.
+func (r *resolver) coordinatorAlive(txn string, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	oldest := r.service.now().Add(-within)
-	return r.kept[txn].After(oldest) || r.kept[flightproto.ParentTransaction(txn)].After(oldest)
+	return r.heartbeats[txn].After(oldest) || r.heartbeats[flightproto.ParentTransaction(txn)].After(oldest)
 }
 
-// waiting is an unfinished transaction on a tablet.
-type waiting struct {
+// pendingTxn identifies an unfinished transaction on a tablet.
+type pendingTxn struct {
 	tablet catalog.TabletID
 	txn    string
 	state  storage.Outcome // Prepared or Staged
 }
 
-// sighting is when a transaction was first seen without progress since.
-type sighting struct {
+// lastProgress records when the resolver last saw a transaction make progress.
+type lastProgress struct {
 	since    time.Time
 	progress uint64
 }
@@ -88,10 +102,10 @@ type sighting struct {
 const resolveTimeout = 10 * time.Second
 
 func newResolver(s *writeService) *resolver {
-	return &resolver{service: s, seen: map[waiting]sighting{}, kept: map[string]time.Time{}}
+	return &resolver{service: s, seen: map[pendingTxn]lastProgress{}, heartbeats: map[string]time.Time{}}
 }
 
-// run works until the server ends.
+// run runs rounds until the server closes.
 func (r *resolver) run() {
 	tick := time.NewTicker(r.service.cfg.resolveInterval)
 	defer tick.Stop()
@@ -105,10 +119,10 @@ func (r *resolver) run() {
 	}
 }
 
-// round looks at all tablets led here once.
+// round expires locks, and checks each tablet that this node leads for abandoned transactions.
 func (r *resolver) round(ctx context.Context) {
 	r.service.locks.Expire(lockLease)
-	r.service.retainHistory("", 0) // forgets silent gateways
+	r.service.retainHistory("", 0) // expires the snapshots of silent gateways
 	now := r.service.now()
 	r.mu.Lock()
 	for _, w := range r.renewed {
@@ -116,7 +130,7 @@ func (r *resolver) round(ctx context.Context) {
 	}
 	r.renewed = nil
 	r.mu.Unlock()
-	seen, alive := map[waiting]sighting{}, map[string]bool{}
+	seen, alive := map[pendingTxn]lastProgress{}, map[string]bool{}
 	var ending errgroup.Group
 	ending.SetLimit(releaseCalls)
 	for _, status := range r.service.node.Tablets() {
@@ -129,9 +143,10 @@ func (r *resolver) round(ctx context.Context) {
 			continue
 		}
 		for _, t := range tablet.InDoubt() {
-			// A transaction may be prepared on thousands of tablets. The first one finds out whether to wait.
+			// A transaction may be prepared on thousands of tablets. The attempt on the first one shows whether its
+			// coordinator is alive.
 			switch lives, asked := alive[t.Txn]; {
-			case r.idle(seen, waiting{id, t.Txn, storage.Prepared}, 0, now) < r.service.cfg.resolveAfter:
+			case r.idle(seen, pendingTxn{id, t.Txn, storage.Prepared}, 0, now) < r.service.cfg.resolveAfter:
 			case !asked:
 				alive[t.Txn] = r.attempt(ctx, id, t)
 			case !lives:
@@ -139,9 +154,9 @@ func (r *resolver) round(ctx context.Context) {
 			}
 		}
 		for _, t := range tablet.Staged() {
-			idle, alone := r.idle(seen, waiting{id, t.Txn, storage.Staged}, t.Bytes, r.service.now()), r.service.cfg.stagedAlone
-			if idle >= r.service.cfg.stagedIdle && !r.mayIdle(id, t.Txn) || idle >= alone && !r.lives(t.Txn, alone) {
-				ending.Go(func() error { r.drop(ctx, id, t.Txn); return nil })
+			idle, alone := r.idle(seen, pendingTxn{id, t.Txn, storage.Staged}, t.Bytes, r.service.now()), r.service.cfg.stagedAlone
+			if idle >= r.service.cfg.stagedIdle && !r.mayIdle(id, t.Txn) || idle >= alone && !r.coordinatorAlive(t.Txn, alone) {
+				ending.Go(func() error { r.abortStaged(ctx, id, t.Txn); return nil })
 			}
 		}
 	}
@@ -149,27 +164,25 @@ func (r *resolver) round(ctx context.Context) {
 	r.seen = seen
 }
 
-// mayIdle reports whether staged rows may wait for as long as their coordinator lives. Those
-// of a subtransaction may, unless they hold up a split or merge.
+// mayIdle reports whether staged rows may stay idle for as long as their coordinator is alive. The rows of a
+// subtransaction may, unless they block a split or merge.
 func (r *resolver) mayIdle(tablet catalog.TabletID, txn string) bool {
 	job, _ := r.service.node.Metadata().JobOf(tablet)
 	_, reshapes := job.Reshape()
 	return flightproto.ParentTransaction(txn) != txn && !reshapes
 }
 
-// idle records a sighting and tells for how long the transaction has been without
-// progress.
-func (r *resolver) idle(seen map[waiting]sighting, w waiting, progress uint64, now time.Time) time.Duration {
+// idle records a transaction's progress in seen, and returns the time since it last made any.
+func (r *resolver) idle(seen map[pendingTxn]lastProgress, w pendingTxn, progress uint64, now time.Time) time.Duration {
 	s, known := r.seen[w]
 	if !known || s.progress != progress {
-		s = sighting{since: now, progress: progress}
+		s = lastProgress{since: now, progress: progress}
 	}
 	seen[w] = s
 	return now.Sub(s.since)
 }
 
-// attempt resolves a transaction if it can, and reports whether its coordinator
-// lives and is still at it.
+// attempt tries once to resolve a transaction. It reports whether the coordinator is alive and has yet to decide.
 func (r *resolver) attempt(ctx context.Context, tablet catalog.TabletID, t storage.InDoubt) (lives bool) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
@@ -180,9 +193,9 @@ func (r *resolver) attempt(ctx context.Context, tablet catalog.TabletID, t stora
 	return lives
 }
 
-// drop aborts a transaction whose rows were staged and forgotten, unless it has been
-// prepared this very moment and is the primary's to decide.
-func (r *resolver) drop(ctx context.Context, tablet catalog.TabletID, txn string) {
+// abortStaged aborts an abandoned transaction that has only staged rows. If the transaction has meanwhile been
+// prepared, the decision stays with its primary.
+func (r *resolver) abortStaged(ctx context.Context, tablet catalog.TabletID, txn string) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	result, err := r.service.node.Propose(ctx, tablet, storage.Resolve{Txn: txn, Now: r.service.node.Clock().Now()})
@@ -194,9 +207,8 @@ func (r *resolver) drop(ctx context.Context, tablet catalog.TabletID, txn string
 	}
 }
 
-// resolve finds the outcome of a prepared transaction, which aborts it if it has
-// none, and applies it to the tablet. Any node may do so at any time. While the
-// coordinator lives there is nothing to find.
+// resolve gets the outcome of a prepared transaction from its primary, and applies it to the tablet. The primary aborts
+// a transaction that has no outcome, unless the coordinator is alive.
 func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t storage.InDoubt) (lives bool, err error) {
 	found, err, _ := r.asking.Do(fmt.Sprintf("%d/%s", tablet, t.Txn), func() (any, error) {
 		outcome, timestamp, err := r.outcome(ctx, tablet, t)
@@ -220,7 +232,7 @@ func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t stora
 		}
 		r.service.unlock(tablet, t.Txn, result.Outcome)
 		r.service.log.Info("resolved a transaction", "txn", t.Txn, "tablet", tablet, "outcome", result.Outcome)
-		// Forgotten says that the transaction has ended here since it was seen in doubt.
+		// Forgotten means that the transaction has ended on this tablet since it was listed as in doubt.
 		if result.Err != nil && result.Outcome != storage.Aborted && result.Outcome != storage.Forgotten {
 			return false, result.Err
 		}
@@ -231,7 +243,7 @@ func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t stora
 
 // ask gets the outcome from the primary, here or on another node.
 func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
-	// What took a tablet's place knows the outcomes of its transactions.
+	// The successors of a split or merged tablet have its outcomes.
 	if now := r.service.node.Metadata().Follow(t.Primary); len(now) > 0 {
 		t.Primary = now[0]
 	}
@@ -241,18 +253,17 @@ func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactRespo
 	return response.GetOutcome(), response.GetCommitTimestamp(), err
 }
 
-// awaitOutcomes waits for transactions in doubt that a reader ran into. Most are
-// decided within milliseconds; those that are not after a while are resolved, or
-// waited for as long as their coordinators live.
+// awaitOutcomes waits for the in-doubt transactions that block a read. Most are decided within milliseconds. After a
+// delay it tries to resolve the others, and it keeps waiting for as long as their coordinators are alive.
 func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtError, retry func() error) error {
-	started, hope := time.Now(), time.Now()
+	started, lastAlive := time.Now(), time.Now()
 	timeout := min(r.service.cfg.resolveAfter, r.service.cfg.readDoubtWait/4)
 	poll := newPoll(500*time.Microsecond, 50*time.Millisecond)
-	for time.Since(hope) < r.service.cfg.readDoubtWait && poll.wait(ctx) {
+	for time.Since(lastAlive) < r.service.cfg.readDoubtWait && poll.wait(ctx) {
 		if time.Since(started) >= timeout {
 			for _, t := range doubt.Txns {
 				if r.attempt(ctx, doubt.Tablet, t) {
-					hope = time.Now()
+					lastAlive = time.Now()
 				}
 			}
 		}

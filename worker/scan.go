@@ -62,8 +62,8 @@ func (s *scanStore) Open(ctx context.Context, tablet *catalog.Tablet, options st
 	return s.OpenPinned(ctx, tablet, options)
 }
 
-// current fails if the replica knows a newer version of the table. A query of one snapshot may
-// outlive its table's columns.
+// current fails if the replica has a newer version of the table, because columns may be dropped while a query holds its
+// snapshot.
 func (s *scanStore) current(ctx context.Context, tablet *catalog.Tablet) error {
 	if s.table.AsOf != 0 {
 		return nil
@@ -105,10 +105,10 @@ func openSources(pinned Snapshot, options storage.ScanOptions) ([]Source, error)
 	return tabletscan.Sources(scanners), err
 }
 
-// scans are those that a query has opened.
+// scans tracks the scans that a query has opened.
 type scans struct {
 	mu     sync.Mutex
-	open   []Source // one of the parts of each
+	open   []Source // one part of each scan
 	shared sync.Map // planner.TabletScan.Share -> *tabletscan.Scan
 }
 
@@ -118,7 +118,7 @@ func (s *scans) add(source Source) {
 	s.open = append(s.open, source)
 }
 
-// progress is how far they are.
+// progress returns the combined progress of the scans.
 func (s *scans) progress() *pb.ScanProgress {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -82,7 +82,7 @@ func New(cfg Config) (*Server, error) {
 // Register puts the service on a gRPC server.
 func (s *Server) Register(g *grpc.Server) { flight.RegisterFlightServiceServer(g, s) }
 
-// enter counts an RPC in, unless the server is closing.
+// enter registers an RPC, unless the server is closing.
 func (s *Server) enter() (leave func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,8 +102,7 @@ func (s *Server) leave() {
 	}
 }
 
-// enterNew is enter for a request that begins something, which a worker that is
-// being drained leaves to others.
+// enterNew is enter for a request that starts new work, which a draining worker refuses.
 func (s *Server) enterNew() (leave func(), err error) {
 	if s.draining() {
 		return nil, errShuttingDown()
@@ -120,8 +119,8 @@ func (s *Server) draining() bool {
 	}
 }
 
-// announceEnd ends sessions that wait for requests and watches of the metadata,
-// which tells gateways to go elsewhere. s.mu must be held.
+// announceEnd ends idle pull sessions and metadata watches, which makes gateways move to other workers. s.mu must be
+// held.
 func (s *Server) announceEnd() {
 	if !s.draining() {
 		close(s.closing)
@@ -199,7 +198,7 @@ func (e *serviceEnv) observe(timestamp uint64) error {
 	return nil
 }
 
-// bound ends with ctx or with the server, whichever is first.
+// bound returns a context that ends when ctx ends or the server closes.
 func (s *Server) bound(ctx context.Context) (context.Context, context.CancelFunc) {
 	bounded, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(s.ctx, func() { cancel(context.Cause(s.ctx)) })

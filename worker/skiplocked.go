@@ -8,8 +8,8 @@ import (
 	"skein/worker/internal/locktable"
 )
 
-// lockAvailable locks those of the wanted rows that still exist and that nobody else has locked. It
-// removes the others from wanted, and names them in the response. It only reports on keys.
+// lockAvailable implements SKIP LOCKED. It locks the wanted rows that still exist and are free, removes the other rows
+// from wanted, and lists them in the response. It reports busy keys, but locks no key.
 func (s *writeService) lockAvailable(request *pb.LockRequest, wanted *locktable.Request, response *pb.LockResponse) error {
 	tablet, err := s.transactionalTablet(wanted.Tablet)
 	if err != nil {
@@ -31,8 +31,8 @@ func (s *writeService) lockAvailable(request *pb.LockRequest, wanted *locktable.
 	return nil
 }
 
-// deletedRows returns those of some committed rows that have been deleted by now. It bisects,
-// because they are few.
+// deletedRows returns the subset of some committed rows that has since been deleted. It bisects, because that subset is
+// usually small.
 func deletedRows(tablet transactionalTablet, rows *roaring64.Bitmap) *roaring64.Bitmap {
 	deleted := roaring64.New()
 	var search func(ids []uint64)

@@ -213,7 +213,7 @@ func (s *fragmentService) decodeFragment(p *pb.Fragment, ends exchangeEnds) (*fr
 	return f, nil
 }
 
-// storedTable also resolves a retired table. Only a scan of the past may use one, as connect checks.
+// storedTable also resolves a retired table. Only a historical read may use one, which connect checks.
 func (s *fragmentService) storedTable(id catalog.TableID) (*catalog.Table, error) {
 	if table, ok := s.node.Metadata().Stored(id); ok {
 		return table, nil
@@ -247,8 +247,8 @@ func (s *fragmentService) connect(f *fragment, op planner.Operator, ends exchang
 	return nil
 }
 
-// checkScan refuses plans made for tablets that are not here or have changed
-// since: one that moved away says so even if it has changed, too.
+// checkScan refuses a plan whose tablets are not hosted here or have changed since planning. A tablet that has both
+// moved and changed is reported as moved.
 func (s *fragmentService) checkScan(f *fragment, scan *planner.TabletScan) error {
 	tablets := scan.Descriptors()
 	for _, tablet := range tablets {

@@ -90,8 +90,8 @@ func (s *Server) statusSince(ctx context.Context, since flightproto.StatusVersio
 	return changes, nil
 }
 
-// describe updates what a replica holds, and returns false if that is as before. While
-// transactions are in doubt, the columns keep their last statistics.
+// describe updates the sizes and statistics of a replica, and returns false if they are unchanged. While transactions
+// are in doubt, the columns keep their last statistics.
 func describe(node Node, r *statuslog.Replica) bool {
 	tablet, ok := node.Tablet(r.Tablet)
 	if !ok {

@@ -15,7 +15,7 @@ import (
 
 // This file has the calls by which the replicas of a tablet share its scan for one query.
 
-// pinTimeout is how long a worker waits for its replica, before it leaves rows to their scan.
+// pinTimeout is how long a thief waits for its replica to become readable, before it leaves the rows to the victim.
 const pinTimeout = time.Second
 
 // steal answers skein.steal. A scan that has not been opened, or whose query has ended, gives nothing.
@@ -64,7 +64,7 @@ func (s *scanStore) Pin(ctx context.Context, ids []catalog.TabletID) []catalog.T
 	s.service.requestBarriers(s.query, hosted)
 	ctx, cancel := context.WithTimeout(ctx, pinTimeout)
 	defer cancel()
-	// A scan that is open outlasts an ALTER TABLE or a move, so these rows stay with theirs.
+	// An open scan survives an ALTER TABLE or a move, so the victim keeps the rows of such tablets.
 	return slices.DeleteFunc(s.service.pinAll(ctx, s.query, hosted), func(id catalog.TabletID) bool {
 		tablet, _ := s.table.Tablet(id)
 		return s.current(ctx, tablet) != nil

@@ -25,7 +25,7 @@ type groupWriteOp struct {
 	tabletWriteOp
 	env     *exec.Env
 	writers exec.Operator // nil before the first Next
-	release func()        // of the admission, once there is one
+	release func()        // releases the write slot; nil until admitted
 }
 
 // newWriter returns the operator of a planner.TabletWrite.
@@ -129,7 +129,7 @@ func (o *tabletWriteOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		result, err := o.stage(ctx, first)
 		if err != nil {
-			return nil, surfaced(ctx, err)
+			return nil, withCause(ctx, err)
 		}
 		out := &columnar.Batch{Len: 1}
 		for _, n := range []int64{int64(o.plan.Tablet), int64(result.GetRows()), int64(result.GetSegments())} {

@@ -11,16 +11,16 @@ import (
 // tableWaitLife is how long a reported wait counts. Gateways report twice a second.
 const tableWaitLife = time.Second
 
-// tableWaits passes on who waits for the lock of a table. Only a transaction's gateway knows that,
-// and the other gateways need it to find deadlocks.
+// tableWaits relays the wait-for edges of table locks between gateways. Only the waiter's gateway has such an edge, and
+// the other gateways need it to detect deadlocks.
 type tableWaits struct {
 	mu    sync.Mutex
 	waits map[string]tableWait // by waiter
 }
 
 type tableWait struct {
-	holder string
-	heard  time.Time
+	holder     string
+	reportedAt time.Time
 }
 
 // update replaces the waits of one gateway's transactions, and returns those of all.
@@ -30,12 +30,12 @@ func (t *tableWaits) update(request *pb.KeepRequest, now time.Time) (all []*pb.K
 	if t.waits == nil {
 		t.waits = map[string]tableWait{}
 	}
-	maps.DeleteFunc(t.waits, func(_ string, w tableWait) bool { return now.Sub(w.heard) > tableWaitLife })
+	maps.DeleteFunc(t.waits, func(_ string, w tableWait) bool { return now.Sub(w.reportedAt) > tableWaitLife })
 	for _, txn := range request.GetOpen() {
 		delete(t.waits, txn)
 	}
 	for _, w := range request.GetWaits() {
-		if len(t.waits) < maxKept {
+		if len(t.waits) < maxTrackedTxns {
 			t.waits[w.GetWaiter()] = tableWait{w.GetHolder(), now}
 		}
 	}

@@ -34,7 +34,7 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 		s.resolver.renew(tablet, begin.Txn)
 	}
 	if subs := decodeSubtransactions(request.GetSubtransactions()); subs != nil {
-		// If this aborts the transaction, the command that follows tells why.
+		// If Absorb aborts the transaction, the next command reports the reason.
 		if _, err := s.node.Propose(ctx, tablet, storage.Absorb{Txn: request.GetTransactionId(), Subtransactions: subs}); err != nil {
 			return nil, markAmbiguous(err)
 		}
@@ -53,8 +53,8 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 	if result.Outcome == storage.Forgotten {
 		return nil, result.Err
 	}
-	// Aborts and questions are answered by the outcome; other steps that did
-	// not do what was asked are answered by the reason.
+	// For Abort and Resolve, any outcome is a valid answer. The other steps return the tablet's reason if it refused
+	// them.
 	switch command.(type) {
 	case storage.Begin, storage.Prepare, storage.Commit, storage.Truncate:
 		if result.Err != nil {
@@ -62,7 +62,7 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 		}
 	}
 	if result.Outcome == storage.Prepared {
-		if err := s.passFloor(tablet, request.GetTransactionId()); err != nil {
+		if err := s.observeFloor(tablet, request.GetTransactionId()); err != nil {
 			return nil, err
 		}
 	}
@@ -77,8 +77,8 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 	}, nil
 }
 
-// fenceRetired stops the writes to a tablet whose table is only kept for its history. The tablet
-// then refuses a late commit, and still answers for one that it has applied before.
+// fenceRetired fences a tablet of a retired table, which is kept only for time travel. The tablet then refuses a late
+// commit, but still acknowledges the retry of a commit that it has applied.
 func (s *writeService) fenceRetired(ctx context.Context, id catalog.TabletID) error {
 	metadata := s.node.Metadata()
 	if len(metadata.Retired) == 0 {
@@ -96,8 +96,8 @@ func (s *writeService) fenceRetired(ctx context.Context, id catalog.TabletID) er
 	return err
 }
 
-// markAmbiguous gives the error of a proposal that is no refusal, and not known otherwise,
-// the reason Unavailable: the group may have applied it, and says so if asked again.
+// markAmbiguous gives an unclassified proposal error the reason Unavailable. The Raft group may have applied the
+// command, so the gateway must retry it to get the outcome, and must not treat the error as a refusal.
 func markAmbiguous(err error) error {
 	known := toWireError(err)
 	if flightproto.ReasonOf(known) != flightproto.NoReason || errors.As(known, new(*sqlstate.Error)) {
@@ -106,17 +106,17 @@ func markAmbiguous(err error) error {
 	return flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "a proposal ended without an answer: %w", err))
 }
 
-// undecided reports whether a coordinator lives that has not decided yet: it says so
-// itself, or had done so lately when a participant asks, and no outcome is known here.
+// undecided reports whether a request can be answered with STAGED, without a log entry. That holds for a heartbeat
+// (KEEP), which it records. It also holds for a RESOLVE while the coordinator is alive and the tablet has no outcome.
 func (s *writeService) undecided(request *pb.TransactRequest) bool {
 	switch txn := request.GetTransactionId(); request.GetStep() {
 	case pb.TransactRequest_KEEP:
 		if txn != "" {
-			s.resolver.keep(txn)
+			s.resolver.heartbeat(txn)
 		}
 		return txn != ""
 	case pb.TransactRequest_RESOLVE:
-		if !s.resolver.lives(txn, s.cfg.resolveAfter) {
+		if !s.resolver.coordinatorAlive(txn, s.cfg.resolveAfter) {
 			return false
 		}
 		tablet, ok := s.node.Tablet(catalog.TabletID(request.GetTabletId()))
@@ -125,12 +125,12 @@ func (s *writeService) undecided(request *pb.TransactRequest) bool {
 	return false
 }
 
-// passFloor moves the clock past the floor that a transaction was prepared with,
-// which an earlier prepare through another worker may have set.
-func (s *writeService) passFloor(id catalog.TabletID, txn string) error {
+// observeFloor advances the clock past the floor (the lower bound of the commit timestamp) that a transaction was
+// prepared with. An earlier Prepare through another worker may have set a floor that is ahead of this clock.
+func (s *writeService) observeFloor(id catalog.TabletID, txn string) error {
 	tablet, ok := s.node.Tablet(id)
 	if !ok {
-		return nil // it was here a moment ago; a repeated prepare will find out
+		return nil // The replica has just been removed. A repeated Prepare reports that.
 	}
 	for _, t := range tablet.InDoubt() {
 		if t.Txn == txn {
@@ -187,7 +187,7 @@ func (s *writeService) stepCommand(request *pb.TransactRequest) (storage.Command
 		return storage.Fence{Epoch: request.GetWriteEpoch()}, nil
 	case pb.TransactRequest_ABORT:
 		return storage.Abort{Txn: txn, Since: since, Now: s.node.Clock().Now()}, nil
-	case pb.TransactRequest_RESOLVE: // of a prepared participant, whose commit record is kept
+	case pb.TransactRequest_RESOLVE: // Sent by a prepared participant. It needs no Since, because a commit record is never evicted.
 		return storage.Resolve{Txn: txn, Now: s.node.Clock().Now()}, nil
 	case pb.TransactRequest_END:
 		return storage.Resolve{Txn: txn, Since: since, Now: s.node.Clock().Now()}, nil

@@ -52,7 +52,7 @@ func decodeSubtransactions(list []*pb.Subtransaction) (subs []storage.Subtransac
 	return subs
 }
 
-// whenStaged repeats f while the local replica lacks a transaction's uncommitted rows.
+// whenStaged retries f until the local replica has applied the transaction's staged rows, for at most stagedWait.
 func whenStaged(ctx context.Context, f func() error) error {
 	err, poll := f(), newPoll(time.Millisecond, 50*time.Millisecond)
 	for began := time.Now(); errors.Is(err, storage.ErrNotStaged); err = f() {

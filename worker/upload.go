@@ -23,8 +23,8 @@ import (
 // it waits for at a time.
 const uploadParallelism = 64
 
-// upload spreads one stream over a write for each of its tablets. The writes share one admission,
-// and one bound on the rows that wait for their segments.
+// upload distributes one DoPut stream over one write per tablet. The writes share one write slot, and one memory limit
+// for buffered rows.
 type upload struct {
 	service *writeService
 	header  *pb.WriteHeader
@@ -35,8 +35,8 @@ type upload struct {
 
 	parts    []*uploadPart
 	byTablet map[catalog.TabletID]*uploadPart
-	held     int64       // of the parts
-	sentOnce func() bool // segments may end early
+	held     int64       // bytes that the parts buffer
+	sentOnce func() bool // the write is never resent, so segments may end early
 
 	staging chan struct{} // one token per segment under way
 	failed  chan error    // the first error in staging one
@@ -93,7 +93,7 @@ func (u *upload) join(table *catalog.Table, tablets []catalog.TabletID) error {
 	known := len(u.parts)
 	for _, id := range tablets {
 		if u.byTablet[id] == nil {
-			// A write that fails at the end of the stream does not stop those that are under way.
+			// Each write has its own context, so one that fails at the end of the stream does not cancel the others.
 			ctx, cancel := context.WithCancelCause(u.ctx)
 			p := &uploadPart{write: u.service.startWrite(ctx, cancel, u.header, table, id)}
 			p.upload, u.parts, u.byTablet[id] = u, append(u.parts, p), p
@@ -190,7 +190,7 @@ func (p *uploadPart) take(batch *columnar.Batch, from, to int) error {
 	return p.addRows(batch, from, to)
 }
 
-// held is the memory of what the part has yet to stage.
+// held returns the bytes that the part has buffered and not yet staged.
 func (p *uploadPart) held() int64 {
 	bytes := p.bytes + 8*int64(cap(p.deletes.pending))
 	if p.patch != nil {
@@ -199,8 +199,8 @@ func (p *uploadPart) held() int64 {
 	return bytes
 }
 
-// shrink stages what the largest parts hold, until the others hold at most so many bytes.
-// With evenly spread rows, segments then have nearly twice the size of a part's mean.
+// shrink stages the buffers of the largest parts, until the upload buffers at most the given bytes. With evenly spread
+// rows, segments are then nearly twice the mean size of a buffer.
 func (u *upload) shrink(bytes int64) error {
 	largest := slices.SortedStableFunc(slices.Values(u.parts), func(a, b *uploadPart) int { return cmp.Compare(b.held(), a.held()) })
 	n := 0
@@ -218,7 +218,8 @@ func (u *upload) shrink(bytes int64) error {
 	})
 }
 
-// endPatches passes on what the patches of some parts hold. Few run at once, because each may decode a whole segment.
+// endPatches stages the buffered patches of some parts. Concurrency is low, because each part may decode a whole
+// segment.
 func (u *upload) endPatches(parts []*uploadPart) error {
 	if u.changed == nil {
 		return nil
@@ -233,7 +234,7 @@ func (u *upload) segmentStarts() {
 	}
 }
 
-// segmentEnded takes the outcome of staging a segment. u may be nil.
+// segmentEnded records the result of staging a segment. u may be nil.
 func (u *upload) segmentEnded(err error) {
 	if u == nil {
 		return
@@ -297,9 +298,8 @@ type incoming struct {
 	err error
 }
 
-// read receives batches in a goroutine, so that a failure elsewhere need not
-// wait for a client that is slow to send; it ends with the upload or when the RPC,
-// whose stream it reads, returns.
+// read receives batches in a goroutine, so that a failure elsewhere is reported without waiting for a slow sender. The
+// goroutine ends when the upload ends or the RPC returns.
 func (u *upload) read(from flight.DataStreamReader) <-chan incoming {
 	out := make(chan incoming)
 	u.service.tasks.Go(func() {

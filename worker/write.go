@@ -21,7 +21,7 @@ import (
 const (
 	// segmentBytes is how many bytes of rows, as received, end a segment early.
 	segmentBytes = 64 << 20
-	// smallSegmentBytes of rows are encoded at once.
+	// A segment of at most smallSegmentBytes is encoded without waiting for an encoder.
 	smallSegmentBytes = 64 << 10
 	// builderBytes is about the memory of an empty columnar.Builder.
 	builderBytes = 256
@@ -29,10 +29,9 @@ const (
 	abortTimeout = 10 * time.Second
 )
 
-// write is the rows of a transaction on their way into one tablet. Rows are gathered into
-// segments; each full segment is encoded and staged by a goroutine of the
-// group, so receiving, encoding and replication overlap. add and finish or fail
-// are called by one goroutine at a time.
+// write stages the rows of one transaction on one tablet. It buffers rows into segments. A goroutine of the group
+// encodes and stages each full segment, so receiving, encoding and replication overlap. Calls of add, finish and fail
+// must not be concurrent.
 type write struct {
 	service *writeService
 	header  *pb.WriteHeader // may be shared with the writes to other tablets
@@ -88,21 +87,21 @@ func (w *write) close() {
 	}
 }
 
-// add takes a batch, which must not change afterwards, and hands full segments
-// to the group. It blocks while the group has enough to do.
+// add buffers a batch, which must not change afterwards, and starts to stage full segments. It blocks while too many
+// segments are in flight.
 func (w *write) add(batch *columnar.Batch) error { return w.addRows(batch, 0, batch.Len) }
 
-// addRows is add for a range of a batch. It copies a part, which would keep the whole batch in
-// memory, and a short batch, whose vectors outweigh its rows.
+// addRows is add for a range of a batch. It copies a partial range, which would otherwise keep the whole batch in
+// memory, and a short batch, whose vector overhead exceeds its data.
 //
-// A write that is sent again must yield the same segments on every worker. In an upload for several
-// tablets, a short run may or may not fill its batch, and is copied either way. An upload for
-// one tablet is never copied, as on workers that know only this form.
+// A write that is resent must produce the same segments on every worker, and copying affects the byte count that ends a
+// segment. In an upload for several tablets, a short run is therefore copied whether or not it fills its batch. An
+// upload for one tablet is never copied, to match workers that support only that form.
 func (w *write) addRows(batch *columnar.Batch, from, to int) error {
 	if batch.Sel != nil {
 		return fmt.Errorf("writing to tablet %d: batch is not dense", w.tablet)
 	}
-	if err := w.passLockedKeys(batch, from, to); err != nil {
+	if err := w.awaitKeyLocks(batch, from, to); err != nil {
 		return err
 	}
 	w.total += uint64(to - from)
@@ -187,7 +186,8 @@ func (w *write) flush() error {
 	})
 }
 
-// startSegment has the group stage the next segment, whose rows take so much memory until then.
+// startSegment stages the next segment in the background. It reserves bytes of write memory until the segment is
+// staged.
 func (w *write) startSegment(bytes int64, stage func(seq uint32) error) error {
 	weight := min(bytes, w.service.cfg.writeBytes)
 	if err := w.service.memory.Acquire(w.ctx, weight); err != nil {
@@ -254,7 +254,7 @@ func (w *write) propose(ctx context.Context, stage storage.Command) error {
 	return nil
 }
 
-// cause is why the group's context ended.
+// cause waits for the group, and returns the error that ended its context.
 func (w *write) cause() error {
 	if err := w.group.Wait(); err != nil {
 		return err
@@ -262,7 +262,7 @@ func (w *write) cause() error {
 	return context.Cause(w.parent)
 }
 
-// finish stages what is pending, commits if asked to, and reports.
+// finish stages the buffered rows, commits if the header sets AutoCommit, and returns the result.
 func (w *write) finish() (*pb.WriteResult, error) {
 	defer w.close()
 	if w.header.GetAutoCommit() && w.segments == 0 {
@@ -320,8 +320,8 @@ func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {
 	command.Since, command.Timestamp = w.header.GetSince(), w.service.node.Clock().Now()
 	result, err := w.replicate(w.parent, command)
 	if err != nil {
-		// Whether it happened only the tablet can tell; whoever repeats the
-		// write or asks for its abort gets to know, so nothing is done here.
+		// The outcome is ambiguous, so nothing is cleaned up here. The gateway gets the outcome from the tablet when it
+		// retries the write or requests its abort.
 		return nil, markAmbiguous(err)
 	}
 	w.service.unlock(w.tablet, command.Txn, result.Outcome)
@@ -360,16 +360,15 @@ func (w *write) fail(err error) error {
 	return err
 }
 
-// abort drops what was staged, even when the stream is gone. The coordinator may have
-// sent the rows again through another worker and be committing them by now, so the
-// tablet is asked for the outcome, which ends only what is not prepared for another's
-// decision.
+// abort drops the staged rows, even if the stream's context has ended. The coordinator may have resent the rows through
+// another worker and may be committing them. abort therefore proposes Resolve, which spares a transaction that is
+// prepared for another primary.
 func (w *write) abort() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(w.parent), abortTimeout)
 	defer cancel()
 	txn := w.header.GetTransactionId()
 	_, err := w.replicate(ctx, storage.Resolve{Txn: txn, Now: max(w.service.node.Clock().Now(), w.header.GetSince())})
-	if err != nil && !errors.Is(err, consensus.ErrTabletReplaced) { // which has nothing staged
+	if err != nil && !errors.Is(err, consensus.ErrTabletReplaced) { // A replaced tablet has no staged rows.
 		w.service.log.Warn("aborting a failed write failed, its rows will be dropped later", "txn", txn, "tablet", w.tablet, "err", err)
 	}
 }
@@ -394,7 +393,7 @@ func vectorBytes(v *columnar.Vector) int64 {
 	return total
 }
 
-// conflictMode is what a write wants done with rows whose key is taken.
+// conflictMode returns how a write handles rows whose key already exists.
 func conflictMode(header *pb.WriteHeader) storage.ConflictMode {
 	switch header.GetOnConflict() {
 	case pb.WriteHeader_IGNORE:
@@ -405,7 +404,7 @@ func conflictMode(header *pb.WriteHeader) storage.ConflictMode {
 	return storage.OnConflictError
 }
 
-// changesOf is what a commit did, nil for other results.
+// changesOf returns the row counts of a commit, or nil for another outcome.
 func changesOf(r storage.Result) *pb.Changes {
 	if r.Outcome != storage.Committed {
 		return nil

@@ -12,15 +12,15 @@ import (
 	"skein/worker/internal/locktable"
 )
 
-// errLocked refuses a write that holds locks or may come to, and so must not wait. The gateway
-// runs its statement again in a transaction that queues.
+// errLocked refuses a write that must not wait, because it holds locks or may acquire some. The gateway retries the
+// statement in a transaction, which can queue.
 func (w *write) errLocked() error {
 	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", w.table.Name).
 		WithDetail("Another transaction has locked a row or a key.").WithHint("Run the transaction again.")
 }
 
-// yields reports whether the write must queue behind a statement that waits for the table's Exclusive lock.
-func (w *write) yields() bool {
+// behindTableLock reports whether the write must queue behind a statement that waits for the table's Exclusive lock.
+func (w *write) behindTableLock() bool {
 	return w.header.GetYields() && w.service.locks.IsClosed(w.tablet, w.table.Version)
 }
 
@@ -36,14 +36,16 @@ func (w *write) lockRows(ids []uint64) error {
 // lockSet is lockRows for a set.
 func (w *write) lockSet(set *rowid.Set) error {
 	wanted := w.lockRequest()
-	// The transaction has locked the flagged ids already, if anyone can see them.
-	if wanted.Rows = rowid.Below(set, rowid.Locked); w.yields() || !w.service.locks.Try(wanted) {
+	// Ids from rowid.Locked upwards need no lock: the transaction has locked those rows already, or no other
+	// transaction can see them.
+	if wanted.Rows = rowid.Below(set, rowid.Locked); w.behindTableLock() || !w.service.locks.Try(wanted) {
 		return w.errLocked()
 	}
 	return nil
 }
 
-// lockRequest returns an empty request. The write of a draft has the table's write lock, and first evicts the other writers.
+// lockRequest returns an empty request. A write to a draft definition holds the table's write lock, so lockRequest
+// first evicts the other writers.
 func (w *write) lockRequest() *locktable.Request {
 	owner := flightproto.ParentTransaction(w.header.GetTransactionId())
 	if w.table.Draft {
@@ -52,10 +54,10 @@ func (w *write) lockRequest() *locktable.Request {
 	return &locktable.Request{Owner: owner, Tablet: w.tablet}
 }
 
-// passLockedKeys returns when no other transaction has locked a key in a range of a batch, or is changing
-// the row that has such a key. A write that commits what it has read at a snapshot fails instead of waiting.
-func (w *write) passLockedKeys(batch *columnar.Batch, from, to int) error {
-	if w.yields() {
+// awaitKeyLocks waits until no other transaction has locked a primary key in a range of a batch, or is changing the row
+// that has such a key. A write that depends on a snapshot fails instead of waiting.
+func (w *write) awaitKeyLocks(batch *columnar.Batch, from, to int) error {
+	if w.behindTableLock() {
 		return w.errLocked()
 	}
 	if len(w.table.PrimaryKey) == 0 {
@@ -63,7 +65,7 @@ func (w *write) passLockedKeys(batch *columnar.Batch, from, to int) error {
 	}
 	wanted := w.lockRequest()
 	if wanted.Owner == w.header.GetTransactionId() && w.service.locks.IsOpen(w.tablet, wanted.Owner) {
-		return nil // It is the commit of a transaction whose statements have locked their keys.
+		return nil // This write commits a transaction whose statements have already locked their keys.
 	}
 	if wanted.Transient = true; w.header.GetOnConflict() != pb.WriteHeader_REPLACE {
 		wanted.Mode = lockmode.Check
@@ -93,18 +95,18 @@ func (w *write) passLockedKeys(batch *columnar.Batch, from, to int) error {
 	if err != nil {
 		return err
 	}
-	return w.pass(tablet, wanted)
+	return w.awaitNoConflict(tablet, wanted)
 }
 
-// pass returns when a Transient request conflicts with no lock and no staged key.
-func (w *write) pass(tablet transactionalTablet, wanted *locktable.Request) error {
+// awaitNoConflict waits until a Transient request conflicts with no lock and no staged key.
+func (w *write) awaitNoConflict(tablet transactionalTablet, wanted *locktable.Request) error {
 	locks := w.service.locks
 	for waited := false; ; waited = true {
 		staged := w.service.stagedConflict(tablet, wanted, locks.HeldByOthers(w.tablet, wanted.Owner).Staged)
 		switch {
 		case w.ctx.Err() != nil:
 			return w.cause()
-		case waited && w.outwaited():
+		case waited && w.outcomeMayBeEvicted():
 			return w.errLocked()
 		case staged == nil && locks.Try(wanted):
 			return nil
@@ -118,9 +120,9 @@ func (w *write) pass(tablet transactionalTablet, wanted *locktable.Request) erro
 	}
 }
 
-// outwaited reports whether a write has waited so long that its tablet would answer the commit
-// with 40003. A refusal before the commit tells the gateway that this attempt has stored nothing.
-func (w *write) outwaited() bool {
+// outcomeMayBeEvicted reports whether a write has waited so long that its tablet would answer the commit with 40003.
+// Failing before the commit is better, because the gateway can then be sure that this attempt stored nothing.
+func (w *write) outcomeMayBeEvicted() bool {
 	tablet, _ := w.service.node.Tablet(w.tablet)
 	history, ok := tablet.(interface{ MayHaveForgotten(string, uint64) bool })
 	return ok && w.header.GetAutoCommit() && history.MayHaveForgotten(w.header.GetTransactionId(), w.header.GetSince())

@@ -33,7 +33,7 @@ type writeService struct {
 	serviceEnv
 	cfg        writeConfig
 	streams    chan struct{} // one token per admitted upload or fragment
-	openWrites atomic.Int64  // of those, one for each tablet
+	openWrites atomic.Int64  // their writes, one per tablet
 	encoders   encoders.Pool
 	memory     *semaphore.Weighted // bytes of all writes
 	resolver   *resolver
@@ -42,7 +42,7 @@ type writeService struct {
 
 	snapshots snapshots
 
-	// These count the rows of patchWrites, by what became of their unchanged columns.
+	// These count the rows of patchWrites whose unchanged columns were shared, or copied.
 	sharedRows, copiedRows atomic.Uint64
 }
 
@@ -70,7 +70,7 @@ func newWriteService(env serviceEnv, cfg *Config) *writeService {
 		encoders: encoders.New(cfg.EncodeWorkers),
 		memory:   semaphore.NewWeighted(cfg.WriteBytes),
 	}
-	s.resolver, s.locks, s.snapshots.heard = newResolver(s), locktable.New(s.now, s.node.Clock().Now), map[string]reportedSnapshot{}
+	s.resolver, s.locks, s.snapshots.reported = newResolver(s), locktable.New(s.now, s.node.Clock().Now), map[string]reportedSnapshot{}
 	if balancer, ok := s.node.(lockObserver); ok {
 		balancer.ObserveLocks(s.locks.HeldOpen)
 	}
@@ -80,7 +80,8 @@ func newWriteService(env serviceEnv, cfg *Config) *writeService {
 // openStreams returns the number of writes in progress.
 func (s *writeService) openStreams() int { return len(s.streams) }
 
-// admit counts one more upload or writing fragment, whatever its tablets, or refuses it.
+// admit acquires a write slot for an upload or a writing fragment, or fails if none is free. One slot covers any number
+// of tablets.
 func (s *writeService) admit() (release func(), err error) {
 	select {
 	case s.streams <- struct{}{}:
@@ -92,14 +93,14 @@ func (s *writeService) admit() (release func(), err error) {
 	}
 }
 
-// share is how many bytes the writes of one admission may gather for their next segments. A tablet
-// gets an eighth of WriteBytes at most, and all admissions together half.
+// share returns how many bytes the writes of one slot may buffer. A tablet gets at most an eighth of WriteBytes, and
+// all slots together get half.
 func (s *writeService) share(tablets int64) int64 {
 	const least = 1 << 20
 	return max(min(tablets*(s.cfg.writeBytes/8), s.cfg.writeBytes/int64(2*max(len(s.streams), 1))), least)
 }
 
-// pendingShare is share for one write, if the admissions have equally many writes.
+// pendingShare is the share of one write, assuming that all slots have equally many writes.
 func (s *writeService) pendingShare() int64 {
 	const least = 4 << 10
 	each := max(s.openWrites.Load()/int64(max(len(s.streams), 1)), 1)

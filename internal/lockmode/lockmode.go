@@ -4,7 +4,7 @@
 // every grant and every wait by Conflicts. Queries without a locking clause take no locks.
 package lockmode
 
-// Mode says what a lock is on, and what its owner does with that.
+// Mode is a lock mode. It also determines the kind of object that is locked: a row, a key value or a table.
 type Mode uint8
 
 // The modes of a lock on one version of a row.
@@ -15,17 +15,17 @@ const (
 	Update
 	// Share is taken by FOR SHARE and FOR KEY SHARE.
 	Share
-	// Check is never held. A statement that finds its key in the row waits in this mode until it is
-	// known whether the row stays.
+	// Check is never held. A statement that finds its key in an existing row waits in this mode until the transaction
+	// that is changing the row has ended.
 	Check
 
-	// RowModes is the number of modes in which a row can be held. They are the first ones.
+	// RowModes is the number of modes in which a row can be held. Those modes come first.
 	RowModes = Check
 )
 
-// The modes of a lock on a value of a key. Such a lock outlasts the versions of a row, and needs no row.
+// The modes of a lock on a key value. Such a lock is independent of row versions, and the row need not exist.
 const (
-	// KeyShare is taken on a referenced value by a new child.
+	// KeyShare is taken on a referenced value by a statement that writes a referencing row.
 	KeyShare Mode = iota + Check + 1
 	// KeyExclusive is taken on a new value of a primary or unique key. On a referenced value, it is taken
 	// by a statement that removes the value, and by FOR UPDATE.
@@ -52,7 +52,8 @@ func (s Set) Has(m Mode) bool { return s&m.Set() != 0 }
 // Set returns the set that has only this mode.
 func (m Mode) Set() Set { return 1 << m }
 
-// conflicts has for each mode those that no other transaction may hold on the same thing. It is symmetric.
+// conflicts lists, for each mode, the modes that no other transaction may hold on the same object. The relation is
+// symmetric.
 var conflicts = [Modes]Set{
 	Change:       1<<Change | 1<<Update | 1<<Share | 1<<Check,
 	Update:       1<<Change | 1<<Update | 1<<Share,
@@ -64,7 +65,7 @@ var conflicts = [Modes]Set{
 	Exclusive:    1<<Write | 1<<Exclusive,
 }
 
-// Conflicts reports whether a request in this mode waits for another transaction that holds some modes.
+// Conflicts reports whether a request in this mode must wait for another transaction that holds the modes in held.
 func (m Mode) Conflicts(held Set) bool { return conflicts[m]&held != 0 }
 
 func (m Mode) String() string {

@@ -18,7 +18,7 @@ const (
 	schemaDigits = 16
 )
 
-// Schema returns the staging schema that a seed stands for.
+// Schema derives the name of a staging schema from a seed.
 func Schema(seed []byte) string {
 	sum := sha256.Sum256(seed)
 	return fmt.Sprintf("%s%x", schemaPrefix, sum[:schemaDigits/2])
@@ -39,15 +39,14 @@ type Request struct {
 	// Policy, in place of Table, is a policy that the staged table PolicyOf gets. Only skein.stage_definition takes one.
 	Policy   *catalog.Policy `json:"policy,omitempty"`
 	PolicyOf Name            `json:"policy_of,omitzero"`
-	// Objects has today's kinds and signatures of the functions and types that any of these uses, by
-	// their ids in the backup.
+	// Objects maps the backup's ids of the referenced functions and types to their current kinds and signatures.
 	Objects map[catalog.ObjectID]string `json:"objects,omitempty"`
-	// Relations has today's names of the relations that foreign keys, queries and policies refer to,
-	// by their ids in the backup.
+	// Relations maps the backup's ids of the relations that foreign keys, queries and policies refer to, to their
+	// current names.
 	Relations map[catalog.TableID]Name `json:"relations,omitempty"`
 }
 
-// Name is that of a table or view.
+// Name is the qualified name of a table or view.
 type Name struct {
 	Schema string `json:"schema"`
 	Name   string `json:"name"`

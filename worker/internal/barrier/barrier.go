@@ -16,8 +16,8 @@ import (
 const (
 	// askTimeout bounds the wait for a leader's answer.
 	askTimeout = 500 * time.Millisecond
-	// A follower looks so many times whether it has applied the index, and pauses in between.
-	looks, pause = 20, time.Millisecond
+	// A follower polls its applied index at most maxPolls times, at intervals of pollInterval.
+	maxPolls, pollInterval = 20, time.Millisecond
 )
 
 // Ask returns the log index of each tablet that a leader reports, or 0 for none.
@@ -34,8 +34,8 @@ type answer struct {
 	index uint64
 }
 
-// Request returns the call that asks one leader for those of the tablets that were not requested before.
-// The caller must run it, because Passed waits for it.
+// Request returns a function that asks one leader for the barriers of the tablets that were not requested before. The
+// caller must run the function, because Passed waits for it.
 func (s *Set) Request(leader catalog.NodeID, tablets []catalog.TabletID, ask Ask) func(context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,11 +80,11 @@ func (s *Set) Passed(ctx context.Context, tablet catalog.TabletID, applied func(
 	case <-ctx.Done():
 		return false
 	}
-	for look := 0; a.index != 0 && look < looks && ctx.Err() == nil; look++ {
+	for look := 0; a.index != 0 && look < maxPolls && ctx.Err() == nil; look++ {
 		if applied() >= a.index {
 			return true
 		}
-		time.Sleep(pause)
+		time.Sleep(pollInterval)
 	}
 	return false
 }

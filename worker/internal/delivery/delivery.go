@@ -1,5 +1,5 @@
-// Package delivery remembers what clients have fetched of direct endpoints, so that the gateway can
-// record the outcome of a query after it has ended.
+// Package delivery records what clients have fetched from direct endpoints, so that the gateway can log the outcome of
+// a query after it has ended.
 package delivery
 
 import (

@@ -13,7 +13,7 @@ import (
 // of each write therefore has tokens of its own, whose holders have used little CPU time.
 type Pool struct{ first, later chan struct{} }
 
-// New returns a pool with so many tokens of each kind.
+// New returns a pool with the given number of tokens of each kind.
 func New(each int) Pool {
 	return Pool{make(chan struct{}, each), make(chan struct{}, each)}
 }

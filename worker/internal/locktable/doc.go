@@ -1,6 +1,14 @@
-// Package locktable holds a worker's row and key locks in memory.
+// Package locktable holds a worker's row, key and table locks in memory.
 //
-// The locks make writers queue. They are not replicated, and a restart or a change of
-// leader loses them. Correctness does not depend on them, because a tablet checks every
-// commit for conflicts.
+// # Locks are advisory
+//
+// Locks make conflicting writers queue instead of failing at commit. Isolation never depends on them: every replica
+// checks each Prepare and Commit entry for conflicts when it applies the entry. Locks therefore need no replication,
+// and losing one is safe. That happens when the worker restarts, when the leadership moves, and when the owner's
+// heartbeats stop (Expire). Two transactions may then both hold "the" lock, and the second to commit fails. Code that
+// skipped a commit-time check because a lock is held would turn each of these events into a lost update.
+//
+// Within one Table, a request is granted completely or not at all, and no two owners hold conflicting modes. The Table
+// does not detect deadlocks, because a cycle can span workers. It exports its edges of the wait-for graph (Waits), and
+// the gateways search the combined graph.
 package locktable

@@ -15,11 +15,11 @@ type holding struct {
 	keys  map[string]lockmode.Set
 	sets  []*KeySet
 	open  bool
-	// joined says that it holds the table's Write lock. Protected is as in Writer.
+	// joined is set if the owner holds the table's Write lock. For protected, see Writer.
 	joined, protected bool
-	// staged says that the primary keys of its staged rows count as locked.
+	// staged is set if the primary keys of the owner's staged rows count as locked.
 	staged bool
-	// undo has what each grant under a savepoint has added, the oldest first.
+	// undo records the locks that each grant under a savepoint has added, oldest first.
 	undo []undoRecord
 }
 
@@ -118,7 +118,7 @@ func (h *holding) blocksKeys(r *Request) bool {
 	return slices.ContainsFunc(h.sets, func(s *KeySet) bool { return s.blocks(r) })
 }
 
-// writes reports whether the owner holds more than the shared keys of a child.
+// writes reports whether the owner holds any lock other than the KeyShare locks of foreign key checks.
 func (h *holding) writes() bool {
 	if h.joined || !h.rows.isEmpty() || slices.ContainsFunc(h.sets, func(s *KeySet) bool { return s.Mode == lockmode.KeyExclusive }) {
 		return true

@@ -5,10 +5,11 @@ import (
 	"skein/internal/lockmode"
 )
 
-// A large write sends no list of its primary keys. Its staged rows stand for the locks on them, and the
-// worker looks for conflicts in the store. These methods tell it where that is worth the cost.
+// A large write sends no list of its primary keys. Its staged rows act as the locks on those keys, like write intents,
+// and the worker searches the store for conflicts. The methods in this file let the worker skip that search when no
+// conflict is possible.
 
-// Others describes the locks that others than one owner hold in a tablet.
+// Others summarizes the locks in a tablet of all owners but one.
 type Others struct {
 	Rows   lockmode.Set // the modes in which they hold rows
 	Keys   bool
@@ -43,8 +44,8 @@ func (t *Table) others(id catalog.TabletID, owner string) (all Others) {
 	return all
 }
 
-// LockStaged makes the primary keys of an owner's staged rows count as locked. In the same step it
-// calls HeldByOthers, so of two owners that lock at once, the later one learns of the earlier.
+// LockStaged makes the primary keys of an owner's staged rows count as locked, and atomically returns HeldByOthers. Of
+// two owners that lock concurrently, the later one therefore sees the earlier one.
 func (t *Table) LockStaged(id catalog.TabletID, owner string, savepoint uint64) Others {
 	t.mu.Lock()
 	defer t.mu.Unlock()

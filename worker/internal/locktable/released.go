@@ -5,13 +5,14 @@ import (
 )
 
 const (
-	// keptReleases is how many releases a Table remembers.
+	// keptReleases is the capacity of the release log.
 	keptReleases = 4096
-	// maxReleaseBytes bounds the rows of a remembered release. A larger one stands for its whole tablet.
+	// maxReleaseBytes bounds the row sets of a logged release. A larger release is treated as covering its whole
+	// tablet.
 	maxReleaseBytes = 1024
 )
 
-// release is the end of one owner's row locks in a tablet.
+// release records that one owner released its row locks in a tablet.
 type release struct {
 	at     uint64
 	tablet catalog.TabletID
@@ -21,9 +22,9 @@ type release struct {
 
 // releaseLog is a ring of the latest releases.
 type releaseLog struct {
-	entries   []release
-	next      int    // the oldest entry, once the ring is full
-	forgotten uint64 // releases up to this timestamp are unknown
+	entries     []release
+	next        int    // the oldest entry, once the ring is full
+	evictedUpTo uint64 // releases up to this timestamp may be missing from the ring
 }
 
 func (l *releaseLog) add(at uint64, id catalog.TabletID, rows *rowLocks) {
@@ -39,11 +40,11 @@ func (l *releaseLog) add(at uint64, id catalog.TabletID, rows *rowLocks) {
 		l.entries = append(l.entries, r)
 		return
 	}
-	l.forgotten, l.entries[l.next], l.next = l.entries[l.next].at, r, (l.next+1)%keptReleases
+	l.evictedUpTo, l.entries[l.next], l.next = l.entries[l.next].at, r, (l.next+1)%keptReleases
 }
 
-// ReleasedSince reports whether a lock that conflicts with the rows of a request may have been
-// released after a timestamp. It reports true for a time that the Table does not remember.
+// ReleasedSince reports whether a lock that conflicts with the rows of a request may have been released after a
+// timestamp. It conservatively reports true if the release log does not reach back that far.
 func (t *Table) ReleasedSince(r *Request, timestamp uint64) bool {
 	if r.Rows.IsEmpty() {
 		return false
@@ -59,5 +60,5 @@ func (t *Table) ReleasedSince(r *Request, timestamp uint64) bool {
 			return true
 		}
 	}
-	return timestamp < l.forgotten
+	return timestamp < l.evictedUpTo
 }

@@ -22,14 +22,14 @@ type Request struct {
 	KeySet           *KeySet // may be nil
 	// Savepoint is the number under which Rollback releases the new locks. With 0 they last until Release.
 	Savepoint uint64
-	// Transient requests only wait for others' locks, and take none.
+	// A Transient request waits for conflicting locks, but acquires none.
 	Transient bool
 	// Open says that the owner is an open transaction, and not a write that is committing.
 	Open bool
 	// Writers says that a Transient request is for the table's Exclusive lock. It waits for the
 	// owners that have joined the tablet, and with Preempt only for the protected ones.
 	Writers, Preempt bool
-	// StagedBy makes a Transient request wait until the staged rows of that owner hold no keys.
+	// StagedBy makes a Transient request wait until the staged rows of the named owner stop counting as locks.
 	StagedBy string
 }
 
@@ -54,11 +54,11 @@ func (l *rowLocks) isEmpty() bool {
 	return l[lockmode.Change].IsEmpty() && l[lockmode.Update].IsEmpty() && l[lockmode.Share].IsEmpty()
 }
 
-// KeySet stands for many keys, each of which is Prefix and a big-endian hash. It takes 8 bytes for each.
+// KeySet is a compact set of keys, each of which is Prefix followed by a big-endian hash. It takes 8 bytes per key.
 type KeySet struct {
 	Prefix []byte
 	Hashes []uint64 // ascending
-	All    bool     // it has every hash
+	All    bool     // the set contains every hash
 	Mode   lockmode.Mode
 }
 

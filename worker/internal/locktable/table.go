@@ -22,11 +22,11 @@ type Table struct {
 	now   func() time.Time
 	clock func() uint64
 
-	mu       sync.Mutex
-	tablets  map[catalog.TabletID]*tablet
-	heard    map[string]time.Time                    // by owner
-	closed   map[catalog.TabletID]map[string]closure // by owner
-	released releaseLog
+	mu        sync.Mutex
+	tablets   map[catalog.TabletID]*tablet
+	renewedAt map[string]time.Time                    // by owner
+	closed    map[catalog.TabletID]map[string]closure // by owner
+	released  releaseLog
 }
 
 type tablet struct {
@@ -39,11 +39,11 @@ type waiter struct {
 	granted chan struct{}
 }
 
-// New returns an empty Table. Now times its leases, and clock gives releases their timestamps.
+// New returns an empty Table. now is the clock for leases, and clock gives releases their HLC timestamps.
 func New(now func() time.Time, clock func() uint64) *Table {
 	return &Table{
-		now: now, clock: clock, tablets: map[catalog.TabletID]*tablet{}, heard: map[string]time.Time{},
-		closed: map[catalog.TabletID]map[string]closure{}, released: releaseLog{forgotten: clock()},
+		now: now, clock: clock, tablets: map[catalog.TabletID]*tablet{}, renewedAt: map[string]time.Time{},
+		closed: map[catalog.TabletID]map[string]closure{}, released: releaseLog{evictedUpTo: clock()},
 	}
 }
 
@@ -54,8 +54,8 @@ func (t *Table) Try(r *Request) bool {
 	return t.grant(r)
 }
 
-// TryEach grants each row of a request that is free. It returns the candidates that are not, which
-// must include the request's rows.
+// TryEach grants the rows of a request that are free. It returns the candidates on which another owner holds a
+// conflicting lock. The candidates must include the request's rows.
 func (t *Table) TryEach(r *Request, candidates *roaring64.Bitmap) (busy *roaring64.Bitmap) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -73,7 +73,7 @@ func (t *Table) TryEach(r *Request, candidates *roaring64.Bitmap) (busy *roaring
 	return busy
 }
 
-// BusyKeys returns the places of the Keys of a request that would have to wait. It locks nothing.
+// BusyKeys returns the indexes in r.Keys of the keys that would have to wait. It locks nothing.
 func (t *Table) BusyKeys(r *Request) (places []uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -86,7 +86,7 @@ func (t *Table) BusyKeys(r *Request) (places []uint32) {
 	return places
 }
 
-// Missing returns the rows of a request on which another owner could have had a conflicting lock until now.
+// Missing returns the rows of a request that its owner does not yet hold in a mode that excludes the conflicting ones.
 func (t *Table) Missing(r *Request) *roaring64.Bitmap {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -128,8 +128,9 @@ func (t *Table) Acquire(ctx context.Context, r *Request) bool {
 
 // blockers yields the owners that a request must wait for.
 //
-// A waiting request holds up no other, except one for all values of a key. That would never find a
-// moment without holders on a busy table. It lets only the owners pass that it waits for.
+// A waiting request normally blocks no other request. The exception is a request for all values of a key, which would
+// starve on a busy table. It blocks later conflicting requests, except those of the owners that it is waiting for,
+// because that would deadlock.
 func (at *tablet) blockers(r *Request) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for owner, h := range at.holders {
@@ -163,7 +164,7 @@ func (t *Table) grant(r *Request) bool {
 	return true
 }
 
-// grantWaiting grants the requests that need wait no longer, in order of arrival.
+// grantWaiting grants the queued requests that have no blockers left, in order of arrival.
 func (t *Table) grantWaiting(at *tablet) {
 	for i := 0; i < len(at.queue); {
 		if w := at.queue[i]; t.grant(w.Request) {
@@ -193,7 +194,7 @@ func (t *Table) holding(id catalog.TabletID, owner string) *holding {
 	if at.holders[owner] == nil {
 		at.holders[owner] = &holding{owner: owner, keys: map[string]lockmode.Set{}}
 	}
-	t.heard[owner] = t.now()
+	t.renewedAt[owner] = t.now()
 	return at.holders[owner]
 }
 
@@ -244,7 +245,7 @@ func (t *Table) ReleaseKeys(id catalog.TabletID, owner string, keys [][]byte) {
 	}
 }
 
-// Rollback frees the locks that an owner has first taken under the savepoints from first to last. The
+// Rollback releases the locks that an owner first acquired under the savepoints from first to last. The savepoint
 // numbers of an owner's requests must not decrease.
 func (t *Table) Rollback(owner string, first, last uint64) {
 	t.mu.Lock()
@@ -266,13 +267,13 @@ func (t *Table) ReleaseAll(owner string) {
 	}
 }
 
-// Renew notes that the gateway of the owners lives.
+// Renew extends the lock leases of the owners.
 func (t *Table) Renew(owners ...string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, owner := range owners {
-		if _, known := t.heard[owner]; known {
-			t.heard[owner] = t.now()
+		if _, known := t.renewedAt[owner]; known {
+			t.renewedAt[owner] = t.now()
 		}
 	}
 }
@@ -284,19 +285,19 @@ func (t *Table) Expire(lease time.Duration) {
 	oldest := t.now().Add(-lease)
 	for id, at := range t.tablets {
 		for owner := range at.holders {
-			if t.heard[owner].Before(oldest) {
+			if t.renewedAt[owner].Before(oldest) {
 				t.release(id, owner)
 			}
 		}
 	}
-	maps.DeleteFunc(t.heard, func(_ string, at time.Time) bool { return at.Before(oldest) })
+	maps.DeleteFunc(t.renewedAt, func(_ string, at time.Time) bool { return at.Before(oldest) })
 	maps.DeleteFunc(t.closed, func(_ catalog.TabletID, closures map[string]closure) bool {
 		maps.DeleteFunc(closures, func(_ string, c closure) bool { return c.until.Before(oldest) })
 		return len(closures) == 0
 	})
 }
 
-// Waits returns who waits for whom.
+// Waits returns this worker's edges of the wait-for graph.
 func (t *Table) Waits() (edges []Wait) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

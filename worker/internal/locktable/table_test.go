@@ -61,8 +61,8 @@ func TestKeysAndExpiry(t *testing.T) {
 		t.Error("only the locks of the silent owner must expire")
 	}
 	now = now.Add(time.Minute)
-	if table.Expire(time.Second); len(table.tablets)+len(table.heard) != 0 {
-		t.Errorf("%d tablets and %d owners are left", len(table.tablets), len(table.heard))
+	if table.Expire(time.Second); len(table.tablets)+len(table.renewedAt) != 0 {
+		t.Errorf("%d tablets and %d owners are left", len(table.tablets), len(table.renewedAt))
 	}
 }
 

@@ -6,9 +6,9 @@ import (
 	"skein/catalog"
 )
 
-// A statement gets a table's Exclusive lock in three steps. It closes the tablets, so that only their present
-// writers go on. It seals them once those have ended. It then records the lock, or its change, in the meta
-// group. That gives the table a new version, to which neither the closure nor the seal applies.
+// A statement acquires a table's Exclusive lock in three steps. It closes the tablets, so that only their registered
+// writers can continue. It seals the tablets once those writers have ended. It then records the lock, or its schema
+// change, in the meta group. That gives the table a new version, to which neither the closure nor the seal applies.
 
 // closure keeps new writers out of a tablet while its table has one version.
 type closure struct {
@@ -17,8 +17,8 @@ type closure struct {
 	sealed  bool
 }
 
-// Close makes Join refuse the writers of one version of a tablet's table for some time. It replaces
-// the owner's earlier closure or seal, so a time of 0 reopens the tablet.
+// Close makes Join refuse new writers of one version of a tablet's table for the duration life. It replaces the owner's
+// earlier closure or seal, so a life of 0 reopens the tablet.
 func (t *Table) Close(id catalog.TabletID, owner string, version uint64, life time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -32,8 +32,8 @@ func (t *Table) close(id catalog.TabletID, owner string, c closure) {
 	t.closed[id][owner] = c
 }
 
-// Seal is Close that also refuses the writers who join anyway. It only closes the tablet and reports
-// false if a request for the Writers would wait, or if another owner has sealed the tablet.
+// Seal is like Close, but also refuses writers that set Anyway. If r would have to wait for a writer, or if another
+// owner has sealed the tablet, Seal only closes the tablet and returns false.
 func (t *Table) Seal(r *Request, version uint64, life time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -51,7 +51,7 @@ func (t *Table) IsClosed(id catalog.TabletID, version uint64) bool {
 	return closed
 }
 
-// closedTo reports whether others than an owner have closed a tablet, and whether one has sealed it.
+// closedTo reports whether any other owner has closed a tablet, and whether any has sealed it.
 func (t *Table) closedTo(id catalog.TabletID, owner string, version uint64) (closed, sealed bool) {
 	for other, c := range t.closed[id] {
 		if other != owner && c.version == version && t.now().Before(c.until) {
@@ -67,7 +67,7 @@ type Writer struct {
 	Tablet    catalog.TabletID
 	Version   uint64 // of the table
 	Savepoint uint64 // as in Request
-	// Anyway passes a closure, but not a seal.
+	// Anyway admits the writer to a closed tablet, but not to a sealed one.
 	Anyway bool
 	// Protected makes even a request with Preempt wait for the owner.
 	Protected bool
@@ -91,12 +91,12 @@ func (t *Table) Join(w Writer) bool {
 	return true
 }
 
-// Evict frees the locks of a tablet's other writers, for the owner of its table's write lock. Their
-// writes can no longer commit. The children of the table's rows keep their locks.
+// Evict releases the locks of a tablet's other writers on behalf of the holder of the table's write lock, because their
+// writes cannot commit. Owners that hold only the KeyShare locks of foreign key checks keep them.
 func (t *Table) Evict(id catalog.TabletID, owner string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for again := true; again && t.tablets[id] != nil; { // A release grants the requests that wait.
+	for again := true; again && t.tablets[id] != nil; { // A release can grant queued requests, which adds holders.
 		again = false
 		for other, h := range t.tablets[id].holders {
 			if other != owner && h.writes() {

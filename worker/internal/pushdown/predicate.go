@@ -21,9 +21,8 @@ var comparisons = map[string]storage.Op{
 	"=": storage.OpEqual, "<>": storage.OpNotEqual, "<": storage.OpLess, "<=": storage.OpLessEqual, ">": storage.OpGreater, ">=": storage.OpGreaterEqual,
 }
 
-// Predicates extracts what rows can be skipped by from a scan's filter: columns
-// compared with constants of exactly their types. Skipping is optional, so
-// whatever is not surely understood is left out.
+// Predicates extracts from a scan's filter the predicates that the store can skip rows by: comparisons of a column with
+// a constant of exactly its type. Skipping is optional, so any other condition is left out.
 func Predicates(scan *planner.TabletScan) []storage.Predicate {
 	var out []storage.Predicate
 	var walk func(planner.Expr)
@@ -49,15 +48,14 @@ func Predicates(scan *planner.TabletScan) []storage.Predicate {
 	return out
 }
 
-// Whole returns the Predicates of a scan, and whether its filter says no more than they do.
+// Whole returns the Predicates of a scan, and whether they are equivalent to its whole filter.
 func Whole(scan *planner.TabletScan) ([]storage.Predicate, bool) {
 	made := Predicates(scan)
 	return made, len(made) == conditions(scan.Filter)
 }
 
-// ByKey reports whether a scan's filter says no more than the predicates made of it,
-// and those give each column of the primary key a value: the store then returns the
-// row that has that key, or none.
+// ByKey reports whether a scan is a primary key lookup: the predicates in made cover its whole filter, and fix each
+// column of the primary key. The store then returns at most one row.
 func ByKey(scan *planner.TabletScan, made []storage.Predicate) bool {
 	key := scan.Table.PrimaryKey
 	if len(key) == 0 || len(made) != len(key) || conditions(scan.Filter) != len(key) {
@@ -136,7 +134,7 @@ func inPredicate(scan *planner.TabletScan, e *planner.InList) (storage.Predicate
 	return p, len(p.Values) > 0
 }
 
-// scanColumn returns the table ordinal that an expression reads as it is.
+// scanColumn returns the table ordinal of an expression that is a plain column reference.
 func scanColumn(scan *planner.TabletScan, e planner.Expr) (int, bool) {
 	c, ok := e.(*planner.Column)
 	if !ok || c.Index < 0 || c.Index >= len(scan.Projection) {

@@ -1,6 +1,5 @@
-// Package statuslog keeps the status of a worker's replicas, and the sequence number at which each
-// part of it last changed. It can therefore answer any gateway with what that one lacks, and
-// remembers nothing about gateways.
+// Package statuslog keeps the status of a worker's replicas, and the sequence number at which each part last changed.
+// It can therefore send any gateway only the changes, without keeping state per gateway.
 package statuslog
 
 import (
@@ -34,7 +33,7 @@ type Source struct {
 
 // Log is safe for concurrent use.
 type Log struct {
-	turn chan struct{} // held by the caller who uses what follows
+	turn chan struct{} // a lock that guards the fields below
 
 	now      flightproto.StatusVersion
 	entries  []*entry // ascending by id
@@ -50,7 +49,7 @@ type entry struct {
 	changed, progressed uint64 // sequence numbers
 }
 
-// label is what the metadata says of a table.
+// label is a table's description in the metadata.
 type label struct {
 	name    string
 	retired bool
@@ -64,8 +63,8 @@ func New() *Log {
 	}
 }
 
-// Changes reads the source and returns the changes after a version. Of the worker it sets only
-// Tablets. With sketches false it leaves those out. A call that ctx ends keeps its progress.
+// Changes reads the source and returns the changes after a version. In the worker's status it sets only Tablets. It
+// omits the sketches unless sketches is set. A cancelled call keeps the progress that it has made.
 func (l *Log) Changes(ctx context.Context, from Source, since flightproto.StatusVersion, sketches bool) (*flightproto.StatusChanges, error) {
 	select {
 	case l.turn <- struct{}{}:

@@ -1,7 +1,7 @@
 // Package tabletscan runs a planner.TabletScan over the pinned snapshots of local tablets.
 //
-// The parts of a scan draw segments from all its tablets. A scan with peers takes rows from those that
-// are behind when it has read its own. Each row is read by exactly one scan of a stage.
+// The parts of a scan draw segments from all its tablets. A scan that has finished its own rows steals work from slower
+// peers. Each row is read by exactly one scan of a stage.
 package tabletscan
 
 import (
@@ -46,11 +46,11 @@ type Scan struct {
 	exact   bool
 	parts   []exec.Operator
 	opened  time.Time
-	robbed  atomic.Bool // it has given rows to a peer
+	robbed  atomic.Bool // a peer has stolen rows from this scan
 	thief   *thief      // nil without peers
 
 	mu sync.Mutex
-	// groups has a source that tells of the scan's own rows, and one for each theft.
+	// groups has one source that reports on the scan's own rows, and one for each batch of stolen ranges.
 	groups []Source
 }
 
@@ -142,7 +142,7 @@ func schemaOf(scan *planner.TabletScan) *arrow.Schema {
 // Parts returns the operators that share the scan's rows.
 func (s *Scan) Parts() []exec.Operator { return s.parts }
 
-// Own returns a source that tells how far the scan is with its own ranges. It must not be read.
+// Own returns a source that reports the progress on the scan's own ranges. It must not be read.
 func (s *Scan) Own() Source { return s.group(0) }
 
 // group returns an element of groups, or nil if there is none yet.
@@ -165,7 +165,7 @@ type part struct {
 // Exact reports whether the source's rows satisfy the scan's filter, all of them.
 func (p *part) Exact() bool { return p.scan.exact }
 
-// ScanStats is how much of the tablets the scan, all its parts, looks at.
+// ScanStats sums the statistics of the whole scan, over all its parts.
 func (p *part) ScanStats() (sum planner.ScanStats) {
 	for i := 0; ; i++ {
 		scanner, ok := p.scan.group(i).(interface{ ScanStats() storage.ScanStats })

@@ -11,15 +11,15 @@ import (
 	"skein/storage"
 )
 
-// A theft has two steps. The thief first asks which tablets have rows to spare, and pins those. It
-// then takes rows of the tablets that it has pinned. A lagging follower therefore never holds rows,
-// and only a failure of the second step can lose some. That failure fails the query.
+// Work stealing has two steps. The thief first asks a peer (the victim) which tablets have rows to spare, and pins
+// those tablets. It then takes rows only of tablets that it has pinned. A lagging follower therefore never takes rows
+// that it cannot read. Only a failure of the second step can lose rows, and that failure fails the query.
 
 const (
 	// offeredTablets bounds the tablets that a thief pins for one theft.
 	offeredTablets = 32
-	// longRest is the time to its end from which a scan is behind, however much it has read.
-	longRest = 500 * time.Millisecond
+	// longRemainder is the estimated remaining time from which a scan counts as behind, however much it has read.
+	longRemainder = 500 * time.Millisecond
 	// askTimeout bounds the wait for the answer of the first step.
 	askTimeout = 2 * time.Second
 )
@@ -52,7 +52,7 @@ func (s *Scan) Give(pinned []catalog.TabletID) (ranges []planner.TabletRange, sp
 // its rows, because it is likely to have them decoded in its cache.
 func (s *Scan) behind(own *storage.Scanner) bool {
 	done, all := own.Progress()
-	return s.robbed.Load() || 2*done <= all || time.Since(s.opened).Seconds()*float64(all-done) >= longRest.Seconds()*float64(done)
+	return s.robbed.Load() || 2*done <= all || time.Since(s.opened).Seconds()*float64(all-done) >= longRemainder.Seconds()*float64(done)
 }
 
 // thief takes rows from the peers of a scan.
@@ -62,7 +62,7 @@ type thief struct {
 	turn  chan struct{} // held by the part that steals, and guards the other fields
 
 	victims []planner.ScanPeer // that may still have rows to give
-	spare   []catalog.TabletID // of the first one, as it has last said
+	spare   []catalog.TabletID // the tablets that the first victim last offered
 	err     error
 }
 
@@ -92,7 +92,7 @@ func (t *thief) after(ctx context.Context, group int) (*storage.Scanner, error) 
 func (t *thief) steal(ctx context.Context) (err error) {
 	victim := t.victims[0]
 	if t.spare == nil {
-		// A peer that has finished may be gone, or hang. One that has not is missed by its consumers.
+		// A peer that has finished may be unreachable or hang. If an unfinished peer fails, its consumers report that.
 		asking, cancel := context.WithTimeout(ctx, askTimeout)
 		_, t.spare, _ = t.peers.Steal(asking, victim, nil)
 		cancel()
