@@ -79,7 +79,8 @@ func fillDefaultACLs(s *State, r *rows) {
 		if k.schema != "" {
 			schema = s.SchemaOID(k.schema)
 		}
-		r.add(hashOID(k.role+"\x00"+k.schema+"\x00"+string(k.kind)), roleOID(k.role), schema, codes[k.kind], aclItems(k.kind, grants[k]))
+		r.row().set("oid", hashOID(k.role+"\x00"+k.schema+"\x00"+string(k.kind))).set("defaclrole", roleOID(k.role)).set("defaclnamespace", schema).
+			set("defaclobjtype", codes[k.kind]).set("defaclacl", aclItems(k.kind, grants[k]))
 	}
 }
 
@@ -109,7 +110,7 @@ func fillColumnPrivileges(public bool) func(*State, *rows) {
 						e := entry{g.Grantor, g.Grantee, one, g.Options&one != 0 || g.Grantee == t.ACL.OwnerName()}
 						if concerns(access, g, public) && !listed[e] {
 							listed[e] = true
-							r.add(privilege.Shown(g.Grantor), granteeName(g.Grantee), Catalog, t.Schema, t.Name, t.Columns[i].Name, one.String(), yesNo(e.grantable))
+							r.row().setGrant(g).setColumn(t, i).set("privilege_type", one.String()).set("is_grantable", yesNo(e.grantable))
 						}
 					}
 				}
@@ -125,8 +126,8 @@ func fillUsagePrivileges(public bool) func(*State, *rows) {
 		for _, q := range s.Meta.Sequences {
 			for _, g := range q.ACL.Entries(privilege.Sequence) {
 				if g.Privileges&privilege.Usage != 0 && concerns(access, g, public) {
-					r.add(privilege.Shown(g.Grantor), granteeName(g.Grantee), Catalog, q.Schema, q.Name, "SEQUENCE", "USAGE",
-						yesNo(g.Options&privilege.Usage != 0 || g.Grantee == q.ACL.OwnerName()))
+					r.row().setGrant(g).set("object_schema", q.Schema).set("object_name", q.Name).set("object_type", "SEQUENCE").
+						set("privilege_type", "USAGE").set("is_grantable", yesNo(g.Options&privilege.Usage != 0 || g.Grantee == q.ACL.OwnerName()))
 				}
 			}
 		}

@@ -2,19 +2,16 @@ package system
 
 import "skein/gateway/internal/activity"
 
-// activityTable has a row per interval of this gateway's last hour. It tells nothing about any one statement or user.
-var activityTable = define("activity", fillIntervals,
-	moment("started"), number("seconds"), number("statements"), number("failed"), number("p50_us"), number("p95_us"), number("max_us"))
-
+// fillIntervals fills skein.activity, which has a row per interval of this gateway's last hour. It reveals nothing about
+// any one statement or user.
 func fillIntervals(s *State, r *rows) {
 	if s.Activity == nil {
 		return
 	}
 	for _, in := range s.Activity() {
-		row := []any{in.Start, int(activity.Step.Seconds()), in.Statements, in.Failed}
+		r.row().set("started", in.Start).set("seconds", int(activity.Step.Seconds())).set("statements", in.Statements).set("failed", in.Failed)
 		if in.Statements > 0 {
-			row = append(row, in.P50.Microseconds(), in.P95.Microseconds(), in.Max.Microseconds())
+			r.set("p50_us", in.P50.Microseconds()).set("p95_us", in.P95.Microseconds()).set("max_us", in.Max.Microseconds())
 		}
-		r.add(row...)
 	}
 }

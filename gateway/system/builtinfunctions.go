@@ -72,9 +72,9 @@ func fillBuiltInFunctions(r *rows) {
 		} else if f.Volatility != scalar.Immutable {
 			volatility = "v"
 		}
-		r.add(oid, f.Name, catalogOID, ownerOID, "f", nil, f.Name, internalLanguageOID, false, !f.NonStrict, f.SetReturning, volatility,
-			len(f.params), f.defaults, f.result, f.params)
-		if setCosts(r, 1, f.SetReturning); f.variadic && len(f.params) > 0 {
+		r.row().set("oid", oid).set("proname", f.Name).set("prosrc", f.Name).set("proisstrict", !f.NonStrict).set("provolatile", volatility).
+			set("pronargs", len(f.params)).set("pronargdefaults", f.defaults).set("proargtypes", f.params).setResult(f.result, f.SetReturning)
+		if f.variadic && len(f.params) > 0 {
 			r.set("provariadic", f.params[len(f.params)-1])
 		}
 	}
@@ -106,13 +106,4 @@ func builtInFunctionTexts(describer string) (list []bind.ObjectText) {
 		list = append(list, bind.ObjectText{OID: firstBuiltInFunction + int64(i), Text: text})
 	}
 	return list
-}
-
-// setCosts gives a row of pg_proc the defaults of CREATE FUNCTION.
-func setCosts(r *rows, cost int, set bool) {
-	r.set("procost", cost)
-	r.set("provariadic", 0)
-	if r.set("prorows", 0); set {
-		r.set("prorows", 1000)
-	}
 }

@@ -8,7 +8,7 @@ func fillCheckConstraints(s *State, r *rows) {
 			if s.PostgreSQL {
 				check.Expr = postgresText(s).Condition(t, check)
 			}
-			r.add(Catalog, t.Schema, check.Name, "("+check.Expr+")")
+			r.row().setConstraint(t, check.Name).set("check_clause", "("+check.Expr+")")
 		}
 	}
 }

@@ -20,47 +20,32 @@ func (s *State) worker(id catalog.NodeID) *flightproto.WorkerStatus {
 	return nil
 }
 
-// tabletsTable has a row per tablet, with the size that the replica which has
-// applied most tells.
-var tabletsTable = define("tablets", fillTablets,
-	number("tablet_id"), text("table_schema"), text("table_name"), number("generation"), number("bucket_low"), number("bucket_high"),
-	text("key_low"), text("key_high"), number("leader_node"), number("replicas"), number("row_count"), number("bytes"),
-	text("state"))
-
 // jobStates are the states of tablets that have a job; others are active.
 var jobStates = map[metastore.JobKind]string{metastore.JobSplit: "splitting", metastore.JobMerge: "merging", metastore.JobMove: "moving"}
 
+// fillTablets has a row per tablet. The size is that of the replica with the highest applied index.
 func fillTablets(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for i := range t.Tablets {
 			tablet := &t.Tablets[i]
-			var low, high, leader, count, bytes any
+			r.row().setTable(t).set("tablet_id", tablet.ID).set("generation", tablet.Generation).
+				set("key_low", bound(t, tablet.KeyLow)).set("key_high", bound(t, tablet.KeyHigh)).
+				set("leader_node", unlessZero(s.leader(tablet))).set("replicas", len(tablet.Replicas))
 			if t.Partitioning.Buckets > 0 {
-				low, high = tablet.BucketLow, tablet.BucketHigh
+				r.set("bucket_low", tablet.BucketLow).set("bucket_high", tablet.BucketHigh)
 			}
 			if best := s.furthest(tablet); best != nil {
-				count, bytes = measured(s, t, best.Rows), measured(s, t, best.Bytes)
+				r.setSize(s, t, best.Rows, best.Bytes)
 			}
-			if node := s.leader(tablet); node != 0 {
-				leader = node
-			}
-			state := "active"
 			if job, ok := s.Meta.JobOf(tablet.ID); ok {
-				state = jobStates[job.Kind]
+				r.set("state", jobStates[job.Kind])
 			}
-			r.add(tablet.ID, t.Schema, t.Name, tablet.Generation, low, high,
-				bound(t, tablet.KeyLow), bound(t, tablet.KeyHigh), leader, len(tablet.Replicas), count, bytes, state)
 		}
 	}
 }
 
-// replicasTable has a row per replica of a tablet, those that are on their way to or
-// from a node included. A replica's lag is how many entries of the Raft log it has not
-// applied that the leader has.
-var replicasTable = define("replicas", fillReplicas,
-	number("tablet_id"), number("replica_id"), number("node_id"), text("role"), number("applied_index"), number("lag"),
-	number("row_count"), number("bytes"), text("failure"))
-
+// fillReplicas has a row per replica of a tablet, including those that are being added or removed.
+// A replica's lag is the number of Raft log entries that the leader has applied and the replica has not.
 func fillReplicas(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for i := range t.Tablets {
@@ -71,20 +56,20 @@ func fillReplicas(s *State, r *rows) {
 				ahead = s.replica(leader, tablet.ID)
 			}
 			for _, replica := range tablet.Replicas {
+				r.row().set("tablet_id", tablet.ID).set("replica_id", replica.ID).set("node_id", replica.Node)
 				status := s.replica(replica.Node, tablet.ID)
 				if status == nil {
-					r.add(tablet.ID, replica.ID, replica.Node, nil, nil, nil, nil, nil, nil)
 					continue
 				}
-				var lag any
+				r.set("applied_index", status.Applied)
 				if ahead != nil {
-					lag = max(ahead.Applied, status.Applied) - status.Applied
+					r.set("lag", max(ahead.Applied, status.Applied)-status.Applied)
 				}
 				if status.Failure != "" {
-					r.add(tablet.ID, replica.ID, replica.Node, "stopped", status.Applied, lag, nil, nil, status.Failure)
-					continue
+					r.set("role", "stopped").set("failure", status.Failure)
+				} else {
+					r.set("role", s.role(tablet.ID, replica, leader)).setSize(s, t, status.Rows, status.Bytes)
 				}
-				r.add(tablet.ID, replica.ID, replica.Node, s.role(tablet.ID, replica, leader), status.Applied, lag, measured(s, t, status.Rows), measured(s, t, status.Bytes), nil)
 			}
 		}
 	}
@@ -156,3 +141,6 @@ func bound(t *catalog.Table, key []byte) any {
 	}
 	return strings.Join(values, ", ")
 }
+
+// fillCluster lets a client tell a restored cluster from its original, whose tables can have the same ids.
+func fillCluster(s *State, r *rows) { r.row().set("cluster_id", s.Meta.ClusterID) }

@@ -25,14 +25,14 @@ func fillColumnStatistics(s *State, r *rows) {
 			if distinct > total/10 { // A negative number is a share of the rows.
 				distinct = -min(distinct/total, 1)
 			}
-			r.add(t.Schema, t.Name, t.Columns[i].Name, float64(c.Nulls)/total, int64(math.Round(c.Width)), distinct)
+			r.row().set("schemaname", t.Schema).set("tablename", t.Name).set("attname", t.Columns[i].Name).set("null_frac", float64(c.Nulls)/total).
+				set("avg_width", int64(math.Round(c.Width))).set("n_distinct", distinct)
 			if values, ok := frequentValues(t.Columns[i].Type, c.Frequent); ok {
 				shares := make([]float64, len(c.Frequent))
 				for k, v := range c.Frequent {
 					shares[k] = float64(v.Rows) / total
 				}
-				r.set("most_common_vals", values)
-				r.set("most_common_freqs", shares)
+				r.set("most_common_vals", values).set("most_common_freqs", shares)
 			}
 		}
 	}

@@ -51,13 +51,13 @@ func Comments(s State) (list []bind.ObjectText) {
 func fillDescription(s *State, r *rows) {
 	for _, c := range Comments(*s) {
 		if c.Class != "pg_database" {
-			r.add(c.OID, s.classOID(c.Class), c.Column, c.Text)
+			r.row().set("objoid", c.OID).set("classoid", s.classOID(c.Class)).set("objsubid", c.Column).set("description", c.Text)
 		}
 	}
 }
 
 func fillSharedDescription(s *State, r *rows) {
 	if text := s.Meta.Comments[""]; text != "" {
-		r.add(databaseOID, s.classOID("pg_database"), text)
+		r.row().set("objoid", databaseOID).set("classoid", s.classOID("pg_database")).set("description", text)
 	}
 }

@@ -18,8 +18,15 @@ type Connection struct {
 	Started, TransactionStarted, QueryStarted, Changed time.Time
 }
 
-// fillConnections has a row for each PostgreSQL client, and one without a pid for each running statement of Flight.
-func fillConnections(s *State, r *rows) {
+// fillActivity has a row for each PostgreSQL client, and one without a pid for each running Flight statement.
+// A Flight session sees a row for each running statement instead, without its user.
+func fillActivity(s *State, r *rows) {
+	if !s.PostgreSQL {
+		for _, q := range slices.SortedFunc(slices.Values(s.Queries), func(a, b Query) int { return cmp.Compare(a.ID, b.ID) }) {
+			r.row().set("state", "active").set("query_id", q.ID).set("query", q.Text).set("query_start", q.Started)
+		}
+		return
+	}
 	var list []Connection
 	if s.Connections != nil {
 		list = s.Connections()
@@ -31,18 +38,9 @@ func fillConnections(s *State, r *rows) {
 	}
 	slices.SortFunc(list, func(a, b Connection) int { return cmp.Compare(a.PID, b.PID) })
 	for _, c := range list {
-		r.add(databaseOID, Catalog, unlessZero(c.PID), nil, roleOID(c.User), c.User, c.Application, orNull(c.Host), nil, unlessZero(c.Port),
-			unlessZero(c.Started), unlessZero(c.TransactionStarted), unlessZero(c.QueryStarted), unlessZero(c.Changed), nil, nil, orNull(c.State))
-		r.set("query", c.Query)
-		r.set("backend_type", "client backend")
+		r.row().set("datid", databaseOID).set("pid", unlessZero(c.PID)).set("usesysid", roleOID(c.User)).set("usename", c.User).
+			set("application_name", c.Application).set("client_addr", unlessZero(c.Host)).set("client_port", unlessZero(c.Port)).
+			set("backend_type", "client backend").set("backend_start", unlessZero(c.Started)).set("xact_start", unlessZero(c.TransactionStarted)).
+			set("query", c.Query).set("query_start", unlessZero(c.QueryStarted)).set("state", unlessZero(c.State)).set("state_change", unlessZero(c.Changed))
 	}
-}
-
-// unlessZero is a value, NULL for the zero one.
-func unlessZero[T comparable](v T) any {
-	var zero T
-	if v == zero {
-		return nil
-	}
-	return v
 }

@@ -11,6 +11,7 @@ type Cursor struct {
 
 func fillCursors(s *State, r *rows) {
 	for _, c := range s.Cursors {
-		r.add(c.Name, c.Text, c.Hold, c.Binary, false, c.At)
+		r.row().set("name", c.Name).set("statement", c.Text).set("is_holdable", c.Hold).set("is_binary", c.Binary).set("is_scrollable", false).
+			set("creation_time", c.At)
 	}
 }

@@ -24,9 +24,7 @@ func (s *State) characterType(c *catalog.Column) (sqlType, bool) {
 func setStandardDeclaration(r *rows, c *catalog.Column, kind sqlType) {
 	d := c.Declared
 	if d.Collation != "" {
-		r.set("collation_catalog", Catalog)
-		r.set("collation_schema", ImplicitSchema)
-		r.set("collation_name", d.Collation)
+		r.set("collation_catalog", Catalog).set("collation_schema", ImplicitSchema).set("collation_name", d.Collation)
 	}
 	switch {
 	case kind.timed && d.Precise:

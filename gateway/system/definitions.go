@@ -28,7 +28,7 @@ func postgresText(s *State) bind.PostgreSQLText {
 // findsRelation reports whether a name alone certainly means the table, view or sequence of a schema.
 func findsRelation(s *State, schema, name string) bool {
 	for _, earlier := range s.Path[:max(slices.Index(s.Path, schema), 0)] {
-		if earlier == Schema || layouts()[tableName{earlier, name}] != nil || earlier != ImplicitSchema && hasRelation(s, earlier, name) {
+		if earlier == Schema || layouts().postgres[tableName{earlier, name}] != nil || earlier != ImplicitSchema && hasRelation(s, earlier, name) {
 			return false
 		}
 	}

@@ -23,7 +23,8 @@ const (
 const ownExtensionOID = ownSchemaOID
 
 func fillExtensions(s *State, r *rows) {
-	r.add(ownExtensionOID, Schema, ownerOID, ownSchemaOID, false, s.Version)
+	r.row().set("oid", ownExtensionOID).set("extname", Schema).set("extowner", ownerOID).set("extnamespace", ownSchemaOID).set("extrelocatable", false).
+		set("extversion", s.Version)
 }
 
 // catalogEntry is an object, or one of its columns, as pg_depend names it.
@@ -41,9 +42,21 @@ type dependencies struct {
 	keys map[catalog.TableID][]*catalog.Table // the results of bind.KeysOfView
 }
 
+// fillDependencies lists only the columns that own sequences for a Flight session.
 func fillDependencies(s *State, r *rows) {
 	d := dependencies{s, r, map[[2]catalogEntry]bool{}, map[catalog.TableID][]*catalog.Table{}}
-	fillDepend(s, r)
+	for _, q := range s.Meta.Sequences {
+		if t, ok := s.Meta.Table(q.OwnerTable); ok {
+			at, kind := t.ColumnByID(q.OwnerColumn), follows
+			if t.Columns[at].Identity != "" {
+				kind = isPartOf
+			}
+			d.add(catalogEntry{"pg_class", s.sequenceOID(q), 0}, kind, d.columns(t, at)...)
+		}
+	}
+	if !s.PostgreSQL {
+		return
+	}
 	own := catalogEntry{"pg_extension", ownExtensionOID, 0}
 	d.add(d.schema(Schema), extension, own)
 	for _, t := range s.system {
@@ -81,7 +94,8 @@ func (d dependencies) add(dependent catalogEntry, kind string, needed ...catalog
 	for _, on := range needed {
 		if pair := [2]catalogEntry{dependent, on}; !d.seen[pair] {
 			d.seen[pair] = true
-			d.rows.add(d.classOID(dependent.class), dependent.oid, dependent.column, d.classOID(on.class), on.oid, on.column, kind)
+			d.rows.row().set("classid", d.classOID(dependent.class)).set("objid", dependent.oid).set("objsubid", dependent.column).
+				set("refclassid", d.classOID(on.class)).set("refobjid", on.oid).set("refobjsubid", on.column).set("deptype", kind)
 		}
 	}
 }

@@ -26,22 +26,17 @@ func (s *State) enums() (list []*catalog.Object) {
 // fillEnumTypes adds the enum types and their arrays to pg_type.
 func fillEnumTypes(s *State, r *rows) {
 	for _, o := range s.enums() {
-		add := func(t sqlType, kind, io string, array int64) {
-			r.add(t.oid, t.udt, s.SchemaOID(o.Schema), roleOID(o.ACL.OwnerName()), t.length, t.length > 0, kind, t.category, false, true, ",",
-				0, t.item, array, io+"_in", io+"_out", false, 0, -1, 0, 0, nil)
-			setTypeRoutines(r, t, io+"_in")
-		}
-		t := s.enumType(o.EnumType())
-		add(t, "e", "enum", s.arrayOf(t).oid)
-		r.set("typacl", aclOf(privilege.Type, o.ACL))
-		add(s.arrayOf(t), "b", "array", 0)
+		t, schema, owner := s.enumType(o.EnumType()), s.SchemaOID(o.Schema), roleOID(o.ACL.OwnerName())
+		addType(s, r, t, "enum_in").set("typnamespace", schema).set("typowner", owner).
+			set("typtype", "e").set("typarray", s.arrayOID(t)).set("typacl", aclOf(privilege.Type, o.ACL))
+		addType(s, r, s.arrayOf(t), "array_in").set("typnamespace", schema).set("typowner", owner)
 	}
 }
 
 func fillEnum(s *State, r *rows) {
 	for _, o := range s.enums() {
 		for i, v := range o.Enum.Values {
-			r.add(s.enumValueOID(o, i), s.objectOID(o.ID), i+1, v.Label)
+			r.row().set("oid", s.enumValueOID(o, i)).set("enumtypid", s.objectOID(o.ID)).set("enumsortorder", i+1).set("enumlabel", v.Label)
 		}
 	}
 }

@@ -11,7 +11,7 @@ const usualRows = 100
 // EstimatedRows guesses the size of a system table. In a PostgreSQL session the tables of columns count as the
 // largest. A join then streams their rows, and keeps the order in which clients expect the columns.
 func EstimatedRows(t *catalog.Table, meta *metastore.MetaSnapshot) uint64 {
-	if !hasLayout(t) {
+	if !hasPostgresLayout(t) {
 		return usualRows
 	}
 	relations := uint64(usualRows + len(meta.Tables) + len(meta.Views))

@@ -35,7 +35,8 @@ var actionCodes = map[catalog.ReferentialAction]string{
 func fillReferentialConstraints(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, k := range s.foreignKeysOf(t) {
-			r.add(Catalog, t.Schema, k.Key.Name, Catalog, k.Parent.Schema, k.parentKey.Name, "NONE", string(k.Key.OnUpdate), string(k.Key.OnDelete))
+			r.row().setConstraint(t, k.Key.Name).set("unique_constraint_schema", k.Parent.Schema).set("unique_constraint_name", k.parentKey.Name).
+				set("update_rule", string(k.Key.OnUpdate)).set("delete_rule", string(k.Key.OnDelete))
 		}
 	}
 }

@@ -6,16 +6,10 @@ import (
 	"skein/exec"
 )
 
-// functionsTable has a row per function and operator of SQL.
-var functionsTable = define("functions", fillFunctions,
-	text("function_name"), text("signatures"), text("aliases"), text("description"))
-
+// fillFunctions has a row per built-in function and operator.
 func fillFunctions(_ *State, r *rows) {
 	for _, d := range exec.FunctionDocs() {
-		var aliases any
-		if len(d.Aliases) > 0 {
-			aliases = strings.Join(d.Aliases, ", ")
-		}
-		r.add(d.Name, strings.Join(d.Signatures, "; "), aliases, d.Doc)
+		r.row().set("function_name", d.Name).set("signatures", strings.Join(d.Signatures, "; ")).
+			set("aliases", unlessZero(strings.Join(d.Aliases, ", "))).set("description", d.Doc)
 	}
 }

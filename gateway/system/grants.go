@@ -9,24 +9,6 @@ import (
 	"skein/internal/privilege"
 )
 
-// accessTables are the system tables about roles and privileges.
-var accessTables = []table{
-	define("roles", fillOwnRoles, text("role_name"), flag("can_login"), flag("superuser"), flag("predefined"), flag("bypass_rls")),
-	define("grants", fillGrants, append(texts("object_type object_schema object_name grantee privilege grantor"), flag("grantable"))...),
-	define("default_privileges", fillDefaults, append(texts("role_name object_schema object_type grantee privilege"), flag("grantable"))...),
-	defineIn(informationSchema, "table_privileges", fillTablePrivileges(true), tablePrivilegeColumns()...),
-	defineIn(informationSchema, "role_table_grants", fillTablePrivileges(false), tablePrivilegeColumns()...),
-	defineIn(informationSchema, "column_privileges", fillColumnPrivileges(true), texts(columnPrivilegeColumns)...),
-	defineIn(informationSchema, "role_column_grants", fillColumnPrivileges(false), texts(columnPrivilegeColumns)...),
-	defineIn(ImplicitSchema, "pg_auth_members", fillAuthMembers, slices.Concat(numbers("roleid member grantor"), flags("admin_option inherit_option set_option"))...),
-}
-
-const columnPrivilegeColumns = "grantor grantee table_catalog table_schema table_name column_name privilege_type is_grantable"
-
-func tablePrivilegeColumns() []catalog.Column {
-	return texts("grantor grantee table_catalog table_schema table_name privilege_type is_grantable with_hierarchy")
-}
-
 // secured is an object with an ACL.
 type secured struct {
 	kind         privilege.Kind
@@ -63,15 +45,18 @@ func granteeName(role string) string {
 
 // fillGrants shows an owner as one row with the privilege OWNER, in place of its own grants.
 func fillGrants(s *State, r *rows) {
+	add := func(kind, schema, name string) *rows {
+		return r.row().set("object_type", kind).set("object_schema", unlessZero(schema)).set("object_name", name)
+	}
 	for _, m := range s.Meta.Policy.OrInitial().Members {
-		r.add("role", nil, m.Role, granteeName(m.Member), "MEMBER", nil, m.Admin)
+		add("role", "", m.Role).set("grantee", granteeName(m.Member)).set("privilege", "MEMBER").set("grantable", m.Admin)
 	}
 	for _, o := range s.securedObjects() {
-		r.add(o.typeName, orNull(o.schema), o.name, ownerName(o.acl), "OWNER", nil, true)
+		add(o.typeName, o.schema, o.name).set("grantee", ownerName(o.acl)).set("privilege", "OWNER").set("grantable", true)
 		for _, g := range o.acl.Entries(o.kind) {
 			for one := range g.Privileges.Each() {
 				if g.Grantee != o.acl.OwnerName() {
-					r.add(o.typeName, orNull(o.schema), o.name, granteeName(g.Grantee), one.String(), privilege.Shown(g.Grantor), g.Options&one != 0)
+					add(o.typeName, o.schema, o.name).setGrant(g).set("privilege", one.String()).set("grantable", g.Options&one != 0)
 				}
 			}
 		}
@@ -81,7 +66,7 @@ func fillGrants(s *State, r *rows) {
 			name := catalog.QuoteIdent(t.Name) + "." + catalog.QuoteIdent(t.Columns[i].Name)
 			for _, g := range t.ACL.OfColumn(t.ColumnID(i)) {
 				for one := range g.Privileges.Each() {
-					r.add("column", t.Schema, name, granteeName(g.Grantee), one.String(), privilege.Shown(g.Grantor), g.Options&one != 0)
+					add("column", t.Schema, name).setGrant(g).set("privilege", one.String()).set("grantable", g.Options&one != 0)
 				}
 			}
 		}
@@ -91,7 +76,8 @@ func fillGrants(s *State, r *rows) {
 func fillDefaults(s *State, r *rows) {
 	for _, d := range s.Meta.Policy.OrInitial().Defaults {
 		for one := range d.Privileges.Each() {
-			r.add(privilege.Shown(d.Grantor), orNull(d.Schema), string(d.Kind), granteeName(d.Grantee), one.String(), d.Options&one != 0)
+			r.row().set("role_name", privilege.Shown(d.Grantor)).set("object_schema", unlessZero(d.Schema)).set("object_type", string(d.Kind)).
+				set("grantee", granteeName(d.Grantee)).set("privilege", one.String()).set("grantable", d.Options&one != 0)
 		}
 	}
 }
@@ -111,8 +97,9 @@ func fillTablePrivileges(public bool) func(*State, *rows) {
 					continue
 				}
 				for one := range g.Privileges.Each() {
-					r.add(privilege.Shown(g.Grantor), granteeName(g.Grantee), Catalog, t.Schema, t.Name, one.String(),
-						yesNo(g.Options&one != 0 || g.Grantee == t.ACL.OwnerName()), yesNo(one == privilege.Select))
+					r.row().setGrant(g).setTable(t).set("privilege_type", one.String()).
+						set("is_grantable", yesNo(g.Options&one != 0 || g.Grantee == t.ACL.OwnerName())).
+						set("with_hierarchy", yesNo(one == privilege.Select))
 				}
 			}
 		}

@@ -10,12 +10,9 @@ import (
 	"skein/internal/privilege"
 )
 
-// healthTable has a row per check of the cluster. It needs neither a quorum nor any worker.
-var healthTable = define("health", fillHealth, text("name"), text("status"), number("value"), text("summary"), text("hint"))
-
 // ShowsHealth reports whether the workers should be asked for their status before a table is read.
 // An older status would lack the newest tablets.
-func ShowsHealth(t *catalog.Table) bool { return t == healthTable.descriptor }
+func ShowsHealth(t *catalog.Table) bool { return t.Schema == Schema && t.Name == "health" }
 
 // The statuses of a check.
 const (
@@ -56,13 +53,14 @@ var healthChecks = []struct {
 	{"privileges", checkup.checkPrivileges},
 }
 
+// fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker.
 func fillHealth(s *State, r *rows) {
 	for _, check := range healthChecks {
 		f := finding{statusUnknown, nil, "This gateway has not read the cluster's metadata yet.", "Start a majority of the workers."}
 		if len(s.Meta.Nodes) > 0 {
 			f = check.run(checkup{s})
 		}
-		r.add(check.name, f.status, f.value, f.summary, orNull(f.hint))
+		r.row().set("name", check.name).set("status", f.status).set("value", f.value).set("summary", f.summary).set("hint", unlessZero(f.hint))
 	}
 }
 

@@ -35,10 +35,9 @@ func hidesRows(s *State, t *catalog.Table) bool {
 	return t.RowSecurity != nil && t.Restricts(s.Meta.AccessOf(s.Role).Actor)
 }
 
-// measured returns a number of a table's rows or bytes, or nil if it may count hidden rows.
-func measured(s *State, t *catalog.Table, n uint64) any {
-	if hidesRows(s, t) {
-		return nil
+// setSize sets the columns row_count and bytes, unless they may count rows that policies hide from the role.
+func (r *rows) setSize(s *State, t *catalog.Table, count, bytes uint64) {
+	if !hidesRows(s, t) {
+		r.set("row_count", count).set("bytes", bytes)
 	}
-	return n
 }

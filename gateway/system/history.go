@@ -7,16 +7,11 @@ import (
 	"skein/catalog"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
-	"skein/internal/privilege"
 )
 
-// historyTable has a row per table whose past can be read: the visible ones, and those that were
+// fillHistory has a row per table that time travel can read: the live ones, and those that were
 // dropped, replaced or rewritten. A role sees the tables that it owns or has a privilege on, except
 // for those that had ended before it got SELECT.
-var historyTable = define("table_history", fillHistory,
-	text("table_schema"), text("table_name"), number("table_id"), text("kind"), text("owner"), text("state"), flag("can_undrop"),
-	moment("oldest_time"), moment("ended"), moment("expires"), number("row_count"), number("bytes"), number("history_bytes"))
-
 func fillHistory(s *State, r *rows) {
 	access, now := s.Meta.AccessOf(s.Role), max(hlc.TimestampOf(time.Now()), s.Meta.Timestamp)
 	add := func(t *catalog.Table, retired *metastore.RetiredTable) {
@@ -32,23 +27,18 @@ func fillHistory(s *State, r *rows) {
 				oldest, count, bytes, history = max(oldest, status.Oldest), count+status.Rows, bytes+status.Bytes, history+status.HistoryBytes
 			}
 		}
-		state := "live"
-		var from, ended, expires any = hlc.TimeOf(oldest - 1).Add(time.Microsecond), nil, nil // rounded up
+		r.row().setTable(t).set("table_id", t.ID).set("kind", string(t.Kind())).set("owner", ownerName(t.ACL))
+		if retired == nil || oldest < retired.At {
+			r.set("oldest_time", hlc.TimeOf(oldest-1).Add(time.Microsecond)) // rounded up
+		}
 		if retired != nil {
 			end := hlc.TimeOf(retired.At)
-			state, ended, expires = string(retired.Cause), end, end.Add(s.Meta.HistoryRetention(t))
-			if history += bytes; oldest >= retired.At {
-				from = nil
-			}
-		}
-		row := []any{
-			t.Schema, t.Name, t.ID, string(t.Kind()), privilege.Shown(t.ACL.OwnerName()), state, retired != nil && retired.CanUndrop(),
-			from, ended, expires,
+			r.set("state", string(retired.Cause)).set("can_undrop", retired.CanUndrop()).set("ended", end).set("expires", end.Add(s.Meta.HistoryRetention(t)))
+			history += bytes
 		}
 		if known && !hidesRows(s, t) && (retired == nil || !hidesHistory(s, access, *retired)) {
-			row = append(row, count, bytes, history)
+			r.set("row_count", count).set("bytes", bytes).set("history_bytes", history)
 		}
-		r.add(row...)
 	}
 	for _, t := range s.Meta.Tables {
 		add(t, nil)
@@ -56,7 +46,7 @@ func fillHistory(s *State, r *rows) {
 	for _, retired := range s.Meta.Retired {
 		t := *retired.Table
 		t.ACL = s.Meta.PresentACL(retired)
-		// A later grant does not reveal the table. A role without SELECT needs a privilege of then.
+		// A later grant does not reveal the table. A role without SELECT must have had a privilege at that time.
 		if _, err := s.Meta.PastColumns(access, t.ID); err == nil || !access.Reads(&t) && access.Sees(retired.Table) {
 			add(&t, &retired)
 		}

@@ -3,7 +3,6 @@ package system
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -61,36 +60,28 @@ func (x index) constraintType() (name, code string) {
 func fillIndex(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, x := range s.indexesOf(t) {
-			n := len(x.ordinals)
 			var expressions []string
 			for i, element := range bind.IndexElements(t, x.Index) {
 				if x.ordinals[i] < 0 {
 					expressions = append(expressions, element.SQL)
 				}
 			}
-			var predicate any
+			r.row().set("indexrelid", x.oid).set("indrelid", s.RelationOID(t)).set("indnatts", len(x.attributes())).set("indnkeyatts", len(x.ordinals)).
+				set("indisunique", x.Unique).set("indisprimary", x.primary).set("indisvalid", !x.NotValid).
+				set("indkey", vector(columnNumbers(x.attributes()))).set("indoption", vector(x.keyFlags())).set("indexprs", unlessZero(strings.Join(expressions, ", ")))
 			if x.Where != "" {
-				predicate = "(" + x.Where + ")"
+				r.set("indpred", "("+x.Where+")")
 			}
-			r.add(x.oid, s.RelationOID(t), len(x.attributes()), n, x.Unique, false, x.primary, false, true, false, !x.NotValid, true, true, false,
-				ordinals(x.attributes(), "", " ", ""), strings.Trim(fmt.Sprint(x.keyFlags()), "[]"), orNull(strings.Join(expressions, ", ")), predicate)
 			if s.PostgreSQL {
-				s.setIndexVectors(r, t, x)
+				collations, classes := make([]int64, len(x.ordinals)), make([]int64, len(x.ordinals))
+				for part := range x.ordinals {
+					kind := s.typeOf(x.column(t, part))
+					collations[part], classes[part] = kind.collation(), operatorClassOf(kind, x.Options.Key(part).Class)
+				}
+				r.set("indcollation", collations).set("indclass", classes)
 			}
 		}
 	}
-}
-
-func (s *State) setIndexVectors(r *rows, t *catalog.Table, x index) {
-	collations, classes := make([]int64, len(x.ordinals)), make([]int64, len(x.ordinals))
-	for part := range x.ordinals {
-		kind := s.typeOf(x.column(t, part))
-		collations[part], classes[part] = kind.collation(), operatorClassOf(kind, x.Options.Key(part).Class)
-	}
-	r.set("indkey", columnNumbers(x.attributes()))
-	r.set("indcollation", collations)
-	r.set("indclass", classes)
-	r.set("indoption", x.keyFlags())
 }
 
 // attributes are the ordinals of the key, and then those of its included columns.
@@ -113,20 +104,10 @@ func (x index) keyFlags() []int64 {
 	return flags
 }
 
-// setStorage completes the row of an index in pg_class.
-func (x index) setStorage(s *State, r *rows) {
-	if x.Options.Method == "hash" {
-		r.set("relam", amHash)
-	}
-	if s.PostgreSQL && len(x.Options.Storage) > 0 {
-		r.set("reloptions", x.Options.Storage)
-	}
-}
-
 func fillIndexes(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, x := range s.indexesOf(t) {
-			r.add(t.Schema, t.Name, x.Name, nil, s.indexDefinition(t, x))
+			r.row().set("schemaname", t.Schema).set("tablename", t.Name).set("indexname", x.Name).set("indexdef", s.indexDefinition(t, x))
 		}
 	}
 }

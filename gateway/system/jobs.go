@@ -11,12 +11,6 @@ import (
 	"skein/internal/metastore/jobs"
 )
 
-// jobsTable has a row per job that runs, and per one of the newest that are
-// over. The table's name is NULL once it is dropped.
-var jobsTable = define("jobs", fillJobs,
-	number("job_id"), text("kind"), text("table_schema"), text("table_name"), text("tablets"), text("state"), text("phase"),
-	number("owner_node"), moment("created"), moment("updated"), text("note"), text("error"))
-
 // ShowsExpiry reports whether a table shows the progress of expiry jobs, which changes without a
 // new metadata version.
 func ShowsExpiry(t *catalog.Table, meta *metastore.MetaSnapshot) bool {
@@ -25,19 +19,13 @@ func ShowsExpiry(t *catalog.Table, meta *metastore.MetaSnapshot) bool {
 	})
 }
 
+// fillJobs has a row per running job, and per recently finished one. The table's name is NULL once it is dropped.
 func fillJobs(s *State, r *rows) {
 	for _, j := range s.Meta.Jobs {
 		if metastore.IsInternal(j.Table) {
 			continue
 		}
-		var schema, name, owner any
 		t, exists := s.Meta.Stored(j.Table)
-		if _, retired := s.Meta.RetiredByID(j.Table); exists && !retired {
-			schema, name = t.Schema, t.Name
-		}
-		if j.Owner != 0 {
-			owner = j.Owner
-		}
 		if e, ok := j.Expiry(); ok && !(exists && hidesRows(s, t)) {
 			j.Note = fmt.Sprintf("%d rows removed", e.Rows)
 		}
@@ -45,7 +33,11 @@ func fillJobs(s *State, r *rows) {
 		for i, id := range j.Tablets {
 			ids[i] = fmt.Sprint(uint64(id))
 		}
-		r.add(j.ID, string(j.Kind), schema, name, strings.Join(ids, ", "), string(j.State), j.Phase,
-			owner, time.UnixMilli(j.CreatedUnixMS), time.UnixMilli(j.UpdatedUnixMS), orNull(j.Note), orNull(j.Error))
+		r.row().set("job_id", j.ID).set("kind", string(j.Kind)).set("tablets", strings.Join(ids, ", ")).set("owner_node", unlessZero(j.Owner)).
+			set("state", string(j.State)).set("phase", j.Phase).set("note", unlessZero(j.Note)).set("error", unlessZero(j.Error)).
+			set("created", time.UnixMilli(j.CreatedUnixMS)).set("updated", time.UnixMilli(j.UpdatedUnixMS))
+		if _, retired := s.Meta.RetiredByID(j.Table); exists && !retired {
+			r.setTable(t)
+		}
 	}
 }

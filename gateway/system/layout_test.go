@@ -1,8 +1,14 @@
 package system
 
 import (
+	"flag"
 	"fmt"
+	"os"
+	"slices"
+	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -38,7 +44,7 @@ func readPostgres(t *testing.T, state *State, name string) (*catalog.Table, *col
 }
 
 func TestEveryLayoutIsFilled(t *testing.T) {
-	for _, descriptor := range TablesOf(true) {
+	for _, descriptor := range slices.Concat(TablesOf(true), Tables()) {
 		if _, err := Read(descriptor, manyObjects(7, 2)); err != nil {
 			t.Error(err)
 		}
@@ -49,7 +55,7 @@ func TestOIDsAreUniqueAndSmall(t *testing.T) {
 	for _, first := range []catalog.TableID{7, 1<<29 - 20000, 1 << 45} {
 		state := manyObjects(first, 200)
 		for _, table := range TablesOf(true) {
-			if !hasLayout(table) || table.Column("oid") < 0 {
+			if !hasPostgresLayout(table) || table.Column("oid") < 0 {
 				continue
 			}
 			_, batch := readPostgres(t, state, table.Name)
@@ -98,5 +104,34 @@ func TestFlightLacksTheNewTables(t *testing.T) {
 	}
 	if _, ok := LookupFor(true, ImplicitSchema, "pg_range"); !ok {
 		t.Error("a PostgreSQL session does not find pg_range")
+	}
+}
+
+var update = flag.Bool("update", false, "rewrite the golden files")
+
+// Released programs rely on the tables that a Flight session sees, and on the order and types of their columns.
+func TestFlightSchemas(t *testing.T) {
+	const path = "testdata/flight.golden"
+	var got strings.Builder
+	for _, table := range Tables() {
+		var columns []string
+		for _, c := range table.Columns {
+			if columns = append(columns, c.Name+" "+catalog.TypeName(c.Type)); !c.Nullable {
+				t.Errorf("column %s of %s is not nullable", c.Name, table.Name)
+			}
+		}
+		fmt.Fprintf(&got, "%s.%s (%s)\n", table.Schema, table.Name, strings.Join(columns, ", "))
+	}
+	if *update {
+		if err := os.WriteFile(path, []byte(got.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(string(want), got.String()); diff != "" {
+		t.Errorf("after an intended change, run this test with -update:\n%s", diff)
 	}
 }

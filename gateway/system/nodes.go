@@ -10,15 +10,8 @@ import (
 	"skein/internal/metastore"
 )
 
-// nodesTable has a row per worker that the cluster has or had; what only the
-// worker itself knows is NULL while it does not answer.
-var nodesTable = define("nodes", fillNodes,
-	number("node_id"), text("state"), text("zone"), text("version"), text("flight_address"), text("raft_address"), flag("reachable"),
-	moment("last_seen"), number("tablets"), number("leaders"), number("bytes"), number("capacity_bytes"), number("metadata_version"),
-	text("meta_role"), number("meta_applied"), number("meta_lag"),
-	number("fragments"), number("queries"), number("write_streams"), number("memory_bytes"),
-	number("free_bytes"), flag("low_disk"), number("stopped_replicas"))
-
+// fillNodes has a row per current or removed worker. The columns that come from the worker's own status are NULL
+// while it is unreachable.
 func fillNodes(s *State, r *rows) {
 	placed := make(map[catalog.NodeID]int)
 	for _, t := range s.Meta.Tables {
@@ -33,25 +26,20 @@ func fillNodes(s *State, r *rows) {
 		furthest = max(furthest, w.MetaApplied)
 	}
 	for _, n := range s.Meta.Nodes {
-		values := []any{
-			n.ID, string(n.Status()), orNull(n.Zone), orNull(n.Version), n.FlightAddress, n.RaftAddress, false,
-			s.lastSeen(n.ID), placed[n.ID], nil, nil, positive(n.Capacity), nil,
-			metaRole(s, n), nil, nil,
-			nil, nil, nil, nil,
-			nil, nil, nil,
+		w := s.worker(n.ID)
+		r.row().set("node_id", n.ID).set("state", string(n.Status())).set("zone", unlessZero(n.Zone)).set("version", unlessZero(n.Version)).
+			set("flight_address", n.FlightAddress).set("raft_address", n.RaftAddress).set("reachable", w != nil).set("last_seen", s.lastSeen(n.ID)).
+			set("tablets", placed[n.ID]).set("capacity_bytes", unlessZero(n.Capacity)).set("meta_role", metaRole(s, n))
+		if w == nil {
+			continue
 		}
-		if w := s.worker(n.ID); w != nil {
-			leaders, stopped, bytes := s.holds(w)
-			values[6] = true
-			values[9], values[10], values[12] = leaders, bytes, w.MetadataVersion
-			values[14], values[15] = w.MetaApplied, furthest-w.MetaApplied
-			values[16], values[17], values[18], values[19] = w.Fragments, w.Queries, w.Writes, w.MemoryBytes
-			values[21], values[22] = w.LowDisk, stopped
-			if w.VolumeBytes > 0 {
-				values[20] = w.FreeBytes
-			}
+		leaders, stopped, bytes := s.holds(w)
+		r.set("leaders", leaders).set("stopped_replicas", stopped).set("bytes", bytes).set("low_disk", w.LowDisk).
+			set("metadata_version", w.MetadataVersion).set("meta_applied", w.MetaApplied).set("meta_lag", furthest-w.MetaApplied).
+			set("fragments", w.Fragments).set("queries", w.Queries).set("write_streams", w.Writes).set("memory_bytes", w.MemoryBytes)
+		if w.VolumeBytes > 0 {
+			r.set("free_bytes", w.FreeBytes)
 		}
-		r.add(values...)
 	}
 }
 
@@ -99,20 +87,7 @@ func metaRole(s *State, n metastore.NodeInfo) any {
 	return "follower"
 }
 
-// positive is a number, nil for 0.
-func positive(n int64) any {
-	if n == 0 {
-		return nil
-	}
-	return n
-}
-
-// rangesTable has a row per tablet with what of its table it holds and where.
-var rangesTable = define("ranges", fillRanges,
-	text("table_schema"), text("table_name"), number("tablet_id"), text("partitioning"), text("range_low"), text("range_high"),
-	number("leader_node"), text("replica_nodes"), number("row_count"), number("bytes"), number("applied_index"), number("lag"),
-	text("stopped_nodes"), text("missing_nodes"), text("health"))
-
+// fillRanges has a row per tablet, with its range of keys or buckets and the nodes of its replicas.
 func fillRanges(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for i := range t.Tablets {
@@ -128,15 +103,12 @@ func fillRanges(s *State, r *rows) {
 			g := s.tabletGroup(t, tablet)
 			missing := slices.Concat(g.silent, g.absent)
 			slices.Sort(missing)
-			var leader, count, bytes, applied, lag any
-			if g.leader != 0 {
-				leader = g.leader
-			}
+			r.row().setTable(t).set("tablet_id", tablet.ID).set("partitioning", string(t.Partitioning.Kind)).set("range_low", low).set("range_high", high).
+				set("leader_node", unlessZero(g.leader)).set("replica_nodes", nodeList(nodes)).set("health", string(g.condition())).
+				set("stopped_nodes", unlessZero(nodeList(g.stopped))).set("missing_nodes", unlessZero(nodeList(missing)))
 			if best := s.furthest(tablet); best != nil {
-				count, bytes, applied, lag = measured(s, t, best.Rows), measured(s, t, best.Bytes), best.Applied, greatestLag(s, tablet, best.Applied)
+				r.set("applied_index", best.Applied).set("lag", greatestLag(s, tablet, best.Applied)).setSize(s, t, best.Rows, best.Bytes)
 			}
-			r.add(t.Schema, t.Name, tablet.ID, string(t.Partitioning.Kind), low, high, leader, nodeList(nodes), count, bytes, applied, lag,
-				orNull(nodeList(g.stopped)), orNull(nodeList(missing)), string(g.condition()))
 		}
 	}
 }
@@ -153,12 +125,11 @@ func greatestLag(s *State, t *catalog.Tablet, furthest uint64) uint64 {
 	return lag
 }
 
-// settingsTable has a row per setting of the whole cluster.
-var settingsTable = define("settings", fillClusterSettings, text("name"), text("value"), text("default_value"), flag("is_set"), text("description"))
-
+// fillClusterSettings has a row per cluster setting.
 func fillClusterSettings(s *State, r *rows) {
 	for _, known := range metastore.Settings() {
 		_, set := s.Meta.Settings[known.Name]
-		r.add(known.Name, s.Meta.Setting(known.Name), known.Default, set, known.Description)
+		r.row().set("name", known.Name).set("value", s.Meta.Setting(known.Name)).set("default_value", known.Default).set("is_set", set).
+			set("description", known.Description)
 	}
 }

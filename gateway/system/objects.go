@@ -3,7 +3,6 @@ package system
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -195,14 +194,6 @@ func (s *State) typeModifier(c *catalog.Column) int64 {
 	return noLimitModes
 }
 
-// orNull is a text, NULL for none.
-func orNull(s string) any {
-	if s == "" {
-		return nil
-	}
-	return s
-}
-
 // yesNo is a truth value as information_schema has it.
 func yesNo(b bool) string {
 	if b {
@@ -218,9 +209,4 @@ func columnNumbers(columns []int) []int64 {
 		out[i] = int64(c + 1)
 	}
 	return out
-}
-
-// ordinals are column numbers as PostgreSQL prints its vectors of them.
-func ordinals(columns []int, open, separator, end string) string {
-	return open + strings.Join(numbersOf(columns), separator) + end
 }

@@ -195,7 +195,7 @@ func (s *State) RelationOID(t *catalog.Table) int64 {
 		return s.oid(oidKey{ofObject, uint64(t.ID), ""}, RelationOID(t))
 	}
 	name := tableName{t.Schema, t.Name}
-	if l := layouts()[name]; l != nil {
+	if l := layouts().postgres[name]; l != nil {
 		return l.oid
 	}
 	if q := s.Meta.SequenceNamed(t.Schema, t.Name); q != nil {

@@ -2,21 +2,10 @@ package system
 
 import (
 	"cmp"
-	"fmt"
-	"slices"
-	"strings"
 
 	"skein/catalog"
 	"skein/internal/privilege"
 )
-
-// policyTables are the system tables about row-level security.
-var policyTables = []table{
-	defineIn(ImplicitSchema, "pg_policy", fillPolicy, slices.Concat(numbers("oid"), texts("polname"), numbers("polrelid"), texts("polcmd"),
-		flags("polpermissive"), texts("polroles polqual polwithcheck"))...),
-	defineIn(ImplicitSchema, "pg_policies", fillPolicies, slices.Concat(texts("schemaname tablename policyname permissive"),
-		[]catalog.Column{textArray("roles")}, texts("cmd qual with_check"))...),
-}
 
 // policyCommands has the values of polcmd.
 var policyCommands = map[privilege.Set]string{0: "*", privilege.Select: "r", privilege.Insert: "a", privilege.Update: "w", privilege.Delete: "d"}
@@ -46,15 +35,11 @@ func fillPolicy(s *State, r *rows) {
 					roles[k] = roleOID(role)
 				}
 			}
-			r.add(policyOID(s, t, i), p.Name, s.RelationOID(t), policyCommands[p.Command], !p.Restrictive,
-				either{oidArray(roles), roles}, conditionOf(s, t, p.Using), conditionOf(s, t, p.Check))
+			r.row().set("oid", policyOID(s, t, i)).set("polname", p.Name).set("polrelid", s.RelationOID(t)).set("polcmd", policyCommands[p.Command]).
+				set("polpermissive", !p.Restrictive).set("polroles", integerArray(roles)).set("polqual", conditionOf(s, t, p.Using)).
+				set("polwithcheck", conditionOf(s, t, p.Check))
 		}
 	}
-}
-
-// oidArray prints identifiers as PostgreSQL prints an array.
-func oidArray(oids []int64) string {
-	return strings.NewReplacer("[", "{", " ", ",", "]", "}").Replace(fmt.Sprint(oids))
 }
 
 func fillPolicies(s *State, r *rows) {
@@ -67,7 +52,8 @@ func fillPolicies(s *State, r *rows) {
 			for k, role := range p.Roles {
 				roles[k] = privilege.Shown(role)
 			}
-			r.add(t.Schema, t.Name, p.Name, kind, roles, cmp.Or(p.Command.String(), "ALL"), conditionOf(s, t, p.Using), conditionOf(s, t, p.Check))
+			r.row().set("schemaname", t.Schema).set("tablename", t.Name).set("policyname", p.Name).set("permissive", kind).set("roles", roles).
+				set("cmd", cmp.Or(p.Command.String(), "ALL")).set("qual", conditionOf(s, t, p.Using)).set("with_check", conditionOf(s, t, p.Check))
 		}
 	}
 }

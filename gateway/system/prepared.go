@@ -4,8 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
@@ -19,24 +17,17 @@ type PreparedStatement struct {
 	Parsed                  bool     // It is a protocol's.
 }
 
-var pgPreparedStatements = defineIn(ImplicitSchema, "pg_prepared_statements", fillPrepared,
-	text("name"), text("statement"), moment("prepare_time"),
-	catalog.Column{Name: "parameter_types", Type: arrow.ListOf(catalog.Text), Nullable: true},
-	catalog.Column{Name: "result_types", Type: arrow.ListOf(catalog.Text), Nullable: true},
-	flag("from_sql"), number("generic_plans"), number("custom_plans"))
-
 func fillPrepared(s *State, r *rows) {
 	for _, p := range s.Prepared {
-		var results any
-		if p.ResultTypes != nil {
-			results = p.ResultTypes
-		}
-		r.add(p.Name, p.Text, p.At, p.ParamTypes, results, !p.Parsed, 0)
 		types := make([]int64, len(p.ParamTypes))
 		for i, name := range p.ParamTypes {
 			types[i] = typeSpelled(s, name)
 		}
-		r.set("parameter_types", types)
+		r.row().set("name", p.Name).set("statement", p.Text).set("prepare_time", p.At).set("from_sql", !p.Parsed).
+			set("parameter_types", either{flight: p.ParamTypes, postgres: types})
+		if p.ResultTypes != nil {
+			r.set("result_types", p.ResultTypes)
+		}
 	}
 }
 

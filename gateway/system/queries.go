@@ -8,16 +8,13 @@ import (
 	"skein/sqlstate"
 )
 
-// queriesTable has a row per statement that runs on this gateway, the oldest
-// first.
-var queriesTable = define("queries", fillQueries, text("query_id"), moment("started"), text("statement"), text("user_name"))
-
+// fillQueries has a row per statement that runs on this gateway, the oldest first.
 func fillQueries(s *State, r *rows) {
 	running := slices.SortedFunc(slices.Values(s.Queries), func(a, b Query) int {
 		return cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.ID, b.ID))
 	})
 	for _, q := range running {
-		r.add(q.ID, q.Started, q.Text, q.User)
+		r.row().set("query_id", q.ID).set("started", q.Started).set("statement", q.Text).set("user_name", q.User)
 	}
 }
 
@@ -32,15 +29,13 @@ type RecentQuery struct {
 	Error          string
 }
 
-// recentQueriesTable has a row per statement that has lately ended on this gateway.
-var recentQueriesTable = define("recent_queries", fillRecentQueries, text("query_id"), moment("started"), text("statement"), text("user_name"),
-	text("kind"), number("duration_us"), number("row_count"), text("sqlstate"), text("error"))
-
+// fillRecentQueries has a row per statement that has recently ended on this gateway.
 func fillRecentQueries(s *State, r *rows) {
 	if s.Recent == nil {
 		return
 	}
 	for _, q := range s.Recent() {
-		r.add(q.ID, q.Started, q.Text, q.User, q.Kind, q.Took.Microseconds(), q.Rows, string(q.Code), orNull(q.Error))
+		r.row().set("query_id", q.ID).set("started", q.Started).set("statement", q.Text).set("user_name", q.User).set("kind", q.Kind).
+			set("duration_us", q.Took.Microseconds()).set("row_count", q.Rows).set("sqlstate", string(q.Code)).set("error", unlessZero(q.Error))
 	}
 }

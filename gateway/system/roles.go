@@ -45,24 +45,27 @@ func fillRoles(s *State, r *rows) {
 	for _, u := range s.roles() {
 		system := u.Name == privilege.SystemName
 		createsRoles := system || u.Superuser && !s.PostgreSQL // PostgreSQL shows the attribute, which a superuser does not need.
-		r.add(roleOID(u.Name), u.Name, u.Superuser, true, createsRoles, system, canLogIn(s, u), false, system || u.BypassRLS, connectionLimit(u), s.roleConfig(u.Name))
+		r.row().set("oid", roleOID(u.Name)).set("rolname", u.Name).set("rolsuper", u.Superuser).set("rolcreaterole", createsRoles).
+			set("rolcreatedb", system).set("rolcanlogin", canLogIn(s, u)).set("rolbypassrls", system || u.BypassRLS).
+			set("rolconnlimit", connectionLimit(u)).set("rolconfig", s.roleConfig(u.Name))
 	}
 }
 
 func fillUser(s *State, r *rows) {
 	for _, u := range s.users() {
 		if !u.NoLogin {
-			r.add(u.Name, roleOID(u.Name), false, u.Superuser, false, u.BypassRLS, s.roleConfig(u.Name))
+			r.row().set("usename", u.Name).set("usesysid", roleOID(u.Name)).set("usesuper", u.Superuser).set("usebypassrls", u.BypassRLS).
+				set("useconfig", s.roleConfig(u.Name))
 		}
 	}
 }
 
 func fillOwnRoles(s *State, r *rows) {
 	for _, u := range s.Meta.Users {
-		r.add(u.Name, !u.NoLogin, u.Superuser, false, u.BypassRLS)
+		r.row().set("role_name", u.Name).set("can_login", !u.NoLogin).set("superuser", u.Superuser).set("bypass_rls", u.BypassRLS)
 	}
 	for _, name := range privilege.Predefined() {
-		r.add(name, false, false, true, false)
+		r.row().set("role_name", name).set("predefined", true)
 	}
 }
 
@@ -72,7 +75,7 @@ func fillAuthMembers(s *State, r *rows) {
 		if m.Member == privilege.Public {
 			member = 0
 		}
-		r.add(roleOID(m.Role), member, ownerOID, m.Admin, true, true)
+		r.row().set("roleid", roleOID(m.Role)).set("member", member).set("grantor", ownerOID).set("admin_option", m.Admin)
 	}
 }
 
@@ -87,7 +90,7 @@ func fillGroups(s *State, r *rows) {
 				members = append(members, roleOID(m.Member))
 			}
 		}
-		r.add(u.Name, roleOID(u.Name), members)
+		r.row().set("groname", u.Name).set("grosysid", roleOID(u.Name)).set("grolist", members)
 	}
 }
 
@@ -97,7 +100,7 @@ func fillApplicableRoles(admin bool) func(*State, *rows) {
 		access := s.Meta.AccessOf(s.Role)
 		for _, m := range s.Meta.Policy.OrInitial().Members {
 			if access.Is(m.Member) && (m.Admin || !admin) {
-				r.add(granteeName(m.Member), m.Role, yesNo(m.Admin))
+				r.row().set("grantee", granteeName(m.Member)).set("role_name", m.Role).set("is_grantable", yesNo(m.Admin))
 			}
 		}
 	}
@@ -107,7 +110,7 @@ func fillEnabledRoles(s *State, r *rows) {
 	access := s.Meta.AccessOf(s.Role)
 	for _, u := range s.roles() {
 		if access.Is(u.Name) {
-			r.add(u.Name)
+			r.row().set("role_name", u.Name)
 		}
 	}
 }

@@ -5,22 +5,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
 	"skein/gateway/session"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 )
-
-var roleSettingTables = []table{
-	define("role_limits", fillRoleLimits, texts("role_name limit_name value set_on")...),
-	defineIn(ImplicitSchema, "pg_db_role_setting", fillRoleSettings, append(numbers("setdatabase setrole"), textArray("setconfig"))...),
-}
-
-func textArray(name string) catalog.Column {
-	return catalog.Column{Name: name, Type: arrow.ListOf(catalog.Text), Nullable: true}
-}
 
 // roleConfig lists the settings of a role as name=value. It is nil if there are none.
 func (s *State) roleConfig(role string) any {
@@ -49,11 +38,11 @@ func connectionLimit(u metastore.User) int {
 
 func fillRoleSettings(s *State, r *rows) {
 	if all := s.roleConfig(privilege.Public); all != nil {
-		r.add(0, 0, all)
+		r.row().set("setrole", 0).set("setconfig", all)
 	}
 	for _, u := range s.Meta.Users {
 		if config := s.roleConfig(u.Name); config != nil {
-			r.add(0, roleOID(u.Name), config)
+			r.row().set("setrole", roleOID(u.Name)).set("setconfig", config)
 		}
 	}
 }
@@ -66,10 +55,10 @@ func fillRoleLimits(s *State, r *rows) {
 			continue
 		}
 		if u.ConnectionLimit != nil && !u.Superuser {
-			r.add(u.Name, "connection_limit", strconv.Itoa(*u.ConnectionLimit), u.Name)
+			r.row().set("role_name", u.Name).set("limit_name", "connection_limit").set("value", strconv.Itoa(*u.ConnectionLimit)).set("set_on", u.Name)
 		}
 		for _, l := range new(session.Settings).ForUser(policy, u.Name, u.Superuser).UserLimits().All() {
-			r.add(u.Name, l.Name, l.Text, l.Role)
+			r.row().set("role_name", u.Name).set("limit_name", l.Name).set("value", l.Text).set("set_on", l.Role)
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/sqllex"
-	"skein/internal/privilege"
 	"skein/sql/bind"
 )
 
@@ -19,19 +18,6 @@ const (
 	internalLanguageOID = 12
 	sqlLanguageOID      = 14
 )
-
-// routineTables are the system tables about functions.
-var routineTables = []table{
-	defineIn(ImplicitSchema, "pg_proc", fillProc, slices.Concat(numbers("oid"), texts("proname"), numbers("pronamespace proowner"), texts("prokind proargnames prosrc"),
-		numbers("prolang"), flags("prosecdef proisstrict proretset"), texts("provolatile"), numbers("pronargs pronargdefaults prorettype"), texts("proargtypes proacl"))...),
-	defineIn(ImplicitSchema, "pg_language", fillLanguages, number("oid"), text("lanname")),
-	defineIn(informationSchema, "routines", fillRoutines, texts(`specific_catalog specific_schema specific_name routine_catalog routine_schema
-		routine_name routine_type data_type routine_definition type_udt_name routine_body external_language is_deterministic is_null_call security_type`)...),
-	defineIn(informationSchema, "parameters", fillParameters, slices.Concat(texts("specific_catalog specific_schema specific_name"), numbers("ordinal_position"),
-		texts("parameter_mode parameter_name data_type udt_name parameter_default"))...),
-	defineIn(informationSchema, "routine_privileges", fillRoutinePrivileges(true), texts(`grantor grantee specific_catalog specific_schema specific_name
-		routine_catalog routine_schema routine_name privilege_type is_grantable`)...),
-}
 
 // FunctionTexts lists the results of pg_get_functiondef, or of a function like it.
 func FunctionTexts(s State, describer string) (list []bind.ObjectText) {
@@ -85,10 +71,8 @@ func parameters(f *catalog.Function) []catalog.Column {
 }
 
 func fillLanguages(_ *State, r *rows) {
-	r.add(internalLanguageOID, "internal")
-	r.set("lanpltrusted", false)
-	r.add(sqlLanguageOID, "sql")
-	r.set("lanpltrusted", true)
+	r.row().set("oid", internalLanguageOID).set("lanname", "internal").set("lanpltrusted", false)
+	r.row().set("oid", sqlLanguageOID).set("lanname", "sql").set("lanpltrusted", true)
 }
 
 func fillProc(s *State, r *rows) {
@@ -96,70 +80,66 @@ func fillProc(s *State, r *rows) {
 		fillBuiltInFunctions(r)
 	} else {
 		for _, d := range exec.FunctionDocs() {
-			r.add(hashOID(d.Name), d.Name, catalogOID, ownerOID, "f", nil, nil, internalLanguageOID, false)
+			r.row().set("oid", hashOID(d.Name)).set("proname", d.Name)
 		}
 	}
 	for _, o := range s.functions() {
-		f, defaults := o.Function, 0
-		var names, types []string
-		for i, p := range parameters(f) {
-			if catalog.QuoteIdent(p.Name) != p.Name || p.Name == "" {
-				p.Name = `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(p.Name) + `"`
+		f := o.Function
+		r.row().set("oid", s.FunctionOID(o)).set("proname", o.Name).set("pronamespace", s.SchemaOID(o.Schema)).set("proowner", roleOID(ownerName(o.ACL))).
+			set("prolang", sqlLanguageOID).set("procost", 100).set("prosrc", s.functionText(o).Body).setResult(s.resultType(f).oid, f.Set).
+			set("proisstrict", f.Strict).set("provolatile", fmt.Sprintf("%.1s", f.Volatility)).
+			set("proacl", either{flight: o.ACL.Text(o.Kind()), postgres: aclOf(o.Kind(), o.ACL).postgres})
+		s.setParameters(r, f)
+		if f.SearchPath != nil {
+			schemas := make([]string, len(f.SearchPath))
+			for i, schema := range f.SearchPath {
+				schemas[i] = sqllex.QuoteIfNeeded(schema)
 			}
-			if names = append(names, p.Name); i < len(f.Params) {
-				types = append(types, fmt.Sprint(s.typeOf(&p).oid))
-			}
-			if p.Default != "" {
-				defaults++
-			}
+			r.set("proconfig", []string{"search_path=" + strings.Join(schemas, ", ")})
 		}
-		var argNames any
-		if slices.ContainsFunc(names, func(name string) bool { return name != `""` }) {
-			argNames = "{" + strings.Join(names, ",") + "}"
-		}
-		r.add(s.FunctionOID(o), o.Name, s.SchemaOID(o.Schema), roleOID(ownerName(o.ACL)), "f", argNames, s.functionText(o).Body, sqlLanguageOID,
-			false, f.Strict, f.Set, fmt.Sprintf("%.1s", f.Volatility), len(f.Params), defaults, s.resultType(f).oid, strings.Join(types, " "), o.ACL.Text(o.Kind()))
-		s.setSignature(r, o)
 	}
 }
 
-// setSignature completes the row of a user-defined function in pg_proc.
-func (s *State) setSignature(r *rows, o *catalog.Object) {
-	f := o.Function
-	if f.SearchPath != nil {
-		schemas := make([]string, len(f.SearchPath))
-		for i, schema := range f.SearchPath {
-			schemas[i] = sqllex.QuoteIfNeeded(schema)
-		}
-		r.set("proconfig", []string{"search_path=" + strings.Join(schemas, ", ")})
+// setResult describes a function's result in pg_proc. A set gets the row estimate that CREATE FUNCTION defaults to.
+func (r *rows) setResult(typeOID int64, set bool) *rows {
+	if set {
+		r.set("prorows", 1000)
 	}
-	types, modes, names := []int64{}, []string{}, []string{}
+	return r.set("prorettype", typeOID).set("proretset", set)
+}
+
+// setParameters describes the parameters of a user-defined function in pg_proc.
+func (s *State) setParameters(r *rows, f *catalog.Function) {
+	types, defaults := []int64{}, 0
+	var modes, names, quoted []string
 	for i, p := range parameters(f) {
-		mode := "i"
+		mode, element := "i", p.Name
 		if i >= len(f.Params) {
 			mode = map[bool]string{false: "o", true: "t"}[f.Set]
 		}
-		types, modes, names = append(types, s.typeOf(&p).oid), append(modes, mode), append(names, p.Name)
+		if catalog.QuoteIdent(p.Name) != p.Name || p.Name == "" {
+			element = quoteElement(p.Name)
+		}
+		if p.Default != "" {
+			defaults++
+		}
+		types, modes, names, quoted = append(types, s.typeOf(&p).oid), append(modes, mode), append(names, p.Name), append(quoted, element)
 	}
-	setCosts(r, 100, f.Set)
-	r.set("proargtypes", types[:len(f.Params)])
-	r.set("proacl", aclOf(o.Kind(), o.ACL))
+	r.set("pronargs", len(f.Params)).set("pronargdefaults", defaults).set("proargtypes", vector(types[:len(f.Params)]))
 	if len(types) > len(f.Params) {
-		r.set("proallargtypes", types)
-		r.set("proargmodes", modes)
+		r.set("proallargtypes", types).set("proargmodes", modes)
 	}
 	if strings.Join(names, "") != "" {
-		r.set("proargnames", names)
+		r.set("proargnames", either{flight: "{" + strings.Join(quoted, ",") + "}", postgres: names})
 	}
 }
 
 func fillRoutines(s *State, r *rows) {
 	for _, o := range s.usableFunctions() {
-		f := o.Function
-		r.add(Catalog, o.Schema, s.specificName(o), Catalog, o.Schema, o.Name, "FUNCTION", s.resultType(f).name, s.functionText(o).Body,
-			s.resultType(f).udt, "SQL", "SQL", yesNo(f.Volatility == "immutable"), yesNo(f.Strict), "INVOKER")
-		r.set("type_udt_catalog", Catalog)
-		r.set("type_udt_schema", cmp.Or(s.resultType(f).schema, ImplicitSchema))
+		f, result := o.Function, s.resultType(o.Function)
+		r.row().set("specific_schema", o.Schema).set("specific_name", s.specificName(o)).set("routine_schema", o.Schema).set("routine_name", o.Name).
+			set("data_type", result.name).set("type_udt_schema", cmp.Or(result.schema, ImplicitSchema)).set("type_udt_name", result.udt).
+			set("routine_definition", s.functionText(o).Body).set("is_deterministic", yesNo(f.Volatility == "immutable")).set("is_null_call", yesNo(f.Strict))
 	}
 }
 
@@ -170,10 +150,9 @@ func fillParameters(s *State, r *rows) {
 			if i >= len(o.Function.Params) {
 				mode = "OUT"
 			}
-			r.add(Catalog, o.Schema, s.specificName(o), i+1, mode, orNull(p.Name), s.typeOf(&p).name, s.typeOf(&p).udt, orNull(p.Default))
-			r.set("udt_catalog", Catalog)
-			r.set("udt_schema", cmp.Or(s.typeOf(&p).schema, ImplicitSchema))
-			r.set("dtd_identifier", strconv.Itoa(i+1))
+			r.row().set("specific_schema", o.Schema).set("specific_name", s.specificName(o)).set("ordinal_position", i+1).set("dtd_identifier", strconv.Itoa(i+1)).
+				set("parameter_mode", mode).set("parameter_name", unlessZero(p.Name)).set("parameter_default", unlessZero(p.Default)).
+				set("data_type", s.typeOf(&p).name).setUDT(s.typeOf(&p))
 		}
 	}
 }
@@ -185,8 +164,9 @@ func fillRoutinePrivileges(public bool) func(*State, *rows) {
 		for _, o := range s.functions() {
 			for _, g := range o.ACL.Entries(o.Kind()) {
 				if concerns(access, g, public) {
-					r.add(privilege.Shown(g.Grantor), granteeName(g.Grantee), Catalog, o.Schema, s.specificName(o), Catalog, o.Schema, o.Name,
-						g.Privileges.String(), yesNo(g.Options != 0 || g.Grantee == o.ACL.OwnerName()))
+					r.row().setGrant(g).set("specific_schema", o.Schema).set("specific_name", s.specificName(o)).set("routine_schema", o.Schema).
+						set("routine_name", o.Name).set("privilege_type", g.Privileges.String()).
+						set("is_grantable", yesNo(g.Options != 0 || g.Grantee == o.ACL.OwnerName()))
 				}
 			}
 		}

@@ -3,6 +3,7 @@ package system
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -13,78 +14,84 @@ import (
 	"skein/columnar"
 )
 
-// rows gathers the rows of a table.
+// rows collects the rows of one table. A fill function begins each row with row, and passes its values to set.
 type rows struct {
-	b *array.RecordBuilder
-	// places has the column of each value that add takes, or -1 if the value is not shown.
-	places []int
-	layout *layout // nil in a Flight session
+	b          *array.RecordBuilder
+	layout     *layout
+	postgreSQL bool
 
-	row     []any // the last one, which set may still change
-	pending bool
+	current []any // the values of the last row; empty before the first
 	err     error
+}
+
+func newRows(l *layout, postgreSQL bool) *rows {
+	return &rows{b: array.NewRecordBuilder(memory.DefaultAllocator, l.descriptor.ArrowSchema()), layout: l, postgreSQL: postgreSQL}
+}
+
+// row begins a row, whose columns have the layout's defaults.
+func (r *rows) row() *rows {
+	r.flush()
+	r.current = append(r.current[:0], r.layout.defaults...)
+	return r
+}
+
+// set gives a column of the current row a value, or NULL for nil. It ignores a column that only the other protocol
+// has. The name must be a literal, because a test compares the names in the source with the layouts.
+func (r *rows) set(column string, value any) *rows {
+	if at, ok := r.layout.columns[column]; !ok {
+		r.err = fmt.Errorf("there is no column %s", column)
+	} else if at != otherProtocol {
+		r.current[at] = value
+	}
+	return r
+}
+
+// flush appends the current row to the builder. A value of the wrong type is an error in a PostgreSQL session,
+// and NULL in a Flight session.
+func (r *rows) flush() {
+	for i, v := range r.current {
+		switch special := v.(type) {
+		case required:
+			r.err = fmt.Errorf("a row has no value for column %s", r.b.Schema().Field(i).Name)
+			v = nil
+		case either:
+			if v = special.flight; r.postgreSQL {
+				v = special.postgres
+			}
+		}
+		if b := r.b.Field(i); v == nil || !appendValue(b, v) {
+			if b.AppendNull(); v != nil && r.postgreSQL {
+				r.err = fmt.Errorf("column %s cannot hold a value of type %T", r.b.Schema().Field(i).Name, v)
+			}
+		}
+	}
 }
 
 // either is a value that differs between a Flight session and a PostgreSQL session.
 type either struct{ flight, postgres any }
 
-func newRows(t *catalog.Table) *rows {
-	r := &rows{b: array.NewRecordBuilder(memory.DefaultAllocator, t.ArrowSchema()), row: make([]any, len(t.Columns))}
-	for i := range t.Columns {
-		r.places = append(r.places, i)
-	}
-	return r
+// vector is the value of an int2vector or oidvector column, which is text in a Flight session.
+func vector(numbers []int64) either {
+	return either{flight: strings.Trim(fmt.Sprint(numbers), "[]"), postgres: numbers}
 }
 
-// add appends a row: a value per column, nil for NULL, which those are that are
-// left out at the end. Numbers and ids of any integer type go into number columns.
-func (r *rows) add(values ...any) {
-	r.flush()
-	if len(values) > len(r.places) {
-		r.err = fmt.Errorf("a row has %d values for %d columns", len(values), len(r.places))
-		return
-	}
-	if r.pending = true; r.layout != nil {
-		copy(r.row, r.layout.constants)
-	} else {
-		clear(r.row)
-	}
-	for i, v := range values {
-		if at := r.places[i]; at >= 0 {
-			r.row[at] = v
-		}
-	}
+// integerArray is the value of an array column that is text in a Flight session.
+func integerArray(numbers []int64) either {
+	return either{flight: "{" + strings.ReplaceAll(strings.Trim(fmt.Sprint(numbers), "[]"), " ", ",") + "}", postgres: numbers}
 }
 
-// set gives a column of the last row the value that a PostgreSQL session sees.
-func (r *rows) set(column string, value any) {
-	if r.layout == nil {
-		return
-	}
-	if at, ok := r.layout.columns[column]; ok {
-		r.row[at] = value
-	} else {
-		r.err = fmt.Errorf("there is no column %s", column)
-	}
+// quoteElement quotes an element for the text of an array.
+func quoteElement(text string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 
-func (r *rows) flush() {
-	if !r.pending {
-		return
+// unlessZero returns v, or nil if v is the zero value.
+func unlessZero[T comparable](v T) any {
+	var zero T
+	if v == zero {
+		return nil
 	}
-	r.pending = false
-	for i, v := range r.row {
-		if both, ok := v.(either); ok && r.layout == nil {
-			v = both.flight
-		} else if ok {
-			v = both.postgres
-		}
-		if b := r.b.Field(i); v == nil || !appendValue(b, v) {
-			if b.AppendNull(); v != nil && r.layout != nil {
-				r.err = fmt.Errorf("column %s cannot hold a value of type %T", r.b.Schema().Field(i).Name, v)
-			}
-		}
-	}
+	return v
 }
 
 // batch returns the rows in physical types, and releases the builder.

@@ -11,22 +11,20 @@ import (
 	"skein/internal/privilege"
 )
 
-var pgSequences = defineIn(ImplicitSchema, "pg_sequences", fillPgSequences, slices.Concat(texts("schemaname sequencename sequenceowner data_type"),
-	numbers("start_value min_value max_value increment_by"), flags("cycle"), numbers("cache_size last_value"))...)
+// sequenceLayout has the columns with which a sequence is read as a table.
+var sequenceLayout = newLayout(tableName{}, parseColumns("last_value:int8 log_cnt:int8=0 is_called:bool"))
 
-// SequenceTable returns the table of one row as which a sequence can be read.
-func SequenceTable(q *metastore.SequenceState) *catalog.Table { return sequenceTable(q).descriptor }
-
-func sequenceTable(q *metastore.SequenceState) table {
-	t := defineIn(q.Schema, q.Name, func(_ *State, r *rows) { r.add(q.Last, 0, q.Called) }, number("last_value"), number("log_cnt"), flag("is_called"))
-	t.descriptor.Temporary = q.Temporary
-	return t
+// SequenceTable returns the descriptor with which a sequence is read as a table of one row.
+func SequenceTable(q *metastore.SequenceState) *catalog.Table {
+	t := *sequenceLayout.descriptor
+	t.Schema, t.Name, t.Temporary = q.Schema, q.Name, q.Temporary
+	return &t
 }
 
 // ShowsPositions reports whether a system table shows the positions of sequences. Those
 // change without a new metadata version, so the table needs fresh metadata.
 func ShowsPositions(t *catalog.Table) bool {
-	return t.Name == pgSequences.descriptor.Name || !slices.Contains(Schemas(), t.Schema)
+	return t.Name == "pg_sequences" || !slices.Contains(Schemas(), t.Schema)
 }
 
 func decimalText(n int64) string { return strconv.FormatInt(n, 10) }
@@ -38,8 +36,9 @@ func fillPgSequences(s *State, r *rows) {
 		if q.Called && access.Sequence(q, privilege.Usage|privilege.Select) == nil {
 			last = q.Last
 		}
-		r.add(q.Schema, q.Name, ownerName(q.ACL), q.TypeName(), q.Start, q.Min, q.Max, q.Increment, q.Cycle, q.Cache, last)
-		r.set("data_type", sequenceType(q))
+		r.row().set("schemaname", q.Schema).set("sequencename", q.Name).set("sequenceowner", ownerName(q.ACL)).
+			set("data_type", either{flight: q.TypeName(), postgres: sequenceType(q)}).set("start_value", q.Start).set("min_value", q.Min).
+			set("max_value", q.Max).set("increment_by", q.Increment).set("cycle", q.Cycle).set("cache_size", q.Cache).set("last_value", last)
 	}
 }
 
@@ -49,21 +48,8 @@ func sequenceType(q *metastore.SequenceState) int64 {
 
 func fillPgSequence(s *State, r *rows) {
 	for _, q := range s.Meta.Sequences {
-		r.add(s.sequenceOID(q), sequenceType(q), q.Start, q.Increment, q.Max, q.Min, q.Cache, q.Cycle)
-	}
-}
-
-// fillDepend lists the columns that own sequences.
-func fillDepend(s *State, r *rows) {
-	class := s.classOID("pg_class")
-	for _, q := range s.Meta.Sequences {
-		if t, ok := s.Meta.Table(q.OwnerTable); ok {
-			at, kind := t.ColumnByID(q.OwnerColumn), "a"
-			if t.Columns[at].Identity != "" {
-				kind = "i"
-			}
-			r.add(class, s.sequenceOID(q), 0, class, s.RelationOID(t), at+1, kind)
-		}
+		r.row().set("seqrelid", s.sequenceOID(q)).set("seqtypid", sequenceType(q)).set("seqstart", q.Start).set("seqincrement", q.Increment).
+			set("seqmax", q.Max).set("seqmin", q.Min).set("seqcache", q.Cache).set("seqcycle", q.Cycle)
 	}
 }
 
@@ -73,8 +59,9 @@ func fillInformationSequences(s *State, r *rows) {
 		if t, ok := s.Meta.Table(q.OwnerTable); ok && t.Columns[t.ColumnByID(q.OwnerColumn)].Identity != "" {
 			continue
 		}
-		r.add(Catalog, q.Schema, q.Name, q.TypeName(), q.Bits, 2, 0,
-			decimalText(q.Start), decimalText(q.Min), decimalText(q.Max), decimalText(q.Increment), yesNo(q.Cycle))
+		r.row().set("sequence_schema", q.Schema).set("sequence_name", q.Name).set("data_type", q.TypeName()).set("numeric_precision", q.Bits).
+			set("start_value", decimalText(q.Start)).set("minimum_value", decimalText(q.Min)).set("maximum_value", decimalText(q.Max)).
+			set("increment", decimalText(q.Increment)).set("cycle_option", yesNo(q.Cycle))
 	}
 }
 

@@ -1,53 +1,30 @@
 package system
 
-import (
-	"slices"
-
-	"skein/catalog"
-)
-
-// statisticsTables are PostgreSQL's views of table statistics. The counters that Skein does not keep are NULL.
-var statisticsTables = []table{
-	defineIn(ImplicitSchema, "pg_stat_user_tables", fillTableStatistics, tableStatisticsColumns()...),
-	defineIn(ImplicitSchema, "pg_stat_all_tables", fillTableStatistics, tableStatisticsColumns()...),
-	defineIn(ImplicitSchema, "pg_statio_user_tables", fillTableIO, slices.Concat(numbers("relid"), texts("schemaname relname"),
-		numbers("heap_blks_read heap_blks_hit idx_blks_read idx_blks_hit toast_blks_read toast_blks_hit tidx_blks_read tidx_blks_hit"))...),
-	defineIn(ImplicitSchema, "pg_stat_user_indexes", fillIndexStatistics, slices.Concat(numbers("relid indexrelid"), texts("schemaname relname indexrelname"),
-		numbers("idx_scan"), each("last_idx_scan", moment), numbers("idx_tup_read idx_tup_fetch"))...),
-}
-
-func tableStatisticsColumns() []catalog.Column {
-	return slices.Concat(numbers("relid"), texts("schemaname relname"), numbers("seq_scan"), each("last_seq_scan", moment),
-		numbers("seq_tup_read idx_scan"), each("last_idx_scan", moment),
-		numbers("idx_tup_fetch n_tup_ins n_tup_upd n_tup_del n_tup_hot_upd n_tup_newpage_upd n_live_tup n_dead_tup n_mod_since_analyze n_ins_since_vacuum"),
-		each("last_vacuum last_autovacuum last_analyze last_autoanalyze", moment), numbers("vacuum_count autovacuum_count analyze_count autoanalyze_count"))
-}
+import "skein/catalog"
 
 // ShowsLiveRows reports whether a system table needs a new status of the workers for its row counts.
 func ShowsLiveRows(t *catalog.Table) bool { return t.Column("n_live_tup") >= 0 }
 
 func fillTableStatistics(s *State, r *rows) {
-	at := slices.IndexFunc(tableStatisticsColumns(), func(c catalog.Column) bool { return c.Name == "n_live_tup" })
 	for _, t := range s.Meta.Tables {
-		row := make([]any, at+1)
-		row[0], row[1], row[2] = s.RelationOID(t), t.Schema, t.Name
+		r.row().set("relid", s.RelationOID(t)).set("schemaname", t.Schema).set("relname", t.Name)
 		if size, known := s.measure(t); known {
-			row[at] = size.rows
+			r.set("n_live_tup", size.rows)
 		}
-		r.add(row...)
 	}
 }
 
 func fillTableIO(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
-		r.add(s.RelationOID(t), t.Schema, t.Name)
+		r.row().set("relid", s.RelationOID(t)).set("schemaname", t.Schema).set("relname", t.Name)
 	}
 }
 
 func fillIndexStatistics(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		for _, x := range s.indexesOf(t) {
-			r.add(s.RelationOID(t), x.oid, t.Schema, t.Name, x.Name)
+			r.row().set("relid", s.RelationOID(t)).set("indexrelid", x.oid).set("schemaname", t.Schema).set("relname", t.Name).
+				set("indexrelname", x.Name)
 		}
 	}
 }

@@ -10,12 +10,8 @@
 package system
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -98,91 +94,62 @@ type Query struct {
 	PostgreSQL bool
 }
 
-// table is one system table: its descriptor, and what fills it.
-type table struct {
-	descriptor *catalog.Table
-	fill       func(*State, *rows)
-}
+// The tables that show the stored history of statements. The gateway reads their rows from the workers,
+// so Read returns none.
+const (
+	QueryHistory    = "query_history"
+	StatementTotals = "pg_stat_statements"
+)
 
 // tableName is the key of a system table.
 type tableName struct{ schema, name string }
 
-// tables are all system tables; the map is never changed.
-var tables = byName(slices.Concat(
-	[]table{tablesTable, columnsTable, tabletsTable, replicasTable, rangesTable, nodesTable, versionsTable, healthTable, activityTable, settingsTable, jobsTable, historyTable, queriesTable, recentQueriesTable, transactionsTable, usersTable, linkedUsersTable, functionsTable, mirroredTables, clusterTable, mirrorsTable},
-	informationTables, storedTables, viewTables, routineTables, accessTables, roleSettingTables, pgTables, policyTables, statisticsTables, timeZoneTables, []table{pgPreparedStatements, pgSequences},
-))
-
-func byName(all []table) map[tableName]table {
-	m := make(map[tableName]table, len(all))
-	for _, t := range all {
-		m[tableName{t.descriptor.Schema, t.descriptor.Name}] = t
-	}
-	return m
-}
-
 // Lookup returns the descriptor of a system table, as a Flight session sees it.
-func Lookup(schema, name string) (*catalog.Table, bool) {
-	t, ok := tables[tableName{schema, name}]
-	return t.descriptor, ok
-}
+func Lookup(schema, name string) (*catalog.Table, bool) { return LookupFor(false, schema, name) }
 
-// LookupFor is Lookup for a PostgreSQL session, or for another.
+// LookupFor returns the descriptor of a system table, as a PostgreSQL or a Flight session sees it.
 func LookupFor(postgreSQL bool, schema, name string) (*catalog.Table, bool) {
-	if postgreSQL {
-		if l := layouts()[tableName{schema, name}]; l != nil {
-			return l.descriptor, true
-		}
+	if l := layoutOf(postgreSQL, tableName{schema, name}); l != nil {
+		return l.descriptor, true
 	}
-	return Lookup(schema, name)
+	return nil, false
 }
 
-// Tables lists the system tables of a Flight session by schema and name.
+// Tables lists the system tables of a Flight session, sorted by schema and name.
 func Tables() []*catalog.Table { return TablesOf(false) }
 
-// TablesOf is Tables for a PostgreSQL session, or for another.
-func TablesOf(postgreSQL bool) []*catalog.Table {
-	var out []*catalog.Table
-	for name, t := range tables {
-		if !postgreSQL || layouts()[name] == nil {
-			out = append(out, t.descriptor)
+// TablesOf lists the system tables of a PostgreSQL or a Flight session, sorted by schema and name.
+func TablesOf(postgreSQL bool) (list []*catalog.Table) {
+	for _, name := range layouts().names {
+		if l := layoutOf(postgreSQL, name); l != nil {
+			list = append(list, l.descriptor)
 		}
 	}
-	if postgreSQL {
-		for _, l := range layouts() {
-			out = append(out, l.descriptor)
-		}
-	}
-	slices.SortFunc(out, func(a, b *catalog.Table) int {
-		return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Name, b.Name))
-	})
-	return out
+	return list
 }
 
-// Read makes the rows of a system table, in physical types. The descriptor decides whether they are
-// those of a PostgreSQL session.
+// Read returns the rows of a system table or a sequence, in physical types. The descriptor, and not
+// state.PostgreSQL, decides which protocol's columns and values they have.
 func Read(t *catalog.Table, state *State) (*columnar.Batch, error) {
-	known, name := *state, tableName{t.Schema, t.Name}
-	found, ok := tables[name]
-	if q := state.Meta.SequenceNamed(t.Schema, t.Name); q != nil {
-		found, ok = sequenceTable(q), true
+	s := *state
+	s.PostgreSQL = hasPostgresLayout(t)
+	l, fill := layoutOf(s.PostgreSQL, tableName{t.Schema, t.Name}), fills[t.Schema][t.Name]
+	if q := s.Meta.SequenceNamed(t.Schema, t.Name); q != nil {
+		l, fill = sequenceLayout, func(_ *State, r *rows) { r.row().set("last_value", q.Last).set("is_called", q.Called) }
 	}
-	var filled *rows
-	switch known.PostgreSQL = hasLayout(t); {
-	case known.PostgreSQL:
-		found, filled = layouts()[name].source(found)
-	case ok:
-		filled = newRows(found.descriptor)
-	default:
+	if l == nil {
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "there is no system table %s", t.QualifiedName())
 	}
-	known.system = TablesOf(known.PostgreSQL)
-	if t.Schema != Schema { // whose tables are for those who run the cluster
-		known.hideTemporary()
+	s.system = TablesOf(s.PostgreSQL)
+	if t.Schema != Schema { // Operators need to see every session's temporary tables.
+		s.hideTemporary()
 	}
-	known.hideForbidden(t.Schema == informationSchema)
-	found.fill(&known, filled)
-	batch, err := filled.batch()
+	s.hideForbidden(t.Schema == informationSchema)
+	r := newRows(l, s.PostgreSQL)
+	if fill != nil {
+		fill(&s, r)
+	}
+	batch, err := r.batch()
 	if err != nil {
 		return nil, sqlstate.New(sqlstate.InternalError, "reading %s: %w", t.QualifiedName(), err)
 	}
@@ -202,45 +169,4 @@ func (s *State) hideTemporary() {
 		return hidden(&catalog.Table{Temporary: q.Temporary})
 	})
 	s.Meta = &seen
-}
-
-// define describes a table of schema skein. Columns may be NULL where nothing is
-// known.
-func define(name string, fill func(*State, *rows), columns ...catalog.Column) table {
-	return defineIn(Schema, name, fill, columns...)
-}
-
-func defineIn(schema, name string, fill func(*State, *rows), columns ...catalog.Column) table {
-	t := &catalog.Table{Schema: schema, Name: name, System: true, Columns: columns}
-	t.AssignColumnIDs()
-	return table{descriptor: t, fill: fill}
-}
-
-func text(name string) catalog.Column {
-	return catalog.Column{Name: name, Type: catalog.Text, Nullable: true}
-}
-
-func number(name string) catalog.Column {
-	return catalog.Column{Name: name, Type: catalog.BigInt, Nullable: true}
-}
-
-func flag(name string) catalog.Column {
-	return catalog.Column{Name: name, Type: catalog.Boolean, Nullable: true}
-}
-
-// texts, numbers and flags are several columns, named in one string.
-func texts(names string) []catalog.Column   { return each(names, text) }
-func numbers(names string) []catalog.Column { return each(names, number) }
-func flags(names string) []catalog.Column   { return each(names, flag) }
-
-func each(names string, column func(string) catalog.Column) []catalog.Column {
-	var out []catalog.Column
-	for _, name := range strings.Fields(names) {
-		out = append(out, column(name))
-	}
-	return out
-}
-
-func moment(name string) catalog.Column {
-	return catalog.Column{Name: name, Type: arrow.FixedWidthTypes.Timestamp_us, Nullable: true}
 }

@@ -11,22 +11,13 @@ import (
 	"skein/sql/bind"
 )
 
-// tablesTable has a row per table. ddl is the statement that makes the table
-// again, with every default that was chosen for it.
-var tablesTable = define("tables", fillTables,
-	text("table_schema"), text("table_name"), number("table_id"), number("version"), text("partition_kind"),
-	text("partition_columns"), number("buckets"), number("tablets"), number("replicas"), text("primary_key"),
-	number("row_count"), number("bytes"), text("ddl"))
-
+// fillTables has a row per table. ddl is the statement that recreates the table, with every default spelled out.
 func fillTables(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		stats := s.Stats(t)
-		var buckets any
-		if t.Partitioning.Buckets > 0 {
-			buckets = t.Partitioning.Buckets
-		}
-		r.add(t.Schema, t.Name, t.ID, t.Version, string(t.Partitioning.Kind), columnNames(t, t.Partitioning.Columns),
-			buckets, len(t.Tablets), t.Replicas, columnNames(t, t.PrimaryKey), measured(s, t, stats.Rows), measured(s, t, stats.Bytes), s.definition(t))
+		r.row().setTable(t).set("table_id", t.ID).set("version", t.Version).set("ddl", s.definition(t)).set("primary_key", columnNames(t, t.PrimaryKey)).
+			set("partition_kind", string(t.Partitioning.Kind)).set("partition_columns", columnNames(t, t.Partitioning.Columns)).
+			set("buckets", unlessZero(t.Partitioning.Buckets)).set("tablets", len(t.Tablets)).set("replicas", t.Replicas).setSize(s, t, stats.Rows, stats.Bytes)
 	}
 }
 
@@ -53,30 +44,19 @@ func columnNames(t *catalog.Table, ordinals []int) any {
 	return strings.Join(names, ", ")
 }
 
-// columnsTable has a row per column, with the statistics that plans are made
-// from.
-var columnsTable = define("columns", fillColumns,
-	text("table_schema"), text("table_name"), text("column_name"), number("ordinal"), text("type"), flag("nullable"),
-	text("default_value"), number("distinct_count"), number("null_count"), text("min_value"), text("max_value"),
-	text("frequent_values"))
-
+// fillColumns has a row per column, with the planner's statistics.
 func fillColumns(s *State, r *rows) {
 	access := s.Meta.AccessOf(s.Role)
 	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
 		table := s.Stats(t)
-		stats := table.Columns
 		for i := range t.Columns {
 			c := &t.Columns[i]
-			var distinct, nulls, low, high, frequent, fallback any
-			if i < len(stats) && access.ReadsAllValues(t, i) {
-				distinct, nulls = stats[i].Distinct, stats[i].Nulls
-				low, high = shown(c, stats[i].Min), shown(c, stats[i].Max)
-				frequent = shownFrequent(c, stats[i].Frequent, table.Rows)
+			r.row().setColumn(t, i).set("ordinal", i+1).set("type", typeName(c)).set("nullable", c.Nullable).set("default_value", unlessZero(c.Default))
+			if i < len(table.Columns) && access.ReadsAllValues(t, i) {
+				stats := &table.Columns[i]
+				r.set("distinct_count", stats.Distinct).set("null_count", stats.Nulls).set("min_value", shown(c, stats.Min)).set("max_value", shown(c, stats.Max)).
+					set("frequent_values", shownFrequent(c, stats.Frequent, table.Rows))
 			}
-			if c.Default != "" {
-				fallback = c.Default
-			}
-			r.add(t.Schema, t.Name, c.Name, i+1, typeName(c), c.Nullable, fallback, distinct, nulls, low, high, frequent)
 		}
 	}
 }

@@ -8,24 +8,13 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/catalog"
 	"skein/internal/exec/scalar/casts"
 )
-
-var utcOffset = catalog.Column{Name: "utc_offset", Type: catalog.Interval, Nullable: true}
-
-// timeZoneTables list the zones and the abbreviations that SQL accepts.
-var timeZoneTables = []table{
-	defineIn(ImplicitSchema, "pg_timezone_names", fillZoneNames, text("name"), text("abbrev"), utcOffset, flag("is_dst")),
-	defineIn(ImplicitSchema, "pg_timezone_abbrevs", fillZoneAbbreviations, text("abbrev"), utcOffset, flag("is_dst")),
-}
-
-var yieldingTables = slices.Concat(timeZoneTables, policyTables)
 
 // YieldsName reports whether a user's table on the search path goes before the system table of its name
 // in a Flight session. Earlier releases lack these system tables.
 func YieldsName(name string) bool {
-	return slices.ContainsFunc(yieldingTables, func(t table) bool { return t.descriptor.Name == name })
+	return slices.Contains([]string{"pg_timezone_names", "pg_timezone_abbrevs", "pg_policy", "pg_policies"}, name)
 }
 
 // fillZoneNames gives each zone the offset that it has now.
@@ -35,7 +24,7 @@ func fillZoneNames(_ *State, r *rows) {
 		if zone, err := casts.NewZone(name); err == nil {
 			local := now.In(zone.Location)
 			abbreviation, seconds := local.Zone()
-			r.add(name, abbreviation, offsetInterval(int64(seconds)), local.IsDST())
+			r.row().set("name", name).set("abbrev", abbreviation).set("utc_offset", offsetInterval(int64(seconds))).set("is_dst", local.IsDST())
 		}
 	}
 }
@@ -43,7 +32,8 @@ func fillZoneNames(_ *State, r *rows) {
 func fillZoneAbbreviations(_ *State, r *rows) {
 	offsets := maps.Collect(casts.ZoneAbbreviations())
 	for _, name := range slices.Sorted(maps.Keys(offsets)) {
-		r.add(strings.ToUpper(name), offsetInterval(offsets[name]), slices.Contains(strings.Fields(summerTimes), name))
+		r.row().set("abbrev", strings.ToUpper(name)).set("utc_offset", offsetInterval(offsets[name])).
+			set("is_dst", slices.Contains(strings.Fields(summerTimes), name))
 	}
 }
 

@@ -11,12 +11,10 @@ type Transaction struct {
 	Written  int64
 }
 
-// transactionsTable has a row per transaction that is open on this gateway.
-var transactionsTable = define("transactions", fillTransactions,
-	text("transaction_id"), text("user_name"), text("state"), moment("started_at"), flag("read_only"), number("rows_written"))
-
+// fillTransactions has a row per transaction that is open on this gateway.
 func fillTransactions(s *State, r *rows) {
 	for _, t := range s.Transactions {
-		r.add(t.ID, t.User, t.State, t.Started, t.ReadOnly, t.Written)
+		r.row().set("transaction_id", t.ID).set("user_name", t.User).set("state", t.State).set("started_at", t.Started).set("read_only", t.ReadOnly).
+			set("rows_written", t.Written)
 	}
 }

@@ -48,54 +48,49 @@ func fillType(s *State, r *rows) {
 		fillBuiltInTypes(s, r)
 	} else {
 		for _, t := range s.allTypes() {
-			r.add(t.oid, t.udt, catalogOID, ownerOID, t.length, t.length > 0 && t.length <= 8, "b", t.category, false, true, ",",
-				0, t.item, catalog.PostgresArrayOID(t.oid), t.udt+"in", t.udt+"out", false, 0, -1, 0, 0, nil)
+			addType(s, r, t, t.udt+"in").set("typarray", catalog.PostgresArrayOID(t.oid))
 		}
 	}
 	fillEnumTypes(s, r)
 	for _, t := range s.relations() {
-		r.add(s.rowTypeOID(t), t.Name, s.SchemaOID(t.Schema), roleOID(t.ACL.OwnerName()), -1, false, "c", "C", false, true, ",",
-			s.RelationOID(t), 0, 0, "record_in", "record_out", false, 0, -1, 0, 0, nil)
-		setTypeRoutines(r, sqlType{category: "C"}, "record_in")
+		addType(s, r, sqlType{oid: s.rowTypeOID(t), udt: t.Name, length: -1, category: "C"}, "record_in").
+			set("typnamespace", s.SchemaOID(t.Schema)).set("typowner", roleOID(t.ACL.OwnerName())).set("typtype", "c").set("typrelid", s.RelationOID(t))
 	}
 }
 
 func fillBuiltInTypes(s *State, r *rows) {
-	add := func(t sqlType, pseudo bool, array uint32, input string) {
-		kind, preferred := "b", slices.Contains([]string{"bool", "text", "oid", "float8", "timestamptz", "interval"}, t.udt)
-		if pseudo {
-			kind = "p"
-		}
-		r.add(t.oid, t.udt, catalogOID, ownerOID, t.length, t.length > 0 && t.length <= 8, kind, t.category, preferred, true, ",", 0, t.item, array)
-		setTypeRoutines(r, t, input)
-	}
 	for _, t := range pgtypes.BuiltIn() {
-		pseudo := t.Category == 'P' || t.Category == 'X'
-		if add(builtInType(t), pseudo, t.ArrayOID, t.Input); t.ArrayOID != 0 {
-			add(s.arrayOf(builtInType(t)), t.Name == "record", 0, "array_in")
+		addType(s, r, builtInType(t), t.Input).set("typarray", t.ArrayOID).
+			set("typispreferred", slices.Contains([]string{"bool", "text", "oid", "float8", "timestamptz", "interval"}, t.Name))
+		if t.Category == 'P' || t.Category == 'X' {
+			r.set("typtype", "p")
+		}
+		if t.ArrayOID != 0 {
+			if addType(s, r, s.arrayOf(builtInType(t)), "array_in"); t.Name == "record" {
+				r.set("typtype", "p")
+			}
 		}
 	}
 }
 
-// setTypeRoutines completes a row of pg_type. input names the type's input function.
-func setTypeRoutines(r *rows, t sqlType, input string) {
-	if r.layout == nil {
-		return
+// addType begins a row of pg_type. input is the name of the type's input function.
+func addType(s *State, r *rows, t sqlType, input string) *rows {
+	r.row().set("oid", t.oid).set("typname", t.udt).set("typcategory", t.category).set("typelem", t.item).set("typlen", t.length).set("typbyval", t.byValue())
+	stem := strings.TrimSuffix(input, "in")
+	if !s.PostgreSQL {
+		return r.set("typinput", input).set("typoutput", stem+"out")
 	}
-	routines, stem := typeRoutines(), strings.TrimSuffix(input, "in")
-	r.set("typinput", routines[input])
-	r.set("typoutput", routines[stem+"out"])
-	r.set("typreceive", routines[stem+"recv"])
-	r.set("typsend", routines[stem+"send"])
-	r.set("typsubscript", 0)
+	routines := typeRoutines()
 	if t.category == "A" {
 		r.set("typsubscript", routines["array_subscript_handler"])
 	}
 	alignment, storage := t.physical()
-	r.set("typalign", alignment)
-	r.set("typstorage", storage)
-	r.set("typcollation", t.collation())
+	return r.set("typinput", routines[input]).set("typoutput", routines[stem+"out"]).set("typreceive", routines[stem+"recv"]).set("typsend", routines[stem+"send"]).
+		set("typalign", alignment).set("typstorage", storage).set("typcollation", t.collation())
 }
+
+// byValue is typbyval.
+func (t sqlType) byValue() bool { return t.length > 0 && t.length <= 8 }
 
 // firstTypeRoutine begins the identifiers of typeRoutines.
 const firstTypeRoutine = 5000
@@ -123,19 +118,22 @@ var collations = []struct {
 
 func fillCollations(_ *State, r *rows) {
 	for _, c := range collations {
-		if r.add(c.oid, c.name, c.provider, -1); c.provider == "c" {
-			r.set("collcollate", "C")
-			r.set("collctype", "C")
+		r.row().set("oid", c.oid).set("collname", c.name).set("collprovider", c.provider)
+		if c.provider == "c" {
+			r.set("collcollate", "C").set("collctype", "C")
 		}
 	}
 }
 
-// fillStandardCollations lists the collations, each with the same further values.
-func fillStandardCollations(more ...any) func(*State, *rows) {
-	return func(_ *State, r *rows) {
-		for _, c := range collations {
-			r.add(append([]any{Catalog, ImplicitSchema, c.name}, more...)...)
-		}
+func fillStandardCollations(_ *State, r *rows) {
+	for _, c := range collations {
+		r.row().set("collation_name", c.name).set("pad_attribute", "NO PAD")
+	}
+}
+
+func fillCollationCharacterSets(_ *State, r *rows) {
+	for _, c := range collations {
+		r.row().set("collation_name", c.name)
 	}
 }
 
@@ -168,14 +166,14 @@ func operatorClassOf(t sqlType, named string) int64 {
 func fillOperatorClasses(_ *State, r *rows) {
 	for _, class := range operatorClasses {
 		over, _ := pgtypes.Named(cmp.Or(class.over, class.stem))
-		r.add(class.oid, class.stem+"_ops", class.oid, over.OID)
+		r.row().set("oid", class.oid).set("opcname", class.stem+"_ops").set("opcfamily", class.oid).set("opcintype", over.OID)
 		r.set("opcdefault", over.Category != 'S' || class.over == "")
 	}
 }
 
 func fillOperatorFamilies(_ *State, r *rows) {
 	for _, class := range operatorClasses {
-		r.add(class.oid, class.stem+"_ops")
+		r.row().set("oid", class.oid).set("opfname", class.stem+"_ops")
 	}
 }
 
@@ -183,8 +181,7 @@ func fillColumnTypeUsage(s *State, r *rows) {
 	access := s.Meta.AccessOf(s.Role)
 	for _, t := range s.standardRelations() {
 		for i := 0; access.Owns(t.ACL) && i < len(listedColumns(t)); i++ {
-			kind := s.typeOf(&t.Columns[i])
-			r.add(Catalog, cmp.Or(kind.schema, ImplicitSchema), kind.udt, Catalog, t.Schema, t.Name, t.Columns[i].Name)
+			r.row().setUDT(s.typeOf(&t.Columns[i])).setColumn(t, i)
 		}
 	}
 }
@@ -195,11 +192,9 @@ func fillElementTypes(s *State, r *rows) {
 		for i := range listedColumns(t) {
 			if item := itemOf(&t.Columns[i]); item != &t.Columns[i] {
 				kind, number := s.typeOf(item), decimalText(int64(i+1))
-				r.add(Catalog, t.Schema, t.Name, "TABLE", number, kind.name)
-				r.set("udt_catalog", Catalog)
-				r.set("udt_schema", cmp.Or(kind.schema, ImplicitSchema))
-				r.set("udt_name", kind.udt)
-				r.set("dtd_identifier", "a"+number)
+				r.row().set("object_schema", t.Schema).set("object_name", t.Name).set("object_type", "TABLE").set("collection_type_identifier", number).
+					set("data_type", kind.name)
+				r.setUDT(kind).set("dtd_identifier", "a"+number)
 			}
 		}
 	}

@@ -1,12 +1,10 @@
 package system
 
-// usersTable has a row per user, by name.
-var usersTable = define("users", fillUsers, number("user_id"), text("user_name"), flag("superuser"), flag("has_password"))
-
+// fillUsers has a row per user, sorted by name.
 func fillUsers(s *State, r *rows) {
 	for _, u := range s.Meta.Users {
 		if !u.NoLogin {
-			r.add(u.ID, u.Name, u.Superuser, u.PasswordHash != "")
+			r.row().set("user_id", u.ID).set("user_name", u.Name).set("superuser", u.Superuser).set("has_password", u.PasswordHash != "")
 		}
 	}
 }

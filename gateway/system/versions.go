@@ -7,12 +7,8 @@ import (
 	"skein/internal/base/compat"
 )
 
-// versionsTable has a row per worker and gateway, with the versions of its build and of the cluster.
-var versionsTable = define("versions", fillVersions,
-	text("role"), number("node_id"), text("address"), text("build"), number("version"), number("active_version"), text("state"), moment("last_seen"))
-
 // ShowsGateways reports whether a table lists the gateways, which change without a new metadata version.
-func ShowsGateways(t *catalog.Table) bool { return t == versionsTable.descriptor }
+func ShowsGateways(t *catalog.Table) bool { return t.Schema == Schema && t.Name == "versions" }
 
 // versionOf returns the compatibility version of a node's build. A node of this build announces
 // a lower one while the cluster is several versions behind.
@@ -23,6 +19,7 @@ func versionOf(s *State, build string, announced int) int {
 	return announced
 }
 
+// fillVersions has a row per worker and gateway, with the versions of its build and of the cluster.
 func fillVersions(s *State, r *rows) {
 	cluster := s.Meta.Compatibility
 	state := func(version, noted int) string {
@@ -39,11 +36,15 @@ func fillVersions(s *State, r *rows) {
 		return "current"
 	}
 	for _, n := range s.Meta.InUse() {
-		r.add("worker", n.ID, n.FlightAddress, orNull(n.Version), positive(int64(versionOf(s, n.Version, n.Compatibility))), cluster.Active, state(n.Compatibility, n.Required), s.lastSeen(n.ID))
+		r.row().set("role", "worker").set("node_id", n.ID).set("address", n.FlightAddress).set("build", unlessZero(n.Version)).
+			set("version", unlessZero(versionOf(s, n.Version, n.Compatibility))).set("active_version", cluster.Active).
+			set("state", state(n.Compatibility, n.Required)).set("last_seen", s.lastSeen(n.ID))
 	}
 	for _, g := range s.Meta.Gateways {
 		if !g.Gone(time.Now()) {
-			r.add("gateway", nil, g.Address, orNull(g.Build), versionOf(s, g.Build, g.Compatibility), cluster.Active, state(g.Compatibility, g.Compatibility), time.UnixMilli(g.SeenUnixMS))
+			r.row().set("role", "gateway").set("address", g.Address).set("build", unlessZero(g.Build)).
+				set("version", versionOf(s, g.Build, g.Compatibility)).set("active_version", cluster.Active).
+				set("state", state(g.Compatibility, g.Compatibility)).set("last_seen", time.UnixMilli(g.SeenUnixMS))
 		}
 	}
 }

@@ -7,14 +7,6 @@ import (
 	"skein/sql/bind"
 )
 
-// viewTables are the system tables about what views use.
-var viewTables = []table{
-	defineIn(informationSchema, "view_table_usage", fillViewTableUsage, texts(`view_catalog view_schema view_name
-		table_catalog table_schema table_name`)...),
-	defineIn(informationSchema, "view_column_usage", fillViewColumnUsage, texts(`view_catalog view_schema view_name
-		table_catalog table_schema table_name column_name`)...),
-}
-
 func (s *State) viewQuery(v *catalog.Table) string {
 	if s.PostgreSQL {
 		return postgresText(s).ViewQuery(v)
@@ -50,14 +42,15 @@ func viewQueries(s *State, wanted func(oid int64) bool) (list []bind.ObjectText)
 
 func fillInformationViews(s *State, r *rows) {
 	for _, v := range s.Meta.Views {
-		r.add(Catalog, v.Schema, v.Name, s.viewQuery(v), "NONE", "NO", "NO", "NO", "NO", "NO")
+		r.row().setTable(v).set("view_definition", s.viewQuery(v))
 	}
 }
 
 func fillMaterializedViews(s *State, r *rows) {
 	for _, t := range s.Meta.Tables {
 		if t.View != nil {
-			r.add(t.Schema, t.Name, ownerName(t.ACL), s.viewQuery(t), nil, len(t.Indexes) > 0, !t.View.Unpopulated)
+			r.row().set("schemaname", t.Schema).set("matviewname", t.Name).set("matviewowner", ownerName(t.ACL)).set("definition", s.viewQuery(t)).
+				set("hasindexes", len(t.Indexes) > 0).set("ispopulated", !t.View.Unpopulated)
 		}
 	}
 }
@@ -89,13 +82,15 @@ func (s *State) eachUsage(f func(v, t *catalog.Table, ordinals []int)) {
 }
 
 func fillViewTableUsage(s *State, r *rows) {
-	s.eachUsage(func(v, t *catalog.Table, _ []int) { r.add(Catalog, v.Schema, v.Name, Catalog, t.Schema, t.Name) })
+	s.eachUsage(func(v, t *catalog.Table, _ []int) {
+		r.row().set("view_schema", v.Schema).set("view_name", v.Name).setTable(t)
+	})
 }
 
 func fillViewColumnUsage(s *State, r *rows) {
 	s.eachUsage(func(v, t *catalog.Table, ordinals []int) {
 		for _, at := range ordinals {
-			r.add(Catalog, v.Schema, v.Name, Catalog, t.Schema, t.Name, t.Columns[at].Name)
+			r.row().set("view_schema", v.Schema).set("view_name", v.Name).setColumn(t, at)
 		}
 	})
 }
@@ -104,7 +99,7 @@ func fillViewColumnUsage(s *State, r *rows) {
 func fillRewrite(s *State, r *rows) {
 	for _, v := range s.relations() {
 		if v.View != nil {
-			r.add(s.ruleOID(v), s.RelationOID(v), s.viewQuery(v))
+			r.row().set("oid", s.ruleOID(v)).set("ev_class", s.RelationOID(v)).set("ev_action", s.viewQuery(v))
 		}
 	}
 }

@@ -1,0 +1,57 @@
+package system
+
+// fills has the function that produces each table's rows, by schema and name. The tables of the layout files named
+// SCHEMA.empty.txt have none.
+var fills = map[string]map[string]func(*State, *rows){
+	Schema: {
+		"activity": fillIntervals, "cluster": fillCluster, "columns": fillColumns, "default_privileges": fillDefaults,
+		"functions": fillFunctions, "grants": fillGrants, "health": fillHealth, "jobs": fillJobs, "linked_users": fillLinkedUsers,
+		"mirrored_tables": fillMirroredTables, "mirrors": fillMirrors, "nodes": fillNodes, "queries": fillQueries, "ranges": fillRanges,
+		"recent_queries": fillRecentQueries, "replicas": fillReplicas, "role_limits": fillRoleLimits, "roles": fillOwnRoles,
+		"settings": fillClusterSettings, "table_history": fillHistory, "tables": fillTables, "tablets": fillTablets,
+		"transactions": fillTransactions, "users": fillUsers, "versions": fillVersions,
+	},
+	informationSchema: {
+		"administrable_role_authorizations": fillApplicableRoles(true), "applicable_roles": fillApplicableRoles(false),
+		"character_sets": oneRow, "check_constraints": fillCheckConstraints,
+		"collation_character_set_applicability": fillCollationCharacterSets, "collations": fillStandardCollations,
+		"column_privileges": fillColumnPrivileges(true), "column_udt_usage": fillColumnTypeUsage, "columns": fillInformationColumns,
+		"constraint_column_usage": fillConstraintColumnUsage, "constraint_table_usage": fillConstraintTableUsage,
+		"element_types": fillElementTypes, "enabled_roles": fillEnabledRoles, "information_schema_catalog_name": oneRow,
+		"key_column_usage": fillKeyColumnUsage, "parameters": fillParameters, "referential_constraints": fillReferentialConstraints,
+		"role_column_grants": fillColumnPrivileges(false), "role_routine_grants": fillRoutinePrivileges(false),
+		"role_table_grants": fillTablePrivileges(false), "role_usage_grants": fillUsagePrivileges(false),
+		"routine_privileges": fillRoutinePrivileges(true), "routines": fillRoutines, "schemata": fillSchemata,
+		"sequences": fillInformationSequences, "table_constraints": fillTableConstraints, "table_privileges": fillTablePrivileges(true),
+		"tables": fillInformationTables, "usage_privileges": fillUsagePrivileges(true), "view_column_usage": fillViewColumnUsage,
+		"view_table_usage": fillViewTableUsage, "views": fillInformationViews,
+	},
+	ImplicitSchema: {
+		"pg_am": fillAccessMethods, "pg_attrdef": fillAttrDef, "pg_attribute": fillAttribute, "pg_auth_members": fillAuthMembers,
+		"pg_class": fillClass, "pg_collation": emptyInFlight(fillCollations), "pg_constraint": fillConstraint, "pg_cursors": fillCursors,
+		"pg_database": fillDatabase, "pg_db_role_setting": fillRoleSettings, "pg_default_acl": fillDefaultACLs, "pg_depend": fillDependencies,
+		"pg_description": fillDescription, "pg_enum": fillEnum, "pg_extension": emptyInFlight(fillExtensions), "pg_group": fillGroups,
+		"pg_index": fillIndex, "pg_indexes": fillIndexes, "pg_language": fillLanguages, "pg_matviews": fillMaterializedViews,
+		"pg_namespace": fillNamespace, "pg_opclass": fillOperatorClasses, "pg_opfamily": fillOperatorFamilies, "pg_policies": fillPolicies,
+		"pg_policy": fillPolicy, "pg_prepared_statements": fillPrepared, "pg_proc": fillProc, "pg_rewrite": fillRewrite,
+		"pg_roles": fillRoles, "pg_sequence": fillPgSequence, "pg_sequences": fillPgSequences, "pg_settings": fillSettings,
+		"pg_shdescription": fillSharedDescription, "pg_stat_activity": fillActivity, "pg_stat_all_indexes": fillIndexStatistics,
+		"pg_stat_all_tables": fillTableStatistics, "pg_stat_user_indexes": fillIndexStatistics, "pg_stat_user_tables": fillTableStatistics,
+		"pg_statio_all_indexes": fillIndexStatistics, "pg_statio_all_tables": fillTableIO, "pg_statio_user_indexes": fillIndexStatistics,
+		"pg_statio_user_tables": fillTableIO, "pg_stats": fillColumnStatistics, "pg_tables": fillPgTables,
+		"pg_tablespace": emptyInFlight(fillTablespaces), "pg_timezone_abbrevs": fillZoneAbbreviations, "pg_timezone_names": fillZoneNames,
+		"pg_type": fillType, "pg_user": fillUser, "pg_views": fillPgViews,
+	},
+}
+
+// oneRow fills a table whose only row consists of the layout's defaults.
+func oneRow(_ *State, r *rows) { r.row() }
+
+// emptyInFlight fills a table for PostgreSQL sessions only.
+func emptyInFlight(fill func(*State, *rows)) func(*State, *rows) {
+	return func(s *State, r *rows) {
+		if s.PostgreSQL {
+			fill(s, r)
+		}
+	}
+}
