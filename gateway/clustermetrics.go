@@ -21,7 +21,7 @@ var (
 	lowDiskDesc         = prometheus.NewDesc("skein_cluster_low_disk", "1 if a worker is low on disk space and takes no rows, otherwise 0.", []string{"node"}, nil)
 )
 
-// clusterCollector reports the state of replication. It asks no worker, so a scrape never waits.
+// clusterCollector reports the state of replication. It sends no request to workers, so a scrape never blocks.
 type clusterCollector struct{ cluster *cluster.Client }
 
 // Describe implements prometheus.Collector.

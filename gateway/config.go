@@ -22,30 +22,29 @@ import (
 
 // Config configures a gateway. The zero values of limits stand for defaults.
 type Config struct {
-	// Workers are Flight addresses (host:port) of workers to find the cluster
-	// with; the others are learnt from the meta group.
+	// Workers are the Flight addresses (host:port) of seed workers. The gateway discovers the other workers through the
+	// meta group.
 	Workers []string
 	Logger  *slog.Logger
 	// AuditLogger receives logins, definitions, grants and denials; nil is Logger.
 	AuditLogger *slog.Logger
 	// Registerer receives the gateway's metrics; nil for none.
 	Registerer prometheus.Registerer
-	// ClusterSecret is what workers and gateways know each other by; workers that
-	// have one tell the cluster's metadata to nobody without it.
+	// ClusterSecret is the shared secret with which workers and gateways authenticate each other. A worker that has a
+	// secret refuses metadata requests without it.
 	ClusterSecret string
-	// Authenticate lets only users of the cluster in, who log in with passwords and
-	// then show tokens, which are good for TokenLife (8 hours).
+	// Authenticate admits only users of the cluster. They log in with a password and then send a token, which is valid
+	// for TokenLife (8 hours).
 	Authenticate bool
 	TokenLife    time.Duration
-	// SignOn also lets the users of an identity provider in; nil for none. It needs Authenticate.
+	// SignOn also admits the users of an identity provider; nil for none. It needs Authenticate.
 	SignOn *SignOn
-	// Identify tells who makes a call. Nil is what Authenticate has found out, without
-	// it all are AnonymousUser, who is a superuser.
+	// Identify returns the identity of a call. The default is the authenticated user. Without Authenticate, the default
+	// is AnonymousUser, who is a superuser.
 	Identify func(context.Context) Identity
 	// DialOptions are for connections to workers.
 	DialOptions []grpc.DialOption
-	// Local are workers in this process, by address; they are not connected to but
-	// called.
+	// Local has the workers in this process, by address. The gateway calls them directly, without a connection.
 	Local map[string]*flightproto.Local
 	// Alone promises that the cluster has no other gateway. Changes are then acknowledged
 	// without waiting until other gateways would see them.
@@ -59,57 +58,53 @@ type Config struct {
 	Catalogs *icebergrest.Catalogs
 	// Address names the gateway in skein.versions. It must be unique in the cluster. The default is random.
 	Address string
-	// Version is told to clients as the server's version.
+	// Version is reported to clients as the server's version.
 	Version string
 	// StatementTimeout ends statements that run longer; 0 is no limit.
 	StatementTimeout time.Duration
-	// SlowStatement is from how long on a statement is logged as slow; 0 is never.
+	// SlowStatement is the duration from which a statement is logged as slow. With 0, none is.
 	SlowStatement time.Duration
 	// MaxStatements bounds the statements running at a time (1,024).
 	MaxStatements int
-	// MaxHandles bounds the planned queries not fetched yet, and the cached prepared
-	// statements, each (10,000). Self-contained handles outlive their cache entries.
+	// MaxHandles limits the planned queries that await their fetch, and separately the cached prepared statements
+	// (10,000). A self-contained handle stays valid after its cache entry is evicted.
 	MaxHandles int
-	// MaxSessions bounds the clients' sessions (10,000), and MaxPrepared the
-	// cached prepared statements of one (1,000).
+	// MaxSessions limits the clients' sessions (10,000), and MaxPrepared the cached prepared statements of each session
+	// (1,000).
 	MaxSessions int
 	MaxPrepared int
-	// SessionIdle is how long a session is kept that its client does not use (1
-	// hour).
+	// SessionIdle is how long an unused session is kept (1 hour).
 	SessionIdle time.Duration
 	// HandleTTL is how long an unused handle is kept (15 minutes).
 	HandleTTL time.Duration
-	// Memory and QueryMemory bound the bytes that the coordinator's operators
-	// hold, of all queries and of one (1 GiB and 512 MiB).
+	// Memory limits the bytes that the coordinator's operators hold for all queries (1 GiB), and QueryMemory for one
+	// query (512 MiB).
 	Memory      int64
 	QueryMemory int64
-	// BroadcastThreshold is the estimated size, in bytes, up to which a join's input is
-	// copied to all workers, or gathered here, and not divided among them; groups are
-	// gathered up to a row for each 128 bytes of it (8 MiB).
+	// BroadcastThreshold is the estimated size in bytes up to which a join's input is broadcast to all workers or
+	// gathered on the gateway, instead of being repartitioned (8 MiB). An aggregation's groups are gathered up to one
+	// row per 128 bytes of this threshold.
 	BroadcastThreshold uint64
-	// Admission bounds what runs on the workers at a time.
+	// Admission limits the queries that run on the workers concurrently.
 	Admission Admission
-	// WorkerLease is for how long a worker may not answer before queries that have
-	// fragments there are tried elsewhere or fail. The default is 5 seconds while another worker
-	// answers, and otherwise 30. A longer lease also makes writes wait that long.
+	// WorkerLease is how long a worker may be unresponsive before the queries with fragments on it are retried
+	// elsewhere or fail. The default is 5 seconds while another worker responds, and otherwise 30. A longer lease also
+	// makes writes wait that long.
 	WorkerLease time.Duration
-	// StartTimeout bounds handing fragments to a worker, which waits a little for
-	// metadata that it does not know yet (15 seconds).
+	// StartTimeout limits the request that starts fragments on a worker (15 seconds). The worker may wait briefly for a
+	// metadata version that it does not have yet.
 	StartTimeout time.Duration
 	// FragmentLease is how long workers keep fragments that nobody pulls or cancels,
 	// as when this gateway dies (5 minutes).
 	FragmentLease time.Duration
-	// DirectLife is for how long the tickets of direct endpoints are good (1
-	// minute).
+	// DirectLife is how long the tickets of direct endpoints are valid (1 minute).
 	DirectLife time.Duration
-	// ClosedWorkers says that workers take connections from nodes only: there are
-	// no direct endpoints.
+	// ClosedWorkers means that workers accept connections only from other nodes, so there are no direct endpoints.
 	ClosedWorkers bool
-	// PlanMemory bounds, roughly, the bytes of statements and plans kept for
-	// further executions (64 MiB).
+	// PlanMemory is the approximate size in bytes of the cache of statements and plans (64 MiB).
 	PlanMemory int64
-	// SpillDir is where the coordinator's operators put rows aside that do not
-	// fit in memory (the system's directory for temporary files).
+	// SpillDir is where the coordinator's operators spill rows that do not fit in memory. The default is the system's
+	// directory for temporary files.
 	SpillDir string
 	// SpillLimit bounds the bytes that one fragment of this gateway's queries has on
 	// disk. With 0, the node that runs the fragment decides.
@@ -118,7 +113,7 @@ type Config struct {
 	// same process.
 	ProcessMemory *exec.Budget
 
-	hungAfter    time.Duration    // WorkerLease as the caller has set it
+	hungAfter    time.Duration    // WorkerLease before its default is applied
 	startTimeout time.Duration    // see coordinator.Config.FirstRowsWait
 	now          func() time.Time // see cluster.Config.Now; nil is time.Now
 }
@@ -199,7 +194,7 @@ func (c *Config) sessionDefaults() session.Settings {
 	return settings
 }
 
-// planning are the options of plans.
+// planning returns the planner's options.
 func (c *Config) planning() planner.Options {
 	o := planner.DefaultOptions()
 	o.MaxSpill = c.SpillLimit
@@ -210,19 +205,17 @@ func (c *Config) planning() planner.Options {
 	return o
 }
 
-// bytesPerRow is how large a row is thought to be where a size stands for a number of
-// rows.
+// bytesPerRow is the assumed row size that converts a threshold in bytes to one in rows.
 const bytesPerRow = planner.DefaultBroadcastThreshold / planner.DefaultGatheredRows
 
-// Admission is the configuration of a gateway's admission of queries. The zero
-// values stand for defaults.
+// Admission configures a gateway's admission control. The zero values stand for defaults.
 type Admission struct {
-	MaxFragments      int           // on workers, of all queries (1,024, or 64 for each worker)
-	MaxBytes          uint64        // that plans are estimated to read and exchange, of all queries (16 GiB)
+	MaxFragments      int           // running fragments of all queries (1,024, or 64 for each worker)
+	MaxBytes          uint64        // estimated bytes that all running queries read and exchange (16 GiB)
 	MaxQueryFragments int           // of one query (MaxFragments)
-	MaxQueryBytes     uint64        // of one query (any number: one above MaxBytes runs alone)
+	MaxQueryBytes     uint64        // of one query (no limit; a query above MaxBytes runs alone)
 	Queue             int           // queries that wait (256)
-	Wait              time.Duration // of one query (30 seconds)
+	Wait              time.Duration // the longest time that a query is queued (30 seconds)
 }
 
 // fragmentsPerWorker raises the default limit of a large cluster, where each stage has many fragments.

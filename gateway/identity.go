@@ -10,19 +10,19 @@ import (
 	"skein/internal/metastore"
 )
 
-// Identity is who makes a call.
+// Identity is the authenticated user of a call.
 type Identity = auth.Identity
 
-// AnonymousUser is the user of calls that nobody has been identified for.
+// AnonymousUser is the user of unauthenticated calls.
 const AnonymousUser = sessionctx.AnonymousUser
 
-// anonymous is who makes calls to a gateway that does not ask.
+// anonymous returns the identity of every call to a gateway without authentication.
 func anonymous(context.Context) Identity {
 	return Identity{User: AnonymousUser, Roles: []string{flightproto.RoleSuperuser}, Superuser: true}
 }
 
-// authenticated is who makes a call that an Authenticator has let through; nobody
-// otherwise, who may do nothing that is for somebody.
+// authenticated returns the identity of a call that an Authenticator has accepted. Otherwise it returns the zero
+// Identity, which matches no user.
 func authenticated(ctx context.Context) Identity {
 	id, _ := auth.FromContext(ctx)
 	return id

@@ -106,8 +106,7 @@ func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 	return nil
 }
 
-// denials counts the queries that were not admitted, by the setting that was the
-// limit.
+// denials counts the queries that admission control has refused, by the setting whose limit they hit.
 func denials(g *Server, limit string) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "skein_gateway_admission_denied_total", Help: "Queries that were not admitted, by the setting that bounds them.",
@@ -115,8 +114,8 @@ func denials(g *Server, limit string) prometheus.Collector {
 	}, func() float64 { return float64(g.ledger.Stats().Denied[limit]) })
 }
 
-// planRequests counts the executions of queries whose plan was kept, was made and
-// kept, or depends on the values of its parameters and is made each time.
+// planRequests counts query executions by their use of the plan cache: a hit, a miss, or a plan that depends on its
+// parameter values and cannot be cached.
 func planRequests(result string, count func() uint64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "skein_gateway_plan_cache_requests_total", Help: "Executions of queries, by where their plan came from.",

@@ -13,7 +13,7 @@ const PostgresALPN = pgserver.ALPN
 
 func (g *Server) newPostgres() *pgserver.Server {
 	cfg := pgserver.Config{Engine: g.engine, Logger: g.cfg.Logger, Started: func() error {
-		if len(g.cluster.Current().Meta.Nodes) > 0 { // As for Flight, a lost worker keeps nobody out.
+		if len(g.cluster.Current().Meta.Nodes) > 0 { // As for Flight, an unreachable worker does not prevent logins.
 			return nil
 		}
 		return g.Ready()

@@ -11,7 +11,8 @@ import (
 // SignOn describes the OpenID Connect provider whose tokens a gateway accepts.
 type SignOn = provider.Config
 
-// startSignOn follows the provider's keys until life ends. It returns nil for a gateway without single sign-on.
+// startSignOn keeps the provider's keys up to date until life ends. It returns nil for a gateway without single
+// sign-on.
 func (g *Server) startSignOn(life context.Context) (*auth.SignOn, error) {
 	if g.cfg.SignOn == nil || !g.cfg.Authenticate {
 		return nil, nil
@@ -24,7 +25,7 @@ func (g *Server) startSignOn(life context.Context) (*auth.SignOn, error) {
 	return &auth.SignOn{Provider: p, Record: g.recordSignOn}, nil
 }
 
-// recordSignOn returns once a change of the user holds on every gateway, as a REVOKE does.
+// recordSignOn returns once a change of the user is in effect on every gateway, as a REVOKE does.
 func (g *Server) recordSignOn(ctx context.Context, request metastore.SignOn) (*metastore.LinkChange, error) {
 	reply, err := g.cluster.Decide(ctx, request, "the login was recorded")
 	if err != nil {

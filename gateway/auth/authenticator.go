@@ -28,20 +28,21 @@ import (
 	"skein/sqlstate"
 )
 
-// Identity is who makes a call.
+// Identity is the authenticated user of a call.
 type Identity struct {
 	User string
-	// Roles go into the envelopes that workers check.
+	// Roles are put into the signed authorization envelopes that workers check.
 	Roles []string
-	// Superuser may administer the cluster and see and end what others do.
+	// Superuser may administer the cluster, and see and cancel other users' statements.
 	Superuser bool
-	// UserID tells the user from a dropped one of the same name. It is 0 if the cluster does not store the user.
+	// UserID distinguishes the user from a dropped user of the same name. It is 0 if the cluster does not store the
+	// user.
 	UserID uint64
 	// Until is when a login by single sign-on ends. It is zero for other logins.
 	Until time.Time
 }
 
-// CheckExpiry fails once the login has ended. A connection, and a call without an end, must repeat this check.
+// CheckExpiry fails once the login has expired. Connections and long-lived streams must repeat this check.
 func (id Identity) CheckExpiry(now time.Time) error {
 	if id.Until.IsZero() || now.Before(id.Until) {
 		return nil
@@ -60,9 +61,9 @@ func (id Identity) Account() string {
 
 // Directory is where an Authenticator finds users and keys.
 type Directory interface {
-	// Metadata is what is known of the cluster; it is not changed.
+	// Metadata returns the latest cached metadata. The caller must not modify it.
 	Metadata() *metastore.MetaSnapshot
-	// Refresh asks for newer metadata, as far as it can be had.
+	// Refresh tries to fetch newer metadata.
 	Refresh(ctx context.Context) error
 }
 
@@ -87,7 +88,7 @@ type Config struct {
 	// AuditLogger receives a record of each login; nil is Logger.
 	AuditLogger *slog.Logger
 	TokenLife   time.Duration
-	// Counted is told the result of each login; it must not block.
+	// Counted is called with the result of each login. It must not block.
 	Counted func(result string)
 	Now     func() time.Time
 	// SignOn is nil for no single sign-on.
@@ -97,43 +98,42 @@ type Config struct {
 const (
 	// loginTimeout bounds one login, waits included.
 	loginTimeout = 10 * time.Second
-	// knownFor is how long a password that was right need not be hashed again.
+	// loginCacheTTL is how long a verified password is accepted without being hashed again.
 	knownFor = 5 * time.Minute
-	// keptLogins and keptTokens bound the logins and tokens that are remembered.
+	// maxCachedLogins and maxCachedTokens are the sizes of the caches of verified logins and tokens.
 	keptLogins = 4096
 	keptTokens = 8192
-	// refreshEvery bounds how often those who are unknown make the gateway ask.
+	// refreshEvery limits how often unknown users, passwords or keys can trigger a metadata refresh.
 	refreshEvery = 200 * time.Millisecond
 )
 
-// Authenticator tells who makes a call by what the call's headers say. It is safe
-// for concurrent use.
+// Authenticator identifies the user of a call from the call's headers. It is safe for concurrent use.
 type Authenticator struct {
 	cfg         Config
 	gate        *gate
 	connections *connections
-	// key makes what logins are remembered by, and nobody can tell passwords from.
+	// key is the random HMAC key from which the keys of logins are derived, so that the cache reveals no password.
 	key    []byte
-	decoy  *hash // of nobody, so that unknown users take as long as others
+	decoy  *hash // checked for unknown users, so that their logins take as long as others
 	logins *lru.Cache[[sha256.Size]byte, login]
 	tokens *lru.Cache[string, openedToken]
-	flight singleflight.Group // logins with the same password at the same time
+	flight singleflight.Group // deduplicates concurrent logins with the same password
 
 	signedOn  *lru.Cache[[sha256.Size]byte, signedOn] // by the hash of a provider's token
 	exchanges singleflight.Group
-	refused   *lru.Cache[attempt, time.Time] // when Refuse has last recorded
+	refused   *lru.Cache[attempt, time.Time] // when Refuse last wrote an audit record
 
 	refreshed atomic.Pointer[time.Time]
 	refresh   sync.Mutex
 }
 
-// login is one that succeeded.
+// login is the cache entry of a successful login.
 type login struct {
 	userID, credential uint64
 	until              time.Time
 }
 
-// openedToken is a token whose signature is right.
+// verifiedToken is the content of a token whose signature is valid.
 type openedToken struct {
 	user               string
 	userID, credential uint64
@@ -167,7 +167,7 @@ func New(cfg Config) (*Authenticator, error) {
 	return a, err
 }
 
-// identityOf is what a user is to the gateway.
+// identityOf returns the Identity of a stored user.
 func identityOf(u metastore.User) Identity {
 	id := Identity{User: u.Name, UserID: u.ID, Superuser: u.Superuser}
 	if u.Superuser {
@@ -176,7 +176,7 @@ func identityOf(u metastore.User) Identity {
 	return id
 }
 
-// HashPassword is Hash, when few others are hashing.
+// HashPassword is Hash, but it waits while too many passwords are being hashed.
 func (a *Authenticator) HashPassword(ctx context.Context, password string) (hashed string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
@@ -186,9 +186,8 @@ func (a *Authenticator) HashPassword(ctx context.Context, password string) (hash
 	return hashed, err
 }
 
-// Header checks the value of an authorization header, of a call from a host. It
-// returns who makes the call and, where the client should have a new one, a token.
-// Errors have SQLSTATE 28000, 28P01 or 53400.
+// Header checks the authorization header of a call from host. It returns the caller's identity, and a new token if the
+// client should switch to one. Errors have SQLSTATE 28000, 28P01 or 53400.
 func (a *Authenticator) Header(ctx context.Context, value, host string) (Identity, string, error) {
 	return a.header(ctx, value, host, false)
 }
@@ -228,10 +227,10 @@ func decodeBasic(text string) (user, password string, ok bool) {
 	return user, password, ok && utf8.ValidString(user)
 }
 
-// Password checks a user's password, as Header does, and gives out a token. With single sign-on,
-// a password that is a JWT is taken for a provider's token, and user may then be "".
+// Password checks a user's password, as Header does, and issues a token. With single sign-on, a password that is a JWT
+// is treated as a provider's token, and user may then be "".
 func (a *Authenticator) Password(ctx context.Context, user, password, host string) (Identity, string, error) {
-	// A directory that cannot know any user says why, so that the password is not blamed.
+	// If the gateway cannot serve this cluster, it can find no user. Report that cause instead of a wrong password.
 	if d, ok := a.cfg.Directory.(interface{ Refusal() error }); ok {
 		if err := d.Refusal(); err != nil {
 			return Identity{}, "", err
@@ -253,7 +252,8 @@ func (a *Authenticator) Password(ctx context.Context, user, password, host strin
 	return identityOf(found), token, nil
 }
 
-// conclude takes the outcome of a password's check, and reports and returns that of the login.
+// finishLogin takes the result of a password check, verifies that the user may connect, and reports and returns the
+// login's outcome.
 func (a *Authenticator) conclude(ctx context.Context, who attempt, method string, found metastore.User, err error) error {
 	if err == nil {
 		err = admit(a.cfg.Directory.Metadata(), found)
@@ -276,7 +276,7 @@ func (a *Authenticator) report(ctx context.Context, who attempt, method string, 
 	}
 }
 
-// admit refuses a user who has proven who it is, but may not connect.
+// admit refuses a user who is authenticated but not allowed to connect.
 func admit(meta *metastore.MetaSnapshot, u metastore.User) error {
 	if u.NoLogin {
 		return sqlstate.New(sqlstate.InvalidAuthorization, "role %q is not permitted to log in", u.Name).WithHint("A superuser can run ALTER ROLE ... LOGIN.")
@@ -297,7 +297,7 @@ func (a *Authenticator) counted(result string) {
 	}
 }
 
-// clip keeps what somebody claims to be from filling the log.
+// clip truncates a user name that a client has sent, so that it cannot flood the log.
 func clip(user string) string {
 	if len(user) > 64 {
 		return strings.ToValidUTF8(user[:64], "") + "..."
@@ -309,8 +309,8 @@ func wrongPassword(user string) error {
 	return sqlstate.New(sqlstate.InvalidPassword, "password authentication failed for user %q", clip(user))
 }
 
-// login returns the user of a name and password. What was right lately is not
-// hashed again, and what comes several times at once is hashed once.
+// login returns the user with a name and password. A recently verified password is not hashed again, and concurrent
+// logins with the same password share one hash computation.
 func (a *Authenticator) login(ctx context.Context, user, password, host string) (metastore.User, error) {
 	if user == "" || len(password) > maxPassword {
 		return metastore.User{}, wrongPassword(user)
@@ -323,7 +323,7 @@ func (a *Authenticator) login(ctx context.Context, user, password, host string) 
 		}
 	}
 	result, err, _ := a.flight.Do(host+"\x00"+string(sum[:]), func() (any, error) {
-		// Others may share the result, so the end of this call does not matter.
+		// Other logins may share the result, so cancelling this call must not stop the work.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), loginTimeout)
 		defer cancel()
 		u, err := a.try(ctx, attempt{user, host}, password)
@@ -355,7 +355,7 @@ func (a *Authenticator) try(ctx context.Context, who attempt, password string) (
 	u, ok := a.cfg.Directory.Metadata().User(who.user)
 	match, err := a.matches(ctx, u, ok, password)
 	if err == nil && !match {
-		// The user, or the password, may be new.
+		// The cached metadata may predate the user or the password.
 		before := u.Credential
 		a.renewMetadata(ctx)
 		if u, ok = a.cfg.Directory.Metadata().User(who.user); ok && u.Credential != before {
@@ -374,7 +374,8 @@ func (a *Authenticator) try(ctx context.Context, who attempt, password string) (
 	return u, nil
 }
 
-// matches takes as long for a user who does not exist, or has no password.
+// matches checks a password. It takes the same time for a user who does not exist or has no password, so timing reveals
+// no user names.
 func (a *Authenticator) matches(ctx context.Context, u metastore.User, exists bool, password string) (bool, error) {
 	check := func() bool { a.decoy.matches(password); return false }
 	var unreadable error
@@ -398,7 +399,7 @@ func (a *Authenticator) matches(ctx context.Context, u metastore.User, exists bo
 	return match, err
 }
 
-// renewMetadata asks for newer metadata, unless that was done a moment ago.
+// renewMetadata refreshes the metadata, at most once per refreshEvery.
 func (a *Authenticator) renewMetadata(ctx context.Context) {
 	a.refresh.Lock()
 	defer a.refresh.Unlock()
@@ -413,9 +414,9 @@ func (a *Authenticator) renewMetadata(ctx context.Context) {
 	a.refreshed.Store(&now)
 }
 
-// Token checks a token that was given out before. One that has lived half of its
-// life is renewed, so that clients which take up new ones stay connected. That of a login by
-// single sign-on is not, because only the provider can extend such a login.
+// Token checks a token that the cluster has issued. Past half of its lifetime, it also returns a renewed token, so that
+// clients which adopt new tokens stay connected. Tokens from single sign-on are not renewed, because only the provider
+// can extend such a login.
 func (a *Authenticator) Token(ctx context.Context, token string) (_ Identity, _ string, err error) {
 	opened, err := a.open(token)
 	defer func() {
@@ -461,7 +462,7 @@ func (a *Authenticator) Token(ctx context.Context, token string) (_ Identity, _ 
 	return identityOf(u), renewed, err
 }
 
-// open checks a token's signature, unless it is known, and that it has not expired.
+// open checks that a token has a valid signature and has not expired. Verified signatures are cached.
 func (a *Authenticator) open(token string) (openedToken, error) {
 	meta := a.cfg.Directory.Metadata()
 	if known, ok := a.tokens.Get(token); ok {

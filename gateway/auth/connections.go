@@ -11,12 +11,12 @@ import (
 	"skein/sqlstate"
 )
 
-// closingGrace is how long a connection beyond the limit waits for another to close. The gateway may hear
-// of a client's new connection before it hears of the end of its old one.
+// closingGrace is how long a connection beyond the limit waits for another to close. A client's new connection may
+// reach the gateway before the close of its old connection does.
 const closingGrace = 250 * time.Millisecond
 
-// connections enforces CONNECTION LIMIT. A network connection counts for a user from the user's first call
-// on it until it closes. As a stats.Handler, it learns of connections from gRPC.
+// connections enforces CONNECTION LIMIT. A network connection counts for a user from the user's first call on it until
+// it closes. It is a stats.Handler, through which gRPC reports opened and closed connections.
 type connections struct {
 	mu     sync.Mutex
 	open   map[uint64]int // by user id
@@ -27,7 +27,7 @@ type connections struct {
 type connection struct {
 	// shared marks the console's connection, which never closes. It counts only during a user's calls.
 	shared bool
-	users  map[uint64]int // by user id; if shared, the calls that run. It is nil after the end.
+	users  map[uint64]int // by user id; if shared, the number of running calls. It is nil once the connection has closed.
 }
 
 type connectionKey struct{}
@@ -110,7 +110,7 @@ func (c *connections) enter(ctx context.Context, u metastore.User) (leave func()
 	}, nil
 }
 
-// add counts a call. If the user has no connection left, it returns what tells when to try again.
+// add counts a call. If the user is at the limit, it returns a channel that is closed when a retry may succeed.
 func (c *connections) add(conn *connection, u metastore.User) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"skein/sqlstate"
 )
 
-// CheckLogin fails unless a user who has begun a call could still begin it, with the same identity.
-// A call without an end must repeat this check.
+// CheckLogin fails if a user could no longer log in with the identity that it had at the start of a call. Long-lived
+// streams must repeat this check.
 func CheckLogin(meta *metastore.MetaSnapshot, was metastore.User) error {
 	u, ok := meta.User(was.Name)
 	if !ok || u.ID != was.ID || u.Credential != was.Credential || u.Superuser != was.Superuser {
@@ -49,8 +49,8 @@ func (l *Login) Check(meta *metastore.MetaSnapshot) error {
 	return cmp.Or(CheckLogin(meta, l.user), l.id.CheckExpiry(time.Now()))
 }
 
-// KeepLogin precedes a change of a user's password to a stored form. If the call comes over a connection of
-// that user, the connection outlasts the change.
+// KeepLogin must be called before a user's stored password is changed to stored. If the call comes over a connection of
+// that user, that connection stays valid after the change.
 func KeepLogin(ctx context.Context, user, stored string) {
 	if l, ok := ctx.Value(loginKey{}).(*Login); ok {
 		l.mu.Lock()

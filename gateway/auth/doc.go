@@ -1,7 +1,5 @@
-// Package auth tells who makes a call to a gateway: passwords and their hashes,
-// single sign-on, the tokens that clients get for a login, and the interceptors
-// that check them before a call reaches the service.
+// Package auth authenticates the clients of a gateway. It covers passwords and their hashes, single sign-on, the tokens
+// that clients get for a login, and the gRPC interceptors that check them before a call reaches the service.
 //
-// It may import what gateway may, and must never know sessions, statements or the
-// coordinator: who may do what is for the gateway to decide.
+// It may import what gateway may, except sessions, statements and the coordinator. Authorization is the gateway's job.
 package auth

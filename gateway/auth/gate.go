@@ -11,46 +11,43 @@ import (
 	"skein/sqlstate"
 )
 
-// Bounds of what logins may take.
+// Limits on the resources and the rate of logins.
 const (
-	// hashesAtOnce bounds the passwords that are hashed at a time, each of which
-	// takes the memory of its cost.
+	// hashesAtOnce limits concurrent password hashing, because each Argon2id computation takes tens of MiB.
 	hashesAtOnce = 3
-	// waitingLogins and waitingOfHost bound the logins under way, of all hosts and
-	// of one.
+	// waitingLogins and waitingOfHost limit the logins in flight, in total and from one host.
 	waitingLogins = 128
 	waitingOfHost = 32
-	// freeFailures is how often a user may fail in a row before it takes time.
+	// freeFailures is the number of consecutive failures after which exponential backoff begins.
 	freeFailures = 3
 	firstDelay   = 200 * time.Millisecond
 	longestDelay = 30 * time.Second
-	// timeout is how long a login waits for its turn before it is refused.
+	// maxLoginDelay is the longest backoff that a login waits for. A login that would wait longer is refused.
 	timeout = 2 * time.Second
-	// watchedPairs bounds the users and hosts whose failures are remembered.
+	// watchedPairs limits the pairs of user and host whose failures are tracked.
 	watchedPairs = 10_000
 )
 
-// gate bounds what logins cost the gateway and how fast passwords can be tried.
-// It is safe for concurrent use.
+// throttle limits the resources that logins use, and the rate at which passwords can be guessed. It is safe for
+// concurrent use.
 type gate struct {
 	now   func() time.Time
-	slots chan struct{} // of hashes under way
+	slots chan struct{} // a semaphore for password hashing
 
 	mu       sync.Mutex
-	waiting  map[string]int // logins under way, by host
+	waiting  map[string]int // logins in flight, by host
 	total    int
 	failures *lru.Cache[attempt, *failures]
 }
 
-// attempt is who tries to log in, from where. Failures from one host do not keep
-// the user out elsewhere.
+// attempt is the user and the host of a login. Failures from one host do not lock the user out on other hosts.
 type attempt struct{ user, host string }
 
-// failures are those of one user and host since the last success. Logins under way
-// count, for many may be tried at once.
+// failures counts the failed logins of one user and host since the last success. Logins in flight count as failures,
+// because otherwise concurrent guesses would avoid the backoff.
 type failures struct {
 	count int
-	until time.Time // the next one has to wait
+	until time.Time // the end of the backoff
 }
 
 func newGate(now func() time.Time) (*gate, error) {
@@ -58,7 +55,7 @@ func newGate(now func() time.Time) (*gate, error) {
 	return &gate{now: now, slots: make(chan struct{}, hashesAtOnce), waiting: map[string]int{}, failures: list}, err
 }
 
-// delayAfter is how long one has to wait after that many failures in a row.
+// delayAfter returns the backoff after count consecutive failures.
 func delayAfter(count int) time.Duration {
 	if count <= freeFailures {
 		return 0
@@ -70,8 +67,8 @@ func delayAfter(count int) time.Duration {
 	return min(firstDelay<<shift, longestDelay)
 }
 
-// enter admits a login. The caller calls leave when it knows the outcome, which
-// may also be that there is none. Errors have SQLSTATE 53400, or are why ctx ended.
+// enter admits a login, after any backoff. The caller must call leave with the outcome, which may be undecided. An
+// error has SQLSTATE 53400, or is the cause of ctx's cancellation.
 func (g *gate) enter(ctx context.Context, a attempt) (leave func(outcome), err error) {
 	wait, err := g.reserve(a)
 	if err != nil {
@@ -90,8 +87,8 @@ func (g *gate) enter(ctx context.Context, a attempt) (leave func(outcome), err e
 	return func(o outcome) { g.leave(a, o) }, nil
 }
 
-// pass admits a login that is known to be right, unless it has to wait. Such a login is never under
-// way, so the many logins of a connection pool do not delay each other.
+// pass admits a login whose password is already verified, unless it has to wait. Such a login never counts as in
+// flight, so the many logins of a connection pool do not delay each other.
 func (g *gate) pass(a attempt) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -102,7 +99,7 @@ func (g *gate) pass(a attempt) bool {
 	return true
 }
 
-// full reports whether too many logins are under way for another one.
+// full reports whether the limit of logins in flight is reached.
 func (g *gate) full(a attempt) bool {
 	return g.total >= waitingLogins || g.waiting[a.host] >= waitingOfHost
 }
@@ -111,12 +108,12 @@ func (g *gate) full(a attempt) bool {
 type outcome int
 
 const (
-	undecided outcome = iota // the password was not looked at
+	undecided outcome = iota // the password was not checked
 	wrong
 	right
 )
 
-// reserve counts a login as under way and says how long it has to wait.
+// reserve counts a login as in flight, and returns how long it has to wait.
 func (g *gate) reserve(a attempt) (time.Duration, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -157,7 +154,7 @@ func (g *gate) leave(a attempt, o outcome) {
 	}
 }
 
-// hashing runs f, which hashes a password, when few others do.
+// hashing runs f, which hashes a password, as soon as one of the hashesAtOnce slots is free.
 func (g *gate) hashing(ctx context.Context, f func()) error {
 	select {
 	case g.slots <- struct{}{}:

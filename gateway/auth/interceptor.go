@@ -17,11 +17,10 @@ import (
 	"skein/sqlstate"
 )
 
-// Headers of calls, and of their answers.
+// The names of request and response headers.
 const (
 	authorizationHeader = callheader.Authorization
-	// tokenHeader has the token of clients that were given it as the payload of a
-	// handshake.
+	// tokenHeader carries the token of a client that received it in the payload of a handshake.
 	tokenHeader = "auth-token-bin"
 )
 
@@ -32,14 +31,14 @@ const (
 
 type identityKey struct{}
 
-// FromContext is who makes a call that an Authenticator has let through.
+// FromContext returns the identity of a call that an Authenticator has accepted.
 func FromContext(ctx context.Context) (Identity, bool) {
 	id, ok := ctx.Value(identityKey{}).(Identity)
 	return id, ok
 }
 
-// ServerOptions have a gRPC server let only those through whom the Authenticator
-// knows. It answers Flight's handshake itself, and signon.Action for a client that has not logged in.
+// ServerOptions make a gRPC server refuse unauthenticated calls. The interceptors answer Flight's handshake themselves,
+// and also signon.Action for a client that has not logged in.
 func (a *Authenticator) ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.StatsHandler(a.connections),
@@ -72,7 +71,7 @@ func (a *Authenticator) ServerOptions() []grpc.ServerOption {
 	}
 }
 
-// identifiedStream is a stream whose context tells who makes the call.
+// identifiedStream is a stream whose context has the caller's identity.
 type identifiedStream struct {
 	grpc.ServerStream
 	ctx context.Context
@@ -80,7 +79,8 @@ type identifiedStream struct {
 
 func (s *identifiedStream) Context() context.Context { return s.ctx }
 
-// identified returns the context of a call with who makes it. The caller calls leave when the call ends.
+// identified authenticates a call, and returns a context with the caller's identity. The caller must call leave when
+// the call ends.
 func (a *Authenticator) identified(ctx context.Context) (_ context.Context, leave func(), err error) {
 	var id Identity
 	var login, session, renewed string
@@ -94,7 +94,7 @@ func (a *Authenticator) identified(ctx context.Context) (_ context.Context, leav
 		}
 		id, renewed, err = a.Header(ctx, header, audit.Host(ctx))
 	} else if login = first(ctx, tokenHeader); login != "" {
-		id, _, err = a.bearer(ctx, login, audit.Host(ctx), false) // its client cannot take up another one
+		id, _, err = a.bearer(ctx, login, audit.Host(ctx), false) // this client cannot adopt a new token
 	} else {
 		err = a.nobody(ctx)
 	}
@@ -117,9 +117,9 @@ func (a *Authenticator) connect(ctx context.Context, id Identity) (leave func(),
 	return leave, err
 }
 
-// handshake answers Flight's handshake: with a token in the headers for a Basic
-// authorization, with one as the payload for a BasicAuth message. The token names no
-// session, because a program may hand it to several connections.
+// handshake answers Flight's handshake. A Basic authorization header gets a token in the response headers, and a
+// BasicAuth message gets one as the payload. The token names no session, because a program may share it among several
+// connections.
 func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	ctx := stream.Context()
 	if header := first(ctx, authorizationHeader); header != "" {
@@ -169,7 +169,7 @@ func (a *Authenticator) describeSignOn(stream grpc.ServerStream) error {
 	return stream.SendMsg(&flight.Result{Body: body})
 }
 
-// nobody refuses a call without authorization.
+// refuseAnonymous refuses a call that has no credentials.
 func (a *Authenticator) nobody(ctx context.Context) error {
 	return a.Refuse(ctx, "", audit.Host(ctx), a.noCredentials())
 }

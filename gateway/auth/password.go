@@ -12,25 +12,24 @@ import (
 	"skein/sqlstate"
 )
 
-// HashPrefix begins what Hash returns.
+// HashPrefix is the prefix of every result of Hash.
 const HashPrefix = "$argon2id$"
 
 // maxPassword bounds a password in bytes.
 const maxPassword = 1024
 
-// cost is what one hash takes: the parameters of Argon2id, RFC 9106.
+// cost has the parameters of Argon2id (RFC 9106).
 type cost struct {
 	memory uint32 // KiB
 	passes uint32
 	lanes  uint8
 }
 
-// newCost is that of new hashes: of the settings that OWASP holds to be equally
-// strong, the one with the least memory that needs few passes.
+// newCost is the cost of new hashes. Of the settings that OWASP rates as equally strong, it is the one with the least
+// memory that needs few passes.
 var newCost = cost{memory: 19 << 10, passes: 2, lanes: 1}
 
-// Bounds of hashes that were made elsewhere: what checking one may take, and how
-// weak it may be.
+// Limits for hashes that were computed elsewhere: the highest cost of checking one, and the lowest strength.
 const (
 	maxMemory = 64 << 10 // KiB
 	maxPasses = 8
@@ -44,15 +43,14 @@ const (
 	keyBytes  = 32
 )
 
-// hash is a password's hash, taken apart.
+// hash is a parsed password hash.
 type hash struct {
 	cost
 	salt, key []byte
 }
 
-// Hash makes what is kept of a password: Argon2id with a random salt, in the PHC
-// string format. It takes some 20 MiB of memory while it runs. SQLSTATE 22023 says
-// that the password is too long or has none of its bytes.
+// Hash returns the stored form of a password: Argon2id with a random salt, in the PHC string format. It uses about 20
+// MiB of memory while it runs. It fails with SQLSTATE 22023 if the password is empty or too long.
 func Hash(password string) (string, error) {
 	if password == "" || len(password) > maxPassword {
 		return "", sqlstate.New(sqlstate.InvalidParameter, "a password has 1 to %d bytes, this one has %d", maxPassword, len(password))
@@ -63,8 +61,8 @@ func Hash(password string) (string, error) {
 	return h.String(), nil
 }
 
-// CheckHash says whether a hash that was made elsewhere may be kept: SQLSTATE
-// 22023 if it is not one, too weak or too costly to check.
+// CheckHash checks that a hash that was computed elsewhere may be stored. It fails with SQLSTATE 22023 if the hash is
+// malformed, too weak or too expensive to check.
 func CheckHash(encoded string) error {
 	h, err := parseHash(encoded)
 	if err != nil {
@@ -81,7 +79,7 @@ func (h *hash) derive(password string) []byte {
 	return argon2.IDKey([]byte(password), h.salt, h.passes, h.memory, h.lanes, uint32(max(len(h.key), keyBytes)))
 }
 
-// matches compares in a time that does not depend on what is different.
+// matches checks a password with a constant-time comparison.
 func (h *hash) matches(password string) bool {
 	key := argon2.IDKey([]byte(password), h.salt, h.passes, h.memory, h.lanes, uint32(len(h.key)))
 	return subtle.ConstantTimeCompare(key, h.key) == 1

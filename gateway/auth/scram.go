@@ -33,7 +33,7 @@ type Scram struct {
 	who      attempt
 	user     metastore.User
 	verifier *verifier
-	real     bool   // the verifier is the user's
+	real     bool   // the verifier is the user's own, and not a mock
 	binding  []byte // the channel's tls-server-end-point data, nil for none
 
 	// Challenge sets these.
@@ -52,7 +52,7 @@ func (a *Authenticator) BeginScram(ctx context.Context, user, host string, bindi
 	if len(meta.Keys) == 0 {
 		return nil, errNoKey
 	}
-	// The made-up salt of a name is the same on every gateway.
+	// The mock salt of a name is the same on every gateway.
 	salt := mac(meta.Keys[0].Secret, "skein SCRAM salt of "+user)[:saltBytes]
 	s := &Scram{a: a, who: attempt{user, host}, binding: binding, verifier: &verifier{newIterations, salt, a.decoy.key, a.decoy.key}}
 	s.user, _ = meta.User(user)
@@ -66,9 +66,9 @@ func (a *Authenticator) BeginScram(ctx context.Context, user, host string, bindi
 	return s, nil
 }
 
-// NeedsPassword reports whether the user has a password without a verifier, and so can log in only by
-// sending it. While nobody has a verifier, that is reported of every name. With single sign-on it is reported
-// of every name without a verifier, because its client may have a token to send.
+// NeedsPassword reports whether the user has a password without a verifier, and so can log in only by sending the
+// password. While no user has a verifier, it is true for every name. With single sign-on it is true for every name
+// without a verifier, because the client may have a token to send.
 func (s *Scram) NeedsPassword() bool {
 	if s.user.PasswordHash != "" || s.a.cfg.SignOn != nil {
 		return !s.real
@@ -76,7 +76,7 @@ func (s *Scram) NeedsPassword() bool {
 	return !slices.ContainsFunc(s.a.cfg.Directory.Metadata().Users, func(u metastore.User) bool { return Secret(u.PasswordHash).HasVerifier() })
 }
 
-// Mechanisms returns those that the client may choose from, the best first.
+// Mechanisms returns the SASL mechanisms that the client may choose from, the strongest first.
 func (s *Scram) Mechanisms() []string {
 	if s.binding == nil {
 		return []string{ScramSHA256}

@@ -31,8 +31,8 @@ func withVerifier(hashed, password string) (Secret, error) {
 	return Secret(hashed + " " + v.String()), nil
 }
 
-// SecretOf returns the Secret for the text of a PASSWORD clause, which is a password or a Secret.
-// It waits while many others are hashing. SQLSTATE 22023 refuses the text.
+// SecretOf returns the Secret for the text of a PASSWORD clause, which is a password or a Secret. It waits while too
+// many passwords are being hashed. Invalid text fails with SQLSTATE 22023.
 func (a *Authenticator) SecretOf(ctx context.Context, text string) (secret Secret, err error) {
 	if !strings.HasPrefix(text, HashPrefix) && !strings.HasPrefix(text, verifierPrefix) {
 		hashed, err := a.HashPassword(ctx, text)

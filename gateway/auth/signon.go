@@ -25,22 +25,22 @@ type SignOn struct {
 	Record func(context.Context, metastore.SignOn) (*metastore.LinkChange, error)
 }
 
-// recordTimeout bounds the wait for the meta group of a login that would change nothing.
+// recordTimeout limits how long a login that would not change its user waits for the meta group.
 const recordTimeout = 2 * time.Second
 
 // signedOn is the outcome of a login with a provider's token that was verified.
 type signedOn struct {
 	account provider.Account
-	// name is that of the account's user. It may differ from the name in the token.
+	// name is the name of the account's user. It may differ from the name in the token.
 	name string
-	// version is one of the metadata that the outcome has taken into account.
+	// version is the metadata version on which the outcome is based.
 	version uint64
-	// refusal holds for that version. Without one, the token has logged in as this user.
+	// refusal is valid for that version. If it is nil, the token has logged in as the user with userID and credential.
 	refusal            error
 	userID, credential uint64
 }
 
-// SignOnInfo returns what clients are told about single sign-on.
+// SignOnInfo returns the configuration of single sign-on that is published to clients.
 func (a *Authenticator) SignOnInfo() signon.Info {
 	if a.cfg.SignOn == nil {
 		return signon.Info{}
@@ -62,9 +62,9 @@ func (a *Authenticator) bearer(ctx context.Context, token, host string, atLogin 
 	return a.signOn(ctx, token, sum, attempt{host: host}, atLogin)
 }
 
-// signOn logs in with a provider's token, whose hash is sum, and gives out a token of the cluster. who has the
-// user whom the client has named, or "". A client may send the token with every call. Such a call counts as a
-// login only if it is the first, if it fails, or if atLogin is set.
+// signOn logs in with a provider's token, whose hash is sum, and issues a token of the cluster. who has the user name
+// that the client has sent, or "". A client may send the token with every call. Such a call counts as a login only if
+// it is the first, if it fails, or if atLogin is set.
 func (a *Authenticator) signOn(ctx context.Context, token string, sum [sha256.Size]byte, who attempt, atLogin bool) (Identity, string, error) {
 	meta, now, name := a.cfg.Directory.Metadata(), a.cfg.Now(), who.user
 	known, ok := a.signedOn.Get(sum)
@@ -95,14 +95,15 @@ func (a *Authenticator) signOn(ctx context.Context, token string, sum [sha256.Si
 	return id, own, nil
 }
 
-// user returns the user that the token has logged in as, unless that login is void.
+// user returns the user that the token has logged in as. It reports false if that user was dropped or has other
+// credentials.
 func (s *signedOn) user(meta *metastore.MetaSnapshot) (metastore.User, bool) {
 	u, ok := meta.User(s.name)
 	return u, ok && u.ID == s.userID && u.Credential == s.credential
 }
 
-// holds reports whether the outcome may serve again. After a change of the metadata, a login
-// goes to the meta group again, so that it finds a role or a user that is new.
+// reusable reports whether the cached outcome is still valid. After any metadata change, a new login goes to the meta
+// group again, so that it finds newly created roles and users.
 func (s *signedOn) holds(meta *metastore.MetaSnapshot, atLogin bool) bool {
 	if s.refusal != nil || atLogin {
 		return s.version == meta.Version
@@ -141,7 +142,7 @@ func blockedUserOfAccount(meta *metastore.MetaSnapshot, u *metastore.User) strin
 // exchange verifies a token and records its login. Calls that come with one token at the same time share the work.
 func (a *Authenticator) exchange(ctx context.Context, token string, sum [sha256.Size]byte, name string) (signedOn, error) {
 	result, err, _ := a.exchanges.Do(string(sum[:])+name, func() (_ any, err error) {
-		// Others may share the result, so the end of this call does not matter.
+		// Other logins may share the result, so cancelling this call must not stop the work.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), loginTimeout)
 		defer cancel()
 		var s signedOn
@@ -157,8 +158,8 @@ func (a *Authenticator) exchange(ctx context.Context, token string, sum [sha256.
 	return result.(signedOn), err
 }
 
-// record tells the meta group of a login, and completes s with the answer. It fails if there is none.
-// name is the user whom the client has named, or "".
+// record sends a login to the meta group, and completes s with the reply. It fails if the login needs a reply and gets
+// none. name is the user name that the client has sent, or "".
 func (a *Authenticator) record(ctx context.Context, s *signedOn, name string) error {
 	if !a.cfg.Directory.Metadata().Compatibility.Open(compat.SingleSignOn) {
 		a.renewMetadata(ctx)
@@ -184,7 +185,7 @@ func (a *Authenticator) record(ctx context.Context, s *signedOn, name string) er
 		defer cancel()
 	}
 	change, err := a.cfg.SignOn.Record(ctx, metastore.SignOn{Name: s.name, Token: s.account.Link, Create: a.cfg.SignOn.Provider.CreateUsers && !linked})
-	if err == nil { // The meta group may know a user of the account that this gateway did not.
+	if err == nil { // The meta group may have a user for the account that this gateway's metadata lacked.
 		meta = a.cfg.Directory.Metadata()
 		s.findUser(meta)
 	}
@@ -201,7 +202,7 @@ func (a *Authenticator) record(ctx context.Context, s *signedOn, name string) er
 			WithHint("Retry when a majority of the workers is running.")
 	case !settled:
 		return err
-	default: // Like one with a password, this login needs no quorum.
+	default: // This login changes nothing, so like a login by password it needs no quorum.
 		a.cfg.Logger.Warn("a login by single sign-on could not be recorded", "user", s.name, "err", err)
 	}
 	if u, _ := meta.User(s.name); u.Link.SameAccount(&s.account.Link) {
@@ -210,7 +211,8 @@ func (a *Authenticator) record(ctx context.Context, s *signedOn, name string) er
 	return nil
 }
 
-// isSettled reports whether a token's user is linked, and would neither gain nor lose anything by the token.
+// isUpToDate reports whether a token's user is linked, and already has exactly the roles and the SUPERUSER attribute
+// that the token would give.
 func isSettled(meta *metastore.MetaSnapshot, user string, token *metastore.Link) bool {
 	u, _ := meta.User(user)
 	if !u.Link.SameAccount(token) || u.Link.Superuser && !token.Superuser || token.Superuser && !u.Superuser {

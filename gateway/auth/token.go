@@ -19,25 +19,24 @@ const (
 	issuer = "skein"
 	// maxToken bounds a token in bytes; names of users have at most 255.
 	maxToken = 4096
-	// tokenSkew is by how much the clocks of gateways may differ.
+	// tokenSkew is the tolerated clock skew between gateways.
 	tokenSkew = 10 * time.Second
 )
 
-// claims are what a token says: who got it, for which password.
+// claims are the content of a token: its user, and the version of the user's credentials.
 type claims struct {
 	jwt.RegisteredClaims
 	UserID     uint64 `json:"uid"`
 	Credential uint64 `json:"cred"`
 }
 
-// errUnknownKey is the error for a token of a key that is not known here, perhaps
-// not yet.
+// errUnknownKey is the error for a token whose signing key is not in this gateway's metadata, which may be stale.
 var errUnknownKey = errors.New("the token is signed with a key that is not known")
 
 var errNoKey = sqlstate.New(sqlstate.CannotConnectNow, "the cluster's signing key is not known yet").WithHint("Retry when the cluster has started.")
 
-// tokenKey derives from a cluster's signing key, which workers check envelopes
-// with, the one for tokens: neither can be taken for the other.
+// tokenKey derives the key for tokens from a cluster's signing key. Workers check authorization envelopes with the
+// signing key itself, so a token is never valid as an envelope, nor the reverse.
 func tokenKey(key catalog.SigningKey) ([]byte, error) {
 	return hkdf.Key(sha256.New, key.Secret, nil, "skein client token", sha256.Size)
 }

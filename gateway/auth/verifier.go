@@ -20,7 +20,8 @@ import (
 // verifierPrefix begins the text of a verifier.
 const verifierPrefix = ScramSHA256 + "$"
 
-// The iterations of a new verifier, which is also the least, and the most of one that was made elsewhere.
+// newIterations is the iteration count of a new verifier, and also the minimum. maxIterations is the maximum for a
+// verifier that was computed elsewhere.
 const newIterations, maxIterations = 4096, 1 << 20
 
 // verifier is what a server keeps of a password for SCRAM-SHA-256, by RFC 5802.
@@ -44,7 +45,7 @@ func mac(key []byte, text string) []byte {
 	return h.Sum(nil)
 }
 
-// matches compares in a time that does not depend on what is different.
+// matches checks a password with a constant-time comparison.
 func (v *verifier) matches(password string) bool {
 	given, err := deriveVerifier(password, v.salt, v.iterations)
 	return err == nil && hmac.Equal(given.storedKey, v.storedKey)
@@ -59,7 +60,7 @@ func (v *verifier) String() string {
 func parseVerifier(text string) (*verifier, error) {
 	parts := strings.FieldsFunc(strings.TrimPrefix(text, verifierPrefix), func(r rune) bool { return r == '$' || r == ':' })
 	var v verifier
-	if len(parts) == 4 { // The comparison below finds what these cannot read.
+	if len(parts) == 4 { // Errors are ignored here, because the comparison below detects malformed parts.
 		v.iterations, _ = strconv.Atoi(parts[0])
 		v.salt, _ = base64.StdEncoding.DecodeString(parts[1])
 		v.storedKey, _ = base64.StdEncoding.DecodeString(parts[2])
@@ -82,7 +83,7 @@ func saslPrep(password string) string {
 		switch _, dropped := stringprep.TableB1.Map(r); {
 		case stringprep.TableC1_2.Contains(r):
 			mapped = append(mapped, ' ')
-		case !dropped && r != 0x1806: // The library's table lacks that one.
+		case !dropped && r != 0x1806: // Package stringprep's table B.1 lacks U+1806.
 			mapped = append(mapped, r)
 		}
 	}

@@ -48,7 +48,7 @@ func (s *Session) AddCursor(c Cursor) error {
 	return nil
 }
 
-// RemoveCursor forgets a cursor, if the session has it.
+// RemoveCursor removes a cursor, if the session has it.
 func (s *Session) RemoveCursor(c Cursor) {
 	name := c.Info().Name
 	s.set.Lock()

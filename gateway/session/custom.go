@@ -53,7 +53,8 @@ func (s *Settings) Bytes() (n int) {
 	return n
 }
 
-// stored is a setting without a field. Read returns a value as SHOW spells it, or a hint if it is invalid.
+// stored declares a setting that has no field in Settings. read returns a value as SHOW prints it, or a hint if the
+// value is invalid.
 func stored(name, doc, initial, kind string, read func(text string) (value, hint string)) variable {
 	return variable{
 		name: name, doc: doc, kind: kind,

@@ -6,13 +6,13 @@ import (
 	"strconv"
 )
 
-// Description is one setting as pg_settings tells of it. Its values have no unit.
+// Description is one setting as pg_settings shows it. Its values have no unit suffix.
 type Description struct {
 	Setting
 	Default string // that RESET restores
 	Unit    string // of the values, or ""
 	Type    string // bool, enum, integer, real or string
-	// Changeable says that SET takes it, and Changed that the session has set it.
+	// Changeable means that SET accepts the setting, and Changed that the session has set it.
 	Changeable, Changed bool
 }
 

@@ -1,8 +1,7 @@
-// Package session holds what a gateway keeps for a client between calls: the
-// settings of SET and of Flight's session options, and whether it has temporary
-// tables. A session is found by the token that the client sends along; one that
-// is idle for long is forgotten.
+// Package session holds the state that a gateway keeps for a client between calls: the settings of SET and of Flight's
+// session options, and whether it has temporary tables. A session is found by the token that the client sends with each
+// call. An idle session expires.
 //
-// It may import what gateway may, and must never know gRPC, statements or the
-// coordinator: the gateway hands it tokens and is told of sessions that end.
+// The package may import what gateway may, except gRPC, statements and the coordinator. The gateway passes it tokens,
+// and gets a callback for each session that ends.
 package session

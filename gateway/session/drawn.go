@@ -2,7 +2,7 @@ package session
 
 import "skein/catalog"
 
-// Drawn is what a session remembers for currval and lastval.
+// Drawn is a session's state for currval and lastval.
 type Drawn struct {
 	Values map[catalog.SequenceID]int64 // the last value of each sequence
 	Last   catalog.SequenceID           // of the last nextval

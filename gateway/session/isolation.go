@@ -40,7 +40,7 @@ var defaultIsolation = variable{
 	show: func(s *Settings) string { return cmp.Or(s.DefaultIsolation, RepeatableRead) },
 }
 
-// transactionIsolation belongs to the open transaction. Outside one, it takes only the value that it has.
+// transactionIsolation belongs to the open transaction. Outside a transaction, it can be set only to its current value.
 var transactionIsolation = variable{
 	name: IsolationSetting, doc: "isolation level of the open transaction",
 	set: func(s *Settings, v []string) error {

@@ -11,9 +11,9 @@ import (
 
 // Limit is one limit of a user. Only a superuser changes it, with ALTER ROLE.
 type Limit struct {
-	// Value is in nanoseconds, in bytes or a number. It is 0 for no limit.
+	// Value is a time in nanoseconds, a size in bytes or a count. It is 0 for no limit.
 	Value int64
-	// Name is that of its setting, and Text its value as SHOW gives it.
+	// Name is the name of the limit's setting, and Text its value as SHOW prints it.
 	Name, Text string
 	// Role is the role that it was set on. It is "ALL" for all roles, and "" if it is not set.
 	Role string
@@ -32,7 +32,7 @@ const allRoles = "ALL"
 // permits reports whether a setting may have a value, where 0 is infinite.
 func (l Limit) permits(n int64) bool { return l.Value == 0 || n != 0 && n <= l.Value }
 
-// Limits are those of the user who has logged in.
+// Limits are the limits of the user who has logged in.
 type Limits struct {
 	Timeout           Limit // of Settings.Timeout
 	IdleInTransaction Limit // of Settings.IdleInTransaction
@@ -58,10 +58,11 @@ const (
 	maxWeight     = 10_000
 )
 
-// limitKind tells how a limit is read and kept.
+// limitKind describes how a limit is parsed and stored.
 type limitKind struct {
 	field func(*Limits) *Limit
-	// The value is a number of units, or of bare ones, from least to most. 0 is no limit, unless unset is another number.
+	// The value lies between least and most. A number without a unit counts in bare. 0 means no limit, unless unset is
+	// another number.
 	units                    []unit
 	bare, least, most, unset int64
 	hint                     string

@@ -14,19 +14,18 @@ type Config struct {
 	Idle  time.Duration // how long an unused session is kept
 	// Defaults are the settings that a session begins with.
 	Defaults Settings
-	// Ended is told of every session that has ended, once, after it can no longer
-	// be found.
+	// Ended is called once for every session that has ended, after it can no longer be found.
 	Ended func(*Session)
 	Now   func() time.Time
 }
 
-// Manager is a gateway's sessions. It is safe for concurrent use.
+// Manager holds a gateway's sessions. It is safe for concurrent use.
 type Manager struct {
 	cfg Config
 
 	mu       sync.Mutex
 	sessions map[string]*Session
-	lost     map[string]bool // ids of sessions whose clients know that they are gone
+	lost     map[string]bool // ids of ended sessions for which Lost has returned true
 	order    []string        // of lost, oldest first
 }
 
@@ -39,17 +38,17 @@ func NewManager(cfg Config) *Manager {
 	return &Manager{cfg: cfg, sessions: make(map[string]*Session), lost: make(map[string]bool)}
 }
 
-// Session is one client's. It is safe for concurrent use.
+// Session is the state of one client. It is safe for concurrent use.
 type Session struct {
-	ID   string // of its token: to be shown to nobody
-	Name string // what others may know it by
-	User string // whose it is
-	// ProcessID is the number by which a PostgreSQL client knows its connection, or 0.
+	ID   string // the id of its token, which is secret
+	Name string // a public name
+	User string // the owner
+	// ProcessID is the process id that a PostgreSQL client was given for its connection, or 0.
 	ProcessID atomic.Uint32
 
 	settings    atomic.Pointer[Settings]
 	set         sync.Mutex // held while settings or declared change; guards named and drawn
-	named       *named     // a pointer keeps Session comparable, as it is released
+	named       *named     // a pointer, because the released API has a comparable Session
 	declared    atomic.Pointer[[]string]
 	startup     *startup // nil for a Flight client
 	drawn       *Drawn
@@ -64,13 +63,13 @@ type Session struct {
 	busy int // statements that run
 }
 
-// named holds the objects that a session knows by name.
+// named holds a session's prepared statements and cursors.
 type named struct {
 	prepared preparedSet
 	cursors  map[string]Cursor
 }
 
-// own returns the session's named objects. The caller holds set.
+// namedObjects returns s.named, which it allocates on first use. The caller holds the mutex set.
 func (s *Session) own() *named {
 	if s.named == nil {
 		s.named = new(named)
@@ -91,7 +90,7 @@ func (m *Manager) Find(t Token, user string) *Session {
 	}
 	now := m.cfg.Now()
 	if m.expired(s, now) {
-		return nil // until the next sweep
+		return nil // the next sweep removes it
 	}
 	s.used = now
 	return s
@@ -106,7 +105,7 @@ func (m *Manager) Open(t Token, user string) (*Session, error) {
 	m.Sweep()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if s := m.sessions[t.ID]; s != nil { // another call was faster, or another user has it
+	if s := m.sessions[t.ID]; s != nil { // a concurrent call has opened it, or it belongs to another user
 		if s.User != user {
 			return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the session belongs to another user")
 		}
@@ -123,9 +122,8 @@ func (m *Manager) Open(t Token, user string) (*Session, error) {
 	return s, nil
 }
 
-// Lost reports whether the client of a token is still to be told that its session
-// is gone, which it then is. Of old ones, those above the limit of sessions, it is
-// told again.
+// Lost returns true the first time that it is called with a token, so that a client gets one error about its lost
+// session. It tracks at most Config.Limit tokens, and returns true again for a token that was evicted.
 func (m *Manager) Lost(t Token) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -145,8 +143,7 @@ func (m *Manager) expired(s *Session, now time.Time) bool {
 	return s.busy == 0 && now.Sub(s.used) > m.cfg.Idle
 }
 
-// Begin keeps the session from expiring until the function it returns is called.
-// A nil session is that of a client without one.
+// Begin keeps the session from expiring until end is called. The session may be nil.
 func (m *Manager) Begin(s *Session) (end func()) {
 	if s == nil {
 		return func() {}
@@ -200,7 +197,7 @@ func (m *Manager) Sweep() {
 	}
 }
 
-// Count is how many sessions there are.
+// Count returns the number of sessions.
 func (m *Manager) Count() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -219,10 +216,10 @@ func (m *Manager) HoldsTables() bool {
 	return false
 }
 
-// Settings are the session's of now. Do not modify them.
+// Settings returns the session's current settings. Do not modify them.
 func (s *Session) Settings() *Settings { return s.settings.Load() }
 
-// Change replaces the settings by what f makes of a copy of them, unless it fails.
+// Change applies f to a copy of the settings, and installs the copy unless f fails.
 func (s *Session) Change(f func(*Settings) error) error {
 	s.set.Lock()
 	defer s.set.Unlock()
@@ -237,14 +234,14 @@ func (s *Session) Change(f func(*Settings) error) error {
 // Temporary reports whether the session may have temporary tables.
 func (s *Session) Temporary() bool { return s.temporary.Load() }
 
-// KeepTemporary notes that it may from now on.
+// KeepTemporary records that the session may have temporary tables.
 func (s *Session) KeepTemporary() { s.temporary.Store(true) }
 
-// Kept reports whether the client would miss the session: it has settings or
-// temporary tables, and not just handles that say so themselves when they are gone.
+// Kept reports whether the session has state whose loss must be reported to the client: settings or temporary tables.
+// Handles do not count, because using a lost handle fails by itself.
 func (s *Session) Kept() bool { return s.kept.Load() }
 
-// Keep notes that the client would from now on.
+// Keep makes Kept report true.
 func (s *Session) Keep() { s.kept.Store(true) }
 
 // Closed reports whether the session has ended.

@@ -14,7 +14,7 @@ import (
 	"skein/sqlstate"
 )
 
-// The settings that name the state of a transaction or a login. The gateway changes that state for them.
+// The settings that reflect the state of a transaction or a login. Setting one makes the gateway change that state.
 const (
 	ReadOnlySetting      = "transaction_read_only"
 	AuthorizationSetting = "session_authorization"
@@ -67,8 +67,8 @@ var messageLevels = []string{"debug5", "debug4", "debug3", "debug2", "debug1", "
 
 const noEffect = "has no effect"
 
-// unlisted are the settings that only a PostgreSQL client's SHOW ALL lists. Any client may use them. Each takes
-// only the values that Skein follows, or that cannot change a result. The list is never written to.
+// unlisted are the settings that only a PostgreSQL client's SHOW ALL lists. Any client may use them. Each accepts only
+// the values that Skein implements, or that cannot change a result. The list is never written to.
 var unlisted = slices.Concat([]variable{
 	mirror,
 	fixed("array_nulls", "whether NULL in the text of an array is a null element", "on"),
@@ -249,7 +249,7 @@ func number(name, doc, initial string, least, most int) variable {
 	})
 }
 
-// amount is a time or a size without effect. A bare number counts in the named unit.
+// amount declares a time or size setting that has no effect. A number without a unit counts in the unit bare.
 func amount(name, initial, bare string, units []unit) variable {
 	v := stored(name, noEffect, initial, "integer", func(text string) (string, string) {
 		if n, ok := readUnits(text, unitSize(bare, units), units); ok {
@@ -261,7 +261,8 @@ func amount(name, initial, bare string, units []unit) variable {
 	return v
 }
 
-// ignored makes settings without effect from pairs of a name and a default, whose form tells the type.
+// ignored declares settings that have no effect, from pairs of a name and a default. The default's form determines the
+// type.
 func ignored(pairs string) (list []variable) {
 	for pair := range strings.FieldsSeq(pairs) {
 		switch name, initial, _ := strings.Cut(pair, "="); {

@@ -10,8 +10,8 @@ import (
 	"skein/sqlstate"
 )
 
-// The bounds of a session's prepared statements. Those of a protocol are higher, because drivers prepare
-// statements by themselves.
+// The limits on a session's prepared statements. They are higher for statements that are prepared through a protocol,
+// because drivers prepare those automatically.
 const (
 	maxPrepared      = 1000
 	maxPreparedBytes = 4 << 20
@@ -28,7 +28,7 @@ const (
 type Prepared struct {
 	*bind.Prepare
 	At time.Time
-	// Parsed is what the protocol knows of the statement. It is nil for one of PREPARE.
+	// Parsed is the protocol's own state for the statement. It is nil for a statement of SQL's PREPARE.
 	Parsed  Parsed
 	bytes   int
 	ordinal uint64
@@ -52,7 +52,7 @@ func (s *Session) Prepare(p *bind.Prepare) error {
 	return s.keep(Prepared{Prepare: p}, maxPrepared, maxPreparedBytes)
 }
 
-// PrepareParsed is Prepare for a statement of a protocol, which FindPrepared gives parsed back.
+// PrepareParsed is Prepare for a statement that a protocol has prepared. FindPrepared returns parsed with it.
 func (s *Session) PrepareParsed(p *bind.Prepare, parsed Parsed) error {
 	return s.keep(Prepared{Prepare: p, Parsed: parsed}, maxParsed, maxParsedBytes)
 }

@@ -93,8 +93,8 @@ func (l *Limits) replace(settings []privilege.Setting) {
 	}
 }
 
-// Over returns the settings that were set explicitly, laid over defaults. It returns s itself if it has
-// those defaults already.
+// Over returns defaults, overridden by the settings that were set explicitly in s. It returns s itself if s is already
+// based on those defaults.
 func (s *Settings) Over(defaults *Settings) *Settings {
 	switch {
 	case s.defaults == defaults.defaults:

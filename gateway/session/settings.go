@@ -15,12 +15,11 @@ import (
 	"skein/sqlstate"
 )
 
-// Settings are the values of a session's settings. They are changed by copying:
-// what is shared is never modified.
+// Settings are the values of a session's settings. They are copied on write, so a shared value is never modified.
 type Settings struct {
 	Application string
-	// SearchPath are the schemas where names without one are looked for, as given;
-	// UserSchema may be among them.
+	// SearchPath has the schemas in which unqualified names are looked up, as the user gave them. UserSchema may be
+	// among them.
 	SearchPath []string
 	// Zone is the time zone, as exec.CheckZone takes it.
 	Zone string
@@ -36,16 +35,16 @@ type Settings struct {
 	LockTimeout time.Duration
 	// IdleInTransaction aborts a transaction that runs no statement for longer; 0 is no limit.
 	IdleInTransaction time.Duration
-	// QueryMemory bounds the bytes that one query's operators hold on each node; 0
-	// leaves it to the node. What a node allows at most, it does not exceed.
+	// QueryMemory limits the bytes that one query's operators hold on each node. With 0, the node decides. It cannot
+	// raise a node's own limit.
 	QueryMemory int64
-	// Direct lets results come from the workers themselves.
+	// Direct lets clients fetch results directly from the workers.
 	Direct bool
 	// ArrowTypes returns columns in the Arrow types that they were ingested as.
 	ArrowTypes bool
 	// NarrowOffsets exempts large strings and binaries from ArrowTypes, for a client that widens them.
 	NarrowOffsets bool
-	// Role is that of SET ROLE, or "". Whoever uses it checks that the user may.
+	// Role is the role of SET ROLE, or "". Code that uses it must check that the user may assume the role.
 	Role string
 	// DefaultIsolation is the level of new transactions.
 	DefaultIsolation string
@@ -64,14 +63,14 @@ type Settings struct {
 	NoCopyHeader bool
 	// NoRowSecurity makes a statement fail if policies would apply to it.
 	NoRowSecurity bool
-	// User, Superuser and Declared complete what Show tells. They are the user who has logged in, whether
-	// the current role is a superuser, and Session.Declared.
+	// User, Superuser and Declared are inputs of Show. They are the user who has logged in, whether the current role is
+	// a superuser, and Session.Declared.
 	User      string
 	Superuser bool
 	Declared  []string
 	// ProcessID is Session.ProcessID, for Show.
 	ProcessID uint32
-	// ServerVersion and TokenLife are what SHOW tells.
+	// ServerVersion and TokenLife are only reported by SHOW.
 	ServerVersion string
 	TokenLife     time.Duration
 	// Limits are those of the user, or nil for none. Set refuses a value above its ceiling.
@@ -82,7 +81,7 @@ type Settings struct {
 	maxSessions int // of the gateway
 	// explicit names the settings that Set has changed. The others follow the defaults.
 	explicit []string
-	// defaults are those of ForUser that the other values come from, or nil for the gateway's.
+	// defaults is the result of ForUser on which the other values are based, or nil for the gateway's defaults.
 	defaults *Settings
 }
 
@@ -97,14 +96,13 @@ func NewSettings(version string, timeout time.Duration) Settings {
 	return Settings{SearchPath: []string{catalog.DefaultSchema}, Zone: "UTC", DivisionNotice: true, Timeout: timeout, IdleInTransaction: DefaultIdleInTransaction, ServerVersion: version, DefaultIsolation: RepeatableRead}
 }
 
-// Setting is one setting as SHOW ALL tells of it.
+// Setting is one row of SHOW ALL.
 type Setting struct {
 	Name, Value, Doc string
 }
 
-// Set gives a setting a value, or several if it is a list. Errors are 42704 for a
-// name that is not known, 22023 for a value that is not possible, 55P02 for
-// what cannot be changed and 42501 for what the user's limits forbid.
+// Set gives a setting a value, or several if it is a list. Errors have SQLSTATE 42704 for an unknown name, 22023 for an
+// invalid value, 55P02 for a read-only setting and 42501 for a value that the user's limits forbid.
 func (s *Settings) Set(name string, values ...string) error {
 	v, err := find(name)
 	if err != nil {
@@ -146,20 +144,19 @@ func (s *Settings) setExplicit(name string, explicit bool) {
 	}
 }
 
-// Only returns settings from which Reset takes the value that one setting has in s. They hold no other.
+// Only returns Settings that hold just the named setting's value in s. Passing them to Reset restores that value.
 func (s *Settings) Only(name string) *Settings {
 	out := new(Settings)
-	_ = out.Reset(name, s) // The caller has changed that setting.
+	_ = out.Reset(name, s) // The name is valid, because the caller has changed that setting.
 	return out
 }
 
-// Reset gives a setting, or all of them with an empty name, its value among
-// defaults.
+// Reset sets a setting to its value in defaults. An empty name resets all settings.
 func (s *Settings) Reset(name string, defaults *Settings) error {
 	if name == "" {
 		before := *s
 		*s = *defaults
-		return s.Reset("role", &before) // It stays, as in PostgreSQL.
+		return s.Reset("role", &before) // RESET ALL keeps the role, as in PostgreSQL.
 	}
 	v, err := find(name)
 	if err == nil && v.set == nil {
@@ -214,7 +211,8 @@ func Name(name string) (string, error) {
 	return v.name, nil
 }
 
-// Values returns what Set takes for the text of a setting, as Show, set_config and startup parameters have it.
+// Values splits the text of a setting into the arguments of Set. The text has the form that Show, set_config and
+// startup parameters use.
 func Values(name, text string) ([]string, error) {
 	if !strings.EqualFold(name, "search_path") {
 		return []string{text}, nil

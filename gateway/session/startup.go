@@ -8,8 +8,8 @@ type startup struct {
 	last  atomic.Pointer[[2]*Settings] // the argument and the result of the last call of Session.Defaults
 }
 
-// StartPostgreSQL makes a new session that of a PostgreSQL client. Its startup parameters are laid over
-// the user's defaults, and RESET returns to them. Nobody else may use the session yet.
+// StartPostgreSQL marks a new session as a PostgreSQL client's. Its startup parameters override the user's defaults,
+// and RESET returns to them. No other goroutine may use the session yet.
 func (s *Session) StartPostgreSQL(user *Settings, parameters [][2]string) error {
 	given := *user
 	for _, p := range parameters {
@@ -36,8 +36,9 @@ func (s *Session) StartPostgreSQL(user *Settings, parameters [][2]string) error 
 // PostgreSQL reports whether the session is that of a PostgreSQL client. The session may be nil.
 func (s *Session) PostgreSQL() bool { return s != nil && s.startup != nil }
 
-// Defaults returns the values that RESET restores, given the present defaults of the user. The session may be nil.
-// As in PostgreSQL, a client of that protocol keeps the defaults of its login. Only its limits follow the user's.
+// Defaults returns the values that RESET restores, given the user's current defaults. The session may be nil. As in
+// PostgreSQL, a client of that protocol keeps the defaults that applied at its login. Only its limits track later
+// changes.
 func (s *Session) Defaults(user *Settings) *Settings {
 	if !s.PostgreSQL() {
 		return user

@@ -22,18 +22,18 @@ const (
 	minQueryMemory = 1 << 20
 )
 
-// variable is what can be set or shown.
+// variable declares a setting for SET and SHOW.
 type variable struct {
 	name string
 	doc  string
 	list bool // it takes several values
-	// set checks and takes values; nil for what cannot be changed.
+	// set validates and stores values. It is nil for a read-only setting.
 	set  func(*Settings, []string) error
 	copy func(to, from *Settings)
 	show func(*Settings) string
-	// limit is set for what only ALTER ROLE changes.
+	// limit is not nil for a setting that only ALTER ROLE changes.
 	limit *limitKind
-	// kind is the type in pg_settings, which counts a value that has units in unit.
+	// kind and unit are vartype and unit in pg_settings.
 	kind, unit string
 	units      []unit
 	custom     bool // an application has chosen the name
@@ -143,7 +143,8 @@ func flag(name, doc string, field func(*Settings) *bool) variable {
 	}
 }
 
-// fixed is a setting that clients of other servers make, with the one value that is true here: on, off or 0.
+// fixed declares a setting that clients of other servers send. It accepts only the value that describes Skein: on, off
+// or 0.
 func fixed(name, doc, value string) variable {
 	kind := "bool"
 	if value == "0" {
@@ -277,7 +278,7 @@ func unitSize(name string, units []unit) int64 {
 	return 0
 }
 
-// readUnits reads a number that is not negative, with a unit or in the bare one.
+// readUnits parses a non-negative number with an optional unit. Without a unit, it is multiplied by bare.
 func readUnits(text string, bare int64, units []unit) (int64, bool) {
 	text = strings.TrimSpace(text)
 	digits := strings.TrimRight(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ ")

@@ -75,7 +75,7 @@ func fillReplicas(s *State, r *rows) {
 	}
 }
 
-// role is what a replica is to its group.
+// role returns a replica's role in its Raft group.
 func (s *State) role(tablet catalog.TabletID, replica catalog.Replica, leader catalog.NodeID) string {
 	move, moving := s.Meta.Move(tablet)
 	switch {
@@ -87,7 +87,7 @@ func (s *State) role(tablet catalog.TabletID, replica catalog.Replica, leader ca
 	return "follower"
 }
 
-// replica is what a worker tells of its replica of a tablet.
+// replica returns the status that a worker has reported for its replica of a tablet, or nil.
 func (s *State) replica(node catalog.NodeID, tablet catalog.TabletID) *flightproto.TabletStatus {
 	if s.reported == nil {
 		s.reported = map[replicaKey]*flightproto.TabletStatus{}
@@ -105,7 +105,7 @@ type replicaKey struct {
 	tablet catalog.TabletID
 }
 
-// furthest is the status of the working replica that has applied most.
+// furthest returns the status of the running replica with the highest applied index, or nil.
 func (s *State) furthest(t *catalog.Tablet) *flightproto.TabletStatus {
 	var best *flightproto.TabletStatus
 	for _, replica := range t.Replicas {
@@ -116,7 +116,7 @@ func (s *State) furthest(t *catalog.Tablet) *flightproto.TabletStatus {
 	return best
 }
 
-// leader is the node that says of itself that it leads a tablet, 0 for none.
+// leader returns the node that reports itself as a tablet's leader, or 0.
 func (s *State) leader(t *catalog.Tablet) catalog.NodeID {
 	for _, replica := range t.Replicas {
 		if status := s.replica(replica.Node, t.ID); status != nil && status.Leader == replica.Node {
@@ -137,7 +137,7 @@ func bound(t *catalog.Table, key []byte) any {
 	}
 	values, err := catalog.KeyText(types, key)
 	if err != nil {
-		return fmt.Sprintf("%x", key) // not a whole key, as a split in the middle of one may be
+		return fmt.Sprintf("%x", key) // a split point may be a partial key
 	}
 	return strings.Join(values, ", ")
 }

@@ -8,7 +8,8 @@ import (
 	"skein/sql/bind"
 )
 
-// characterType is the type of a column of text. Flight's catalog knows VARCHAR only by its length.
+// characterType returns the type of a text column, if it is CHAR or VARCHAR. A Flight session sees VARCHAR only if the
+// column has a maximum length.
 func (s *State) characterType(c *catalog.Column) (sqlType, bool) {
 	switch kind := c.TextKind(); {
 	case s.PostgreSQL && kind == catalog.Char:

@@ -25,7 +25,7 @@ func postgresText(s *State) bind.PostgreSQLText {
 	}
 }
 
-// findsRelation reports whether a name alone certainly means the table, view or sequence of a schema.
+// findsRelation reports whether an unqualified name is certain to resolve to the table, view or sequence in a schema.
 func findsRelation(s *State, schema, name string) bool {
 	for _, earlier := range s.Path[:max(slices.Index(s.Path, schema), 0)] {
 		if earlier == Schema || layouts().postgres[tableName{earlier, name}] != nil || earlier != ImplicitSchema && hasRelation(s, earlier, name) {
@@ -41,7 +41,7 @@ func hasRelation(s *State, schema, name string) bool {
 	return table || view || s.Meta.SequenceNamed(schema, name) != nil
 }
 
-// findsObject reports whether a name alone means a function or a type.
+// findsObject reports whether the unqualified name of a function or a type resolves to it.
 func findsObject(s *State, o *catalog.Object) bool {
 	at := slices.Index(s.Path, o.Schema)
 	return at >= 0 && !slices.ContainsFunc(s.Meta.Objects, func(other *catalog.Object) bool {
@@ -103,7 +103,7 @@ func storageOptions(s *State, t *catalog.Table) any {
 	return list
 }
 
-// defaultReplicas is how many replicas a new table gets that names no number.
+// defaultReplicas returns the replication factor of a new table that specifies none.
 func defaultReplicas(s *State) int {
 	const usual = 3
 	if active := slices.DeleteFunc(s.Meta.InUse(), func(n metastore.NodeInfo) bool { return n.Status() != metastore.NodeActive }); len(active) < usual {
@@ -112,8 +112,8 @@ func defaultReplicas(s *State) int {
 	return usual
 }
 
-// columnModifier is typeModifier for a column of t. A table shows a plain NUMERIC only if that declaration
-// gives the column's digits, because a dump of its rows must fit the table that the dump creates.
+// columnModifier is typeModifier for a column of t. A table's column is shown as plain NUMERIC only if that declaration
+// yields the same precision and scale, because the dumped rows must fit the table that the dump creates.
 func (s *State) columnModifier(t *catalog.Table, c *catalog.Column) int64 {
 	if t.View == nil && c.Declared.Plain {
 		return s.typeModifier(&catalog.Column{Type: c.Type})
@@ -139,7 +139,8 @@ func setDeclaration(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
 	}
 }
 
-// structModifier tells the struct types apart, which share the identifiers of record and its array.
+// structModifier returns a type modifier that distinguishes struct types, which all share the OIDs of record and its
+// array.
 func structModifier(name string) int64 {
 	h := fnv.New32a()
 	h.Write([]byte(name)) // never fails

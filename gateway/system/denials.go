@@ -13,7 +13,7 @@ import (
 	"skein/sqlstate"
 )
 
-// maxQuestions bounds the pairs of a role and an object that one call may ask about.
+// maxQuestions limits the pairs of a role and an object that one call may check.
 const maxQuestions = 1 << 20
 
 // Denials answers a function such as has_table_privilege; see bind.AccessCatalog. Path lists the
@@ -89,8 +89,8 @@ func existing(s *State, kind privilege.Kind) []secured {
 	return all
 }
 
-// deniedParts returns the columns of an object for which the answer is no, as the question names them. One nil
-// stands for the whole object.
+// deniedParts returns the columns of an object on which the privilege is denied, by name or by number as q asks. A
+// single nil stands for the whole object.
 func deniedParts(s *State, q bind.PrivilegeQuestion, o secured, holds func(secured) bool) (denied []any, _ error) {
 	whole, exact := []any{nil}, q.Args[1] != nil && q.Column != nil
 	if holds(o) {
@@ -143,7 +143,7 @@ func (o secured) keys(byOID bool, path []string) []any {
 	return []any{qualified}
 }
 
-// asked returns the objects of a kind that an argument names: all for nil.
+// namedObjects returns the objects of a kind that an argument names, or all of them for nil.
 func (s *State) asked(kind privilege.Kind, arg any, find func(bind.TableName) (*catalog.Table, error)) ([]secured, error) {
 	all := slices.DeleteFunc(s.securedObjects(), func(o secured) bool {
 		return o.kind != kind && (kind != privilege.Table || o.kind != privilege.Sequence)

@@ -10,10 +10,10 @@ import (
 	"skein/sql/bind"
 )
 
-// The kinds of dependency, by what a drop of the needed object does.
+// The values of deptype. They differ in what happens when the referenced object is dropped.
 const (
-	needs     = "n" // It needs CASCADE.
-	follows   = "a" // It drops the dependent object.
+	needs     = "n" // The drop needs CASCADE.
+	follows   = "a" // The dependent object is dropped too.
 	isPartOf  = "i" // The same, and the dependent object cannot be dropped alone.
 	extension = "e"
 )
@@ -42,7 +42,8 @@ type dependencies struct {
 	keys map[catalog.TableID][]*catalog.Table // the results of bind.KeysOfView
 }
 
-// fillDependencies lists only the columns that own sequences for a Flight session.
+// fillDependencies fills pg_depend. A Flight session sees only the dependencies of sequences on the columns that own
+// them.
 func fillDependencies(s *State, r *rows) {
 	d := dependencies{s, r, map[[2]catalogEntry]bool{}, map[catalog.TableID][]*catalog.Table{}}
 	for _, q := range s.Meta.Sequences {
@@ -198,8 +199,9 @@ func (d dependencies) ofQuery(dependent catalogEntry, query *catalog.View) {
 	}
 }
 
-// ofView adds the dependencies of a view's rule. If its GROUP BY relies on a primary key, pg_dump first
-// writes a placeholder. A materialized view must not take its types from that, and so needs the rule itself.
+// ofView adds the dependencies of a view's rule. If a view's GROUP BY relies on a primary key, pg_dump first writes a
+// placeholder view. A materialized view must not take its column types from that placeholder, so it depends on the
+// view's rule.
 func (d dependencies) ofView(v *catalog.Table) {
 	d.add(d.rule(v), isPartOf, d.relation(v))
 	d.ofQuery(d.rule(v), v.View)

@@ -75,7 +75,7 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 			entry.Names = append(entry.Names, []string{"pg_temp", o.name})
 		}
 		first := slices.IndexFunc(path, func(schema string) bool { return count[tableName{schema, o.name}] > 0 })
-		if class == objectfn.Function && count[o.tableName] > 1 { // The name of an overloaded function finds none.
+		if class == objectfn.Function && count[o.tableName] > 1 { // An overloaded function cannot be found by its name alone.
 			entry.Names = nil
 		} else if first >= 0 && path[first] == o.schema {
 			entry.Names, entry.Value = append(entry.Names, []string{o.name}), sqllex.QuoteIfNeeded(o.name)

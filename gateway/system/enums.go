@@ -8,7 +8,7 @@ import (
 
 func (s *State) enumType(e *coltype.EnumType) sqlType {
 	t := sqlType{name: "USER-DEFINED", udt: e.TypeName, schema: e.Schema, oid: s.objectOID(catalog.ObjectID(e.Object)), length: -1, category: "E"}
-	if s.PostgreSQL { // whose clients know enums by this length
+	if s.PostgreSQL { // PostgreSQL clients recognize enums by this length.
 		t.length = 4
 	}
 	return t

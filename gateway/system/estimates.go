@@ -5,11 +5,12 @@ import (
 	"skein/internal/metastore"
 )
 
-// usualRows is the guess for a table that is only made when it is read.
+// usualRows is the default cardinality estimate of a system table.
 const usualRows = 100
 
-// EstimatedRows guesses the size of a system table. In a PostgreSQL session the tables of columns count as the
-// largest. A join then streams their rows, and keeps the order in which clients expect the columns.
+// EstimatedRows estimates the cardinality of a system table. In a PostgreSQL session, the tables that list columns get
+// the largest estimate. They then become the probe side of joins, which keeps the order in which clients expect the
+// columns.
 func EstimatedRows(t *catalog.Table, meta *metastore.MetaSnapshot) uint64 {
 	if !hasPostgresLayout(t) {
 		return usualRows

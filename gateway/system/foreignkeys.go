@@ -7,7 +7,7 @@ import (
 	"skein/catalog"
 )
 
-// foreignKey is one as the catalogs list it.
+// foreignKey is a foreign key as the catalogs list it.
 type foreignKey struct {
 	catalog.Reference
 	oid       int64
@@ -27,7 +27,7 @@ func (s *State) foreignKeysOf(t *catalog.Table) (list []foreignKey) {
 	return list
 }
 
-// actionCodes are PostgreSQL's.
+// actionCodes has the values of confupdtype and confdeltype.
 var actionCodes = map[catalog.ReferentialAction]string{
 	catalog.NoAction: "a", catalog.Restrict: "r", catalog.Cascade: "c", catalog.SetNull: "n", catalog.SetDefault: "d",
 }

@@ -108,7 +108,7 @@ func (s checkup) checkMetaQuorum() finding {
 	return finding{statusOK, 0, fmt.Sprintf("%s Node %d leads.", voters, g.leader), ""}
 }
 
-// tabletTotals adds up the groups of all tablets.
+// tabletTotals sums the state of all tablets' Raft groups.
 type tabletTotals struct {
 	tablets, replicas        int
 	conditions               map[condition]int
@@ -186,7 +186,7 @@ func (s checkup) checkDisk() finding {
 			f.summary = fmt.Sprintf("Least free space: %.1f GiB (%d%%) on node %d.", float64(least)/(1<<30), 100*least/w.VolumeBytes, n.ID)
 		}
 	}
-	for _, fault := range []struct { // The gravest is last.
+	for _, fault := range []struct { // The most severe is last, so its status wins.
 		nodes              []catalog.NodeID
 		status, text, hint string
 	}{

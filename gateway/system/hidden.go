@@ -8,8 +8,8 @@ import (
 	"skein/internal/privilege"
 )
 
-// hideForbidden removes the split keys that the role may not read. With unlisted, it leaves out the
-// relations on which the role has no privilege at all.
+// hideForbidden removes the split keys that the role may not read. If unlisted is set, it also removes the relations on
+// which the role has no privilege at all.
 func (s *State) hideForbidden(unlisted bool) {
 	access := s.Meta.AccessOf(s.Role)
 	if access.Superuser {

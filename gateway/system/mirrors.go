@@ -21,10 +21,10 @@ type MirrorTable struct {
 	Current time.Time
 }
 
-// MirrorFollowing is the State of a table that takes its mirror's stream.
+// MirrorFollowing is the State of a table that applies its mirror's change stream.
 const MirrorFollowing = "following"
 
-// mirrorTimeout is the lag above which such a table is behind.
+// maxMirrorLag is the lag above which such a table is shown as behind.
 const mirrorTimeout = 30 * time.Second
 
 // ShowsMirrors reports whether a system table needs State.Mirrors.

@@ -43,8 +43,8 @@ func fillNodes(s *State, r *rows) {
 	}
 }
 
-// holds counts the tablets that a worker leads, its stopped replicas, and the bytes of the others.
-// Internal tables count only if they have stopped. Like the column tablets, leaders leaves out dropped tables.
+// replicaTotals counts the tablets that a worker leads, its stopped replicas, and the bytes of its replicas. Internal
+// tables count only among the stopped replicas. Like the column tablets, leaders omits dropped tables.
 func (s *State) holds(w *flightproto.WorkerStatus) (leaders, stopped int, bytes uint64) {
 	for _, t := range w.Tablets {
 		if t.Failure != "" {
@@ -61,7 +61,7 @@ func (s *State) holds(w *flightproto.WorkerStatus) (leaders, stopped int, bytes 
 	return leaders, stopped, bytes
 }
 
-// lastSeen is the newest heartbeat of a node that any worker knows, nil for none.
+// lastSeen returns the newest heartbeat of a node that any worker has recorded, or nil.
 func (s *State) lastSeen(id catalog.NodeID) any {
 	newest := s.Meta.Seen[id].UnixMS
 	for _, w := range s.Status {
@@ -73,7 +73,7 @@ func (s *State) lastSeen(id catalog.NodeID) any {
 	return time.UnixMilli(newest)
 }
 
-// metaRole is what a node is in the meta group.
+// metaRole returns a node's role in the meta group.
 func metaRole(s *State, n metastore.NodeInfo) any {
 	w := s.worker(n.ID)
 	switch {
@@ -113,8 +113,7 @@ func fillRanges(s *State, r *rows) {
 	}
 }
 
-// greatestLag is by how many entries of the log the replica that has applied least is
-// behind, of those that are heard of.
+// greatestLag returns by how many log entries the slowest replica is behind, among those that have reported a status.
 func greatestLag(s *State, t *catalog.Tablet, furthest uint64) uint64 {
 	var lag uint64
 	for _, replica := range t.Replicas {

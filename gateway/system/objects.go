@@ -31,21 +31,21 @@ func (s *State) relations() []*catalog.Table {
 	return slices.Concat(s.Meta.Tables, s.Meta.Views, s.system)
 }
 
-// sqlType is what the standard and PostgreSQL call a type.
+// sqlType describes a type in the terms of the SQL standard and of PostgreSQL.
 type sqlType struct {
-	name     string // of the standard, as information_schema has it
+	name     string // the standard's name, as in information_schema
 	udt      string // PostgreSQL's name
 	schema   string // of an enum type
 	oid      int64
 	item     int64  // the identifier of an array's elements
-	length   int64  // of values in bytes, -1 if they differ
-	category string // by pg_type
-	bits     int64  // of a binary number
-	digits   int64  // of the fraction of a second
+	length   int64  // typlen: the size of a value in bytes, or -1 if it varies
+	category string // typcategory
+	bits     int64  // the precision of an integer or a float
+	digits   int64  // the precision of fractional seconds
 	timed    bool
 }
 
-// typeNames lists the types that pg_type has, by what they are in Arrow.
+// typeNames has the types of pg_type, by Arrow type.
 var typeNames = map[arrow.Type]sqlType{
 	arrow.BOOL:                    {name: "boolean", udt: "bool", oid: 16, length: 1, category: "B"},
 	arrow.BINARY:                  {name: "bytea", udt: "bytea", oid: 17, length: -1, category: "U"},
@@ -71,8 +71,8 @@ var (
 	recordType      = sqlType{name: "record", udt: "record", oid: 2249, length: -1, category: "P"}
 )
 
-// typeOf is the type of a column. A list or struct keeps our name, which says
-// more than PostgreSQL's array and record types do.
+// typeOf returns the type of a column. A list or struct keeps Skein's name, which is more specific than PostgreSQL's
+// array and record types.
 func (s *State) typeOf(c *catalog.Column) sqlType {
 	if t, array, ok := pgtypes.Of(c.Type); ok && s.PostgreSQL && !array && c.TextKind() == "" {
 		return builtInType(t)
@@ -113,7 +113,7 @@ func (s *State) typeOf(c *catalog.Column) sqlType {
 	return out
 }
 
-// itemOf describes the innermost elements of a list column. Any other column is its own.
+// itemOf describes the innermost elements of a list column. It returns any other column unchanged.
 func itemOf(c *catalog.Column) *catalog.Column {
 	if list, ok := c.Type.(*arrow.ListType); ok {
 		return itemOf(&catalog.Column{Type: list.Elem(), MaxLength: c.MaxLength, Declared: c.Declared})

@@ -12,7 +12,7 @@ import (
 	"skein/internal/privilege"
 )
 
-// The object identifiers that clients know by heart are PostgreSQL's.
+// These OIDs have PostgreSQL's values, because clients hard-code them.
 const (
 	ownerOID             = 10
 	databaseOID          = 1
@@ -22,13 +22,13 @@ const (
 	catalogOID           = 11
 	defaultOID           = 2200
 	informationSchemaOID = 13207
-	ownSchemaOID         = 14000 // The system tables without a layout follow.
+	ownSchemaOID         = 14000 // The system tables that PostgreSQL lacks follow.
 )
 
-// A Flight session's identifiers of other objects are sums of these numbers and of ids.
+// In a Flight session, the OID of any other object is one of these bases plus an id.
 const (
 	firstOID       = pgtypes.FirstObject // of relations, functions and enum types
-	hashedOID      = 1 << 30             // from here on, of names
+	hashedOID      = 1 << 30             // the start of the OIDs that are hashes of names
 	enumArrayOIDs  = 1 << 39
 	keyOIDs        = 1 << 40 // of primary keys
 	rowTypeOIDs    = 1 << 41 // of tables' row types
@@ -62,7 +62,7 @@ const (
 	ofPolicy
 )
 
-// attempt returns the identifier that an object asks for after n others were taken.
+// attempt returns an object's candidate OID after n collisions.
 func (k oidKey) attempt(n uint64) int64 {
 	if k.kind == ofObject {
 		return int64(pgtypes.ObjectOID(k.id + n))
@@ -70,8 +70,8 @@ func (k oidKey) attempt(n uint64) int64 {
 	return hashOID(string(binary.AppendUvarint(binary.AppendUvarint([]byte{byte(k.kind)}, k.id), n)) + k.part)
 }
 
-// assignOIDs finds the objects whose first identifier an earlier one has. It must see all objects,
-// so that each session gets the same result.
+// assignOIDs resolves collisions: an object whose OID is taken by an earlier object gets its next free candidate. It
+// must see all objects, so that every session gets the same result.
 func (s *State) assignOIDs() {
 	if s.moved != nil || !s.PostgreSQL {
 		return
@@ -125,7 +125,7 @@ func (s *State) assignOIDs() {
 	}
 }
 
-// oid returns the identifier of an object, which is flight in a Flight session.
+// oid returns the OID of an object. In a Flight session, that is the argument flight.
 func (s *State) oid(k oidKey, flight int64) int64 {
 	if !s.PostgreSQL {
 		return flight
@@ -243,7 +243,8 @@ func (s *State) keyOID(t *catalog.Table) int64 {
 	return s.oid(oidKey{ofIndex, uint64(t.ID), ""}, keyOIDs+RelationOID(t))
 }
 
-// partOID identifies what is at a place in one of a table's lists. first begins Flight's range.
+// partOID returns the OID of the element at an index of one of a table's lists, such as its checks. first is the base
+// of Flight's OIDs for that list.
 func (s *State) partOID(kind oidKind, first int64, t *catalog.Table, at int, part string) int64 {
 	return s.oid(oidKey{kind, uint64(t.ID), part}, first+RelationOID(t)<<12+int64(at))
 }

@@ -69,7 +69,7 @@ func (d dependencies) ofPolicies(t *catalog.Table) {
 	}
 }
 
-// restrictedTables pairs the role that asks with the oid of each table whose policies restrict it.
+// restrictedTables pairs the current role with the OID of each table whose policies restrict it.
 func restrictedTables(s *State) (pairs [][2]any) {
 	access := s.Meta.AccessOf(s.Role)
 	for _, t := range s.Meta.Tables {

@@ -14,7 +14,7 @@ type PreparedStatement struct {
 	Name, Text              string
 	At                      time.Time
 	ParamTypes, ResultTypes []string // ResultTypes is nil without a result set
-	Parsed                  bool     // It is a protocol's.
+	Parsed                  bool     // It was prepared through a protocol, and not by PREPARE.
 }
 
 func fillPrepared(s *State, r *rows) {

@@ -20,18 +20,18 @@ const (
 // maxLag is how many log entries a healthy replica may have yet to apply. The alert rules use the same bound.
 const maxLag = 5000
 
-// group is what the workers that answer have told about a Raft group.
+// group is the state of a Raft group, according to the reachable workers.
 type group struct {
 	members, wanted int
 	leader          catalog.NodeID // 0 for none
-	// Each member is in at most one list. A silent member's worker does not answer. An absent one's
-	// does, but the member does not run there or does not know the leader.
+	// Each member is in at most one list. A member is absent if its worker is reachable, but the member is not running
+	// there or has no leader.
 	silent, absent, stopped, behind []catalog.NodeID
 }
 
 func (g *group) condition() condition {
 	switch {
-	case 2*(len(g.silent)+len(g.stopped)) >= g.members: // A leader learns of this only after a timeout.
+	case 2*(len(g.silent)+len(g.stopped)) >= g.members: // A leader steps down only after a timeout.
 		return noQuorum
 	case g.leader == 0:
 		return noLeader
@@ -41,10 +41,10 @@ func (g *group) condition() condition {
 	return healthy
 }
 
-// missing counts the members that are silent or absent, and those that have no node yet.
+// missing counts the members that are unreachable or absent, and those that have no node yet.
 func (g *group) missing() int { return len(g.silent) + len(g.absent) + max(g.wanted-g.members, 0) }
 
-// tabletGroup judges the replicas of a tablet.
+// tabletGroup classifies the replicas of a tablet.
 func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
 	g := group{members: len(tablet.Replicas), wanted: t.Replicas, leader: s.leader(s.Meta.Running(tablet))}
 	furthest := s.furthest(tablet)
@@ -63,7 +63,7 @@ func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
 	return g
 }
 
-// metaGroup judges the voters of the meta group.
+// metaGroup classifies the voters of the meta group.
 func (s checkup) metaGroup() (g group) {
 	for _, w := range s.Status {
 		if w.MetaLeader == w.Node {

@@ -10,7 +10,7 @@ import (
 
 func ownerName(acl *privilege.ACL) string { return privilege.Shown(acl.OwnerName()) }
 
-// users are those of the cluster, and the superuser who asks if the cluster does not know it.
+// users returns the cluster's users, and the calling superuser if the cluster does not store that user.
 func (s *State) users() []metastore.User {
 	users := slices.DeleteFunc(slices.Clone(s.Meta.Users), func(u metastore.User) bool { return u.Name == privilege.SystemName })
 	if _, known := s.Meta.User(s.User); !known && s.User != privilege.SystemName && s.Role == privilege.System {
@@ -36,7 +36,7 @@ func RoleNames(s State) (list []bind.ObjectText) {
 	return list
 }
 
-// canLogIn reports whether a user has a way to log in. A PostgreSQL client is told whether it has LOGIN.
+// canLogIn reports whether a user has a way to log in. For a PostgreSQL session, it reports the LOGIN attribute.
 func canLogIn(s *State, u metastore.User) bool {
 	return u.CanLogIn() || (u.Link != nil || s.PostgreSQL) && !u.NoLogin
 }

@@ -1,12 +1,11 @@
-// Package system owns the tables that describe the cluster, schema skein, and
-// those that describe what is in it to programs that know SQL's
-// information_schema or PostgreSQL's pg_catalog. Each is a catalog.Table like any
-// other to the binder and the planner, which plans its scan on the coordinator;
-// its rows are made when a statement reads it, from what the gateway knows at
-// that moment.
+// Package system implements the system tables. Schema skein describes the cluster. information_schema and pg_catalog
+// describe its contents to programs written for the SQL standard or for PostgreSQL.
 //
-// It may import what gateway may, and must never know gRPC, sessions or the
-// coordinator: the gateway hands it a State.
+// The files in layouts declare each table's columns for both protocols, and fills names the function that produces its
+// rows. To the binder and the planner, a system table is an ordinary catalog.Table whose scan runs on the coordinator.
+// Its rows are computed when a statement reads it, from the gateway's current state.
+//
+// The package must not depend on gRPC or the coordinator. The gateway passes it a State.
 package system
 
 import (
@@ -26,7 +25,7 @@ import (
 // Schema is the SQL schema of the tables about the cluster.
 const Schema = "skein"
 
-// ImplicitSchema is the schema whose tables need not be named with it.
+// ImplicitSchema is the schema whose tables can be named without qualification.
 const ImplicitSchema = "pg_catalog"
 
 // informationSchema is the schema that the SQL standard defines.
@@ -38,35 +37,35 @@ func Schemas() []string { return []string{informationSchema, ImplicitSchema, Sch
 // Catalog is the one SQL catalog, or database, of a cluster.
 const Catalog = "skein"
 
-// State is what the tables tell about; nothing in it is changed.
+// State is the input from which the rows are computed. This package does not modify what it refers to.
 type State struct {
 	Meta         *metastore.MetaSnapshot
-	Status       []*flightproto.WorkerStatus // of the workers that answer
+	Status       []*flightproto.WorkerStatus // of the reachable workers
 	Queries      []Query
 	Transactions []Transaction // the oldest first
 	Version      string        // of the server
-	User         string        // who asks
+	User         string        // the calling user
 	// Role is the role whose privileges apply. "" is a superuser.
 	Role string
-	// Isolation is the default_transaction_isolation of the session that asks. "" is repeatable read.
+	// Isolation is the default_transaction_isolation of the calling session. "" is repeatable read.
 	Isolation string
-	// PostgreSQL says that the session that asks is a PostgreSQL client's.
+	// PostgreSQL means that the calling session is a PostgreSQL client's.
 	PostgreSQL bool
 	// Settings lists the settings of that session. It may be nil.
 	Settings func() []session.Description
 	// Path has the schemas in which the session looks names up, in order.
 	Path []string
-	// Temporary marks the tables of the session that asks; nil if it has none.
+	// Temporary marks the temporary tables of the calling session. It is nil if there are none.
 	Temporary *catalog.Temporary
-	// Prepared are the statements of the session that asks.
+	// Prepared are the prepared statements of the calling session.
 	Prepared []PreparedStatement
-	// Cursors are its cursors.
+	// Cursors are the cursors of the calling session.
 	Cursors []Cursor
 	// Connections lists the gateway's PostgreSQL clients. It may be nil.
 	Connections func() []Connection
 	// Recent lists the ended statements that the user may see. It may be nil.
 	Recent func() []RecentQuery
-	// Stats has the size of a table as workers last told it.
+	// Stats returns the size of a table as the workers last reported it.
 	Stats func(*catalog.Table) planner.TableStats
 	// Activity lists the gateway's load over time. It may be nil.
 	Activity func() []activity.Interval
@@ -74,11 +73,11 @@ type State struct {
 	Mirrors []MirrorTable
 	// Unconfirmed says that the meta group's quorum has not answered the gateway's last request.
 	Unconfirmed bool
-	// Logins says that the gateway asks its clients who they are.
+	// Logins means that the gateway authenticates its clients.
 	Logins bool
 
 	system []*catalog.Table // set by the functions that list relations
-	// moved has the identifiers that another object has displaced. The method oid fills it.
+	// moved has the OIDs of the objects whose first candidate collided. assignOIDs fills it.
 	moved map[oidKey]int64
 	// reported indexes the replicas in Status. The method replica fills it.
 	reported map[replicaKey]*flightproto.TabletStatus
@@ -141,7 +140,7 @@ func Read(t *catalog.Table, state *State) (*columnar.Batch, error) {
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "there is no system table %s", t.QualifiedName())
 	}
 	s.system = TablesOf(s.PostgreSQL)
-	if t.Schema != Schema { // Operators need to see every session's temporary tables.
+	if t.Schema != Schema { // The tables of schema skein are for operators, and show all sessions' tables.
 		s.hideTemporary()
 	}
 	s.hideForbidden(t.Schema == informationSchema)
@@ -156,8 +155,7 @@ func Read(t *catalog.Table, state *State) (*columnar.Batch, error) {
 	return batch, nil
 }
 
-// hideTemporary leaves out the temporary tables of other sessions, which the one
-// that asks cannot read.
+// hideTemporary removes the temporary tables of other sessions, which the calling session cannot read.
 func (s *State) hideTemporary() {
 	s.assignOIDs()
 	seen := *s.Meta

@@ -11,8 +11,8 @@ import (
 	"skein/internal/exec/scalar/casts"
 )
 
-// YieldsName reports whether a user's table on the search path goes before the system table of its name
-// in a Flight session. Earlier releases lack these system tables.
+// YieldsName reports whether, in a Flight session, a user's table on the search path takes precedence over the system
+// table of the same name. Earlier releases lack these system tables, so users may have tables with their names.
 func YieldsName(name string) bool {
 	return slices.Contains([]string{"pg_timezone_names", "pg_timezone_abbrevs", "pg_policy", "pg_policies"}, name)
 }

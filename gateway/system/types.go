@@ -137,7 +137,7 @@ func fillCollationCharacterSets(_ *State, r *rows) {
 	}
 }
 
-// operatorClasses are the orders of index keys. Each is the one class of a family with the same identifier.
+// operatorClasses are the operator classes of index keys. Each is the only class of a family with the same OID.
 var operatorClasses = []struct {
 	oid        int64
 	stem, over string

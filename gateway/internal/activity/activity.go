@@ -53,7 +53,7 @@ func (r *Recorder) Add(at time.Time, took time.Duration, failed bool) {
 	r.latencies[bucket(took)]++
 }
 
-// Intervals lists those that have ended, the oldest first.
+// Intervals lists the intervals that have ended, the oldest first.
 func (r *Recorder) Intervals(now time.Time) (list []Interval) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -89,7 +89,8 @@ func (r *Recorder) percentile(percent int64) time.Duration {
 	return min(middle(i), r.current.Max)
 }
 
-// bucket is made of the position of a duration's highest bit and the bits that follow it.
+// bucket returns a duration's histogram bucket, which consists of the position of its highest bit and the bits that
+// follow.
 func bucket(d time.Duration) int {
 	shift := max(bits.Len64(uint64(d))-precision-1, 0)
 	return shift<<precision + int(d>>shift)

@@ -26,8 +26,8 @@ type Argument struct {
 	// Widened says that the client's driver converted the values to Type, so their
 	// original type is unknown.
 	Widened bool
-	// Inexact, if not nil, says that the values stand for numerics that no decimal holds. They may be
-	// stored in a column or become floats, which rounds them. Any other use fails with this error.
+	// Inexact, if not nil, means that the values are numerics that no decimal type can represent. They may be stored in
+	// a column or converted to floats, which rounds them. Any other use fails with this error.
 	Inexact error
 	// Shortened, if not nil, replaces an inexact argument that is only compared or rounded. It gives
 	// the same results there.
@@ -59,7 +59,7 @@ func (a *Arguments) Append(rec arrow.RecordBatch) error {
 	if a.Columns == nil {
 		a.Columns = make([]Argument, rec.NumCols())
 	}
-	rec.Retain() // The vectors share its memory, which the garbage collector frees.
+	rec.Retain() // The vectors share the record's memory, which the garbage collector frees.
 	for i := range a.Columns {
 		c := &a.Columns[i]
 		c.ordinal = i + 1

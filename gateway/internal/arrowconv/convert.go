@@ -36,7 +36,7 @@ type Converter struct {
 
 type columnConverter struct {
 	column *catalog.Column
-	source int                // field sent, -1 for a default
+	source int                // the index of the incoming field, or -1 for a default
 	cast   *assign.Cast       // of the field
 	places *casts.PlacesCheck // of the field, or nil
 	eval   *exec.Evaluator    // of the default
@@ -60,9 +60,10 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		}
 		f.Name = t.Columns[at].Name
 		if to := t.Columns[at].Type; f.Type.ID() == arrow.NULL || arrow.IsNested(to.ID()) && dt.ID() == to.ID() {
-			dt = inOrderOf(dt, coltype.StorageType(to)) // NULLs are of any type; what is in lists and structs is converted as it is read
+			dt = inOrderOf(dt, coltype.StorageType(to)) // NULLs fit any type; elements of lists and structs are converted on reading
 		}
-		// A restore sends stored documents. Functions can build some that the parser's limits refuse.
+		// A restore sends JSON documents as they were stored. They are not parsed again, because functions can build
+		// documents beyond the parser's limits.
 		if to := t.Columns[at].Type; staging.IsSchema(t.Schema) && arrow.TypeEqual(dt, coltype.StorageType(to)) {
 			dt = coltype.LabelType(to)
 		}
@@ -186,12 +187,12 @@ func (c *Converter) Convert(rec arrow.RecordBatch) (*columnar.Batch, error) {
 	return out, nil
 }
 
-// what is a column as errors call it.
+// what returns a column's description for error messages.
 func (c *Converter) what(name string) string {
 	return fmt.Sprintf("column %q", name)
 }
 
-// in says which column an error is about.
+// in adds a column's name to an error.
 func (c *Converter) in(name string, err error) error {
 	what := c.what(name)
 	var user *sqlstate.Error

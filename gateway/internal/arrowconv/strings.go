@@ -13,8 +13,8 @@ import (
 // exponentScale is the scale for a number that is written with an exponent.
 const exponentScale = 19
 
-// WiderType returns the type that keeps the digits of an argument of strings, if the decimal
-// or timestamp type implied would round them or cannot hold them. Otherwise it returns nil.
+// WiderType returns a type that keeps all digits of a string argument, if the implied decimal or timestamp type would
+// round them or overflow. Otherwise it returns nil.
 func (c *Caster) WiderType(a *Argument, implied arrow.DataType, zone string) arrow.DataType {
 	leaf, dims := coltype.Leaf(implied)
 	if _, sent := coltype.Leaf(a.Type); sent != dims {
@@ -41,7 +41,8 @@ func (c *Caster) WiderType(a *Argument, implied arrow.DataType, zone string) arr
 	return nil
 }
 
-// losesAs reports whether an argument is valid as own, and then does not fit the type to.
+// losesAs reports whether an argument is valid as the type own, but cannot be converted from there to the type to
+// without loss.
 func (c *Caster) losesAs(a *Argument, own, to arrow.DataType, zone string) bool {
 	cast, err := c.cast(a, own, zone)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package audit writes the records of the audit log. Operators search for its message and its
-// keys, so they stay as they are.
+// Package audit writes the records of the audit log. Operators search for their message and keys, so those must not
+// change.
 package audit
 
 import (
@@ -25,7 +25,7 @@ const (
 	Denial Event = "denial"
 	// Setting is a change of a session's role, or of whether it accepts row-level security.
 	Setting Event = "setting"
-	// Outcome says what has become of a statement of a transaction.
+	// Outcome records whether the transaction of an audited statement has committed.
 	Outcome Event = "outcome"
 	// Continued has the next part of a long statement.
 	Continued Event = "continued"

@@ -14,8 +14,8 @@ import (
 // partBytes bounds the text in one record, because log collectors drop long lines.
 const partBytes = 16 << 10
 
-// RecordStatement is Record for the statement with an id. It masks the secrets in the text and in the error.
-// A long text goes on in further records, so padding hides nothing.
+// RecordStatement is Record for the statement with an id. It masks the secrets in the text and in the error. A long
+// text continues in further records, so that padding a statement cannot hide its end.
 func RecordStatement(ctx context.Context, log *slog.Logger, event Event, user string, err error, id, text string, attrs ...slog.Attr) {
 	shown := redact.Statement(text)
 	err = withoutValues(err, shown != text)

@@ -43,12 +43,12 @@ func ParseBearer(value string) (login, session string, ok bool) {
 // Later changes are ignored. It is the caller.Client of a gRPC call, and is safe for concurrent use.
 type Reply struct {
 	mu sync.Mutex
-	// login is empty if the authorization header belongs to someone else, such as an
-	// authenticating proxy. Such a header is never replaced.
+	// login is empty if Skein did not issue the authorization header, as behind an authenticating proxy. Such a header
+	// is never replaced.
 	login    string
 	renewed  bool   // the client does not have login yet
 	received string // the session token that the client sent
-	session  string // the session token that the client is to have
+	session  string // the session token to return to the client
 	cookie   string
 	sent     bool
 }

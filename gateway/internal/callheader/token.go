@@ -36,8 +36,8 @@ func (r *Reply) DropToken() {
 	r.SetSession("")
 }
 
-// LosesTokens implements caller.Client. ADBC is offered a token when it connects, so it would lose
-// the next one too.
+// LosesTokens implements caller.Client. ADBC is offered a token when it connects. If it has not returned that token, it
+// would drop the next one too.
 func (r *Reply) LosesTokens(ctx context.Context) bool { return IsADBC(ctx) }
 
 // TokenHint implements caller.Client.

@@ -9,8 +9,8 @@ import (
 // cacheBytes bounds the SQL text and parameters that one cache holds.
 const cacheBytes = 256 << 20
 
-// cache keeps state that self-contained handles can do without. Unlike handles, it never
-// refuses an entry: it evicts the least recently used ones. It is safe for concurrent use.
+// cache is an LRU cache of state that can be rebuilt from a self-contained handle. Unlike handles, it never refuses an
+// entry. It is safe for concurrent use.
 type cache[T any] struct {
 	limit int // entries in all
 	each  int // entries of one owner

@@ -32,8 +32,7 @@ func (s *results) CancelFlightInfo(ctx context.Context, req *flight.CancelFlight
 	return flight.CancelFlightInfoResult{Status: flight.CancelStatusNotCancellable}, nil
 }
 
-// statementHandle is the handle in the ticket of a statement's rows; false for
-// other tickets and none.
+// statementHandle returns the handle in a statement's ticket. It reports false for any other ticket, and for nil.
 func statementHandle(t *flight.Ticket) (string, bool) {
 	if t == nil {
 		return "", false
@@ -45,7 +44,7 @@ func statementHandle(t *flight.Ticket) (string, bool) {
 	return string(query.GetStatementHandle()), true
 }
 
-// cancelTicket gives up the result of a ticket, and reports whether there was one.
+// cancelTicket discards the result of a ticket, and reports whether there was one.
 func (s *results) cancelTicket(t *ticket) bool {
 	s.unfetched.take(t.id)
 	if t.selfContained() {

@@ -8,19 +8,18 @@ import (
 )
 
 const (
-	// linger is how long a stopping gateway serves after the last transaction. A driver follows a
-	// commit with further calls, and reports a failure of those as that of the commit.
+	// linger is how long a stopping gateway keeps serving after the last transaction. Drivers make further calls after
+	// a commit, and report a failure of those calls as a failed commit.
 	linger = 250 * time.Millisecond
-	// A stopping gateway expects the fetch of a result for so long after the request. Some clients
-	// never fetch an empty one.
+	// How long after a request a stopping gateway waits for its result to be fetched. Some clients never fetch an empty
+	// result.
 	rowsTimeout, emptyTimeout = 30 * time.Second, time.Second
 	fetchPoll                 = 10 * time.Millisecond
 )
 
-// Drain precedes the stop of the gRPC server, which refuses the further calls of a transaction.
-// It refuses new transactions, scripts and writes with a result. It returns when the running
-// ones have ended and their results are being fetched, or when ctx ends. Other statements still run.
-// Streams of changes end at once.
+// Drain must be called before the gRPC server stops, because a stopping server refuses the remaining calls of open
+// transactions. Drain refuses new transactions, scripts and writes with a result. It returns when the running ones have
+// ended and their results are being fetched, or when ctx ends. Other statements still run. Change streams end at once.
 func (s *Service) Drain(ctx context.Context) {
 	s.cfg.Feeds.Stop()
 	s.cfg.Engine.Drain(ctx)
@@ -30,8 +29,8 @@ func (s *Service) Drain(ctx context.Context) {
 	retry.Sleep(ctx, linger)
 }
 
-// expectFetch makes Drain wait for the fetch of a ticket whose request may have committed. A client
-// that cannot fetch the result takes the request for failed, and repeats it.
+// expectFetch makes Drain wait for the fetch of a ticket whose request may have committed. A client that cannot fetch
+// the result would assume that the request has failed, and repeat it.
 func (s *results) expectFetch(t *ticket, hasRows bool) {
 	timeout := emptyTimeout
 	if hasRows {

@@ -8,22 +8,21 @@ import (
 	"skein/sqlstate"
 )
 
-// handles is a bounded table of things that clients hold by an unguessable
-// name and that only this gateway can serve: polled queries and stored results.
-// Entries expire when they have not been used for ttl.
+// handles is a bounded table of values that only this gateway can serve: polled queries and stored results. Clients
+// refer to an entry by an unguessable handle. Entries expire when they have not been used for ttl.
 type handles[T any] struct {
 	what  string // for error texts
 	limit int
 	ttl   time.Duration
 	now   func() time.Time
-	// lost, when not nil, is told of values that nobody took.
+	// onDrop, if not nil, is called for each value that is dropped without having been taken.
 	lost func(T)
 
 	mu       sync.Mutex
 	entries  map[string]*handleEntry[T]
 	owned    map[string]int // entries by session
-	reserved int            // places held for entries to come
-	swept    time.Time      // of what has expired
+	reserved int            // slots reserved for future entries
+	swept    time.Time      // when expired entries were last removed
 }
 
 type handleEntry[T any] struct {
@@ -44,8 +43,8 @@ func (h *handles[T]) put(owner string, v T) (string, error) {
 	return h.fill(owner, v), nil
 }
 
-// reserve holds a place, which does not expire, until fill or release. Expired
-// entries are dropped now and then, and before a full table refuses with 53400.
+// reserve holds a slot until fill or release is called. A reservation does not expire. Expired entries are removed
+// periodically, and before a full table fails with SQLSTATE 53400.
 func (h *handles[T]) reserve(owner string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -67,7 +66,7 @@ func (h *handles[T]) reserve(owner string) error {
 	return nil
 }
 
-// fill stores a value in a reserved place and returns its handle.
+// fill stores a value in a reserved slot and returns its handle.
 func (h *handles[T]) fill(owner string, v T) string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -77,7 +76,7 @@ func (h *handles[T]) fill(owner string, v T) string {
 	return id
 }
 
-// release gives up a reserved place.
+// release frees a reserved slot.
 func (h *handles[T]) release(owner string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -121,18 +120,18 @@ func (h *handles[T]) unknown() (T, error) {
 		WithHint("a handle is good for %s after its last use, on the gateway that gave it", h.ttl)
 }
 
-// take returns the value and forgets it.
+// take removes an entry and returns its value.
 func (h *handles[T]) take(id string) (T, error) {
 	return h.takeUnless(id, func(T) bool { return false })
 }
 
-// takeUnless returns the value and forgets it, unless it is to be kept.
+// takeUnless returns a value, and removes its entry unless keep reports true.
 func (h *handles[T]) takeUnless(id string, keep func(T) bool) (T, error) {
 	v, err := h.get(id)
 	if err == nil && !keep(v) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if _, ok := h.entries[id]; !ok { // another one was quicker
+		if _, ok := h.entries[id]; !ok { // a concurrent call has removed it
 			return h.unknown()
 		}
 		h.forgetLocked(id)
@@ -140,7 +139,7 @@ func (h *handles[T]) takeUnless(id string, keep func(T) bool) (T, error) {
 	return v, err
 }
 
-// drop forgets a handle; unknown ones are fine.
+// drop removes a handle, if it exists.
 func (h *handles[T]) drop(id string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -153,7 +152,7 @@ func (h *handles[T]) deleteLocked(id string) {
 	}
 }
 
-// forgetLocked takes an entry out, nil if there is none.
+// removeLocked removes and returns an entry, or nil if there is none.
 func (h *handles[T]) forgetLocked(id string) *handleEntry[T] {
 	e, ok := h.entries[id]
 	if !ok {
@@ -164,7 +163,7 @@ func (h *handles[T]) forgetLocked(id string) *handleEntry[T] {
 	return e
 }
 
-// dropOwned forgets the handles of a session.
+// dropOwned removes the handles of a session.
 func (h *handles[T]) dropOwned(owner string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

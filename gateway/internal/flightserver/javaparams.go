@@ -19,13 +19,13 @@ import (
 // its own.
 const javaAgent = "grpc-java"
 
-// announced is the schema of parameters as a client is to hear of it. Whatever it
-// then sends is converted. The JDBC driver (18.3) writes the milliseconds of
-// setTime and setTimestamp into vectors of the announced type without a look at its
-// unit, and can fill none of intervals: Java's clients hear of milliseconds and texts.
+// announcedParameters returns the parameter schema to send to a client. The values that the client then sends are
+// converted from any type. The JDBC driver (18.3) writes the milliseconds of setTime and setTimestamp into vectors of
+// the announced type regardless of its unit, and cannot fill interval vectors. Java clients are therefore given
+// millisecond types, and text for intervals.
 //
-// The driver also truncates numbers to an announced integer type, and refuses a
-// BigDecimal whose scale is not the announced one. See travelsAsDouble.
+// The driver also truncates numbers to an announced integer type, and refuses a BigDecimal whose scale is not the
+// announced one. See sentAsDouble.
 func announced(ctx context.Context, parameters *arrow.Schema, use func(int) bind.ParamUse) *arrow.Schema {
 	if !isJava(ctx) {
 		return withSQLTypes(parameters, use)
@@ -71,7 +71,7 @@ func travelsAsDouble(dt arrow.DataType, use bind.ParamUse) bool {
 	return false
 }
 
-// driver is the engine.Driver of all Flight clients. Only Java's have limits.
+// driver is the engine.Driver of all Flight clients. Only Java clients need special treatment.
 type driver struct{}
 
 // NeedsSchemas implements engine.Driver. The JDBC driver cannot bind values without a parameter

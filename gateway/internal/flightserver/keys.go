@@ -70,7 +70,7 @@ func (s *metadataService) DoGetCrossReference(ctx context.Context, ref flightsql
 	return s.foreignKeys(ctx, &ref.PKRef, &ref.FKRef)
 }
 
-// actionRules are the numbers of Flight SQL and JDBC.
+// actionRules has the codes that Flight SQL and JDBC use for referential actions.
 var actionRules = map[catalog.ReferentialAction]uint8{
 	catalog.Cascade: 0, catalog.Restrict: 1, catalog.SetNull: 2, catalog.NoAction: 3, catalog.SetDefault: 4,
 }

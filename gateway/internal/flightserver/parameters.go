@@ -39,8 +39,8 @@ func withSQLTypes(parameters *arrow.Schema, use func(int) bind.ParamUse) *arrow.
 	return arrow.NewSchema(fields, nil)
 }
 
-// boundQuery is the prepared query that a descriptor's command binds parameters
-// to; ok is false for other commands.
+// boundQuery returns the handle of the prepared query to which a descriptor's command binds parameters. It reports
+// false for other commands.
 func boundQuery(command []byte) (handle []byte, ok bool) {
 	packed := &anypb.Any{}
 	query := &flightpb.CommandPreparedStatementQuery{}
@@ -115,8 +115,8 @@ func (r *recorded) Recv() (*flight.FlightData, error) {
 	}
 }
 
-// decode reads the parameters of a stream whose first message was read. If their schema
-// is that of the last stream, as it is for a repeated statement, it needs no reader.
+// decode reads the parameters of a stream whose first message has been read. If their schema equals the previous
+// stream's, as it does for a repeated statement, no IPC reader is needed.
 func (p *preparedStatement) decode(first *flight.FlightData, stream flight.DataStreamReader) (args arrowconv.Arguments, err error) {
 	if schema := p.knownSchema(first); schema != nil {
 		other, err := readFixed(schema, stream, &args)
@@ -188,7 +188,7 @@ func brokenParameters(err error) error {
 	return fmt.Errorf("reading parameters: %w", sqlstate.New(sqlstate.ProtocolViolation, "the parameter stream is broken: %w", err))
 }
 
-// replayed is a stream with a message in front.
+// replayed is a stream that first returns a message that has already been read from it.
 type replayed struct {
 	flight.DataStreamReader
 	message *flight.FlightData
@@ -203,8 +203,8 @@ func (r *replayed) Recv() (*flight.FlightData, error) {
 	return r.DataStreamReader.Recv()
 }
 
-// readFixed appends the parameters of messages whose schema is known, until the end
-// or one that needs a reader, which it returns.
+// readFixed appends the parameters of messages with a known schema. It stops at the end of the stream, or at a message
+// that needs an IPC reader, which it returns.
 func readFixed(schema *arrow.Schema, stream flight.DataStreamReader, args *arrowconv.Arguments) (other *flight.FlightData, err error) {
 	for {
 		m, err := stream.Recv()

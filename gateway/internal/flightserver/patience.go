@@ -5,18 +5,19 @@ import (
 	"time"
 )
 
-// How long a listing waits for an Iceberg catalog.
+// The timeouts for listing an Iceberg catalog, with and without its name in the request.
 const (
 	namedListingTime   = 2 * time.Minute
 	unnamedListingTime = 5 * time.Second
-	// lateListingTime replaces unnamedListingTime for latePeriod, after a catalog has exceeded that.
+	// After a catalog has exceeded unnamedListingTime, its timeout is lateListingTime for latePeriod.
 	lateListingTime, latePeriod = 100 * time.Millisecond, time.Minute
 )
 
-// timeout keeps a slow catalog from delaying every listing of Skein's own tables. The zero value is ready for use.
+// listingTimeouts shortens the timeout of a slow catalog, so that it does not delay every listing of Skein's own
+// tables. The zero value is ready for use.
 type timeout struct{ lateAt sync.Map }
 
-// limit returns the time for a catalog in a listing that does not name it.
+// limit returns a catalog's timeout in a listing that does not name it.
 func (p *timeout) limit(catalog string, now time.Time) time.Duration {
 	if at, ok := p.lateAt.Load(catalog); ok && now.Sub(at.(time.Time)) < latePeriod {
 		return lateListingTime
@@ -24,7 +25,7 @@ func (p *timeout) limit(catalog string, now time.Time) time.Duration {
 	return unnamedListingTime
 }
 
-// exceeded notes that a catalog has used up its limit.
+// exceeded records that a catalog has timed out.
 func (p *timeout) exceeded(catalog string, limit time.Duration, now time.Time) {
 	if limit == unnamedListingTime {
 		p.lateAt.Store(catalog, now)

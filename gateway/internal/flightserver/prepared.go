@@ -87,10 +87,9 @@ func isADBC(ctx context.Context) bool {
 	return slices.ContainsFunc(metadata.ValueFromIncomingContext(ctx, "user-agent"), func(agent string) bool { return strings.Contains(agent, "ADBC") })
 }
 
-// preparing is the status of a statement that cannot be prepared. A construct
-// that is not supported is not Unimplemented here: to Python's DBAPI that says
-// that the server prepares no statements, so it drops the error and goes on to one
-// that means nothing to its user.
+// prepareError converts the status of a statement that cannot be prepared. It replaces Unimplemented with
+// InvalidArgument, because Python's DBAPI takes Unimplemented to mean that the server has no prepared statements. It
+// would then discard this error, and fail later with a confusing one.
 func preparing(err error) error {
 	st, _ := status.FromError(err)
 	if st.Code() != codes.Unimplemented {
@@ -101,7 +100,7 @@ func preparing(err error) error {
 	return status.FromProto(refused).Err()
 }
 
-// ClosePreparedStatement forgets a prepared statement. An unknown handle is no error.
+// ClosePreparedStatement closes a prepared statement. An unknown handle is not an error.
 func (s *preparedService) ClosePreparedStatement(ctx context.Context, req flightsql.ActionClosePreparedStatementRequest) error {
 	s.sessions.RefreshToken(ctx)
 	if h, err := s.verifyPrepared(ctx, req.GetPreparedStatementHandle()); err == nil {
@@ -110,7 +109,7 @@ func (s *preparedService) ClosePreparedStatement(ctx context.Context, req flight
 	return nil
 }
 
-// GetSchemaPreparedStatement answers the schema of the statement's result.
+// GetSchemaPreparedStatement returns the schema of the statement's result.
 func (s *preparedService) GetSchemaPreparedStatement(ctx context.Context, cmd flightsql.PreparedStatementQuery, _ *flight.FlightDescriptor) (*flight.SchemaResult, error) {
 	h, p, err := s.openPrepared(ctx, cmd.GetPreparedStatementHandle())
 	if err != nil {
@@ -131,8 +130,8 @@ func (s *preparedService) GetSchemaPreparedStatement(ctx context.Context, cmd fl
 	return schemaResult(ctx, s.engine, stmt)
 }
 
-// GetFlightInfoPreparedStatement plans the statement with the parameters of its handle,
-// or runs it when it is no query.
+// GetFlightInfoPreparedStatement plans the statement with the parameters of its handle, or runs it if it is not a
+// query.
 func (s *preparedService) GetFlightInfoPreparedStatement(ctx context.Context, cmd flightsql.PreparedStatementQuery, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	tx, from, args, err := s.resolvePrepared(ctx, cmd.GetPreparedStatementHandle())
 	if err != nil {

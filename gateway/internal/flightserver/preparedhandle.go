@@ -20,7 +20,7 @@ type preparedHandle struct {
 	binding string
 	// arguments is the recording of these parameters, or empty if they and the text exceed maxInline.
 	arguments []byte
-	// transaction is the id of the one that the statement was prepared in, or empty.
+	// transaction is the id of the transaction in which the statement was prepared, or empty.
 	transaction string
 }
 
@@ -94,7 +94,7 @@ func (s *preparedService) openPrepared(ctx context.Context, handle []byte) (*pre
 	return h, p, nil
 }
 
-// closePrepared makes this gateway refuse a handle. Other gateways do not learn of it.
+// closePrepared makes this gateway refuse a handle. Other gateways still accept it.
 func (s *preparedService) closePrepared(id string) {
 	s.prepared.take(id)
 	s.closed.put(id, "", struct{}{}, 0)
@@ -107,15 +107,14 @@ func (s *preparedService) closeOwned(client string) {
 	}
 }
 
-// bindingOf returns the parameters that a handle stands for. A client that ignores the
-// handle which DoPut returns gets those bound last on this gateway. Consume says that they
-// are about to be executed.
+// bindingOf returns the parameters of a handle. A client that ignores the handle which DoPut returns gets the
+// parameters that were last bound on this gateway. consume means that they are about to be executed.
 func (p *preparedStatement) bindingOf(h *preparedHandle, consume bool) (binding, error) {
 	p.mu.Lock()
 	last := p.bound
 	if consume && p.restored {
-		// The client's calls may reach several gateways. Its next parameters could go to
-		// another one, and these must not be used in their place.
+		// The client's calls may reach several gateways. If its next parameters go to another gateway, these stale ones
+		// must not be used instead.
 		p.bound = binding{}
 	}
 	p.mu.Unlock()

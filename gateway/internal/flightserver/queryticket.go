@@ -27,14 +27,13 @@ import (
 	"skein/sqlstate"
 )
 
-// queryTicket is what a ticket may hold that no FlightInfo gave out: a query, as JSON
-// or, without parameters, as its bare text. One call has the answer then, where Flight
-// SQL takes two, or three with parameters. The statement is kept by its text like a
-// prepared one.
+// queryTicket is a ticket that the client builds itself, without GetFlightInfo. It holds a query as JSON, or as bare
+// text if there are no parameters. The result then takes one call, where Flight SQL takes two, or three with
+// parameters. The statement is cached by its text like a prepared one.
 type queryTicket struct {
 	Query string `json:"query"`
-	// Parameters are numbers, texts, booleans and nulls, by position. A text stands for
-	// a value of any type, as SQL writes it.
+	// Parameters are numbers, strings, booleans and nulls, by position. Like an SQL string literal, a string can be a
+	// value of any type.
 	Parameters []any `json:"parameters"`
 	// Follow asks for the changes of a table, instead of a query.
 	Follow *feed.Request `json:"follow"`
@@ -92,7 +91,7 @@ func (s *Service) getQuery(ticket []byte, stream flight.FlightService_DoGetServe
 // checkTicketStatement refuses a statement that changes something.
 func checkTicketStatement(stmt *compiler.Statement) error {
 	if !stmt.IsQuery || stmt.Target != nil {
-		// A client may repeat what it takes for a read.
+		// A client may retry a DoGet, because it assumes that a read is idempotent.
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a ticket can only hold a query").
 			WithHint("send other statements to GetFlightInfo, as the command of a descriptor")
 	}
@@ -125,7 +124,8 @@ func (q *queryTicket) Literals(types []arrow.DataType) ([]*planner.Literal, erro
 	return literals, nil
 }
 
-// plainLiteral is a value of a type that JSON has, nil if it must be converted.
+// plainLiteral returns the literal of a JSON value that already has the type dt. It returns nil if the value needs a
+// cast.
 func plainLiteral(value any, dt arrow.DataType) *planner.Literal {
 	switch value := value.(type) {
 	case nil:

@@ -18,8 +18,8 @@ import (
 	"skein/planner"
 )
 
-// results gives out the tickets of statements, and serves them. It keeps what a ticket does not hold,
-// and refuses a ticket that it knows to be spent.
+// results issues and serves the tickets of statements. It keeps the state that a ticket does not contain, and refuses a
+// ticket that was already fetched or cancelled on this gateway.
 type results struct {
 	engine      *engine.Engine
 	sessions    *sessionctx.Manager
@@ -51,8 +51,8 @@ func newResults(cfg *Config, signer *signer) *results {
 	return s
 }
 
-// execute plans a query without an effect or runs any other statement, and describes the result. A place in
-// planned is reserved before a statement runs, so that nothing refuses it after its commit.
+// execute plans a query without side effects, or runs any other statement, and describes the result. It reserves a slot
+// in planned before a statement runs, so that a full table cannot fail a statement that has already committed.
 func (s *results) execute(ctx context.Context, tx *txn.Transaction, from source, args [][]*planner.Literal, d *flight.FlightDescriptor) (info *flight.FlightInfo, err error) {
 	var place reservation
 	defer func() {
@@ -91,20 +91,20 @@ func (s *results) execute(ctx context.Context, tx *txn.Transaction, from source,
 	return info, err
 }
 
-// reservation is a place in results.planned.
+// reservation is a reserved slot in results.planned.
 type reservation struct {
 	owner string
 	held  bool
 }
 
-// updateInfo describes the result of a statement that has run. The answer has the changed rows as its
-// record count, and a stream of RETURNING's rows or nothing.
+// updateInfo describes the result of a statement that has run. The record count is the number of changed rows. The
+// stream has the rows of RETURNING, or is empty.
 func (s *results) updateInfo(ctx context.Context, r engine.Result, place *reservation, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	q := r.Query
 	rows, _ := q.InMemory()
 	hasRows := len(rows) > 0
 	if !hasRows && s.engine.Draining() {
-		// A fetch might find the gateway gone, and its client would take the statement for failed.
+		// The gateway might stop before a fetch, and the client would then assume that the statement has failed.
 		defer q.Close()
 		info := flightInfo(q, d)
 		info.TotalRecords = r.Changed
@@ -118,8 +118,8 @@ func (s *results) updateInfo(ctx context.Context, r engine.Result, place *reserv
 	return info, nil
 }
 
-// keptInfo describes the rows of a statement that has run. The ticket holds them if they fit, and is of the
-// kind large otherwise. Awaited says that the client is sure to fetch them.
+// finishedInfo describes the rows of a statement that has run. If they fit, the ticket contains them. Otherwise the
+// gateway stores them, and the ticket has the kind given as large. awaited means that the client is sure to fetch them.
 func (s *results) keptInfo(ctx context.Context, q *statement.Query, large ticketKind, awaited bool, place *reservation, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	t := &ticket{kind: ticketRows}
 	if rows, ok := s.recordResult(ctx, q); ok {

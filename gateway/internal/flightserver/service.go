@@ -42,7 +42,7 @@ type Config struct {
 	Registry    *coordinator.Registry    // lists the running statements
 	Background  *sync.WaitGroup          // tracks polled queries
 	Catalogs    *icebergrest.Catalogs    // are listed after the database; nil for none
-	Logger      *slog.Logger             // is told of those that fail
+	Logger      *slog.Logger             // logs the catalogs that cannot be listed
 
 	Version          string        // reported to clients
 	SignOn           signon.Info   // reported to clients
@@ -124,7 +124,7 @@ func (s *Service) statementText(d *flight.FlightDescriptor) (string, error) {
 // GetFlightInfo plans a query, or runs a statement that has no result set.
 func (s *Service) GetFlightInfo(ctx context.Context, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	if d.GetType() == flight.DescriptorCMD && commandIsFlightSQL(d.GetCmd()) {
-		if !bytes.Contains(d.GetCmd(), preparedQuery) { // it had its chance when it was prepared
+		if !bytes.Contains(d.GetCmd(), preparedQuery) { // its client was offered a token when it prepared the query
 			s.cfg.Sessions.OfferToken(ctx)
 		}
 		info, err := s.FlightServer.GetFlightInfo(ctx, d)
@@ -156,7 +156,7 @@ func (s *Service) PollFlightInfo(ctx context.Context, d *flight.FlightDescriptor
 	return s.sql.pollText(ctx, nil, text, d)
 }
 
-// GetSchema answers the schema of a statement's result without running it.
+// GetSchema returns the schema of a statement's result without running it.
 func (s *Service) GetSchema(ctx context.Context, d *flight.FlightDescriptor) (*flight.SchemaResult, error) {
 	if d.GetType() == flight.DescriptorCMD && commandIsFlightSQL(d.GetCmd()) {
 		schema, err := s.FlightServer.GetSchema(ctx, d)
@@ -181,8 +181,8 @@ func (s *Service) getListing(t *flight.Ticket, stream flight.FlightService_DoGet
 	return s.getQuery(t.GetTicket(), stream)
 }
 
-// stated gives a SQLSTATE to errors of the adapter that have none: what Skein does
-// not support, and messages that cannot be read.
+// withSQLState adds a SQLSTATE to those errors of the flightsql adapter that lack one: unsupported calls and malformed
+// messages.
 func stated(err error) error {
 	st, ok := status.FromError(err)
 	if !ok || len(st.Details()) > 0 || (st.Code() != codes.Unimplemented && st.Code() != codes.InvalidArgument) {
@@ -213,7 +213,7 @@ func (s *Service) DoPut(stream flight.FlightService_DoPutServer) error {
 	d := first.GetFlightDescriptor()
 	toPath := d.GetType() == flight.DescriptorPATH && len(d.GetPath()) > 0
 	if toPath || commandIsIngest(d.GetCmd()) {
-		put.from = &flightproto.LendingReceiver{Stream: stream} // An ingest keeps no batch.
+		put.from = &flightproto.LendingReceiver{Stream: stream} // An ingest retains no batch, so the receive buffers can be reused.
 	}
 	if toPath {
 		return s.sql.plainPut(put, d)
@@ -229,8 +229,7 @@ func (s *Service) DoPut(stream flight.FlightService_DoPutServer) error {
 	return stated(s.FlightServer.DoPut(put))
 }
 
-// checkedPut hands out the first message, already read, once more, and checks
-// all that follow.
+// checkedPut returns the first message, which has already been read, and validates all that follow.
 type checkedPut struct {
 	flight.FlightService_DoPutServer
 	from  flight.DataStreamReader

@@ -14,7 +14,7 @@ import (
 	"skein/sqlstate"
 )
 
-// Names of session options that are no settings: Flight SQL's own.
+// The session options that Flight SQL defines, which are not Skein settings.
 const (
 	catalogOption = "catalog"
 	schemaOption  = "schema"
@@ -99,7 +99,7 @@ func optionError(err error) pb.SetSessionOptionsResult_ErrorValue {
 	return flight.SetSessionOptionsResultErrorError
 }
 
-// GetSessionOptions lists the settings, those of a client without a session too.
+// GetSessionOptions lists the settings. It also works for a client without a session.
 func (s *sessionService) GetSessionOptions(ctx context.Context, _ *flight.GetSessionOptionsRequest) (*flight.GetSessionOptionsResult, error) {
 	settings, current, err := s.engine.Settings(ctx)
 	if err != nil {

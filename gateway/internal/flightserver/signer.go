@@ -33,7 +33,7 @@ const (
 // signer signs handles with the cluster's keys, so that every gateway can verify them.
 type signer struct {
 	cluster *cluster.Client
-	// local signs until the cluster's keys are known. No other gateway accepts it.
+	// local is the signing key until the cluster's keys have been loaded. No other gateway accepts it.
 	local catalog.SigningKey
 }
 

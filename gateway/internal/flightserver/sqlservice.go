@@ -21,7 +21,8 @@ type sqlService struct {
 	unimplemented
 }
 
-// unimplemented refuses the calls that no other part serves. Its methods lie one level deeper than theirs.
+// unimplemented refuses the calls that no other part serves. Its methods are embedded one level deeper, so the other
+// parts' methods take precedence.
 type unimplemented struct{ flightsql.BaseServer }
 
 func newSQLService(cfg *Config) (*sqlService, error) {

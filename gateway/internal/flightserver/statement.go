@@ -17,9 +17,8 @@ type statementService struct {
 	results *results
 }
 
-// GetFlightInfoStatement plans a query; other statements run here and now, so
-// that their errors are the call's and clients that never fetch still get
-// what they asked for.
+// GetFlightInfoStatement plans a query. Any other statement runs within this call, so that the call returns its error,
+// and it takes effect even if the client never fetches.
 func (s *statementService) GetFlightInfoStatement(ctx context.Context, cmd flightsql.StatementQuery, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	return s.textInfo(ctx, cmd.GetTransactionId(), cmd.GetQuery(), d)
 }
@@ -47,7 +46,7 @@ func compile(ctx context.Context, e *engine.Engine, transaction []byte, text str
 	return tx, stmt, err
 }
 
-// GetSchemaStatement answers the schema of a statement's result.
+// GetSchemaStatement returns the schema of a statement's result.
 func (s *statementService) GetSchemaStatement(ctx context.Context, cmd flightsql.StatementQuery, _ *flight.FlightDescriptor) (*flight.SchemaResult, error) {
 	return s.textSchema(ctx, cmd.GetTransactionId(), cmd.GetQuery())
 }

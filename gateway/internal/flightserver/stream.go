@@ -92,7 +92,8 @@ func (s *results) replan(ctx context.Context, t *ticket) (*statement.Query, erro
 	if err != nil {
 		return nil, err
 	}
-	// Workers may know the ticket's id from another gateway's run. A cancel matches the prefix.
+	// Another gateway may already have run a query with the ticket's id on the workers. Cancellation matches by prefix,
+	// so it still works.
 	q.ID = t.id + "-" + cluster.NewID()[:8]
 	return q, nil
 }
@@ -112,7 +113,7 @@ func sendRecording(encoded []byte, to flight.DataStreamWriter) error {
 	}
 }
 
-// send runs a planned query for a client that knows it by id.
+// send runs a planned query and streams its rows. id is the query id that the client has.
 func (s *results) send(id string, q *statement.Query, stream flight.FlightService_DoGetServer) error {
 	if !q.Retained() {
 		defer q.Close()

@@ -25,8 +25,8 @@ const (
 	ticketRows
 	// ticketStored names a query or a result that only the issuing gateway has.
 	ticketStored
-	// ticketOnce is ticketStored for rows that a fetch uses up, or a query that needs its gateway. Renewing does
-	// not make it repeatable.
+	// ticketOnce is like ticketStored, but can be fetched only once, even after a renewal. It is for rows that a fetch
+	// consumes, and for a query that depends on its gateway.
 	ticketOnce
 )
 
@@ -38,7 +38,7 @@ type ticket struct {
 	expires time.Time
 	renewed bool // it may be fetched more than once
 
-	// The source of a ticketQuery, and the meaning that planning it again must have.
+	// The source of a ticketQuery, and the hash that the function meaning must return when the query is planned again.
 	text    string
 	untyped bool
 	meaning uint64
@@ -97,7 +97,7 @@ func runsAnywhere(b bind.Statement) bool {
 	return false
 }
 
-// meaning hashes the result schema and all that affects how a text and its parameters are read.
+// meaning hashes the result schema and every setting that affects how a text and its parameters are interpreted.
 func meaning(ctx context.Context, st *compiler.Statement) uint64 {
 	return encoder(nil).number(engine.Fingerprint(st.Schema())).text(st.Scope.Key + st.Prepared()).flag(len(st.Params()) > 0 && isJava(ctx)).hash()
 }
@@ -122,7 +122,7 @@ func (s *results) verifyTicket(ctx context.Context, handle []byte) (*ticket, err
 	return t, nil
 }
 
-// ticketState is what a gateway remembers of a self-contained ticket.
+// ticketState is the state that a gateway caches for a self-contained ticket.
 type ticketState int
 
 const (
@@ -130,8 +130,7 @@ const (
 	ticketRenewed
 )
 
-// checkTicket refuses a self-contained ticket that has expired, or that this gateway knows
-// to be spent.
+// checkTicket refuses a self-contained ticket that has expired, or that was fetched or cancelled on this gateway.
 func (s *results) checkTicket(t *ticket) error {
 	switch state, _ := s.tickets.get(t.id); {
 	case state == ticketSpent:

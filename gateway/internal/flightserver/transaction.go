@@ -20,8 +20,8 @@ type transactionService struct {
 	sessions *sessionctx.Manager
 }
 
-// BeginTransaction begins a transaction. If the client has a session token, the transaction
-// also takes the session's calls that name none: ADBC sends no id with an ingest.
+// BeginTransaction begins a transaction. If the client has a session token, the session's calls without a transaction
+// id also run in it, because ADBC sends no id with an ingest.
 func (s *transactionService) BeginTransaction(ctx context.Context, _ flightsql.ActionBeginTransactionRequest) (id []byte, err error) {
 	handle, err := s.engine.Begin(ctx)
 	if err != nil {

@@ -45,11 +45,11 @@ const (
 
 // typeInfo is one line of the listing of SQL types.
 type typeInfo struct {
-	dt     arrow.DataType // an example of it; the widest one, where it has parameters
-	name   string         // "" is the type's own
+	dt     arrow.DataType // a representative Arrow type; the widest, if the type has parameters
+	name   string         // "" for the name of dt
 	code   int32
 	params []string // of the type's name
-	quoted string   // what stands before a constant, "" where it is a bare number
+	quoted string   // the prefix of a literal, or "" for a bare number
 	radix  int32    // of numbers
 	// verbose and subcode name a kind of date and time; 0 for other types.
 	verbose, subcode int32
@@ -58,8 +58,7 @@ type typeInfo struct {
 	whole            bool // has no digits behind the point
 }
 
-// typeInfos is what the server's types are to JDBC and ODBC, the best
-// match of a code first.
+// typeInfos describes the server's types for JDBC and ODBC. The best match for each type code comes first.
 func typeInfos() []typeInfo {
 	widest := catalog.Decimal(catalog.MaxDecimalPrecision, 0)
 	nanoseconds := &arrow.TimestampType{Unit: arrow.Nanosecond}
@@ -147,9 +146,9 @@ func (t *typeInfo) appendTo(b *array.RecordBuilder) {
 	} else {
 		b.Field(9).AppendNull()
 	}
-	flag(10, false) // no amount of money
+	flag(10, false) // not a money type
 	if isNumber {
-		flag(11, false) // counts up by itself
+		flag(11, false) // not auto-incrementing
 	} else {
 		b.Field(11).AppendNull()
 	}

@@ -41,13 +41,13 @@ type Worker struct {
 	OnTransact func(*pb.TransactRequest) (*pb.TransactResponse, error)
 	// OnLock answers requests for locks.
 	OnLock func(*pb.LockRequest) (*pb.LockResponse, error)
-	// OnKeep takes the heartbeats and the ends of transactions.
+	// OnKeep receives the heartbeats and the ends of transactions.
 	OnKeep func(*pb.KeepRequest)
 	// OnPreview answers a transaction's changes of the catalog.
 	OnPreview func([]metastore.CatalogChange) (*metastore.Preview, error)
-	// OnDrop takes the id of a table to drop.
+	// OnDrop receives the id of a table to drop.
 	OnDrop func(catalog.TableID)
-	// OnUpload takes the rows of an upload.
+	// OnUpload receives the rows of an upload.
 	OnUpload func(*pb.WriteHeader, []flightproto.RoutedBatch)
 	// OnPublish may fail the publication of a table.
 	OnPublish func() error
@@ -175,7 +175,7 @@ func (w *Worker) act(ctx context.Context, a *flight.Action) ([]byte, error) {
 	return nil, fmt.Errorf("a fake has no action %s", a.GetType())
 }
 
-// tell is a worker's status: it leads the tablets that it has the first replica of.
+// report returns a worker's status. The worker leads the tablets whose first replica it has.
 func (w *Worker) tell() *flightproto.WorkerStatus {
 	status := &flightproto.WorkerStatus{Node: w.ID}
 	for _, table := range w.all.Metadata.Load().Tables {

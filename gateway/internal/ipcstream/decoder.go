@@ -29,7 +29,7 @@ func NewDecoder(schema *flightproto.StreamSchema) *Decoder {
 	return d
 }
 
-// Decode takes over a message. The batch is the caller's to keep.
+// Decode takes ownership of a message. The caller may keep the batch.
 func (d *Decoder) Decode(m *flightproto.Message) (*columnar.Batch, error) {
 	err := d.writer.Forward(m)
 	if err == nil && d.reader == nil {

@@ -33,9 +33,9 @@ type CopyReader struct {
 	readRow func() (size int, err error) // appends to the columns; io.EOF at the end
 
 	lines []int64 // of the rows of the batch
-	err   error   // that ends the data after the rows of the batch
-	errAt string  // the place of err, or ""
-	where string  // the place of the failure that was returned or blamed
+	err   error   // returned after the rows of the current batch
+	errAt string  // the position of err in the data, or ""
+	where string  // the result of Where
 
 	line   int64
 	text   lineScanner
@@ -94,7 +94,7 @@ func (r *CopyReader) Next() (*columnar.Batch, error) {
 			r.lines, bytes = append(r.lines, r.line), bytes+size
 		}
 	}
-	// The lines before a malformed one come first, because they may have an error of their own.
+	// The rows before a malformed line are returned first, because they may have an earlier error.
 	switch {
 	case len(r.lines) > 0 && (r.err == nil || r.err == io.EOF || r.errAt != "" && !r.format.Binary):
 		return r.batch()
@@ -123,7 +123,7 @@ func (r *CopyReader) batch() (*columnar.Batch, error) {
 	return b, nil
 }
 
-// firstInvalid returns the error of the first value that cannot be converted by itself, or else that of the batch.
+// firstInvalid returns the error of the first value that cannot be converted on its own, or else ofBatch.
 func (r *CopyReader) firstInvalid(ofBatch error) error {
 	r.err = ofBatch
 	end := len(r.lines)
@@ -145,11 +145,11 @@ func (r *CopyReader) firstInvalid(ofBatch error) error {
 	return r.err
 }
 
-// Blame sets Where to a row of the last batch.
+// Blame makes Where report a row of the last batch as the cause of a failure.
 func (r *CopyReader) Blame(row int) { r.where = r.place(r.lines[row]) }
 
-// Where returns the place in the data that has made the statement fail, as the context of PostgreSQL's
-// errors gives it. It returns "" if no single row is to blame.
+// Where returns the position in the data that has made the statement fail, in the form of PostgreSQL's error context.
+// It returns "" if no single row is the cause.
 func (r *CopyReader) Where() string { return r.where }
 
 // Ignored returns the number of bytes that the client has sent after the line that ends the data.
@@ -157,7 +157,7 @@ func (r *CopyReader) Ignored() int64 { return r.in.ignored }
 
 func (r *CopyReader) place(line int64) string { return fmt.Sprintf("COPY %s, line %d", r.table, line) }
 
-// invalid returns an error in the current row. More is appended to its place.
+// invalid returns an error in the current row. more is appended to the error's position.
 func (r *CopyReader) invalid(err error, more string) error {
 	if !errors.Is(err, r.in.failure) {
 		r.errAt = r.place(r.line) + more
@@ -169,7 +169,7 @@ func badCopy(format string, args ...any) *sqlstate.Error {
 	return sqlstate.New(sqlstate.BadCopyFormat, format, args...)
 }
 
-// excerpt returns the start of some data for the place of an error.
+// excerpt returns the start of some data, for an error's context.
 func excerpt(p []byte) string {
 	const shown = 100
 	text := strings.ToValidUTF8(string(p[:min(len(p), shown)]), "")

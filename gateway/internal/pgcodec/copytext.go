@@ -15,13 +15,13 @@ import (
 
 // lineScanner finds the ends of lines in text and CSV. It keeps its state between messages.
 type lineScanner struct {
-	ending          string // that of the first line, which all must have
+	ending          string // the first line's terminator, which all lines must have
 	quoted, escaped bool
 	plain           bool  // the line has no backslash in text, and no quote in CSV
-	breaks          int64 // inside the quotes of the line
+	breaks          int64 // the line breaks inside quoted fields of the line
 }
 
-// scan returns the position of the first CR or LF that is no data, or -1.
+// scan returns the position of the first CR or LF that is not escaped or quoted, or -1.
 func (s *lineScanner) scan(p []byte, f *bind.CopyFormat) int {
 	special, usual, other := byte('\\'), byte('\n'), byte('\r')
 	if f.CSV {
@@ -124,7 +124,7 @@ const (
 	defaultField
 )
 
-// kindOf classifies a field by its text in the line. That of a quoted field is no marker.
+// kindOf classifies a field by its raw text. A quoted field never matches the NULL or DEFAULT marker.
 func (r *CopyReader) kindOf(raw []byte) fieldKind {
 	switch {
 	case string(raw) == r.format.Null:
@@ -178,7 +178,7 @@ func (r *CopyReader) split(line []byte) (err error) {
 		r.fields = append(r.fields, field{line[start:], r.kindOf(line[start:])})
 		return nil
 	}
-	r.decode = slices.Grow(r.decode[:0], len(line)) // The fields point into it, so it must not move.
+	r.decode = slices.Grow(r.decode[:0], len(line)) // The fields point into this buffer, so it must not be reallocated.
 	for len(r.fields) <= len(r.columns) {
 		start, end := len(r.decode), 0
 		if r.format.CSV {

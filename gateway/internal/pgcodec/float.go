@@ -9,7 +9,8 @@ import (
 
 // appendFloat prints a float of a size in bits. Digits is Style.FloatDigits.
 func appendFloat(dst []byte, x float64, size, digits int) []byte {
-	// Fixed notation is used from small up to large. From exact on, floats are more than 1 apart.
+	// Fixed notation is used for magnitudes between small and large. Above exact, adjacent floats differ by more than
+	// 1.
 	small, large, exact := 1e-4, 1e15, float64(1<<53)
 	if size == 32 {
 		small, large, exact = float64(float32(1e-4)), 1e6, 1<<24
@@ -30,7 +31,7 @@ func appendFloat(dst []byte, x float64, size, digits int) []byte {
 	case a < exact:
 		return strconv.AppendFloat(dst, x, 'e', -1, size)
 	}
-	// Go accepts digits that lie halfway to the next float, and PostgreSQL takes more digits then.
+	// Go's shortest form may lie exactly halfway to the next float. PostgreSQL prints more digits in that case.
 	start := len(dst)
 	dst = strconv.AppendFloat(dst, x, 'e', -1, size)
 	for {

@@ -197,8 +197,8 @@ func (d *digitCounts) refusal() error {
 // maxShortened bounds the work of shortenNumeric. The exact value of a double has at most 1,074 places.
 const maxShortened = 1200
 
-// shortenNumeric cuts a numeric that has more than 38 digits to that many. The last digit is made odd, so the result
-// lies between the same numbers of fewer places, and is equal to none. It returns nil unless more than scale+1 places remain.
+// shortenNumeric truncates a numeric to 38 digits, and makes the last digit odd. The result then compares with every
+// number of fewer decimal places as the original does. It returns nil unless more than scale+1 places remain.
 func shortenNumeric(text []byte, scale int) []byte {
 	var digits digitCounts
 	digits.add(text)

@@ -21,10 +21,10 @@ import (
 // Parameters are the values of a Bind message. They implement engine.Values. What the methods return
 // shares no memory with Values.
 type Parameters struct {
-	// OIDs are the types that the client has declared or was told. A parameter whose entry is 0 or
-	// missing has the type that the statement implies.
+	// OIDs are the types that the client has declared, or has received in ParameterDescription. A parameter whose entry
+	// is 0 or missing has the type that the statement implies.
 	OIDs []uint32
-	// Formats has no code for text, one code for all values, or one for each.
+	// Formats is empty for text, or has one code for all values, or one for each.
 	Formats []int16
 	// Values has nil for NULL.
 	Values [][]byte
@@ -230,7 +230,7 @@ func (s sent) shortened(v *columnar.Vector, style Style) *columnar.Vector {
 	return short
 }
 
-// dimensions returns those of an array. An empty one takes them from the statement.
+// dimensions returns the number of dimensions of an array. An empty array has as many as the statement implies.
 func (s sent) dimensions() (dims int, err error) {
 	if s.binary {
 		dims = binaryDimensions(s.value)

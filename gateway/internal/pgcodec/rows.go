@@ -24,8 +24,8 @@ type RowEncoder struct {
 	columns []encoder
 }
 
-// NewRowEncoder returns the encoder of a result. As in Bind, formats has no code for text, one code
-// for all columns, or one for each.
+// NewRowEncoder returns the encoder of a result. As in Bind, formats is empty for text, or has one code for all
+// columns, or one for each.
 func NewRowEncoder(schema *arrow.Schema, formats []int16, style Style) (*RowEncoder, error) {
 	if len(formats) > 1 && len(formats) != schema.NumFields() {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "bind message has %d result formats but query has %d columns", len(formats), schema.NumFields())
@@ -56,8 +56,8 @@ func isBinaryAt(formats []int16, i int) (bool, error) {
 	return code == binaryFormat, nil
 }
 
-// AppendDataRows appends one DataRow message for each of the rows from and up to to. These count the
-// rows that the batch selects. After an error, the result has the messages of the rows before.
+// AppendDataRows appends one DataRow message for each row in [from, to), counted among the batch's selected rows. After
+// an error, the result has the messages of the preceding rows.
 func (e *RowEncoder) AppendDataRows(dst []byte, b *columnar.Batch, from, to int) ([]byte, error) {
 	for k := from; k < to; k++ {
 		start := len(dst)
@@ -122,7 +122,7 @@ func appendSized(dst []byte, encode encoder, v *columnar.Vector, i int) (_ []byt
 // isNull also covers the null type, which has no encoder, and whose vectors may have no bitmap.
 func isNull(encode encoder, v *columnar.Vector, i int) bool { return encode == nil || v.IsNull(i) }
 
-// prefixed puts the place of an error before its message.
+// prefixed puts the location of an error before its message.
 func prefixed(place string, err error) error {
 	var user *sqlstate.Error
 	if !errors.As(err, &user) {

@@ -101,7 +101,8 @@ func (p *parser) parseScalars(v *columnar.Vector) (*columnar.Vector, error) {
 
 var relativeDays = map[string]int{"yesterday": -1, "today": 0, "tomorrow": 1}
 
-// absolute spells out a text such as 'now' or 'tomorrow 09:00', which a constant may be and a cast refuses.
+// absolute resolves a relative time such as 'now' or 'tomorrow 09:00'. A literal may have such a text, but a cast
+// refuses it.
 func (p *parser) absolute(text []byte) []byte {
 	now := p.style.Now.In(p.style.zone())
 	word, clock, _ := strings.Cut(strings.ToLower(strings.TrimSpace(string(text))), " ")

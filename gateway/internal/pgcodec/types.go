@@ -50,7 +50,7 @@ var ownTypes = map[uint32]arrow.DataType{
 	numericOID: catalog.Decimal(catalog.MaxDecimalPrecision, scalar.UnboundedScale), 2950: catalog.UUID, jsonbOID: catalog.JSONB,
 }
 
-// plainOIDs reverses ownTypes for the types that their Arrow id determines.
+// plainOIDs is the inverse of ownTypes, for the types that their Arrow type id determines.
 var plainOIDs = func() (oids [256]uint32) {
 	for oid, dt := range ownTypes {
 		if id := dt.ID(); id != arrow.TIMESTAMP && id != arrow.EXTENSION {
@@ -161,8 +161,8 @@ func isUnsigned(oid uint32, dt arrow.DataType) bool {
 	return known.Length == 4 && dt.ID() == arrow.INT64
 }
 
-// WithOrigins returns a result schema that has what the table columns behind it add to their Arrow
-// types, such as the length of a VARCHAR. Origins may be nil.
+// WithOrigins adds to a result schema the type modifiers of the underlying table columns, such as the length of a
+// VARCHAR. origins may be nil.
 func WithOrigins(schema *arrow.Schema, origins []planner.Origin) *arrow.Schema {
 	var fields []arrow.Field
 	for i, from := range origins {

@@ -35,7 +35,7 @@ func (a *activity) open(id auth.Identity, processID uint32, from net.Addr) {
 	}
 }
 
-// run notes that a statement begins, or goes on.
+// run records that a statement begins or resumes.
 func (a *activity) run(st *compiler.Statement) {
 	text := cmp.Or(st.Redacted, st.Text)
 	if len(text) > maxShownQuery {
@@ -52,7 +52,7 @@ func (a *activity) run(st *compiler.Statement) {
 
 var restingStates = [...]string{engine.Idle: "idle", engine.Active: "idle in transaction", engine.Aborted: "idle in transaction (aborted)"}
 
-// rest notes the end of a request, with the reported settings.
+// endRequest records the end of a request, with the reported settings.
 func (a *activity) rest(status engine.Status, settings [][2]string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -67,7 +67,7 @@ func (a *activity) rest(status engine.Status, settings [][2]string) {
 	}
 }
 
-// Activity lists the clients that have logged in. Only a superuser sees what those of other users do.
+// Activity lists the clients that have logged in. Only a superuser sees the details of other users' connections.
 func (s *Server) Activity(reader auth.Identity) (list []system.Connection) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

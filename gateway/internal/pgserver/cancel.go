@@ -27,7 +27,7 @@ func (s *Server) register(c *client, version uint32) {
 	s.clients[c.processID] = c
 }
 
-// cancel serves a CancelRequest. Its sender learns nothing of the outcome.
+// cancel serves a CancelRequest. The sender gets no reply.
 func (s *Server) cancel(body []byte, host string) {
 	var request pgproto3.CancelRequest
 	if request.Decode(body) != nil {

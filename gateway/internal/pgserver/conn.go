@@ -23,11 +23,11 @@ type conn struct {
 	backend *pgproto3.Backend
 	out     output
 
-	peeked   pgproto3.FrontendMessage // was received ahead of its turn, or nil
+	peeked   pgproto3.FrontendMessage // a message that was read ahead, or nil
 	broken   error                    // why no further message can be received
 	skipping bool                     // an error has occurred since the last Sync
-	where    string                   // the place in the data of COPY that the next error is about, or ""
-	reported [][2]string              // the settings that the client knows
+	where    string                   // the position in the data of COPY, as context for the next error, or ""
+	reported [][2]string              // the settings that were last sent in ParameterStatus
 	zoneName string
 	zone     *time.Location // of zoneName, or nil
 
@@ -35,8 +35,8 @@ type conn struct {
 	portal    *portal   // the unnamed one, or nil
 	unstarted []*portal // named portals of queries that have no snapshot yet
 	hasNamed  bool      // there may be named portals
-	// epoch changes whenever the connection runs a statement or waits for its client. What was compiled in the
-	// present epoch needs no second check.
+	// epoch changes whenever the connection runs a statement or waits for its client. A statement that was compiled in
+	// the current epoch need not be revalidated.
 	epoch uint64
 }
 
@@ -146,7 +146,7 @@ func (c *conn) answer(m pgproto3.FrontendMessage) error {
 	return sqlstate.New(sqlstate.ProtocolViolation, "unexpected authentication message after the login")
 }
 
-// release clears a message, which the backend keeps for reuse, and with it a buffer of any size.
+// release clears a message. The backend keeps messages for reuse, and would otherwise retain a buffer of any size.
 func (c *conn) release(m pgproto3.FrontendMessage) {
 	if m == c.peeked {
 		return
@@ -165,7 +165,7 @@ func (c *conn) release(m pgproto3.FrontendMessage) {
 	}
 }
 
-// request is call for a message that needs no Sync.
+// request is like call, for a message that needs no Sync.
 func (c *conn) request(f func(context.Context) error) error {
 	if err := c.call(f); err != nil {
 		return err

@@ -121,7 +121,7 @@ func (c *conn) copyData(ctx context.Context) ([]byte, error) {
 			c.broken = nil
 			break
 		}
-		if err != nil { // It must not pass for the end of the data.
+		if err != nil { // A broken connection must not look like the end of the data.
 			return nil, sqlstate.New(sqlstate.ConnectionFailure, "the data of COPY broke off, and nothing was stored: %v", err)
 		}
 		switch m := m.(type) {
@@ -133,7 +133,7 @@ func (c *conn) copyData(ctx context.Context) ([]byte, error) {
 			return nil, io.EOF
 		case *pgproto3.CopyFail:
 			return nil, sqlstate.New(sqlstate.QueryCanceled, "COPY from stdin failed: %.1000s", m.Message)
-		case *pgproto3.Flush, *pgproto3.Sync: // A client sends them before it knows that the statement is a COPY.
+		case *pgproto3.Flush, *pgproto3.Sync: // A client may send these before it has seen that the statement is a COPY.
 		default:
 			c.broken = sqlstate.New(sqlstate.ProtocolViolation, "unexpected message during COPY from stdin").WithHint("End the data with CopyDone or CopyFail.")
 			return nil, c.broken

@@ -30,7 +30,7 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 	}
 	switch {
 	case e.Code == sqlstate.FeatureNotSupported && strings.HasPrefix(e.Message, resultChanged):
-		m.Routine = "RevalidateCachedQuery" // Drivers tell the error from others of its code by this field.
+		m.Routine = "RevalidateCachedQuery" // Drivers use this field to distinguish the error from others with the same SQLSTATE.
 	case strings.HasPrefix(m.Code, "23"):
 		nameObjects(m)
 	}
@@ -46,8 +46,8 @@ var namedObject = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`\b(constraint|table|relation|column) ("(?:[^"\\]|\\.)*")`)
 })
 
-// nameObjects fills the fields that name the objects of a violated constraint. The error may come from a
-// worker, so only its message has them. Of two tables, the last one has the constraint.
+// nameObjects fills the fields that name the objects of a violated constraint. The error may come from a worker, so the
+// names must be parsed from its message. If the message names two tables, the constraint belongs to the second.
 func nameObjects(m *pgproto3.ErrorResponse) {
 	fields := map[string]*string{"constraint": &m.ConstraintName, "table": &m.TableName, "relation": &m.TableName, "column": &m.ColumnName}
 	for _, found := range namedObject().FindAllStringSubmatch(m.Message, -1) {

@@ -14,7 +14,7 @@ import (
 	"skein/sqlstate"
 )
 
-// execute runs a portal, or sends its next rows. A limit of 0 stands for all. Last says that Sync follows.
+// execute runs a portal, or sends its next rows. A limit of 0 means all rows. last means that Sync follows.
 func (c *conn) execute(ctx context.Context, name string, limit int64, last bool) error {
 	p, err := c.portalNamed(ctx, name)
 	if err != nil {
@@ -28,9 +28,10 @@ func (c *conn) execute(ctx context.Context, name string, limit int64, last bool)
 	if err != nil {
 		return err
 	}
-	// The statements up to a Sync share a transaction. A single one needs none, and its portal ends with it.
+	// The statements up to a Sync share an implicit transaction. A single statement needs none, and its portal ends
+	// with the statement.
 	alone := last && status == engine.Idle
-	// A write needs one all the same if sending its rows can fail.
+	// A single write still needs a transaction if encoding its rows can fail, so that the failure rolls it back.
 	if status == engine.Idle && (!last || p.stmt.Target != nil && p.stmt.Result != nil && pgcodec.MayRefuse(p.stmt.Result)) {
 		c.epoch++
 		if err := c.engine.BeginImplicit(ctx); err != nil {
@@ -60,8 +61,8 @@ func (c *conn) execute(ctx context.Context, name string, limit int64, last bool)
 	return err
 }
 
-// run runs a portal's statement, and sends its rows and notices. It returns the message that ends them. Once says
-// that the portal is not executed again.
+// run runs a portal's statement, and sends its rows and notices. It returns the message that ends them. once means that
+// the portal will not be executed again.
 func (c *conn) run(ctx context.Context, p *portal, limit int64, once bool) (end pgproto3.BackendMessage, err error) {
 	p.state = finished
 	c.activity.run(p.stmt)
@@ -83,7 +84,7 @@ func (c *conn) run(ctx context.Context, p *portal, limit int64, once bool) (end 
 	return end, err
 }
 
-// start plans a portal's query, or runs its other statement. The caller closes the result's Query.
+// start plans a portal's statement if it is a query, and otherwise runs it. The caller closes the result's Query.
 func (c *conn) start(ctx context.Context, p *portal) (r engine.Result, err error) {
 	if c.epoch++; p.stmt.OneRowOnly != nil {
 		if err := c.engine.BeginImplicit(ctx); err != nil {
@@ -147,7 +148,7 @@ func (c *conn) resume(ctx context.Context, p *portal, limit int64) (pgproto3.Bac
 	return c.sendRows(ctx, p, q, limit)
 }
 
-// startPortals starts the named portals of queries before a statement that could change what they read, or fetch
+// startPortals starts the named portals of queries before a statement that could change what they read, or that fetches
 // from them. A portal thus never sees a write that its session has made after the Bind.
 func (c *conn) startPortals(ctx context.Context, next *compiler.Statement) error {
 	switch next.Bound.Statement.(type) {

@@ -16,9 +16,9 @@ const (
 	maxAhead = 32 << 20
 )
 
-// input reads a client's socket. While the connection is busy for long, it reads ahead in the background. So it
-// notices a client that has gone, and a client may send a long pipeline before it reads the answers.
-// The background read ends when the socket is closed, at the latest.
+// input reads a client's socket. When the connection has been busy for watchAfter, it reads ahead in the background.
+// That detects a disconnected client, and lets a client send a long pipeline before it reads any answer. The background
+// read ends when the socket is closed, at the latest.
 type input struct {
 	socket io.Reader
 	gone   func() // is called when a background read fails
@@ -75,7 +75,7 @@ func (in *input) watch() {
 		n, err := in.socket.Read(chunk)
 		in.mu.Lock()
 		in.ahead.Write(chunk[:n])
-		if errors.Is(err, os.ErrDeadlineExceeded) { // Read meets the deadline itself, unless it is lifted by then.
+		if errors.Is(err, os.ErrDeadlineExceeded) { // Read will hit the deadline itself, unless it has been cleared by then.
 			in.changed.Signal()
 			break
 		}

@@ -15,7 +15,7 @@ import (
 	"skein/sqlstate"
 )
 
-// logIn finds out who a client is. certificate is the one that the client has seen, or nil without TLS.
+// logIn authenticates a client. certificate is the server's certificate on this connection, or nil without TLS.
 func (s *Server) logIn(ctx context.Context, socket net.Conn, user, host string, certificate *tls.Certificate) (id auth.Identity, err error) {
 	if s.cfg.Auth == nil {
 		return id, nil
@@ -66,7 +66,7 @@ func ask(socket net.Conn, request pgproto3.BackendMessage, answer pgproto3.Front
 	}
 	var head [5]byte
 	if _, err := io.ReadFull(socket, head[:]); err != nil {
-		return err // A client that has no password leaves here, to ask its user for one.
+		return err // A client that has no password disconnects here, to prompt its user for one.
 	}
 	body, err := readBody(socket, head[1:], 0, limit)
 	if err == nil && (head[0] != 'p' || answer.Decode(body) != nil) {

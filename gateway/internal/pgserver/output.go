@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// flushBytes is from how many bytes the output is sent without a request.
+	// flushBytes is the buffered size at which the output is flushed even if the client has not asked.
 	flushBytes = 64 << 10
-	// stallAtStop is how long a write may take once the Server stops.
+	// shutdownWriteTimeout is how long a write may take once the Server stops.
 	stallAtStop = 2 * time.Second
 )
 
@@ -73,9 +73,9 @@ func (o *output) write() error {
 		}
 		if _, err := o.socket.Write(o.buf); err != nil {
 			o.err = sqlstate.New(sqlstate.QueryCanceled, "the client went away: %w", err)
-			// A message may be cut, so nothing may follow. TLS refuses further writes by itself.
+			// A message may have been written in part, so nothing may follow it. TLS refuses further writes by itself.
 			if _, secure := o.socket.(*tls.Conn); !secure {
-				_ = o.socket.Close() // The write has given the error.
+				_ = o.socket.Close() // The write has already reported the error.
 			}
 		}
 	}
@@ -83,7 +83,8 @@ func (o *output) write() error {
 	return o.err
 }
 
-// hurry bounds the current or next write, so that a client that does not read cannot delay a stop.
+// limitWrite sets a deadline for the current or next write, so that a client that does not read cannot delay a
+// shutdown.
 func (o *output) hurry() {
 	_ = o.socket.SetWriteDeadline(time.Now().Add(stallAtStop)) // It fails only for a closed socket.
 }

@@ -23,11 +23,12 @@ type portal struct {
 	formats   []int16 // of the result
 	describes bool    // RowDescription precedes the rows
 
-	stmt  *compiler.Statement // suits the values, as of epoch
+	stmt  *compiler.Statement // bound for the values' types; valid in epoch
 	args  [][]*planner.Literal
 	epoch uint64
 
-	// cursor lists a named portal, and has the rows of one that is fetched in parts. It is nil otherwise.
+	// cursor registers a named portal in the session, and holds the rows of a portal that is fetched in parts. It is
+	// nil otherwise.
 	cursor *statement.Cursor
 	state  portalState
 }

@@ -26,9 +26,9 @@ type prepared struct {
 	engine.Typed
 	source     string // the text as the client has sent it, without its password
 	parameters []uint32
-	result     *description // that the client relies on; nil for a FETCH, which follows its cursor
+	result     *description // as described to the client; nil for a FETCH, whose result is its cursor's
 
-	stmt  *compiler.Statement // as of epoch
+	stmt  *compiler.Statement // valid in epoch
 	epoch uint64
 }
 
@@ -66,7 +66,7 @@ func (c *conn) keep(ctx context.Context, name string, p *prepared) error {
 	return s.PrepareParsed(bind.PrepareOf(name, p.Text, st.Bound), p)
 }
 
-// prepare compiles a text. A parameter type that is missing, or that does not determine one of Skein's, is inferred.
+// prepare compiles a text. A parameter's type is inferred if its OID is missing, or does not determine a Skein type.
 func (c *conn) prepare(ctx context.Context, text string, oids []uint32) (*prepared, error) {
 	p := &prepared{Typed: engine.Typed{Text: text, Declared: make([]arrow.DataType, len(oids))}}
 	for i, oid := range oids {
@@ -107,7 +107,7 @@ func (c *conn) compiled(ctx context.Context, p *prepared) (_ *compiler.Statement
 	return p.stmt, err
 }
 
-// check fails unless a statement has the columns that the client was told.
+// check fails unless a statement still has the result columns that were described to the client.
 func (p *prepared) check(st *compiler.Statement) error {
 	if p.result == nil || p.result.sameTypes(descriptionOf(st)) {
 		return nil
@@ -172,7 +172,7 @@ func (c *conn) describe(ctx context.Context, m *pgproto3.Describe) error {
 	return sqlstate.New(sqlstate.ProtocolViolation, "invalid DESCRIBE message subtype %d", m.ObjectType)
 }
 
-// close closes a statement or a portal. It is no error if there is none.
+// close closes a statement or a portal. An unknown name is not an error.
 func (c *conn) close(ctx context.Context, m *pgproto3.Close) error {
 	s, err := c.engine.Session(ctx)
 	switch {

@@ -83,7 +83,7 @@ func (c *conn) cursorOf(ctx context.Context, st *compiler.Statement) *statement.
 	return cursor
 }
 
-// resultOf describes the result of a statement. That of a FETCH is its cursor's.
+// resultOf describes the result of a statement. A FETCH has the result of its cursor.
 func (c *conn) resultOf(ctx context.Context, st *compiler.Statement) *description {
 	if cursor := c.cursorOf(ctx, st); cursor != nil {
 		st = cursor.Statement()

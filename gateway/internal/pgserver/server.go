@@ -28,13 +28,14 @@ const (
 	maxMessage = 256 << 20
 	// loginTimeout bounds the time from a connection's start to its session.
 	loginTimeout = 30 * time.Second
-	// maxPending bounds the connections that have not logged in. At the bound, a new connection waits
-	// until the oldest is pendingTimeout old, and then takes its place.
+	// maxPending limits the connections that have not logged in. At the limit, a new connection waits until the oldest
+	// has been pending for pendingTimeout, and then evicts it.
 	maxPending     = 1024
 	pendingTimeout = 2 * time.Second
 	// farewellTimeout bounds the write of the error that ends a connection.
 	farewellTimeout = 500 * time.Millisecond
-	// acceptPause is the wait after a failed accept, and between looks for a free place.
+	// acceptPause is the backoff after a failed accept, and between checks for a free slot among the pending
+	// connections.
 	acceptPause = 20 * time.Millisecond
 )
 
@@ -84,8 +85,8 @@ type client struct {
 	activity  activity
 }
 
-// setIdle tells whether the connection waits for a request, after ReadyForQuery. Stop interrupts only
-// the read of an idle connection. setIdle fails once the Server stops, and the connection must then end.
+// setIdle records whether the connection is waiting for a request, after ReadyForQuery. Stop interrupts only the read
+// of an idle connection. setIdle fails once the Server stops, and the connection must then end.
 func (c *client) setIdle(idle bool) error {
 	c.idle.Store(idle)
 	if c.life.Err() != nil {
@@ -114,7 +115,7 @@ func (s *Server) Serve(l net.Listener, secure *tls.Config) error {
 			return nil
 		case errors.Is(err, net.ErrClosed):
 			return err
-		default: // such as a lack of file descriptors, which passes
+		default: // a transient error, such as a lack of file descriptors
 			if !failing {
 				s.cfg.Logger.Warn("PostgreSQL clients cannot be accepted", "err", err)
 			}
@@ -124,7 +125,7 @@ func (s *Server) Serve(l net.Listener, secure *tls.Config) error {
 	}
 }
 
-// admit starts the goroutine of a connection, as soon as there is a place for it.
+// admit starts the goroutine of a connection, as soon as fewer than maxPending are pending.
 func (s *Server) admit(socket net.Conn, secure *tls.Config) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,7 +161,7 @@ func (s *Server) handle(socket net.Conn, secure *tls.Config, place *list.Element
 	if err != nil && c.session != nil && s.life.Err() != nil {
 		err = errShutdown
 	}
-	if c.session != nil { // First, so that a client that connects again finds its place free.
+	if c.session != nil { // Close the session first, so that a client that reconnects at once is within its limits.
 		if err := s.recovering(c.session.Close); err != nil {
 			s.cfg.Logger.Warn("a session could not be closed", "err", err)
 		}
@@ -169,7 +170,7 @@ func (s *Server) handle(socket net.Conn, secure *tls.Config, place *list.Element
 		s.cfg.Logger.Debug("a PostgreSQL connection has ended", "client", socket.RemoteAddr().String(), "err", err)
 		sendFatal(c.socket, err)
 	}
-	_ = c.socket.Close() // Nobody is left to tell.
+	_ = c.socket.Close() // There is nowhere to report an error.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pending.Remove(place)
@@ -187,7 +188,7 @@ func (s *Server) recovering(f func() error) (err error) {
 	return f()
 }
 
-// sendFatal tells a client why its connection ends. Errors of the socket are not sent.
+// sendFatal sends the error that ends a connection. Errors of the socket itself are not sent.
 func sendFatal(socket net.Conn, err error) {
 	var e *sqlstate.Error
 	var large *pgproto3.ExceededMaxBodyLenErr

@@ -58,7 +58,7 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 	if err != nil {
 		return err
 	}
-	if binary.BigEndian.Uint32(body) == cancelRequest { // Many clients send it in the clear, always.
+	if binary.BigEndian.Uint32(body) == cancelRequest { // Many clients always send a cancel request without TLS.
 		s.cancel(body, host)
 		return nil
 	}
@@ -90,7 +90,8 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 	if err != nil {
 		return err
 	}
-	// A client that is given no database names its user. Tools that list the databases connect to postgres.
+	// A client without a configured database sends its user name instead. Tools that list the databases connect to
+	// postgres.
 	if !slices.Contains([]string{system.Catalog, "", asked.user, "postgres"}, asked.database) {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "database %q does not exist", asked.database).
 			WithHint("Connect to the database %s, which is the only one. Schemas keep applications apart.", system.Catalog)
@@ -110,8 +111,8 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 	return c.socket.SetDeadline(time.Time{})
 }
 
-// negotiate answers the requests for encryption, and returns the body of the message that follows them.
-// If the client takes up TLS, negotiate replaces its socket and returns the certificate that it has seen.
+// negotiate answers the requests for encryption, and returns the body of the message that follows them. If the client
+// starts TLS, negotiate replaces its socket and returns the server's certificate.
 func negotiate(c *client, secure *tls.Config) (body []byte, certificate *tls.Certificate, err error) {
 	for askedTLS, askedGSS := false, false; ; {
 		var head [4]byte
@@ -155,7 +156,8 @@ func negotiate(c *client, secure *tls.Config) (body []byte, certificate *tls.Cer
 	}
 }
 
-// startTLS shakes hands. It returns the certificate of this handshake, because the files may change at any time.
+// startTLS performs the TLS handshake. It returns the certificate that was used, because the certificate files may be
+// reloaded at any time.
 func startTLS(c *client, socket net.Conn, secure *tls.Config) (certificate *tls.Certificate, err error) {
 	own := secure.Clone()
 	own.SessionTicketsDisabled = true // A resumed session has no certificate to bind a login to.
@@ -234,7 +236,7 @@ func parseStartup(body []byte) (asked startup, err error) {
 			asked.user = value
 		case name == "database":
 			asked.database = value
-		case name == "options": // Parameters of their own override these.
+		case name == "options": // Separate startup parameters override these options.
 			options, err := parseOptions(value)
 			if err != nil {
 				return asked, err

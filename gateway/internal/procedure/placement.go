@@ -15,14 +15,14 @@ import (
 	"skein/sqlstate"
 )
 
-// placementWait is one long poll while a procedure waits for what it has started.
+// placementWait is the length of one long poll while a procedure waits for its job.
 const placementWait = 5 * time.Second
 
 // voteTimeout is how long a removal waits for the node's vote in the meta group to move.
 const voteTimeout = 30 * time.Second
 
-// callPlacement runs a procedure that changes where replicas are. One that takes
-// time waits for the end; a statement that is cancelled before leaves it going on.
+// callPlacement runs a procedure that changes the placement of replicas. A procedure that starts a job waits for it to
+// end. Cancelling the statement does not stop the job.
 func (e *Executor) callPlacement(ctx context.Context, c *sql.Call) (int64, error) {
 	args := make([]uint64, len(c.Args))
 	for i, arg := range c.Args {
@@ -88,8 +88,7 @@ func (e *Executor) abortMove(ctx context.Context, tablet catalog.TabletID) error
 	}, &reply)
 }
 
-// cancelJob gives a job up and waits until that is done: the new replica of a move
-// has to go first.
+// cancelJob aborts a job and waits until it has ended. A move ends only after its new replica has been removed.
 func (e *Executor) cancelJob(ctx context.Context, id uint64) error {
 	var reply metastore.TableReply
 	if err := e.cluster.Meta(ctx, metastore.CancelJob{
@@ -103,7 +102,7 @@ func (e *Executor) cancelJob(ctx context.Context, id uint64) error {
 	})
 }
 
-// transferLeader asks the node that is to lead.
+// transferLeader transfers a tablet's leadership. It sends the request to the target node.
 func (e *Executor) transferLeader(ctx context.Context, tablet catalog.TabletID, to catalog.NodeID) error {
 	snap, err := e.cluster.Fresh(ctx)
 	if err != nil {
@@ -128,7 +127,7 @@ func (e *Executor) transferLeader(ctx context.Context, tablet catalog.TabletID, 
 	return nil
 }
 
-// drainNode has a node give up its replicas and waits until it has none.
+// drainNode marks a node as draining, and waits until all its replicas have moved away.
 func (e *Executor) drainNode(ctx context.Context, node catalog.NodeID) error {
 	if err := e.setNodeState(ctx, node, metastore.NodeDraining); err != nil {
 		return err
@@ -142,7 +141,8 @@ func (e *Executor) drainNode(ctx context.Context, node catalog.NodeID) error {
 	})
 }
 
-// removeNode drains a node first if it only has replicas of retired tables, whose history would end with it.
+// removeNode first drains a node that has only replicas of retired tables, because removing it would lose their
+// history.
 func (e *Executor) removeNode(ctx context.Context, node catalog.NodeID) error {
 	snap, err := e.cluster.Fresh(ctx)
 	if err != nil {
@@ -163,7 +163,7 @@ func (e *Executor) removeNode(ctx context.Context, node catalog.NodeID) error {
 	return e.awaitVote(ctx, node)
 }
 
-// awaitVote waits until the meta group does without a removed node, which may then be stopped.
+// awaitVote waits until the meta group does not need the vote of a removed node. The node may then be stopped.
 func (e *Executor) awaitVote(ctx context.Context, node catalog.NodeID) error {
 	waiting, cancel := context.WithTimeout(ctx, voteTimeout)
 	defer cancel()

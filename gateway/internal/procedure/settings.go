@@ -10,8 +10,7 @@ import (
 	"skein/sqlstate"
 )
 
-// callSetSetting changes a setting of the cluster. When it returns, this gateway
-// follows it.
+// callSetSetting changes a cluster setting. When it returns, the new value is in effect on this gateway.
 func (e *Executor) callSetSetting(ctx context.Context, c *sql.Call) (int64, error) {
 	request := metastore.SetSetting{}
 	var ok bool
@@ -20,7 +19,7 @@ func (e *Executor) callSetSetting(ctx context.Context, c *sql.Call) (int64, erro
 	}
 	request.Value, ok = c.Args[1].(*planner.Literal).Value.(string)
 	request.Reset = !ok
-	if ok && (request.Name == metastore.SettingHistoryRetention || request.Name == metastore.SettingQueryHistoryRetention) { // The meta group does not read SQL's intervals.
+	if ok && (request.Name == metastore.SettingHistoryRetention || request.Name == metastore.SettingQueryHistoryRetention) { // The meta group cannot parse SQL intervals.
 		d, err := bind.ParseRetention(request.Value)
 		if err != nil {
 			return 0, sqlstate.New(sqlstate.InvalidParameter, "setting %s cannot be %q: %w", request.Name, request.Value, err)

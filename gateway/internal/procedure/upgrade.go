@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// finalizeTimeout bounds the wait for the workers to note a finalized upgrade.
+	// finalizeTimeout limits the wait for the workers to acknowledge a finalized upgrade.
 	finalizeTimeout = 30 * time.Second
 	finalizePoll    = 20 * time.Millisecond
 )
@@ -29,7 +29,8 @@ func (e *Executor) callFinalizeUpgrade(ctx context.Context) (int64, error) {
 		if err != nil || finalized == 0 || before.Announced() == compat.Version {
 			return finalized, err
 		}
-		// This release has skipped one. The version between is active now, and the next one follows.
+		// The upgrade has skipped a release. The intermediate version is active now, and the next one must be finalized
+		// too.
 		if err := e.awaitAnnouncements(ctx); err != nil {
 			return 0, err
 		}

@@ -64,7 +64,7 @@ func (p *Provider) user(claims map[string]any) (string, error) {
 	return name, nil
 }
 
-// mapGroups adds to a link what a token's groups give.
+// mapGroups adds to a link the roles and the SUPERUSER attribute that a token's groups map to.
 func (p *Provider) mapGroups(claims map[string]any, link *metastore.Link) error {
 	groups, err := p.groups(claims)
 	if err != nil {
@@ -81,7 +81,8 @@ func (p *Provider) mapGroups(claims map[string]any, link *metastore.Link) error 
 	return nil
 }
 
-// groups returns a token's groups, or none if no group gives anything. Providers omit the claim for a user without groups.
+// groups returns a token's groups, or none if no group is mapped to anything. Providers omit the claim for a user
+// without groups.
 func (p *Provider) groups(claims map[string]any) (groups []string, _ error) {
 	if len(p.Roles)+len(p.SuperuserGroups) == 0 {
 		return nil, nil

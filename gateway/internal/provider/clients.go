@@ -23,7 +23,7 @@ var clientClaims = []string{"azp", "client_id", "cid", "appid"}
 func (p *Provider) checkClient(audience []string, claims map[string]any) error {
 	names := clientClaims
 	if p.Audience != p.ClientID && len(p.AllowedClients) == 0 {
-		// The provider decides which clients get access tokens for an audience of Skein's own.
+		// If the audience is specific to Skein, the provider decides which clients get access tokens for it.
 		names = names[:1]
 	}
 	for _, name := range names {
@@ -37,7 +37,8 @@ func (p *Provider) checkClient(audience []string, claims map[string]any) error {
 		return refused("was issued to the client %.100q, as its claim %q says, and not to Skein's", fmt.Sprint(claims[name]), name).
 			WithHint("Get a token with skein login. If that client may log people in, add it to oidc_allowed_clients.")
 	}
-	// Without such a claim, an ID token may have been issued to any of its audiences. Release 0.4 accepts it, so only the list refuses it.
+	// Without such a claim, an ID token may have been issued to any of its audiences. Release 0.4 accepts such a token,
+	// so it is refused only if a list of allowed clients is configured.
 	if at := slices.IndexFunc(audience, func(a string) bool { return !p.allows(a) && a != p.Device.Audience }); at >= 0 && len(p.AllowedClients) > 0 {
 		return refused("names no client, and may be one that was issued to the client %.100q in its audience", audience[at]).
 			WithHint("Get a token with skein login. If that audience may log people in, add it to oidc_allowed_clients.")

@@ -37,7 +37,7 @@ type keySet struct {
 	replaced chan struct{} // closed when the next fetch has ended
 }
 
-// keyring follows a provider's keys. oidc.RemoteKeySet does not fit: it keeps a withdrawn key until an
+// keyring keeps a provider's keys up to date. oidc.RemoteKeySet is unsuitable: it keeps a withdrawn key until an
 // unknown one appears, and fetches for every bad signature.
 type keyring struct {
 	issuer  string
@@ -137,7 +137,7 @@ func signingKeys(published []json.RawMessage) map[keyPrint]jose.JSONWebKey {
 	return keys
 }
 
-// signer is the oidc.KeySet of one verification. It keeps the outcome, which the library turns into a text.
+// signer is the oidc.KeySet of one verification. It keeps the outcome, because package oidc flattens the error to text.
 type signer struct {
 	keys     *keyring
 	verified bool

@@ -1,7 +1,7 @@
-// Package provider verifies the tokens of an OpenID Connect provider, and says whose they are and which
-// roles their groups map to. It knows nothing of the cluster's users.
+// Package provider verifies the tokens of an OpenID Connect provider, and returns their user and the roles that their
+// groups map to. It has no access to the cluster's users.
 //
-// Only Run talks to the provider. No error and no log record holds a token.
+// Only Run sends requests to the provider. No error and no log record contains a token.
 package provider
 
 import (
@@ -34,7 +34,7 @@ var algorithms = []string{oidc.RS256, oidc.RS384, oidc.RS512, oidc.PS256, oidc.P
 // Config describes a provider, and what its claims mean.
 type Config struct {
 	signon.Info
-	// Device is the client of the device flow, if it is another than Info's. Its tokens are accepted too.
+	// Device is the client of the device flow, if it differs from Info's. Its tokens are accepted too.
 	Device signon.Info
 	// AllowedClients are the further clients whose tokens are accepted. "*" stands for all.
 	AllowedClients []string
@@ -72,7 +72,8 @@ func New(cfg Config, log *slog.Logger) (*Provider, error) {
 // Run keeps the provider's keys up to date until ctx ends.
 func (p *Provider) Run(ctx context.Context) { p.keys.run(ctx) }
 
-// Published returns what clients without a login are told. It has no secret but that of the device flow's own client.
+// Published returns the configuration that clients may read without a login. The only secret in it is that of the
+// device flow's own client.
 func (p *Provider) Published() signon.Info {
 	if p.Device.ClientID != "" {
 		return p.Device
@@ -154,7 +155,7 @@ func (p *Provider) Verify(ctx context.Context, text string, now time.Time) (Acco
 	return Account{User: user, FullName: name, Link: link, expires: verified.Expiry, key: signer.key}, nil
 }
 
-// explain words the library's refusal of a token whose signature is right.
+// explain rewords an error of package oidc about a token whose signature is valid.
 func explain(err error) error {
 	if expired, ok := errors.AsType[*oidc.TokenExpiredError](err); ok && expired.Expiry.IsZero() {
 		return refused("has no claim \"exp\"")
@@ -164,7 +165,7 @@ func explain(err error) error {
 	return refused("is refused: %.200v", err)
 }
 
-// checkLogin makes the checks that the library leaves out, or makes with a wider margin.
+// checkLogin makes the checks that package oidc omits, or makes with a wider margin.
 func checkLogin(token *oidc.IDToken, claims jwt.MapClaims, now time.Time) error {
 	begins := token.IssuedAt
 	if from, _ := claims.GetNotBefore(); from != nil && from.After(begins) {

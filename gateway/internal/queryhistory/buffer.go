@@ -11,31 +11,31 @@ import (
 )
 
 const (
-	// maxText bounds the bytes of a listed statement, and maxShape those of a total's text.
+	// maxText limits the bytes of a statement's text, and maxShape the bytes of a total's normalized text.
 	maxText, maxShape = 16 << 10, 4 << 10
-	// rowBytes is what a row counts besides its texts.
+	// rowBytes is the estimated size of a row without its texts.
 	rowBytes = 100
-	// maxBuffered bounds the bytes of the listed statements that wait.
+	// maxBuffered limits the bytes of the listed statements that are not written yet.
 	maxBuffered = 8 << 20
 	// maxTotals bounds the totals in memory, besides one for each user.
 	maxTotals = 5000
 	// totalLife is the longest time that one stored total covers.
 	totalLife = time.Hour
-	// burst is for how long unused credit is kept.
+	// burst is the capacity of the token bucket that limits the write rate, as a time at policy.rate.
 	burst = 10 * time.Minute
 	// A statement is notable if it is slow, or among the first successes or failures of its
 	// fingerprint in a batch.
 	notableTime, notableCalls = time.Second, 3
 )
 
-// The shares of the credit that a row must leave. A flood of one statement thus leaves room for
-// notable ones, and those leave room for totals.
+// The fraction of the token bucket that must remain after each kind of row. A flood of one statement thus leaves room
+// for notable statements, and those leave room for totals.
 const ordinaryFloor, notableFloor, totalFloor = 0.5, 0.25, 0
 
 // otherStatements is the text of fingerprint 0, which counts the statements whose own total had no room.
 const otherStatements = "other statements"
 
-// policy is what the metadata says about the history.
+// policy has the cluster settings that govern the history.
 type policy struct {
 	retention, interval time.Duration
 	rate                float64 // bytes per second
@@ -52,7 +52,7 @@ type listed struct {
 // totalKey names the statements that are counted together.
 type totalKey struct {
 	user        string
-	userID      uint64 // tells apart the users that have had one name
+	userID      uint64 // distinguishes users that have had the same name
 	fingerprint int64
 }
 
@@ -89,7 +89,7 @@ type buffer struct {
 	bytes   int // of listed
 	totals  map[totalKey]*total
 	lastRow int64 // It starts at random, so that gateways write different rows.
-	// spent is the part of the credit that was used up at the time refilled, in bytes.
+	// spent is the number of bytes that were missing from the token bucket at the time refilled.
 	spent    float64
 	refilled time.Time
 }
@@ -98,7 +98,7 @@ func newBuffer() buffer {
 	return buffer{totals: map[totalKey]*total{}, lastRow: rand.Int64N(1 << 62)}
 }
 
-// follow discards what a new policy has outdated.
+// applyPolicy switches to a new policy, and discards the buffered data that it makes obsolete.
 func (b *buffer) follow(p policy) {
 	if p.retention == 0 {
 		b.listed, b.bytes = nil, 0
@@ -109,10 +109,10 @@ func (b *buffer) follow(p policy) {
 	b.policy = p
 }
 
-// crowded reports whether the buffer is half full.
+// halfFull reports whether the buffer is more than half full.
 func (b *buffer) crowded() bool { return b.bytes > maxBuffered/2 || len(b.totals) > maxTotals/2 }
 
-// afford spends credit unless less than a share of it would be left.
+// trySpend takes bytes from the token bucket, unless less than the fraction floor would remain.
 func (b *buffer) afford(bytes int, floor float64) bool {
 	if b.spent+float64(bytes) > (1-floor)*b.policy.rate*burst.Seconds() {
 		return false
@@ -149,7 +149,7 @@ func (b *buffer) add(s *coordinator.EndedStatement, key totalKey, of shape) drop
 	}
 	b.lastRow++
 	b.listed, b.bytes = append(b.listed, listed{*s, b.lastRow, key}), b.bytes+bytes
-	b.listed[len(b.listed)-1].Text = strings.Clone(s.Text) // It may be part of a long script.
+	b.listed[len(b.listed)-1].Text = strings.Clone(s.Text) // The text may be a slice of a long script, which must not be retained.
 	return ""
 }
 
@@ -172,8 +172,8 @@ func (b *buffer) total(key totalKey, of shape, started time.Time) *total {
 	return b.totals[key]
 }
 
-// take returns what has changed. It forgets old totals, and all if there are many. The next
-// statement of such a key begins a new row.
+// take returns the rows that have changed since the last batch. It evicts old totals, and all totals if there are many.
+// The next statement with an evicted key begins a new row.
 func (b *buffer) take(now time.Time) batch {
 	out := batch{listed: b.listed}
 	b.listed, b.bytes = nil, 0

@@ -18,7 +18,7 @@ type token struct {
 	spaced   bool  // White space or a comment precedes it.
 	repeated bool  // It ends the first element of a collapsed list.
 	row      bool  // It is a bracket of a row, in VALUES or after IN.
-	open     int32 // An opening bracket has the one around it, or -1. A closing one has its partner.
+	open     int32 // For an opening bracket, the index of the enclosing bracket, or -1. For a closing bracket, that of its opening one.
 }
 
 func (t *token) same(other token) bool {
@@ -80,7 +80,7 @@ func shapeOf(s shape, text string) shape {
 	return s
 }
 
-// addConstant takes a minus sign for part of the constant, and collapses lists of constants.
+// addConstant appends a constant. It absorbs a preceding minus sign, and collapses lists of constants.
 func (s shape) addConstant(spaced bool) shape {
 	if last := len(s) - 1; last >= 0 && s[last].text == "-" && s[:last].expectsValue() {
 		s, spaced = s[:last], s[last].spaced

@@ -9,17 +9,17 @@ import (
 	"skein/gateway/internal/redact"
 )
 
-// The texts that stand for those which are not stored.
+// The placeholders for texts that are not stored.
 const (
 	hiddenStatement = "a statement that may hold a secret"
 	hiddenError     = "the message may hold a secret"
 )
 
-// kindsWithKnownNames are those in which the binder has resolved every name. In a failed statement
-// of another kind, a secret may pass for a name.
+// kindsWithKnownNames are the statement kinds in which the binder has resolved every name. In a failed statement of
+// another kind, a secret may look like a name.
 var kindsWithKnownNames = []string{"query", "insert", "update", "delete", "merge", "with", "ingest"}
 
-// hideFailure removes from a failed statement what only a failure can reveal.
+// hideFailure removes the possible secrets that only a failed statement can contain, in its text or its error.
 func hideFailure(s *coordinator.EndedStatement) {
 	s.Error, _, _ = strings.Cut(s.Error, " (SQLSTATE ") // The detail can quote a whole row.
 	if at := strings.IndexAny(s.Error, `"'`); at >= 0 && mayQuoteValue(s) {
@@ -35,7 +35,7 @@ func hideFailure(s *coordinator.EndedStatement) {
 	}
 }
 
-// hideSetting removes a SET whose value may be a secret. That value may be a bare word, which passes for a name.
+// hideSetting removes a SET whose value may be a secret. That value may be a bare word, which looks like a name.
 func hideSetting(s *coordinator.EndedStatement) {
 	if s.Kind == "set" && redact.MayHoldSecret(s.Text) {
 		s.Text = hiddenStatement

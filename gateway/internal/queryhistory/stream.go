@@ -8,8 +8,7 @@ import (
 	"skein/columnar"
 )
 
-// streamOp is an operator over a query that runs beside its reader. It leaves out the columns
-// beyond its schema.
+// streamOp is an operator that reads a concurrently running query. It omits the columns beyond its schema.
 type streamOp struct {
 	schema  *arrow.Schema
 	batches chan *columnar.Batch // closed when the query has ended

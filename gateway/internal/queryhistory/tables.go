@@ -14,9 +14,8 @@ import (
 // The names of the internal tables.
 const listedName, totalsName = "stored_queries", "stored_totals"
 
-// layout describes an internal table with rows of type R. The first column is the key, and the
-// second is that of the TTL. Clusters have these tables, so a column can only be added with a
-// table of a new name.
+// layout describes an internal table with rows of type R. The first column is the key, and the second is the TTL
+// column. Existing clusters already have these tables, so adding a column needs a table with a new name.
 type layout[R any] struct {
 	name    string
 	columns []column[R]

@@ -1,5 +1,5 @@
-// Package redact finds and masks what may be a secret in the text of a statement. It goes by names
-// and by the form of URLs, so it cannot know a secret that nothing marks as one.
+// Package redact finds and masks what may be a secret in the text of a statement. It relies on names and on the form of
+// URLs, so it misses a secret that nothing marks as one.
 package redact
 
 import (
@@ -59,7 +59,7 @@ func statement(text string, depth int) string {
 	var out strings.Builder
 	lexer, end := sqllex.New(text), 0
 	var (
-		near                   int      // the tokens that are still within the reach of a secret's name
+		near                   int      // how many more tokens may be the value of a secret's name
 		setting, secretSetting bool     // within the name of a SET; that name is a secret's
 		value                  bool     // within the value of such a SET
 		head                   []string // the first two tokens of the statement, in lower case
