@@ -209,7 +209,7 @@ func (a *Authenticator) header(ctx context.Context, value, host string, atLogin 
 
 // noCredentials returns the error for a call without authorization.
 func (a *Authenticator) noCredentials() error {
-	err := sqlstate.New(sqlstate.InvalidAuthorization, "this gateway wants to know who you are, and the call says nothing")
+	err := sqlstate.New(sqlstate.InvalidAuthorization, "this gateway requires authentication, and the call has no credentials")
 	if a.cfg.SignOn != nil {
 		return err.WithHint("Run skein login, or connect with a token or with a user and a password.")
 	}
@@ -364,7 +364,7 @@ func (a *Authenticator) try(ctx context.Context, who attempt, password string) (
 	}
 	switch {
 	case err != nil:
-		return metastore.User{}, sqlstate.New(sqlstate.TooManyRequests, "the login took too long, because of many others: %w", err).
+		return metastore.User{}, sqlstate.New(sqlstate.TooManyRequests, "the login timed out, because too many others are in progress: %w", err).
 			WithHint("Retry a little later.")
 	case !match:
 		ended = wrong
@@ -429,7 +429,7 @@ func (a *Authenticator) Token(ctx context.Context, token string) (_ Identity, _ 
 		defer cancel()
 		a.renewMetadata(ctx)
 		if opened, err = a.open(token); errors.Is(err, errUnknownKey) {
-			err = refusedToken("was not given out by this cluster, or long ago")
+			err = refusedToken("was not issued by this cluster, or its signing key was retired")
 		}
 	}
 	if err != nil {
@@ -445,7 +445,7 @@ func (a *Authenticator) Token(ctx context.Context, token string) (_ Identity, _ 
 		u, ok = meta.User(opened.user)
 	}
 	if !ok || u.ID != opened.userID || u.Credential != opened.credential || u.PasswordHash == "" && u.Link == nil {
-		return Identity{}, "", refusedToken("is void: the user was dropped or has another password now")
+		return Identity{}, "", refusedToken("is void: its user was dropped or has a new password")
 	}
 	if err := admit(meta, u); err != nil {
 		return Identity{}, "", err
@@ -482,7 +482,7 @@ func (a *Authenticator) open(token string) (openedToken, error) {
 		return openedToken{}, err
 	}
 	if c.IssuedAt == nil {
-		return openedToken{}, refusedToken("does not say when it was given out")
+		return openedToken{}, refusedToken("has no issue time")
 	}
 	opened := openedToken{c.Subject, c.UserID, c.Credential, key, c.IssuedAt.Time, c.ExpiresAt.Time}
 	a.tokens.Add(token, opened)

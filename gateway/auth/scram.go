@@ -106,7 +106,7 @@ func (s *Scram) Challenge(mechanism, first string) (string, error) {
 		bound = append(bound, s.binding...)
 	case mechanism == ScramSHA256 && flag == "y" && s.binding != nil:
 		return "", sqlstate.New(sqlstate.InvalidAuthorization, "the client has not seen the gateway's offer of channel binding").
-			WithHint("Something between them has changed the messages.")
+			WithHint("Something between the client and the gateway has changed the messages.")
 	case mechanism != ScramSHA256 || flag != "n" && flag != "y":
 		return "", malformedScram("the channel binding does not fit the mechanism")
 	}

@@ -94,7 +94,7 @@ func openToken(meta *metastore.MetaSnapshot, text string, now func() time.Time) 
 	case errors.Is(err, jwt.ErrTokenExpired):
 		return nil, 0, refusedToken("has expired")
 	}
-	return nil, 0, refusedToken("was not given out by this cluster")
+	return nil, 0, refusedToken("was not issued by this cluster")
 }
 
 func refusedToken(format string, args ...any) *sqlstate.Error {

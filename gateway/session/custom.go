@@ -94,7 +94,7 @@ func IsCustom(name string) bool {
 func customVariable(name string) *variable {
 	v := stored(name, "", "", "string", func(text string) (string, string) {
 		if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
-			return "", "it is UTF-8 without zero bytes"
+			return "", "Use UTF-8 without zero bytes."
 		}
 		return text, ""
 	})

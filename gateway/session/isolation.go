@@ -27,7 +27,7 @@ func ParseIsolation(setting string, values ...string) (string, error) {
 		return "", sqlstate.New(sqlstate.FeatureNotSupported, "the isolation level SERIALIZABLE is not supported").
 			WithHint("REPEATABLE READ is snapshot isolation. SELECT ... FOR UPDATE prevents write skew.")
 	}
-	return "", invalidValue(setting, text).WithHint("use 'repeatable read' or 'read committed'")
+	return "", invalidValue(setting, text).WithHint("Use 'repeatable read' or 'read committed'.")
 }
 
 var defaultIsolation = variable{

@@ -95,24 +95,24 @@ func limit(name, doc string, kind limitKind) variable {
 func timeLimit(field func(*Limits) *Limit) limitKind {
 	return limitKind{
 		field: field, units: timeUnits, bare: int64(time.Millisecond), least: int64(time.Millisecond), most: math.MaxInt32 * int64(time.Millisecond),
-		hint: "use milliseconds or a text such as '30s', from 1ms to 24d; 0 is no limit",
+		hint: "Use milliseconds or a text such as '30s', from 1ms to 24d. 0 means no limit.",
 	}
 }
 
 func sizeLimit(field func(*Limits) *Limit) limitKind {
 	return limitKind{
 		field: field, units: memoryUnits, bare: 1 << 10, least: minQueryMemory, most: math.MaxInt64,
-		hint: "use kilobytes or a text such as '256MB', at least 1MB; 0 is no limit",
+		hint: "Use kilobytes or a text such as '256MB', at least 1MB. 0 means no limit.",
 	}
 }
 
 var (
 	cpuWeight = limit("cpu_weight", "share of the CPU that each query of the user gets beside other queries", limitKind{
 		field: func(l *Limits) *Limit { return &l.Weight }, least: 1, most: maxWeight, unset: DefaultWeight,
-		hint: "it is a whole number from 1 to 10000, and 100 by default",
+		hint: "Use a whole number from 1 to 10000. The default is 100.",
 	})
 	maxQueries = limit("max_concurrent_queries", "statements that the user runs at a time on each gateway, 0 for no limit", limitKind{
-		field: func(l *Limits) *Limit { return &l.Queries }, least: 1, most: math.MaxInt32, hint: "it is a whole number; 0 is no limit",
+		field: func(l *Limits) *Limit { return &l.Queries }, least: 1, most: math.MaxInt32, hint: "Use a whole number. 0 means no limit.",
 	})
 	maxIdle = limit("max_idle_in_transaction_timeout", "the user's ceiling of idle_in_transaction_session_timeout, 0 for none",
 		timeLimit(func(l *Limits) *Limit { return &l.IdleInTransaction }))

@@ -113,7 +113,7 @@ func (m *Manager) Open(t Token, user string) (*Session, error) {
 	}
 	if len(m.sessions) >= m.cfg.Limit {
 		return nil, sqlstate.New(sqlstate.TooManyRequests, "there are already %d sessions on this gateway", m.cfg.Limit).
-			WithHint("close those that are not needed, or retry when some have been idle for %s", m.cfg.Idle)
+			WithHint("Close unneeded sessions, or retry when some have been idle for %s.", m.cfg.Idle)
 	}
 	s := &Session{ID: t.ID, Name: NewToken().ID[:16], User: user, used: m.cfg.Now()}
 	s.settings.Store(&m.cfg.Defaults)

@@ -177,7 +177,7 @@ var transactionRules = variable{
 		if s.PostgreSQLTransactions = rules == "postgresql"; rules == "skein" || s.PostgreSQLTransactions && s.PostgreSQL {
 			return nil
 		}
-		return invalidValue("skein.transaction_rules", v[0]).WithHint("it is skein, or postgresql for a PostgreSQL client")
+		return invalidValue("skein.transaction_rules", v[0]).WithHint("Use skein. A PostgreSQL client can also use postgresql.")
 	},
 	copy: func(to, from *Settings) { to.PostgreSQLTransactions = from.PostgreSQLTransactions },
 	show: func(s *Settings) string {
@@ -196,7 +196,7 @@ var clientEncoding = stored("client_encoding", "encoding of texts", "UTF8", "str
 	case "sqlascii":
 		return "SQL_ASCII", ""
 	}
-	return "", "Skein converts no text: use UTF8, for example with PGCLIENTENCODING=UTF8"
+	return "", "Skein does not convert text. Use UTF8, for example with PGCLIENTENCODING=UTF8."
 })
 
 func words(text string) []string {
@@ -206,7 +206,7 @@ func words(text string) []string {
 func readDateStyle(text string) (value, hint string) {
 	for _, word := range words(strings.ToLower(text)) {
 		if !slices.Contains([]string{"iso", "mdy", "us", "noneuro", "noneuropean", "default"}, word) {
-			return "", "it is always ISO, MDY; to_char and to_date handle other forms"
+			return "", "The value is always ISO, MDY. Use to_char and to_date for other formats."
 		}
 	}
 	return "ISO, MDY", ""
@@ -230,7 +230,7 @@ func choice(name, doc string, values ...string) variable {
 		if at := slices.IndexFunc(values, func(v string) bool { return strings.EqualFold(v, text) }); at >= 0 {
 			return values[at], ""
 		}
-		return "", "Skein takes only '" + strings.Join(slices.Compact(slices.Sorted(slices.Values(values))), "', '") + "'"
+		return "", "Skein accepts only '" + strings.Join(slices.Compact(slices.Sorted(slices.Values(values))), "', '") + "'."
 	})
 }
 
@@ -245,7 +245,7 @@ func number(name, doc, initial string, least, most int) variable {
 		if n, err := strconv.Atoi(strings.TrimSpace(text)); err == nil && least <= n && n <= most {
 			return strconv.Itoa(n), ""
 		}
-		return "", "it is a whole number from " + strconv.Itoa(least) + " to " + strconv.Itoa(most)
+		return "", "Use a whole number from " + strconv.Itoa(least) + " to " + strconv.Itoa(most) + "."
 	})
 }
 
@@ -255,7 +255,7 @@ func amount(name, initial, bare string, units []unit) variable {
 		if n, ok := readUnits(text, unitSize(bare, units), units); ok {
 			return spellUnits(n, units), ""
 		}
-		return "", "it is an amount such as '" + initial + "'"
+		return "", "Use an amount such as '" + initial + "'."
 	})
 	v.unit, v.units = bare, units
 	return v
@@ -275,7 +275,7 @@ func ignored(pairs string) (list []variable) {
 				if x, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil && x >= 0 && x <= math.MaxFloat64 {
 					return strconv.FormatFloat(x, 'g', 6, 64), ""
 				}
-				return "", "it is a number that is not negative"
+				return "", "Use a number that is not negative."
 			}))
 		default:
 			list = append(list, number(name, noEffect, initial, 0, math.MaxInt32))

@@ -15,7 +15,7 @@ var disabledRules = variable{
 		for name := range strings.FieldsFuncSeq(strings.Join(values, ","), func(c rune) bool { return c == ',' || unicode.IsSpace(c) }) {
 			r, ok := rules.Named(name)
 			if !ok {
-				return invalidValue("disabled_rules", name).WithHint("EXPLAIN (RULES) lists the rules that a query's plan depends on")
+				return invalidValue("disabled_rules", name).WithHint("EXPLAIN (RULES) lists the rules that a query's plan depends on.")
 			}
 			s.Rules = s.Rules.Without(r)
 		}

@@ -219,7 +219,7 @@ func Values(name, text string) ([]string, error) {
 	}
 	names, ok := splitNames(text)
 	if !ok {
-		return nil, invalidValue("search_path", text).WithHint("it is a list of names with commas between them")
+		return nil, invalidValue("search_path", text).WithHint("Use a comma-separated list of names.")
 	}
 	return names, nil
 }
@@ -275,7 +275,7 @@ func find(name string) (*variable, error) {
 		}
 	}
 	if best != "" {
-		return nil, err.WithHint("perhaps you meant %q; SHOW ALL lists the settings", best)
+		return nil, err.WithHint("Perhaps you meant %q. SHOW ALL lists the settings.", best)
 	}
-	return nil, err.WithHint("SHOW ALL lists the settings")
+	return nil, err.WithHint("SHOW ALL lists the settings.")
 }

@@ -48,7 +48,7 @@ var variables = []variable{
 		name: "application_name", doc: "name of the client's program",
 		set: func(s *Settings, v []string) error {
 			if len(v[0]) > maxApplication || !utf8.ValidString(v[0]) {
-				return invalidValue("application_name", v[0]).WithHint("it has at most %d bytes of UTF-8", maxApplication)
+				return invalidValue("application_name", v[0]).WithHint("Use at most %d bytes of UTF-8.", maxApplication)
 			}
 			s.Application = v[0]
 			return nil
@@ -157,7 +157,7 @@ func fixed(name, doc, value string) variable {
 			if n, ok := readUnits(v[0], int64(time.Millisecond), timeUnits); err == nil && onOff(on) == value || ok && n == 0 && value == "0" {
 				return nil
 			}
-			return invalidValue(name, v[0]).WithHint("it is always %s", value)
+			return invalidValue(name, v[0]).WithHint("The value is always %s.", value)
 		},
 		copy: func(_, _ *Settings) {},
 		show: func(*Settings) string { return value },
@@ -182,13 +182,13 @@ func boolean(name, text string) (bool, error) {
 	case "off", "false", "no", "0", "f", "n":
 		return false, nil
 	}
-	return false, invalidValue(name, text).WithHint("it is on or off")
+	return false, invalidValue(name, text).WithHint("Use on or off.")
 }
 
 // setSearchPath takes a list of names.
 func setSearchPath(s *Settings, values []string) error {
 	if len(values) > maxSearchPath {
-		return invalidValue("search_path", strings.Join(values, ", ")).WithHint("it has at most %d schemas", maxSearchPath)
+		return invalidValue("search_path", strings.Join(values, ", ")).WithHint("Name at most %d schemas.", maxSearchPath)
 	}
 	path := make([]string, 0, len(values))
 	for _, name := range values {
@@ -206,7 +206,7 @@ func setSearchPath(s *Settings, values []string) error {
 func setNumericRules(s *Settings, values []string) error {
 	rules, ok := catalog.ParseNumericRules(values[0])
 	if !ok {
-		return invalidValue(catalog.NumericRulesSetting, values[0]).WithHint("it is skein or postgresql")
+		return invalidValue(catalog.NumericRulesSetting, values[0]).WithHint("Use skein or postgresql.")
 	}
 	s.NumericRules = rules.String()
 	return nil
@@ -217,13 +217,13 @@ func setZone(s *Settings, values []string) error {
 	name := strings.TrimSpace(values[0])
 	if hours, err := strconv.ParseFloat(name, 64); err == nil {
 		if math.Abs(hours) >= 16 || math.IsNaN(hours) {
-			return invalidValue("TimeZone", values[0]).WithHint("an offset is less than 16 hours")
+			return invalidValue("TimeZone", values[0]).WithHint("An offset must be less than 16 hours.")
 		}
 		name = exec.ZoneOfOffset(int64(math.Round(hours * 3600)))
 	}
 	zone, err := exec.CheckZone(name)
 	if err != nil {
-		return invalidValue("TimeZone", values[0]).WithHint("use a name such as Europe/Berlin, or hours east of UTC")
+		return invalidValue("TimeZone", values[0]).WithHint("Use a name such as Europe/Berlin, or hours east of UTC.")
 	}
 	s.Zone = zone
 	return nil
@@ -236,7 +236,7 @@ func duration(name, doc string, field func(*Settings) *time.Duration) variable {
 		set: func(s *Settings, values []string) error {
 			n, ok := readUnits(values[0], int64(time.Millisecond), timeUnits)
 			if !ok || n > math.MaxInt32*int64(time.Millisecond) {
-				return invalidValue(name, values[0]).WithHint("use milliseconds or a text such as '30s'; units are us, ms, s, min, h and d; 0 is never")
+				return invalidValue(name, values[0]).WithHint("Use milliseconds or a text such as '30s'. The units are us, ms, s, min, h and d. 0 turns the timeout off.")
 			}
 			*field(s) = time.Duration(n)
 			return nil
@@ -249,7 +249,7 @@ func duration(name, doc string, field func(*Settings) *time.Duration) variable {
 func setQueryMemory(s *Settings, values []string) error {
 	n, ok := readUnits(values[0], 1<<10, memoryUnits)
 	if !ok || (n != 0 && n < minQueryMemory) {
-		return invalidValue("skein.query_memory", values[0]).WithHint("use kilobytes or a text such as '256MB', at least 1MB; units are B, kB, MB, GB and TB; 0 is what the nodes allow")
+		return invalidValue("skein.query_memory", values[0]).WithHint("Use kilobytes or a text such as '256MB', at least 1MB. The units are B, kB, MB, GB and TB. With 0, each node's own limit applies.")
 	}
 	s.QueryMemory = n
 	return nil

@@ -149,7 +149,7 @@ func (c *Caster) cast(a *Argument, to arrow.DataType, zone string) (*argumentCas
 	document := assign.AsJSON(sent, to)
 	if !castable && document == nil {
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "parameter $%d is of type %s but the data sent is of type %s",
-			a.ordinal, catalog.TypeName(to), catalog.TypeName(a.Type)).WithHint("convert it before sending it")
+			a.ordinal, catalog.TypeName(to), catalog.TypeName(a.Type)).WithHint("Convert the value before sending it.")
 	}
 	schema := arrow.NewSchema([]arrow.Field{{Name: "value", Type: catalog.PhysicalType(a.Type), Nullable: true}}, nil)
 	value := sql.CastIn(zone, sent, to)

@@ -133,16 +133,16 @@ func targetColumn(t *catalog.Table, field string) (int, error) {
 		similar := func(c catalog.Column) bool { return strings.EqualFold(c.Name, field) }
 		if at = slices.IndexFunc(t.Columns, similar); at < 0 {
 			return 0, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", field, t.Name).
-				WithHint("the table has the columns %s", columnList(t))
+				WithHint("The table has the columns %s.", columnList(t))
 		}
 		if slices.ContainsFunc(t.Columns[at+1:], similar) {
 			return 0, sqlstate.New(sqlstate.AmbiguousColumn, "several columns of relation %q differ from %q only in case", t.Name, field).
-				WithHint("send one of the exact names %s", columnList(t))
+				WithHint("Send one of the exact names %s.", columnList(t))
 		}
 	}
 	if t.Columns[at].Generated != "" {
 		return 0, sqlstate.New(sqlstate.GeneratedAlways, "generated column %q cannot be given a value", t.Columns[at].Name).
-			WithHint("leave the column out of the data")
+			WithHint("Leave the column out of the data.")
 	}
 	return at, nil
 }

@@ -56,7 +56,7 @@ func (h *handles[T]) reserve(owner string) error {
 		h.expireLocked()
 		if len(h.entries)+h.reserved >= h.limit {
 			return sqlstate.New(sqlstate.TooManyRequests, "there are already %d open %ss", h.limit, h.what).
-				WithHint("fetch or close the ones that are open")
+				WithHint("Fetch or close the ones that are open.")
 		}
 	}
 	h.reserved++
@@ -117,7 +117,7 @@ func (h *handles[T]) get(id string) (T, error) {
 func (h *handles[T]) unknown() (T, error) {
 	var zero T
 	return zero, sqlstate.New(sqlstate.InvalidParameter, "unknown or expired %s handle", h.what).
-		WithHint("a handle is good for %s after its last use, on the gateway that gave it", h.ttl)
+		WithHint("A handle is valid for %s after its last use, on the gateway that issued it.", h.ttl)
 }
 
 // take removes an entry and returns its value.

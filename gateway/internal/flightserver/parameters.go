@@ -179,7 +179,7 @@ func appendNoRows(args *arrowconv.Arguments, schema *arrow.Schema) error {
 func appendArguments(args *arrowconv.Arguments, rec arrow.RecordBatch) error {
 	if int64(args.Sets)+rec.NumRows() > maxParameterRows {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "more than %d sets of parameters were bound", maxParameterRows).
-			WithHint("use bulk ingest for that many rows")
+			WithHint("Use bulk ingest for that many rows.")
 	}
 	return args.Append(rec)
 }

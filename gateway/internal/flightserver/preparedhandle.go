@@ -72,7 +72,7 @@ func (s *preparedService) verifyPrepared(ctx context.Context, handle []byte) (*p
 	}
 	h, ok := decodePreparedHandle(payload)
 	if !ok {
-		return nil, unknownHandle(forPrepared).WithHint("another release issued it; prepare the statement again")
+		return nil, unknownHandle(forPrepared).WithHint("Another release issued the handle. Prepare the statement again.")
 	}
 	return h, nil
 }
@@ -87,7 +87,7 @@ func (s *preparedService) openPrepared(ctx context.Context, handle []byte) (*pre
 		return h, p, nil
 	}
 	if _, closed := s.closed.get(h.id); closed {
-		return nil, nil, unknownHandle(forPrepared).WithHint("the statement was closed; prepare it again")
+		return nil, nil, unknownHandle(forPrepared).WithHint("The statement was closed. Prepare it again.")
 	}
 	p := &preparedStatement{Prepared: engine.Prepared{Definition: h.Definition}, restored: true}
 	s.keepPrepared(ctx, h.id, p, 0)
@@ -123,7 +123,7 @@ func (p *preparedStatement) bindingOf(h *preparedHandle, consume bool) (binding,
 		return last, nil
 	case len(h.arguments) == 0:
 		return binding{}, sqlstate.New(sqlstate.InvalidParameter, "the parameters of the prepared statement are not on this gateway").
-			WithHint("parameters of more than 1 MiB stay on the gateway that received them; bind and execute through one gateway, or use bulk ingest")
+			WithHint("Parameters of more than 1 MiB stay on the gateway that received them. Bind and execute through one gateway, or use bulk ingest.")
 	}
 	return p.receive(newPlayback(h.arguments))
 }

@@ -44,7 +44,7 @@ func readQueryTicket(ticket []byte) (*queryTicket, error) {
 	ticket = bytes.TrimSpace(ticket)
 	if len(ticket) == 0 || !utf8.Valid(ticket) {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the ticket is not one of Skein's").
-			WithHint("ask GetFlightInfo for it, with SQL text as the descriptor's command or a table's name as its path, or put a query's text in the ticket")
+			WithHint("Get a ticket from GetFlightInfo, with SQL text as the descriptor's command or a table's name as its path. Or put a query's text in the ticket.")
 	}
 	if ticket[0] != '{' {
 		return &queryTicket{Query: string(ticket)}, nil
@@ -56,14 +56,14 @@ func readQueryTicket(ticket []byte) (*queryTicket, error) {
 	err := d.Decode(q)
 	if err == nil {
 		if _, end := d.Token(); !errors.Is(end, io.EOF) {
-			err = errors.New("something follows it")
+			err = errors.New("there is more text after the JSON object")
 		} else if q.Follow != nil && (q.Query != "" || q.Parameters != nil) {
 			err = errors.New(`"follow" takes no query and no parameters`)
 		}
 	}
 	if err != nil {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the ticket's JSON is not a query: %w", err).
-			WithHint(`write {"query": "SELECT name FROM birds WHERE id = $1", "parameters": [7]}`)
+			WithHint(`Write {"query": "SELECT name FROM birds WHERE id = $1", "parameters": [7]}.`)
 	}
 	return q, nil
 }
@@ -93,7 +93,7 @@ func checkTicketStatement(stmt *compiler.Statement) error {
 	if !stmt.IsQuery || stmt.Target != nil {
 		// A client may retry a DoGet, because it assumes that a read is idempotent.
 		return sqlstate.New(sqlstate.FeatureNotSupported, "a ticket can only hold a query").
-			WithHint("send other statements to GetFlightInfo, as the command of a descriptor")
+			WithHint("Send other statements to GetFlightInfo, as the command of a descriptor.")
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (q *queryTicket) Arguments(implied []arrow.DataType) (*arrowconv.Arguments,
 			}
 		default:
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "parameter $%d is a list or an object", i+1).
-				WithHint("parameters in a ticket are numbers, texts, booleans and nulls")
+				WithHint("Parameters in a ticket must be numbers, strings, booleans or nulls.")
 		}
 		b := array.NewBuilder(memory.DefaultAllocator, dt)
 		if value == nil {

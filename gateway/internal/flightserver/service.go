@@ -114,7 +114,7 @@ func (s *Service) statementText(d *flight.FlightDescriptor) (string, error) {
 		return "SELECT * FROM " + engine.QuotedName(schema, name), nil
 	case len(d.GetCmd()) == 0:
 		return "", sqlstate.New(sqlstate.ProtocolViolation, "the flight descriptor has neither a command nor a path").
-			WithHint("put SQL text in the command or a table name in the path")
+			WithHint("Put SQL text in the command or a table name in the path.")
 	case !utf8.Valid(d.GetCmd()):
 		return "", sqlstate.New(sqlstate.ProtocolViolation, "the descriptor's command is neither a Flight SQL message nor UTF-8 SQL text")
 	}
@@ -176,7 +176,7 @@ func (s *Service) getListing(t *flight.Ticket, stream flight.FlightService_DoGet
 		return stated(s.FlightServer.DoGet(t, stream))
 	case coordinator.ParseDirectTicket(t) != nil:
 		return flightproto.ToStatus(sqlstate.New(sqlstate.ProtocolViolation, "the ticket is for a worker, not for a gateway").
-			WithHint("take it to the location of its endpoint, or SET skein.direct_endpoints = off"))
+			WithHint("Send the ticket to the location of its endpoint, or SET skein.direct_endpoints = off."))
 	}
 	return s.getQuery(t.GetTicket(), stream)
 }
@@ -200,7 +200,7 @@ func (s *Service) DoPut(stream flight.FlightService_DoPutServer) error {
 		// for an ingest of no batches, so there is not even a table's name here.
 		return flightproto.ToStatus(sqlstate.New(sqlstate.ProtocolViolation,
 			"the stream of rows ended before its first message, so neither a table nor columns are known").
-			WithHint("to ingest no rows, send one empty record batch"))
+			WithHint("To ingest no rows, send one empty record batch."))
 	}
 	if err != nil {
 		return err
@@ -224,7 +224,7 @@ func (s *Service) DoPut(stream flight.FlightService_DoPutServer) error {
 	if d == nil || !commandIsFlightSQL(d.GetCmd()) {
 		return flightproto.ToStatus(sqlstate.New(sqlstate.ProtocolViolation,
 			"the first message of a DoPut carries no descriptor that Skein knows").
-			WithHint("send a Flight SQL command, or a path that names a table"))
+			WithHint("Send a Flight SQL command, or a path that names a table."))
 	}
 	return stated(s.FlightServer.DoPut(put))
 }
@@ -256,7 +256,7 @@ func (r *checkedPut) Recv() (*flight.FlightData, error) {
 // DoExchange is not part of Flight SQL.
 func (s *Service) DoExchange(flight.FlightService_DoExchangeServer) error {
 	return flightproto.ToStatus(sqlstate.New(sqlstate.FeatureNotSupported, "DoExchange is not supported").
-		WithHint("use DoGet to read and DoPut to write"))
+		WithHint("Use DoGet to read and DoPut to write."))
 }
 
 // tableOfPath reads the table a descriptor path names, with an empty schema for

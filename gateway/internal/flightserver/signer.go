@@ -64,7 +64,7 @@ func (s *signer) verify(ctx context.Context, p purpose, handle []byte) ([]byte, 
 			return payload, nil
 		}
 	}
-	return nil, unknownHandle(p).WithHint("this cluster did not issue it to this user, or its signing key was retired; send the statement again")
+	return nil, unknownHandle(p).WithHint("This cluster did not issue it to this user, or its signing key was retired. Send the statement again.")
 }
 
 func (s *signer) key(id uint64) (catalog.SigningKey, bool) {

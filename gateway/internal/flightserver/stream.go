@@ -86,7 +86,7 @@ func (s *results) replan(ctx context.Context, t *ticket) (*statement.Query, erro
 	}
 	if meaning(ctx, stmt) != t.meaning {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the query of the ticket has other columns or session settings here than where it was planned").
-			WithHint("run the query again, and fetch it in the same session")
+			WithHint("Run the query again, and fetch it in the same session.")
 	}
 	q, err := s.engine.Plan(ctx, nil, stmt, args)
 	if err != nil {

@@ -117,7 +117,7 @@ func (s *results) verifyTicket(ctx context.Context, handle []byte) (*ticket, err
 	}
 	t, ok := decodeTicket(payload)
 	if !ok {
-		return nil, unknownHandle(forQuery).WithHint("another release issued it")
+		return nil, unknownHandle(forQuery).WithHint("Another release issued the ticket. Run the query again.")
 	}
 	return t, nil
 }
@@ -134,11 +134,11 @@ const (
 func (s *results) checkTicket(t *ticket) error {
 	switch state, _ := s.tickets.get(t.id); {
 	case state == ticketSpent:
-		return unknownHandle(forQuery).WithHint("the result was fetched or cancelled")
+		return unknownHandle(forQuery).WithHint("The result was fetched or cancelled.")
 	case state == ticketRenewed: // The client may still use the ticket that it had before.
 		t.renewed = true
 	case time.Now().After(t.expires):
-		return unknownHandle(forQuery).WithHint("a result must be fetched within %s", s.ttl)
+		return unknownHandle(forQuery).WithHint("A result must be fetched within %s.", s.ttl)
 	}
 	return nil
 }
@@ -153,8 +153,8 @@ func (s *results) spendTicket(t *ticket) *statement.Query {
 
 // notStored is the error for a ticket that is not self-contained and not known here.
 func (s *results) notStored() error {
-	return unknownHandle(forQuery).WithHint("this result can be fetched once, within %s, and only from the gateway that described it: "+
-		"it depends on a session or transaction, or needs a ticket of more than 1 MiB", s.ttl)
+	return unknownHandle(forQuery).WithHint("This result can be fetched once, within %s, and only from the gateway that described it. "+
+		"It depends on a session or transaction, or needs a ticket of more than 1 MiB.", s.ttl)
 }
 
 // renewTicket extends the life of a ticket and returns its replacement.

@@ -72,7 +72,7 @@ func (e *Executor) moveReplica(ctx context.Context, tablet catalog.TabletID, fro
 		job, ok := snap.Job(reply.Job.ID)
 		switch {
 		case !ok:
-			return false, sqlstate.New(sqlstate.UndefinedObject, "job %d is over and no longer remembered", reply.Job.ID).
+			return false, sqlstate.New(sqlstate.UndefinedObject, "job %d has ended, and its record has been removed", reply.Job.ID).
 				WithHint("See skein.replicas for where the replicas are.")
 		case job.State == metastore.JobAborted:
 			return false, sqlstate.New(sqlstate.ObjectNotInState, "the move of tablet %d from node %d to node %d was aborted: %s", tablet, from, to, job.Error)
