@@ -331,10 +331,10 @@ func TestGuessing(t *testing.T) {
 	if _, _, err := a.Password(ctx, "bob", "bob's", "evil"); err != nil {
 		t.Errorf("from there when time has passed: %v", err)
 	}
-	a.gate.mu.Lock()
-	defer a.gate.mu.Unlock()
-	if a.gate.total != 0 || len(a.gate.waiting) != 0 || a.gate.failures.Contains(attempt{"bob", "evil"}) {
-		t.Errorf("what is left: %d, %v", a.gate.total, a.gate.waiting)
+	a.throttle.mu.Lock()
+	defer a.throttle.mu.Unlock()
+	if a.throttle.total != 0 || len(a.throttle.waiting) != 0 || a.throttle.failures.Contains(attempt{"bob", "evil"}) {
+		t.Errorf("what is left: %d, %v", a.throttle.total, a.throttle.waiting)
 	}
 }
 
@@ -359,7 +359,7 @@ func TestAbandonedLogin(t *testing.T) {
 	a := newAuthenticator(t, w, &bytes.Buffer{})
 	who := attempt{"bob", "h"}
 	for range freeFailures + 2 {
-		leave, err := a.gate.enter(t.Context(), who)
+		leave, err := a.throttle.enter(t.Context(), who)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -367,10 +367,10 @@ func TestAbandonedLogin(t *testing.T) {
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := a.gate.enter(gone, who); !errors.Is(err, context.Canceled) {
+	if _, err := a.throttle.enter(gone, who); !errors.Is(err, context.Canceled) {
 		t.Errorf("%v", err)
 	}
-	if a.gate.total != 0 {
-		t.Errorf("%d are under way", a.gate.total)
+	if a.throttle.total != 0 {
+		t.Errorf("%d are under way", a.throttle.total)
 	}
 }

@@ -99,10 +99,10 @@ const (
 	// loginTimeout bounds one login, waits included.
 	loginTimeout = 10 * time.Second
 	// loginCacheTTL is how long a verified password is accepted without being hashed again.
-	knownFor = 5 * time.Minute
+	loginCacheTTL = 5 * time.Minute
 	// maxCachedLogins and maxCachedTokens are the sizes of the caches of verified logins and tokens.
-	keptLogins = 4096
-	keptTokens = 8192
+	maxCachedLogins = 4096
+	maxCachedTokens = 8192
 	// refreshEvery limits how often unknown users, passwords or keys can trigger a metadata refresh.
 	refreshEvery = 200 * time.Millisecond
 )
@@ -110,13 +110,13 @@ const (
 // Authenticator identifies the user of a call from the call's headers. It is safe for concurrent use.
 type Authenticator struct {
 	cfg         Config
-	gate        *gate
+	throttle    *throttle
 	connections *connections
 	// key is the random HMAC key from which the keys of logins are derived, so that the cache reveals no password.
 	key    []byte
 	decoy  *hash // checked for unknown users, so that their logins take as long as others
 	logins *lru.Cache[[sha256.Size]byte, login]
-	tokens *lru.Cache[string, openedToken]
+	tokens *lru.Cache[string, verifiedToken]
 	flight singleflight.Group // deduplicates concurrent logins with the same password
 
 	signedOn  *lru.Cache[[sha256.Size]byte, signedOn] // by the hash of a provider's token
@@ -134,7 +134,7 @@ type login struct {
 }
 
 // verifiedToken is the content of a token whose signature is valid.
-type openedToken struct {
+type verifiedToken struct {
 	user               string
 	userID, credential uint64
 	key                uint64
@@ -151,19 +151,19 @@ func New(cfg Config) (*Authenticator, error) {
 	a.decoy = &hash{cost: newCost, salt: make([]byte, saltBytes), key: make([]byte, keyBytes)}
 	rand.Read(a.decoy.key)
 	var err error
-	if a.gate, err = newGate(cfg.Now); err != nil {
+	if a.throttle, err = newThrottle(cfg.Now); err != nil {
 		return nil, err
 	}
-	if a.logins, err = lru.New[[sha256.Size]byte, login](keptLogins); err != nil {
+	if a.logins, err = lru.New[[sha256.Size]byte, login](maxCachedLogins); err != nil {
 		return nil, err
 	}
-	if a.signedOn, err = lru.New[[sha256.Size]byte, signedOn](keptTokens); err != nil {
+	if a.signedOn, err = lru.New[[sha256.Size]byte, signedOn](maxCachedTokens); err != nil {
 		return nil, err
 	}
 	if a.refused, err = lru.New[attempt, time.Time](watchedPairs); err != nil {
 		return nil, err
 	}
-	a.tokens, err = lru.New[string, openedToken](keptTokens)
+	a.tokens, err = lru.New[string, verifiedToken](maxCachedTokens)
 	return a, err
 }
 
@@ -180,7 +180,7 @@ func identityOf(u metastore.User) Identity {
 func (a *Authenticator) HashPassword(ctx context.Context, password string) (hashed string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	if waited := a.gate.hashing(ctx, func() { hashed, err = Hash(password) }); waited != nil {
+	if waited := a.throttle.hashing(ctx, func() { hashed, err = Hash(password) }); waited != nil {
 		return "", waited
 	}
 	return hashed, err
@@ -242,7 +242,7 @@ func (a *Authenticator) Password(ctx context.Context, user, password, host strin
 		}
 	}
 	found, err := a.login(ctx, user, password, host)
-	if err := a.conclude(ctx, attempt{user, host}, byPassword, found, err); err != nil {
+	if err := a.finishLogin(ctx, attempt{user, host}, byPassword, found, err); err != nil {
 		return Identity{}, "", err
 	}
 	token, err := issue(a.cfg.Directory.Metadata(), found, a.cfg.Now(), a.cfg.TokenLife)
@@ -254,7 +254,7 @@ func (a *Authenticator) Password(ctx context.Context, user, password, host strin
 
 // finishLogin takes the result of a password check, verifies that the user may connect, and reports and returns the
 // login's outcome.
-func (a *Authenticator) conclude(ctx context.Context, who attempt, method string, found metastore.User, err error) error {
+func (a *Authenticator) finishLogin(ctx context.Context, who attempt, method string, found metastore.User, err error) error {
 	if err == nil {
 		err = admit(a.cfg.Directory.Metadata(), found)
 	}
@@ -328,7 +328,7 @@ func (a *Authenticator) login(ctx context.Context, user, password, host string) 
 		defer cancel()
 		u, err := a.try(ctx, attempt{user, host}, password)
 		if err == nil {
-			a.logins.Add(sum, login{u.ID, u.Credential, a.cfg.Now().Add(knownFor)})
+			a.logins.Add(sum, login{u.ID, u.Credential, a.cfg.Now().Add(loginCacheTTL)})
 		}
 		return u, err
 	})
@@ -346,7 +346,7 @@ func (a *Authenticator) sum(user, password string) (sum [sha256.Size]byte) {
 
 // try compares a password with its hash.
 func (a *Authenticator) try(ctx context.Context, who attempt, password string) (metastore.User, error) {
-	leave, err := a.gate.enter(ctx, who)
+	leave, err := a.throttle.enter(ctx, who)
 	if err != nil {
 		return metastore.User{}, err
 	}
@@ -395,7 +395,7 @@ func (a *Authenticator) matches(ctx context.Context, u metastore.User, exists bo
 		a.cfg.Logger.Error("the hash of a user's password cannot be read", "user", u.Name, "err", unreadable)
 	}
 	match := false
-	err := a.gate.hashing(ctx, func() { match = check() })
+	err := a.throttle.hashing(ctx, func() { match = check() })
 	return match, err
 }
 
@@ -463,7 +463,7 @@ func (a *Authenticator) Token(ctx context.Context, token string) (_ Identity, _ 
 }
 
 // open checks that a token has a valid signature and has not expired. Verified signatures are cached.
-func (a *Authenticator) open(token string) (openedToken, error) {
+func (a *Authenticator) open(token string) (verifiedToken, error) {
 	meta := a.cfg.Directory.Metadata()
 	if known, ok := a.tokens.Get(token); ok {
 		if !a.cfg.Now().Before(known.expires.Add(tokenSkew)) {
@@ -479,12 +479,12 @@ func (a *Authenticator) open(token string) (openedToken, error) {
 	}
 	c, key, err := openToken(meta, token, a.cfg.Now)
 	if err != nil {
-		return openedToken{}, err
+		return verifiedToken{}, err
 	}
 	if c.IssuedAt == nil {
-		return openedToken{}, refusedToken("has no issue time")
+		return verifiedToken{}, refusedToken("has no issue time")
 	}
-	opened := openedToken{c.Subject, c.UserID, c.Credential, key, c.IssuedAt.Time, c.ExpiresAt.Time}
+	opened := verifiedToken{c.Subject, c.UserID, c.Credential, key, c.IssuedAt.Time, c.ExpiresAt.Time}
 	a.tokens.Add(token, opened)
 	return opened, nil
 }

@@ -96,7 +96,7 @@ func (a *Authenticator) identified(ctx context.Context) (_ context.Context, leav
 	} else if login = first(ctx, tokenHeader); login != "" {
 		id, _, err = a.bearer(ctx, login, audit.Host(ctx), false) // this client cannot adopt a new token
 	} else {
-		err = a.nobody(ctx)
+		err = a.refuseAnonymous(ctx)
 	}
 	if err == nil {
 		leave, err = a.connect(ctx, id)
@@ -138,7 +138,7 @@ func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 	}
 	var request flight.HandshakeRequest
 	if err := stream.RecvMsg(&request); err != nil {
-		return a.nobody(ctx)
+		return a.refuseAnonymous(ctx)
 	}
 	var basic flight.BasicAuth
 	if err := proto.Unmarshal(request.GetPayload(), &basic); err != nil {
@@ -160,7 +160,7 @@ func (a *Authenticator) handshake(stream grpc.ServerStream) error {
 func (a *Authenticator) describeSignOn(stream grpc.ServerStream) error {
 	var action flight.Action
 	if err := stream.RecvMsg(&action); err != nil || action.GetType() != signon.Action {
-		return a.nobody(stream.Context())
+		return a.refuseAnonymous(stream.Context())
 	}
 	body, err := json.Marshal(a.SignOnInfo())
 	if err != nil {
@@ -170,7 +170,7 @@ func (a *Authenticator) describeSignOn(stream grpc.ServerStream) error {
 }
 
 // refuseAnonymous refuses a call that has no credentials.
-func (a *Authenticator) nobody(ctx context.Context) error {
+func (a *Authenticator) refuseAnonymous(ctx context.Context) error {
 	return a.Refuse(ctx, "", audit.Host(ctx), a.noCredentials())
 }
 

@@ -133,7 +133,7 @@ func (s *Scram) Verify(ctx context.Context, final string) (_ Identity, signature
 		stored := sha256.Sum256(proof)
 		err = s.decide(ctx, hmac.Equal(stored[:], s.verifier.storedKey) && s.real)
 	}
-	if err := s.a.conclude(audit.WithHost(ctx, s.who.host), s.who, byScram, s.user, err); err != nil {
+	if err := s.a.finishLogin(audit.WithHost(ctx, s.who.host), s.who, byScram, s.user, err); err != nil {
 		return Identity{}, "", err
 	}
 	return identityOf(s.user), "v=" + base64.StdEncoding.EncodeToString(mac(s.verifier.serverKey, s.transcript+signed)), nil
@@ -144,10 +144,10 @@ func (s *Scram) decide(ctx context.Context, proven bool) error {
 	now, _ := s.a.cfg.Directory.Metadata().User(s.who.user)
 	proven = proven && now.ID == s.user.ID && now.Credential == s.user.Credential
 	s.user = now
-	if proven && s.a.gate.pass(s.who) {
+	if proven && s.a.throttle.pass(s.who) {
 		return nil
 	}
-	leave, err := s.a.gate.enter(ctx, s.who)
+	leave, err := s.a.throttle.enter(ctx, s.who)
 	if err != nil {
 		return err
 	}

@@ -100,7 +100,7 @@ func TestScram(t *testing.T) {
 
 func TestScramSharesTheThrottle(t *testing.T) {
 	w, a, _ := scramWorld(t)
-	a.gate.failures.Add(attempt{"ann", "h"}, &failures{count: 10, until: w.clock().Add(time.Minute)})
+	a.throttle.failures.Add(attempt{"ann", "h"}, &failures{count: 10, until: w.clock().Add(time.Minute)})
 	if err := prove(t, beginScram(t, a, "ann", nil), ScramSHA256, "n,,", "", "right"); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
 		t.Errorf("while throttled: %v", err)
 	}
@@ -110,7 +110,7 @@ func TestScramSharesTheThrottle(t *testing.T) {
 		t.Errorf("by password, after another failure: %v", err)
 	}
 	w.pass(time.Minute)
-	if err := prove(t, beginScram(t, a, "ann", nil), ScramSHA256, "n,,", "", "right"); err != nil || a.gate.failures.Len() != 0 {
+	if err := prove(t, beginScram(t, a, "ann", nil), ScramSHA256, "n,,", "", "right"); err != nil || a.throttle.failures.Len() != 0 {
 		t.Errorf("after the delay: %v", err)
 	}
 }

@@ -69,7 +69,7 @@ func (a *Authenticator) signOn(ctx context.Context, token string, sum [sha256.Si
 	meta, now, name := a.cfg.Directory.Metadata(), a.cfg.Now(), who.user
 	known, ok := a.signedOn.Get(sum)
 	var err error
-	if !ok || !a.cfg.SignOn.Provider.Valid(&known.account, now) || !known.holds(meta, atLogin) {
+	if !ok || !a.cfg.SignOn.Provider.Valid(&known.account, now) || !known.reusable(meta, atLogin) {
 		known, err = a.exchange(ctx, token, sum, name)
 		meta, atLogin = a.cfg.Directory.Metadata(), true
 	}
@@ -104,7 +104,7 @@ func (s *signedOn) user(meta *metastore.MetaSnapshot) (metastore.User, bool) {
 
 // reusable reports whether the cached outcome is still valid. After any metadata change, a new login goes to the meta
 // group again, so that it finds newly created roles and users.
-func (s *signedOn) holds(meta *metastore.MetaSnapshot, atLogin bool) bool {
+func (s *signedOn) reusable(meta *metastore.MetaSnapshot, atLogin bool) bool {
 	if s.refusal != nil || atLogin {
 		return s.version == meta.Version
 	}
@@ -178,8 +178,8 @@ func (a *Authenticator) record(ctx context.Context, s *signedOn, name string) er
 	if err := s.checkName(name); err != nil {
 		return err
 	}
-	settled := isSettled(meta, s.name, &s.account.Link)
-	if settled {
+	upToDate := isUpToDate(meta, s.name, &s.account.Link)
+	if upToDate {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, recordTimeout)
 		defer cancel()
@@ -197,10 +197,10 @@ func (a *Authenticator) record(ctx context.Context, s *signedOn, name string) er
 	case code == sqlstate.InvalidAuthorization:
 		s.refusal = err
 		return nil
-	case !settled && (code == sqlstate.UnknownTxnOutcome || ctx.Err() != nil):
+	case !upToDate && (code == sqlstate.UnknownTxnOutcome || ctx.Err() != nil):
 		return sqlstate.New(sqlstate.CannotConnectNow, "the login changes user %q, and the meta group does not answer: %v", s.name, err).
 			WithHint("Retry when a majority of the workers is running.")
-	case !settled:
+	case !upToDate:
 		return err
 	default: // This login changes nothing, so like a login by password it needs no quorum.
 		a.cfg.Logger.Warn("a login by single sign-on could not be recorded", "user", s.name, "err", err)
@@ -213,7 +213,7 @@ func (a *Authenticator) record(ctx context.Context, s *signedOn, name string) er
 
 // isUpToDate reports whether a token's user is linked, and already has exactly the roles and the SUPERUSER attribute
 // that the token would give.
-func isSettled(meta *metastore.MetaSnapshot, user string, token *metastore.Link) bool {
+func isUpToDate(meta *metastore.MetaSnapshot, user string, token *metastore.Link) bool {
 	u, _ := meta.User(user)
 	if !u.Link.SameAccount(token) || u.Link.Superuser && !token.Superuser || token.Superuser && !u.Superuser {
 		return false

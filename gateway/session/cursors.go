@@ -36,15 +36,15 @@ func (s *Session) AddCursor(c Cursor) error {
 	switch {
 	case s.Closed():
 		return sqlstate.New(sqlstate.SessionExpired, "the session has ended")
-	case s.own().cursors[name] != nil:
+	case s.namedObjects().cursors[name] != nil:
 		return sqlstate.New(sqlstate.DuplicateCursor, "cursor %q already exists", name).WithHint("CLOSE it first.")
-	case len(s.own().cursors) >= maxCursors:
+	case len(s.namedObjects().cursors) >= maxCursors:
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a session can have %d cursors and portals", maxCursors).
 			WithHint("Close those that are not needed.")
-	case s.own().cursors == nil:
-		s.own().cursors = map[string]Cursor{}
+	case s.namedObjects().cursors == nil:
+		s.namedObjects().cursors = map[string]Cursor{}
 	}
-	s.own().cursors[name] = c
+	s.namedObjects().cursors[name] = c
 	return nil
 }
 
@@ -53,8 +53,8 @@ func (s *Session) RemoveCursor(c Cursor) {
 	name := c.Info().Name
 	s.set.Lock()
 	defer s.set.Unlock()
-	if s.own().cursors[name] == c {
-		delete(s.own().cursors, name)
+	if s.namedObjects().cursors[name] == c {
+		delete(s.namedObjects().cursors, name)
 	}
 }
 
@@ -65,7 +65,7 @@ func (s *Session) Cursor(name string) Cursor {
 	}
 	s.set.Lock()
 	defer s.set.Unlock()
-	return s.own().cursors[name]
+	return s.namedObjects().cursors[name]
 }
 
 // Cursors lists the cursors, oldest first. The session may be nil.
@@ -75,10 +75,10 @@ func (s *Session) Cursors() []Cursor {
 	}
 	s.set.Lock()
 	defer s.set.Unlock()
-	if len(s.own().cursors) == 0 {
+	if len(s.namedObjects().cursors) == 0 {
 		return nil
 	}
-	return slices.SortedFunc(maps.Values(s.own().cursors), func(a, b Cursor) int { return a.Info().At.Compare(b.Info().At) })
+	return slices.SortedFunc(maps.Values(s.namedObjects().cursors), func(a, b Cursor) int { return a.Info().At.Compare(b.Info().At) })
 }
 
 // CloseCursors closes all cursors. The session may be nil.

@@ -70,7 +70,7 @@ type named struct {
 }
 
 // namedObjects returns s.named, which it allocates on first use. The caller holds the mutex set.
-func (s *Session) own() *named {
+func (s *Session) namedObjects() *named {
 	if s.named == nil {
 		s.named = new(named)
 	}

@@ -65,7 +65,7 @@ func (s *Session) keep(p Prepared, most, mostBytes int) error {
 	}
 	s.set.Lock()
 	defer s.set.Unlock()
-	all := &s.own().prepared
+	all := &s.namedObjects().prepared
 	switch _, taken := all.byName[p.Name]; {
 	case taken:
 		return sqlstate.New(duplicatePrepared, "prepared statement %q already exists", p.Name).WithHint("DEALLOCATE it first.")
@@ -88,7 +88,7 @@ func (s *Session) AllPrepared() []Prepared {
 	}
 	s.set.Lock()
 	defer s.set.Unlock()
-	return slices.SortedFunc(maps.Values(s.own().prepared.byName), func(a, b Prepared) int { return cmp.Compare(a.ordinal, b.ordinal) })
+	return slices.SortedFunc(maps.Values(s.namedObjects().prepared.byName), func(a, b Prepared) int { return cmp.Compare(a.ordinal, b.ordinal) })
 }
 
 // FindPrepared finds a prepared statement. The session may be nil.
@@ -96,7 +96,7 @@ func (s *Session) FindPrepared(name string) (Prepared, error) {
 	if s != nil {
 		s.set.Lock()
 		defer s.set.Unlock()
-		if p, ok := s.own().prepared.byName[name]; ok {
+		if p, ok := s.namedObjects().prepared.byName[name]; ok {
 			return p, nil
 		}
 	}
@@ -121,9 +121,9 @@ func (s *Session) Deallocate(name string) error {
 	s.set.Lock()
 	defer s.set.Unlock()
 	if name == "" {
-		s.own().prepared = preparedSet{}
+		s.namedObjects().prepared = preparedSet{}
 	}
-	s.own().prepared.bytes -= s.own().prepared.byName[name].bytes
-	delete(s.own().prepared.byName, name)
+	s.namedObjects().prepared.bytes -= s.namedObjects().prepared.byName[name].bytes
+	delete(s.namedObjects().prepared.byName, name)
 	return nil
 }

@@ -131,7 +131,7 @@ func setDeclaration(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
 	case dims > 1:
 		modifier = bind.ArrayModifier(modifier, dims)
 	case t.Kind() == catalog.KindView && decimal != nil && decimal.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise: // such as a sum
-		modifier = noLimitModes
+		modifier = noTypeModifier
 	}
 	r.set("atttypmod", modifier)
 	if c.ArrowType != "" && t.View == nil { // pg_dump adds no quotes.

@@ -34,11 +34,11 @@ func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.Ta
 	if err != nil {
 		return nil, err
 	}
-	roles, err := s.asked(privilege.Role, q.Args[0], find)
+	roles, err := s.namedObjects(privilege.Role, q.Args[0], find)
 	if err != nil {
 		return nil, err
 	}
-	objects, err := s.asked(q.Kind, q.Args[1], find)
+	objects, err := s.namedObjects(q.Kind, q.Args[1], find)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.Ta
 // existing returns all objects of a kind, with those that have no ACL: system schemas, system tables and indexes.
 func existing(s *State, kind privilege.Kind) []secured {
 	s.system = TablesOf(s.PostgreSQL)
-	all, _ := s.asked(kind, nil, nil) // Only a name can be unknown.
+	all, _ := s.namedObjects(kind, nil, nil) // Only a name can be unknown.
 	switch kind {
 	case privilege.Schema:
 		for _, name := range s.schemas() {
@@ -144,7 +144,7 @@ func (o secured) keys(byOID bool, path []string) []any {
 }
 
 // namedObjects returns the objects of a kind that an argument names, or all of them for nil.
-func (s *State) asked(kind privilege.Kind, arg any, find func(bind.TableName) (*catalog.Table, error)) ([]secured, error) {
+func (s *State) namedObjects(kind privilege.Kind, arg any, find func(bind.TableName) (*catalog.Table, error)) ([]secured, error) {
 	all := slices.DeleteFunc(s.securedObjects(), func(o secured) bool {
 		return o.kind != kind && (kind != privilege.Table || o.kind != privilege.Sequence)
 	})

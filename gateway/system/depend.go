@@ -12,10 +12,10 @@ import (
 
 // The values of deptype. They differ in what happens when the referenced object is dropped.
 const (
-	needs     = "n" // The drop needs CASCADE.
-	follows   = "a" // The dependent object is dropped too.
-	isPartOf  = "i" // The same, and the dependent object cannot be dropped alone.
-	extension = "e"
+	normalDependency    = "n" // The drop needs CASCADE.
+	autoDependency      = "a" // The dependent object is dropped too.
+	internalDependency  = "i" // The same, and the dependent object cannot be dropped alone.
+	extensionDependency = "e"
 )
 
 // ownExtensionOID identifies the extension whose members are the schema skein and its tables. pg_dump
@@ -48,9 +48,9 @@ func fillDependencies(s *State, r *rows) {
 	d := dependencies{s, r, map[[2]catalogEntry]bool{}, map[catalog.TableID][]*catalog.Table{}}
 	for _, q := range s.Meta.Sequences {
 		if t, ok := s.Meta.Table(q.OwnerTable); ok {
-			at, kind := t.ColumnByID(q.OwnerColumn), follows
+			at, kind := t.ColumnByID(q.OwnerColumn), autoDependency
 			if t.Columns[at].Identity != "" {
-				kind = isPartOf
+				kind = internalDependency
 			}
 			d.add(catalogEntry{"pg_class", s.sequenceOID(q), 0}, kind, d.columns(t, at)...)
 		}
@@ -59,18 +59,18 @@ func fillDependencies(s *State, r *rows) {
 		return
 	}
 	own := catalogEntry{"pg_extension", ownExtensionOID, 0}
-	d.add(d.schema(Schema), extension, own)
+	d.add(d.schema(Schema), extensionDependency, own)
 	for _, t := range s.system {
 		if t.Schema == Schema {
-			d.add(d.relation(t), extension, own)
+			d.add(d.relation(t), extensionDependency, own)
 		}
 	}
 	for _, q := range s.Meta.Sequences {
-		d.add(catalogEntry{"pg_class", s.sequenceOID(q), 0}, needs, d.schema(q.Schema))
+		d.add(catalogEntry{"pg_class", s.sequenceOID(q), 0}, normalDependency, d.schema(q.Schema))
 	}
 	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
-		d.add(d.relation(t), needs, d.schema(t.Schema))
-		d.add(catalogEntry{"pg_type", s.rowTypeOID(t), 0}, isPartOf, d.relation(t))
+		d.add(d.relation(t), normalDependency, d.schema(t.Schema))
+		d.add(catalogEntry{"pg_type", s.rowTypeOID(t), 0}, internalDependency, d.relation(t))
 		d.ofColumns(t)
 		d.ofConstraints(t)
 		d.ofPolicies(t)
@@ -79,14 +79,14 @@ func fillDependencies(s *State, r *rows) {
 		}
 	}
 	for _, o := range s.Meta.Objects {
-		d.add(d.object(o), needs, d.schema(o.Schema))
+		d.add(d.object(o), normalDependency, d.schema(o.Schema))
 		if f := o.Function; f != nil {
 			d.ofQuery(d.object(o), &f.Body)
 			for _, p := range slices.Concat(f.Params, f.Results) {
 				d.ofType(d.object(o), p.Type)
 			}
 		} else {
-			d.add(catalogEntry{"pg_type", s.arrayOID(s.enumType(o.EnumType())), 0}, isPartOf, d.object(o))
+			d.add(catalogEntry{"pg_type", s.arrayOID(s.enumType(o.EnumType())), 0}, internalDependency, d.object(o))
 		}
 	}
 }
@@ -133,7 +133,7 @@ func (d dependencies) columns(t *catalog.Table, ordinals ...int) (list []catalog
 
 func (d dependencies) ofType(dependent catalogEntry, dt arrow.DataType) {
 	for _, e := range coltype.Enums(dt) {
-		d.add(dependent, needs, catalogEntry{"pg_type", d.objectOID(catalog.ObjectID(e.Object)), 0})
+		d.add(dependent, normalDependency, catalogEntry{"pg_type", d.objectOID(catalog.ObjectID(e.Object)), 0})
 	}
 }
 
@@ -143,14 +143,14 @@ func (d dependencies) ofColumns(t *catalog.Table) {
 		if d.ofType(column, c.Type); c.DeclaredDefault() == "" && c.Generated == "" {
 			continue
 		}
-		value, kind := catalogEntry{"pg_attrdef", d.defaultOID(t, i), 0}, follows
+		value, kind := catalogEntry{"pg_attrdef", d.defaultOID(t, i), 0}, autoDependency
 		if c.Generated != "" {
-			kind = isPartOf
+			kind = internalDependency
 		}
 		d.add(value, kind, column)
 		for _, name := range bind.DefaultSequences(c) {
 			if q := d.Meta.SequenceNamed(name[0], name[1]); q != nil {
-				d.add(value, needs, catalogEntry{"pg_class", d.sequenceOID(q), 0})
+				d.add(value, normalDependency, catalogEntry{"pg_class", d.sequenceOID(q), 0})
 			}
 		}
 	}
@@ -161,19 +161,19 @@ func (d dependencies) ofConstraints(t *catalog.Table) {
 		owner, ordinals := catalogEntry{"pg_class", x.oid, 0}, x.ordinals
 		if x.Constraint {
 			owner.class = "pg_constraint"
-			d.add(catalogEntry{"pg_class", x.oid, 0}, isPartOf, owner)
+			d.add(catalogEntry{"pg_class", x.oid, 0}, internalDependency, owner)
 		} else {
 			ordinals = t.Ordinals(x.Columns)
 		}
-		d.add(owner, follows, d.columns(t, slices.Concat(ordinals, t.Ordinals(x.Options.Include))...)...)
+		d.add(owner, autoDependency, d.columns(t, slices.Concat(ordinals, t.Ordinals(x.Options.Include))...)...)
 	}
 	for i, check := range t.Checks {
-		d.add(catalogEntry{"pg_constraint", d.checkOID(t, i), 0}, follows, d.columns(t, t.Ordinals(check.Columns)...)...)
+		d.add(catalogEntry{"pg_constraint", d.checkOID(t, i), 0}, autoDependency, d.columns(t, t.Ordinals(check.Columns)...)...)
 	}
 	for _, k := range d.foreignKeysOf(t) {
 		key := catalogEntry{"pg_constraint", k.oid, 0}
-		d.add(key, follows, d.columns(t, k.ChildOrdinals()...)...)
-		d.add(key, needs, append(d.columns(k.Parent, k.ParentOrdinals()...), catalogEntry{"pg_class", k.parentKey.oid, 0})...)
+		d.add(key, autoDependency, d.columns(t, k.ChildOrdinals()...)...)
+		d.add(key, normalDependency, append(d.columns(k.Parent, k.ParentOrdinals()...), catalogEntry{"pg_class", k.parentKey.oid, 0})...)
 	}
 }
 
@@ -190,11 +190,11 @@ func (d dependencies) ofQuery(dependent catalogEntry, query *catalog.View) {
 				used = append(used, c.Ordinal(t))
 			}
 		}
-		d.add(dependent, needs, d.columns(t, used...)...)
+		d.add(dependent, normalDependency, d.columns(t, used...)...)
 	}
 	for _, use := range query.Objects {
 		if o := d.Meta.Object(use.ID); o != nil {
-			d.add(dependent, needs, d.object(o))
+			d.add(dependent, normalDependency, d.object(o))
 		}
 	}
 }
@@ -203,17 +203,17 @@ func (d dependencies) ofQuery(dependent catalogEntry, query *catalog.View) {
 // placeholder view. A materialized view must not take its column types from that placeholder, so it depends on the
 // view's rule.
 func (d dependencies) ofView(v *catalog.Table) {
-	d.add(d.rule(v), isPartOf, d.relation(v))
+	d.add(d.rule(v), internalDependency, d.relation(v))
 	d.ofQuery(d.rule(v), v.View)
 	for _, t := range d.keysOf(v) {
-		d.add(d.rule(v), needs, catalogEntry{"pg_constraint", d.keyOID(t), 0})
+		d.add(d.rule(v), normalDependency, catalogEntry{"pg_constraint", d.keyOID(t), 0})
 	}
 	beneath := []*catalog.Table{v}
 	for i := 0; v.View.Materialized && i < len(beneath); i++ {
 		for _, source := range beneath[i].View.Sources {
 			if t := d.Meta.Relation(source.Table); t != nil && t.Kind() == catalog.KindView && !slices.Contains(beneath, t) {
 				if beneath = append(beneath, t); d.keysOf(t) != nil {
-					d.add(d.rule(v), needs, d.rule(t))
+					d.add(d.rule(v), normalDependency, d.rule(t))
 				}
 			}
 		}

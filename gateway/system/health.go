@@ -36,21 +36,21 @@ type finding struct {
 	summary, hint string
 }
 
-// checkup runs the checks of skein.health on a State.
-type checkup struct{ *State }
+// healthChecker runs the checks of skein.health on a State.
+type healthChecker struct{ *State }
 
 var healthChecks = []struct {
 	name string
-	run  func(checkup) finding
+	run  func(healthChecker) finding
 }{
-	{"workers", checkup.checkWorkers},
-	{"meta_quorum", checkup.checkMetaQuorum},
-	{"tablet_quorums", checkup.checkTabletQuorums},
-	{"replicas", checkup.checkReplicas},
-	{"disk", checkup.checkDisk},
-	{"backup", checkup.checkBackup},
-	{"upgrade", checkup.checkUpgrade},
-	{"privileges", checkup.checkPrivileges},
+	{"workers", healthChecker.checkWorkers},
+	{"meta_quorum", healthChecker.checkMetaQuorum},
+	{"tablet_quorums", healthChecker.checkTabletQuorums},
+	{"replicas", healthChecker.checkReplicas},
+	{"disk", healthChecker.checkDisk},
+	{"backup", healthChecker.checkBackup},
+	{"upgrade", healthChecker.checkUpgrade},
+	{"privileges", healthChecker.checkPrivileges},
 }
 
 // fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker.
@@ -58,13 +58,13 @@ func fillHealth(s *State, r *rows) {
 	for _, check := range healthChecks {
 		f := finding{statusUnknown, nil, "This gateway has not read the cluster's metadata yet.", "Start a majority of the workers."}
 		if len(s.Meta.Nodes) > 0 {
-			f = check.run(checkup{s})
+			f = check.run(healthChecker{s})
 		}
 		r.row().set("name", check.name).set("status", f.status).set("value", f.value).set("summary", f.summary).set("hint", unlessZero(f.hint))
 	}
 }
 
-func (s checkup) silentWorkers() (nodes []catalog.NodeID) {
+func (s healthChecker) unreachableWorkers() (nodes []catalog.NodeID) {
 	for _, n := range s.Meta.InUse() {
 		if s.worker(n.ID) == nil {
 			nodes = append(nodes, n.ID)
@@ -73,20 +73,20 @@ func (s checkup) silentWorkers() (nodes []catalog.NodeID) {
 	return nodes
 }
 
-func (s checkup) checkWorkers() finding {
-	silent, all := s.silentWorkers(), len(s.Meta.InUse())
-	f := finding{statusOK, len(silent), fmt.Sprintf("%d of %s.", all-len(silent), counted(all, "worker answers", "workers answer")), ""}
-	if len(silent) > 0 {
+func (s healthChecker) checkWorkers() finding {
+	unreachable, all := s.unreachableWorkers(), len(s.Meta.InUse())
+	f := finding{statusOK, len(unreachable), fmt.Sprintf("%d of %s.", all-len(unreachable), counted(all, "worker answers", "workers answer")), ""}
+	if len(unreachable) > 0 {
 		f.status, f.hint = statusWarning, "Start each such worker, or check the network."
-		f.summary += fmt.Sprintf(" No answer from %s.", namedNodes(silent))
+		f.summary += fmt.Sprintf(" No answer from %s.", namedNodes(unreachable))
 	}
-	if len(silent) == all {
+	if len(unreachable) == all {
 		f.status = statusCritical
 	}
 	return f
 }
 
-func (s checkup) checkMetaQuorum() finding {
+func (s healthChecker) checkMetaQuorum() finding {
 	const until = "Until then, definitions and users cannot change, and lost replicas are not replaced."
 	g := s.metaGroup()
 	if g.members == 0 {
@@ -115,7 +115,7 @@ type tabletTotals struct {
 	missing, stopped, behind int // replicas
 }
 
-func (s checkup) tabletTotals() tabletTotals {
+func (s healthChecker) tabletTotals() tabletTotals {
 	sum := tabletTotals{conditions: map[condition]int{}}
 	for _, t := range s.Meta.Tables {
 		for i := range t.Tablets {
@@ -131,7 +131,7 @@ func (s checkup) tabletTotals() tabletTotals {
 	return sum
 }
 
-func (s checkup) checkTabletQuorums() finding {
+func (s healthChecker) checkTabletQuorums() finding {
 	sum := s.tabletTotals()
 	lost, leaderless := sum.conditions[noQuorum], sum.conditions[noLeader]
 	summary := fmt.Sprintf("%d of %s", sum.tablets-lost-leaderless, counted(sum.tablets, "tablet is available", "tablets are available"))
@@ -145,12 +145,12 @@ func (s checkup) checkTabletQuorums() finding {
 	return finding{statusOK, 0, summary + ".", ""}
 }
 
-func (s checkup) checkReplicas() finding {
+func (s healthChecker) checkReplicas() finding {
 	sum := s.tabletTotals()
 	// A stopped replica of a dropped or hidden table also keeps its worker from being ready.
 	unlisted := -sum.stopped
 	for _, w := range s.Status {
-		_, stopped, _ := s.holds(w)
+		_, stopped, _ := s.replicaTotals(w)
 		unlisted += stopped
 	}
 	sum.replicas, sum.stopped = sum.replicas+unlisted, sum.stopped+unlisted
@@ -166,7 +166,7 @@ func (s checkup) checkReplicas() finding {
 	return f
 }
 
-func (s checkup) checkDisk() finding {
+func (s healthChecker) checkDisk() finding {
 	f := finding{status: statusOK}
 	var low, nearlyFull, unknown []catalog.NodeID
 	least := int64(-1)
@@ -202,7 +202,7 @@ func (s checkup) checkDisk() finding {
 	return f
 }
 
-func (s checkup) checkBackup() finding {
+func (s healthChecker) checkBackup() finding {
 	if s.Meta.LastBackupUnixMS == 0 {
 		return finding{statusWarning, nil, "No backup is recorded.", "Run skein backup."}
 	}
@@ -215,7 +215,7 @@ func (s checkup) checkBackup() finding {
 	return f
 }
 
-func (s checkup) checkUpgrade() finding {
+func (s healthChecker) checkUpgrade() finding {
 	cluster := s.Meta.Compatibility
 	var versions []int
 	newest := 0
@@ -236,7 +236,7 @@ func (s checkup) checkUpgrade() finding {
 	return finding{statusOK, cluster.Active, fmt.Sprintf("Version %d is active.", cluster.Active), ""}
 }
 
-func (s checkup) checkPrivileges() finding {
+func (s healthChecker) checkPrivileges() finding {
 	const open = "PUBLIC has pg_all_access, so every user can read, change and drop everything."
 	on := !s.Meta.AccessOf(privilege.Nobody).Is(privilege.AllAccess)
 	switch {

@@ -56,7 +56,7 @@ func fillInformationColumns(s *State, r *rows) {
 				set("is_identity", yesNo(c.Identity != "")).set("identity_generation", g.identity).set("identity_cycle", yesNo(g.cycle)).
 				set("identity_start", g.start).set("identity_increment", g.increment).set("identity_maximum", g.maximum).set("identity_minimum", g.minimum)
 			switch d, decimal := c.Type.(*arrow.Decimal128Type); {
-			case decimal && s.columnModifier(t, c) == noLimitModes:
+			case decimal && s.columnModifier(t, c) == noTypeModifier:
 				r.set("numeric_precision_radix", 10)
 			case decimal:
 				r.set("numeric_precision", int64(d.Precision)).set("numeric_precision_radix", 10).set("numeric_scale", int64(d.Scale))

@@ -25,7 +25,7 @@ type MirrorTable struct {
 const MirrorFollowing = "following"
 
 // maxMirrorLag is the lag above which such a table is shown as behind.
-const mirrorTimeout = 30 * time.Second
+const maxMirrorLag = 30 * time.Second
 
 // ShowsMirrors reports whether a system table needs State.Mirrors.
 func ShowsMirrors(t *catalog.Table) bool { return t.Schema == Schema && t.Name == "mirrors" }
@@ -38,7 +38,7 @@ func fillMirrors(s *State, r *rows) {
 		if !t.Current.IsZero() {
 			lag := max(now.Sub(t.Current), 0)
 			r.set("current_as_of", t.Current).set("lag_seconds", float64(lag.Milliseconds())/1000)
-			if t.State == MirrorFollowing && lag > mirrorTimeout {
+			if t.State == MirrorFollowing && lag > maxMirrorLag {
 				r.set("state", "behind")
 			}
 		}

@@ -33,7 +33,7 @@ func fillNodes(s *State, r *rows) {
 		if w == nil {
 			continue
 		}
-		leaders, stopped, bytes := s.holds(w)
+		leaders, stopped, bytes := s.replicaTotals(w)
 		r.set("leaders", leaders).set("stopped_replicas", stopped).set("bytes", bytes).set("low_disk", w.LowDisk).
 			set("metadata_version", w.MetadataVersion).set("meta_applied", w.MetaApplied).set("meta_lag", furthest-w.MetaApplied).
 			set("fragments", w.Fragments).set("queries", w.Queries).set("write_streams", w.Writes).set("memory_bytes", w.MemoryBytes)
@@ -45,7 +45,7 @@ func fillNodes(s *State, r *rows) {
 
 // replicaTotals counts the tablets that a worker leads, its stopped replicas, and the bytes of its replicas. Internal
 // tables count only among the stopped replicas. Like the column tablets, leaders omits dropped tables.
-func (s *State) holds(w *flightproto.WorkerStatus) (leaders, stopped int, bytes uint64) {
+func (s *State) replicaTotals(w *flightproto.WorkerStatus) (leaders, stopped int, bytes uint64) {
 	for _, t := range w.Tablets {
 		if t.Failure != "" {
 			stopped++
@@ -101,7 +101,7 @@ func fillRanges(s *State, r *rows) {
 				nodes[i] = replica.Node
 			}
 			g := s.tabletGroup(t, tablet)
-			missing := slices.Concat(g.silent, g.absent)
+			missing := slices.Concat(g.unreachable, g.absent)
 			slices.Sort(missing)
 			r.row().setTable(t).set("tablet_id", tablet.ID).set("partitioning", string(t.Partitioning.Kind)).set("range_low", low).set("range_high", high).
 				set("leader_node", unlessZero(g.leader)).set("replica_nodes", nodeList(nodes)).set("health", string(g.condition())).

@@ -168,8 +168,8 @@ func VisibleRelations(s State, path []string) (oids []int64) {
 	return oids
 }
 
-// noLimitModes is the modifier of a type without parameters.
-const noLimitModes = -1
+// noTypeModifier is the modifier of a type without parameters.
+const noTypeModifier = -1
 
 // typeModifier is atttypmod: a type's parameters in PostgreSQL's encoding.
 func (s *State) typeModifier(c *catalog.Column) int64 {
@@ -179,19 +179,19 @@ func (s *State) typeModifier(c *catalog.Column) int64 {
 	switch t := itemOf(c).Type.(type) {
 	case *arrow.Decimal128Type:
 		if s.PostgreSQL && t.Precision == catalog.MaxDecimalPrecision && t.Scale == scalar.UnboundedScale {
-			return noLimitModes
+			return noTypeModifier
 		}
 		return int64(t.Precision)<<16 | int64(t.Scale) + 4
 	case *arrow.TimestampType:
 		if s.PostgreSQL && t.Unit == arrow.Microsecond {
-			return noLimitModes
+			return noTypeModifier
 		}
 		return 3 * int64(t.Unit)
 	}
 	if c.MaxLength > 0 {
 		return int64(c.MaxLength) + 4
 	}
-	return noLimitModes
+	return noTypeModifier
 }
 
 // yesNo is a truth value as information_schema has it.

@@ -62,7 +62,7 @@ func fillPolicies(s *State, r *rows) {
 func (d dependencies) ofPolicies(t *catalog.Table) {
 	for i, p := range t.RowSecurity.OrEmpty().Policies {
 		policy := catalogEntry{"pg_policy", policyOID(d.State, t, i), 0}
-		d.add(policy, follows, d.relation(t))
+		d.add(policy, autoDependency, d.relation(t))
 		for _, condition := range p.Conditions() {
 			d.ofQuery(policy, condition)
 		}

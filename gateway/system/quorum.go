@@ -26,12 +26,12 @@ type group struct {
 	leader          catalog.NodeID // 0 for none
 	// Each member is in at most one list. A member is absent if its worker is reachable, but the member is not running
 	// there or has no leader.
-	silent, absent, stopped, behind []catalog.NodeID
+	unreachable, absent, stopped, behind []catalog.NodeID
 }
 
 func (g *group) condition() condition {
 	switch {
-	case 2*(len(g.silent)+len(g.stopped)) >= g.members: // A leader steps down only after a timeout.
+	case 2*(len(g.unreachable)+len(g.stopped)) >= g.members: // A leader steps down only after a timeout.
 		return noQuorum
 	case g.leader == 0:
 		return noLeader
@@ -42,7 +42,7 @@ func (g *group) condition() condition {
 }
 
 // missing counts the members that are unreachable or absent, and those that have no node yet.
-func (g *group) missing() int { return len(g.silent) + len(g.absent) + max(g.wanted-g.members, 0) }
+func (g *group) missing() int { return len(g.unreachable) + len(g.absent) + max(g.wanted-g.members, 0) }
 
 // tabletGroup classifies the replicas of a tablet.
 func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
@@ -51,7 +51,7 @@ func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
 	for _, replica := range tablet.Replicas {
 		switch status := s.replica(replica.Node, tablet.ID); {
 		case s.worker(replica.Node) == nil:
-			g.silent = append(g.silent, replica.Node)
+			g.unreachable = append(g.unreachable, replica.Node)
 		case status != nil && status.Failure != "":
 			g.stopped = append(g.stopped, replica.Node)
 		case status == nil || status.Leader == 0 && g.leader != 0:
@@ -64,7 +64,7 @@ func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
 }
 
 // metaGroup classifies the voters of the meta group.
-func (s checkup) metaGroup() (g group) {
+func (s healthChecker) metaGroup() (g group) {
 	for _, w := range s.Status {
 		if w.MetaLeader == w.Node {
 			g.leader = w.Node
@@ -77,7 +77,7 @@ func (s checkup) metaGroup() (g group) {
 		}
 		g.members++
 		if w := s.worker(n.ID); w == nil {
-			g.silent = append(g.silent, n.ID)
+			g.unreachable = append(g.unreachable, n.ID)
 		} else if w.MetaLeader == 0 && g.leader != 0 {
 			g.absent = append(g.absent, n.ID)
 		}

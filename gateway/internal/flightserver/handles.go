@@ -16,7 +16,7 @@ type handles[T any] struct {
 	ttl   time.Duration
 	now   func() time.Time
 	// onDrop, if not nil, is called for each value that is dropped without having been taken.
-	lost func(T)
+	onDrop func(T)
 
 	mu       sync.Mutex
 	entries  map[string]*handleEntry[T]
@@ -134,7 +134,7 @@ func (h *handles[T]) takeUnless(id string, keep func(T) bool) (T, error) {
 		if _, ok := h.entries[id]; !ok { // a concurrent call has removed it
 			return h.unknown()
 		}
-		h.forgetLocked(id)
+		h.removeLocked(id)
 	}
 	return v, err
 }
@@ -147,13 +147,13 @@ func (h *handles[T]) drop(id string) {
 }
 
 func (h *handles[T]) deleteLocked(id string) {
-	if e := h.forgetLocked(id); e != nil && h.lost != nil {
-		h.lost(e.value)
+	if e := h.removeLocked(id); e != nil && h.onDrop != nil {
+		h.onDrop(e.value)
 	}
 }
 
 // removeLocked removes and returns an entry, or nil if there is none.
-func (h *handles[T]) forgetLocked(id string) *handleEntry[T] {
+func (h *handles[T]) removeLocked(id string) *handleEntry[T] {
 	e, ok := h.entries[id]
 	if !ok {
 		return nil

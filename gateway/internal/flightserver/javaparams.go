@@ -26,13 +26,13 @@ const javaAgent = "grpc-java"
 //
 // The driver also truncates numbers to an announced integer type, and refuses a BigDecimal whose scale is not the
 // announced one. See sentAsDouble.
-func announced(ctx context.Context, parameters *arrow.Schema, use func(int) bind.ParamUse) *arrow.Schema {
+func announcedParameters(ctx context.Context, parameters *arrow.Schema, use func(int) bind.ParamUse) *arrow.Schema {
 	if !isJava(ctx) {
 		return withSQLTypes(parameters, use)
 	}
 	fields := parameters.Fields()
 	for i, f := range fields {
-		if travelsAsDouble(f.Type, use(i)) {
+		if sentAsDouble(f.Type, use(i)) {
 			fields[i].Type = catalog.Double
 		}
 		switch t := f.Type.(type) {
@@ -55,10 +55,10 @@ func isJava(ctx context.Context) bool {
 // doubleDigits is the number of decimal digits that survive a conversion to double.
 const doubleDigits = 15
 
-// travelsAsDouble reports whether Java clients are asked to send a parameter as a double.
+// sentAsDouble reports whether Java clients are asked to send a parameter as a double.
 // Only that type accepts every numeric setter without truncation. A double does not hold
 // every BIGINT, so it replaces that type only for factors and divisors.
-func travelsAsDouble(dt arrow.DataType, use bind.ParamUse) bool {
+func sentAsDouble(dt arrow.DataType, use bind.ParamUse) bool {
 	const scaled = bind.ParamMultiplied | bind.ParamDivided
 	switch t := dt.(type) {
 	case *arrow.Int16Type, *arrow.Int32Type:
@@ -83,7 +83,7 @@ func (driver) NeedsSchemas(ctx context.Context) bool { return isJava(ctx) }
 func (driver) Adapt(ctx context.Context, st *compiler.Statement, args arrowconv.Arguments) error {
 	for i, dt := range st.Params()[:min(len(st.Params()), len(args.Columns))] {
 		a := &args.Columns[i]
-		a.Widened = a.Type.ID() == arrow.FLOAT64 && travelsAsDouble(dt, st.Bound.ParamUse(i)) && isJava(ctx)
+		a.Widened = a.Type.ID() == arrow.FLOAT64 && sentAsDouble(dt, st.Bound.ParamUse(i)) && isJava(ctx)
 		if a.Widened && dt.ID() == arrow.INT64 && a.MayBeRoundedBigInt() {
 			return sqlstate.New(sqlstate.NumericOutOfRange, "parameter $%d is too large to be sent exactly as a double", i+1).
 				WithHint("Write CAST(? AS BIGINT) or CAST(? AS DOUBLE PRECISION).")

@@ -26,7 +26,7 @@ func TestAnnouncedParameters(t *testing.T) {
 	parameters := arrow.NewSchema(fields, nil)
 	for agent, want := range map[string][]arrow.DataType{"": types, "grpc-go/1.71.0": types, "grpc-java-netty/1.71.0": forJava} {
 		ctx := metadata.NewIncomingContext(context.Background(), metadata.Pairs("user-agent", agent))
-		for i, f := range announced(ctx, parameters, func(int) bind.ParamUse { return bind.ParamMatched | bind.ParamOrdered }).Fields() {
+		for i, f := range announcedParameters(ctx, parameters, func(int) bind.ParamUse { return bind.ParamMatched | bind.ParamOrdered }).Fields() {
 			if !arrow.TypeEqual(f.Type, want[i]) {
 				t.Errorf("%q hears of a %s, not %s", agent, f.Type, want[i])
 			}

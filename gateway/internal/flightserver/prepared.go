@@ -53,7 +53,7 @@ func (s *preparedService) CreatePreparedStatement(ctx context.Context, req fligh
 	p := &preparedStatement{Prepared: engine.Prepared{Definition: engine.Definition{Text: req.GetQuery()}}}
 	stmt, err := s.engine.Prepare(ctx, tx, &p.Prepared, driver{})
 	if err != nil {
-		return result, preparing(fail(ctx, s.engine, err))
+		return result, prepareError(fail(ctx, s.engine, err))
 	}
 	h := &preparedHandle{id: cluster.NewID(), Definition: p.Definition, transaction: string(req.GetTransactionId())}
 	s.keepPrepared(ctx, h.id, p, 0)
@@ -64,7 +64,7 @@ func (s *preparedService) CreatePreparedStatement(ctx context.Context, req fligh
 	if stmt.Script == nil || !stmt.Script.SchemaUnknown || isJava(ctx) {
 		result.DatasetSchema = stmt.SchemaWithMetadata()
 	}
-	result.ParameterSchema = coltype.StorageSchema(announced(ctx, stmt.ParameterSchema(), stmt.Bound.ParamUse))
+	result.ParameterSchema = coltype.StorageSchema(announcedParameters(ctx, stmt.ParameterSchema(), stmt.Bound.ParamUse))
 	if mayHaveNotices(stmt) {
 		// The reply to an update has no schema, and ADBC hides the dataset schema.
 		result.ParameterSchema = notice.Attach(result.ParameterSchema, stmt.Notices())
@@ -90,7 +90,7 @@ func isADBC(ctx context.Context) bool {
 // prepareError converts the status of a statement that cannot be prepared. It replaces Unimplemented with
 // InvalidArgument, because Python's DBAPI takes Unimplemented to mean that the server has no prepared statements. It
 // would then discard this error, and fail later with a confusing one.
-func preparing(err error) error {
+func prepareError(err error) error {
 	st, _ := status.FromError(err)
 	if st.Code() != codes.Unimplemented {
 		return err

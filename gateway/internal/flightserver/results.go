@@ -47,7 +47,7 @@ func newResults(cfg *Config, signer *signer) *results {
 		tickets:   newCache[ticketState](cfg.MaxHandles, 0, cfg.HandleTTL),
 		unfetched: newCache[time.Time](cfg.MaxHandles, 0, rowsTimeout),
 	}
-	s.planned.lost = func(q *statement.Query) { q.Close() }
+	s.planned.onDrop = func(q *statement.Query) { q.Close() }
 	return s
 }
 
@@ -78,7 +78,7 @@ func (s *results) execute(ctx context.Context, tx *txn.Transaction, from source,
 			}
 			return s.engine.Complete(ctx, tx, r.Query, func(done *statement.Query) (err error) {
 				// Most clients fetch the result of set_config at once or never.
-				info, err = s.keptInfo(ctx, done, ticketOnce, done.EndsScript(), &place, d)
+				info, err = s.finishedInfo(ctx, done, ticketOnce, done.EndsScript(), &place, d)
 				return err
 			})
 		case r.Query.EndsScript():
@@ -110,7 +110,7 @@ func (s *results) updateInfo(ctx context.Context, r engine.Result, place *reserv
 		info.TotalRecords = r.Changed
 		return info, nil
 	}
-	info, err := s.keptInfo(ctx, q, ticketStored, hasRows, place, d)
+	info, err := s.finishedInfo(ctx, q, ticketStored, hasRows, place, d)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (s *results) updateInfo(ctx context.Context, r engine.Result, place *reserv
 
 // finishedInfo describes the rows of a statement that has run. If they fit, the ticket contains them. Otherwise the
 // gateway stores them, and the ticket has the kind given as large. awaited means that the client is sure to fetch them.
-func (s *results) keptInfo(ctx context.Context, q *statement.Query, large ticketKind, awaited bool, place *reservation, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *results) finishedInfo(ctx context.Context, q *statement.Query, large ticketKind, awaited bool, place *reservation, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	t := &ticket{kind: ticketRows}
 	if rows, ok := s.recordResult(ctx, q); ok {
 		t.id, t.stream = q.ID, rows

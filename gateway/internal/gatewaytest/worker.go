@@ -108,9 +108,9 @@ func (w *Worker) act(ctx context.Context, a *flight.Action) ([]byte, error) {
 		}
 		if a.GetType() == flightproto.ActionStatusChanges {
 			w.ChangeRequests.Add(1)
-			return json.Marshal(flightproto.StatusChanges{Worker: *w.tell(), Whole: true})
+			return json.Marshal(flightproto.StatusChanges{Worker: *w.report(), Whole: true})
 		}
-		return json.Marshal(w.tell())
+		return json.Marshal(w.report())
 	case flightproto.ActionMeta:
 		request := &pb.MetaRequest{}
 		if err := decode(request); err != nil {
@@ -176,7 +176,7 @@ func (w *Worker) act(ctx context.Context, a *flight.Action) ([]byte, error) {
 }
 
 // report returns a worker's status. The worker leads the tablets whose first replica it has.
-func (w *Worker) tell() *flightproto.WorkerStatus {
+func (w *Worker) report() *flightproto.WorkerStatus {
 	status := &flightproto.WorkerStatus{Node: w.ID}
 	for _, table := range w.all.Metadata.Load().Tables {
 		for _, tablet := range table.Tablets {

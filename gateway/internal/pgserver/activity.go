@@ -50,14 +50,14 @@ func (a *activity) run(st *compiler.Statement) {
 	}
 }
 
-var restingStates = [...]string{engine.Idle: "idle", engine.Active: "idle in transaction", engine.Aborted: "idle in transaction (aborted)"}
+var idleStates = [...]string{engine.Idle: "idle", engine.Active: "idle in transaction", engine.Aborted: "idle in transaction (aborted)"}
 
 // endRequest records the end of a request, with the reported settings.
-func (a *activity) rest(status engine.Status, settings [][2]string) {
+func (a *activity) endRequest(status engine.Status, settings [][2]string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s := &a.shown
-	if s.State, s.Changed = restingStates[status], time.Now(); status == engine.Idle {
+	if s.State, s.Changed = idleStates[status], time.Now(); status == engine.Idle {
 		s.TransactionStarted = time.Time{}
 	}
 	for _, setting := range settings {

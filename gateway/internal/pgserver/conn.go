@@ -52,7 +52,7 @@ func (s *Server) serve(client *client) error {
 	c := &conn{client: client, engine: s.cfg.Engine, out: output{socket: client.socket, life: client.life}}
 	c.in = newInput(c.socket, c.session.Cancel)
 	defer c.in.timer.Stop()
-	defer context.AfterFunc(c.life, c.out.hurry)()
+	defer context.AfterFunc(c.life, c.out.limitWrite)()
 	defer c.closePortal()
 	c.backend = pgproto3.NewBackend(c, nil)
 	c.backend.SetMaxBodyLen(maxMessage)
@@ -258,7 +258,7 @@ func (c *conn) sendStatus(ctx context.Context) error {
 		}
 	}
 	c.reported = settings
-	c.activity.rest(status, settings)
+	c.activity.endRequest(status, settings)
 	c.shrink()
 	c.out.send(&pgproto3.ReadyForQuery{TxStatus: statusBytes[status]})
 	return nil

@@ -16,7 +16,7 @@ const (
 	// flushBytes is the buffered size at which the output is flushed even if the client has not asked.
 	flushBytes = 64 << 10
 	// shutdownWriteTimeout is how long a write may take once the Server stops.
-	stallAtStop = 2 * time.Second
+	shutdownWriteTimeout = 2 * time.Second
 )
 
 // buffers has the output buffers that are not in use. An idle connection holds none.
@@ -69,7 +69,7 @@ func (o *output) flush() error {
 func (o *output) write() error {
 	if len(o.buf) > 0 && o.err == nil {
 		if o.life.Err() != nil {
-			o.hurry()
+			o.limitWrite()
 		}
 		if _, err := o.socket.Write(o.buf); err != nil {
 			o.err = sqlstate.New(sqlstate.QueryCanceled, "the client went away: %w", err)
@@ -85,6 +85,6 @@ func (o *output) write() error {
 
 // limitWrite sets a deadline for the current or next write, so that a client that does not read cannot delay a
 // shutdown.
-func (o *output) hurry() {
-	_ = o.socket.SetWriteDeadline(time.Now().Add(stallAtStop)) // It fails only for a closed socket.
+func (o *output) limitWrite() {
+	_ = o.socket.SetWriteDeadline(time.Now().Add(shutdownWriteTimeout)) // It fails only for a closed socket.
 }

@@ -32,8 +32,8 @@ const (
 	// has been pending for pendingTimeout, and then evicts it.
 	maxPending     = 1024
 	pendingTimeout = 2 * time.Second
-	// farewellTimeout bounds the write of the error that ends a connection.
-	farewellTimeout = 500 * time.Millisecond
+	// fatalWriteTimeout bounds the write of the error that ends a connection.
+	fatalWriteTimeout = 500 * time.Millisecond
 	// acceptPause is the backoff after a failed accept, and between checks for a free slot among the pending
 	// connections.
 	acceptPause = 20 * time.Millisecond
@@ -67,8 +67,8 @@ type Server struct {
 	clients map[uint32]*client // by process id
 }
 
-// arrival is a connection that has not logged in.
-type arrival struct {
+// pendingConn is a connection that has not logged in.
+type pendingConn struct {
 	socket net.Conn
 	since  time.Time
 }
@@ -130,8 +130,8 @@ func (s *Server) admit(socket net.Conn, secure *tls.Config) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for s.life.Err() == nil && s.pending.Len() >= s.maxPending {
-		if oldest := s.pending.Front(); time.Since(oldest.Value.(*arrival).since) >= s.pendingTimeout {
-			_ = s.pending.Remove(oldest).(*arrival).socket.Close() // Its goroutine then fails.
+		if oldest := s.pending.Front(); time.Since(oldest.Value.(*pendingConn).since) >= s.pendingTimeout {
+			_ = s.pending.Remove(oldest).(*pendingConn).socket.Close() // Its goroutine then fails.
 			continue
 		}
 		s.mu.Unlock()
@@ -142,7 +142,7 @@ func (s *Server) admit(socket net.Conn, secure *tls.Config) {
 		_ = socket.Close() // Nothing was written.
 		return
 	}
-	place := s.pending.PushBack(&arrival{socket, time.Now()})
+	place := s.pending.PushBack(&pendingConn{socket, time.Now()})
 	s.running.Go(func() { s.handle(socket, secure, place) })
 }
 
@@ -199,7 +199,7 @@ func sendFatal(socket net.Conn, err error) {
 	case !errors.As(err, &e):
 		return
 	}
-	_ = socket.SetDeadline(time.Now().Add(farewellTimeout))
+	_ = socket.SetDeadline(time.Now().Add(fatalWriteTimeout))
 	_ = send(socket, &pgproto3.ErrorResponse{ // The client may be gone.
 		Severity: "FATAL", SeverityUnlocalized: "FATAL", Code: string(e.Code), Message: e.Message, Detail: e.Detail, Hint: e.Hint,
 	})
@@ -211,7 +211,7 @@ func (s *Server) Stop(ctx context.Context) {
 	s.mu.Lock()
 	s.stop()
 	for e := s.pending.Front(); e != nil; e = e.Next() {
-		_ = e.Value.(*arrival).socket.Close() // Its goroutine then fails.
+		_ = e.Value.(*pendingConn).socket.Close() // Its goroutine then fails.
 	}
 	for _, c := range s.clients {
 		if c.idle.Load() {
@@ -227,7 +227,7 @@ func (s *Server) Stop(ctx context.Context) {
 				c.session.Cancel()
 			}
 			// The socket stays open for the last error, unless its client does not read.
-			time.AfterFunc(farewellTimeout, func() { _ = c.socket.Close() })
+			time.AfterFunc(fatalWriteTimeout, func() { _ = c.socket.Close() })
 		}
 	})()
 	s.running.Wait()

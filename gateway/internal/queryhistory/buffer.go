@@ -113,7 +113,7 @@ func (b *buffer) follow(p policy) {
 func (b *buffer) crowded() bool { return b.bytes > maxBuffered/2 || len(b.totals) > maxTotals/2 }
 
 // trySpend takes bytes from the token bucket, unless less than the fraction floor would remain.
-func (b *buffer) afford(bytes int, floor float64) bool {
+func (b *buffer) trySpend(bytes int, floor float64) bool {
 	if b.spent+float64(bytes) > (1-floor)*b.policy.rate*burst.Seconds() {
 		return false
 	}
@@ -144,7 +144,7 @@ func (b *buffer) add(s *coordinator.EndedStatement, key totalKey, of shape) drop
 	switch {
 	case b.bytes+bytes > maxBuffered:
 		return dropBuffer
-	case !b.afford(bytes, floor):
+	case !b.trySpend(bytes, floor):
 		return dropRate
 	}
 	b.lastRow++
@@ -162,7 +162,7 @@ func (b *buffer) total(key totalKey, of shape, started time.Time) *total {
 	if len(b.totals) < maxTotals {
 		text = of.format(maxShape)
 	}
-	if len(b.totals) >= maxTotals || !b.afford(rowBytes+len(text), totalFloor) {
+	if len(b.totals) >= maxTotals || !b.trySpend(rowBytes+len(text), totalFloor) {
 		key.fingerprint, text = 0, otherStatements
 	}
 	if b.totals[key] == nil {

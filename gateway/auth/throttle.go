@@ -23,14 +23,14 @@ const (
 	firstDelay   = 200 * time.Millisecond
 	longestDelay = 30 * time.Second
 	// maxLoginDelay is the longest backoff that a login waits for. A login that would wait longer is refused.
-	timeout = 2 * time.Second
+	maxLoginDelay = 2 * time.Second
 	// watchedPairs limits the pairs of user and host whose failures are tracked.
 	watchedPairs = 10_000
 )
 
 // throttle limits the resources that logins use, and the rate at which passwords can be guessed. It is safe for
 // concurrent use.
-type gate struct {
+type throttle struct {
 	now   func() time.Time
 	slots chan struct{} // a semaphore for password hashing
 
@@ -50,9 +50,9 @@ type failures struct {
 	until time.Time // the end of the backoff
 }
 
-func newGate(now func() time.Time) (*gate, error) {
+func newThrottle(now func() time.Time) (*throttle, error) {
 	list, err := lru.New[attempt, *failures](watchedPairs)
-	return &gate{now: now, slots: make(chan struct{}, hashesAtOnce), waiting: map[string]int{}, failures: list}, err
+	return &throttle{now: now, slots: make(chan struct{}, hashesAtOnce), waiting: map[string]int{}, failures: list}, err
 }
 
 // delayAfter returns the backoff after count consecutive failures.
@@ -69,7 +69,7 @@ func delayAfter(count int) time.Duration {
 
 // enter admits a login, after any backoff. The caller must call leave with the outcome, which may be undecided. An
 // error has SQLSTATE 53400, or is the cause of ctx's cancellation.
-func (g *gate) enter(ctx context.Context, a attempt) (leave func(outcome), err error) {
+func (g *throttle) enter(ctx context.Context, a attempt) (leave func(outcome), err error) {
 	wait, err := g.reserve(a)
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func (g *gate) enter(ctx context.Context, a attempt) (leave func(outcome), err e
 
 // pass admits a login whose password is already verified, unless it has to wait. Such a login never counts as in
 // flight, so the many logins of a connection pool do not delay each other.
-func (g *gate) pass(a attempt) bool {
+func (g *throttle) pass(a attempt) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if f, known := g.failures.Peek(a); known && f.until.After(g.now()) || g.full(a) {
@@ -100,7 +100,7 @@ func (g *gate) pass(a attempt) bool {
 }
 
 // full reports whether the limit of logins in flight is reached.
-func (g *gate) full(a attempt) bool {
+func (g *throttle) full(a attempt) bool {
 	return g.total >= waitingLogins || g.waiting[a.host] >= waitingOfHost
 }
 
@@ -114,7 +114,7 @@ const (
 )
 
 // reserve counts a login as in flight, and returns how long it has to wait.
-func (g *gate) reserve(a attempt) (time.Duration, error) {
+func (g *throttle) reserve(a attempt) (time.Duration, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.full(a) {
@@ -127,7 +127,7 @@ func (g *gate) reserve(a attempt) (time.Duration, error) {
 		g.failures.Add(a, f)
 	}
 	wait := f.until.Sub(now)
-	if wait > timeout {
+	if wait > maxLoginDelay {
 		return 0, sqlstate.New(sqlstate.TooManyRequests, "user %.64q has failed to log in %d times from here", a.user, f.count).
 			WithHint("Retry in %s.", wait.Round(time.Second))
 	}
@@ -138,7 +138,7 @@ func (g *gate) reserve(a attempt) (time.Duration, error) {
 	return max(wait, 0), nil
 }
 
-func (g *gate) leave(a attempt, o outcome) {
+func (g *throttle) leave(a attempt, o outcome) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.total--
@@ -155,7 +155,7 @@ func (g *gate) leave(a attempt, o outcome) {
 }
 
 // hashing runs f, which hashes a password, as soon as one of the hashesAtOnce slots is free.
-func (g *gate) hashing(ctx context.Context, f func()) error {
+func (g *throttle) hashing(ctx context.Context, f func()) error {
 	select {
 	case g.slots <- struct{}{}:
 	case <-ctx.Done():
