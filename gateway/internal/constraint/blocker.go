@@ -9,17 +9,18 @@ import (
 	"skein/planner"
 )
 
-// blockerRows bounds the rows of a Blocker. One that stays is enough for the violation.
+// blockerRows bounds the rows that a Blocker's query returns. One surviving row is enough to confirm the violation.
 const blockerRows = 64
 
-// Blocker is a violation that stored rows cause: one has a new unique value, or references a removed key.
-// It goes away if another transaction is deleting those rows, so the statement waits for that.
+// Blocker is a violation that stored rows cause, because they have a new unique value or reference a removed key.
+// Another transaction may be deleting those rows, so the statement waits for their writers before it reports the
+// violation.
 type Blocker struct {
 	error
 	Table *catalog.Table
 	// Value identifies the constraint and the value.
 	Value string
-	// Rows is the query for some of the rows. It ends with their tablets and ids.
+	// Rows is a query for some of the rows. Its last two columns are the tablet and the row id.
 	Rows planner.Node
 }
 
@@ -31,8 +32,8 @@ func BlockerOf(err error) *Blocker {
 	return b
 }
 
-// blockedBy returns a violation as the Blocker of the rows that have a value in a key. The value is in
-// the first columns of a row of a batch.
+// blockedBy wraps a violation in a Blocker for the rows that have a given value of key x. The value is in the leading
+// columns of the given row of values.
 func blockedBy(violation error, x *indexkey.Key, values *columnar.Batch, row int) error {
 	var keys Keys
 	value := &columnar.Batch{Cols: values.Cols[:len(x.Parts)], Len: values.Len, Sel: []int32{int32(row)}}

@@ -11,17 +11,17 @@ import (
 	"skein/gateway/internal/batchutil"
 )
 
-// Bounds of the values that Keys lists.
+// Bounds on the number and size of the values that Keys lists.
 const (
 	MaxListed = 16 << 10
 	maxBytes  = 4 << 20
 )
 
-// MaxHashed bounds the values of which Keys has the hashes. They take 8 MiB, and fit into one request for locks.
+// MaxHashed bounds the hashes that Keys stores. That many take 8 MiB, and fit into one lock request.
 const MaxHashed = 1 << 20
 
-// Keys are the values that a write gives to one key, or takes from it. If there are too many, it lists
-// none, and keeps only their hashes for the locks. If there are too many for that, it stands for all values.
+// Keys holds the values that a write adds to or removes from one key. It degrades in two steps as it grows: from a list
+// of the values, to only their hashes (enough for locking), to a marker that stands for all values.
 type Keys struct {
 	batches     []*columnar.Batch // dense, with the key's columns
 	rows, bytes int
@@ -91,14 +91,15 @@ func appendHashes(hashes []uint64, batches ...*columnar.Batch) []uint64 {
 	return hashes
 }
 
-// Hashes returns the distinct hashes of the values that have no NULL, in ascending order. All says that they are not known.
+// Hashes returns the distinct hashes of the values that have no NULL, in ascending order. If all is true, the hashes
+// are unknown and k stands for all values.
 func (k *Keys) Hashes() (hashes []uint64, all bool) {
 	hashes = appendHashes(slices.Clone(k.hashes), k.batches...)
 	slices.Sort(hashes)
 	return slices.Compact(hashes), k.all
 }
 
-// beyond returns the values that occur more often than in other. Both are listed.
+// minus returns the multiset difference of k and other. Both must be listed.
 func (k *Keys) beyond(other *Keys) *Keys {
 	out, left := &Keys{}, map[string]int{}
 	for _, value := range other.Encoded() {

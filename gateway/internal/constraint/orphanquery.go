@@ -89,7 +89,7 @@ func NotPresent(r catalog.Reference, key []byte) *sqlstate.Error {
 // removedParent begins the message of StillReferenced.
 const removedParent = "update or delete on table"
 
-// StillReferenced returns error 23503 for an encoded key that was taken from under a child row.
+// StillReferenced returns error 23503 for a removed key, in encoded form, that a child row still references.
 func StillReferenced(r catalog.Reference, key []byte) *sqlstate.Error {
 	return sqlstate.New(sqlstate.ForeignKeyViolation, removedParent+" %q violates foreign key constraint %q on table %q", r.Parent.Name, r.Key.Name, r.Child.Name).
 		WithDetail("%s is still referenced from table %q.", r.Parent.DescribeKey(r.ParentOrdinals(), key), r.Child.Name)

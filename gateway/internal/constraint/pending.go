@@ -21,21 +21,21 @@ type Pending struct {
 	References References
 }
 
-// UniqueKeys has the values that rows give to unique indexes, under the indexkey.Name of each.
+// UniqueKeys holds the new values of unique indexes, by indexkey.Name.
 type UniqueKeys keysByColumns
 
 // ReferencedKeys has values of the keys that foreign keys reference in one table, under the ColumnsName of each.
 type ReferencedKeys = keysByColumns
 
-// References is what writes to one table mean to foreign keys.
+// References records how the writes to one table affect foreign keys.
 type References struct {
 	added    keysByColumns // the keys of new children
-	removed  keysByColumns // the keys that parents have lost
+	removed  keysByColumns // the keys removed from parent rows
 	replaced keysByColumns // the keys of the children that updates have replaced
 }
 
-// keysByColumns has keys under the ColumnsName of their columns. They serve all constraints on
-// those columns, whatever these are called.
+// keysByColumns holds keys by the ColumnsName of their columns. An entry serves all constraints on those columns,
+// regardless of their names.
 type keysByColumns = map[string]*Keys
 
 // ColumnsName identifies a key by its column ids, which no ALTER TABLE changes or reuses.
@@ -58,8 +58,8 @@ func mergeAll[M ~keysByColumns](into *M, from M) {
 	}
 }
 
-// Note records the keys of written rows. Nil stands for rows that the gateway does not see.
-// Assigns reports whether the write may give new values to some columns.
+// Note records the keys of written rows. rows is nil if the rows bypass the gateway, and all values are then assumed.
+// assigns reports whether the write may change any of the given columns.
 func (p *Pending) Note(ctx context.Context, budget *exec.Budget, table *catalog.Table, rows *columnar.Batch, assigns func(columns []int) bool) error {
 	var noted []*Keys
 	// lacks reports whether the rows' values have yet to be added to keys.
@@ -110,8 +110,8 @@ func KeyColumns(table *catalog.Table) (ordinals []int) {
 	return slices.Compact(ordinals)
 }
 
-// Retain forgets the keys of constraints that a table no longer has. It serves a transaction that
-// has dropped them itself.
+// Retain removes the keys of constraints that the table does not have. It is for a transaction that has itself dropped
+// those constraints.
 func (p *Pending) Retain(table *catalog.Table) {
 	maps.DeleteFunc(p.Unique, func(name string, _ *Keys) bool { return uniqueIndex(table, name) < 0 })
 	maps.DeleteFunc(p.References.added, func(name string, _ *Keys) bool {
@@ -169,13 +169,13 @@ func (k UniqueKeys) Listed() bool {
 	return true
 }
 
-// Remove records that a write takes values from the columns that ref references. It serves all
-// foreign keys on those columns.
+// Remove records that a write removes values from the columns that ref references. The record serves all foreign keys
+// on those columns.
 func (r *References) Remove(ref catalog.Reference, keys *Keys) {
 	entry(&r.removed, ColumnsName(ref.Key.ParentColumns)).Merge(keys)
 }
 
-// Replace records the foreign keys of children that updates replace. The batch has their old values in the columns with some ordinals.
+// Replace records the old foreign keys of updated child rows. ordinals gives the table ordinal of each column of old.
 func (r *References) Replace(table *catalog.Table, old *columnar.Batch, ordinals []int) {
 	var noted []string
 	for _, key := range table.ForeignKeys {
@@ -192,7 +192,7 @@ func (r *References) Replace(table *catalog.Table, old *columnar.Batch, ordinals
 	}
 }
 
-// Removed returns the values that parents have lost.
+// Removed returns the values that were removed from parent rows.
 func (r *References) Removed() ReferencedKeys { return r.removed }
 
 // Empty reports whether no foreign key is affected.
@@ -205,8 +205,8 @@ func (r *References) Merge(other References) {
 	mergeAll(&r.replaced, other.replaced)
 }
 
-// Each calls f for the foreign keys that the writes to a table bear on. It fails if the metadata
-// has no foreign key for new children. Removed keys need no check if nothing references them.
+// Each calls f for each foreign key that the writes to a table affect. It fails if the metadata lacks the foreign key
+// of new children. Removed keys need no check if nothing references them.
 func (r *References) Each(meta *metastore.MetaSnapshot, table *catalog.Table, f func(ReferenceCheck) error) error {
 	var checks []ReferenceCheck
 	if len(r.removed) > 0 {

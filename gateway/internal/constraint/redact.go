@@ -38,7 +38,7 @@ func inExpression(cause *sqlstate.Error) bool {
 		slices.ContainsFunc([]string{rowrules.InGenerated, rowrules.InCheck, rowrules.InIndex}, func(place string) bool { return strings.HasPrefix(cause.Detail, place+`"`) })
 }
 
-// WithoutValues returns an error that QuotesValues with a reason in place of them.
+// WithoutValues replaces the values in an error for which QuotesValues is true with the reason why they are hidden.
 func WithoutValues(cause *sqlstate.Error, reason string) error {
 	if inExpression(cause) {
 		cause = sqlstate.New(cause.Code, "a generated column, a check constraint or an index cannot be computed for a row")
@@ -46,11 +46,11 @@ func WithoutValues(cause *sqlstate.Error, reason string) error {
 	return cause.WithDetail("The values are hidden, because %s.", reason)
 }
 
-// Redact removes the values from an error that QuotesValues, unless the role may see those values.
-// The error is that of a write to some tables, or of a referential action that the write has caused.
+// Redact removes the row values from an error (see QuotesValues), unless the role may read them. The error comes from a
+// write to the given tables, or from a referential action that the write has triggered.
 //
-// Workers raise such errors too, and know no role. So the constraint is found by its name in the
-// error. If none has that name, the role must be able to read all the tables.
+// Workers raise such errors too, and have no information about the role. Redact therefore identifies the constraint by
+// its name in the error. If no constraint matches, the role must be able to read all the tables.
 func Redact(err error, meta *metastore.MetaSnapshot, access metastore.Access, written ...Written) error {
 	if access.Superuser || !QuotesValues(err) {
 		return err

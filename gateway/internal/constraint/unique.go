@@ -26,7 +26,7 @@ func (k UniqueKeys) Collisions(ctx context.Context, query QueryFunc, read Read, 
 	})
 }
 
-// Taken fails if the listed values of a write repeat, or if a row has one of them already.
+// Taken fails if the listed values of a write contain a duplicate, or if an existing row has one of them.
 func (k UniqueKeys) Taken(ctx context.Context, query QueryFunc, read Read, table *catalog.Table) error {
 	return k.each(ctx, table, func(x *indexkey.Key, keys *Keys) error {
 		written := map[string]bool{}

@@ -117,7 +117,7 @@ func Duplicates(x *indexkey.Key, rows planner.Node) planner.Node {
 	return &planner.Limit{Input: repeated(Project(rows, nil, x.Parts...), firstColumns(len(x.Parts))), Limit: 1}
 }
 
-// Failures returns a query without rows. It raises the error of a key that CanFail, if a row has one.
+// Failures returns a query that yields no rows, but raises an error if the key cannot be computed for some row.
 func Failures(x *indexkey.Key, rows planner.Node) planner.Node {
 	var fails []planner.Expr
 	for _, part := range x.Parts {
@@ -157,8 +157,8 @@ func WithoutPrepared(rows planner.Node) planner.Node {
 	return &planner.Filter{Input: rows, Predicate: call("or", call("not", atLeast(rows, id, rowid.Prepared)), atLeast(rows, id, rowid.Uncommitted))}
 }
 
-// collisionQuery returns the query for one value that a transaction's own row shares with another
-// row, or nil if there can be none. Keys are those of its own rows. collisionOf reads the result.
+// collisionQuery returns a query for one value that a row of the transaction shares with another row, or nil if there
+// can be none. keys holds the values of the transaction's rows. collisionOf interprets the result.
 func collisionQuery(x *indexkey.Key, keys *Keys) (planner.Node, error) {
 	n, projection := len(x.Parts), slices.Concat(x.Columns, []int{planner.RowIDColumn})
 	rows, err := lookup(x, projection, keys)

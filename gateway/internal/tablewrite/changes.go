@@ -12,15 +12,16 @@ import (
 	"skein/internal/rowid"
 )
 
-// Changes are writes to one table that a transaction of several statements keeps between Writers.
+// Changes holds the writes to one table that a multi-statement transaction keeps between Writers.
 type Changes struct {
-	Rows    []*columnar.Batch // that no worker has
+	Rows    []*columnar.Batch // buffered on the gateway, not staged
 	Deletes map[catalog.TabletID]*roaring64.Bitmap
 	Staged  map[catalog.TabletID][]*pb.Subtransaction
 	Pending constraint.Pending
 }
 
-// Changes takes from a subtransaction its deletes, and its rows unless it is Large. Stage finishes the rest.
+// Changes removes and returns a subtransaction's deletes and, unless it is Large, its rows. The caller calls Stage for
+// the rows of a Large one.
 func (w *Writer) Changes() Changes {
 	c := Changes{Deletes: map[catalog.TabletID]*roaring64.Bitmap{}, Pending: w.pending}
 	if w.deleted = 0; !w.Large() {
@@ -54,7 +55,7 @@ func (w *Writer) Resume(c Changes) {
 	}
 }
 
-// Large reports whether the writer's rows have gone to the workers instead of being held.
+// Large reports whether the writer's rows have gone to the workers, instead of being buffered on the gateway.
 func (w *Writer) Large() bool { return w.delegated || w.streaming() }
 
 // Staged is what a subtransaction has staged on one tablet.

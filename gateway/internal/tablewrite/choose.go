@@ -26,7 +26,7 @@ func (l *layout) tableSize() (total metastore.Size) {
 	return total
 }
 
-// ledWeights adds up the tablets of each leader. It is nil while each tablet can have a worker of its own.
+// ledWeights sums the weights of the tablets of each leader. It returns nil if there are no more tablets than workers.
 func (l *layout) ledWeights(policy metastore.SpreadPolicy) map[catalog.NodeID]float64 {
 	if len(l.parts) <= policy.Workers {
 		return nil
@@ -38,9 +38,9 @@ func (l *layout) ledWeights(policy metastore.SpreadPolicy) map[catalog.NodeID]fl
 	return led
 }
 
-// chooseTablet returns the ordinal of the smallest tablet of the worker that leads least of the table.
-// It avoids tablets without a live leader, without disk space or with a job. With stay it
-// prefers the tablets that already participate. Named, unless nil, chooses its anchor.
+// chooseTablet returns the ordinal of the smallest tablet of the worker that leads the least data of the table. It
+// avoids tablets that have no live leader, no disk space, or a running job. With stay, it prefers tablets that already
+// participate in the transaction. If named is not nil, it chooses that key's anchor tablet.
 func (l *layout) chooseTablet(policy metastore.SpreadPolicy, stay bool, named *IdempotencyKey) int {
 	if len(l.parts) == 1 {
 		return 0
@@ -85,9 +85,9 @@ func (l *layout) rank(ordinal int, stay bool) int {
 	return 1
 }
 
-// smallestTablets returns up to most of the tablets that are best able to take rows,
-// the smallest first. It omits those that stay far larger than the others. Each gets as many rows,
-// so every leader contributes the same number.
+// smallestTablets returns at most most of the best-ranked tablets, smallest first. It omits tablets that would remain
+// far larger than the others. All chosen tablets get equally many rows, so each leader contributes the same number of
+// tablets.
 func (l *layout) smallestTablets(policy metastore.SpreadPolicy, incoming metastore.Size, most uint64) []catalog.Tablet {
 	fenced := l.snap.FencedVersion(l.table)
 	var usable []int
@@ -118,7 +118,7 @@ func (l *layout) smallestTablets(policy metastore.SpreadPolicy, incoming metasto
 	return out
 }
 
-// equallyLed keeps as many of each leader's first tablets as the leader with the fewest has.
+// equallyLed truncates each leader's tablets in the list to the count of the leader with the fewest.
 func (l *layout) equallyLed(ordinals []int) []int {
 	leader := func(i int) catalog.NodeID { return l.snap.Leaders[l.table.Tablets[i].ID] }
 	led, fewest := map[catalog.NodeID]int{}, len(ordinals)

@@ -14,15 +14,15 @@ import (
 	"skein/sqlstate"
 )
 
-// ErrOutgrown ends a delegated write that has reached the size at which its table is
-// spread. The caller aborts it, and starts again with Expected.Outgrown.
+// ErrOutgrown ends a delegated write that has reached the size at which its table should have more tablets. The caller
+// aborts the write, and restarts it with Expected.Outgrown.
 var ErrOutgrown = errors.New("the write has outgrown its only tablet")
 
 // Expected is the size that a delegated write is expected to have.
 type Expected struct {
 	Rows, Bytes uint64 // as the planner estimates them
-	// Read is the number of stored rows that the query reads. A larger estimate is not
-	// fully trusted, because tablets stay after a wrong one.
+	// Read is the number of stored rows that the query reads. An estimate far above it is capped, because tablets that
+	// were created for a wrong estimate remain.
 	Read uint64
 	// Outgrown says that an earlier attempt ended with ErrOutgrown.
 	Outgrown bool
@@ -99,7 +99,7 @@ func (w *Writer) Delegate(ctx context.Context, to *planner.WriteTarget, run func
 	for i, t := range w.table.Tablets {
 		if _, chosen := parts[t.ID]; chosen {
 			parts[t.ID] = w.part(i)
-			w.parts[i].begun = true // it may be, so Abort must reach it
+			w.parts[i].begun = true // A worker may begin it, so Abort must reach the tablet.
 		}
 	}
 	w.delegated = true

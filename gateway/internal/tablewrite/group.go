@@ -15,7 +15,7 @@ import (
 type Group struct {
 	// Catalog has changes of the catalog that commit together with the rows.
 	Catalog []metastore.CatalogChange
-	// Confirm is that of twophase.Commit.
+	// Confirm is passed to twophase.Commit.
 	Confirm func(context.Context) error
 
 	cfg      *Config
@@ -61,11 +61,11 @@ func (g *Group) Commit(ctx context.Context) error {
 	case len(g.Catalog) > 0:
 	case len(g.writers) == 0 || g.writers[0].collected():
 		return g.commitEach(ctx)
-	case len(g.writers) == 1 && !g.writers[0].absorbs() && g.Confirm == nil: // which may then take a single log entry
+	case len(g.writers) == 1 && !g.writers[0].absorbs() && g.Confirm == nil: // A single writer may use a one-phase commit.
 		g.writers[0].grouped = false
 		return g.commitEach(ctx)
 	}
-	// The primary keeps the outcome, so it should outlive the session.
+	// The primary stores the commit record, so prefer a table that outlives the session.
 	if at := slices.IndexFunc(g.writers, func(w *Writer) bool { return w.table.Temporary == nil }); at > 0 {
 		g.writers[0], g.writers[at] = g.writers[at], g.writers[0]
 	}

@@ -22,8 +22,7 @@ import (
 	"skein/sqlstate"
 )
 
-// writeDoubtPause is about how often a tablet that does not know the outcome of
-// an attempt yet is asked again.
+// inDoubtPoll is the mean interval at which a tablet that is in doubt about an attempt is polled.
 const writeDoubtPause = 50 * time.Millisecond
 
 // IdempotencyKey identifies a write that its client may repeat.
@@ -34,12 +33,12 @@ type IdempotencyKey struct {
 	Attempt int
 	// Tablets are the table's tablets before the first attempt, in ascending order.
 	Tablets []catalog.TabletID
-	// Began is when the first attempt began, or zero if the client has not said so. Without it, an
-	// attempt whose outcome the tablets have evicted counts as aborted.
+	// Began is when the first attempt began, or zero if the client has not sent that. Without it, an attempt whose
+	// outcome the tablets have evicted counts as aborted.
 	Began time.Time
 }
 
-// beganSlack covers the way of a request to the gateway, and the offset between gateways' clocks.
+// beganSlack covers the request's latency to the gateway, and the offset between gateways' clocks.
 const beganSlack = 2 * time.Second
 
 // since returns a timestamp from before the first attempt, or 0 if there is none.
@@ -54,16 +53,16 @@ func (c *IdempotencyKey) since(now uint64) uint64 {
 	return hlc.TimestampOf(began)
 }
 
-// transactions are the two ids that an attempt may use. It takes the second one
-// when it starts again after a split or merge.
+// transactions returns the two ids that an attempt may use. The attempt takes the second one if it restarts, as after a
+// split or merge.
 func (c *IdempotencyKey) transactions(table *catalog.Table, attempt int) [2]string {
 	first := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", table.ID, attempt, c.ID))
 	second := sha256.Sum256(first[:])
 	return [2]string{hex.EncodeToString(first[:cluster.IDBytes]), hex.EncodeToString(second[:cluster.IDBytes])}
 }
 
-// anchor is the ordinal of the tablet of a keyless table that gets the write's
-// first rows. It depends only on the write's options, so all attempts meet there.
+// anchor returns the ordinal of the tablet of a keyless table that gets the write's first rows. It is derived from the
+// key, so all attempts share that tablet.
 func (c *IdempotencyKey) anchor(meta *metastore.MetaSnapshot, table *catalog.Table, fenced uint64) (int, bool) {
 	start := int(crc32.ChecksumIEEE([]byte(c.ID)) % uint32(len(c.Tablets)))
 	for i := range c.Tablets {
@@ -100,9 +99,8 @@ func (c *Client) CommittedRows(ctx context.Context, key *IdempotencyKey, table *
 	return rows, err
 }
 
-// traceable reports whether the table's tablets know the outcome of every attempt.
-// That holds if tablets were only added or split since the client listed them.
-// A merge keeps just one of two tablets' outcomes.
+// traceable reports whether the table's tablets still have the outcome of every attempt. That holds if tablets were
+// only added or split since the client listed them. A merge keeps the outcomes of only one of its two tablets.
 func (c *IdempotencyKey) traceable(meta *metastore.MetaSnapshot, table *catalog.Table) bool {
 	known := map[catalog.TabletID]bool{}
 	for i := range table.Tablets {
@@ -121,8 +119,8 @@ func (c *IdempotencyKey) traceable(meta *metastore.MetaSnapshot, table *catalog.
 	return !slices.ContainsFunc(c.Tablets, func(id catalog.TabletID) bool { return !known[id] })
 }
 
-// earlier reports whether an attempt before this one has stored the rows, and how
-// many. Otherwise none of them ever will: they are ended.
+// resolveEarlier reports whether an earlier attempt has committed, and its row count. If none has, it aborts them all,
+// so that none can commit later.
 func (c *IdempotencyKey) earlier(ctx context.Context, cfg *Config, table *catalog.Table) (done bool, rows int64, err error) {
 	snap := cfg.Cluster.Current()
 	tablets := make([]catalog.TabletID, len(table.Tablets))
@@ -170,7 +168,7 @@ func (c *IdempotencyKey) endAttempts(ctx context.Context, cfg *Config, snap *clu
 	for attempt := range c.Attempt {
 		for _, txn := range c.transactions(table, attempt) {
 			done, rows, err = endWrite(ctx, cfg, snap, tablets, txn, since)
-			if sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome { // which would invite another attempt
+			if sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome { // 40003 would invite another attempt.
 				return false, 0, sqlstate.New(sqlstate.ObjectNotInState,
 					"table %s has had too many writes since this one was first tried, so its outcome is not known", table.QualifiedName()).
 					WithHint("check whether the rows are there before you repeat the write")
@@ -183,9 +181,8 @@ func (c *IdempotencyKey) endAttempts(ctx context.Context, cfg *Config, snap *clu
 	return false, 0, nil
 }
 
-// endWrite asks all tablets of a table how a transaction has ended, and ends it
-// where it has not. It is committed if any tablet says so: only its primary
-// decides that, and is asked, too.
+// endWrite asks all tablets of a table for a transaction's outcome, and aborts it where it is undecided. The
+// transaction has committed if any tablet says so. The primary is among the tablets, so no commit is missed.
 func endWrite(ctx context.Context, cfg *Config, snap *cluster.Snapshot, tablets []catalog.TabletID, txn string, since uint64) (committed bool, rows int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, retry.DecisionTimeout)
 	defer cancel()
@@ -206,8 +203,7 @@ func endWrite(ctx context.Context, cfg *Config, snap *cluster.Snapshot, tablets 
 		return false, 0, nil
 	}
 	for i := range tablets {
-		// A tablet that is prepared hears of the decision soon, from the earlier
-		// attempt's gateway or from the primary.
+		// A prepared tablet soon gets the outcome, from the earlier attempt's gateway or from the primary.
 		for answers[i].GetOutcome() == pb.TransactResponse_PREPARED {
 			select {
 			case <-time.After(writeDoubtPause/2 + rand.N(writeDoubtPause)):

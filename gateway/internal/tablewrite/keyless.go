@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// runRows and runBytes end a run at the latest. They are a worker's bounds of a segment,
-	// so the segments of a large table hold consecutive rows, which zone maps need.
+	// runRows and runBytes bound a run. They equal a worker's limits for a segment, so the segments of a large table
+	// hold consecutive rows, which makes zone maps effective.
 	runRows  = 128 << 10
 	runBytes = 64 << 20
 	// assumedCompression estimates encoded bytes from bytes in memory.
@@ -50,8 +50,8 @@ func (w *Writer) sendKeyless(ctx context.Context, b *columnar.Batch) error {
 	return nil
 }
 
-// startRun adds tablets if the table has outgrown them, and chooses the tablet
-// for the next rows. small says that these rows are the whole write.
+// startRun adds tablets if the table needs more, and chooses the tablet for the next rows. small is set if these rows
+// are the whole write.
 func (w *Writer) startRun(ctx context.Context, small bool) {
 	current := w.follow(w.cluster.Current())
 	policy, automatic := w.snap.Meta.SpreadPolicy(w.table)

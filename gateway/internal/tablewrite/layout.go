@@ -11,17 +11,17 @@ import (
 	"skein/internal/rowid"
 )
 
-// layout is a table's tablets as one write knows them, and what the write sends to each.
+// layout is one write's view of a table's tablets, and what the write sends to each.
 //
-// Invariants: parts and router belong to table, whose definition never changes. A part that
-// participates keeps its tablet, because follow refuses a snapshot that lacks it.
+// Invariants: parts and router correspond to table, whose definition never changes. A participating part keeps its
+// tablet, because follow refuses a snapshot that lacks the tablet.
 type layout struct {
 	cluster *cluster.Client
 	snap    *cluster.Snapshot
 	table   *catalog.Table
 	router  *catalog.Router // nil for a keyless table
 	parts   []*writePart    // per tablet ordinal; nil until a row goes there
-	// searched: it has asked the workers for the tablets' leaders.
+	// searched is set once the write has polled the workers for the tablets' leaders.
 	searched bool
 
 	index                    TabletIndex // see ordinalOf
@@ -35,13 +35,13 @@ type writePart struct {
 	upload *upload // nil until rows may be sent
 	sel    []int32 // its rows in the batch that was routed last
 	result *pb.WriteResult
-	begun  bool           // the tablet knows the transaction
+	begun  bool           // Begin was sent to the tablet
 	sent   metastore.Size // estimated; kept for keyless tables only
-	// deletes are rows to delete that no worker has been told of yet; lists is
-	// how many lists of such rows a stream of their own has staged.
+	// deletes holds the row ids that have not been sent to a worker. lists counts the delete lists that a separate
+	// upload has staged.
 	deletes rowid.Collector
 	lists   uint32
-	// absorbs has staged the part's rows, in a transaction of several statements.
+	// absorbs lists the subtransactions that have staged the part's rows, in a multi-statement transaction.
 	absorbs []*pb.Subtransaction
 }
 

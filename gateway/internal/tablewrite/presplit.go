@@ -20,11 +20,10 @@ type replayBuffer struct {
 	closed  bool // rows were sent without a copy
 }
 
-// presplit spreads a hashed table during its first large write. A tablet cannot
-// be split under an open transaction. So when the write turns out to be large,
-// presplit aborts it, splits the still small tablet, and sends the rows again.
-// The caller sends next afterwards. Where presplit does not apply, the workers
-// split the table after the commit.
+// presplit splits a hash-partitioned table during its first large write. A tablet cannot be split under an open
+// transaction. Once the write turns out to be large, presplit therefore aborts it, splits the still small tablet, and
+// resends the rows. The caller sends next afterwards. If presplit does not apply, the workers split the table after the
+// commit.
 func (w *Writer) presplit(ctx context.Context, next *columnar.Batch) error {
 	if w.replay.closed {
 		return nil

@@ -13,8 +13,8 @@ import (
 // write continues on the tablets that exist.
 const spreadTimeout = 10 * time.Second
 
-// awaitsSpread reports whether the table is one small tablet that a large write spreads.
-// Collected says that the write is a subtransaction.
+// awaitsSpread reports whether the table is one small tablet, which a large write should spread over several.
+// subtransaction is set if the write is one.
 func (l *layout) awaitsSpread(collected bool) bool {
 	policy, automatic := l.snap.Meta.SpreadPolicy(l.table)
 	return automatic && (!collected || l.table.Keyless()) && policy.Workers > 1 && len(l.parts) == 1 && policy.Weight(l.tableSize()) < 1 &&

@@ -44,8 +44,8 @@ func (w *Writer) send(ctx context.Context, b *columnar.Batch) error {
 	return w.uploads.send(parts, b)
 }
 
-// openStream gives an upload to the parts that have none. Streamed rows cannot be
-// sent again, so Begin first keeps their tablets from being split or merged.
+// openStream assigns an upload to each part that has none. Streamed rows cannot be rerouted, so it first sends Begin,
+// which keeps their tablets from being split or merged.
 func (w *Writer) openStream(ctx context.Context, parts ...*writePart) error {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p *writePart) bool { return p.upload != nil })
 	if len(parts) == 0 {

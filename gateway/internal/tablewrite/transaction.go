@@ -13,7 +13,7 @@ import (
 	"skein/internal/base/parallel"
 )
 
-// transaction is a write as its tablets know it. It begins the write there, keeps it alive and aborts it.
+// transaction manages a write's state on its tablets: it begins the write, keeps it alive and aborts it.
 //
 // Invariant: a tablet that has answered a Begin has a part that is marked as begun.
 type transaction struct {
@@ -29,7 +29,7 @@ func (t *transaction) startHeartbeat(ctx context.Context) {
 	t.heartbeat.Start(ctx, t.id, t.layout.table.ID)
 }
 
-// abortParts tells tablets to abort, in the background.
+// abortParts aborts the transaction on some tablets, in the background.
 func (t *transaction) abortParts(parts []*writePart) {
 	if len(parts) == 0 {
 		return
@@ -42,7 +42,7 @@ func (t *transaction) abortParts(parts []*writePart) {
 	t.cfg.Background.Go(func() { t.cfg.Commits.Abort(snap, staged) })
 }
 
-// begin tells the tablets of parts about the transaction.
+// begin sends Begin to the tablets of parts.
 func (t *transaction) begin(ctx context.Context, parts []*writePart) error {
 	return parallel.Each(len(parts), twophase.Parallelism, func(i int) error {
 		resp, _, err := t.cfg.Commits.Step(ctx, t.layout.snap, &pb.TransactRequest{

@@ -19,7 +19,7 @@ func (c *Client) Truncate(ctx context.Context, t *catalog.Table) error {
 		return err
 	}
 	commit := &twophase.Commit{ID: w.txn.id, Snapshot: w.snap, Since: w.cluster.Clock.Now()}
-	if t.Keyless() { // no tablet reports that others were added beside it
+	if t.Keyless() { // Tablets can be added to a keyless table without any existing tablet refusing the commit.
 		commit.BeforeCommit = func(ctx context.Context) error {
 			now, err := w.cluster.LatestTable(ctx, t)
 			if err == nil && now.Layout != t.Layout {

@@ -33,7 +33,7 @@ type upload struct {
 // uploads are open together.
 type uploads []*upload
 
-// close breaks the uploads off.
+// close aborts the uploads.
 func (all *uploads) close() {
 	for _, u := range *all {
 		if u.stream != nil {
@@ -46,7 +46,7 @@ func (all *uploads) close() {
 	*all = nil
 }
 
-// headerFunc completes the header of a new upload, which is for some parts so far.
+// headerFunc completes the header of a new upload, given the parts that it has so far.
 type headerFunc func(header *pb.WriteHeader, parts []*writePart)
 
 // sentOnce is the headerFunc of rows that are never sent again.
@@ -148,9 +148,9 @@ func (u *upload) start(ctx context.Context, complete headerFunc) error {
 	return nil
 }
 
-// send sends the rows of a batch to the parts that route has returned. The short runs for
-// one worker share a message, unless the batch is large. A large message is cut, and where a tablet's
-// rows are cut must not depend on the other tablets: a write that is sent again needs the same segments.
+// send sends the rows of a batch to the parts that route has returned. The short runs for one worker share a message,
+// unless the batch is large. A large message gets split, and the split points of a tablet's rows must not depend on the
+// other tablets, because a resent write must produce the same segments.
 func (all uploads) send(parts []*writePart, b *columnar.Batch) error {
 	if len(parts) == 1 {
 		return parts[0].send(b)
@@ -193,7 +193,8 @@ func (u *upload) send(b *columnar.Batch, runs ...flightproto.Run) (err error) {
 	return nil
 }
 
-// failed notes what an error of the stream says of its worker, and returns it.
+// failed reports a stream's error to the worker health tracker, and returns it. It marks the error as Interrupted if
+// the rows cannot be resent and the worker is lost.
 func (u *upload) failed(err error) error {
 	u.writer.cluster.Workers().ReportError(u.addr, err)
 	if u.sentOnce && (flightproto.IsLost(err) || flightproto.ReasonOf(err) == flightproto.Unavailable && u.ledElsewhere()) {
@@ -202,8 +203,8 @@ func (u *upload) failed(err error) error {
 	return err
 }
 
-// ledElsewhere reports whether another worker now leads one of the upload's tablets. That tells a worker
-// that is cut off from its peers from a tablet without a quorum or with slow disks, which none can serve.
+// ledElsewhere reports whether another worker has become the leader of one of the upload's tablets. That distinguishes
+// a partitioned worker, which a retry can avoid, from a tablet without a quorum or with slow disks.
 func (u *upload) ledElsewhere() bool {
 	snap := u.writer.cluster.Monitor.Polled(context.Background())
 	return slices.ContainsFunc(u.parts, func(p *writePart) bool {

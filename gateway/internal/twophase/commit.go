@@ -27,22 +27,34 @@ type Participant struct {
 	Changes *pb.Changes
 }
 
-// Commit is the commit of one transaction. It has three phases:
+// Commit describes the commit of one transaction whose rows are staged.
 //
-//  1. Prepare: each participant checks its keys and promises to commit.
-//  2. Decide: one log entry of the primary is the commit point.
-//  3. Announce: the other participants commit.
+// # The commit pipeline
 //
-// The primary is the meta group if the transaction changes the catalog, and otherwise the first
-// participant. A single tablet with nothing to validate skips the first phase.
+// The primary is the meta group if the transaction changes the catalog, and otherwise the first participant.
 //
-// Invariants:
-//   - The commit timestamp is above the clock of every reply in the first phase.
-//   - Rows and changes of the catalog have one timestamp. The meta group puts it above every read of the old catalog.
-//   - A commit is acknowledged only if Tables had their names at its timestamp.
-//   - No participant is aborted while the outcome is unknown. It asks the primary instead.
-//   - The primary keeps a commit record until every other participant has applied the commit.
-//   - Heartbeats stop between the second phase and the third.
+//   - Prepare. Each participant checks for conflicts, and durably promises to follow the primary. Validate and
+//     BeforeCommit run. The gateway chooses the timestamp, obtains a write permit, and runs Confirm. A single tablet
+//     with nothing to validate or confirm gets no Prepare.
+//   - Decide. One entry in the primary's log is the commit point. From here on the client's cancellation is ignored.
+//   - Commit the secondaries. This only saves them from asking the primary, so a failure is not an error.
+//   - Acknowledge, after the commit wait.
+//
+// If the gateway dies before the commit point, its heartbeats stop and the workers abort the transaction. If it dies
+// afterwards, the secondaries get the outcome from the primary's commit record. See the resolver in package worker.
+//
+// # Invariants
+//
+//   - No participant is aborted while the outcome is unknown. If the decision gets no definite reply, the error is
+//     40003, and the participants resolve the transaction through the primary. An abort could otherwise undo part of a
+//     committed transaction.
+//   - The commit timestamp is above the clock of every Prepare reply. No participant has therefore served a read that
+//     should have seen the commit, and later reads wait for the outcome.
+//   - Rows and catalog changes have one timestamp. The meta group puts it above every read of the old catalog.
+//   - A commit is acknowledged only if Tables had their names at its timestamp, so no acknowledged row goes to a table
+//     that was already dropped or replaced.
+//   - The primary keeps its commit record until every secondary has applied the commit.
+//   - Heartbeats run until the decision, so that a slow participant does not get the transaction aborted.
 type Commit struct {
 	ID string
 	// What names the transaction in error 40003, as in "3 rows into t".
@@ -52,17 +64,18 @@ type Commit struct {
 	Participants []*Participant
 	Heartbeats   []*Heartbeat // which the caller has started
 	Catalog      []metastore.CatalogChange
-	// Since is a timestamp from before the first step that must not run twice. A participant or
-	// primary that has evicted outcomes of that time does not guess. 0 stands for the start of Commit.
+	// Since is a timestamp from before the first step that must not run twice. A participant or primary that has
+	// evicted outcomes from that time refuses the step, because it may be a repetition. 0 stands for the start of
+	// Commit.
 	Since uint64
 	// Validate, if set, runs when all participants are prepared. BeforeCommit, if set, runs last
 	// before the commit point. An error of either prevents the commit.
 	Validate, BeforeCommit func(context.Context) error
-	// Confirm, if set, runs after those, once the commit timestamp is chosen. Whatever happens after
-	// it has succeeded is later than the commit. It needs a tablet as the primary.
+	// Confirm, if set, runs after both, once the commit timestamp is chosen. Anything that happens after Confirm has
+	// succeeded is ordered after the commit. It requires a tablet as the primary.
 	Confirm func(context.Context) error
 
-	timestamp uint64 // the least commit timestamp
+	timestamp uint64 // lower bound of the commit timestamp
 	permit    cluster.Permit
 }
 
@@ -109,13 +122,12 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 	return c.cluster.Lease.Acknowledge(ctx, t.permit, d.timestamp)
 }
 
-// MustAbort reports whether an error of Commit says that the transaction has not committed.
+// MustAbort reports whether an error of Commit means that the transaction has definitely not committed.
 func MustAbort(err error) bool {
 	return err != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome
 }
 
-// UnknownOutcome returns error 40003. It omits the reason of the cause, which could say that the
-// write may be tried again.
+// UnknownOutcome returns error 40003. It does not wrap the cause, whose reason could mark the write as retryable.
 func UnknownOutcome(what string, cause error) error {
 	return sqlstate.New(sqlstate.UnknownTxnOutcome, "the commit of %s was sent but not answered: %v", what, cause).
 		WithHint("check whether the rows are there before you repeat the statement")
@@ -138,10 +150,11 @@ func (t *Commit) request(step pb.TransactRequest_Step, p *Participant) *pb.Trans
 	}
 }
 
-// prepare is the first phase.
+// prepare runs all steps before the commit point.
 func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 	if t.prepares() {
-		// Readers would wait for prepared tablets while the gateway waits for a lost quorum.
+		// Check the lease first. Otherwise the prepared tablets would block readers while the gateway waits for a lost
+		// quorum.
 		if _, err := c.cluster.Lease.PermitWrite(ctx, t.Tables...); err != nil {
 			return err
 		}
@@ -201,7 +214,7 @@ type decision struct {
 	version   uint64 // of the metadata, if the catalog has changed
 }
 
-// decideOnTablet is the second phase if a tablet is the primary.
+// decideOnTablet writes the commit point to the log of the primary tablet.
 func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error) {
 	primary := t.Participants[0]
 	request := t.request(pb.TransactRequest_COMMIT, primary)
@@ -224,13 +237,14 @@ func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error
 	return decision{timestamp: resp.GetCommitTimestamp()}, nil
 }
 
-// decideInMetaGroup is the second phase if the meta group is the primary.
+// decideInMetaGroup writes the commit point to the log of the meta group.
 func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, error) {
 	request := metastore.CommitTransaction{RequestID: t.ID, Changes: t.Catalog}
 	if len(t.Participants) > 0 {
 		request.Timestamp, request.Since = t.timestamp, t.Since
 	}
-	// The commit lies above every closed timestamp, and so beyond the permit. The meta group checks the names in its place.
+	// The commit timestamp will be above every closed timestamp, so the permit cannot cover it. The meta group checks
+	// the table names instead.
 	request.Written, t.permit = t.permit.Names(), cluster.Permit{}
 	for _, p := range t.Participants {
 		request.Participants = append(request.Participants, p.Tablet)
@@ -239,8 +253,9 @@ func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, er
 	return decision{reply.Timestamp, reply.Version}, err
 }
 
-// announce is the third phase. It runs before the client is told, so that the next read need not
-// wait. A participant that it does not reach asks the primary, so that is no error.
+// commitSecondaries sends Commit to the participants other than the primary. It runs before the client is acknowledged,
+// so that the client's next read need not wait. An unreachable participant asks the primary later, so a failure is only
+// logged.
 func (c *Client) announce(ctx context.Context, t *Commit, timestamp uint64) {
 	others := slices.DeleteFunc(slices.Clone(t.Participants), func(p *Participant) bool { return p.Tablet == t.primary() })
 	tellAll(ctx, len(others), retry.DecisionTimeout, func(ctx context.Context, i int) bool {

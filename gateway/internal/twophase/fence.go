@@ -45,8 +45,8 @@ func (c *Client) Fence(ctx context.Context, locked *catalog.Table) (uint64, erro
 	return slices.Max(last), err
 }
 
-// pass returns when the gateway's clock is above a timestamp. It has to wait only if
-// the timestamp is too far ahead for the clock to follow.
+// waitForClock returns when the gateway's clock is above a timestamp. It has to wait only if the timestamp is too far
+// ahead for the clock to observe.
 func (c *Client) pass(ctx context.Context, timestamp uint64) error {
 	for c.cluster.Clock.Observe(timestamp); c.cluster.Clock.Now() <= timestamp && ctx.Err() == nil; {
 		retry.Sleep(ctx, fencePoll)

@@ -10,9 +10,8 @@ import (
 	"skein/flightproto/pb"
 )
 
-// heartbeatInterval is how often workers are told that the coordinator of a transaction
-// lives. Readers ask for the outcome after a good two seconds, and what nobody has
-// vouched for is dropped after half a minute.
+// heartbeatInterval must stay well below the workers' timeouts. By default, a blocked reader starts to resolve a
+// transaction after 2.5 s, and staged rows without heartbeats are dropped after 30 s.
 const heartbeatInterval = time.Second
 
 // Heartbeat tells a table's workers that a transaction's coordinator is alive. It
@@ -22,16 +21,16 @@ type Heartbeat struct {
 	client *Client
 
 	mu   sync.Mutex
-	stop context.CancelFunc // nil while nobody is told
-	over <-chan struct{}    // closed when the context has ended that it was begun with
+	stop context.CancelFunc // nil while stopped
+	over <-chan struct{}    // closed when the context of the last Start ends
 	told sync.WaitGroup
 }
 
 // NewHeartbeat returns a Heartbeat that has not started.
 func (c *Client) NewHeartbeat() *Heartbeat { return &Heartbeat{client: c} }
 
-// Start sends heartbeats until Stop is called or ctx ends. It does nothing while they are sent
-// already. A step that outlives the one before calls it again with its own context.
+// Start sends heartbeats until Stop is called or ctx ends. It does nothing if heartbeats are running. A later step
+// calls it again with its own context, in case the earlier context has ended.
 func (h *Heartbeat) Start(ctx context.Context, txn string, table catalog.TableID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -90,7 +89,7 @@ func (c *Client) sendHeartbeat(ctx context.Context, txn string, id catalog.Table
 	snap := c.cluster.Current()
 	table, ok := snap.TableByID(id)
 	if !ok {
-		return // dropped: the transaction will hear of it
+		return // The table was dropped, which a later step reports.
 	}
 	var addresses []string
 	for i := range table.Tablets {
@@ -103,7 +102,7 @@ func (c *Client) sendHeartbeat(ctx context.Context, txn string, id catalog.Table
 			ctx, cancel := context.WithTimeout(ctx, heartbeatInterval)
 			defer cancel()
 			if conn, err := c.cluster.Workers().Conn(addr); err == nil {
-				_, _ = conn.Transact(ctx, &pb.TransactRequest{ // told again soon
+				_, _ = conn.Transact(ctx, &pb.TransactRequest{ // The next heartbeat is the retry.
 					Step: pb.TransactRequest_KEEP, TransactionId: txn, Authorization: authorization,
 				})
 			}

@@ -10,10 +10,10 @@ import (
 	"skein/internal/metastore/sequences"
 )
 
-// CatalogChanges are a transaction's changes of the catalog, and the write locks of the tables that it alters.
+// CatalogChanges holds a transaction's catalog changes, and the write locks of the tables that it alters.
 //
-// Invariants: the definitions are in the order of their levels, and preview is that of the last one. A
-// table's lock is held exactly while a definition releases it at the commit.
+// Invariants: the definitions are ordered by level, and preview is the preview of the last one. A table's lock is held
+// if and only if one of the definitions unlocks the table at the commit.
 type CatalogChanges struct {
 	manager  *Manager
 	snapshot *Snapshot
@@ -50,7 +50,8 @@ func (c *CatalogChanges) Define(ctx context.Context, change metastore.CatalogCha
 	return c.define(ctx, nil, change)
 }
 
-// define is Define that first adds the releases of some write locks. All share one preview, and one level.
+// define is like Define, but first adds changes that release write locks at the commit. All the changes share one
+// preview and one level.
 func (c *CatalogChanges) define(ctx context.Context, unlocks []metastore.CatalogChange, change metastore.CatalogChange) error {
 	var reply metastore.TableReply
 	change.Since = c.since
@@ -59,7 +60,7 @@ func (c *CatalogChanges) define(ctx context.Context, unlocks []metastore.Catalog
 		return err
 	}
 	change.ViewID = reply.Preview.ViewID
-	// The copy of a rewritten table ends as that would have.
+	// The copy of a rewritten table inherits ON COMMIT DROP.
 	expires := change.Copy != 0 && slices.ContainsFunc(c.definitions, func(d definition) bool { return d.dropOnCommit && d.publishes(change.Alter.ID) })
 	positions := c.takePositions(change, reply.Preview)
 	for _, unlock := range unlocks {
@@ -70,8 +71,9 @@ func (c *CatalogChanges) define(ctx context.Context, unlocks []metastore.Catalog
 	return nil
 }
 
-// takePositions gives the preview of a change its Positions, and returns those that begin with the change.
-// The meta group would allocate the values of those sequences by their committed definitions.
+// takePositions sets the Positions of a change's preview, and returns the positions that the change creates. These
+// sequences are advanced on the gateway, because the meta group would allocate their values by their committed
+// definitions.
 func (c *CatalogChanges) takePositions(change metastore.CatalogChange, next *metastore.Preview) (begun []*sequences.Position) {
 	if len(next.Sequences.Changed) == 0 {
 		return nil
@@ -92,7 +94,7 @@ func (c *CatalogChanges) takePositions(change metastore.CatalogChange, next *met
 
 // list returns the changes in their order.
 func (c *CatalogChanges) list() (all []metastore.CatalogChange) {
-	for _, d := range c.definitions { // A restart would repeat the values that others have drawn since its statement.
+	for _, d := range c.definitions { // A sequence restart would repeat the values that other sessions have drawn since its statement.
 		for _, check := range d.preview.Unmoved {
 			all = append(all, metastore.CatalogChange{Move: check})
 		}
@@ -108,7 +110,7 @@ func (c *CatalogChanges) list() (all []metastore.CatalogChange) {
 	return all
 }
 
-// before returns how many definitions belong to the levels before one.
+// before returns how many definitions belong to the levels below level.
 func (c *CatalogChanges) before(level int) int {
 	n := len(c.definitions)
 	for n > 0 && c.definitions[n-1].level >= level {
@@ -125,7 +127,7 @@ func (c *CatalogChanges) merge(level int) {
 	}
 }
 
-// handOver forgets the definitions without undoing them, because a commit may have stored them.
+// detach discards the definitions without undoing them, because a commit may have stored them.
 func (c *CatalogChanges) handOver(committed bool) {
 	c.definitions = nil
 	c.releaseTables(committed)

@@ -29,9 +29,8 @@ func (s *WriteSet) Compact(ctx context.Context) {
 	}
 }
 
-// compact takes the tablets in which a layer has at least so many small subtransactions. It changes
-// the ids of the rows that it moves, so the layer must be the last of its stack. A failure leaves the
-// layer as it was.
+// compact compacts the tablets in which a layer has least or more small subtransactions. It changes the ids of the rows
+// that it moves, so the layer must be the last of its stack. A failure leaves the layer unchanged.
 func (s *WriteSet) compact(ctx context.Context, writes *tableWrites, least int) {
 	alone := s.readers.alone() // A running query may still have to open the old subtransactions.
 	var due []catalog.TabletID
@@ -56,7 +55,7 @@ func (s *WriteSet) compact(ctx context.Context, writes *tableWrites, least int) 
 	}
 }
 
-// compactTablets returns which share of one small write the moved rows have filled.
+// compactTablets compacts some tablets, and returns the size of the moved rows as a fraction of one small write.
 func (s *WriteSet) compactTablets(ctx context.Context, writes *tableWrites, ids []catalog.TabletID) (fill float64, _ error) {
 	table, err := s.store.latest(writes.table)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"skein/sqlstate"
 )
 
-// checkDefinitions fails if a query would see a definition that is not that of the snapshot. It
-// moves a snapshot that nothing was read from.
+// checkDefinitions fails if a query would use a definition that is newer than the snapshot. If nothing has been read
+// from the snapshot yet, it advances the snapshot instead.
 func (c *CatalogChanges) checkDefinitions(scans []*planner.Scan, verify func(at uint64) error) error {
 	check := func(at uint64) error {
 		for _, scan := range scans {
@@ -32,14 +32,14 @@ func (c *CatalogChanges) checkDefinitions(scans []*planner.Scan, verify func(at 
 	return err
 }
 
-// forgetDropped removes the keys of the constraints that the transaction has dropped from a table.
+// removeDroppedKeys removes the keys of the constraints that the transaction has dropped from a table.
 func (c *CatalogChanges) forgetDropped(table *catalog.Table, pending *constraint.Pending) {
 	if preview := c.published(); preview != nil && preview.Has(table.ID) {
 		pending.Retain(preview.Table(table))
 	}
 }
 
-// stored returns a table as the gateway knows it now, with the transaction's changes.
+// stored returns a table from the gateway's latest metadata, with the transaction's changes.
 func (c *CatalogChanges) stored(id catalog.TableID) (*catalog.Table, bool) {
 	table, ok := c.manager.cluster.Current().TableByID(id)
 	if !ok {
@@ -68,7 +68,7 @@ func (c *CatalogChanges) use(table *catalog.Table) error {
 		WithHint("Roll back, and run the transaction again."))
 }
 
-// current returns a table as the gateway knows it now, which may have more tablets than a plan.
+// current returns the latest version of a planned table, which may have more tablets than the plan.
 func (c *CatalogChanges) current(planned *catalog.Table) *catalog.Table {
 	if table, ok := c.stored(planned.ID); ok {
 		return table

@@ -8,8 +8,8 @@ import (
 	"skein/internal/metastore"
 )
 
-// A transaction is doomed once another one has locked, altered, dropped or split a table that it has
-// written. Its commit would fail, so it is aborted as soon as the gateway knows, and frees its locks.
+// A transaction is doomed once another one has locked, altered, dropped or split a table that it has written. Its
+// commit would fail, so the gateway aborts it as soon as it sees the new metadata, which releases its locks early.
 
 // writtenVersion is a table version that the transaction has written to, with one of the written tablets or 0.
 // It can be checked without holding the turn, and so also while a statement waits.
@@ -85,7 +85,7 @@ func (t *Transaction) abortIfDoomed() {
 	}
 }
 
-// failSoon is abort in the background, for a caller that holds mu and may have the turn.
+// abortAsync is abort in the background, for a caller that holds mu and may hold the statement lock.
 func (t *Transaction) failSoon(cause error, told bool) {
 	if t.failure != nil || t.ended {
 		return

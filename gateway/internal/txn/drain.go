@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// unusedTimeout is for how long Drain expects the first statement of a transaction. A driver
-	// without autocommit always has one open.
+	// unusedTimeout is how long Drain waits for the first statement of a transaction. A driver without autocommit
+	// always has an unused transaction open.
 	unusedTimeout = time.Second
 	drainPoll     = 10 * time.Millisecond
 )
@@ -35,14 +35,14 @@ type request struct {
 
 type requestKey struct{}
 
-// Admit begins a request that a stop must not cut in two: a script, or a write whose result takes a
-// second call. It is refused as a whole, or not at all. open is the client's transaction, or nil.
-// The caller calls done when the request has ended. Calls may nest.
+// Admit begins a request that a shutdown must not interrupt halfway: a script, or a write whose result takes a second
+// call. The request is either refused at once or allowed to finish. open is the client's transaction, or nil. The
+// caller calls done when the request has ended. Calls may nest.
 func (m *Manager) Admit(ctx context.Context, open *Transaction) (_ context.Context, done func(), err error) {
 	if ctx.Value(requestKey{}) != nil {
 		return ctx, func() {}, nil
 	}
-	m.admitted.Add(1) // First, so that Drain sees every request that has not seen it.
+	m.admitted.Add(1) // Count before checking Draining, so that either Drain sees the request or the request sees Drain.
 	r := &request{late: m.Draining()}
 	done = func() {
 		for _, id := range r.begun {
@@ -59,8 +59,8 @@ func (m *Manager) Admit(ctx context.Context, open *Transaction) (_ context.Conte
 	return context.WithValue(ctx, requestKey{}, r), done, nil
 }
 
-// RefuseIfStopping aborts a client's new transaction once Drain was called. One that an admitted
-// request has begun lasts at least as long as that.
+// RefuseIfStopping aborts a client's new transaction if Drain was called. A transaction that an admitted request has
+// begun lasts at least until that request ends.
 func (m *Manager) RefuseIfStopping(ctx context.Context, t *Transaction) {
 	switch r, admitted := ctx.Value(requestKey{}).(*request); {
 	case admitted && r.late:
@@ -75,7 +75,7 @@ func errStopping() error {
 		WithHint("Connect to another gateway, and run the transaction there.")
 }
 
-// worthWaiting reports whether a client has the transaction, and would lose work with it.
+// blocksDrain reports whether the transaction belongs to a client that would lose work if it were aborted.
 func (t *Transaction) worthWaiting() bool {
 	t.manager.mu.Lock()
 	named := t.handle != ""

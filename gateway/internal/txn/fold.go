@@ -9,10 +9,10 @@ import (
 	"skein/gateway/internal/batchutil"
 )
 
-// The writes to a table are a stack of layers, at most one per level. Every statement visits the
-// whole stack, so a new savepoint folds a run of layers into one. The fold copies their writes and
-// covers them. Only a rollback into the run uncovers them. Folds of one rank fold in turn, so the
-// stack grows with the logarithm of the savepoints.
+// The writes to a table form a stack of layers, at most one per level. Every statement visits the whole stack, so a new
+// savepoint folds a run of layers into one, much like tiered compaction in an LSM tree. The folded layer has a copy of
+// their writes, and keeps the originals in covers for a rollback into the run. Folded layers of equal rank are folded
+// in turn, so the stack grows with the logarithm of the number of savepoints.
 const (
 	// foldLayers is how many layers of one rank become one of the next.
 	foldLayers = 16
@@ -22,8 +22,8 @@ const (
 	compactFoldAt = 4
 )
 
-// fold folds the stacks of the last level's tables where they are due. A failure leaves a stack as
-// it was, and the next statement that needs the table reports a lasting cause.
+// fold folds the stacks of the last level's tables that have enough layers. A failure leaves the stack unchanged. If
+// its cause persists, the next statement that needs the table reports it.
 func (s *WriteSet) fold(ctx context.Context) {
 	for id := range s.levels[len(s.levels)-1] {
 		for {
@@ -43,8 +43,8 @@ func (s *WriteSet) fold(ctx context.Context) {
 	}
 }
 
-// foldRun returns the layer that replaces a run. No rollback leads to the run's last layer alone, so
-// the fold takes that one over, and copies the others.
+// foldRun returns the layer that replaces a run. No rollback can lead to a state that needs the run's last layer by
+// itself, so the fold consumes that layer, and copies the others.
 func (s *WriteSet) foldRun(ctx context.Context, run []*tableWrites) (*tableWrites, error) {
 	covered, last := run[:len(run)-1], run[len(run)-1]
 	folded := newLayer(run[0].table, last.level)
@@ -56,7 +56,7 @@ func (s *WriteSet) foldRun(ctx context.Context, run []*tableWrites) (*tableWrite
 	}
 	folded.add(last)
 	if len(folded.buffer) > 1 {
-		if all, err := batchutil.Concat(folded.buffer); err == nil { // else they stay apart
+		if all, err := batchutil.Concat(folded.buffer); err == nil { // On an error the batches stay separate.
 			folded.buffer = []*columnar.Batch{all}
 		}
 	}

@@ -16,10 +16,10 @@ import (
 	"skein/internal/rowid"
 )
 
-// tableWrites is a layer: what one level of a transaction has done to a table, or a run of levels.
+// tableWrites is a layer: the writes to one table of one level, or of a folded run of levels.
 //
-// Small inserts wait in a buffer on the gateway. They are staged when a scan could find them,
-// so no buffered row has been deleted.
+// Small inserts stay in a buffer on the gateway. They are staged before any scan that could find them, so a buffered
+// row has never been deleted.
 type tableWrites struct {
 	table   *catalog.Table
 	buffer  []*columnar.Batch
@@ -33,7 +33,7 @@ type tableWrites struct {
 
 	level  int            // the index of its level, or of the last one of its run
 	rank   int            // how often its writes have been folded
-	covers []*tableWrites // the stack that a rollback of its level puts in its place
+	covers []*tableWrites // the layers that replace it if its level is rolled back
 }
 
 type tabletWrites struct {
@@ -54,7 +54,7 @@ func (w *tableWrites) tablet(id catalog.TabletID) *tabletWrites {
 func (w *tableWrites) add(later *tableWrites) {
 	w.buffer, w.rows, w.bytes = append(w.buffer, later.buffer...), w.rows+later.rows, w.bytes+later.bytes
 	if len(w.buffer) > batchsize.BufferedBatches {
-		if all, err := batchutil.Concat(w.buffer); err == nil { // else they stay apart
+		if all, err := batchutil.Concat(w.buffer); err == nil { // On an error the batches stay separate.
 			w.buffer = []*columnar.Batch{all}
 		}
 	}
@@ -118,7 +118,8 @@ func (w *tableWrites) changesRows() bool {
 	return w.rows > 0
 }
 
-// changes returns the writes as the commit takes them. Locked rows travel with the deleted ones, under a flag.
+// changes returns the writes in the form that the commit takes. Locked rows are sent among the deletes, with the flag
+// rowid.Locked.
 func (w *tableWrites) changes() tablewrite.Changes {
 	c := tablewrite.Changes{
 		Rows: w.buffer, Pending: w.pending, Deletes: map[catalog.TabletID]*roaring64.Bitmap{}, Staged: map[catalog.TabletID][]*pb.Subtransaction{},

@@ -92,7 +92,8 @@ func (s *WriteSet) dropTable(id catalog.TableID) {
 	delete(s.levels[0], id)
 }
 
-// handOver forgets the writes without aborting them, because the tablets own them now. There is one level.
+// detach discards the writes without aborting them, because they have or may have committed. There must be exactly one
+// level.
 func (s *WriteSet) handOver() {
 	for _, writes := range s.lastLayers() {
 		s.free(writes)

@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// keepEvery is how often workers hear of the open transactions, and deadlocks are looked for.
+	// heartbeatInterval is the period of heartbeats and of deadlock detection.
 	keepEvery   = 500 * time.Millisecond
 	keepTimeout = 2 * time.Second
-	// forgetAfter is how long a transaction without a session is kept unused.
+	// abandonAfter is the idle time after which a transaction without a session is rolled back.
 	forgetAfter = time.Hour
 )
 
@@ -39,8 +39,8 @@ func (m *Manager) Run(ctx context.Context) {
 	}
 }
 
-// Announce returns a timestamp once the workers know the snapshots of the open transactions that
-// are older. It waits for two heartbeats of the other gateways.
+// Announce returns a timestamp, after the workers have received the older snapshots of all open transactions. It waits
+// two heartbeat intervals for the reports of other gateways.
 func (m *Manager) Announce(ctx context.Context) (uint64, error) {
 	now := m.cluster.Clock.Now()
 	if !m.cluster.Alone() {
@@ -87,7 +87,7 @@ func (m *Manager) round(ctx context.Context) {
 			t.Locks.blocked = t.cancel != nil && t.writing.Before(began) && len(graph[t.id]) > 0
 			switch {
 			case !t.Locks.blocked || !graph.isVictim(t.id, spared):
-			case t.Locks.preempt != nil && !t.Locks.preempt.Swap(true): // That ends the deadlock, unless the writers are protected.
+			case t.Locks.preempt != nil && !t.Locks.preempt.Swap(true): // Preempting the writers ends the deadlock, unless they are protected.
 			default:
 				t.cancel(sqlstate.New(sqlstate.Deadlock, "deadlock detected").
 					WithDetail("The transaction waits for %s, which waits for it in turn.", graph[t.id][0]).WithHint("Roll back, and run the transaction again."))
@@ -122,7 +122,7 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	return t.Cursors.oldest(t.Snapshot.at), active
 }
 
-// keep sends a request to workers, and returns who waits for whom on those that answer.
+// sendKeep sends a skein.keep request to workers, and merges the wait-for edges of those that answer.
 func (m *Manager) keep(ctx context.Context, workers []string, request *pb.KeepRequest) waitGraph {
 	if len(workers) == 0 {
 		return nil

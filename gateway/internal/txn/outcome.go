@@ -15,7 +15,7 @@ const (
 	outcomeUnknown    = "unknown"
 )
 
-// Outcomes writes to the audit log what has become of the changes of statements.
+// Outcomes writes to the audit log whether the changes of each statement were committed.
 type Outcomes struct {
 	level    int
 	watchers []watcher // ordered by level
@@ -48,7 +48,7 @@ func (o *Outcomes) merge(at int) {
 	o.level = at - 1
 }
 
-// settle gives the outcome to the watchers of the levels from at on.
+// report passes the outcome to the watchers of the levels from at on, and removes them.
 func (o *Outcomes) settle(at int, outcome string) {
 	first := o.from(at)
 	for _, w := range o.watchers[first:] {

@@ -15,15 +15,15 @@ type lockSite struct {
 	worker string
 }
 
-// newSavepoint returns a number from which releaseSince can release the locks that are taken next.
-// A statement takes one to give up locks before it waits, and SAVEPOINT takes one.
+// newSavepoint returns a number with which releaseSince can release the locks that are acquired from here on. SAVEPOINT
+// uses it, and so does a statement that may have to release locks before it waits.
 func (l *LockSet) newSavepoint() uint64 {
 	l.savepoint++
 	return l.savepoint
 }
 
-// releaseSince releases the locks that the transaction did not hold before a savepoint. Those that
-// it cannot reach last until the transaction ends.
+// releaseSince releases the locks that the transaction has acquired since a savepoint. Locks on an unreachable worker
+// last until the transaction ends.
 func (l *LockSet) releaseSince(first uint64) {
 	sites := maps.Clone(l.sites)
 	if maps.DeleteFunc(sites, func(_ lockSite, last uint64) bool { return last < first }); len(sites) == 0 || !l.hasModes() {
@@ -37,14 +37,14 @@ func (l *LockSet) releaseSince(first uint64) {
 // released notes that a commit has released the locks of a site.
 func (l *LockSet) released(site lockSite) { delete(l.sites, site) }
 
-// unlock releases the locks that are left. Those that it cannot reach expire.
+// unlock releases the remaining locks. Locks on an unreachable worker expire.
 func (l *LockSet) unlock() {
 	l.tell(l.sites, &pb.KeepRequest{Ended: []string{l.id}})
 	clear(l.sites)
 	clear(l.joined)
 }
 
-// tell sends a request to the workers of some sites.
+// sendToSites sends a request to the workers of some sites.
 func (l *LockSet) tell(sites map[lockSite]uint64, request *pb.KeepRequest) {
 	var workers []string
 	for site := range sites {

@@ -14,7 +14,7 @@ const maxSettingBytes = 16 << 20
 type Setting struct {
 	Name string            // as SHOW spells it, or "" for RESET ALL
 	From *session.Settings // has the value
-	// Local ends the change with the transaction. Another passes to the session at the commit.
+	// Local makes the change end with the transaction. Other changes pass to the session at the commit.
 	Local bool
 
 	level int // index in Transaction.levels

@@ -9,14 +9,15 @@ import (
 
 // Snapshot is the timestamp that a transaction reads at, with the metadata as of then.
 //
-// Invariants: only take moves it. Under REPEATABLE READ it stays once an earlier statement has read rows
-// that others can change. Under READ COMMITTED each statement takes a new one.
+// Invariants: only take advances it. Under REPEATABLE READ it is fixed once an earlier statement has read rows that
+// other transactions can change. Until then, advancing it is invisible to the client, so a statement can retry after a
+// conflict instead of failing with 40001. Under READ COMMITTED each statement takes a new snapshot.
 type Snapshot struct {
 	cluster *cluster.Client
 
 	// The turn guards these.
 	read    bool // a statement has read rows that others can change
-	movable bool // no earlier statement has, so the snapshot may still move
+	movable bool // no earlier statement has read such rows, so the snapshot may advance
 
 	mu        *mutex
 	at        uint64                  // 0 until a statement needs it

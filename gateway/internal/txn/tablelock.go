@@ -19,7 +19,7 @@ import (
 
 // TableLock is a table's write lock.
 type TableLock struct {
-	Table      *catalog.Table // as the lock has left it
+	Table      *catalog.Table // the version that the lock has created
 	LastCommit uint64         // of another writer
 	// Release ends the renewals. It also unlocks the table, unless a commit has done so.
 	Release func(committed bool)
@@ -82,8 +82,9 @@ func (c *CatalogChanges) hold(ctx context.Context, locks []*TableLock) error {
 	return nil
 }
 
-// Recheck checks the deleted and locked rows of a table, and the foreign keys of its writes. The commit will not, because a
-// rewrite takes their place. The caller has locked all tables concerned, and runs inside Write.
+// Recheck checks the deleted and locked rows of a table, and the foreign keys of its writes. The commit will not check
+// them, because a rewrite of the table replaces those writes. The caller has locked all tables concerned, and runs
+// inside Write.
 func (t *Transaction) Recheck(ctx context.Context, table *catalog.Table) error {
 	all, err := t.Writes.of(table)
 	if err != nil {
@@ -117,8 +118,8 @@ func (c *CatalogChanges) missesRows(id catalog.TableID, snapshot uint64) bool {
 	return c.tableLocks[id] != nil && max(c.tableLocks[id].LastCommit, c.tableLocks[id].Table.Defined) > snapshot
 }
 
-// noteRead records that a statement reads a table. Nobody else changes one that the transaction owns, so
-// such a read holds for later snapshots too.
+// noteRead records that a statement reads a table. No other transaction can change a table that this one owns, so
+// reading such a table does not fix the snapshot.
 func (c *CatalogChanges) noteRead(id catalog.TableID) {
 	if lock := c.tableLocks[id]; lock != nil {
 		lock.read = true

@@ -29,7 +29,8 @@ func sameIndex(was, now catalog.Index) bool {
 	return reflect.DeepEqual(was, now)
 }
 
-// passFence lets the earlier writes to a table pass the fence of the transaction's own lock, also after its release.
+// passFence moves the transaction's earlier writes to a table into the epoch of its own write lock, so that the fence
+// does not refuse them, even after the lock is released.
 func (s *WriteSet) passFence(locked *catalog.Table) {
 	fenced := *locked
 	fenced.WriteEpoch, fenced.Lock = locked.Lock.Epoch, nil

@@ -19,11 +19,11 @@ import (
 // maxStaged bounds a transaction's segments in one tablet, with room for the commit's.
 const maxStaged = rowid.MaxSegments - 8
 
-// WriteSet is the rows that a transaction has inserted, deleted and locked. The turn guards it.
+// WriteSet holds the rows that a transaction has inserted, deleted and locked. The statement lock guards it.
 //
-// Invariants: the stack of a table has at most one layer per level, in the order of the levels. A level
-// lists exactly the tables in which it has a layer. The budget pays for every buffer. A subtransaction is
-// aborted when the last layer that has it is dropped.
+// Invariants: the stack of a table has at most one layer per level, in the order of the levels. A level lists exactly
+// the tables in which it has a layer. Every buffer is reserved in the budget. A subtransaction is aborted when the last
+// layer that refers to it is dropped.
 type WriteSet struct {
 	id      string // of the transaction
 	store   store
@@ -81,7 +81,7 @@ func (s *WriteSet) of(table *catalog.Table) (all []*tableWrites, err error) {
 	return all, nil
 }
 
-// buffer pays for rows and adds them to a buffer.
+// buffer reserves memory for rows and adds them to a buffer.
 func (s *WriteSet) buffer(to, added *tableWrites) error {
 	if err := s.budget.Reserve("transaction", added.bytes); err != nil {
 		return err
@@ -111,7 +111,7 @@ func (s *WriteSet) record(staged []tablewrite.Staged, to *tableWrites) (err erro
 	return err
 }
 
-// flush stages buffers. One that fails stays as it is.
+// flush stages the buffers of some layers. A buffer that cannot be staged is left unchanged.
 func (s *WriteSet) flush(ctx context.Context, all ...*tableWrites) error {
 	for _, writes := range all {
 		if writes.rows == 0 {
