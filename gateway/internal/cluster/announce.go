@@ -16,7 +16,8 @@ const (
 	leaveTimeout = time.Second
 )
 
-// errUnannounced keeps a gateway from being ready before a finalization would know of it.
+// errUnannounced keeps a gateway from being ready until it has registered, so that the finalization of an upgrade
+// cannot overlook it.
 var errUnannounced = errors.New("this gateway has not told the cluster its version yet")
 
 // announce keeps the gateway's record in the meta group until ctx ends, and then deletes it.

@@ -5,12 +5,12 @@ import (
 	"skein/flightproto"
 )
 
-// nearEntries is how many log entries a replica that keeps up may lack, because they are on their way.
+// nearEntries is how many log entries a replica may lag and still count as caught up, because they are in flight.
 const nearEntries = 16
 
-// CaughtUp reports whether a replica can be expected to serve a read without a wait for its log.
-// Its worker answers, it works and knows a leader, and it has applied about as much as any other.
-// The answer is a hint: the read itself waits for what the replica lacks.
+// CaughtUp reports whether a replica can be expected to serve a read without waiting for its log: its worker answers,
+// it is running and has a leader, and it has applied about as much as any other replica. The result is only a hint. The
+// read itself waits for any entries that the replica lacks.
 func (s *Snapshot) CaughtUp(tablet catalog.TabletID, node catalog.NodeID) bool {
 	r := s.byNode[node]
 	if r == nil || r.silent {

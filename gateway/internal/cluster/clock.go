@@ -10,8 +10,18 @@ import (
 	"skein/internal/metastore"
 )
 
-// Clock is the gateway's hybrid logical clock. It follows the clocks of the workers, so that a read
-// through any gateway lies above all acknowledged commits. It is safe for concurrent use.
+// Clock is the gateway's hybrid logical clock. It is safe for concurrent use.
+//
+// # Timestamps
+//
+// Invariant: a read that begins after a commit was acknowledged has a higher timestamp, through any gateway. Now
+// returns a time that a majority of the workers' clocks has not yet passed. AwaitVisible (the commit wait) delays an
+// acknowledgement until a majority has passed the commit timestamp. Two majorities share a worker, so the read is above
+// the commit. Without the commit wait, a client could miss its own write by switching gateways.
+//
+// This relies on bounded drift, and on clocks not being stepped (see workerClocks). If that fails, a read can be stale,
+// but it is still a consistent snapshot. The clocks need not agree. A cluster with a single gateway skips the wait,
+// because one clock orders everything.
 type Clock struct {
 	hybrid  *hlc.Clock
 	workers *workerClocks
@@ -35,8 +45,8 @@ func (c *Clock) Now() uint64 {
 	return c.hybrid.Now()
 }
 
-// AwaitVisible returns when every gateway reads above a commit timestamp, or when ctx ends.
-// The wait is normally over before the commit is durable.
+// AwaitVisible is the commit wait. It returns when every gateway reads above a commit timestamp, or when ctx ends. That
+// is normally already the case when the commit becomes durable.
 func (c *Clock) AwaitVisible(ctx context.Context, timestamp uint64) {
 	c.Observe(timestamp)
 	c.awaitClocks(ctx, timestamp)

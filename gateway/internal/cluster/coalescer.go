@@ -5,9 +5,9 @@ import "context"
 // coalescer combines concurrent calls. A caller that arrives during one run gets
 // the result of the next.
 type coalescer struct {
-	life context.Context // of the runs: a caller that leaves does not end one
+	life context.Context // context of the runs, so that a caller's cancellation does not end one
 	do   func(context.Context) error
-	asks chan chan<- error // takes one answer each without blocking
+	asks chan chan<- error // each has room for one answer
 }
 
 func newCoalescer(life context.Context, do func(context.Context) error) *coalescer {
@@ -39,7 +39,7 @@ func (r *coalescer) run() {
 	}
 }
 
-// ask returns how a round went that began after the call, or the error of ctx.
+// ask returns the result of a run that began after the call, or the error of ctx.
 func (r *coalescer) ask(ctx context.Context) error {
 	answer := make(chan error, 1)
 	select {

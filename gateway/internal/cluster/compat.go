@@ -10,8 +10,8 @@ func (c *Client) incompatible() error {
 	return c.workers.pool.Incompatible("this gateway", c.allAddresses())
 }
 
-// Refusal says why the gateway can serve nothing: its workers run another cluster by now, or it has no
-// metadata because they are of an incompatible release. Otherwise it returns nil.
+// Refusal returns why the gateway cannot serve any request, or nil. Either its workers have come to run another
+// cluster, or it has no metadata because their release is incompatible.
 func (c *Client) Refusal() error {
 	if len(c.Current().Meta.Nodes) > 0 {
 		return c.snapshots.replaced.err(c.Current().Version())

@@ -43,7 +43,7 @@ func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) 
 	}
 	c.snapshots.update(func(old *Snapshot) *Snapshot {
 		if reply.Version < old.Meta.Version {
-			return old // a slower answer than one already here
+			return old // A newer reply has arrived first.
 		}
 		if old.Meta.Version == 0 {
 			c.Monitor.RequestStatus() // for the sizes of tables, which plans depend on
@@ -56,7 +56,7 @@ func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) 
 	return nil
 }
 
-// readSnapshot asks for the metadata, except for the tables that known has already.
+// readSnapshot reads the metadata, without the tables that are unchanged since known.
 func (c *Client) readSnapshot(ctx context.Context, addresses []string, stale bool, known *metastore.MetaSnapshot) (*metastore.MetaSnapshot, error) {
 	request, reply := metastore.SnapshotRequest{Stale: stale, Known: known.Version}, &metastore.MetaSnapshot{}
 	if err := c.MetaAt(ctx, addresses, request, reply); err != nil {
@@ -70,7 +70,7 @@ func (c *Client) readSnapshot(ctx context.Context, addresses []string, stale boo
 
 // watch keeps the snapshot's metadata at the newest version.
 func (c *Client) watch(ctx context.Context) {
-	// Whoever answers after a failure may belong to another cluster, whose versions a watch would not report.
+	// After a failure, the worker that answers may belong to another cluster, whose versions a watch would not report.
 	for doubt := false; ctx.Err() == nil; {
 		wait := watchWait
 		if doubt = doubt && !c.verifyCluster(ctx); doubt {
@@ -84,7 +84,7 @@ func (c *Client) watch(ctx context.Context) {
 	}
 }
 
-// doubtfulWait is the length of a poll while it is unknown whose workers answer.
+// doubtfulWait is the length of a poll while it is unknown which cluster the workers belong to.
 const doubtfulWait = time.Second
 
 func (c *Client) watchOnce(ctx context.Context, wait time.Duration) error {

@@ -11,7 +11,7 @@ type Health struct {
 	Tablets int // of visible tables
 	// Leaderless tablets have no replica that says it leads.
 	Leaderless int
-	// UnderReplicated tablets have fewer replicas that work and know a leader than their table asks for.
+	// UnderReplicated tablets have fewer running replicas with a leader than their table requires.
 	UnderReplicated int
 	// Lag has, for each worker that responds, the most log entries that one of its replicas is behind.
 	Lag map[catalog.NodeID]uint64

@@ -7,8 +7,8 @@ import (
 	"skein/planner"
 )
 
-// Layout tells the planner where tablets can be read, and remembers its answers. It implements
-// planner.Cluster. After planning it is only read, and is then safe for concurrent use.
+// Layout gives the planner the locations of tablets, and records its answers. It implements planner.Cluster. After
+// planning it is read-only, and then safe for concurrent use.
 type Layout struct {
 	workers *Workers
 	snap    *Snapshot
@@ -30,10 +30,11 @@ func (l *Layout) Tablet(id catalog.TabletID) planner.TabletState {
 	return state
 }
 
-// rowsTolerance: a plan outlasts a change of a tablet's rows by one part in so many, or by fewRows.
+// A cached plan stays valid if a tablet's row count changes by at most 1/rowsTolerance, or by fewRows.
 const rowsTolerance, fewRows = 8, 1 << 14
 
-// Holds reports whether a plan that was made with the layout still suits a snapshot of the same metadata.
+// Holds reports whether a plan that was made with the layout is still valid for another snapshot of the same metadata
+// version.
 func (l *Layout) Holds(snap *Snapshot) bool {
 	near := func(a, b uint64) bool { return max(a, b)-min(a, b) <= max(min(a, b)/rowsTolerance, fewRows) }
 	for id, then := range l.told {

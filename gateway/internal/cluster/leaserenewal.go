@@ -11,7 +11,7 @@ import (
 	"skein/internal/metastore"
 )
 
-// keepLease renews the lease while statements arrive, and until a lost quorum is back.
+// keepLease renews the lease while statements arrive, and while the quorum is lost.
 func (l *Lease) keepLease(ctx context.Context) {
 	for {
 		select {

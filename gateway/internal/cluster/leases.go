@@ -9,9 +9,9 @@ import (
 	"skein/sqlstate"
 )
 
-// leases follow which workers have been heard of lately. Attempts that have
-// fragments on one that has not are abandoned: its connection may look alive for
-// long, on a machine that hangs or behind a network that drops packets.
+// leases tracks when each worker last answered. A query attempt with fragments on a worker whose lease has expired is
+// cancelled, because a connection to a hung machine, or across a network that drops packets, can look alive for a long
+// time.
 type leases struct {
 	life time.Duration
 	now  func() time.Time
@@ -21,7 +21,7 @@ type leases struct {
 	attempts map[*attempt]struct{}
 }
 
-// attempt is one that has fragments on workers.
+// attempt is a query attempt that has fragments on workers.
 type attempt struct {
 	workers []string
 	began   time.Time
@@ -52,8 +52,8 @@ func (l *leases) hold(workers []string, abandon context.CancelCauseFunc) (end fu
 	}
 }
 
-// sweep abandons the attempts on workers whose lease has run out and returns
-// those workers. An attempt's own start counts as hearing of its workers.
+// sweep cancels the attempts on workers whose lease has expired, and returns those workers. Each attempt gets a full
+// lease from its own start.
 func (l *leases) sweep() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -10,11 +10,11 @@ import (
 
 const (
 	pingEvery = time.Second
-	// pingTimeout is after how long without an answer a worker is silent.
+	// pingTimeout is the time without an answer after which a worker counts as silent.
 	pingTimeout = 2 * time.Second
 )
 
-// keepPinging finds out which workers live, until ctx ends.
+// keepPinging pings the workers periodically, until ctx ends.
 func (m *Monitor) keepPinging(ctx context.Context) {
 	ticker := time.NewTicker(pingEvery)
 	defer ticker.Stop()
@@ -81,7 +81,7 @@ func (m *Monitor) readClock(ctx context.Context, addr string) error {
 	return nil
 }
 
-// silence returns how long ago a worker was last heard of, or 0 unless it has missed a ping since.
+// silence returns the time since a worker last answered, or 0 if it has not missed a ping since.
 func (m *Monitor) silence(addr string) time.Duration {
 	nodes := m.snapshots.current().Meta.Nodes
 	m.reports.mu.Lock()
@@ -94,8 +94,8 @@ func (m *Monitor) silence(addr string) time.Duration {
 	return 0
 }
 
-// timeout returns how long calls wait for a worker that gives no sign of life. If no worker answers,
-// the calls have nowhere else to go, and the gateway's own machine may be at fault.
+// timeout returns how long calls wait for an unresponsive worker. It is longer if no worker answers, because the calls
+// have no alternative, and the gateway's own machine may be at fault.
 func (m *Monitor) timeout() time.Duration {
 	reports := m.snapshots.current().reports
 	if len(reports) > 0 && !slices.ContainsFunc(reports, func(r report) bool { return !r.silent }) {

@@ -11,9 +11,9 @@ import (
 // localPermitLife is how far ahead the only gateway permits a commit.
 const localPermitLife = 200 * time.Millisecond
 
-// localPermits stands in for the lease of a gateway that is alone, and so closes no timestamps ahead.
-// A rename is acknowledged when the permits for the old name have ended, and so follows their commits.
-// A drop or a replace need not wait, because the worker fences the retired tablets.
+// localPermits replaces the lease in a cluster with a single gateway, which closes no timestamps ahead. A rename is
+// acknowledged only when the permits for the old name have expired, and so follows their commits. A drop or a replace
+// need not wait, because the worker fences the retired tablets.
 type localPermits struct {
 	mu sync.Mutex
 	// until has an entry for each name that was written since the last change of the catalog.
@@ -40,7 +40,7 @@ func (l *localPermits) grant(tables []*catalog.Table, now uint64) uint64 {
 	return until
 }
 
-// outstanding returns how long permits last whose tables have been renamed. It forgets those that have ended.
+// outstanding returns the time until all permits for renamed tables have expired. It removes expired permits.
 func (l *localPermits) outstanding(snap *Snapshot, now uint64) (longest time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

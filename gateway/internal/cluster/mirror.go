@@ -9,8 +9,8 @@ import (
 	"skein/internal/base/hll"
 )
 
-// mirror is a worker's replicas as of one version of its status. It is immutable. The zero value
-// makes the worker send everything.
+// mirror is the gateway's copy of a worker's replica statuses at one version, to which the worker's deltas apply. It is
+// immutable. The zero value makes the worker send everything.
 type mirror struct {
 	version  flightproto.StatusVersion
 	tablets  []flightproto.TabletStatus
@@ -20,7 +20,7 @@ type mirror struct {
 // workerSketches has the sketches of the tables on one worker. It is immutable.
 type workerSketches map[catalog.TableID]*tableSketches
 
-// tableSketches keeps its address while the worker reports no change of it.
+// A tableSketches pointer stays the same while the worker reports no change, so pointers can be compared.
 type tableSketches struct{ columns map[int]*hll.Sketch }
 
 // apply returns the worker's status and its mirror after some changes.

@@ -14,19 +14,18 @@ import (
 
 const (
 	statusEvery = 2 * time.Second // how often sizes and leaders are read
-	// statusPause is between two rounds that nobody waits for, as after writes.
+	// statusPause is the minimum interval between background rounds, such as those after writes.
 	statusPause = 250 * time.Millisecond
 	// statusTimeout leaves time for the whole status of thousands of tablets.
 	statusTimeout = 30 * time.Second
-	// slowStatusTimeout is for how long a round waits for workers that are slow to
-	// answer; what they say counts when it comes.
+	// slowStatusTimeout is how long a round waits for slow workers. Their status is still applied when it arrives.
 	slowStatusTimeout = 500 * time.Millisecond
 	// polledTimeout bounds the wait of Polled.
 	polledTimeout = 2 * time.Second
 )
 
-// Monitor pings the workers and polls their status. It puts what it hears into the current
-// Snapshot. It is safe for concurrent use.
+// Monitor pings the workers, polls their status, and publishes the results in the current Snapshot. It is safe for
+// concurrent use.
 type Monitor struct {
 	snapshots  *snapshots
 	workers    *Workers
@@ -36,7 +35,7 @@ type Monitor struct {
 	hungAfter  time.Duration // see Config
 	log        *slog.Logger
 	tasks      *sync.WaitGroup       // counts the goroutines, which end with the context of start
-	afterRound func(context.Context) // never runs beside itself
+	afterRound func(context.Context) // never called concurrently
 
 	statuses *coalescer    // the rounds
 	kick     chan struct{} // asks for a round soon
@@ -82,7 +81,7 @@ func (m *Monitor) Polled(ctx context.Context) *Snapshot {
 	return m.snapshots.current()
 }
 
-// bulkRows is from how many rows on a load is worth a status round of its own.
+// bulkRows is the size from which a load triggers its own status round.
 const bulkRows = 4096
 
 // Loaded brings the sizes of tables up to date after a load. It waits for those of a large one,
@@ -93,7 +92,7 @@ func (m *Monitor) Loaded(ctx context.Context, rows int64) {
 	}
 }
 
-// askWorkers has all workers tell how they are.
+// askWorkers polls the status of all workers.
 func (m *Monitor) askWorkers(ctx context.Context) error {
 	answers, over := make(chan struct{}), make(chan struct{})
 	defer close(over)
@@ -132,7 +131,7 @@ func (m *Monitor) askWorkers(ctx context.Context) error {
 	return nil
 }
 
-// publish makes what was heard of the workers current.
+// publish puts the workers' latest reports into the current Snapshot.
 func (m *Monitor) publish() {
 	m.snapshots.update(func(old *Snapshot) *Snapshot { return old.next(old.Meta, m.reports.of(old.Meta.InUse())) })
 }
@@ -178,8 +177,8 @@ func (m *Monitor) RefreshLeaders(ctx context.Context) *Snapshot {
 	return m.snapshots.current()
 }
 
-// AwaitAnswers asks the workers for their status until all have answered, or for as long as one
-// that has restarted may need. It returns the others.
+// AwaitAnswers polls the workers' status until all have answered, or for as long as a restarted worker may need. It
+// returns the workers that have not answered.
 func (m *Monitor) AwaitAnswers(ctx context.Context) []catalog.NodeID {
 	for began := time.Now(); ; retry.Sleep(ctx, statusPause) {
 		err := m.statuses.ask(ctx)

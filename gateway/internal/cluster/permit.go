@@ -9,24 +9,24 @@ import (
 	"skein/sqlstate"
 )
 
-// Permit says that some tables have their ids and names up to a timestamp. It is the part of the
-// metadata lease that one commit relies on.
+// Permit guarantees that some tables keep their ids and names up to a timestamp. It is the part of the metadata lease
+// that one commit relies on.
 //
-// Invariant: a write is acknowledged only if its tables had their names at its commit timestamp.
-// That rests on the order of the meta group's log, and on no clock.
+// Invariant: a write is acknowledged only if its tables had their names at its commit timestamp. That depends only on
+// the order of the meta group's log, and not on clocks.
 type Permit struct {
 	tables []*catalog.Table
 	until  uint64
 }
 
-// PermitWrite precedes a commit of rows into tables, which are as the write was bound to them. It
-// needs the meta group's quorum unless the lease is valid. The Permit covers every timestamp that
-// Now has returned. Afterwards, Now is above the tables' definitions, which may have committed ahead
-// of the clocks. The caller has committed nothing, so an error leaves no doubt.
+// PermitWrite must precede a commit of rows. tables are the definitions that the write was bound to. It needs the meta
+// group's quorum unless the lease is valid. The Permit covers every timestamp that Now has returned. Afterwards, Now is
+// above the tables' definitions, which may have committed ahead of the clocks. The caller has not committed yet, so an
+// error is never ambiguous.
 func (l *Lease) PermitWrite(ctx context.Context, tables ...*catalog.Table) (Permit, error) {
 	var p Permit
 	for _, t := range tables {
-		// The meta group checks the lock of a draft. No client is told of a write to an internal table.
+		// The meta group checks the lock of a draft. A write to an internal table is acknowledged to no client.
 		if !t.Draft && !metastore.IsInternal(t.ID) {
 			p.tables = append(p.tables, t)
 			l.clock.Observe(t.Defined)
@@ -60,12 +60,12 @@ func (p Permit) Names() map[catalog.TableID]string {
 	return names
 }
 
-// Acknowledge returns nil once a client may be told of a commit: every gateway reads above its
-// timestamp, and its tables had their names then. A commit within the Permit needs no message for
-// that. The error has SQLSTATE 40003.
+// Acknowledge returns nil once a commit may be acknowledged to the client: every gateway reads above its timestamp, and
+// its tables had their names at that timestamp. A commit within the Permit needs no message for that. An error has
+// SQLSTATE 40003.
 //
-// A single tablet may have committed below its table's definition. A read of a time between the two
-// finds the table before it, so the write takes effect with the definition.
+// A single tablet may have committed below the timestamp of its table's definition. A read between the two timestamps
+// resolves to the previous table, so the write takes effect at the definition's timestamp.
 func (l *Lease) Acknowledge(ctx context.Context, p Permit, timestamp uint64) error {
 	effective := timestamp
 	for _, t := range p.tables {

@@ -36,8 +36,8 @@ func (s *Snapshot) hung(addr string) bool { return s.reportOf(addr).hung() }
 
 func (r *report) hung() bool { return r != nil && r.silent && time.Since(r.at) > flightproto.HungAfter }
 
-// LeaderOutOfReach reports whether a tablet's followers have a leader that does not answer this gateway.
-// They still serve the tablet, through that leader.
+// LeaderOutOfReach reports whether a tablet's followers have a leader that this gateway cannot reach. The followers can
+// still serve the tablet through that leader.
 func (s *Snapshot) LeaderOutOfReach(id catalog.TabletID) bool {
 	return slices.ContainsFunc(s.reports, func(r report) bool {
 		at, found := flightproto.FindTablet(r.Tablets, id)
@@ -76,8 +76,8 @@ func (s *Snapshot) lacksQuorum(id catalog.TabletID) (away []catalog.NodeID, lack
 	return away, 2*len(away) >= len(tablet.Replicas) && (len(away) < len(tablet.Replicas) || certain)
 }
 
-// AwaitQuorum returns at once unless a tablet is known to have lost its quorum. It then waits a
-// little for the quorum to return. The caller has sent nothing, so the error leaves no doubt.
+// AwaitQuorum returns at once unless a tablet is known to have lost its quorum. In that case it waits briefly for the
+// quorum to return. The caller has sent nothing yet, so the error is never ambiguous.
 func (c *Client) AwaitQuorum(ctx context.Context, table *catalog.Table, id catalog.TabletID) error {
 	for began := time.Now(); ; {
 		away, lacks := c.Current().lacksQuorum(id)

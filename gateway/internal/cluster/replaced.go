@@ -9,10 +9,11 @@ import (
 	"skein/sqlstate"
 )
 
-// recoveredGap is far more than a recovery of the meta group loses in versions, and less than it then skips.
+// recoveredGap is far more versions than a recovery of the meta group can lose, and fewer than the recovery then skips.
 const recoveredGap = 500_000
 
-// Why a gateway serves nothing until its restart. It would mistake the tables of one history for those of another.
+// These errors stop a gateway from serving until it is restarted, because it would confuse the tables of two different
+// histories.
 var (
 	errOtherCluster = sqlstate.New(sqlstate.CannotConnectNow, "the workers belong to another cluster than the one that this gateway has served").
 			WithHint("If all workers have lost their data, restore a backup. Restart this gateway to serve the new cluster.")
@@ -24,11 +25,12 @@ var (
 type replacement struct {
 	// other holds while workers answer, and all of them belong to another cluster.
 	other atomic.Bool
-	// lost is the gateway's version at the moment at which a quorum had an older one, and 0 before that.
+	// lost is the gateway's metadata version when a quorum first returned an older one, or 0.
 	lost atomic.Uint64
 }
 
-// err returns why the metadata of a version must not be served. Only a recovery lets the gateway go on after a loss.
+// err returns why the metadata of a version must not be served. After lost metadata, only a recovery lets the gateway
+// continue.
 func (r *replacement) err(version uint64) error {
 	switch lost := r.lost.Load(); {
 	case r.other.Load():

@@ -23,9 +23,9 @@ type reports struct {
 // report is what snapshots know of one worker.
 type report struct {
 	*flightproto.WorkerStatus           // nil before the first one
-	told                      time.Time // when that came
+	told                      time.Time // when the status arrived
 	sketches                  workerSketches
-	// earlier has the tablets of the status before, which came at toldEarlier.
+	// earlier has the tablets of the previous status, which arrived at earlierAt.
 	earlier     []flightproto.TabletStatus
 	toldEarlier time.Time
 
@@ -62,7 +62,7 @@ func (h *reports) startPing(id catalog.NodeID) (done func(), ok bool) {
 	}, ok
 }
 
-// heard notes an answer to a ping, and reports whether it ends a silence.
+// answered records an answer to a ping, and reports whether the worker was silent before.
 func (h *reports) heard(id catalog.NodeID) (back bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -97,8 +97,8 @@ func (h *reports) ask(id catalog.NodeID, abandon context.CancelFunc) (known mirr
 	return r.mirror, true
 }
 
-// answer ends what ask began; nil is no answer. It reports whether the worker answers
-// for the first time, or again after a silence.
+// answer completes the request that ask began. status is nil if the worker did not answer. It reports whether this is
+// the worker's first answer, or its first after being silent.
 func (h *reports) answer(id catalog.NodeID, status *flightproto.WorkerStatus, next mirror) (back bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -115,8 +115,8 @@ func (h *reports) answer(id catalog.NodeID, status *flightproto.WorkerStatus, ne
 	return back
 }
 
-// lead adds the new tablets of a table to the reports of their leaders, which stand until the next
-// status. It returns false if a leader has no report.
+// lead adds the new tablets of a table to the reports of their leaders, until the next status replaces them. It returns
+// false if a leader has no report.
 func (h *reports) lead(table catalog.TableID, leaders map[catalog.TabletID]catalog.NodeID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -37,7 +37,7 @@ func (c *Client) addresses() []string {
 	list := c.allAddresses()
 	silent := slices.DeleteFunc(slices.Clone(list), func(addr string) bool { return c.Monitor.silence(addr) == 0 })
 	list = slices.DeleteFunc(list, func(addr string) bool { return slices.Contains(silent, addr) })
-	if len(list) > 0 { // A hung worker would hold up the answer that the others give.
+	if len(list) > 0 { // A hung worker would delay a request that the others can answer.
 		silent = slices.DeleteFunc(silent, c.Current().hung)
 	}
 	return append(c.workers.order(list), silent...)
@@ -59,7 +59,7 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, request metasto
 	}
 	last, lost := error(sqlstate.New(sqlstate.CannotConnectNow, "no worker is known")), false
 	for i, addr := range addresses {
-		envelope, err := c.Signer.authority.SignMeta(gatewayUser) // An earlier attempt may have outlasted its own.
+		envelope, err := c.Signer.authority.SignMeta(gatewayUser) // The envelope of an earlier attempt may have expired.
 		if err != nil {
 			return err
 		}
@@ -88,7 +88,7 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, request metasto
 				WithHint("Check that a majority of the workers is running, and retry.")
 		}
 		if i == 0 || c.Monitor.silence(addr) == 0 || flightproto.ReasonOf(err) != flightproto.Unavailable {
-			last = err // Otherwise, an earlier worker may have said what is wrong.
+			last = err // Otherwise keep the earlier worker's error, which may be more specific.
 		}
 		if ctx.Err() != nil || flightproto.ReasonOf(err) != flightproto.Unavailable {
 			break
@@ -97,7 +97,7 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, request metasto
 		if !c.Lease.noQuorum.Load() {                      // Without a quorum every worker fails here, and still serves its tablets.
 			c.workers.ReportError(addr, err)
 		}
-		c.Monitor.RequestStatus() // others lead what it led
+		c.Monitor.RequestStatus() // Its tablets will have new leaders.
 	}
 	if lost {
 		last = retry.Ambiguous(last)

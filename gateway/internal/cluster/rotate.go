@@ -7,8 +7,8 @@ import (
 	"skein/internal/metastore"
 )
 
-// keyOverlap is how long a key that is replaced is valid: as long as envelopes are
-// that are signed with it, by gateways too that hear of the new one late.
+// keyOverlap is how long a replaced key stays valid. It covers the lifetime of the envelopes signed with that key,
+// including by gateways that receive the new key late.
 const keyOverlap = envelopeLife + time.Hour
 
 // RotateKey makes the cluster sign with a new key.

@@ -8,11 +8,10 @@ import (
 	"skein/gateway/auth"
 )
 
-// gatewayUser is in the envelopes of what a gateway asks on its own behalf.
+// gatewayUser is the user in the envelopes of requests that a gateway makes on its own behalf.
 const gatewayUser = "gateway"
 
-// envelopeLife is how long workers do as an envelope says: above it no query is
-// kept by a worker either.
+// envelopeLife is how long an envelope is valid. By default, a worker keeps no query for longer either.
 const envelopeLife = 24 * time.Hour
 
 // Signer makes the authorization envelopes of requests to workers, with the cluster's current key.

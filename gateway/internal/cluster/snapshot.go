@@ -38,9 +38,9 @@ type Snapshot struct {
 
 // tabletSources are the replicas that a snapshot takes a tablet's figures from.
 type tabletSources struct {
-	furthest replicaStatus // has applied most
-	// described gives the statistics of the columns. It has as many rows as furthest, and stays
-	// the same while replicas overtake each other.
+	furthest replicaStatus // has the highest applied index
+	// described provides the column statistics. It has as many rows as furthest, and does not change when replicas
+	// merely overtake each other.
 	described replicaStatus
 }
 
@@ -82,7 +82,7 @@ func (s *Snapshot) next(meta *metastore.MetaSnapshot, reports []report) *Snapsho
 	return &n
 }
 
-// sameReplicas reports whether an older report, which may be nil, says the same of the worker's replicas.
+// sameReplicas reports whether an older report, which may be nil, has the same replica statuses.
 func (r *report) sameReplicas(old *report) bool {
 	return old != nil && r.silent == old.silent && len(r.Tablets) == len(old.Tablets) &&
 		(len(r.Tablets) == 0 || &r.Tablets[0] == &old.Tablets[0]) && maps.Equal(r.sketches, old.sketches)
@@ -105,7 +105,7 @@ func (s *Snapshot) chooseSources() {
 		if known.furthest.TabletStatus == nil || r.Applied >= known.furthest.Applied {
 			s.sources[r.Tablet] = tabletSources{r, r}
 		}
-		if r.Leader == r.node { // a leader knows best that it is one
+		if r.Leader == r.node { // Prefer a replica's claim to be the leader itself.
 			s.Leaders[r.Tablet] = r.Leader
 		}
 	})
@@ -176,7 +176,8 @@ func (s *Snapshot) TableByID(id catalog.TableID) (*catalog.Table, bool) {
 // Version is the metadata version.
 func (s *Snapshot) Version() uint64 { return s.Meta.Version }
 
-// WithoutStatistics returns a copy for planning, in which all tables seem empty. A plan then tells nothing of their rows.
+// WithoutStatistics returns a copy for planning in which all tables appear empty, so that a plan reveals nothing about
+// their rows.
 func (s *Snapshot) WithoutStatistics() *Snapshot {
 	out := *s
 	out.Stats, out.Sizes, out.blind = nil, nil, true
@@ -316,7 +317,7 @@ func (s *Snapshot) LowOnSpace(node catalog.NodeID) bool {
 	return s.byNode[node] != nil && s.byNode[node].LowDisk
 }
 
-// Unreachable lists the workers that are silent, or have not told their status yet.
+// Unreachable lists the workers that are silent, or have not reported their status yet.
 func (s *Snapshot) Unreachable() (nodes []catalog.NodeID) {
 	for _, n := range s.Meta.InUse() {
 		if r := s.byNode[n.ID]; r == nil || r.silent {

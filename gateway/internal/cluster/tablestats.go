@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	// maxFrequent is the most frequent values that are kept of a column.
+	// maxFrequent bounds the frequent values that are kept per column.
 	maxFrequent = 16
-	// leastFrequent is the share of a table's rows that have a frequent value.
+	// leastFrequent is the fraction of a table's rows from which a value counts as frequent.
 	leastFrequent = 0.01
 )
 
-// tableSum adds up what the tablets of a table told of their columns. It is immutable after addUp.
+// tableSum aggregates the column statistics of a table's tablets. It is immutable after addUp.
 type tableSum struct {
 	table   *catalog.Table
 	tablets []tabletColumns
@@ -41,12 +41,13 @@ type tabletColumns struct {
 	columns []flightproto.ColumnStatus // empty if the replica has none
 }
 
-// same compares addresses, which a report keeps until the worker sends the tablet again.
+// same compares pointers, which stay the same until the worker resends the tablet.
 func (t tabletColumns) same(old tabletColumns) bool {
 	return t.rows == old.rows && len(t.columns) == len(old.columns) && (len(t.columns) == 0 || &t.columns[0] == &old.columns[0])
 }
 
-// addUp sets the columns of a table with so many rows. It reuses what it can of an older sum, which may be nil.
+// addUp computes the column statistics of a table with the given row count. It reuses what it can of an older sum,
+// which may be nil.
 func (s *tableSum) addUp(old *tableSum, rows uint64) {
 	width := 0
 	if at := slices.IndexFunc(s.tablets, func(t tabletColumns) bool { return len(t.columns) > 0 }); at >= 0 {
@@ -65,7 +66,7 @@ func (s *tableSum) addUp(old *tableSum, rows uint64) {
 			s.columns = old.columns
 			return
 		}
-		// The frequent values are most of the work, and so few rows cannot make a value frequent.
+		// Merging frequent values is most of the work, and this few changed rows cannot make a value frequent.
 		keepFrequent = float64(s.drift) < leastFrequent*float64(rows)
 	}
 	sums := make([]columnSum, width)
@@ -109,14 +110,14 @@ func (s *tableSum) distinct(ordinal int, c *columnSum) uint64 {
 
 type columnSum struct {
 	distinct, nulls, bytes uint64
-	// guess stands in for the union of the sketches. It supposes that tablets share the values of
-	// a column with few of them, and have their own where nearly all differ.
+	// guess is the fallback for the union of the sketches. It assumes that tablets share the values of a
+	// low-cardinality column, and have disjoint values in a nearly unique one.
 	guess    uint64
 	min, max []byte // encoded keys, empty for unknown
 	frequent []flightproto.FrequentValue
 }
 
-// add adds one tablet's statistics of a column, but for its frequent values.
+// add adds one tablet's statistics of a column, except for its frequent values.
 func (s *columnSum) add(c *flightproto.ColumnStatus, rows uint64) {
 	s.nulls += c.Nulls
 	s.bytes += c.Bytes
@@ -127,7 +128,7 @@ func (s *columnSum) add(c *flightproto.ColumnStatus, rows uint64) {
 		s.guess = max(s.guess, c.Distinct)
 	}
 	if len(c.Min) == 0 || len(c.Max) == 0 {
-		return // an empty tablet, or a type without bounds: both leave the others' bounds an estimate
+		return // The tablet is empty or the type has no bounds. The other tablets' bounds remain as an estimate.
 	}
 	if len(s.min) == 0 || bytes.Compare(c.Min, s.min) < 0 {
 		s.min = c.Min

@@ -37,8 +37,8 @@ func (s *Snapshot) LastNamed(schema, name string) *catalog.Table {
 	return last.Table
 }
 
-// pastStats estimates the size of a table at an earlier time. Any row of its history may have
-// existed then, so an emptied table does not pass for a small one.
+// historicalStats estimates the size of a table at an earlier time. Any row in its history may have existed then, so a
+// table that has since been emptied is not mistaken for a small one.
 func (s *Snapshot) pastStats(t *catalog.Table) (planner.TableStats, error) {
 	stored, ok := s.Meta.Stored(t.ID)
 	if !ok {
@@ -71,12 +71,12 @@ func (s *Snapshot) history(stored *catalog.Table) (oldest, bytes uint64) {
 	return oldest, bytes
 }
 
-// pasteTime is for how long the time that an error names stays within a retention, at most.
+// pasteTime is the most time that a user is given to paste the timestamp from an error into a new query.
 const pasteTime = time.Minute
 
-// HistoryGone returns the error for a read of the table with a name at a timestamp that is too old.
-// The error names the first later time of which both the catalog and all tablets have the history.
-// HistoryGone returns nil if there is none, or if the timestamp itself is such a time.
+// HistoryGone returns the error for a read of a named table at a timestamp that is too old. The error names the
+// earliest later time for which both the catalog and all tablets have history. HistoryGone returns nil if there is no
+// such time, or if the timestamp itself is readable.
 func (c *Client) HistoryGone(ctx context.Context, schema, name string, at uint64) *sqlstate.Error {
 	snap, now := c.Monitor.RefreshLeaders(ctx), c.Clock.Now()
 	oldest := uint64(math.MaxUint64)
@@ -85,7 +85,7 @@ func (c *Client) HistoryGone(ctx context.Context, schema, name string, at uint64
 		named := func(d catalog.FormerDefinition) bool {
 			return d.Schema == schema && d.Name == name || last != nil && snap.Meta.Lineage(t) == snap.Meta.Lineage(last)
 		}
-		// The retention's end moves on while the user reads the error.
+		// The retention window advances while the user reads the error.
 		soon := hlc.TimestampOf(hlc.TimeOf(now).Add(min(snap.Meta.HistoryRetention(t)/10, pasteTime)))
 		definitions := snap.Meta.Definitions(t, soon)
 		if !slices.ContainsFunc(definitions, named) {
@@ -135,7 +135,7 @@ func ChangesGone(history *sqlstate.Error) error {
 		WithHint("Copy the table with AS OF SYSTEM TIME, and read the changes from that time on. A longer history_retention lets a reader fall further behind.")
 }
 
-// HistoryEnded is the error of a statement whose table of the past was removed after it was bound.
+// HistoryEnded returns the error for a historical read whose table was removed after the statement was bound.
 func HistoryEnded(t *catalog.Table) error {
 	return sqlstate.New(sqlstate.ObjectNotInState, "the history of table %s has ended while the statement used it", t.QualifiedName()).
 		WithHint("skein.table_history lists what can be read.")

@@ -28,7 +28,7 @@ func (c *Client) Apply(ctx context.Context, request metastore.Request) error {
 // error has SQLSTATE 40003.
 func (c *Client) SyncCommitted(ctx context.Context, version uint64) error {
 	if err := c.SyncVersion(ctx, version); err != nil {
-		retry.Sleep(ctx, closeAhead) // AwaitLeases does not know of the change.
+		retry.Sleep(ctx, closeAhead) // AwaitLeases cannot cover a change that Current lacks.
 		return sqlstate.New(sqlstate.UnknownTxnOutcome, "the change is committed, but this gateway could not read the new metadata: %v", err)
 	}
 	return nil
@@ -100,11 +100,11 @@ func (c *Client) WaitCreated(ctx context.Context, t *catalog.Table, version uint
 	return c.pollLeaders(ctx, t, version)
 }
 
-// founderWait bounds the wait for the first replica of a tablet. By then another one stands for election.
+// founderWait bounds the wait for the first replica of a tablet. After that, another replica campaigns.
 const founderWait = 400 * time.Millisecond
 
-// awaitFounders waits until the first replicas of a table's leaderless tablets know leaders, and
-// returns those. It leaves out the tablets whose first replica does not tell one in time.
+// awaitFounders waits until the first replica of each leaderless tablet of a table has a leader, and returns the
+// leaders. It omits the tablets whose first replica reports none in time.
 func (c *Client) awaitFounders(ctx context.Context, t *catalog.Table) map[catalog.TabletID]catalog.NodeID {
 	snap, founded := c.Current(), map[catalog.NodeID][]catalog.TabletID{}
 	for _, tablet := range t.Tablets {

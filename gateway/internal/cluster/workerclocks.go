@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// driftShare bounds how much the rates of two clocks differ: by one part in so many.
+	// The rates of two clocks are assumed to differ by at most 1/driftShare.
 	driftShare = 2000
 	// sampleLife is how long the clock of a silent worker is extrapolated.
 	sampleLife = 30 * time.Second
@@ -27,11 +27,8 @@ func (o offset) aged(now time.Duration) offset {
 	return offset{o.least - drift, o.most + drift, now}
 }
 
-// workerClocks tracks the physical clocks of the workers.
-//
-// A read takes a timestamp that the clocks of a majority have not passed. A commit is
-// acknowledged when the clocks of a majority have passed its timestamp. Two majorities
-// share a worker, so a read through any gateway lies above all acknowledged commits.
+// workerClocks keeps a lower and an upper bound on the physical clock of each worker. The bounds come from round trips,
+// and widen with the assumed drift. Clock explains how reads and commits use them.
 type workerClocks struct {
 	origin   time.Time // of the monotonic times
 	majority atomic.Pointer[offset]
@@ -46,8 +43,8 @@ func newWorkerClocks() *workerClocks {
 
 func (w *workerClocks) now() time.Duration { return time.Since(w.origin) }
 
-// record notes that a worker's clock showed wall between two monotonic times. The cluster
-// has so many workers.
+// record records that a worker's clock read wall between the monotonic times sent and received. The last argument is
+// the number of workers in the cluster.
 func (w *workerClocks) record(addr string, wall, sent, received time.Duration, workers int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -55,7 +52,7 @@ func (w *workerClocks) record(addr string, wall, sent, received time.Duration, w
 	sample := offset{wall - received - drift, wall + time.Microsecond - sent + drift, received}
 	if old, ok := w.workers[addr]; ok {
 		old = old.aged(received)
-		if least, most := max(old.least, sample.least), min(old.most, sample.most); least <= most { // else the clock was set
+		if least, most := max(old.least, sample.least), min(old.most, sample.most); least <= most { // Otherwise the clock was stepped.
 			sample.least, sample.most = least, most
 		}
 	}

@@ -12,8 +12,7 @@ import (
 	"skein/sqlstate"
 )
 
-// downFor is how long a worker that could not be reached is left alone while
-// another replica can serve.
+// downFor is how long an unreachable worker is avoided if another replica can serve.
 const downFor = 2 * time.Second
 
 // Workers holds the connections to workers and remembers which workers failed
@@ -44,7 +43,7 @@ func (w *Workers) ReportError(addr string, err error) {
 	w.down[addr] = w.now().Add(downFor)
 }
 
-// suspect leaves a worker alone for a while that gives no sign of life.
+// suspect marks an unresponsive worker as down for a while.
 func (w *Workers) suspect(addr string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -70,7 +69,7 @@ func (w *Workers) IsDown(addr string) bool {
 	return ok
 }
 
-// AllHung reports whether calls to every replica of a tablet are given up, so that a retry is of no use.
+// AllHung reports whether the workers of all replicas of a tablet are hung, so that a retry is pointless.
 func (w *Workers) AllHung(snap *Snapshot, tablet catalog.TabletID) bool {
 	replicas := snap.ReplicaAddresses(tablet)
 	return len(replicas) > 0 && !slices.ContainsFunc(replicas, func(addr string) bool {
@@ -79,10 +78,9 @@ func (w *Workers) AllHung(snap *Snapshot, tablet catalog.TabletID) bool {
 	})
 }
 
-// Place chooses a worker that has a replica of every given tablet. It prefers the
-// first tablet's leader, which answers read barriers without a hop. Otherwise the
-// tablet's hash picks a replica, to spread the load. A worker that is marked as
-// down comes last but for the silent ones, which could keep the caller waiting.
+// Place chooses a worker that has a replica of every given tablet. It prefers the first tablet's leader, which answers
+// read barriers without an extra hop. Otherwise the tablet's hash picks a replica, to spread the load. Workers that are
+// marked as down come next to last. Silent workers come last, because they could keep the caller waiting.
 func (w *Workers) Place(snap *Snapshot, tablets ...catalog.TabletID) (string, error) {
 	replicas := snap.ReplicaAddresses(tablets...)
 	if len(replicas) == 0 {
@@ -146,7 +144,7 @@ func (w *Workers) PlaceFragment(snap *Snapshot, f *planner.Fragment) (string, er
 	if slot, ok := f.Assignment.Slot(); ok && len(tablets) == 0 {
 		return w.placeSlot(snap, slot)
 	}
-	if len(tablets) == 0 { // it only works on what it receives
+	if len(tablets) == 0 { // The fragment scans nothing.
 		tablets = append(tablets, f.Assignment.Tablet)
 	}
 	if chosen, ok := snap.Meta.Node(f.Assignment.Node); ok && w.usable(snap, chosen.FlightAddress) &&

@@ -19,9 +19,18 @@ const (
 	lockRenewal = lockLife / 5
 )
 
-// WithWriteLock runs f while no write to a table can commit. Earlier commits are visible
-// to f's queries. f releases the lock by committing a metastore.Definition. If f fails,
-// WithWriteLock releases it.
+// WithWriteLock runs f while no write to a table can commit. Earlier commits are visible to f's queries. f releases the
+// lock by committing a metastore.Definition. If f fails, WithWriteLock releases it.
+//
+// # Table write locks
+//
+// The lock in the meta group only stops writers that have seen it. Exclusion comes from its write epoch, a fencing
+// token that the tablets' logs enforce (see twophase.Client.Fence). Otherwise a write that was bound earlier could
+// commit rows that f has not validated or copied.
+//
+// The lock is a lease, which a waiter may release once it has expired. That changes the table's version, so the meta
+// group refuses the former holder's change. Losing the lock therefore fails the schema change, and safety does not
+// depend on the renewals being on time.
 func (e *Executor) WithWriteLock(ctx context.Context, tx *txn.Transaction, t *catalog.Table, f func(ctx context.Context, locked *catalog.Table) error) error {
 	held, err := e.acquire(ctx, tx, t, "", true)
 	if err != nil {
@@ -46,7 +55,7 @@ func (e *Executor) acquire(ctx context.Context, tx *txn.Transaction, t *catalog.
 	var renewals sync.WaitGroup
 	renewals.Go(func() {
 		for retry.Sleep(renewing, lockRenewal); renewing.Err() == nil; retry.Sleep(renewing, lockRenewal) {
-			if _, err := e.lock(renewing, locked, holder); err != nil { // the commit finds out if the lock is lost
+			if _, err := e.lock(renewing, locked, holder); err != nil { // The commit detects a lost lock.
 				e.log.Debug("renewing a write lock", "table", t.QualifiedName(), "err", err)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"skein/sql"
 )
 
-// conflictColumns returns the column ordinals of the plain keys that an INSERT's ON CONFLICT is about.
+// conflictColumns returns the column ordinals of the plain keys that are the arbiters of an INSERT's ON CONFLICT.
 func conflictColumns(b *sql.Insert) [][]int {
 	if b.Conflict.OnPrimaryKey() && len(b.Table.PrimaryKey) > 0 {
 		return [][]int{b.Table.PrimaryKey}
@@ -17,7 +17,7 @@ func conflictColumns(b *sql.Insert) [][]int {
 	return b.Conflict.Keys
 }
 
-// canConflict reports whether an INSERT has ON CONFLICT, and a key that the clause is about.
+// canConflict reports whether an INSERT has ON CONFLICT with at least one arbiter key.
 func canConflict(b *sql.Insert) bool {
 	return b.Conflict != nil && len(conflictColumns(b))+len(b.Conflict.Computed) > 0
 }
@@ -37,7 +37,8 @@ func uniqueKeys(ctx context.Context, t *catalog.Table, plain [][]int, computed [
 	return keys, nil
 }
 
-// encodeKeys returns the value of each row in a key, or "" if the row has none. The values of two keys differ.
+// encodeKeys returns each row's encoded value of a key, or "" if the row has none. Values of different keys are never
+// equal.
 func (c *change) encodeKeys(ctx context.Context, key *indexkey.Key, rows *columnar.Batch) ([]string, error) {
 	prefix, values := indexkey.Name(key.Index), make([]string, rows.Len)
 	return values, key.Encode(ctx, c.executor.budget, rows, func(row int, value []byte) { values[row] = prefix + string(value) })

@@ -22,7 +22,7 @@ type RowBuffer struct {
 	rows    int64
 	budget  *exec.Budget
 	memory  *exec.Account
-	more    []*exec.Account // of joined ones
+	more    []*exec.Account // of the buffers that join has appended
 }
 
 func (c *change) newRowBuffer() *RowBuffer {
@@ -62,7 +62,7 @@ func (c *change) returning(r *sql.Returning, fields []arrow.Field) error {
 // tableFields are a table's columns as fields.
 func tableFields(t *catalog.Table) []arrow.Field { return t.ArrowSchema().Fields() }
 
-// add computes the result of some rows. They are the caller's again afterwards.
+// add evaluates RETURNING for some rows. It does not retain the batch.
 func (h *RowBuffer) add(ctx context.Context, b *columnar.Batch) error {
 	if h == nil || b.Rows() == 0 {
 		return nil

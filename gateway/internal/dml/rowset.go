@@ -7,11 +7,10 @@ import (
 	"skein/gateway/internal/batchutil"
 )
 
-// rowSet remembers rows, to take each only once. A nil one takes all.
+// rowSet deduplicates rows, so that each is changed only once. A nil rowSet passes all rows.
 type rowSet map[int64]*roaring64.Bitmap // row ids by tablet
 
-// rowSet returns the rows that the statement has changed so far. It is nil if no row can
-// be met twice.
+// rowSet returns the rows that the statement has changed so far. It is nil if no row can occur twice.
 func (c *change) rowSet(joined bool) rowSet {
 	if c.shared.rows == nil && joined {
 		return make(rowSet)
@@ -25,8 +24,7 @@ func (s rowSet) has(location []*columnar.Vector, row int) bool {
 	return ids != nil && ids.Contains(uint64(columnar.Values[int64](location[1])[row]))
 }
 
-// first narrows a batch, whose first columns are tablets and row ids, to rows
-// not met before.
+// first filters a batch, whose first columns are tablets and row ids, to the rows not seen before.
 func (s rowSet) first(b *columnar.Batch) (*columnar.Batch, error) {
 	if s == nil {
 		return b, nil

@@ -25,9 +25,8 @@ func errSecondTime() error {
 		WithHint("make sure that no rows to be inserted by one statement have the same key")
 }
 
-// upsert runs ON CONFLICT where stored rows must be read: rows are gathered,
-// their keys looked up at the statement's snapshot, and each is inserted, left
-// out, or changes the row that is there.
+// upsert runs an ON CONFLICT that must read stored rows. It buffers incoming rows, and looks their keys up at the
+// statement's snapshot. Each row is then inserted, is skipped, or updates the existing row.
 type upsert struct {
 	c     *change
 	table *catalog.Table
@@ -37,7 +36,7 @@ type upsert struct {
 	watch *keyWatch         // of the keys that set may change
 	// These run the checks of sql.OnConflict.
 	visible, stored, updated *RowChecker
-	// later says that other sets of parameters came before this statement.
+	// later is set if other parameter sets have run before this one.
 	later bool
 
 	held      []*columnar.Batch
@@ -120,8 +119,8 @@ func (u *upsert) add(ctx context.Context, b *columnar.Batch) error {
 	return u.flush(ctx)
 }
 
-// flush works off the rows gathered. Rows that repeat a key wait for the next
-// round, as if they came later.
+// flush processes the buffered rows. A row that repeats a key is deferred to the next round, as if it had arrived
+// later.
 func (u *upsert) flush(ctx context.Context) error {
 	if u.heldRows == 0 {
 		return nil
@@ -156,7 +155,7 @@ func (u *upsert) flush(ctx context.Context) error {
 	return u.returned.flush(ctx, u.c.returnStored)
 }
 
-// write writes rows for DO UPDATE. Place returns where the row at an index of the batch is among the gathered rows.
+// write writes rows for DO UPDATE. place maps an index in the batch to the row's index among the buffered rows.
 func (u *upsert) write(ctx context.Context, rows *columnar.Batch, place func(row int) int32) error {
 	if u.c.result != nil {
 		u.returned.add(rows, place)
@@ -196,7 +195,7 @@ func (u *upsert) insertNew(ctx context.Context, rows *columnar.Batch) error {
 	return u.c.insertRows(ctx, &columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: fresh})
 }
 
-// round works off the first row of each key and returns the others.
+// round processes the first row of each key, and returns the remaining rows.
 func (u *upsert) round(ctx context.Context, rows *columnar.Batch, keys []string, pending []int32) ([]int32, error) {
 	places := make(map[string]int, len(pending))
 	var now, rest []int32
@@ -233,8 +232,8 @@ func (u *upsert) round(ctx context.Context, rows *columnar.Batch, keys []string,
 	return rest, u.apply(ctx, incoming, stored, places, now)
 }
 
-// apply inserts the rows that have no stored one and changes stored ones.
-// places says which incoming row has a key, and gathered where each is among the gathered rows.
+// apply inserts the incoming rows that match no stored row, and updates the stored rows that match. places maps a key
+// to its incoming row, and gathered maps that row to its index among the buffered rows.
 func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, places map[string]int, gathered []int32) error {
 	n := len(u.table.Columns)
 	taken := make([]bool, incoming.Len)
@@ -247,7 +246,7 @@ func (u *upsert) apply(ctx context.Context, incoming, stored *columnar.Batch, pl
 		for row := range stored.Len {
 			at, ok := places[keys[row]]
 			if !ok {
-				continue // the lookup finds too much for keys of several columns
+				continue // A lookup by several columns returns false positives.
 			}
 			if u.c.shared.rows.has(stored.Cols[n:], row) {
 				continue // an earlier step has freed the key

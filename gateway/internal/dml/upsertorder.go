@@ -9,15 +9,14 @@ import (
 	"skein/gateway/internal/batchutil"
 )
 
-// returnOrder holds the rows that an upsert has written, until RETURNING can have them in the order of
-// the input. The upsert writes its inserts before its updates, but clients give the n-th returned row
-// to the n-th object that they have sent.
+// returnOrder buffers the rows that an upsert has written, so that RETURNING yields them in input order. The upsert
+// writes its inserts before its updates, but clients match the n-th returned row with the n-th row that they have sent.
 type returnOrder struct {
 	rows   []*columnar.Batch
 	places []int32 // of each row in the input
 }
 
-// add copies rows. Place returns where the row at an index of the batch is in the input.
+// add copies rows. place maps an index in the batch to the row's index in the input.
 func (o *returnOrder) add(rows *columnar.Batch, place func(row int) int32) {
 	o.rows = append(o.rows, rows.Clone())
 	_ = batchutil.EachRow(rows, func(row int) error {
@@ -26,7 +25,7 @@ func (o *returnOrder) add(rows *columnar.Batch, place func(row int) int32) {
 	})
 }
 
-// flush passes the rows to emit in the order of their places, and forgets them.
+// flush passes the rows to emit in input order, and clears the buffer.
 func (o *returnOrder) flush(ctx context.Context, emit func(context.Context, *columnar.Batch) error) error {
 	if len(o.places) == 0 {
 		return nil

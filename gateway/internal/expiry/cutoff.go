@@ -17,9 +17,9 @@ const microsPerSecond = 1_000_000
 
 // cutoff returns the value of a column of type dt below which rows have expired.
 //
-// The instant is that of now() - ttl in the TTL's time zone, or the earlier one if that is ambiguous.
-// A value without a time zone has expired once every instant that it may stand for is earlier.
-// A date thus lasts from its end.
+// The cutoff instant is now() - ttl in the TTL's time zone, or the earlier instant if that is ambiguous. A value
+// without a time zone has expired once every instant that it may denote is earlier. The TTL of a date therefore counts
+// from the end of the day.
 func cutoff(ttl *catalog.TTL, dt arrow.DataType, now time.Time) (int64, error) {
 	zone, err := casts.NewZone(cmp.Or(ttl.Zone, "UTC"))
 	if err != nil {
@@ -62,8 +62,8 @@ func cutoff(ttl *catalog.TTL, dt arrow.DataType, now time.Time) (int64, error) {
 	return math.MinInt64, nil // The type cannot hold so early a time.
 }
 
-// earliestInstant returns when the clocks of a zone show a time, in microseconds. For a time that they repeat
-// or skip, it is the earlier of the two readings.
+// earliestInstant converts a local time of a zone to an instant, in microseconds. For a local time that is repeated or
+// skipped, it returns the earlier of the two interpretations.
 func earliestInstant(zone *casts.Zone, wall int64) int64 {
 	seconds := calendar.FloorDiv(wall, microsPerSecond)
 	before, after := zone.Ahead(seconds-calendar.SecondsPerDay), zone.Ahead(seconds+calendar.SecondsPerDay)
@@ -74,7 +74,7 @@ func earliestInstant(zone *casts.Zone, wall int64) int64 {
 	return wall - ahead*microsPerSecond
 }
 
-// wallClock returns what the clocks of t's zone show, in microseconds.
+// wallClock returns the local time of t, in microseconds.
 func wallClock(t time.Time) int64 {
 	_, ahead := t.Zone()
 	return t.UnixMicro() + int64(ahead)*microsPerSecond

@@ -72,7 +72,7 @@ func (d *Driver) Run(ctx context.Context) {
 	}
 }
 
-// now is the wall clock, but never later than the clock that commits follow.
+// now returns the wall clock, capped at the gateway's hybrid logical clock.
 func (d *Driver) now() time.Time {
 	now, commits := time.Now(), hlc.TimeOf(d.Cluster.Clock.Now())
 	if commits.Before(now) {

@@ -25,7 +25,8 @@ const (
 	stepRows = 128 << 10
 	// passRows bounds the row ids that a pass holds, at about two bytes each.
 	passRows = 32 * stepRows
-	// reportTimeout bounds a report. Readers of a prepared tablet wait for the one before a commit.
+	// reportTimeout bounds a report. It is short because readers of a prepared tablet wait for the report that precedes
+	// a commit.
 	reportTimeout = 2 * time.Second
 )
 

@@ -11,13 +11,14 @@ import (
 )
 
 const (
-	// The rest between two passes is a tenth of the TTL, within these bounds.
+	// The interval between two passes is a tenth of the TTL, within these bounds.
 	leastRest, usualRest = time.Second, 5 * time.Second
-	// longestRetry bounds the rest after failures, which doubles.
+	// longestRetry bounds the exponential backoff after failures.
 	longestRetry = 15 * time.Second
-	// quietTime is the rest of a table that does not change, and has no row that expires so soon.
+	// quietTime is the interval for a table that does not change, and has no row that expires within it.
 	quietTime = time.Minute
-	// restPerScan bounds the share of the time in which a table is scanned.
+	// intervalPerScan makes the interval a multiple of a scan's duration, which bounds the fraction of time spent
+	// scanning.
 	restPerScan = 10
 )
 
@@ -32,9 +33,8 @@ type schedule struct {
 	seen     int64     // when the job was last updated, as known at the start of the last pass
 }
 
-// unsettled reports whether a job that admits a pass needs one even if no row has expired: its
-// gateway has died, or it shows an error. The gateway's copy of a job may stay behind, so each
-// state counts once.
+// needsCleanup reports whether a job that admits a pass needs one even if no row has expired, because its gateway has
+// died or it shows an error. The gateway's copy of the job may be stale, so each state of the job counts only once.
 func (s *schedule) unsettled(job *metastore.Job) bool {
 	return job != nil && job.UpdatedUnixMS != s.seen && (job.State == metastore.JobRunning || job.Phase == jobs.PhaseFailed)
 }
@@ -46,7 +46,7 @@ func (s *schedule) due(now time.Time, current size) bool {
 	return !s.running && !now.Before(s.next) && (current != s.size || !now.Before(s.quiet))
 }
 
-// outcome is what a schedule needs to know of a pass.
+// outcome is the result of a pass, as far as scheduling needs it.
 type outcome struct {
 	failed   bool
 	quiet    bool

@@ -1,6 +1,6 @@
-// Package feed follows a table: it streams the table's changes in commit order, with resolved times.
+// Package feed implements changefeeds: it streams a table's changes in commit order, with resolved timestamps.
 //
-// A stream is a series of ordinary queries of changes(), each from the end of the one before. Between
-// them a follower holds no slot, no snapshot and no history. Its whole state is the last resolved
-// time, so any gateway can go on from there.
+// A stream is a series of ordinary queries of changes(), each of which starts where the previous one ended. Between
+// queries, a follower holds no admission slot, snapshot or history. Its only state is the last resolved timestamp, so
+// any gateway can resume from there.
 package feed

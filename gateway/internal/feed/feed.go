@@ -59,7 +59,7 @@ type Config struct {
 // Service runs the streams of a gateway.
 type Service struct {
 	cfg      Config
-	streams  chan struct{} // has an element for each
+	streams  chan struct{} // one token per stream
 	stopping context.Context
 	stop     context.CancelFunc
 }
@@ -76,8 +76,8 @@ func (s *Service) Stop() { s.stop() }
 
 const resume = "Follow the table again after the last resolved time."
 
-// Follow streams the changes of a table. It returns only with an error. The caller must then end the
-// call, which releases a send that the client does not take.
+// Follow streams the changes of a table. It returns only with an error. The caller must then end the RPC, which
+// unblocks a send that the client is not reading.
 func (s *Service) Follow(ctx context.Context, r Request, to flight.DataStreamWriter) error {
 	if err := r.check(); err != nil {
 		return err

@@ -31,7 +31,8 @@ func newWriter(to flight.DataStreamWriter, columns *arrow.Schema) *writer {
 	return &writer{columns: columns, to: flightproto.NewStreamWriter(to, flightproto.NewStreamSchema(arrow.NewSchema(fields, nil)), nil)}
 }
 
-// write sends changes. It resolves times within a long backlog, so that a client can keep its progress.
+// write sends changes. It also emits resolved timestamps within a long backlog, so that a client can checkpoint its
+// progress.
 func (w *writer) write(b *columnar.Batch) error {
 	n := b.Rows()
 	if n == 0 {
@@ -54,7 +55,7 @@ func (w *writer) write(b *columnar.Batch) error {
 	return w.to.Write(b)
 }
 
-// commitTime returns that of a batch's selected row i.
+// commitTime returns the commit time of a batch's selected row i.
 func commitTime(b *columnar.Batch, i int) int64 {
 	times := b.Cols[1]
 	if times.Const {

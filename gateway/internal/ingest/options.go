@@ -16,32 +16,29 @@ import (
 
 // The options of an ingest, by their keys in Request.Options.
 const (
-	// ingestOnConflict says what becomes of rows whose primary key is taken:
-	// error, ignore or replace.
+	// ingestOnConflict selects the handling of rows whose primary key already exists: error, ignore or replace.
 	ingestOnConflict = "skein.on_conflict"
-	// ingestWriteID names the write for its client, who may repeat it under the
-	// same name: it happens once. At most maxWriteID bytes, never used for other
-	// rows.
+	// ingestWriteID is an idempotency key: retries with the same id store the rows once. It has at most maxWriteID
+	// bytes, and must never be reused for other rows.
 	ingestWriteID = "skein.write_id"
 	// ingestWriteAttempt counts the repetitions, from 0.
 	ingestWriteAttempt = "skein.write_attempt"
-	// ingestWriteTablets are the ids of the table's tablets as the client knew them
-	// before the first attempt, separated by commas. What became of an attempt is
-	// known to these tablets, to their successors and to tablets added since.
+	// ingestWriteTablets has the comma-separated ids of the table's tablets, as the client read them before the first
+	// attempt. The outcome of an attempt is recorded on these tablets, their successors, and tablets added since.
 	ingestWriteTablets = "skein.write_tablets"
-	// ingestWriteAge is the time in milliseconds since the first attempt began. With it,
-	// a tablet can tell whether it would still remember an earlier attempt.
+	// ingestWriteAge is the time in milliseconds since the first attempt began. From it, a tablet determines whether it
+	// may have evicted the outcome of an earlier attempt.
 	ingestWriteAge = "skein.write_age_ms"
 	// ingestPrimaryKey is a JSON array with the key columns of a table that is created.
 	ingestPrimaryKey = "skein.primary_key"
-	// ingestColumnTypes is a JSON object that names the types of a table that is created,
-	// where Arrow does not tell them: JSON and JSONB are sent as text.
+	// ingestColumnTypes is a JSON object with the column types of a new table that Arrow's types do not determine. JSON
+	// and JSONB, for example, are sent as text.
 	ingestColumnTypes = "skein.column_types"
 )
 
 const (
 	maxWriteID = 128
-	// maxWriteAttempts bounds the repetitions: each asks after all before it.
+	// maxWriteAttempts bounds the retries, because each one queries the outcomes of all earlier attempts.
 	maxWriteAttempts = 100
 )
 

@@ -21,9 +21,8 @@ func newPendingTables() *pendingTables {
 	return &pendingTables{names: make(map[tableKey]chan struct{})}
 }
 
-// claim waits until no other ingest is creating a table of that name, and keeps
-// the name until release is called; calling it again does nothing. Ingests in
-// other modes neither wait nor keep anything.
+// claim waits until no other ingest is creating a table of that name, and reserves the name until release is called.
+// release is idempotent. Ingests in other modes neither wait nor reserve the name.
 func (c *pendingTables) claim(ctx context.Context, key tableKey, r Request) (release func(), err error) {
 	if r.IfExists != AppendIfExists || r.IfMissing != CreateIfMissing {
 		return func() {}, nil

@@ -105,7 +105,7 @@ func Cause(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
-	// A worker knows the deadline too, and may end a call before the context's timer has run.
+	// A worker has the deadline too, and may end a call before the context's timer has fired.
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 		<-ctx.Done()
 	}

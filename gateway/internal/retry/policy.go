@@ -15,13 +15,13 @@ type Policy struct {
 	KeepError bool
 }
 
-// Usual outlasts a leader election. Keeping is Usual with KeepError.
+// Usual retries for longer than a leader election. Keeping is Usual with KeepError.
 var (
 	Usual   = Policy{Attempts: MaxAttempts, Doublings: MaxAttempts}
 	Keeping = Policy{Attempts: MaxAttempts, Doublings: MaxAttempts, KeepError: true}
 )
 
-// Pause waits between two attempts. That of the cluster's client also refreshes the metadata.
+// Pause waits between two attempts. The Pause of cluster.Client also refreshes the metadata.
 type Pause func(ctx context.Context, doublings int, cause error) error
 
 // Attempt is one run of an operation.
