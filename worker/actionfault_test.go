@@ -14,9 +14,8 @@ import (
 	"skein/worker"
 )
 
-// unheardFaults are those of a request that the worker does not hear of, heardFaults
-// those after which it has done what it was asked.
-func unheardFaults() []faultproxy.Fault {
+// With undeliveredFaults, the request never reaches the worker. With deliveredFaults, the worker has executed it.
+func undeliveredFaults() []faultproxy.Fault {
 	return []faultproxy.Fault{
 		{Kind: faultproxy.Drop, Place: faultproxy.Request},
 		{Kind: faultproxy.Truncate, Place: faultproxy.Request},
@@ -24,7 +23,7 @@ func unheardFaults() []faultproxy.Fault {
 	}
 }
 
-func heardFaults() []faultproxy.Fault {
+func deliveredFaults() []faultproxy.Fault {
 	const short = 5 * time.Millisecond
 	return []faultproxy.Fault{
 		{Kind: faultproxy.Delay, Place: faultproxy.Request, For: short},
@@ -39,17 +38,17 @@ func heardFaults() []faultproxy.Fault {
 	}
 }
 
-// tellsKeys matches what a consumer tells the producers of a query.
-func tellsKeys(query string) func(string, []byte) bool {
+// announcesKeys matches the messages in which a consumer sends its join keys to the producers of a query.
+func announcesKeys(query string) func(string, []byte) bool {
 	return func(method string, request []byte) bool {
 		action, keys := actionOf(flightproto.ActionKeys, method, request), &pb.KeysRequest{}
 		return action != nil && flightproto.Decode(action.GetBody(), keys, flightproto.MaxMessageBytes) == nil && keys.GetQueryId() == query
 	}
 }
 
-// TestFaultsNeverChangeKeyedJoins spoils what the consumer on one worker tells the
-// producer on the other of the keys that it looks for. The join is exact in any case:
-// keys only save work, and a producer that was not told goes on without them.
+// TestFaultsNeverChangeKeyedJoins injects faults into the join keys that a consumer on one worker sends to the producer
+// on the other. The join is exact in any case: keys only save work, and a producer that gets none continues without
+// them.
 func TestFaultsNeverChangeKeyedJoins(t *testing.T) {
 	t.Parallel()
 	const each, stored = 10_000, 100
@@ -71,7 +70,7 @@ func TestFaultsNeverChangeKeyedJoins(t *testing.T) {
 							t.Fatal("the fault did not happen")
 						}
 						j := newKeyedJoin(c, &planner.TabletScan{Table: large}, &planner.TabletScan{Table: small}, true)
-						f.Match = tellsKeys(j.id)
+						f.Match = announcesKeys(j.id)
 						proxy.Arm(&f)
 						checkIDs(t, j.answer(t), each-stored/2, stored)
 						if rows, _ := j.sent(t, c); heard && rows != stored {
@@ -82,15 +81,14 @@ func TestFaultsNeverChangeKeyedJoins(t *testing.T) {
 				})
 			}
 		}
-		check(heardFaults(), true, longKeyWait)
-		check(unheardFaults(), false, func(cfg *worker.Config) { cfg.JoinKeyWait = 200 * time.Millisecond })
+		check(deliveredFaults(), true, longKeyWait)
+		check(undeliveredFaults(), false, func(cfg *worker.Config) { cfg.JoinKeyWait = 200 * time.Millisecond })
 	})
 }
 
-// TestFaultsOfCancels spoils the cancel of a query that has a reader, who waits, and an
-// exchange that nobody reads. Whoever cancels is told that it is done or what happened;
-// where the worker has not heard of it another one gets through. The query then ends
-// as cancelled for everybody, and nothing stays behind.
+// TestFaultsOfCancels injects faults into the cancel request of a query that has a waiting reader and an unread
+// exchange. The caller gets either success or the error, and a retry succeeds if the request was lost. The query then
+// ends as cancelled for every consumer, and nothing leaks.
 func TestFaultsOfCancels(t *testing.T) {
 	t.Parallel()
 	overNetworks(t, func(t *testing.T, over network) {
@@ -135,16 +133,16 @@ func TestFaultsOfCancels(t *testing.T) {
 				mustBeIdle(t, c)
 			})
 		}
-		for _, f := range heardFaults() {
+		for _, f := range deliveredFaults() {
 			check(f, true)
 		}
-		for _, f := range unheardFaults() {
+		for _, f := range undeliveredFaults() {
 			check(f, false)
 		}
 	})
 }
 
-// cancelSpoiled cancels a query and gives up when a request has been lost.
+// cancelSpoiled cancels a query, and times out if the request is lost.
 func cancelSpoiled(t *testing.T, n *node, query string, f *faultproxy.Fault) error {
 	t.Helper()
 	before := n.proxy.Fired()

@@ -86,8 +86,7 @@ func TestWorkersShowEnvelopesToEachOther(t *testing.T) {
 	}
 }
 
-// In a cluster with a secret not even the metadata, which holds the keys, is told
-// to those who do not know it.
+// In a cluster with a secret, even the metadata, which holds the keys, is refused to callers without the secret.
 func TestSecretsCloseTheMetadata(t *testing.T) {
 	t.Parallel()
 	const secret = "correct horse battery staple"

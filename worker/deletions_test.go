@@ -83,7 +83,7 @@ func TestScansLocateRowsAndWritesDeleteThem(t *testing.T) {
 	if got := n.commands(); got["commit"] != 2 || got["stage"] != 0 {
 		t.Errorf("commands were %v", got)
 	}
-	// Whoever still has the old row in mind is too late.
+	// A write that still refers to the old row fails.
 	late := &pb.WriteHeader{TransactionId: "late", AutoCommit: true, DeletedRows: []uint64{rowOf[0]}, Snapshot: n.clock.Now()}
 	if _, err := n.change(table, late, table.ArrowSchema(), nil); sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
 		t.Errorf("a row deleted twice: %v", err)

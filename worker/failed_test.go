@@ -28,7 +28,7 @@ func TestFailedQueriesLeaveNothing(t *testing.T) {
 		t.Fatalf("error is %v", err)
 	}
 	eventually(t, "all is given back", func() bool { return n.fragments() == 0 && n.pinned.Load() == n.released.Load() })
-	// Whoever comes late hears why.
+	// A late request gets the cause.
 	if _, err := p.pull(t.Context(), waiting); sqlstate.CodeOf(err) != sqlstate.DivisionByZero {
 		t.Errorf("pulling what is left: %v", err)
 	}

@@ -281,8 +281,8 @@ func (q *topK) refills(x *planner.Exchange) func(string, []byte) bool {
 	}
 }
 
-// refillFaults spoil a request for more rows and its answer. Whoever asks twice is
-// told so, but the first answer counts.
+// refillFaults disrupt a request for more rows and its answer. A duplicate request is refused, but the first answer
+// counts.
 func refillFaults() []faultCase {
 	return []faultCase{
 		{faultproxy.Fault{Kind: faultproxy.Delay, Place: faultproxy.Request, For: 5 * time.Millisecond}, false},

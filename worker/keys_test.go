@@ -150,8 +150,8 @@ func TestProducersDropWhatNobodyLooksFor(t *testing.T) {
 	})
 }
 
-// A consumer whose own part of the small table is empty has nothing to look for, and
-// may leave before the producers have heard of it.
+// A consumer whose part of the build side is empty has no keys, and may disconnect before the producers have received
+// its ticket.
 func TestProducersDoNotWaitForThoseWithNothingToFind(t *testing.T) {
 	t.Parallel()
 	onTwoWorkers(t, func(t *testing.T, c *cluster) {
@@ -178,8 +178,7 @@ func TestProducersDoNotWaitForThoseWithNothingToFind(t *testing.T) {
 	})
 }
 
-// awaited is a table that two consumers of the test pull, of which nothing is sent before
-// both have told keys.
+// awaited is a table that two consumers of the test pull. No rows are sent until both have announced their keys.
 func awaited(c *cluster, t *testing.T) (*plan, []*planner.Exchange) {
 	t.Helper()
 	table := c.createTable("t", nil, 0)
@@ -227,7 +226,7 @@ func TestProducersDoNotWaitForEver(t *testing.T) {
 	checkIDs(t, ids, 0, 1000)
 }
 
-// A consumer that leaves before it has told anything is not waited for.
+// The producer does not wait for a consumer that disconnects before it has announced keys.
 func TestProducersDoNotWaitForThoseWhoLeave(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, longKeyWait)
@@ -235,7 +234,7 @@ func TestProducersDoNotWaitForThoseWhoLeave(t *testing.T) {
 	ctx := soon(t)
 	leaving, leave := context.WithCancel(ctx)
 	defer leave()
-	// Of two that want the same rows one is refused: the other one has been heard.
+	// Of two claims on one exchange, one is refused, which shows that the other has arrived.
 	ended := make(chan error, 2)
 	for range 2 {
 		s, err := p.fetch(leaving, ends[0])
@@ -339,7 +338,7 @@ func TestSmallKeysGoWithTheTicket(t *testing.T) {
 		for calls, small := range []*catalog.Table{few, many} {
 			j := newKeyedJoin(c, &planner.TabletScan{Table: large}, &planner.TabletScan{Table: small}, true)
 			proxy := c.nodes[0].proxy
-			proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Delay, Place: faultproxy.Request, For: time.Millisecond, Match: tellsKeys(j.id)})
+			proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Delay, Place: faultproxy.Request, For: time.Millisecond, Match: announcesKeys(j.id)})
 			checkIDs(t, j.answer(t), 950, 100)
 			if rows, _ := j.sent(t, c); rows > 200 || int(proxy.Fired()) != calls {
 				t.Errorf("%s: %d rows were sent after %d calls with keys", small.Name, rows, proxy.Fired())

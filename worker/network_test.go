@@ -31,7 +31,7 @@ func overAll(t *testing.T, test func(*testing.T, network)) {
 // process is tcp between workers, whose client calls them without a network.
 type process struct{ tcp }
 
-// quietly is a stats.Handler that nobody listens to.
+// quietly is a stats.Handler that does nothing.
 type quietly struct{}
 
 func (quietly) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }

@@ -12,8 +12,8 @@ import (
 	"skein/storage"
 )
 
-// TestStartPinsWhatItWillRead: between the start of a fragment and its first
-// reader all rows are deleted and forgotten.
+// TestStartPinsWhatItWillRead: between the start of a fragment and its first reader, all rows are deleted and their
+// history is discarded.
 func TestStartPinsWhatItWillRead(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
@@ -65,8 +65,7 @@ func TestPinsEndWithTheLease(t *testing.T) {
 	eventually(t, "the query is swept and its pin released", func() bool { return n.fragments() == 0 && n.released.Load() == n.pinned.Load() })
 }
 
-// TestDamageSendsReadersElsewhere: what a reader is told of damaged data depends
-// on whether there are other replicas.
+// TestDamageSendsReadersElsewhere: the error for damaged data depends on whether there are other replicas.
 func TestDamageSendsReadersElsewhere(t *testing.T) {
 	t.Parallel()
 	for _, healing := range []bool{false, true} {

@@ -119,7 +119,7 @@ func TestPlansAreChecked(t *testing.T) {
 	eventually(t, "no fragment is left", func() bool { return n.fragments() == 0 })
 }
 
-// A worker with little room forgets plans and says so.
+// A worker with a small cache evicts plans, and reports the misses.
 func TestPlansAreBounded(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.MaxPlans = 1 })

@@ -181,8 +181,8 @@ func testPanicsEndTheirPull(t *testing.T, over network) {
 	}
 }
 
-// A consumer that does not read hears of a cancel, one that goes away ends its
-// query, and other pulls go on.
+// A cancellation reaches a consumer that is not reading. A consumer that disconnects ends its query. Other pulls
+// continue.
 func TestStalledPullsEnd(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -229,7 +229,7 @@ func testStalledPullsEnd(t *testing.T, over network) {
 	if testtier.Reduced(t) {
 		cancels = 4
 	}
-	for range cancels { // nobody else hears of a cancel
+	for range cancels { // A cancellation affects no other pull.
 		b, p := stall(t.Context())
 		if _, err := n.conn.Cancel(t.Context(), b.id, "a cancel", nil); err != nil {
 			t.Fatal(err)

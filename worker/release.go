@@ -157,7 +157,7 @@ func (r releaser) askAll(ctx context.Context, upTo map[catalog.TabletID]uint64) 
 		})
 	}
 	if err := group.Wait(); err != nil && ctx.Err() == nil {
-		r.service.log.Warn("commit records wait for participants that do not answer", "tablets", len(upTo)-len(answers), "err", err)
+		r.service.log.Warn("commit records are kept until unreachable participants answer", "tablets", len(upTo)-len(answers), "err", err)
 	}
 	return answers
 }

@@ -21,8 +21,7 @@ func measuredQuery(r *registry, id string, lease time.Time) (*fragment, error) {
 	return f, err
 }
 
-// Reports are bounded in number, and those that nobody comes for go with the
-// lease.
+// The number of reports is bounded, and reports that are never fetched expire with the lease.
 func TestReportsAreBounded(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(0, 0)
@@ -47,8 +46,7 @@ func TestReportsAreBounded(t *testing.T) {
 	}
 }
 
-// Whoever takes a report waits for fragments that still run, but not for ever,
-// and not when the report is dropped.
+// takeReport waits for running fragments, but only until its context ends or the report is dropped.
 func TestReportWaitsForFragments(t *testing.T) {
 	t.Parallel()
 	over := errors.New("over")

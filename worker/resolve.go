@@ -201,9 +201,9 @@ func (r *resolver) abortStaged(ctx context.Context, tablet catalog.TabletID, txn
 	result, err := r.service.node.Propose(ctx, tablet, storage.Resolve{Txn: txn, Now: r.service.node.Clock().Now()})
 	switch {
 	case err != nil:
-		r.service.log.Warn("dropping forgotten rows failed, will retry", "txn", txn, "tablet", tablet, "err", err)
+		r.service.log.Warn("aborting an abandoned transaction failed, will retry", "txn", txn, "tablet", tablet, "err", err)
 	case result.Outcome == storage.Aborted:
-		r.service.log.Info("dropped forgotten rows", "txn", txn, "tablet", tablet)
+		r.service.log.Info("aborted an abandoned transaction and dropped its staged rows", "txn", txn, "tablet", tablet)
 	}
 }
 

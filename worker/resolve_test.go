@@ -44,8 +44,8 @@ func TestTransactionsInDoubtAreResolved(t *testing.T) {
 	c.checkTable(table, 0, 20)
 }
 
-// While its coordinator is heard of, nobody decides a transaction in its stead,
-// however long the prepare of another participant takes.
+// While its coordinator sends heartbeats, a transaction is not resolved, however long the prepare of another
+// participant takes.
 func TestLivingCoordinatorsDecide(t *testing.T) {
 	t.Parallel()
 	start := time.Now()
@@ -74,7 +74,7 @@ func TestLivingCoordinatorsDecide(t *testing.T) {
 			t.Fatal("the transaction was decided though its coordinator lives")
 		}
 	}
-	// What is decided, or ended for good, is told whoever lives.
+	// A decided outcome is reported even while the coordinator is alive.
 	primary := table.Tablets[0].ID
 	for txn, want := range map[string]pb.TransactResponse_Outcome{
 		"decided": pb.TransactResponse_COMMITTED, "ended": pb.TransactResponse_ABORTED,
@@ -135,8 +135,8 @@ func TestReadersWaitForOutcomes(t *testing.T) {
 	}
 }
 
-// Rows that were staged wait for their coordinator while it is heard of, though not
-// for ever, and are dropped soon after it has fallen silent.
+// Staged rows are kept while their coordinator sends heartbeats, though not indefinitely, and are dropped soon after
+// the heartbeats stop.
 func TestForgottenRowsAreDropped(t *testing.T) {
 	t.Parallel()
 	start := time.Now()
@@ -173,7 +173,7 @@ func TestForgottenRowsAreDropped(t *testing.T) {
 			passed.Add(int64(time.Second))
 			return staged() == 0
 		})
-		passed.Add(int64(time.Minute)) // nobody is heard of any more
+		passed.Add(int64(time.Minute)) // the heartbeats have stopped
 		r, err := n.transact(pb.TransactRequest_RESOLVE, tablet.ID(), txn, nil)
 		if err != nil || r.GetOutcome() != pb.TransactResponse_ABORTED {
 			t.Errorf("%s: %v, %v", txn, r, err)

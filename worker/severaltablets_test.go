@@ -34,7 +34,7 @@ func openWideUpload(t *testing.T, tablets int, header *pb.WriteHeader) *wideUplo
 	return u
 }
 
-// send sends one batch, with so many rows for each of the first tablets.
+// send sends one batch, with the given number of rows for each of the first tablets.
 func (u *wideUpload) send(counts ...int) error {
 	var b flightproto.RoutedBatch
 	from := u.next

@@ -94,7 +94,7 @@ func checkUpload(t *testing.T, c *cluster, n *node, txn string, autoCommit bool,
 	f.fault.Match = func(method string, request []byte) bool {
 		match := puts(txn)(method, request)
 		if match && unanswered {
-			time.AfterFunc(200*time.Millisecond, cancel) // after which a client gives up
+			time.AfterFunc(200*time.Millisecond, cancel) // the client's timeout
 		}
 		return match
 	}

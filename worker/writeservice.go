@@ -89,7 +89,7 @@ func (s *writeService) admit() (release func(), err error) {
 	default:
 		return nil, flightproto.WithReason(flightproto.Reservation,
 			sqlstate.New(sqlstate.TooManyRequests, "worker has %d writes open, which is its limit", s.cfg.maxWrites).
-				WithHint("Retry when others have finished."))
+				WithHint("Retry when other writes have finished."))
 	}
 }
 

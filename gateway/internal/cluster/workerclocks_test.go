@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Two gateways sample workers whose clocks are apart, with any delays and with any minority
-// unheard. What one gateway knows to be passed, the other must not think ahead.
+// Two gateways sample workers with skewed clocks, with arbitrary delays and an arbitrary unreachable minority. A time
+// that one gateway considers passed must not be considered ahead by the other.
 func TestMajoritiesOfClocksMeet(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for range 2000 {

@@ -112,7 +112,7 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 		if t.TTL != nil {
 			sizes[t.ID], mayExpire = survey(t, reports(), now)
 		}
-		if (mayExpire || s.unsettled(job)) && s.due(now, sizes[t.ID]) {
+		if (mayExpire || s.needsCleanup(job)) && s.due(now, sizes[t.ID]) {
 			due = append(due, t)
 		}
 	}

@@ -12,14 +12,14 @@ import (
 
 const (
 	// The interval between two passes is a tenth of the TTL, within these bounds.
-	leastRest, usualRest = time.Second, 5 * time.Second
+	minInterval, usualInterval = time.Second, 5 * time.Second
 	// longestRetry bounds the exponential backoff after failures.
 	longestRetry = 15 * time.Second
 	// quietTime is the interval for a table that does not change, and has no row that expires within it.
 	quietTime = time.Minute
 	// intervalPerScan makes the interval a multiple of a scan's duration, which bounds the fraction of time spent
 	// scanning.
-	restPerScan = 10
+	intervalPerScan = 10
 )
 
 // schedule says when a gateway next tries a pass over one version of a table.
@@ -35,7 +35,7 @@ type schedule struct {
 
 // needsCleanup reports whether a job that admits a pass needs one even if no row has expired, because its gateway has
 // died or it shows an error. The gateway's copy of the job may be stale, so each state of the job counts only once.
-func (s *schedule) unsettled(job *metastore.Job) bool {
+func (s *schedule) needsCleanup(job *metastore.Job) bool {
 	return job != nil && job.UpdatedUnixMS != s.seen && (job.State == metastore.JobRunning || job.Phase == jobs.PhaseFailed)
 }
 
@@ -57,23 +57,23 @@ type outcome struct {
 
 // after plans the next pass, and returns the least time until then.
 func (s *schedule) after(now time.Time, ttl *catalog.TTL, o outcome) time.Duration {
-	rest := usualRest
+	interval := usualInterval
 	if ttl != nil && ttl.Months == 0 && ttl.Days == 0 {
-		rest = min(max(time.Duration(ttl.Nanos)/10, leastRest), usualRest)
+		interval = min(max(time.Duration(ttl.Nanos)/10, minInterval), usualInterval)
 	}
-	rest = max(rest, restPerScan*o.scanTime)
+	interval = max(interval, intervalPerScan*o.scanTime)
 	failures := 0
 	switch {
 	case o.failed:
-		rest, failures = min(leastRest<<min(s.failures, 4), longestRetry), s.failures+1
+		interval, failures = min(minInterval<<min(s.failures, 4), longestRetry), s.failures+1
 	case o.found == passRows && o.removed > 0: // More rows wait.
-		rest = 0
+		interval = 0
 	}
-	s.running, s.failures, s.next, s.quiet = false, failures, now.Add(rest), now
+	s.running, s.failures, s.next, s.quiet = false, failures, now.Add(interval), now
 	if o.quiet {
 		s.quiet = now.Add(quietTime - o.scanTime)
 	}
-	return rest
+	return interval
 }
 
 // survey returns the size of a table, and whether it may have expired rows. It judges by the

@@ -38,7 +38,7 @@ func TestScheduleRests(t *testing.T) {
 	now, month := utc(t, "2026-01-10 12:00:00"), &catalog.TTL{Days: 30}
 	var s schedule
 	s.after(now, month, outcome{quiet: true})
-	if soon := now.Add(usualRest); s.due(soon, s.size) || !s.due(soon, size{rows: 1}) || !s.due(now.Add(quietTime), s.size) {
+	if soon := now.Add(usualInterval); s.due(soon, s.size) || !s.due(soon, size{rows: 1}) || !s.due(now.Add(quietTime), s.size) {
 		t.Errorf("after a pass over a quiet table: %+v", s)
 	}
 	for _, c := range []struct {
@@ -49,7 +49,7 @@ func TestScheduleRests(t *testing.T) {
 		{&catalog.TTL{Nanos: 2e9}, outcome{found: 1, removed: 1}, time.Second},
 		{month, outcome{found: 1, removed: 1, scanTime: time.Minute}, 10 * time.Minute},
 		{month, outcome{found: passRows, removed: passRows, scanTime: time.Minute}, 0},
-		{month, outcome{found: passRows}, usualRest}, // All of them are locked.
+		{month, outcome{found: passRows}, usualInterval}, // All of them are locked.
 		{month, outcome{failed: true}, time.Second},
 		{month, outcome{failed: true}, 2 * time.Second},
 	} {

@@ -33,7 +33,7 @@ func TestUnansweredCommitsAreNotRepeated(t *testing.T) {
 	split := flightproto.WithReason(flightproto.TabletSplit, sqlstate.New(sqlstate.SerializationFailure, "the tablet was split"))
 	ahead := sqlstate.New(sqlstate.InternalError, "the coordinator's clock is far ahead")
 	aborted := flightproto.WithReason(flightproto.NoReason, sqlstate.New(sqlstate.UniqueViolation, "the key is taken"))
-	// As gRPC tells of streams that something between the two has ended.
+	// This is how gRPC reports a stream that the network has ended.
 	reset := status.Error(codes.Internal, "stream terminated by RST_STREAM with error code: INTERNAL_ERROR")
 	cancelled := status.Error(codes.Canceled, "stream terminated by RST_STREAM with error code: CANCEL")
 	for name, c := range map[string]struct {
@@ -116,8 +116,7 @@ func TestHungCommitsAreAskedForElsewhere(t *testing.T) {
 	}
 }
 
-// Workers hear that a transaction's coordinator lives also after the step has ended
-// that they heard it in first.
+// Heartbeats continue after the step that first started them has ended.
 func TestHeartbeatOutlivesItsStep(t *testing.T) {
 	t.Parallel()
 	f := gatewaytest.NewCluster(t, 1)
