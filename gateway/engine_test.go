@@ -24,6 +24,7 @@ import (
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/ingest"
 	"skein/gateway/internal/statement"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/datum"
 	"skein/internal/metastore"
 	"skein/planner"
@@ -95,7 +96,7 @@ type textRows struct {
 	notices []string
 }
 
-func (r *textRows) Begin(_ context.Context, schema *coordinator.ResultSchema) error {
+func (r *textRows) Begin(_ context.Context, _ stmtstate.State, schema *coordinator.ResultSchema) error {
 	if s := schema.Stream.Schema(); s.NumFields() > 0 {
 		r.column = s.Field(0).Type
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/flightproto"
+	"skein/gateway/internal/stmtstate"
 	"skein/sqlstate"
 )
 
@@ -15,7 +16,7 @@ func TestPlanningEnds(t *testing.T) {
 		f := newFixture(t, 1, func(c *Config) { c.StatementTimeout = timeout })
 		done := make(chan error, 1)
 		go func() {
-			done <- f.gateway.compiler.Planning(t.Context(), nil, "id", "SELECT", func(ctx context.Context) error {
+			done <- f.gateway.compiler.Planning(t.Context(), stmtstate.None, nil, "id", "SELECT", func(ctx context.Context, _ stmtstate.State) error {
 				<-ctx.Done()
 				return ctx.Err()
 			})

@@ -33,6 +33,7 @@ import (
 	"skein/gateway/internal/queryhistory"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/statement"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
 	"skein/gateway/internal/txn"
@@ -92,7 +93,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	g.cluster = cluster.New(cluster.Config{
 		Seeds: cfg.Workers, Pool: g.pool, Secret: cfg.ClusterSecret, WorkerLease: cfg.WorkerLease, HungAfter: cfg.hungAfter,
-		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, Self: self, OnLockWait: txn.CheckLockTimeout, Logger: cfg.Logger,
+		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, Self: self, Logger: cfg.Logger,
 	})
 	g.commits, g.checker = twophase.New(g.cluster, cfg.Logger), &constraint.Checker{Cluster: g.cluster}
 	g.writes = tablewrite.New(tablewrite.Config{
@@ -134,7 +135,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	txns := g.txns
 	coord := coordinator.New(life, coordinator.Config{
 		Cluster: g.cluster, Ledger: g.ledger, Registry: g.queries, Planner: cfg.planning(), Logger: log,
-		SystemTables: func(snap *cluster.Snapshot, tx *txn.Transaction) exec.TableReader { return systemTables{g, snap, tx} },
+		SystemTables: g.systemTables,
 		Budget:       g.budget, QueryMemory: cfg.QueryMemory, SpillDir: cfg.SpillDir, Files: cfg.Files,
 		StartTimeout: cfg.StartTimeout, FragmentLease: cfg.FragmentLease, FirstRowsWait: cfg.startTimeout,
 		DirectLife: cfg.DirectLife, ClosedWorkers: cfg.ClosedWorkers,
@@ -153,9 +154,9 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Budget: g.budget, RowsWritten: m.rowsWrote, Logger: log,
 	})
 	g.checker.Lock = txns.LockKeys
-	g.checker.Query, txns.Queries, txns.Redact = rows.Queries(nil), rows.Queries, g.sessions.Redact
-	g.expiry = expiry.New(expiry.Config{Cluster: g.cluster, Transactions: txns, Query: rows.Queries(nil), Rows: m.expired, Passes: m.passes, Logger: log})
-	g.history = queryhistory.New(queryhistory.Config{Cluster: g.cluster, Writes: g.writes, Query: rows.Queries(nil), Logger: log})
+	g.checker.Queries, txns.Queries, txns.Redact = rows.Committed, rows.Queries, g.sessions.Redact
+	g.expiry = expiry.New(expiry.Config{Cluster: g.cluster, Transactions: txns, Query: rows.Committed(stmtstate.None), Rows: m.expired, Passes: m.passes, Logger: log})
+	g.history = queryhistory.New(queryhistory.Config{Cluster: g.cluster, Writes: g.writes, Logger: log})
 	loader := ingest.New(ingest.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, DML: rows, Transactions: txns, Writes: g.writes,
 		RowsWritten: m.rowsWrote, AuditLogger: cfg.AuditLogger,

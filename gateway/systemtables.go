@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/mirrorstate"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
@@ -27,9 +28,14 @@ import (
 // systemTables is the TableReader of the coordinator: it has no tablets, only
 // the tables that describe the cluster.
 type systemTables struct {
-	gw   *Server
-	snap *cluster.Snapshot
-	tx   *txn.Transaction // of the query, or nil
+	gw        *Server
+	snap      *cluster.Snapshot
+	tx        *txn.Transaction // of the query, or nil
+	statement stmtstate.State
+}
+
+func (g *Server) systemTables(state stmtstate.State, tx *txn.Transaction, snap *cluster.Snapshot) exec.TableReader {
+	return systemTables{g, snap, tx, state}
 }
 
 // OpenScan makes the rows of a system table.
@@ -43,7 +49,7 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		fields[i] = arrow.Field{Name: column.Name, Type: catalog.PhysicalType(column.Type), Nullable: column.Nullable}
 	}
 	schema := arrow.NewSchema(fields, nil)
-	if stored, err := s.gw.history.Open(ctx, s.reader(ctx), scan, schema); err != nil {
+	if stored, err := s.gw.history.Open(ctx, s.gw.checker.Queries(s.statement), s.reader(ctx), scan, schema); err != nil {
 		return nil, err
 	} else if stored != nil {
 		return []exec.Operator{stored}, nil
@@ -57,7 +63,7 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if system.ShowsHealth(scan.Table) || system.ShowsLiveRows(scan.Table) {
 		s.snap = s.gw.cluster.Monitor.Polled(ctx)
 	}
-	in, err := s.gw.sessions.Scope(cluster.WithoutConfirm(ctx), s.tx)
+	in, err := s.gw.sessions.CachedScope(ctx, s.tx)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +81,7 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	}
 	if system.ShowsColumnTypes(scan.Table) {
 		state.Meta = new(*state.Meta)
-		state.Meta.Views = s.gw.compiler.WithLakeTypes(ctx, in, state.Meta.Views)
+		state.Meta.Views = s.gw.compiler.WithLakeTypes(ctx, s.statement, in, state.Meta.Views)
 	}
 	if system.ShowsMirrors(scan.Table) {
 		if state.Mirrors, err = s.mirrors(ctx, state.Role); err != nil {
@@ -95,8 +101,8 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 
 // mirrors reads the committed state of the mirrors. It starts again if a state table changes.
 func (s systemTables) mirrors(ctx context.Context, role string) (list []system.MirrorTable, err error) {
-	err = retry.Usual.Do(ctx, s.gw.cluster.Pause(s.tx), func(retry.Attempt) (bool, error) {
-		list, err = mirrorstate.Read(ctx, s.gw.checker.Query, s.gw.cluster.Current().Meta, role)
+	err = retry.Usual.Do(ctx, s.gw.cluster.Pause(s.statement, s.tx), func(retry.Attempt) (bool, error) {
+		list, err = mirrorstate.Read(ctx, s.gw.checker.Queries(s.statement), s.gw.cluster.Current().Meta, role)
 		return retry.NeedsReplan(err) || sqlstate.CodeOf(err) == sqlstate.UndefinedTable, err
 	})
 	return list, err

@@ -53,22 +53,22 @@ func TestSlotsQueueInOrderWithinTheirBounds(t *testing.T) {
 func TestPausedStatementQueuesUnderTheLatestLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := smallLedger(3).Users
-		ctx, release, err := s.Admit(t.Context(), "ann", session.Limit{})
+		slot, err := s.Admit(t.Context(), "ann", session.Limit{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		Pause(ctx)
+		slot.Pause()
 		if err := s.Take(t.Context(), "ann", session.Limit{Value: 1}); err != nil {
 			t.Fatal(err)
 		}
-		if err := Resume(ctx); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
+		if err := slot.Resume(t.Context()); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
 			t.Errorf("beside another statement: %v", err)
 		}
 		s.Release("ann")
-		if err := Resume(ctx); err != nil {
+		if err := slot.Resume(t.Context()); err != nil {
 			t.Error(err)
 		}
-		if release(); len(s.users) != 0 {
+		if slot.Release(); len(s.users) != 0 {
 			t.Errorf("%d users are left", len(s.users))
 		}
 	})

@@ -7,9 +7,9 @@ import (
 	"skein/gateway/session"
 )
 
-// statementSlot is the slot of one statement, which gives it up while it waits for a lock.
-// Otherwise the lock's holder could wait for that slot in turn.
-type statementSlot struct {
+// Slot is one statement's place among those of its user. The statement frees it while it waits for a lock,
+// because the lock's holder could otherwise deadlock waiting for the slot. Pause and Resume accept a nil Slot.
+type Slot struct {
 	slots *Slots
 	user  string
 	limit session.Limit
@@ -19,42 +19,40 @@ type statementSlot struct {
 	done bool
 }
 
-type slotKey struct{}
-
-// Admit is Take for a statement that may wait for locks. Pause and Resume find the slot in the
-// returned context. The caller calls release when the statement ends.
-func (s *Slots) Admit(ctx context.Context, user string, limit session.Limit) (_ context.Context, release func(), err error) {
+// Admit is Take for a statement that may wait for locks. The caller releases the Slot when the statement ends.
+func (s *Slots) Admit(ctx context.Context, user string, limit session.Limit) (*Slot, error) {
 	if err := s.Take(ctx, user, limit); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	slot := &statementSlot{slots: s, user: user, limit: limit, held: true}
-	return context.WithValue(ctx, slotKey{}, slot), func() { slot.release(true) }, nil
+	return &Slot{slots: s, user: user, limit: limit, held: true}, nil
 }
 
-// Pause frees the slot of the statement of ctx, if it has one.
-func Pause(ctx context.Context) {
-	if slot, ok := ctx.Value(slotKey{}).(*statementSlot); ok {
-		slot.release(false)
+// Pause frees the slot until Resume.
+func (s *Slot) Pause() {
+	if s != nil {
+		s.release(false)
 	}
 }
 
-// Resume takes back the slot that Pause has freed. It waits and fails as Take does.
-func Resume(ctx context.Context) error {
-	slot, ok := ctx.Value(slotKey{}).(*statementSlot)
-	if !ok {
+// Resume acquires the slot again after Pause. It waits and fails as Take does.
+func (s *Slot) Resume(ctx context.Context) error {
+	if s == nil {
 		return nil
 	}
-	slot.mu.Lock()
-	defer slot.mu.Unlock()
-	if slot.held || slot.done {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.held || s.done {
 		return nil
 	}
-	err := slot.slots.Take(ctx, slot.user, slot.slots.latestLimit(slot.user, slot.limit))
-	slot.held = err == nil
+	err := s.slots.Take(ctx, s.user, s.slots.latestLimit(s.user, s.limit))
+	s.held = err == nil
 	return err
 }
 
-func (s *statementSlot) release(done bool) {
+// Release frees the slot for good.
+func (s *Slot) Release() { s.release(true) }
+
+func (s *Slot) release(done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.held {

@@ -5,23 +5,23 @@ import (
 	"errors"
 
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 )
 
-// Pause returns Backoff as the pause of a retry.Policy. The waiter may be nil.
-func (c *Client) Pause(waiter LockWaiter) retry.Pause {
+// Pause returns the retry.Pause of a statement that may find a table locked. After an error from Locked, it
+// waits until the lock is released. After any other error, it is Backoff. The waiter may be nil.
+func (c *Client) Pause(state stmtstate.State, waiter LockWaiter) retry.Pause {
 	return func(ctx context.Context, doublings int, cause error) error {
-		return c.Backoff(ctx, waiter, doublings, cause)
+		if locked, ok := errors.AsType[lockedError](cause); ok {
+			return c.AwaitUnlocked(ctx, state, waiter, locked.table)
+		}
+		return c.Backoff(ctx, doublings, cause)
 	}
 }
 
-// Backoff waits before a retry, and refreshes the metadata and the workers'
-// status. If cause shows stale metadata, it reads from the quorum, since another
-// replica may be stale too. For a cause from Locked, it waits for the release of the
-// lock. Otherwise it fails only when ctx ends.
-func (c *Client) Backoff(ctx context.Context, waiter LockWaiter, doublings int, cause error) error {
-	if locked, ok := errors.AsType[lockedError](cause); ok {
-		return c.AwaitUnlocked(ctx, waiter, locked.table)
-	}
+// Backoff is a retry.Pause that waits, and then refreshes the metadata and the workers' status. If cause shows
+// stale metadata, it reads from the quorum, because another replica may be stale too. It fails only when ctx ends.
+func (c *Client) Backoff(ctx context.Context, doublings int, cause error) error {
 	if err := retry.Delay(retry.BaseDelay)(ctx, doublings, cause); err != nil {
 		return err
 	}

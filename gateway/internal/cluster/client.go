@@ -45,8 +45,6 @@ type Config struct {
 	Alone bool
 	// Self is the record that the client keeps in the meta group. It keeps none without an ID.
 	Self metastore.GatewayInfo
-	// OnLockWait, if set, is called while a statement waits for a locked table. Its error ends the wait.
-	OnLockWait func(ctx context.Context, locked *catalog.Table, waited time.Duration) error
 	// Logger must not be nil.
 	Logger *slog.Logger
 }
@@ -59,12 +57,11 @@ type Client struct {
 	Monitor *Monitor
 	Signer  *Signer
 
-	workers    *Workers
-	seeds      []string
-	log        *slog.Logger
-	alone      bool
-	onLockWait func(context.Context, *catalog.Table, time.Duration) error
-	snapshots  snapshots
+	workers   *Workers
+	seeds     []string
+	log       *slog.Logger
+	alone     bool
+	snapshots snapshots
 
 	self      metastore.GatewayInfo
 	announced atomic.Bool
@@ -88,9 +85,6 @@ func New(cfg Config) *Client {
 	c := &Client{
 		Clock: newClock(cfg.Alone, cfg.Logger), workers: newWorkers(cfg.Pool, cfg.Now), seeds: slices.Clone(cfg.Seeds),
 		log: cfg.Logger, alone: cfg.Alone, self: cfg.Self, life: ctx, stop: stop,
-	}
-	if c.onLockWait = cfg.OnLockWait; c.onLockWait == nil {
-		c.onLockWait = func(context.Context, *catalog.Table, time.Duration) error { return nil }
 	}
 	c.admitted, c.refuse = context.WithCancelCause(context.Background())
 	c.snapshots.latest.Store(newSnapshot(&metastore.MetaSnapshot{}, nil))

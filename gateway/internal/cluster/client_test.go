@@ -11,6 +11,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 )
 
 // connect returns a client that has heard of all workers.
@@ -115,7 +116,7 @@ func TestRoundsAreShared(t *testing.T) {
 	var all sync.WaitGroup
 	for range 100 {
 		all.Go(func() {
-			if err := d.Backoff(t.Context(), nil, 0, gatewaytest.ErrWorkerLost); err != nil {
+			if err := d.Pause(stmtstate.None, nil)(t.Context(), 0, gatewaytest.ErrWorkerLost); err != nil {
 				t.Error(err)
 			}
 		})

@@ -16,7 +16,7 @@ func (c *Client) Decide(ctx context.Context, request metastore.Request, question
 	request = c.stamped(request)
 	var reply metastore.TableReply
 	lost, unknown := false, false // an answer, and the outcome
-	err := retry.Keeping.Do(ctx, c.Pause(nil), func(retry.Attempt) (bool, error) {
+	err := retry.Keeping.Do(ctx, c.Backoff, func(retry.Attempt) (bool, error) {
 		reply = metastore.TableReply{}
 		asking, cancel := context.WithTimeout(ctx, MetaTimeout)
 		defer cancel()

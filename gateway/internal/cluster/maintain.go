@@ -32,7 +32,7 @@ func (c *Client) Maintain(ctx context.Context, tables []*catalog.Table, work fli
 func (c *Client) maintainTable(ctx context.Context, id catalog.TableID, work flightproto.Maintenance) error {
 	done := map[catalog.TabletID]bool{}
 	for more := true; more; {
-		err := retry.Keeping.Do(ctx, c.Pause(nil), func(retry.Attempt) (bool, error) {
+		err := retry.Keeping.Do(ctx, c.Backoff, func(retry.Attempt) (bool, error) {
 			snap, at := c.Current(), -1
 			t, ok := snap.TableByID(id) // not a view, a system table or a dropped table
 			if ok {

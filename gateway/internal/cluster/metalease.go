@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/retention"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -74,30 +75,14 @@ func (l *Lease) start() {
 	l.tasks.Go(func() { l.keepLease(l.life) })
 }
 
-type (
-	unconfirmedKey struct{}
-	writingKey     struct{}
-)
-
-// ForWrite returns a context in which the last known metadata does not serve: Confirm and its
-// variants fail if the meta group has no quorum. What a write reads decides what it changes.
-func ForWrite(ctx context.Context) context.Context {
-	return context.WithValue(ctx, writingKey{}, true)
-}
-
-// WithoutConfirm returns a context in which Confirm does nothing.
-func WithoutConfirm(ctx context.Context) context.Context {
-	return context.WithValue(ctx, unconfirmedKey{}, true)
-}
-
 // Confirm returns when Current includes every change that any gateway has acknowledged.
-// While the meta group has no quorum, it returns at once and the last known metadata serves, except ForWrite.
+// While the meta group has no quorum, it returns at once and the last known metadata serves, unless state.Writes is set.
 // It fails with the Refusal if there is one.
-func (l *Lease) Confirm(ctx context.Context) error {
-	if l.alone || ctx.Value(unconfirmedKey{}) != nil {
+func (l *Lease) Confirm(ctx context.Context, state stmtstate.State) error {
+	if l.alone {
 		return nil
 	}
-	return l.confirm(ctx, 0)
+	return l.confirm(ctx, state, 0)
 }
 
 // Unconfirmed reports whether the meta group's quorum has failed to answer the last confirmation.
@@ -114,25 +99,25 @@ const UnconfirmedNotice = "the gateway reaches no quorum of the meta group, and 
 //
 // A gateway that is alone applies its changes in order. Only a commit that is under way can
 // put rows before the definitions.
-func (l *Lease) ConfirmAt(ctx context.Context, timestamp uint64) error {
+func (l *Lease) ConfirmAt(ctx context.Context, state stmtstate.State, timestamp uint64) error {
 	if l.alone && l.commits.Load() == 0 {
 		return nil
 	}
-	return l.confirm(ctx, timestamp)
+	return l.confirm(ctx, state, timestamp)
 }
 
 // ConfirmPast is ConfirmAt for a read that can be repeated at its timestamp. It also covers a change
 // that the only gateway has under way, which may commit below the timestamp.
-func (l *Lease) ConfirmPast(ctx context.Context, timestamp uint64) error {
+func (l *Lease) ConfirmPast(ctx context.Context, state stmtstate.State, timestamp uint64) error {
 	if l.alone && timestamp <= l.closed.Load() {
 		return nil
 	}
-	return l.confirm(ctx, timestamp)
+	return l.confirm(ctx, state, timestamp)
 }
 
 // CloseCatalog is ConfirmPast that fails if the meta group has no quorum.
-func (l *Lease) CloseCatalog(ctx context.Context, timestamp uint64) error {
-	if err := l.ConfirmPast(ctx, timestamp); err != nil || timestamp <= l.closed.Load() {
+func (l *Lease) CloseCatalog(ctx context.Context, state stmtstate.State, timestamp uint64) error {
+	if err := l.ConfirmPast(ctx, state, timestamp); err != nil || timestamp <= l.closed.Load() {
 		return err
 	}
 	return sqlstate.New(sqlstate.CannotConnectNow, "the definitions of the tables cannot be confirmed, because the meta group has no quorum").
@@ -177,11 +162,11 @@ func (l *Lease) useLease(timestamp uint64) bool {
 	return false
 }
 
-func (l *Lease) confirm(ctx context.Context, timestamp uint64) error {
+func (l *Lease) confirm(ctx context.Context, state stmtstate.State, timestamp uint64) error {
 	if l.useLease(timestamp) {
 		return nil
 	}
-	if ctx.Value(writingKey{}) != nil {
+	if state.Writes {
 		return l.requireRenewal(ctx)
 	}
 	if l.noQuorum.Load() || l.renewals.ask(ctx) != nil && ctx.Err() == nil { // renewLease logs a failure
@@ -265,7 +250,7 @@ func (l *Lease) CheckNeeds(ctx context.Context, needs []privilege.Need) error {
 	if len(needs) == 0 {
 		return nil
 	}
-	if err := l.Confirm(ctx); err != nil {
+	if err := l.Confirm(ctx, stmtstate.None); err != nil {
 		return err
 	}
 	return l.group.Current().Meta.CheckNeeds(needs)

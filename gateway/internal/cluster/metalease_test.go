@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"skein/flightproto"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -63,7 +64,7 @@ func TestLeaseSavesRequestsUntilItEnds(t *testing.T) {
 			time.Sleep(time.Minute) // on the fake clock, until the renewals have stopped
 			before := group.asked.Load()
 			for range 100 {
-				if err := lease.Confirm(t.Context()); err != nil || group.Current().Version() != version+1 {
+				if err := lease.Confirm(t.Context(), stmtstate.None); err != nil || group.Current().Version() != version+1 {
 					t.Fatalf("version %d: %v", group.Current().Version(), err)
 				}
 			}
@@ -78,17 +79,17 @@ func TestLeaseSavesRequestsUntilItEnds(t *testing.T) {
 func TestLostQuorumLetsReadsPassAndRefusesWrites(t *testing.T) {
 	withLease(t, func(t *testing.T, lease *Lease, group *fakeGroup) {
 		group.down.Store(true)
-		if err := lease.Confirm(t.Context()); err != nil || !lease.Unconfirmed() || lease.Waived() != 1 {
+		if err := lease.Confirm(t.Context(), stmtstate.None); err != nil || !lease.Unconfirmed() || lease.Waived() != 1 {
 			t.Errorf("a read: %v, waived %d times", err, lease.Waived())
 		}
-		if err := lease.Confirm(ForWrite(t.Context())); sqlstate.CodeOf(err) != sqlstate.ConnectionFailure {
+		if err := lease.Confirm(t.Context(), stmtstate.State{Writes: true}); sqlstate.CodeOf(err) != sqlstate.ConnectionFailure {
 			t.Errorf("a write: %v", err)
 		}
-		if err := lease.CloseCatalog(t.Context(), lease.clock.Now()); sqlstate.CodeOf(err) != sqlstate.CannotConnectNow {
+		if err := lease.CloseCatalog(t.Context(), stmtstate.None, lease.clock.Now()); sqlstate.CodeOf(err) != sqlstate.CannotConnectNow {
 			t.Errorf("closing the catalog: %v", err)
 		}
 		group.down.Store(false)
-		if err := lease.Confirm(ForWrite(t.Context())); err != nil || lease.Unconfirmed() {
+		if err := lease.Confirm(t.Context(), stmtstate.State{Writes: true}); err != nil || lease.Unconfirmed() {
 			t.Errorf("a write after the quorum is back: %v", err)
 		}
 	})

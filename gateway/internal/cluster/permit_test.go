@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/internal/testing/testtier"
@@ -100,7 +101,7 @@ func TestOnlyGatewayChecksLateCommits(t *testing.T) {
 func loseQuorum(t *testing.T, f *gatewaytest.Cluster, c *Client) {
 	t.Helper()
 	f.NoQuorum.Store(true)
-	f.Eventually("a read goes without the quorum", func() bool { return c.Lease.Confirm(t.Context()) == nil && c.Lease.Waived() > 0 })
+	f.Eventually("a read goes without the quorum", func() bool { return c.Lease.Confirm(t.Context(), stmtstate.None) == nil && c.Lease.Waived() > 0 })
 }
 
 func TestWriteWaitsForTheQuorum(t *testing.T) {
@@ -111,7 +112,7 @@ func TestWriteWaitsForTheQuorum(t *testing.T) {
 	loseQuorum(t, f, c)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	if err := c.Lease.Confirm(ForWrite(ctx)); sqlstate.CodeOf(err) != sqlstate.QueryCanceled {
+	if err := c.Lease.Confirm(ctx, stmtstate.State{Writes: true}); sqlstate.CodeOf(err) != sqlstate.QueryCanceled {
 		t.Errorf("a write that its client gives up: %v", err)
 	}
 	f.NoQuorum.Store(false)

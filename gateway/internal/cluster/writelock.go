@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/gateway/internal/admission"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -41,20 +41,20 @@ type LockWaiter interface {
 
 // AwaitUnlocked waits until a table has no write lock or is gone. It releases a lock that
 // has expired, whose holder may have crashed.
-func (c *Client) AwaitUnlocked(ctx context.Context, waiter LockWaiter, id catalog.TableID) error {
+func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waiter LockWaiter, id catalog.TableID) error {
 	if waiter != nil {
 		defer waiter.WaitsFor("")
 	}
 	for began := time.Now(); ctx.Err() == nil; retry.Sleep(ctx, lockPoll) {
 		t, ok := c.Current().TableByID(id)
 		if !ok || t.Lock == nil {
-			return admission.Resume(ctx)
+			return state.Slot.Resume(ctx)
 		}
-		admission.Pause(ctx)
+		state.Slot.Pause()
 		if waiter != nil {
 			waiter.WaitsFor(t.Lock.Holder)
 		}
-		if err := c.onLockWait(ctx, t, time.Since(began)); err != nil {
+		if err := state.CheckLockTimeout(t, time.Since(began)); err != nil {
 			return err
 		}
 		if now := time.Now().UnixMilli(); now >= t.Lock.UntilUnixMS {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/system"
 	"skein/internal/metastore/access"
 	"skein/internal/privilege"
@@ -102,11 +103,11 @@ func (c infoCatalog) RoleNames() []bind.ObjectText { return system.RoleNames(c.s
 func (st *Statement) Needs() []privilege.Need { return st.reads.needs }
 
 // Recheck fails if a statement has lost a privilege since it was bound.
-func (c *Compiler) Recheck(ctx context.Context, st *Statement) error {
+func (c *Compiler) Recheck(ctx context.Context, state stmtstate.State, st *Statement) error {
 	if len(st.Needs()) == 0 {
 		return nil
 	}
-	if err := c.cluster.Lease.Confirm(ctx); err != nil {
+	if err := c.cluster.Lease.Confirm(ctx, state); err != nil {
 		return err
 	}
 	if snap := c.cluster.Current(); snap.Version() != st.version {

@@ -13,6 +13,7 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/coltype"
 	"skein/planner"
@@ -56,7 +57,7 @@ func (c *Compiler) NeedsArguments(ctx context.Context, tx *txn.Transaction, text
 	if !typeError && sqlstate.CodeOf(err) != sqlstate.UndefinedColumn {
 		return false
 	}
-	in, err := c.sessions.Scope(ctx, tx)
+	in, err := c.sessions.Scope(ctx, stmtstate.None, tx)
 	if err != nil {
 		return false
 	}
@@ -95,7 +96,7 @@ func (c *Compiler) CompileFor(ctx context.Context, tx *txn.Transaction, in *sess
 		for len(declared) > 0 && declared[len(declared)-1] == nil {
 			declared = declared[:len(declared)-1]
 		}
-		return c.bind(ctx, tx, in, text, version, declared)
+		return c.bind(ctx, stmtstate.None, tx, in, text, version, declared)
 	})
 }
 
@@ -172,7 +173,7 @@ func (c *Compiler) widen(ctx context.Context, tx *txn.Transaction, st *Statement
 		if err == nil && wide.Schema().Equal(st.Schema()) {
 			return wide, nil
 		}
-		return c.bind(ctx, tx, st.Scope, st.Text, version, declared)
+		return c.bind(ctx, stmtstate.None, tx, st.Scope, st.Text, version, declared)
 	})
 }
 
@@ -292,7 +293,7 @@ func (c *Compiler) bindWith(ctx context.Context, tx *txn.Transaction, in *sessio
 	for _, r := range more {
 		declared[r.index], narrow = r.own, narrow || r.narrow
 	}
-	st, err := c.bind(ctx, tx, in, text, version, declared)
+	st, err := c.bind(ctx, stmtstate.None, tx, in, text, version, declared)
 	if !narrow || !isTypeError(err) {
 		return st, err
 	}
@@ -301,7 +302,7 @@ func (c *Compiler) bindWith(ctx context.Context, tx *txn.Transaction, in *sessio
 			declared[r.index] = catalog.Integer
 		}
 	}
-	return c.bind(ctx, tx, in, text, version, declared)
+	return c.bind(ctx, stmtstate.None, tx, in, text, version, declared)
 }
 
 // variantKey names the variant that results from another one by retypings.

@@ -43,7 +43,7 @@ func (c historyCatalog) Changes(ctx context.Context, schema, name string, after,
 	// A reader goes on from the end, and would never learn of a replacement that this call has missed.
 	client, end := c.compiler.cluster, hlc.TimestampOf(upTo.Add(time.Microsecond))-1
 	client.Clock.Observe(end)
-	if err := client.Lease.CloseCatalog(ctx, end); err != nil {
+	if err := client.Lease.CloseCatalog(ctx, c.sources.statement, end); err != nil {
 		return nil, err
 	}
 	first, err := c.TableAt(ctx, schema, name, after)

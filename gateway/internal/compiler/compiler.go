@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/files/icebergrest"
 	"skein/planner"
@@ -66,20 +67,26 @@ func New(cfg Config) *Compiler {
 
 // Compile parses and binds a request in the caller's scope. The result
 // may come from the plan cache.
-func (c *Compiler) Compile(ctx context.Context, tx *txn.Transaction, text string) (*Statement, error) {
-	if isCancel(text) { // It reads no definition, and must not wait for the workers that it is to relieve.
-		ctx = cluster.WithoutConfirm(ctx)
-	}
+func (c *Compiler) Compile(ctx context.Context, state stmtstate.State, tx *txn.Transaction, text string) (*Statement, error) {
 	began := time.Now()
-	in, err := c.sessions.Scope(ctx, tx)
+	in, err := c.scopeFor(ctx, state, tx, text)
 	if err != nil {
 		return nil, err
 	}
-	st, err := c.CompileIn(ctx, tx, in, text)
+	st, err := c.CompileIn(ctx, state, tx, in, text)
 	if err != nil {
 		return nil, refused(text, began, err)
 	}
 	return st, nil
+}
+
+// scopeFor returns the scope in which to compile a request. A cancellation reads no definitions, and
+// must not wait for the overloaded workers that it is meant to relieve.
+func (c *Compiler) scopeFor(ctx context.Context, state stmtstate.State, tx *txn.Transaction, text string) (*sessionctx.Scope, error) {
+	if isCancel(text) {
+		return c.sessions.CachedScope(ctx, tx)
+	}
+	return c.sessions.Scope(ctx, state, tx)
 }
 
 // isCancel reports whether a request is one CALL of skein.cancel_query.
@@ -97,12 +104,12 @@ func isCancel(text string) bool {
 }
 
 // CompileIn is Compile for a given scope.
-func (c *Compiler) CompileIn(ctx context.Context, tx *txn.Transaction, in *sessionctx.Scope, text string) (*Statement, error) {
-	return c.variant(in, text, "", func(version uint64) (*Statement, error) { return c.bind(ctx, tx, in, text, version, nil) })
+func (c *Compiler) CompileIn(ctx context.Context, state stmtstate.State, tx *txn.Transaction, in *sessionctx.Scope, text string) (*Statement, error) {
+	return c.variant(in, text, "", func(version uint64) (*Statement, error) { return c.bind(ctx, state, tx, in, text, version, nil) })
 }
 
 // bind parses and binds a request.
-func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx.Scope, text string, version uint64, declared []arrow.DataType) (*Statement, error) {
+func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Transaction, in *sessionctx.Scope, text string, version uint64, declared []arrow.DataType) (*Statement, error) {
 	parser := parse.Parse
 	if in.PostgreSQL {
 		parser = parse.WithoutPlaceholders
@@ -119,33 +126,34 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 	case 0:
 		return nil, sqlstate.New(sqlstate.SyntaxError, "the request holds no SQL statement")
 	default:
-		return c.script(ctx, tx, in, statements)
+		return c.script(ctx, state, tx, in, statements)
 	}
 	var bound *sql.BoundStatement
-	reads := sources{needs: slices.Clone(in.Needs), text: text, tx: tx, postgres: in.PostgreSQL}
-	bind := func(ctx context.Context) (err error) {
-		ctx = fileset.ForStatement(c.sessions.WithClock(ctx, tx))
-		bound, err = sql.BindIn(ctx, statements[0], in.Session, c.catalog(in, &reads), declared)
+	reads := sources{needs: slices.Clone(in.Needs), text: text, tx: tx, lakes: new(fileset.Lakes), postgres: in.PostgreSQL}
+	bind := func(ctx context.Context, state stmtstate.State) (err error) {
+		state = c.withClock(ctx, state, tx)
+		reads.statement = state
+		bound, err = sql.BindIn(state.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
 		if reads.setConfig && reads.settings { // A setting may have become a constant before set_config was met.
-			bound, err = sql.BindIn(ctx, statements[0], in.Session, c.catalog(in, &reads), declared)
+			bound, err = sql.BindIn(state.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
 		}
 		if err != nil {
-			return c.bindFailure(ctx, tx, in, statements[0], declared, err)
+			return c.bindFailure(ctx, state, tx, in, statements[0], declared, err)
 		}
 		if err := (&binding{c, in, &reads}).checkStoredForms(statements[0]); err != nil {
 			return err
 		}
-		return checkWayBack(ctx, &binding{c, in, &sources{text: text, tx: tx, postgres: in.PostgreSQL}}, statements[0], declared)
+		return checkWayBack(ctx, &binding{c, in, &sources{text: text, tx: tx, statement: state, lakes: reads.lakes, postgres: in.PostgreSQL}}, statements[0], declared)
 	}
 	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetDiscardStmt() != nil { // They must be able to lift any timeout.
-		err = bind(ctx)
+		err = bind(ctx, state)
 	} else {
-		err = c.Planning(ctx, tx, cluster.NewID(), listed(statements[0], text), bind)
+		err = c.Planning(ctx, state, tx, cluster.NewID(), listed(statements[0], text), bind)
 	}
 	if err != nil {
 		return nil, err
 	}
-	reads.bound, reads.tx = true, nil
+	reads.bound, reads.tx, reads.statement, reads.lakes = true, nil, stmtstate.None, nil
 	d, err := c.describe(bound.Statement)
 	if err != nil {
 		return nil, err
@@ -171,19 +179,25 @@ func (c *Compiler) bind(ctx context.Context, tx *txn.Transaction, in *sessionctx
 	return st, nil
 }
 
+// withClock sets the transaction time from tx, or else from the transaction of the caller's session.
+func (c *Compiler) withClock(ctx context.Context, state stmtstate.State, tx *txn.Transaction) stmtstate.State {
+	t, _ := c.sessions.Transaction(ctx, tx) // An earlier call has reported an ended session.
+	return t.WithClock(state)
+}
+
 // Rebind backs off after cause and calls BindAgain.
-func (c *Compiler) Rebind(ctx context.Context, tx *txn.Transaction, st *Statement, attempt int, cause error) (*Statement, error) {
-	if err := c.cluster.Backoff(ctx, tx, attempt, cause); err != nil {
+func (c *Compiler) Rebind(ctx context.Context, state stmtstate.State, tx *txn.Transaction, st *Statement, attempt int, cause error) (*Statement, error) {
+	if err := c.cluster.Pause(state, tx)(ctx, attempt, cause); err != nil {
 		return nil, err
 	}
-	return c.BindAgain(ctx, tx, st)
+	return c.BindAgain(ctx, state, tx, st)
 }
 
 // BindAgain compiles a statement with the current metadata. It fails if the result types have
 // changed, or if the parameters cannot keep theirs.
-func (c *Compiler) BindAgain(ctx context.Context, tx *txn.Transaction, st *Statement) (*Statement, error) {
+func (c *Compiler) BindAgain(ctx context.Context, state stmtstate.State, tx *txn.Transaction, st *Statement) (*Statement, error) {
 	fresh, err := c.variant(st.Scope, st.Text, st.variant, func(version uint64) (*Statement, error) {
-		return c.bind(ctx, tx, st.Scope, st.Text, version, st.declared)
+		return c.bind(ctx, state, tx, st.Scope, st.Text, version, st.declared)
 	})
 	if err != nil {
 		return nil, err
@@ -191,7 +205,7 @@ func (c *Compiler) BindAgain(ctx context.Context, tx *txn.Transaction, st *State
 	if st.Target != nil && !fresh.ParameterSchema().Equal(st.ParameterSchema()) {
 		// A write that has waited for the rebuild of its table has its arguments already. They are cast to the new columns.
 		kept, err := c.variant(st.Scope, st.Text, "kept/"+declaredKey(st.Bound.Params), func(version uint64) (*Statement, error) {
-			return c.bind(ctx, tx, st.Scope, st.Text, version, st.Bound.Params)
+			return c.bind(ctx, state, tx, st.Scope, st.Text, version, st.Bound.Params)
 		})
 		if err == nil {
 			fresh = kept
@@ -205,17 +219,19 @@ func (c *Compiler) BindAgain(ctx context.Context, tx *txn.Transaction, st *State
 
 // BindUnderLocks compiles a statement again after its transaction has locked tables, which gives them new versions.
 // The statement keeps its declared parameter types.
-func (c *Compiler) BindUnderLocks(ctx context.Context, tx *txn.Transaction, st *Statement) (*Statement, error) {
-	in, err := c.sessions.Scope(ctx, tx)
+func (c *Compiler) BindUnderLocks(ctx context.Context, state stmtstate.State, tx *txn.Transaction, st *Statement) (*Statement, error) {
+	in, err := c.sessions.Scope(ctx, state, tx)
 	if err != nil {
 		return nil, err
 	}
-	return c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) { return c.bind(ctx, tx, in, st.Text, version, st.declared) })
+	return c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) {
+		return c.bind(ctx, state, tx, in, st.Text, version, st.declared)
+	})
 }
 
 // Optimize optimizes a tree with the current statistics, bypassing the plan cache.
-func (c *Compiler) Optimize(ctx context.Context, node planner.Node) (planner.Node, error) {
-	root, err := planner.OptimizeContext(ctx, node, c.cluster.Current())
+func (c *Compiler) Optimize(ctx context.Context, state stmtstate.State, node planner.Node) (planner.Node, error) {
+	root, err := planner.OptimizeContext(state.Context(ctx), node, c.cluster.Current())
 	if err != nil {
 		return nil, fmt.Errorf("optimizing the plan: %w", err)
 	}
@@ -224,15 +240,15 @@ func (c *Compiler) Optimize(ctx context.Context, node planner.Node) (planner.Nod
 
 // Planning runs f, which binds or plans a statement, under the session's statement
 // timeout. If f is slow, the statement is listed and can be cancelled by its id.
-func (c *Compiler) Planning(ctx context.Context, tx *txn.Transaction, id, text string, f func(context.Context) error) error {
-	if coordinator.InStatement(ctx) {
-		return f(ctx)
+func (c *Compiler) Planning(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id, text string, f func(context.Context, stmtstate.State) error) error {
+	if state.Running() {
+		return f(ctx, state)
 	}
 	settings, err := c.sessions.Settings(ctx, tx)
 	if err != nil {
 		return err
 	}
-	return c.queries.Planning(ctx, id, text, settings, c.cluster.Signer.Caller, f)
+	return c.queries.Planning(ctx, id, text, settings, c.cluster.Signer.Caller, func(ctx context.Context) error { return f(ctx, state.WithRules(settings.Rules)) })
 }
 
 // IsCurrent reports whether a statement was bound against the current metadata

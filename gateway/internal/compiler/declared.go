@@ -9,7 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/pgtypes"
 )
@@ -17,11 +17,8 @@ import (
 // CompileDeclared is Compile with the parameter types that a client has declared. Nil entries are inferred.
 // It returns known, which may be nil, if that earlier result is still current.
 func (c *Compiler) CompileDeclared(ctx context.Context, known *Statement, text string, declared []arrow.DataType) (*Statement, error) {
-	if isCancel(text) {
-		ctx = cluster.WithoutConfirm(ctx)
-	}
 	began := time.Now()
-	in, err := c.sessions.Scope(ctx, nil)
+	in, err := c.scopeFor(ctx, stmtstate.None, nil, text)
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +26,7 @@ func (c *Compiler) CompileDeclared(ctx context.Context, known *Statement, text s
 		return known, nil
 	}
 	st, err := c.variant(in, text, declaredKey(declared), func(version uint64) (*Statement, error) {
-		return c.bind(ctx, nil, in, text, version, declared)
+		return c.bind(ctx, stmtstate.None, nil, in, text, version, declared)
 	})
 	if err != nil {
 		return nil, refused(text, began, err)
@@ -49,9 +46,9 @@ func declaredKey(declared []arrow.DataType) string {
 }
 
 // CompilePart compiles a part of a statement that has all of its parameters.
-func (c *Compiler) CompilePart(ctx context.Context, tx *txn.Transaction, of *Statement, text string) (*Statement, error) {
+func (c *Compiler) CompilePart(ctx context.Context, state stmtstate.State, tx *txn.Transaction, of *Statement, text string) (*Statement, error) {
 	return c.variant(of.Scope, text, of.variant, func(version uint64) (*Statement, error) {
-		return c.bind(ctx, tx, of.Scope, text, version, of.declared)
+		return c.bind(ctx, state, tx, of.Scope, text, version, of.declared)
 	})
 }
 

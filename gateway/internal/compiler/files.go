@@ -15,7 +15,7 @@ import (
 // Files implements bind.FileCatalog.
 func (c fileCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
 	c.sources.files = true
-	set, schema, err := c.compiler.files.Files(ctx, r)
+	set, schema, err := c.compiler.files.Files(ctx, c.sources.lakes, r)
 	switch {
 	case c.redactsFiles() && err != nil:
 		return nil, nil, planner.WithoutFileContents(err)

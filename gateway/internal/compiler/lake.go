@@ -16,7 +16,7 @@ func (c fileCatalog) Lakes() bind.Lakes { return lakes(c) }
 // LakeHistory implements bind.Lakes.
 func (c lakes) LakeHistory(ctx context.Context, format, path, list string) ([]catalog.Column, [][]any, error) {
 	c.sources.files = true
-	columns, rows, err := c.compiler.files.LakeHistory(ctx, format, path, list)
+	columns, rows, err := c.compiler.files.LakeHistory(ctx, c.sources.lakes, format, path, list)
 	if c.redactsFiles() {
 		err = planner.WithoutFileContents(err)
 	}

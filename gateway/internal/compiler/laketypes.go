@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/notice"
 	"skein/sql/bind"
 )
@@ -29,7 +30,7 @@ const (
 // WithLakeTypes returns relations with the present column types of the views that read Delta or
 // Iceberg tables, whose writers may change a type. A view that cannot be read keeps its recorded
 // types. So does one whose tables are slow, with a notice.
-func (c *Compiler) WithLakeTypes(ctx context.Context, in *sessionctx.Scope, relations []*catalog.Table) []*catalog.Table {
+func (c *Compiler) WithLakeTypes(ctx context.Context, state stmtstate.State, in *sessionctx.Scope, relations []*catalog.Table) []*catalog.Table {
 	meta := in.Catalog(c.cluster.Current())
 	readsLake := lakeReaders(meta.Views, meta.Objects)
 	if len(readsLake) == 0 {
@@ -47,7 +48,7 @@ func (c *Compiler) WithLakeTypes(ctx context.Context, in *sessionctx.Scope, rela
 		group.Go(func() error {
 			if since, slow := c.files.SlowViews.Load(v.ID); !slow || time.Since(since.(time.Time)) > lakePause {
 				c.files.SlowViews.Delete(v.ID)
-				if current := c.withPresentTypes(limited, in, v); current != nil {
+				if current := c.withPresentTypes(limited, state, in, v); current != nil {
 					relations[i] = current
 					return nil
 				}
@@ -65,8 +66,8 @@ func (c *Compiler) WithLakeTypes(ctx context.Context, in *sessionctx.Scope, rela
 }
 
 // withPresentTypes binds the query of a view. It returns nil if that fails.
-func (c *Compiler) withPresentTypes(ctx context.Context, in *sessionctx.Scope, v *catalog.Table) *catalog.Table {
-	columns, err := bind.Rebind(fileset.ForStatement(ctx), c.catalog(in, &sources{bound: true}), new(*v.View), v, nil)
+func (c *Compiler) withPresentTypes(ctx context.Context, state stmtstate.State, in *sessionctx.Scope, v *catalog.Table) *catalog.Table {
+	columns, err := bind.Rebind(state.Context(ctx), c.catalog(in, &sources{bound: true, statement: state, lakes: new(fileset.Lakes)}), new(*v.View), v, nil)
 	if err != nil || len(columns) != len(v.Columns) {
 		return nil
 	}

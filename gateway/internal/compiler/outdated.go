@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/sql"
 	"skein/sqlstate"
@@ -18,7 +19,7 @@ import (
 // bindFailure returns the error of a statement that does not bind. If it binds to the definitions of its
 // transaction's snapshot, a concurrent change is at fault, and the error is 40001. A dropped table
 // keeps its 42P01, by which clients test whether a table exists.
-func (c *Compiler) bindFailure(ctx context.Context, tx *txn.Transaction, in *sessionctx.Scope, s *sql.Statement, declared []arrow.DataType, cause error) error {
+func (c *Compiler) bindFailure(ctx context.Context, state stmtstate.State, tx *txn.Transaction, in *sessionctx.Scope, s *sql.Statement, declared []arrow.DataType, cause error) error {
 	t, _ := c.sessions.Transaction(ctx, tx) // The call has reported an ended session already.
 	_, then := t.FixedSnapshot()
 	if then == nil || then.Version == c.cluster.Current().Version() || !blamesStatement(cause) {
@@ -30,8 +31,8 @@ func (c *Compiler) bindFailure(ctx context.Context, tx *txn.Transaction, in *ses
 		dropped := func(t *catalog.Table) bool { return now.Relation(t.ID) == nil }
 		meta.Tables, meta.Views = slices.DeleteFunc(slices.Clone(meta.Tables), dropped), slices.DeleteFunc(slices.Clone(meta.Views), dropped)
 	}
-	former := &sources{tx: tx, former: &cluster.Snapshot{Meta: &meta}}
-	if _, err := sql.BindIn(fileset.ForStatement(ctx), s, in.Session, c.catalog(in, former), declared); err != nil {
+	former := &sources{tx: tx, statement: state, lakes: new(fileset.Lakes), former: &cluster.Snapshot{Meta: &meta}}
+	if _, err := sql.BindIn(state.Context(ctx), s, in.Session, c.catalog(in, former), declared); err != nil {
 		return cause
 	}
 	return t.Outdated(cause)

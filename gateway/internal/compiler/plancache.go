@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/lru"
 	"skein/internal/base/rules"
@@ -99,11 +100,11 @@ type tableSize struct {
 
 // open returns the tree of a query, optimized anew when tables or the cluster have
 // grown or shrunk much since it was.
-func (c *Compiler) open(ctx context.Context, st *Statement, q *sql.Query, snap *cluster.Snapshot) (*openPlan, error) {
+func (c *Compiler) open(ctx context.Context, state stmtstate.State, st *Statement, q *sql.Query, snap *cluster.Snapshot) (*openPlan, error) {
 	if o := st.opened.Load(); o != nil && o.stillGood(snap) {
 		return o, nil
 	}
-	root, err := planner.OptimizeContext(ctx, q.Node, snap)
+	root, err := planner.OptimizeContext(state.Context(ctx), q.Node, snap)
 	if err != nil {
 		return nil, fmt.Errorf("optimizing the plan: %w", err)
 	}
@@ -135,40 +136,40 @@ func (o *openPlan) stillGood(snap *cluster.Snapshot) bool {
 
 // Plan returns the job that runs a query with one parameter set. It uses a cached
 // plan unless the best plan depends on the values.
-func (c *Compiler) Plan(ctx context.Context, st *Statement, q *sql.Query, set []*planner.Literal) (*coordinator.Job, error) {
-	ctx = rules.With(ctx, st.Scope.Rules) // The cache keeps the plan under this scope.
+func (c *Compiler) Plan(ctx context.Context, state stmtstate.State, st *Statement, q *sql.Query, set []*planner.Literal) (*coordinator.Job, error) {
+	state.Rules = st.Scope.Rules // The cache keeps the plan under this scope.
 	snap := c.cluster.Current()
 	if st.version != snap.Version() || !st.Bound.Templatable() || st.reads.unversioned() {
-		return c.customJob(ctx, st, set)
+		return c.customJob(ctx, state, st, set)
 	}
-	open, err := c.open(ctx, st, q, snap)
+	open, err := c.open(ctx, state, st, q, snap)
 	if err != nil {
 		return nil, err
 	}
 	if open.steers {
-		return c.customJob(ctx, st, set)
+		return c.customJob(ctx, state, st, set)
 	}
 	j := &coordinator.Job{Root: open.root, Args: set}
-	if j.Values, err = st.Bound.In(ctx).Arguments(set); err != nil {
+	if j.Values, err = st.Bound.In(state.Context(ctx)).Arguments(set); err != nil {
 		return nil, err
 	}
-	j.Template, err = c.template(ctx, open, j, snap, st)
+	j.Template, err = c.template(ctx, state, open, j, snap, st)
 	return j, err
 }
 
 // customJob plans a query for these values only.
-func (c *Compiler) customJob(ctx context.Context, st *Statement, set []*planner.Literal) (*coordinator.Job, error) {
+func (c *Compiler) customJob(ctx context.Context, state stmtstate.State, st *Statement, set []*planner.Literal) (*coordinator.Job, error) {
 	c.plans.custom.Add(1)
-	bound, err := st.Substitute(ctx, set)
+	bound, err := st.Substitute(state, set)
 	if err != nil {
 		return nil, err
 	}
-	root, err := c.Optimize(ctx, bound.(*sql.Query).Node)
+	root, err := c.Optimize(ctx, state, bound.(*sql.Query).Node)
 	return &coordinator.Job{Root: root, Args: set}, err
 }
 
 // template finds or makes the plan of a job.
-func (c *Compiler) template(ctx context.Context, open *openPlan, j *coordinator.Job, snap *cluster.Snapshot, st *Statement) (*coordinator.Template, error) {
+func (c *Compiler) template(ctx context.Context, state stmtstate.State, open *openPlan, j *coordinator.Job, snap *cluster.Snapshot, st *Statement) (*coordinator.Template, error) {
 	bind := j.Binder()
 	tablets, err := planner.PrunedTablets(open.root, bind, snap)
 	if err != nil {
@@ -180,7 +181,7 @@ func (c *Compiler) template(ctx context.Context, open *openPlan, j *coordinator.
 		return t, nil
 	}
 	c.plans.misses.Add(1)
-	t, err := c.coordinator.Prepare(ctx, j, snap, st.EncodedSchema().Forwarded())
+	t, err := c.coordinator.Prepare(ctx, state, j, snap, st.EncodedSchema().Forwarded())
 	if err != nil {
 		return nil, err
 	}
@@ -222,6 +223,6 @@ func (c *Compiler) CacheStats() CacheStats {
 }
 
 // Without binds a statement again with one more rule off, bypassing the cache.
-func (c *Compiler) Without(ctx context.Context, tx *txn.Transaction, st *Statement, r rules.Rule) (*Statement, error) {
-	return c.bind(ctx, tx, st.Scope.Without(r), st.Text, st.version, st.declared)
+func (c *Compiler) Without(ctx context.Context, state stmtstate.State, tx *txn.Transaction, st *Statement, r rules.Rule) (*Statement, error) {
+	return c.bind(ctx, state, tx, st.Scope.Without(r), st.Text, st.version, st.declared)
 }

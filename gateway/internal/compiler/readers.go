@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/fileset"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -17,15 +18,15 @@ import (
 
 // RebindReaders binds the views, policies and functions again that use a column whose type differs in an altered
 // table, also through views. Materialized views and functions keep the types of their results.
-func (c *Compiler) RebindReaders(ctx context.Context, tx *txn.Transaction, altered *catalog.Table) (rebound []metastore.Rebound, _ error) {
-	scope, err := c.sessions.Scope(ctx, tx)
+func (c *Compiler) RebindReaders(ctx context.Context, state stmtstate.State, tx *txn.Transaction, altered *catalog.Table) (rebound []metastore.Rebound, _ error) {
+	scope, err := c.sessions.Scope(ctx, state, tx)
 	if err != nil {
 		return nil, err
 	}
 	in, snap := *scope, c.cluster.Current()
 	in.PostgreSQL = false // Stored SQL sees the system tables of a Flight session.
-	tables := alteredCatalog{c.catalog(&in, &sources{tx: tx}), withFormerKey(snap.Meta, altered)}
-	ctx = fileset.ForStatement(c.sessions.WithClock(ctx, tx))
+	state = c.withClock(ctx, state, tx)
+	tables := alteredCatalog{c.catalog(&in, &sources{tx: tx, statement: state, lakes: new(fileset.Lakes)}), withFormerKey(snap.Meta, altered)}
 	readers := readersIn(in.Catalog(snap))
 	for queue := []*catalog.Table{altered}; len(queue) > 0; queue = queue[1:] {
 		for _, r := range readers {
@@ -36,7 +37,7 @@ func (c *Compiler) RebindReaders(ctx context.Context, tx *txn.Transaction, alter
 			if r.New = *query; r.bound { // Binding expands views, so it has seen all new types.
 				continue
 			}
-			if err := r.bind(ctx, tables); err != nil {
+			if err := r.bind(ctx, state, tables); err != nil {
 				return nil, r.explain(altered, err)
 			}
 			if r.Columns != nil {
@@ -94,9 +95,9 @@ func readersIn(meta *metastore.MetaSnapshot) (all []*reader) {
 	return all
 }
 
-func (r *reader) bind(ctx context.Context, tables bind.Catalog) error {
+func (r *reader) bind(ctx context.Context, state stmtstate.State, tables bind.Catalog) error {
 	r.bound = true
-	columns, err := bind.Rebind(ctx, tables, &r.New, r.relation, r.function)
+	columns, err := bind.Rebind(state.Context(ctx), tables, &r.New, r.relation, r.function)
 	if err != nil || r.function != nil || r.relation.Kind() != catalog.KindView {
 		return err
 	}

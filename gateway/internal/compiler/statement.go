@@ -13,7 +13,9 @@ import (
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/coltype"
 	"skein/internal/base/notice"
@@ -96,7 +98,10 @@ type sources struct {
 	needs      []privilege.Need
 	relations  []resolution
 	former     *cluster.Snapshot // replaces the present metadata, unless nil; it has only Meta
-	tx         *txn.Transaction  // of the call that binds; nil afterwards, because the statement outlives it
+	// These three belong to the call that binds. They are cleared afterwards, because the statement outlives the call.
+	tx        *txn.Transaction
+	statement stmtstate.State
+	lakes     *fileset.Lakes
 	// redacted has the copies of the file sets for a role that may not read files.
 	redacted      map[*planner.FileSet]*planner.FileSet
 	warnsOfAccess bool
@@ -175,14 +180,14 @@ func (st *Statement) ParameterSchema() *arrow.Schema {
 }
 
 // Substitute returns the bound statement with values in place of its parameters.
-func (st *Statement) Substitute(ctx context.Context, args []*planner.Literal) (sql.Bound, error) {
+func (st *Statement) Substitute(state stmtstate.State, args []*planner.Literal) (sql.Bound, error) {
 	if len(args) != len(st.Bound.Params) {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "the statement takes %d parameters, %d are bound", len(st.Bound.Params), len(args))
 	}
 	if st.Bound.Timeless() {
 		return st.Bound.Statement, nil
 	}
-	bound, err := st.Bound.In(ctx).Substitute(args)
+	bound, err := st.Bound.In(state.Context(context.Background())).Substitute(args)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
@@ -64,7 +65,7 @@ func (c *Compiler) withTimes(ctx context.Context, tx *txn.Transaction, st *State
 				WithHint("Execute the statement once for each value.")
 		}
 	}
-	return c.bind(ctx, tx, st.Scope.WithArguments(sets[0]), st.Text, c.cluster.Current().Version(), st.Params())
+	return c.bind(ctx, stmtstate.None, tx, st.Scope.WithArguments(sets[0]), st.Text, c.cluster.Current().Version(), st.Params())
 }
 
 // withFirstSet returns a scope that has the first set of arguments, in their own types.
@@ -90,7 +91,7 @@ func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when t
 	if when.IsZero() { // The statement is only described.
 		confirm = client.Lease.ConfirmAt
 	}
-	if err := confirm(ctx, at); err != nil {
+	if err := confirm(ctx, c.sources.statement, at); err != nil {
 		return nil, err
 	}
 	snap := client.Current()

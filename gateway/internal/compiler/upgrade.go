@@ -33,7 +33,7 @@ func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []
 	}
 	session := c.in.Session
 	session.AsLastRelease = true
-	_, err := sql.BindIn(ctx, s, session, c.compiler.catalog(c.in, c.sources), declared)
+	_, err := sql.BindIn(c.sources.statement.Context(ctx), s, session, c.compiler.catalog(c.in, c.sources), declared)
 	if err == nil || !blamesStatement(err) {
 		return err
 	}

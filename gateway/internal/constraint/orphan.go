@@ -119,12 +119,12 @@ func (k *Checker) validateReferences(ctx context.Context, w Prepared) error {
 	if w.Pending.References.Empty() {
 		return nil
 	}
-	if err := k.Cluster.Lease.Confirm(ctx); err != nil { // The other table may have been rewritten.
+	if err := k.Cluster.Lease.Confirm(ctx, w.State); err != nil { // The other table may have been rewritten.
 		return err
 	}
 	return w.Pending.References.Each(w.Catalog(), w.Table, func(c ReferenceCheck) error {
 		return doubtRetries.Do(ctx, retry.Delay(doubtPause), func(retry.Attempt) (bool, error) {
-			doubt, err := c.validate(ctx, k.Query, w.Txn)
+			doubt, err := c.validate(ctx, k.Queries(w.State), w.Txn)
 			switch {
 			case err == nil && !c.Removed && !c.Keys.Listed():
 				// The commit must follow those of the parents. A join does not bring back the clock of every worker.

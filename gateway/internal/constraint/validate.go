@@ -8,6 +8,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/metastore"
 	"skein/planner"
 )
@@ -28,7 +29,8 @@ type Read struct {
 // Checker validates prepared transactions. Its fields are set before the first write.
 type Checker struct {
 	Cluster *cluster.Client
-	Query   QueryFunc
+	// Queries returns the function that runs the queries of a statement outside any transaction.
+	Queries func(stmtstate.State) QueryFunc
 	// Lock locks the keys of a write outside a transaction, before that prepares. It would otherwise
 	// overtake an open transaction that has locked one of them. The caller calls release after the commit.
 	// With noWait, a busy key is error 55P03, and nothing is locked.
@@ -37,6 +39,7 @@ type Checker struct {
 
 // Prepared is what a prepared transaction has written to one table.
 type Prepared struct {
+	State   stmtstate.State // of the statement that commits
 	Txn     string
 	Table   *catalog.Table
 	Pending Pending
@@ -48,12 +51,12 @@ type Prepared struct {
 
 // Validate checks the keys of a write against the committed and the other prepared transactions.
 func (k *Checker) Validate(ctx context.Context, w Prepared) error {
-	return retry.Usual.Do(ctx, k.Cluster.Pause(nil), func(retry.Attempt) (again bool, err error) {
+	return retry.Usual.Do(ctx, k.Cluster.Pause(w.State, nil), func(retry.Attempt) (again bool, err error) {
 		table, ok := k.Cluster.Current().TableByID(w.Table.ID) // with its present tablets
 		if !ok || table.Version != w.Table.Version {
 			return false, cluster.TabletsChanged(w.Table)
 		}
-		if err = w.Pending.Unique.Collisions(ctx, k.Query, Read{Validation: &pb.Uncommitted{Prepared: w.Txn}}, w.Table.Over(table)); err == nil {
+		if err = w.Pending.Unique.Collisions(ctx, k.Queries(w.State), Read{Validation: &pb.Uncommitted{Prepared: w.Txn}}, w.Table.Over(table)); err == nil {
 			err = k.validateReferences(ctx, w)
 		}
 		return retry.NeedsReplan(err), err

@@ -10,6 +10,7 @@ import (
 
 	"skein/exec"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/stmtstate"
 	"skein/planner"
 )
 
@@ -145,8 +146,8 @@ func (r *run) fetchReport(ctx context.Context, addr string) ([]planner.FragmentS
 // Explain distributes a tree without running it. The returned function names the
 // worker that would run a fragment.
 // Target is nil unless workers write the rows.
-func (c *Coordinator) Explain(ctx context.Context, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (*planner.Plan, func(planner.FragmentID) string, error) {
-	plan, err := c.distribute(ctx, root, target, snap)
+func (c *Coordinator) Explain(ctx context.Context, state stmtstate.State, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (*planner.Plan, func(planner.FragmentID) string, error) {
+	plan, err := c.distribute(ctx, state, root, target, snap)
 	if err != nil {
 		return nil, nil, err
 	}

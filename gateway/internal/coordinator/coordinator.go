@@ -20,9 +20,9 @@ import (
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/cpusched"
-	"skein/internal/base/rules"
 	"skein/internal/exec/scalar/sessionfn"
 	"skein/internal/files/store"
 	"skein/planner"
@@ -37,7 +37,7 @@ type Config struct {
 	Planner  planner.Options   // for distributing plans
 	Logger   *slog.Logger      // must not be nil
 	// SystemTables returns the reader of the system tables at a snapshot, as a transaction or nil sees them.
-	SystemTables func(*cluster.Snapshot, *txn.Transaction) exec.TableReader
+	SystemTables func(stmtstate.State, *txn.Transaction, *cluster.Snapshot) exec.TableReader
 	// AdmissionWait receives the seconds that each queued plan has waited.
 	AdmissionWait prometheus.Observer
 
@@ -72,8 +72,8 @@ func New(life context.Context, cfg Config) *Coordinator {
 
 // Run executes a job in a transaction, or in none if tx is nil, and sends its rows to a sink. It retries after a lost worker
 // or stale metadata, but only while the sink has received no rows.
-func (c *Coordinator) Run(ctx context.Context, tx *txn.Transaction, id string, j *Job, to Sink) error {
-	return retry.Usual.Do(ctx, c.cluster.Pause(tx), func(a retry.Attempt) (bool, error) {
+func (c *Coordinator) Run(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink) error {
+	return retry.Usual.Do(ctx, c.cluster.Pause(state, tx), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil && retry.IsStale(a.Cause) && c.altered(j.Root) {
 			return false, retry.AsStale(a.Cause) // the plan must be bound anew
 		}
@@ -81,7 +81,7 @@ func (c *Coordinator) Run(ctx context.Context, tx *txn.Transaction, id string, j
 		once := to.TrackOutput(&emitted)
 		once.resend = a.N > 1
 		rewind := sessionfn.Mark(ctx)
-		err := c.attempt(ctx, tx, id+"."+strconv.Itoa(a.N), j, once)
+		err := c.attempt(ctx, state, tx, id+"."+strconv.Itoa(a.N), j, once)
 		if err != nil && planner.ChangesState(j.Root) {
 			rewind() // The next attempt must not build on what set_config has done in this one.
 		}
@@ -131,32 +131,32 @@ func (c *Coordinator) altered(root planner.Node) bool {
 
 // template is the plan that a job is run with: its own, unless metadata has
 // moved on since that was made. leadersOnly keeps optional work from followers.
-func (c *Coordinator) template(ctx context.Context, j *Job, snap *cluster.Snapshot, public *arrow.Schema, leadersOnly bool) (*Template, error) {
+func (c *Coordinator) template(ctx context.Context, state stmtstate.State, j *Job, snap *cluster.Snapshot, public *arrow.Schema, leadersOnly bool) (*Template, error) {
 	if t := j.Template; t != nil && t.plan.MetadataVersion == snap.Version() {
-		return c.currentTemplate(ctx, j, snap, leadersOnly)
+		return c.currentTemplate(ctx, state, j, snap, leadersOnly)
 	}
 	if leadersOnly {
-		ctx = rules.With(ctx, withLeadersOnly(rules.From(ctx)))
+		state.Rules = withLeadersOnly(state.Rules)
 	}
 	if j.target != nil {
-		return c.writeTemplate(ctx, j, snap)
+		return c.writeTemplate(ctx, state, j, snap)
 	}
 	if j.files != nil {
-		return c.fileWriteTemplate(ctx, j, snap)
+		return c.fileWriteTemplate(ctx, state, j, snap)
 	}
-	return c.newTemplate(ctx, j.Root, j.Binder(), snap, public)
+	return c.newTemplate(ctx, state, j.Root, j.Binder(), snap, public)
 }
 
 // attempt runs one distributed plan from start to end, once it is admitted and
 // for as long as its workers are heard of.
-func (c *Coordinator) attempt(ctx context.Context, tx *txn.Transaction, id string, j *Job, to Sink) error {
-	j, to, err := c.runSubqueries(ctx, tx, id, j, to)
+func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink) error {
+	j, to, err := c.runSubqueries(ctx, state, tx, id, j, to)
 	if err != nil {
 		return err
 	}
-	view, verify := txn.View{Snapshot: to.Snapshot}, c.verifier(ctx, to)
+	view, verify := txn.View{Snapshot: to.Snapshot}, c.verifier(ctx, state, to)
 	if tx != nil {
-		if view, err = tx.View(ctx, j.Root, j.Binder(), to.CheckAt, verify); err != nil {
+		if view, err = tx.View(ctx, state, j.Root, j.Binder(), to.CheckAt, verify); err != nil {
 			return err
 		}
 	}
@@ -167,11 +167,11 @@ func (c *Coordinator) attempt(ctx context.Context, tx *txn.Transaction, id strin
 	// A follower may lack a transaction's own rows, and may be why the last attempt has failed.
 	// It may also lack history, and a write has no second attempt.
 	writesPast := (j.target != nil || j.files != nil) && readsPast(j.Root)
-	t, err := c.template(ctx, j, snap, to.Schema, len(view.Uncommitted) > 0 || to.Retried || writesPast)
+	t, err := c.template(ctx, state, j, snap, to.Schema, len(view.Uncommitted) > 0 || to.Retried || writesPast)
 	if err != nil {
 		return err
 	}
-	release, err := c.admit(ctx, t.cost, to.Validation != nil)
+	release, err := c.admit(ctx, state, t.cost, to.Validation != nil)
 	if err != nil {
 		return err
 	}
@@ -186,14 +186,14 @@ func (c *Coordinator) attempt(ctx context.Context, tx *txn.Transaction, id strin
 	if err != nil {
 		return err
 	}
-	priority := cpusched.Priority{Weight: cpuWeight(ctx), Background: j.Background}
+	priority := cpusched.Priority{Weight: state.CPUWeight, Background: j.Background}
 	ctx, cancel := context.WithCancelCause(cpusched.NewTask(priority).Attach(ctx))
 	defer cancel(nil)
 	defer c.cluster.Lease.BeginPlan()()
 	defer c.cluster.Monitor.HoldLease(placed.workers, cancel)()
-	r := &run{owner: c, tx: tx, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: view.Snapshot, uncommitted: view.Uncommitted, analysis: to.Analysis, abandon: cancel, job: j, memory: queryMemory(ctx)}
+	r := &run{owner: c, state: state, tx: tx, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: view.Snapshot, uncommitted: view.Uncommitted, analysis: to.Analysis, abandon: cancel, job: j}
 	r.resend, r.listens, r.priority = to.resend, awaitsNotices(ctx, t.plan, to), priority
-	if limits := userLimits(ctx); limits.Memory.Value > 0 || limits.Spill.Value > 0 {
+	if limits := state.Settings.UserLimits(); limits.Memory.Value > 0 || limits.Spill.Value > 0 {
 		r.spill = limits.Spill.Value
 		r.budget = r.newBudget(ctx)
 	}
@@ -224,40 +224,37 @@ func (c *Coordinator) NeedsRebind(err error, root planner.Node) bool {
 // admit reserves what a plan needs for the statement of ctx. The caller calls the
 // function returned when the plan has ended. A query that validates does not queue, because admitted
 // ones may wait for its transaction.
-func (c *Coordinator) admit(ctx context.Context, n admission.Cost, validates bool) (release func(), err error) {
-	statement := runningIn(ctx)
-	p, err := c.cfg.Ledger.Reserve(ctx, n, validates || statement != nil && statement.admitted.Load() > 0)
+func (c *Coordinator) admit(ctx context.Context, state stmtstate.State, n admission.Cost, validates bool) (release func(), err error) {
+	plans := state.Plans
+	p, err := c.cfg.Ledger.Reserve(ctx, n, validates || plans != nil && plans.Admitted.Load() > 0)
 	if err != nil {
 		return nil, err
 	}
 	if p.Waited > 0 {
 		c.cfg.AdmissionWait.Observe(p.Waited.Seconds())
 	}
-	if statement != nil {
-		statement.admitted.Add(1)
-		statement.permit.CompareAndSwap(nil, p)
+	if plans != nil {
+		plans.Admitted.Add(1)
+		plans.Outermost.CompareAndSwap(nil, p)
 	}
 	return func() {
-		if statement != nil {
-			statement.admitted.Add(-1)
-			statement.permit.CompareAndSwap(p, nil)
+		if plans != nil {
+			plans.Admitted.Add(-1)
+			plans.Outermost.CompareAndSwap(p, nil)
 		}
 		p.Release()
 	}, nil
 }
 
-// queryMemory is how much the gateway holds for a statement at most.
-func (c *Coordinator) queryMemory(asked int64) int64 {
-	if asked > 0 {
+// MemoryLimit returns the bytes that a statement may use on the gateway.
+func (c *Coordinator) MemoryLimit(state stmtstate.State) int64 {
+	if asked := state.QueryMemory(); asked > 0 {
 		return min(asked, c.cfg.QueryMemory)
 	}
 	return c.cfg.QueryMemory
 }
 
-// MemoryLimit returns the bytes that the statement of ctx may hold on the gateway.
-func (c *Coordinator) MemoryLimit(ctx context.Context) int64 { return c.queryMemory(queryMemory(ctx)) }
-
 // NewBudget returns a budget with that limit.
-func (c *Coordinator) NewBudget(ctx context.Context) *exec.Budget {
-	return exec.NewBudget("query", c.MemoryLimit(ctx), c.cfg.Budget)
+func (c *Coordinator) NewBudget(state stmtstate.State) *exec.Budget {
+	return exec.NewBudget("query", c.MemoryLimit(state), c.cfg.Budget)
 }

@@ -6,12 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"skein/gateway/auth"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster/clustertest"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
-	"skein/gateway/session"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
@@ -20,16 +19,12 @@ import (
 func TestPlansWithinPlansDoNotWait(t *testing.T) {
 	l := admission.NewLedger(admission.Limits{Fragments: 4, Bytes: 100, QueryFragments: 4, Queue: 8, Wait: time.Minute})
 	c := New(t.Context(), Config{Ledger: l})
-	ctx, end, err := NewRegistry(4).Start(t.Context(), "q", auth.Identity{User: "ann"}, "UPDATE", &session.Settings{})
+	ctx, state := t.Context(), stmtstate.State{Plans: new(stmtstate.Plans)}
+	outer, err := c.admit(ctx, state, admission.Cost{Fragments: 4}, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer end()
-	outer, err := c.admit(ctx, admission.Cost{Fragments: 4}, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	inner, err := c.admit(ctx, admission.Cost{Fragments: 4}, false)
+	inner, err := c.admit(ctx, state, admission.Cost{Fragments: 4}, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
 	"skein/internal/base/rules"
 	"skein/planner"
@@ -69,11 +70,11 @@ func (t *Template) direct() bool {
 
 // PrepareDirect reports whether clients can fetch a job's rows from the workers.
 // If so, it stores the plan in the job.
-func (c *Coordinator) PrepareDirect(ctx context.Context, j *Job, schema *ResultSchema) (bool, error) {
+func (c *Coordinator) PrepareDirect(ctx context.Context, state stmtstate.State, j *Job, schema *ResultSchema) (bool, error) {
 	snap, public := c.cluster.Current(), schema.Stream.Schema()
-	t, err := c.template(ctx, j, snap, public, false)
+	t, err := c.template(ctx, state, j, snap, public, false)
 	if err == nil && t.forwards && t.layout != nil && !readsOneTablet(t.plan) { // Each tablet is an endpoint.
-		byTablet, err := c.newTemplate(rules.With(ctx, t.switches.Without(rules.WorkerFragments)), j.Root, j.Binder(), snap, public)
+		byTablet, err := c.newTemplate(ctx, state.WithRules(t.switches.Without(rules.WorkerFragments)), j.Root, j.Binder(), snap, public)
 		if err != nil {
 			return false, err
 		}

@@ -8,6 +8,7 @@ import (
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/rules"
 	"skein/planner"
@@ -15,22 +16,22 @@ import (
 
 // WriteFiles runs a query whose rows go to files. The sink receives rows of
 // planner.FileWriteSchema. WriteFiles never retries, because the sink may have some.
-func (c *Coordinator) WriteFiles(ctx context.Context, tx *txn.Transaction, id string, root planner.Node, target *planner.FileWrite, to Sink) error {
+func (c *Coordinator) WriteFiles(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, root planner.Node, target *planner.FileWrite, to Sink) error {
 	to.resend = true
-	err := c.attempt(ctx, tx, id, &Job{Root: root, files: target}, to)
+	err := c.attempt(ctx, state, tx, id, &Job{Root: root, files: target}, to)
 	if err != nil && retry.IsTransient(err) && c.altered(root) {
 		err = retry.AsStale(err)
 	}
 	return retry.Cause(ctx, err)
 }
 
-func (c *Coordinator) fileWriteTemplate(ctx context.Context, j *Job, snap *cluster.Snapshot) (*Template, error) {
+func (c *Coordinator) fileWriteTemplate(ctx context.Context, state stmtstate.State, j *Job, snap *cluster.Snapshot) (*Template, error) {
 	d, _ := c.describe(j.Root, nil, snap)
-	distribute := func(ctx context.Context) (*planner.Plan, error) {
-		return planner.DistributeFileWrite(ctx, d, j.files, snap, snap)
+	distribute := func(state stmtstate.State) (*planner.Plan, error) {
+		return planner.DistributeFileWrite(state.Context(ctx), d, j.files, snap, snap)
 	}
 	if strings.HasSuffix(j.files.URL, "/") && isPlainScan(j.Root) { // Each tablet has its own files.
-		plan, err := distribute(rules.With(ctx, rules.From(ctx).Without(rules.WorkerFragments)))
+		plan, err := distribute(state.WithRules(state.Rules.Without(rules.WorkerFragments)))
 		if err != nil {
 			return nil, fmt.Errorf("distributing the plan: %w", err)
 		}
@@ -38,7 +39,7 @@ func (c *Coordinator) fileWriteTemplate(ctx context.Context, j *Job, snap *clust
 			return &Template{plan: plan, cost: cost}, nil
 		}
 	}
-	plan, err := c.withinLimits(ctx, distribute)
+	plan, err := c.withinLimits(state, distribute)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/rules"
 	"skein/planner"
 )
@@ -18,11 +19,11 @@ func (c *Coordinator) describe(root planner.Node, bind planner.Binder, snap *clu
 
 // withinLimits calls distribute. If admission would refuse the plan, it tries one in which only the
 // workers with a tablet's leader take part, which may have fewer fragments.
-func (c *Coordinator) withinLimits(ctx context.Context, distribute func(context.Context) (*planner.Plan, error)) (*planner.Plan, error) {
-	plan, err := distribute(ctx)
-	if err == nil && !c.cfg.Ledger.Allows(admission.CostOf(plan)) && rules.From(ctx).On(rules.WorkerFragments) {
+func (c *Coordinator) withinLimits(state stmtstate.State, distribute func(stmtstate.State) (*planner.Plan, error)) (*planner.Plan, error) {
+	plan, err := distribute(state)
+	if err == nil && !c.cfg.Ledger.Allows(admission.CostOf(plan)) && state.Rules.On(rules.WorkerFragments) {
 		var narrow *planner.Plan
-		narrow, err = distribute(rules.With(ctx, rules.From(ctx).Without(rules.ShareScans).Without(rules.FewWorkers)))
+		narrow, err = distribute(state.WithRules(state.Rules.Without(rules.ShareScans).Without(rules.FewWorkers)))
 		if err == nil && c.cfg.Ledger.Allows(admission.CostOf(narrow)) {
 			plan = narrow
 		}
@@ -44,8 +45,8 @@ func readsOneTablet(plan *planner.Plan) bool {
 }
 
 // Writers returns the most fragments that write to a table with so many tablets.
-func (c *Coordinator) Writers(ctx context.Context, tablets int) int {
-	if !rules.From(ctx).On(rules.WorkerFragments) {
+func (c *Coordinator) Writers(state stmtstate.State, tablets int) int {
+	if !state.Rules.On(rules.WorkerFragments) {
 		return tablets
 	}
 	return min(tablets, len(c.cluster.Current().Meta.Nodes))
@@ -53,7 +54,7 @@ func (c *Coordinator) Writers(ctx context.Context, tablets int) int {
 
 // currentTemplate returns a job's cached template. If leaders, live workers or sizes have changed since that
 // was planned, it returns a successor, which later jobs find too.
-func (c *Coordinator) currentTemplate(ctx context.Context, j *Job, snap *cluster.Snapshot, leadersOnly bool) (*Template, error) {
+func (c *Coordinator) currentTemplate(ctx context.Context, state stmtstate.State, j *Job, snap *cluster.Snapshot, leadersOnly bool) (*Template, error) {
 	t := j.Template
 	slot, switches := &t.successor, t.switches
 	if leadersOnly && t.layout != nil {
@@ -70,7 +71,7 @@ func (c *Coordinator) currentTemplate(ctx context.Context, j *Job, snap *cluster
 		t.checked.Store(snap)
 		return t, nil
 	}
-	t, err := c.newTemplate(rules.With(ctx, switches), j.Root, j.Binder(), snap, j.Template.public)
+	t, err := c.newTemplate(ctx, state.WithRules(switches), j.Root, j.Binder(), snap, j.Template.public)
 	if err == nil {
 		slot.Store(t)
 	}

@@ -1,27 +1,27 @@
 package coordinator
 
 import (
-	"context"
 	"slices"
 	"testing"
 
 	"skein/gateway/internal/admission"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/rules"
 	"skein/planner"
 )
 
 func TestFollowersDoNotGetAQueryRefused(t *testing.T) {
 	// The leaders need two fragments, and the followers add four.
-	distribute := func(ctx context.Context) (*planner.Plan, error) {
+	distribute := func(state stmtstate.State) (*planner.Plan, error) {
 		n := 2
-		if rules.From(ctx).On(rules.ShareScans) {
+		if state.Rules.On(rules.ShareScans) {
 			n = 6
 		}
 		return &planner.Plan{Fragments: slices.Repeat([]*planner.Fragment{{Assignment: planner.Assignment{Tablet: 1}}}, n)}, nil
 	}
 	for limit, want := range map[int]int{6: 6, 5: 2, 2: 2, 1: 6} {
 		c := &Coordinator{cfg: Config{Ledger: admission.NewLedger(admission.Limits{Fragments: 100, QueryFragments: limit})}}
-		plan, err := c.withinLimits(t.Context(), distribute)
+		plan, err := c.withinLimits(stmtstate.None, distribute)
 		if err != nil || len(plan.Fragments) != want {
 			t.Errorf("with a limit of %d: %v, %v, want %d fragments", limit, plan, err, want)
 		}

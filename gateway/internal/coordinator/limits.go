@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"skein/gateway/internal/admission"
 	"skein/gateway/session"
 	"skein/internal/exec/mem"
 	"skein/sqlstate"
@@ -12,23 +13,9 @@ import (
 
 const raiseLimit = "A superuser can change the limit with ALTER ROLE."
 
-// userLimits are those of the user who runs the statement of ctx.
-func userLimits(ctx context.Context) *session.Limits {
-	var settings *session.Settings
-	if r := runningIn(ctx); r != nil {
-		settings = r.settings
-	}
-	return settings.UserLimits()
-}
-
-// InSlot runs f once the user's max_concurrent_queries admits the statement of ctx.
-func (c *Coordinator) InSlot(ctx context.Context, f func(context.Context) error) error {
-	ctx, release, err := c.cfg.Ledger.Users.Admit(ctx, runningIn(ctx).User, userLimits(ctx).Queries)
-	if err != nil {
-		return err
-	}
-	defer release()
-	return f(ctx)
+// AcquireSlot waits until the max_concurrent_queries of a user admits another statement.
+func (c *Coordinator) AcquireSlot(ctx context.Context, user string, limits *session.Limits) (*admission.Slot, error) {
+	return c.cfg.Ledger.Users.Admit(ctx, user, limits.Queries)
 }
 
 // TimedOut is the error of a statement that has run for longer than its settings allow.

@@ -31,7 +31,7 @@ func (r *run) buildIn(ctx context.Context, f *planner.Fragment, env *exec.Env) (
 // env is what a coordinator fragment runs with.
 func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 	env := &exec.Env{
-		Tables:      r.job.Results.reader(r.owner.cfg.SystemTables(r.snap, r.tx)),
+		Tables:      r.job.Results.reader(r.owner.cfg.SystemTables(r.state, r.tx, r.snap)),
 		Exchanges:   r,
 		Parallelism: 1,
 		Budget:      r.budget,
@@ -51,7 +51,7 @@ func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 }
 
 func (r *run) newBudget(ctx context.Context) *exec.Budget {
-	return mem.LimitSpill(exec.NewBudget("query", r.owner.queryMemory(r.memory), r.owner.cfg.Budget).Until(ctx), r.spill)
+	return mem.LimitSpill(exec.NewBudget("query", r.owner.MemoryLimit(r.state), r.owner.cfg.Budget).Until(ctx), r.spill)
 }
 
 // shared is one end of a coordinator fragment with several consumers, which is

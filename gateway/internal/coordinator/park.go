@@ -3,26 +3,25 @@ package coordinator
 import (
 	"context"
 
-	"skein/gateway/internal/admission"
+	"skein/gateway/internal/stmtstate"
 )
 
 // park gives up the places of the statement of ctx while it waits for its client: its plan's permit, its user's
 // slot, and its place among the running statements. It stays listed. The statement calls resume before it
 // goes on, and may call it again after a refusal. It may also end without.
-func (c *Coordinator) park(ctx context.Context) (resume func() error) {
-	r := runningIn(ctx)
-	if r == nil {
+func (c *Coordinator) park(ctx context.Context, state stmtstate.State) (resume func() error) {
+	if !state.Running() {
 		return func() error { return nil }
 	}
-	permit := r.permit.Load()
+	permit := state.Plans.Outermost.Load()
 	pause := func() {
 		permit.Pause()
-		admission.Pause(ctx)
+		state.Slot.Pause()
 	}
 	pause()
-	c.cfg.Registry.setParked(r.ID, true)
+	c.cfg.Registry.setParked(state.ID, true)
 	return func() error {
-		err := admission.Resume(ctx)
+		err := state.Slot.Resume(ctx)
 		if err == nil {
 			err = permit.Resume(ctx)
 		}
@@ -30,7 +29,7 @@ func (c *Coordinator) park(ctx context.Context) (resume func() error) {
 			pause()
 			return err
 		}
-		c.cfg.Registry.setParked(r.ID, false)
+		c.cfg.Registry.setParked(state.ID, false)
 		return nil
 	}
 }

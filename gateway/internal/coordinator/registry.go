@@ -3,14 +3,11 @@ package coordinator
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"skein/gateway/auth"
-	"skein/gateway/internal/admission"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
-	"skein/internal/base/rules"
 	"skein/sqlstate"
 )
 
@@ -39,29 +36,8 @@ type RunningStatement struct {
 	// settings are those of its session when it began.
 	settings *session.Settings
 	cancel   context.CancelCauseFunc
-	// admitted counts its plans that have a permit now.
-	admitted *atomic.Int32
-	// permit is that of its outermost plan, or nil.
-	permit *atomic.Pointer[admission.Permit]
-	// runs is its last attempt that was started, nil before.
-	runs *atomic.Pointer[run]
-}
-
-type runningKey struct{}
-
-// runningIn is the statement that a context belongs to, nil for none.
-func runningIn(ctx context.Context) *RunningStatement {
-	r, _ := ctx.Value(runningKey{}).(*RunningStatement)
-	return r
-}
-
-// queryMemory is what the statement's session lets each node hold for it; 0 leaves
-// it to the node.
-func queryMemory(ctx context.Context) int64 {
-	if r := runningIn(ctx); r != nil && r.settings != nil {
-		return r.settings.QueryMemory
-	}
-	return 0
+	// attempt is the last attempt that was started, or nil.
+	attempt *run
 }
 
 // errCancelledByUser is the cause of contexts cancelled on request.
@@ -86,9 +62,8 @@ func (q *Registry) Start(ctx context.Context, id string, who auth.Identity, text
 		return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "query %s is already running", id)
 	}
 	ctx, cancel, release := statementContext(ctx, settings)
-	r := &RunningStatement{ID: id, User: who.User, account: who.Account(), text: text, settings: settings, Started: time.Now(), cancel: cancel, admitted: new(atomic.Int32), runs: new(atomic.Pointer[run])}
-	r.permit, q.running[id] = new(atomic.Pointer[admission.Permit]), r
-	return context.WithValue(ctx, runningKey{}, r), func() {
+	q.running[id] = &RunningStatement{ID: id, User: who.User, account: who.Account(), text: text, settings: settings, Started: time.Now(), cancel: cancel}
+	return ctx, func() {
 		release()
 		q.remove(id)
 	}, nil
@@ -102,9 +77,9 @@ func (q *Registry) remove(id string) {
 }
 
 // statementContext derives a context that ends on cancel or after the statement
-// timeout, and has the session's switches of rules. The caller calls release when it is done.
+// timeout. The caller calls release when it is done.
 func statementContext(parent context.Context, settings *session.Settings) (ctx context.Context, cancel context.CancelCauseFunc, release func()) {
-	ctx, cancel = context.WithCancelCause(rules.With(parent, settings.Rules))
+	ctx, cancel = context.WithCancelCause(parent)
 	stop := func() {}
 	if settings.Timeout > 0 {
 		ctx, stop = context.WithTimeoutCause(ctx, settings.Timeout, TimedOut(settings))
@@ -156,9 +131,17 @@ func (q *Registry) attempt(id string) *run {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if r, ok := q.running[id]; ok {
-		return r.runs.Load()
+		return r.attempt
 	}
 	return nil
+}
+
+func (q *Registry) setAttempt(id string, attempt *run) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if r, ok := q.running[id]; ok {
+		r.attempt = attempt
+	}
 }
 
 // List returns the running statements in no particular order.
@@ -190,7 +173,6 @@ func (q *Registry) Planning(ctx context.Context, id, text string, settings *sess
 		defer q.mu.Unlock()
 		q.running[id] = &RunningStatement{
 			ID: id, User: who.User, account: who.Account(), text: text, settings: settings, Started: started, cancel: cancel,
-			admitted: new(atomic.Int32), runs: new(atomic.Pointer[run]),
 		}
 	})
 	defer func() {
@@ -205,7 +187,3 @@ func (q *Registry) Planning(ctx context.Context, id, text string, settings *sess
 	}
 	return retry.Cause(ctx, err)
 }
-
-// InStatement reports whether ctx belongs to a statement that Registry.Start has
-// registered.
-func InStatement(ctx context.Context) bool { return runningIn(ctx) != nil }

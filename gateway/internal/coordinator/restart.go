@@ -71,7 +71,7 @@ func (r *run) again(ctx context.Context, p *producer, failure error) error {
 // just lost is known to be down, which is all there is to know the first time.
 func (r *run) awaitPlace(ctx context.Context, attempt int, failure error) error {
 	if attempt > 1 || retry.IsStale(failure) {
-		return r.cluster.Backoff(ctx, r.tx, attempt, failure)
+		return r.cluster.Pause(r.state, r.tx)(ctx, attempt, failure)
 	}
 	return retry.Delay(retry.BaseDelay)(ctx, 0, failure)
 }

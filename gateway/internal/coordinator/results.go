@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/flightproto"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/spill"
@@ -23,8 +24,8 @@ type Results struct {
 }
 
 // NewResults returns empty Results for the statement of ctx. The caller closes them.
-func (c *Coordinator) NewResults(ctx context.Context) *Results {
-	budget := mem.LimitSpill(exec.NewBudget("query", c.MemoryLimit(ctx), c.cfg.Budget), userLimits(ctx).Spill.Value)
+func (c *Coordinator) NewResults(state stmtstate.State) *Results {
+	budget := mem.LimitSpill(exec.NewBudget("query", c.MemoryLimit(state), c.cfg.Budget), state.Settings.UserLimits().Spill.Value)
 	env := &exec.Env{Budget: budget, SpillDir: c.cfg.SpillDir, MaxSpill: c.cfg.Planner.MaxSpill}
 	return &Results{env: env.Shared(), logs: map[catalog.TableID]*spill.Log{}}
 }

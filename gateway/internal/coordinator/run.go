@@ -15,6 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/threshold"
@@ -24,6 +25,7 @@ import (
 
 // run is one attempt of one query.
 type run struct {
+	state         stmtstate.State
 	tx            *txn.Transaction // that the query reads in, or nil
 	owner         *Coordinator
 	cluster       *cluster.Client
@@ -48,7 +50,6 @@ type run struct {
 	finishing     sync.Once
 	analysis      *Analysis
 	listens       bool         // the workers are asked for their notices at the end
-	memory        int64        // that the session lets each node hold; 0 leaves it to the node
 	spill         int64        // that the user may have in spill files on each node; 0 leaves it to the node
 	budget        *exec.Budget // that the coordinator fragments share if the user has ceilings; else nil
 	profiles      profiles     // of an analyzed query
@@ -70,9 +71,7 @@ func (r *run) sign(ctx context.Context, id string) ([]byte, error) {
 // stream starts the fragments and passes the root's rows on.
 func (r *run) stream(ctx context.Context, t *Template, j *Job, to Sink) error {
 	began := time.Now()
-	if statement := runningIn(ctx); statement != nil {
-		statement.runs.Store(r)
-	}
+	r.owner.cfg.Registry.setAttempt(r.state.ID, r)
 	defer r.finish()
 	// Whatever holds this up, a client that does not read say, workers are told of a
 	// cancel at once.
@@ -210,7 +209,7 @@ func (r *run) request(s *start) *pb.StartRequest {
 func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.StartRequest {
 	return &pb.StartRequest{
 		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at, Uncommitted: r.uncommitted,
-		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.memory), SpillBytes: uint64(r.spill),
+		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.state.QueryMemory()), SpillBytes: uint64(r.spill),
 		CpuWeight: uint32(r.priority.Weight), Background: r.priority.Background,
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
 	}

@@ -11,6 +11,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/spill"
 	"skein/sqlstate"
@@ -75,12 +76,12 @@ func signal(c chan<- struct{}) {
 var errSpoolClosed = sqlstate.New(sqlstate.QueryCanceled, "the result was closed")
 
 // Put appends a batch, which nobody may modify afterwards. Ctx is that of the running statement.
-func (s *Spool) Put(ctx context.Context, b *columnar.Batch) error {
+func (s *Spool) Put(ctx context.Context, state stmtstate.State, b *columnar.Batch) error {
 	var resume func() error
 	for {
-		stored, away, err := s.store(ctx, b)
+		stored, away, err := s.store(state, b)
 		if resume == nil && away >= parkAfter && !s.whole { // After a stored batch, this lets waiting statements go first.
-			resume = s.owner.park(ctx)
+			resume = s.owner.park(ctx, state)
 		}
 		if err == nil && !stored {
 			err = s.awaitReader(ctx, away)
@@ -128,14 +129,14 @@ func (s *Spool) readmit(ctx context.Context, resume func() error) error {
 }
 
 // store appends a batch if there is room. It also returns for how long the reader has been away.
-func (s *Spool) store(ctx context.Context, b *columnar.Batch) (stored bool, away time.Duration, err error) {
+func (s *Spool) store(state stmtstate.State, b *columnar.Batch) (stored bool, away time.Duration, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
 		return false, 0, errSpoolClosed
 	}
 	if s.memory == nil {
-		s.open(ctx)
+		s.open(state)
 	}
 	if !s.starved {
 		away = time.Since(s.lastRead)
@@ -168,9 +169,9 @@ func (s *Spool) store(ctx context.Context, b *columnar.Batch) (stored bool, away
 }
 
 // open takes the limits of the statement of ctx.
-func (s *Spool) open(ctx context.Context) {
+func (s *Spool) open(state stmtstate.State) {
 	cfg := &s.owner.cfg
-	budget := mem.LimitSpill(s.owner.NewBudget(ctx), userLimits(ctx).Spill.Value)
+	budget := mem.LimitSpill(s.owner.NewBudget(state), state.Settings.UserLimits().Spill.Value)
 	s.memory = budget.Account("result")
 	if cfg.SpillDir != "" {
 		env := &exec.Env{Budget: budget, SpillDir: cfg.SpillDir, MaxSpill: cfg.Planner.MaxSpill}

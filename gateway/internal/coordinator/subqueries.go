@@ -9,6 +9,7 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/rules"
 	"skein/internal/datum"
@@ -25,8 +26,8 @@ const maxSubqueryBytes = 64 << 10
 
 // runSubqueries runs the scalar subqueries of a job whose values prune files. It returns the job and
 // the sink for the rest of the query, which reads at the same timestamp.
-func (c *Coordinator) runSubqueries(ctx context.Context, tx *txn.Transaction, id string, j *Job, to Sink) (*Job, Sink, error) {
-	if j.Template != nil || j.Values != nil || !rules.From(ctx).On(rules.ScalarPushdown) {
+func (c *Coordinator) runSubqueries(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink) (*Job, Sink, error) {
+	if j.Template != nil || j.Values != nil || !state.Rules.On(rules.ScalarPushdown) {
 		return j, to, nil
 	}
 	var failure error
@@ -53,7 +54,7 @@ func (c *Coordinator) runSubqueries(ctx context.Context, tx *txn.Transaction, id
 		}
 		count++
 		part := &Job{Root: query, Args: j.Args, Results: j.Results, Needs: j.Needs, Background: j.Background, ForChange: j.ForChange}
-		err := c.attempt(ctx, tx, fmt.Sprintf("%s-s%d", id, count), part, into)
+		err := c.attempt(ctx, state, tx, fmt.Sprintf("%s-s%d", id, count), part, into)
 		if !isDataError(err) {
 			failure = err
 		}

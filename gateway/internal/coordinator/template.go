@@ -10,6 +10,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/rules"
 	"skein/internal/base/threshold"
 	"skein/planner"
@@ -48,8 +49,8 @@ type Template struct {
 // Prepare distributes a job's tree and places its fragments. Public is the schema
 // that the client receives. Jobs with other values may reuse the template if they
 // read the same tablets.
-func (c *Coordinator) Prepare(ctx context.Context, j *Job, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
-	t, err := c.newTemplate(ctx, j.Root, j.Binder(), snap, public)
+func (c *Coordinator) Prepare(ctx context.Context, state stmtstate.State, j *Job, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
+	t, err := c.newTemplate(ctx, state, j.Root, j.Binder(), snap, public)
 	if err != nil {
 		return nil, err
 	}
@@ -61,16 +62,16 @@ func (c *Coordinator) Prepare(ctx context.Context, j *Job, snap *cluster.Snapsho
 
 // newTemplate distributes a tree. Bind is nil for one without parameters, public
 // the schema of its client, nil for none.
-func (c *Coordinator) newTemplate(ctx context.Context, root planner.Node, bind planner.Binder, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
+func (c *Coordinator) newTemplate(ctx context.Context, state stmtstate.State, root planner.Node, bind planner.Binder, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
 	d, layout := c.describe(root, bind, snap)
-	plan, err := c.withinLimits(ctx, func(ctx context.Context) (*planner.Plan, error) {
-		return planner.DistributeContext(ctx, d, snap, snap)
+	plan, err := c.withinLimits(state, func(state stmtstate.State) (*planner.Plan, error) {
+		return planner.DistributeContext(state.Context(ctx), d, snap, snap)
 	})
 	if err != nil {
 		return nil, err
 	}
 	t := &Template{plan: plan, cost: admission.CostOf(plan), forwards: public != nil && passesOn(plan, public), kept: bind != nil}
-	t.public, t.switches, t.layout = public, rules.From(ctx), layout
+	t.public, t.switches, t.layout = public, state.Rules, layout
 	if t.forwards {
 		for _, op := range gathering(plan) {
 			plan.Exchanges[op.(*planner.ExchangeSource).Exchange].Public = true

@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/sqlstate"
 )
 
@@ -19,12 +20,12 @@ func Redefined(relation *catalog.Table) error {
 }
 
 // verifier returns the check that the catalog and the rows of a query are of one timestamp.
-func (c *Coordinator) verifier(ctx context.Context, to Sink) func(at uint64) error {
+func (c *Coordinator) verifier(ctx context.Context, state stmtstate.State, to Sink) func(at uint64) error {
 	return func(at uint64) error {
 		if to.Verify == nil {
 			return nil
 		}
-		if err := c.cluster.Lease.ConfirmAt(ctx, at); err != nil {
+		if err := c.cluster.Lease.ConfirmAt(ctx, state, at); err != nil {
 			return err
 		}
 		return to.Verify(at)

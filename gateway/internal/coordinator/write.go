@@ -8,6 +8,7 @@ import (
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 )
@@ -17,10 +18,10 @@ import (
 var ErrWriteTooLarge = errors.New("the plan of the write is too large for the workers")
 
 // EstimateWrite describes the query of a write to a table with so many tablets.
-func (c *Coordinator) EstimateWrite(ctx context.Context, root planner.Node, tablets int) (planner.WriteEstimate, error) {
+func (c *Coordinator) EstimateWrite(ctx context.Context, state stmtstate.State, root planner.Node, tablets int) (planner.WriteEstimate, error) {
 	snap := c.cluster.Current()
 	d, _ := c.describe(root, nil, snap)
-	return planner.EstimateWrite(ctx, d, tablets, snap, snap)
+	return planner.EstimateWrite(state.Context(ctx), d, tablets, snap, snap)
 }
 
 // AllowsFragments reports whether one plan may have so many worker fragments.
@@ -31,24 +32,24 @@ func (c *Coordinator) AllowsFragments(n int) bool {
 // Write runs a query whose rows the workers stage in the transaction of header. The sink
 // receives rows of planner.WriteSchema. Write never retries, because a second attempt
 // needs a new transaction.
-func (c *Coordinator) Write(ctx context.Context, tx *txn.Transaction, id string, root planner.Node, target *planner.WriteTarget, header *pb.WriteHeader, to Sink) error {
-	err := c.attempt(ctx, tx, id, &Job{Root: root, target: target, write: header}, to)
+func (c *Coordinator) Write(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, root planner.Node, target *planner.WriteTarget, header *pb.WriteHeader, to Sink) error {
+	err := c.attempt(ctx, state, tx, id, &Job{Root: root, target: target, write: header}, to)
 	return retry.Cause(ctx, c.cluster.ReportHistoryGone(ctx, err, ScannedTables(root, nil)))
 }
 
 // distribute plans a tree without parameters. Target is nil unless workers write its rows.
-func (c *Coordinator) distribute(ctx context.Context, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (*planner.Plan, error) {
+func (c *Coordinator) distribute(ctx context.Context, state stmtstate.State, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (*planner.Plan, error) {
 	d, _ := c.describe(root, nil, snap)
-	return c.withinLimits(ctx, func(ctx context.Context) (*planner.Plan, error) {
+	return c.withinLimits(state, func(state stmtstate.State) (*planner.Plan, error) {
 		if target == nil {
-			return planner.DistributeContext(ctx, d, snap, snap)
+			return planner.DistributeContext(state.Context(ctx), d, snap, snap)
 		}
-		return planner.DistributeWrite(ctx, d, target, snap, snap)
+		return planner.DistributeWrite(state.Context(ctx), d, target, snap, snap)
 	})
 }
 
-func (c *Coordinator) writeTemplate(ctx context.Context, j *Job, snap *cluster.Snapshot) (*Template, error) {
-	plan, err := c.distribute(ctx, j.Root, j.target, snap)
+func (c *Coordinator) writeTemplate(ctx context.Context, state stmtstate.State, j *Job, snap *cluster.Snapshot) (*Template, error) {
+	plan, err := c.distribute(ctx, state, j.Root, j.target, snap)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/parallel"
 	"skein/sqlstate"
@@ -18,13 +19,13 @@ const lockParallelism = 16
 //
 // A transaction takes the write locks, and keeps them until it ends or undoes the statement. The caller
 // then runs inside Write. If tx is nil, it is enough that no writer holds a lock while f runs.
-func (e *Executor) Exclusively(ctx context.Context, tx *txn.Transaction, x txn.Exclusion, f func() error) error {
-	return e.exclusively(ctx, tx, x, true, f)
+func (e *Executor) Exclusively(ctx context.Context, state stmtstate.State, tx *txn.Transaction, x txn.Exclusion, f func() error) error {
+	return e.exclusively(ctx, state, tx, x, true, f)
 }
 
 // ExclusivelyToDrop is Exclusively for tables that f drops or replaces. Nobody reads them under the lock, so it
 // does not fence their tablets. A table whose replicas are lost can thus be dropped.
-func (e *Executor) ExclusivelyToDrop(ctx context.Context, tx *txn.Transaction, tables []*catalog.Table, cascade bool, f func() error) error {
+func (e *Executor) ExclusivelyToDrop(ctx context.Context, state stmtstate.State, tx *txn.Transaction, tables []*catalog.Table, cascade bool, f func() error) error {
 	var x txn.Exclusion
 	for _, t := range tables {
 		if HasWriters(t) {
@@ -34,7 +35,7 @@ func (e *Executor) ExclusivelyToDrop(ctx context.Context, tx *txn.Transaction, t
 			x.Related = append(x.Related, e.Children(tx, t.ID)...)
 		}
 	}
-	return e.exclusively(ctx, tx, x, len(x.Related) > 0, f)
+	return e.exclusively(ctx, state, tx, x, len(x.Related) > 0, f)
 }
 
 // HasWriters reports whether other sessions can write to a relation.
@@ -50,8 +51,8 @@ func (e *Executor) Children(tx *txn.Transaction, id catalog.TableID) (ids []cata
 	return ids
 }
 
-func (e *Executor) exclusively(ctx context.Context, tx *txn.Transaction, x txn.Exclusion, fence bool, f func() error) error {
-	tables, reopen, err := e.txns.AwaitWriters(ctx, tx, x)
+func (e *Executor) exclusively(ctx context.Context, state stmtstate.State, tx *txn.Transaction, x txn.Exclusion, fence bool, f func() error) error {
+	tables, reopen, err := e.txns.AwaitWriters(ctx, state, tx, x)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/twophase"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
@@ -46,7 +47,7 @@ func New(cfg Config) *Executor {
 
 // CreateTable creates a table and waits until its tablets have leaders. A hidden
 // table is invisible until PublishTable.
-func (e *Executor) CreateTable(ctx context.Context, tx *txn.Transaction, t *catalog.Table, hidden bool) (*catalog.Table, error) {
+func (e *Executor) CreateTable(ctx context.Context, state stmtstate.State, tx *txn.Transaction, t *catalog.Table, hidden bool) (*catalog.Table, error) {
 	if err := checkSchema(t); err != nil {
 		return nil, err
 	}
@@ -65,12 +66,12 @@ func (e *Executor) CreateTable(ctx context.Context, tx *txn.Transaction, t *cata
 	for _, key := range t.ForeignKeys {
 		parents = append(parents, key.Parent)
 	}
-	_, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Related: parents})
+	_, reopen, err := e.txns.AwaitWriters(ctx, state, tx, txn.Exclusion{Related: parents})
 	if err != nil {
 		return nil, err
 	}
 	defer reopen()
-	err = e.WithParentsLocked(ctx, tx, parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
+	err = e.WithParentsLocked(ctx, state, tx, parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
 		return e.cluster.Meta(ctx, metastore.CreateTable{
 			Table: t, Hidden: hidden, NewSchema: newSchema, CreatedUnixMS: time.Now().UnixMilli(), ParentLocks: locks,
 		}, &reply)
@@ -122,7 +123,7 @@ func (e *Executor) CreateView(ctx context.Context, tx *txn.Transaction, v *catal
 // that has the name, once that has no writers. Outside a transaction this is a commit point: PublishTable
 // determines the outcome even if replies are lost or ctx ends. If it cannot, the
 // error has SQLSTATE 40003.
-func (e *Executor) PublishTable(ctx context.Context, tx *txn.Transaction, t *catalog.Table, replace bool) error {
+func (e *Executor) PublishTable(ctx context.Context, state stmtstate.State, tx *txn.Transaction, t *catalog.Table, replace bool) error {
 	if err := ctx.Err(); err != nil {
 		return retry.Cause(ctx, err)
 	}
@@ -131,7 +132,7 @@ func (e *Executor) PublishTable(ctx context.Context, tx *txn.Transaction, t *cat
 		if old, ok := e.txns.Catalog(tx).TableNamed(t.Schema, t.Name); ok && replace {
 			replaced = append(replaced, old)
 		}
-		err := e.ExclusivelyToDrop(ctx, tx, replaced, false, func() error { return e.publish(ctx, tx, t, replace) })
+		err := e.ExclusivelyToDrop(ctx, state, tx, replaced, false, func() error { return e.publish(ctx, tx, t, replace) })
 		if !cluster.IsLocked(err) {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 )
@@ -16,10 +17,10 @@ var parentRetries = retry.Policy{Attempts: 50, Doublings: 3}
 
 // WithParentsLocked runs f while it holds the write locks of the tables that new foreign keys
 // reference. Later writers of those tables know the keys that f adds.
-func (e *Executor) WithParentsLocked(ctx context.Context, tx *txn.Transaction, parents []catalog.TableID, f func(context.Context, *metastore.ParentLocks) error) error {
+func (e *Executor) WithParentsLocked(ctx context.Context, state stmtstate.State, tx *txn.Transaction, parents []catalog.TableID, f func(context.Context, *metastore.ParentLocks) error) error {
 	parents = slices.Compact(slices.Sorted(slices.Values(parents)))
 	// It waits for a locked parent only while it holds no other, which the deadlock detector would not see.
-	return parentRetries.Do(ctx, e.cluster.Pause(tx), func(retry.Attempt) (bool, error) {
+	return parentRetries.Do(ctx, e.cluster.Pause(state, tx), func(retry.Attempt) (bool, error) {
 		locked := false
 		err := e.lockParents(ctx, tx, parents, nil, func(ctx context.Context, locks *metastore.ParentLocks) error {
 			locked = true

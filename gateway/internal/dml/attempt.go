@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/sql"
 	"skein/sql/bind"
@@ -94,7 +95,7 @@ func (a *attempts) after(err error) nextStep {
 
 // changeRows runs a statement that changes rows, in tx or in a transaction of its own.
 // Outside a transaction it is optimistic at first, and takes no locks ahead of the commit.
-func (e *Executor) changeRows(ctx context.Context, tx *txn.Transaction, r Request, body attemptFunc) (done Result, err error) {
+func (e *Executor) changeRows(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request, body attemptFunc) (done Result, err error) {
 	a, id, next := attempts{in: tx}, r.ID, runAsIs
 	if t := r.Statement.Target; t != nil {
 		a.constrained = t.HasUniqueIndex() || len(t.ForeignKeys) > 0
@@ -107,17 +108,17 @@ func (e *Executor) changeRows(ctx context.Context, tx *txn.Transaction, r Reques
 		switch next {
 		case planAgain:
 			a.replans++
-			if r.Statement, err = e.rebind(ctx, tx, r, a.replans, err); err != nil {
+			if r.Statement, err = e.rebind(ctx, state, tx, r, a.replans, err); err != nil {
 				return Result{}, err
 			}
 			fallthrough
 		case runAsIs:
-			done, err = e.attempt(ctx, tx, r, body)
+			done, err = e.attempt(ctx, state, tx, r, body)
 		default:
 			if a.transactions++; a.transactions > 2 {
 				retry.Sleep(ctx, retry.Jitter(changePause<<a.transactions))
 			}
-			done, err = e.inOwnTransaction(ctx, next == runOptimistic, r, body)
+			done, err = e.inOwnTransaction(ctx, state, next == runOptimistic, r, body)
 		}
 		if err == nil || ctx.Err() != nil {
 			break
@@ -128,9 +129,9 @@ func (e *Executor) changeRows(ctx context.Context, tx *txn.Transaction, r Reques
 }
 
 // attempt runs a statement once.
-func (e *Executor) attempt(ctx context.Context, tx *txn.Transaction, r Request, body attemptFunc) (done Result, err error) {
+func (e *Executor) attempt(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request, body attemptFunc) (done Result, err error) {
 	r.Analysis.Reset()
-	c := &change{executor: e, tx: tx, id: r.ID, st: r.Statement, run: body, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
+	c := &change{executor: e, state: state, tx: tx, id: r.ID, st: r.Statement, run: body, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(state)}
 	c.alone, c.patchInterrupted = len(r.Sets) == 1, r.patchInterrupted
 	once := func(ctx context.Context) (err error) {
 		done, err = c.runWithActions(ctx, r.Sets)
@@ -142,7 +143,7 @@ func (e *Executor) attempt(ctx context.Context, tx *txn.Transaction, r Request, 
 	if tx == nil {
 		err = once(ctx)
 	} else {
-		err = tx.Write(ctx, once)
+		err = tx.Write(ctx, state, once)
 	}
 	if err == nil {
 		e.rowsWritten.Add(float64(done.Rows + c.uncounted))
@@ -200,9 +201,9 @@ func (e *Executor) replaced(tx *txn.Transaction, bound *catalog.Table) bool {
 }
 
 // inOwnTransaction runs a statement in a new transaction, and commits that.
-func (e *Executor) inOwnTransaction(ctx context.Context, optimistic bool, r Request, body attemptFunc) (done Result, err error) {
-	err = e.txns.Implicit(ctx, optimistic, func(ctx context.Context, tx *txn.Transaction) (err error) {
-		done, err = e.changeRows(ctx, tx, r, body)
+func (e *Executor) inOwnTransaction(ctx context.Context, state stmtstate.State, optimistic bool, r Request, body attemptFunc) (done Result, err error) {
+	err = e.txns.Implicit(ctx, state, optimistic, func(ctx context.Context, tx *txn.Transaction) (err error) {
+		done, err = e.changeRows(ctx, state, tx, r, body)
 		return err
 	})
 	if err != nil {
@@ -213,15 +214,15 @@ func (e *Executor) inOwnTransaction(ctx context.Context, optimistic bool, r Requ
 }
 
 // rebind binds a statement again after its tables have changed.
-func (e *Executor) rebind(ctx context.Context, tx *txn.Transaction, r Request, replans int, cause error) (*compiler.Statement, error) {
+func (e *Executor) rebind(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request, replans int, cause error) (*compiler.Statement, error) {
 	e.log.Debug("a statement is run again", "query_id", r.ID, "attempt", replans, "err", cause)
 	if r.Analysis != nil { // The statement is bound with its parameters.
 		return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was altered while EXPLAIN ANALYZE ran").WithHint("run it again")
 	}
-	if err := e.txns.Pause(tx)(ctx, replans, cause); err != nil {
+	if err := e.txns.Pause(state, tx)(ctx, replans, cause); err != nil {
 		return nil, err
 	}
-	st, err := e.compiler.BindAgain(ctx, tx, r.Statement)
+	st, err := e.compiler.BindAgain(ctx, state, tx, r.Statement)
 	if tx != nil && err == nil {
 		tx.Snapshot.Renew() // New tablets cannot be read at the old one.
 	}

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sqlstate"
@@ -71,7 +72,7 @@ func TestTheTransactionOfEachAttempt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var seen, ids []string
 			request := Request{ID: "q", Statement: f.compile(c.text), Sets: [][]*planner.Literal{nil}}
-			done, err := f.changeRows(t.Context(), c.tx, request, func(_ context.Context, attempt *change, _ [][]*planner.Literal) (Result, error) {
+			done, err := f.changeRows(t.Context(), stmtstate.None, c.tx, request, func(_ context.Context, attempt *change, _ [][]*planner.Literal) (Result, error) {
 				whose := "own"
 				if attempt.tx == nil {
 					whose = "none"
@@ -104,7 +105,7 @@ func TestATakenKeyIsAConflictOnlyForAnUpsert(t *testing.T) {
 		conflict bool
 	}{{true, nil, taken, true}, {false, nil, taken, false}, {true, f.begin(), taken, false}, {true, f.begin(), errors.Join(taken, txn.ErrKeyTaken), true}} {
 		w := f.change().w
-		_, err := f.attempt(t.Context(), c.tx, Request{Statement: f.compile("DELETE FROM parent")}, func(_ context.Context, attempt *change, _ [][]*planner.Literal) (Result, error) {
+		_, err := f.attempt(t.Context(), stmtstate.None, c.tx, Request{Statement: f.compile("DELETE FROM parent")}, func(_ context.Context, attempt *change, _ [][]*planner.Literal) (Result, error) {
 			attempt.w, attempt.upserts = w, c.upserts
 			return Result{}, c.err
 		})

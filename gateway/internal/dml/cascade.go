@@ -35,7 +35,7 @@ func (c *change) runWithActions(ctx context.Context, sets [][]*planner.Literal) 
 		cause := queue[0]
 		for _, a := range cause.actions() {
 			steps++
-			step := &change{executor: c.executor, tx: c.tx, id: fmt.Sprintf("%s-a%d", c.id, steps), memory: c.memory, results: cause.removals.results, depth: cause.depth}
+			step := &change{executor: c.executor, state: c.state, tx: c.tx, id: fmt.Sprintf("%s-a%d", c.id, steps), memory: c.memory, results: cause.removals.results, depth: cause.depth}
 			queue = append(queue, step)
 			if err = step.act(ctx, a); err != nil {
 				done.Returning.Close()
@@ -126,7 +126,7 @@ func (c *change) restrict(ctx context.Context, a action) error {
 		return batchutil.EachRow(b, func(row int) error { return constraint.ChildRemains(a.reference, b, row) })
 	})
 	if child := constraint.BlockerOf(err); child != nil {
-		if changed, failure := c.executor.txns.AwaitBlocker(ctx, c.tx, child, c.readTimestamp()); changed || failure != nil {
+		if changed, failure := c.executor.txns.AwaitBlocker(ctx, c.state, c.tx, child, c.readTimestamp()); changed || failure != nil {
 			return cmp.Or(failure, txn.ConcurrentUpdate(a.reference.Child))
 		}
 	}
@@ -167,7 +167,7 @@ func (c *change) updateChildren(ctx context.Context, a action, kind catalog.Refe
 		case kind == catalog.SetNull:
 			value = &planner.Literal{DataType: child.Columns[at].Type}
 		default:
-			if value, err = bind.Default(ctx, &child.Columns[at]); err != nil {
+			if value, err = bind.Default(c.state.Context(ctx), &child.Columns[at]); err != nil {
 				return err
 			}
 		}

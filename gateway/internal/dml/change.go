@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/planner"
@@ -16,6 +17,7 @@ import (
 // change is one attempt of a statement that changes rows.
 type change struct {
 	executor *Executor
+	state    stmtstate.State
 	tx       *txn.Transaction // the caller's or the statement's own, or nil
 	id       string
 	st       *compiler.Statement
@@ -55,9 +57,9 @@ type attemptFunc func(ctx context.Context, c *change, sets [][]*planner.Literal)
 // begin returns the writer of a table.
 func (c *change) begin(ctx context.Context, table *catalog.Table) (*tablewrite.Writer, error) {
 	if c.fills {
-		return c.executor.writes.Begin(table, tablewrite.Options{})
+		return c.executor.writes.Begin(table, tablewrite.Options{State: c.state})
 	}
-	return c.executor.txns.Begin(ctx, c.tx, table)
+	return c.executor.txns.Begin(ctx, c.state, c.tx, table)
 }
 
 // readTimestamp returns the snapshot of the statement's transaction, or a new one.
@@ -99,7 +101,7 @@ func (c *change) writeWith(ctx context.Context, w *tablewrite.Writer, sets [][]*
 func (c *change) eachSet(f func(context.Context, sql.Bound) error) func(context.Context, [][]*planner.Literal) error {
 	return func(ctx context.Context, sets [][]*planner.Literal) error {
 		for _, set := range sets {
-			bound, err := c.st.Substitute(ctx, set)
+			bound, err := c.st.Substitute(c.state, set)
 			if err != nil {
 				return err
 			}
@@ -113,7 +115,7 @@ func (c *change) eachSet(f func(context.Context, sql.Bound) error) func(context.
 
 // query runs a plan at the statement's snapshot.
 func (c *change) query(ctx context.Context, root planner.Node, emit coordinator.BatchFunc) error {
-	optimized, err := c.executor.compiler.Optimize(ctx, root)
+	optimized, err := c.executor.compiler.Optimize(ctx, c.state, root)
 	if err != nil {
 		return err
 	}
@@ -122,7 +124,7 @@ func (c *change) query(ctx context.Context, root planner.Node, emit coordinator.
 
 func (c *change) queryOptimized(ctx context.Context, optimized planner.Node, emit coordinator.BatchFunc) error {
 	c.queries++
-	return c.executor.coordinator.Run(ctx, c.tx, fmt.Sprintf("%s-q%d", c.id, c.queries), &coordinator.Job{Root: optimized, Results: c.results, ForChange: true}, coordinator.Sink{
+	return c.executor.coordinator.Run(ctx, c.state, c.tx, fmt.Sprintf("%s-q%d", c.id, c.queries), &coordinator.Job{Root: optimized, Results: c.results, ForChange: true}, coordinator.Sink{
 		Batch: emit, Snapshot: c.snapshot, Analysis: c.analysis, Verify: c.executor.compiler.Verifier(c.st),
 	})
 }

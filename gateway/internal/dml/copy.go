@@ -6,6 +6,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/exec/eval"
 	"skein/internal/rowrules"
@@ -28,13 +29,13 @@ type OpenRows func(ctx context.Context, b *bind.CopyIn) (ClientRows, error)
 
 // CopyIn runs COPY FROM STDIN. The client sends its rows only once, so only an attempt that has not asked
 // for them is repeated.
-func (e *Executor) CopyIn(ctx context.Context, tx *txn.Transaction, r Request) (Result, error) {
+func (e *Executor) CopyIn(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request) (Result, error) {
 	if r.Client == nil {
 		return Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY FROM STDIN is not supported here").WithHint("Send it as a statement of its own.")
 	}
 	asked := false
 	body := func(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
-		bound, err := c.st.Substitute(ctx, sets[0])
+		bound, err := c.st.Substitute(c.state, sets[0])
 		if err != nil {
 			return Result{}, err
 		}
@@ -63,13 +64,13 @@ func (e *Executor) CopyIn(ctx context.Context, tx *txn.Transaction, r Request) (
 			err = load(ctx)
 		} else {
 			var end func()
-			end, err = e.txns.Autocommit(ctx, w.ID(), b.Table, load)
+			end, err = e.txns.Autocommit(ctx, c.state, w.ID(), b.Table, load)
 			end()
 		}
 		return done, err
 	}
 	for a := (attempts{in: tx}); ; {
-		done, err := e.attempt(ctx, tx, r, body)
+		done, err := e.attempt(ctx, state, tx, r, body)
 		switch {
 		case err == nil:
 			return done, nil
@@ -77,7 +78,7 @@ func (e *Executor) CopyIn(ctx context.Context, tx *txn.Transaction, r Request) (
 			return Result{}, e.cluster.ReportDropped(ctx, err, r.Statement.Target)
 		}
 		a.replans++
-		if r.Statement, err = e.rebind(ctx, tx, r, a.replans, err); err != nil {
+		if r.Statement, err = e.rebind(ctx, state, tx, r, a.replans, err); err != nil {
 			return Result{}, err
 		}
 	}
@@ -143,7 +144,7 @@ func (c *change) completer(ctx context.Context, b *bind.CopyIn) (_ completeFunc,
 
 // firstInvalid returns the first row of a batch that violates a rule of the table by itself, and its error.
 func (c *change) firstInvalid(ctx context.Context, in *bind.CopyIn, b *columnar.Batch, complete completeFunc) (row int, cause error) {
-	rules, err := rowrules.New(ctx, in.Table, c.executor.budget)
+	rules, err := rowrules.New(c.state.Context(ctx), in.Table, c.executor.budget)
 	if err != nil {
 		return 0, nil
 	}

@@ -4,14 +4,15 @@ import (
 	"context"
 
 	"skein/columnar"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
 )
 
 // Delete runs a DELETE. The parameter sets share one snapshot if their order cannot matter.
-func (e *Executor) Delete(ctx context.Context, tx *txn.Transaction, r Request) (Result, error) {
-	return e.changeRows(ctx, tx, r, attemptDelete)
+func (e *Executor) Delete(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request) (Result, error) {
+	return e.changeRows(ctx, state, tx, r, attemptDelete)
 }
 
 func attemptDelete(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {

@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/planner"
@@ -57,22 +58,27 @@ func New(cfg Config) *Executor {
 }
 
 // Queries returns Query for one transaction, or for none if tx is nil.
-func (e *Executor) Queries(tx *txn.Transaction) constraint.QueryFunc {
+func (e *Executor) Queries(state stmtstate.State, tx *txn.Transaction) constraint.QueryFunc {
 	return func(ctx context.Context, root planner.Node, read constraint.Read, emit func(*columnar.Batch) error) error {
-		return e.Query(ctx, tx, root, read, emit)
+		return e.Query(ctx, state, tx, root, read, emit)
 	}
 }
 
+// Committed is Queries outside any transaction.
+func (e *Executor) Committed(state stmtstate.State) constraint.QueryFunc {
+	return e.Queries(state, nil)
+}
+
 // Query optimizes and runs a query.
-func (e *Executor) Query(ctx context.Context, tx *txn.Transaction, root planner.Node, read constraint.Read, emit func(*columnar.Batch) error) error {
+func (e *Executor) Query(ctx context.Context, state stmtstate.State, tx *txn.Transaction, root planner.Node, read constraint.Read, emit func(*columnar.Batch) error) error {
 	if read.Validation != nil {
 		tx = nil
 	}
-	optimized, err := e.compiler.Optimize(ctx, root)
+	optimized, err := e.compiler.Optimize(ctx, state, root)
 	if err != nil {
 		return err
 	}
-	return e.coordinator.Run(ctx, tx, cluster.NewID(), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Validation: read.Validation, Others: read.Others, CheckAt: read.At})
+	return e.coordinator.Run(ctx, state, tx, cluster.NewID(), &coordinator.Job{Root: optimized}, coordinator.Sink{Batch: emit, Validation: read.Validation, Others: read.Others, CheckAt: read.At})
 }
 
 // Request is one execution of a statement.

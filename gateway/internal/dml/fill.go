@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
@@ -16,12 +17,12 @@ import (
 // their number. Source has one column per column of the table. Fill does not read the
 // Sets of r, whose Statement may be nil. If retry.NeedsReplan holds for the error, the caller may bind
 // the query again.
-func (e *Executor) Fill(ctx context.Context, tx *txn.Transaction, r Request, table *catalog.Table, source planner.Node) (int64, error) {
-	c := &change{executor: e, tx: tx, id: r.ID, st: r.Statement, fills: true, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(ctx)}
+func (e *Executor) Fill(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request, table *catalog.Table, source planner.Node) (int64, error) {
+	c := &change{executor: e, state: state, tx: tx, id: r.ID, st: r.Statement, fills: true, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(state)}
 	rows, err := c.delegate(ctx, &sql.Insert{Table: table, Source: source})
 	done := Result{Rows: rows}
 	if errors.Is(err, errNeedsGateway) {
-		err = retry.Keeping.Do(ctx, e.cluster.Pause(tx), func(a retry.Attempt) (again bool, err error) {
+		err = retry.Keeping.Do(ctx, e.cluster.Pause(state, tx), func(a retry.Attempt) (again bool, err error) {
 			done, err = c.together(ctx, table, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
 				return c.query(ctx, source, func(b *columnar.Batch) error { return c.insertRows(ctx, b) })
 			})

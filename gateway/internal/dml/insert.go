@@ -10,6 +10,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
@@ -17,8 +18,8 @@ import (
 )
 
 // Insert runs an INSERT. All parameter sets share one transaction.
-func (e *Executor) Insert(ctx context.Context, tx *txn.Transaction, r Request) (Result, error) {
-	return e.changeRows(ctx, tx, r, attemptInsert)
+func (e *Executor) Insert(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request) (Result, error) {
+	return e.changeRows(ctx, state, tx, r, attemptInsert)
 }
 
 func attemptInsert(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
@@ -27,7 +28,7 @@ func attemptInsert(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 		return c.inTurn(ctx, sets)
 	}
 	if len(sets) == 1 && (producesRows(b.Source) || c.analysis != nil) {
-		bound, err := c.st.Substitute(ctx, sets[0])
+		bound, err := c.st.Substitute(c.state, sets[0])
 		if err != nil {
 			return Result{}, err
 		}
@@ -51,7 +52,7 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 	var bound []*sql.Insert
 	var roots []planner.Node
 	for _, set := range sets {
-		b, err := c.st.Substitute(ctx, set)
+		b, err := c.st.Substitute(c.state, set)
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/lockmode"
 	"skein/planner"
@@ -25,8 +26,8 @@ const (
 )
 
 // Lock runs a SELECT with a locking clause. Its rows are the Returning of the result.
-func (e *Executor) Lock(ctx context.Context, tx *txn.Transaction, r Request) (Result, error) {
-	return e.changeRows(ctx, tx, r, attemptLock)
+func (e *Executor) Lock(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request) (Result, error) {
+	return e.changeRows(ctx, state, tx, r, attemptLock)
 }
 
 // locksRows reports whether a statement or one of its steps has a locking clause.

@@ -5,6 +5,7 @@ import (
 
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
@@ -13,8 +14,8 @@ import (
 )
 
 // Merge runs a MERGE.
-func (e *Executor) Merge(ctx context.Context, tx *txn.Transaction, r Request) (Result, error) {
-	return e.changeRows(ctx, tx, r, attemptMerge)
+func (e *Executor) Merge(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request) (Result, error) {
+	return e.changeRows(ctx, state, tx, r, attemptMerge)
 }
 
 func attemptMerge(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {

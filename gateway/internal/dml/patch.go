@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/batchsize"
@@ -38,9 +39,9 @@ type updatePlan struct {
 	columns []int
 }
 
-func (e *Executor) planUpdate(ctx context.Context, tx *txn.Transaction, b *sql.Update, interrupted bool) (plan updatePlan, err error) {
+func (e *Executor) planUpdate(ctx context.Context, state stmtstate.State, tx *txn.Transaction, b *sql.Update, interrupted bool) (plan updatePlan, err error) {
 	t, large := b.Table, e.writes.ManyRowsIn(ctx, b.Table)
-	if plan.root, err = e.compiler.Optimize(ctx, b.Source); err != nil {
+	if plan.root, err = e.compiler.Optimize(ctx, state, b.Source); err != nil {
 		return plan, err
 	}
 	switch {
@@ -55,9 +56,9 @@ func (e *Executor) planUpdate(ctx context.Context, tx *txn.Transaction, b *sql.U
 	case interrupted:
 		plan.path = pathInterrupted
 	default:
-		estimate, err := e.coordinator.EstimateWrite(ctx, plan.root, 1)
+		estimate, err := e.coordinator.EstimateWrite(ctx, state, plan.root, 1)
 		if err == nil && estimate.Rows >= uint64(batchsize.PatchRows) {
-			return e.planPatch(ctx, b)
+			return e.planPatch(ctx, state, b)
 		}
 		plan.path = pathFewRows
 		return plan, err
@@ -66,7 +67,7 @@ func (e *Executor) planUpdate(ctx context.Context, tx *txn.Transaction, b *sql.U
 }
 
 // planPatch plans an UPDATE without the columns of its table that nothing reads.
-func (e *Executor) planPatch(ctx context.Context, b *sql.Update) (plan updatePlan, err error) {
+func (e *Executor) planPatch(ctx context.Context, state stmtstate.State, b *sql.Update) (plan updatePlan, err error) {
 	if plan.patch, err = tablewrite.NewPatch(ctx, b.Table, b.Columns); err != nil {
 		return plan, err
 	}
@@ -85,7 +86,7 @@ func (e *Executor) planPatch(ctx context.Context, b *sql.Update) (plan updatePla
 		}
 	}
 	plan.path = pathPatch
-	plan.root, err = e.compiler.Optimize(ctx, narrow)
+	plan.root, err = e.compiler.Optimize(ctx, state, narrow)
 	return plan, err
 }
 
@@ -113,8 +114,8 @@ func (p updatePlan) widened(b *sql.Update, emit coordinator.BatchFunc) coordinat
 
 // ExplainUpdate returns the path of an UPDATE's rows, and the optimized query that finds them.
 // It ignores the transaction, whose writes only its running statement may read.
-func (e *Executor) ExplainUpdate(ctx context.Context, b *sql.Update) (string, planner.Node, error) {
-	plan, err := e.planUpdate(ctx, nil, b, false)
+func (e *Executor) ExplainUpdate(ctx context.Context, state stmtstate.State, b *sql.Update) (string, planner.Node, error) {
+	plan, err := e.planUpdate(ctx, state, nil, b, false)
 	return plan.path, plan.root, err
 }
 

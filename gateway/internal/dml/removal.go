@@ -168,7 +168,7 @@ func (c *change) removal(ctx context.Context, group []catalog.Reference, updates
 		r.rows.Columns = append(r.rows.Columns, catalog.Column{Name: fmt.Sprint("key", i), Type: first.Parent.Columns[at].Type, Nullable: true})
 	}
 	if all.results == nil {
-		all.results = c.executor.coordinator.NewResults(ctx)
+		all.results = c.executor.coordinator.NewResults(c.state)
 	}
 	r.append = all.results.Add(r.rows)
 	return r

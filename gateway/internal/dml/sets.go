@@ -20,7 +20,7 @@ func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result,
 	if c.tx == nil {
 		return Result{}, errNeedsTransaction
 	}
-	all, batcher := Result{}, c.st.Bound.In(ctx).Batcher()
+	all, batcher := Result{}, c.st.Bound.In(c.state.Context(ctx)).Batcher()
 	for i := 0; i < len(sets); {
 		n, done := 1, false
 		if batcher != nil {
@@ -56,12 +56,12 @@ func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result,
 // step returns the change for the parameter set at a place.
 func (c *change) step(at int) *change {
 	c.queries++
-	return &change{executor: c.executor, tx: c.tx, id: fmt.Sprintf("%s.%d.%d", c.id, at+1, c.queries), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
+	return &change{executor: c.executor, state: c.state, tx: c.tx, id: fmt.Sprintf("%s.%d.%d", c.id, at+1, c.queries), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
 }
 
 // runBatch runs a statement of a bind.Batcher, and undoes it if it fails.
 func (c *change) runBatch(ctx context.Context, batch bind.Statement) (rows int64, err error) {
-	err = c.tx.Write(ctx, func(ctx context.Context) error {
+	err = c.tx.Write(ctx, c.state, func(ctx context.Context) error {
 		_, err := c.together(ctx, c.st.Target, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
 			if update, ok := batch.(*sql.Update); ok {
 				c.w.Assigned = update.Columns

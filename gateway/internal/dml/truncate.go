@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql/bind"
@@ -18,12 +19,12 @@ import (
 
 // Truncate empties tables. Outside a transaction, each table commits by itself, unless a foreign
 // key references one of them. If retry.NeedsReplan holds for the error, the caller may bind the statement again.
-func (e *Executor) Truncate(ctx context.Context, tx *txn.Transaction, r Request) error {
+func (e *Executor) Truncate(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request) error {
 	tables := r.Statement.Bound.Statement.(*bind.Truncate).Tables
 	referenced := func(t *catalog.Table) bool { return len(e.cluster.Current().Meta.ReferencesTo(t.ID)) > 0 }
 	for i, t := range tables {
 		byRows := false
-		err := retry.Usual.Do(ctx, e.cluster.Pause(tx), func(a retry.Attempt) (bool, error) {
+		err := retry.Usual.Do(ctx, e.cluster.Pause(state, tx), func(a retry.Attempt) (bool, error) {
 			if now, ok := e.cluster.Current().Latest(t); ok && a.Cause != nil {
 				if now.QualifiedName() != t.QualifiedName() {
 					return false, retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s was renamed to %s before it could be emptied",
@@ -44,7 +45,7 @@ func (e *Executor) Truncate(ctx context.Context, tx *txn.Transaction, r Request)
 			return afterTruncating(tables[:i], err)
 		}
 		if byRows {
-			_, err := e.changeRows(ctx, tx, r, attemptDeleteAll)
+			_, err := e.changeRows(ctx, state, tx, r, attemptDeleteAll)
 			return err
 		}
 	}

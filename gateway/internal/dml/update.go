@@ -4,14 +4,15 @@ import (
 	"context"
 
 	"skein/columnar"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
 )
 
 // Update runs an UPDATE.
-func (e *Executor) Update(ctx context.Context, tx *txn.Transaction, r Request) (Result, error) {
-	return e.changeRows(ctx, tx, r, attemptUpdate)
+func (e *Executor) Update(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request) (Result, error) {
+	return e.changeRows(ctx, state, tx, r, attemptUpdate)
 }
 
 func attemptUpdate(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
@@ -24,7 +25,7 @@ func attemptUpdate(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 		if !c.alone {
 			return c.updateRows(ctx, bound)
 		}
-		plan, err := c.executor.planUpdate(ctx, c.tx, bound.(*sql.Update), c.patchInterrupted)
+		plan, err := c.executor.planUpdate(ctx, c.state, c.tx, bound.(*sql.Update), c.patchInterrupted)
 		if c.analysis != nil {
 			c.analysis.WritePath = plan.path
 		}
@@ -41,7 +42,7 @@ func attemptUpdate(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 // updateRows replaces the rows that an UPDATE finds by whole new ones.
 func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 	b := bound.(*sql.Update)
-	root, err := c.executor.compiler.Optimize(ctx, b.Source)
+	root, err := c.executor.compiler.Optimize(ctx, c.state, b.Source)
 	if err != nil {
 		return err
 	}

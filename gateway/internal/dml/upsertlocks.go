@@ -83,11 +83,11 @@ func (u *upsert) awaitTakenKeys(ctx context.Context, incoming *columnar.Batch, k
 	if err != nil {
 		return nil, err
 	}
-	if changed, err := e.txns.AwaitChanges(ctx, u.c.tx, u.table, rows); !changed || err != nil {
+	if changed, err := e.txns.AwaitChanges(ctx, u.c.state, u.c.tx, u.table, rows); !changed || err != nil {
 		return taken, err
 	}
 	latest, _, err := u.takenKeys(ctx, incoming, keys, func(ctx context.Context, root planner.Node, emit coordinator.BatchFunc) error {
-		return e.Query(ctx, u.c.tx, root, constraint.Read{At: e.cluster.Clock.Now()}, emit)
+		return e.Query(ctx, u.c.state, u.c.tx, root, constraint.Read{At: e.cluster.Clock.Now()}, emit)
 	})
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/planner"
@@ -13,8 +14,8 @@ import (
 )
 
 // With runs a statement whose WITH clause changes rows, or whose subqueries lock rows.
-func (e *Executor) With(ctx context.Context, tx *txn.Transaction, r Request) (Result, error) {
-	return e.changeRows(ctx, tx, r, attemptWith)
+func (e *Executor) With(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request) (Result, error) {
+	return e.changeRows(ctx, state, tx, r, attemptWith)
 }
 
 // tableChanges is what the steps of one statement have done to a table.
@@ -27,13 +28,13 @@ func attemptWith(ctx context.Context, c *change, sets [][]*planner.Literal) (Res
 	if len(sets) > 1 {
 		return c.inTurn(ctx, sets)
 	}
-	bound, err := c.st.Substitute(ctx, sets[0])
+	bound, err := c.st.Substitute(c.state, sets[0])
 	if err != nil {
 		return Result{}, err
 	}
-	c.snapshot, c.results = c.readTimestamp(), c.executor.coordinator.NewResults(ctx)
+	c.snapshot, c.results = c.readTimestamp(), c.executor.coordinator.NewResults(c.state)
 	defer c.results.Close()
-	group, result := c.executor.txns.BeginGroup(ctx, c.tx, c.snapshot), c.newRowBuffer()
+	group, result := c.executor.txns.BeginGroup(ctx, c.state, c.tx, c.snapshot), c.newRowBuffer()
 	rows, err := c.runSteps(ctx, bound.(*bind.ModifyingWith), group, result)
 	if err == nil {
 		err = group.Commit(ctx)

@@ -6,6 +6,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/statement"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/internal/base/notice"
@@ -15,7 +16,7 @@ import (
 
 // Compile parses and binds a statement or a script. It runs nothing.
 func (e *Engine) Compile(ctx context.Context, tx *txn.Transaction, text string) (*compiler.Statement, error) {
-	return e.compiler.Compile(ctx, tx, text)
+	return e.compiler.Compile(ctx, stmtstate.None, tx, text)
 }
 
 // ResultSchema returns the schema of a statement's result. It fails for a script whose last
@@ -142,7 +143,7 @@ func (e *Engine) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.Sta
 // before any runs, and must refuse those that are no queries.
 func (e *Engine) PlanScript(ctx context.Context, script *compiler.Script, check func(*compiler.Statement) error) (*statement.Query, error) {
 	for i := range script.Len() {
-		st, err := e.compiler.Compile(ctx, nil, script.Statement(i))
+		st, err := e.compiler.Compile(ctx, stmtstate.None, nil, script.Statement(i))
 		if err == nil {
 			err = check(st)
 		}

@@ -3,10 +3,10 @@ package engine
 import (
 	"context"
 
-	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/ingest"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/sqllex"
 	"skein/planner"
@@ -15,22 +15,16 @@ import (
 // Ingest loads record batches into a table, as one statement, and returns the rows stored. A table that
 // it creates or replaces becomes visible with the rows, or not at all.
 func (e *Engine) Ingest(ctx context.Context, tx *txn.Transaction, r ingest.Request, from ingest.Reader) (int64, error) {
-	var rows int64
-	err := e.executor.Track(ctx, tx, cluster.NewID(), "ingest", "INGEST INTO "+r.Table, &rows, func(ctx context.Context, tx *txn.Transaction) (err error) {
-		rows, err = e.loader.Load(ctx, tx, r, from)
-		return err
+	return e.executor.Ingest(ctx, tx, "INGEST INTO "+r.Table, func(ctx context.Context, state stmtstate.State, tx *txn.Transaction) (int64, error) {
+		return e.loader.Load(ctx, state, tx, r, from)
 	})
-	return rows, err
 }
 
 // Append is Ingest for a table that exists, without options. An empty schema stands for the search path.
 func (e *Engine) Append(ctx context.Context, schema, table string, from ingest.Reader) (int64, error) {
-	var rows int64
-	err := e.executor.Track(ctx, nil, cluster.NewID(), "ingest", "INGEST INTO "+QuotedName(schema, table), &rows, func(ctx context.Context, tx *txn.Transaction) (err error) {
-		rows, err = e.loader.Append(ctx, tx, schema, table, from)
-		return err
+	return e.executor.Ingest(ctx, nil, "INGEST INTO "+QuotedName(schema, table), func(ctx context.Context, state stmtstate.State, tx *txn.Transaction) (int64, error) {
+		return e.loader.Append(ctx, state, tx, schema, table, from)
 	})
-	return rows, err
 }
 
 // CopyIn runs a COPY FROM STDIN in the caller's transaction, and returns the rows stored. It calls open at

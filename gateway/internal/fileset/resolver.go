@@ -67,10 +67,10 @@ func NewResolver(s *store.Store, memory int64) *Resolver {
 	}
 }
 
-// Files implements bind.FileCatalog.
-func (r *Resolver) Files(ctx context.Context, request bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
+// Files lists and inspects the files of a request, as bind.FileCatalog requires. lakes may be nil.
+func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
 	if snapshotOptions[request.Format] != "" {
-		return r.table(ctx, request)
+		return r.table(ctx, lakes, request)
 	}
 	options, err := optionsOf(request)
 	if err != nil {

@@ -26,11 +26,11 @@ func TestAReplacedFileIsInspectedAgain(t *testing.T) {
 				t.Fatal(err)
 			}
 			request := bind.FileRequest{Function: "read_csv", Format: "csv", Paths: []string{path}}
-			set, schema, err := r.Files(t.Context(), request)
+			set, schema, err := r.Files(t.Context(), nil, request)
 			if err != nil || schema.Field(0).Name != name {
 				t.Fatalf("got %v, %v, want the column %s", schema, err, name)
 			}
-			if again, _, _ := r.Files(t.Context(), request); again != set {
+			if again, _, _ := r.Files(t.Context(), nil, request); again != set {
 				t.Error("an unchanged file was inspected again")
 			}
 			// A worker of release 0.4 compares the whole version with the modification time.

@@ -1,6 +1,7 @@
 package fileset
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -30,7 +31,7 @@ const (
 )
 
 // table is Files for read_delta and read_iceberg.
-func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
+func (r *Resolver) table(ctx context.Context, lakes *Lakes, request bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
 	if r.Formats[request.Format] == nil {
 		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported", request.Function)
 	}
@@ -39,7 +40,7 @@ func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planne
 		return nil, nil, err
 	}
 	wanted.Cache = r.metadata
-	table, err := r.find(ctx, request.Format, wanted)
+	table, err := r.find(ctx, lakes, request.Format, wanted)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -68,7 +69,7 @@ func (r *Resolver) table(ctx context.Context, request bind.FileRequest) (*planne
 		}
 		return &inspection{set: &t.set, schema: t.Schema}, t.bytes, nil
 	})
-	return withCredentials(ctx, found.set), found.schema, err
+	return cmp.Or(lakes, new(Lakes)).withCredentials(found.set, table.Credentials), found.schema, err
 }
 
 // lakeTable is a snapshot whose files are not listed yet.

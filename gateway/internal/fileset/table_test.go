@@ -43,14 +43,14 @@ func columns(n int) (fields []lake.Field) {
 func TestAStatementReadsOneSnapshot(t *testing.T) {
 	current := int64(1)
 	r, dir := changingTable(t, &current, func() *lake.Snapshot { return &lake.Snapshot{Fields: columns(1)} })
-	expect := func(ctx context.Context, function, path, want string, options ...bind.FileOption) {
+	expect := func(lakes *Lakes, function, path, want string, options ...bind.FileOption) {
 		t.Helper()
-		set, _, err := r.Files(ctx, bind.FileRequest{Function: function, Format: "delta", Paths: []string{path}, Options: options})
+		set, _, err := r.Files(t.Context(), lakes, bind.FileRequest{Function: function, Format: "delta", Paths: []string{path}, Options: options})
 		if err != nil || !strings.HasSuffix(set.Source, ") "+want) {
 			t.Errorf("%s('%s'): got %v, %v, want version %s", function, path, set, err, want)
 		}
 	}
-	statement := ForStatement(t.Context())
+	statement := new(Lakes)
 	expect(statement, "read_delta", "t", "0", bind.FileOption{Name: "version", Values: []string{"0"}})
 	expect(statement, "read_delta", "t", "1")
 	expect(statement, "read_delta", "iceberg://c/n/t", "1")
@@ -60,7 +60,7 @@ func TestAStatementReadsOneSnapshot(t *testing.T) {
 	}
 	expect(statement, "read_delta", "t", "2", bind.FileOption{Name: "version", Values: []string{"2"}})
 	expect(statement, "read_delta", "other", "2")
-	expect(ForStatement(statement), "read_delta", "t", "2")
+	expect(new(Lakes), "read_delta", "t", "2")
 }
 
 func TestAWideSnapshotIsLoadedOnce(t *testing.T) {
@@ -76,7 +76,7 @@ func TestAWideSnapshotIsLoadedOnce(t *testing.T) {
 	var statements sync.WaitGroup
 	for range 4 {
 		statements.Go(func() {
-			set, _, err := r.Files(t.Context(), bind.FileRequest{Format: "delta", Paths: []string{"t"}})
+			set, _, err := r.Files(t.Context(), nil, bind.FileRequest{Format: "delta", Paths: []string{"t"}})
 			if err == nil {
 				set, err = set.Measure(t.Context())
 			}

@@ -11,7 +11,6 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
-	"skein/gateway/internal/cluster"
 	"skein/internal/base/coltype"
 	"skein/internal/base/signon"
 	"skein/internal/metastore"
@@ -46,7 +45,7 @@ func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_Li
 	if err != nil {
 		return fail(ctx, s.cfg.Engine, err)
 	}
-	access, err := s.cfg.Sessions.Access(cluster.WithoutConfirm(ctx), nil)
+	access, err := s.cfg.Sessions.CachedAccess(ctx, nil)
 	if err != nil {
 		return fail(ctx, s.cfg.Engine, err)
 	}
@@ -126,7 +125,7 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 			return fail(stream.Context(), s.cfg.Engine, err)
 		}
 	case actionClusterStatus:
-		access, err := s.cfg.Sessions.Access(cluster.WithoutConfirm(stream.Context()), nil)
+		access, err := s.cfg.Sessions.CachedAccess(stream.Context(), nil)
 		if err != nil {
 			return fail(stream.Context(), s.cfg.Engine, err)
 		}

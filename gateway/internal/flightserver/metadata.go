@@ -21,6 +21,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/engine"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/system"
 	"skein/internal/files/icebergrest"
 	"skein/internal/metastore"
@@ -122,7 +123,7 @@ func inCatalog(name *string) bool { return name == nil || *name == "" || *name =
 
 // visibleTables lists the tables and views that a session sees, ordered by schema and name.
 func (s *metadataService) visibleTables(ctx context.Context) ([]*catalog.Table, error) {
-	in, err := s.sessions.Scope(ctx, nil)
+	in, err := s.sessions.Scope(ctx, stmtstate.None, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +164,7 @@ func (s *metadataService) GetFlightInfoSchemas(_ context.Context, _ flightsql.Ge
 }
 
 func (s *metadataService) DoGetDBSchemas(ctx context.Context, cmd flightsql.GetDBSchemas) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	in, err := s.sessions.Scope(ctx, nil)
+	in, err := s.sessions.Scope(ctx, stmtstate.None, nil)
 	if err != nil {
 		return nil, nil, fail(ctx, s.engine, err)
 	}
@@ -207,7 +208,7 @@ func (s *metadataService) DoGetTables(ctx context.Context, cmd flightsql.GetTabl
 	if err != nil {
 		return nil, nil, fail(ctx, s.engine, err)
 	}
-	access, err := s.sessions.Access(cluster.WithoutConfirm(ctx), nil)
+	access, err := s.sessions.CachedAccess(ctx, nil)
 	if err != nil {
 		return nil, nil, fail(ctx, s.engine, err)
 	}

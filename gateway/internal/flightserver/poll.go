@@ -18,6 +18,7 @@ import (
 	"skein/gateway/internal/ipcstream"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/statement"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sqlstate"
@@ -195,9 +196,9 @@ type rendezvous struct {
 }
 
 // Begin implements statement.ResultWriter. The wait for the client ends with the statement.
-func (r *rendezvous) Begin(ctx context.Context, schema *coordinator.ResultSchema) error {
+func (r *rendezvous) Begin(ctx context.Context, state stmtstate.State, schema *coordinator.ResultSchema) error {
 	r.ctx = ctx
-	return r.Writer.Begin(ctx, schema)
+	return r.Writer.Begin(ctx, state, schema)
 }
 
 // meet waits for the client's stream.

@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
 	"skein/internal/metastore"
 	"skein/sql"
@@ -257,7 +258,7 @@ const transactionsHeader = "skein-transactions"
 // DoGetSqlInfo announces transactions only on request. Python's ADBC turns autocommit off when
 // it hears of them, and a script that never commits would lose its writes.
 func (s *metadataService) DoGetSqlInfo(ctx context.Context, cmd flightsql.GetSqlInfo) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	if err := s.cluster.Lease.Confirm(ctx); err != nil {
+	if err := s.cluster.Lease.Confirm(ctx, stmtstate.None); err != nil {
 		return nil, nil, fail(ctx, s.engine, err)
 	}
 	announce := s.cluster.Current().Meta.SettingBool(metastore.SettingAnnounceTransactions)

@@ -18,6 +18,7 @@ import (
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/internal/privilege"
@@ -70,13 +71,12 @@ func New(cfg Config) *Loader {
 
 // Load runs an ingest in one transaction and returns the rows stored.
 // A table that it creates or replaces becomes visible together with its rows.
-func (l *Loader) Load(ctx context.Context, tx *txn.Transaction, cmd Request, r Reader) (int64, error) {
-	ctx = cluster.ForWrite(ctx)
+func (l *Loader) Load(ctx context.Context, state stmtstate.State, tx *txn.Transaction, cmd Request, r Reader) (int64, error) {
 	settings, err := ingestOptions(cmd.Options)
 	if err != nil {
 		return 0, err
 	}
-	name, err := l.ingestName(ctx, tx, cmd)
+	name, err := l.ingestName(ctx, state, tx, cmd)
 	if err != nil {
 		return 0, err
 	}
@@ -88,7 +88,7 @@ func (l *Loader) Load(ctx context.Context, tx *txn.Transaction, cmd Request, r R
 		return 0, err
 	}
 	defer release()
-	target, err := l.ingestTarget(ctx, tx, name, cmd, settings, r)
+	target, err := l.ingestTarget(ctx, state, tx, name, cmd, settings, r)
 	if err != nil {
 		return 0, err
 	}
@@ -96,26 +96,25 @@ func (l *Loader) Load(ctx context.Context, tx *txn.Transaction, cmd Request, r R
 		release()
 	}
 	target.ingestSettings = settings
-	return l.ingest(ctx, tx, target, r)
+	return l.ingest(ctx, state, tx, target, r)
 }
 
 // Append adds rows to an existing table in one transaction and returns their number.
-func (l *Loader) Append(ctx context.Context, tx *txn.Transaction, schema, name string, r Reader) (int64, error) {
-	ctx = cluster.ForWrite(ctx)
-	in, err := l.sessions.Scope(ctx, tx)
+func (l *Loader) Append(ctx context.Context, state stmtstate.State, tx *txn.Transaction, schema, name string, r Reader) (int64, error) {
+	in, err := l.sessions.Scope(ctx, state, tx)
 	if err != nil {
 		return 0, err
 	}
-	table, err := l.compiler.LookupTarget(ctx, tx, in, schema, name)
+	table, err := l.compiler.LookupTarget(ctx, state, tx, in, schema, name)
 	if err != nil {
 		return 0, err
 	}
-	return l.ingest(ctx, tx, &ingestTarget{table: table}, r)
+	return l.ingest(ctx, state, tx, &ingestTarget{table: table}, r)
 }
 
 // ingest moves the stream's rows into the target and makes them visible.
-func (l *Loader) ingest(ctx context.Context, tx *txn.Transaction, target *ingestTarget, r Reader) (int64, error) {
-	rows, err := l.ingestRows(ctx, tx, target, r)
+func (l *Loader) ingest(ctx context.Context, state stmtstate.State, tx *txn.Transaction, target *ingestTarget, r Reader) (int64, error) {
+	rows, err := l.ingestRows(ctx, state, tx, target, r)
 	if !target.created {
 		err = l.sessions.Redact(ctx, tx, err, constraint.Written{Table: target.table, Supplied: target.supplied})
 	}
@@ -124,7 +123,7 @@ func (l *Loader) ingest(ctx context.Context, tx *txn.Transaction, target *ingest
 	}
 	switch {
 	case err == nil && target.created:
-		err = l.publish(ctx, tx, target)
+		err = l.publish(ctx, state, tx, target)
 	case target.created:
 		l.ddl.DiscardTable(target.table)
 	}
@@ -138,8 +137,8 @@ func (l *Loader) ingest(ctx context.Context, tx *txn.Transaction, target *ingest
 
 // publish makes the table visible that an ingest has filled. If that fails the table
 // is dropped, unless it may be visible and have taken another one's place.
-func (l *Loader) publish(ctx context.Context, tx *txn.Transaction, target *ingestTarget) error {
-	err := l.ddl.PublishTable(ctx, tx, target.table, target.replace)
+func (l *Loader) publish(ctx context.Context, state stmtstate.State, tx *txn.Transaction, target *ingestTarget) error {
+	err := l.ddl.PublishTable(ctx, state, tx, target.table, target.replace)
 	if err == nil {
 		err = l.sessions.CheckOwner(target.owner)
 	}
@@ -170,13 +169,13 @@ func sentSchema(r Reader) (schema *arrow.Schema, err error) {
 	return schema, nil
 }
 
-func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *ingestTarget, r Reader) (int64, error) {
+func (l *Loader) ingestRows(ctx context.Context, state stmtstate.State, tx *txn.Transaction, target *ingestTarget, r Reader) (int64, error) {
 	table := target.table
 	sent, err := sentSchema(r)
 	if err != nil {
 		return 0, err
 	}
-	in, err := l.sessions.Scope(ctx, tx)
+	in, err := l.sessions.Scope(ctx, state, tx)
 	if err != nil {
 		return 0, err
 	}
@@ -191,7 +190,7 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 	if err := in.MayChange(l.cluster.Current(), table); err != nil && !target.created {
 		return 0, err
 	}
-	convert, err := arrowconv.NewConverter(ctx, table, sent, in.Session)
+	convert, err := arrowconv.NewConverter(state.Context(ctx), table, sent, in.Session)
 	if err == nil {
 		err = mayWrite(access, table, convert.Sent(), wanted&privilege.Update != 0)
 	}
@@ -199,7 +198,7 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 		return 0, err
 	}
 	target.supplied = convert.Sent()
-	check, err := l.policies(ctx, tx, in, access, target)
+	check, err := l.policies(ctx, state, tx, in, access, target)
 	if err != nil {
 		return 0, err
 	}
@@ -221,7 +220,7 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 	if err := txn.Join(ctx, tx, table); err != nil {
 		return 0, err
 	}
-	w, err := l.txns.Begin(ctx, tx, table)
+	w, err := l.txns.Begin(ctx, state, tx, table)
 	if err != nil {
 		return 0, err
 	}
@@ -238,7 +237,7 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 			return rows, err
 		}
 	}
-	if err := l.copyRows(ctx, tx, convert, check, w, r); err != nil {
+	if err := l.copyRows(ctx, state, tx, convert, check, w, r); err != nil {
 		w.Abort()
 		if errors.Is(err, tablewrite.ErrAttemptCommitted) {
 			target.inDoubt = true
@@ -253,8 +252,8 @@ func (l *Loader) ingestRows(ctx context.Context, tx *txn.Transaction, target *in
 	return rows, err
 }
 
-func (l *Loader) copyRows(ctx context.Context, tx *txn.Transaction, convert *arrowconv.Converter, check *bind.RowCheck, w *tablewrite.Writer, r Reader) error {
-	policies, err := l.dml.IngestChecker(tx, w, check)
+func (l *Loader) copyRows(ctx context.Context, state stmtstate.State, tx *txn.Transaction, convert *arrowconv.Converter, check *bind.RowCheck, w *tablewrite.Writer, r Reader) error {
+	policies, err := l.dml.IngestChecker(state, tx, w, check)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
@@ -28,8 +29,8 @@ type ingestTarget struct {
 }
 
 // ingestTarget checks the request and finds or creates its table.
-func (l *Loader) ingestTarget(ctx context.Context, tx *txn.Transaction, name *ingestName, cmd Request, settings ingestSettings, r Reader) (*ingestTarget, error) {
-	table, err := l.compiler.LookupTarget(ctx, tx, name.scope, name.schema, cmd.Table)
+func (l *Loader) ingestTarget(ctx context.Context, state stmtstate.State, tx *txn.Transaction, name *ingestName, cmd Request, settings ingestSettings, r Reader) (*ingestTarget, error) {
+	table, err := l.compiler.LookupTarget(ctx, state, tx, name.scope, name.schema, cmd.Table)
 	switch {
 	case err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable:
 		return nil, err
@@ -64,7 +65,7 @@ func (l *Loader) ingestTarget(ctx context.Context, tx *txn.Transaction, name *in
 	if err := define(definition, sent, settings); err != nil {
 		return nil, err
 	}
-	created, err := l.ddl.CreateTable(ctx, tx, definition, true)
+	created, err := l.ddl.CreateTable(ctx, state, tx, definition, true)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +81,7 @@ type ingestName struct {
 	owner   *session.Session // of a temporary one
 }
 
-func (l *Loader) ingestName(ctx context.Context, tx *txn.Transaction, cmd Request) (*ingestName, error) {
+func (l *Loader) ingestName(ctx context.Context, state stmtstate.State, tx *txn.Transaction, cmd Request) (*ingestName, error) {
 	switch {
 	case cmd.Catalog != "" && cmd.Catalog != system.Catalog:
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "catalog %q does not exist", cmd.Catalog).WithHint("the catalog is %q", system.Catalog)
@@ -96,7 +97,7 @@ func (l *Loader) ingestName(ctx context.Context, tx *txn.Transaction, cmd Reques
 	if out.owner, err = l.sessions.AssignOwner(ctx, out.created, temporary); err != nil {
 		return nil, err
 	}
-	if out.scope, err = l.sessions.Scope(ctx, tx); err != nil {
+	if out.scope, err = l.sessions.Scope(ctx, state, tx); err != nil {
 		return nil, err
 	}
 	switch schema := cmp.Or(cmd.Schema, out.scope.CreateIn, catalog.DefaultSchema); {

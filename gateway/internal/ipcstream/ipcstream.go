@@ -14,6 +14,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/stmtstate"
 	"skein/sqlstate"
 )
 
@@ -35,7 +36,7 @@ type discard struct{}
 func (discard) Send(*flight.FlightData) error { return nil }
 
 // Begin sets the schema. It sends nothing yet.
-func (s *Writer) Begin(_ context.Context, schema *coordinator.ResultSchema) error {
+func (s *Writer) Begin(_ context.Context, _ stmtstate.State, schema *coordinator.ResultSchema) error {
 	if s.w = flightproto.NewStreamWriter(s.to, schema.Stream, nil); schema.Ingested != nil {
 		s.converting = arrowconv.NewIngestedWriter(s.to, schema.Ingested)
 		s.w.Divert(s.converting.Write)

@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/stmtstate"
 )
 
 // bodySizes counts the bytes of the bodies that are sent to it.
@@ -27,7 +28,7 @@ func TestConvertedRowsFitTheMessagesOfClients(t *testing.T) {
 	}
 	var sent bodySizes
 	w := New(&sent)
-	err := w.Begin(t.Context(), &coordinator.ResultSchema{
+	err := w.Begin(t.Context(), stmtstate.None, &coordinator.ResultSchema{
 		Stream:   flightproto.NewStreamSchema(schemaOf(arrow.BinaryTypes.Binary)),
 		Ingested: schemaOf(&arrow.FixedSizeBinaryType{ByteWidth: width}),
 	})

@@ -6,6 +6,7 @@ import (
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/planner"
@@ -28,7 +29,7 @@ func New(client *cluster.Client, c *coordinator.Coordinator, txns *txn.Manager) 
 
 // Call runs a procedure and returns how many objects it affected. The arguments
 // must be literals.
-func (e *Executor) Call(ctx context.Context, c *sql.Call) (int64, error) {
+func (e *Executor) Call(ctx context.Context, state stmtstate.State, c *sql.Call) (int64, error) {
 	switch c.Procedure {
 	case sql.CancelQuery:
 		return e.callCancel(ctx, c)
@@ -45,7 +46,7 @@ func (e *Executor) Call(ctx context.Context, c *sql.Call) (int64, error) {
 	case sql.MoveReplica, sql.AbortMove, sql.TransferLeader, sql.DrainNode, sql.ActivateNode, sql.RemoveNode, sql.CancelJob:
 		return e.callPlacement(ctx, c)
 	case sql.SplitTablet, sql.MergeTablets:
-		return e.callSplitOrMerge(ctx, c)
+		return e.callSplitOrMerge(ctx, state, c)
 	}
 	return 0, sqlstate.New(sqlstate.InternalError, "no way to run procedure %s", c.Procedure)
 }

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
 	"skein/planner"
@@ -20,7 +21,7 @@ import (
 // the job is over. A statement that is cancelled before leaves it going on.
 //
 // The balancer may move a replica at any time, so the statement waits for such a move.
-func (e *Executor) callSplitOrMerge(ctx context.Context, c *sql.Call) (int64, error) {
+func (e *Executor) callSplitOrMerge(ctx context.Context, state stmtstate.State, c *sql.Call) (int64, error) {
 	tablets := make([]catalog.TabletID, 1, 2)
 	if c.Procedure == sql.MergeTablets {
 		tablets = tablets[:2]
@@ -36,7 +37,7 @@ func (e *Executor) callSplitOrMerge(ctx context.Context, c *sql.Call) (int64, er
 		if err != nil {
 			return 0, err
 		}
-		reply, refusal := e.beginSplitOrMerge(ctx, c, snap, tablets)
+		reply, refusal := e.beginSplitOrMerge(ctx, state, c, snap, tablets)
 		if refusal == nil {
 			return 1, e.awaitJob(ctx, reply)
 		}
@@ -74,7 +75,7 @@ func moveSince(earlier, later *metastore.MetaSnapshot, tablets []catalog.TabletI
 	return 0, false
 }
 
-func (e *Executor) beginSplitOrMerge(ctx context.Context, c *sql.Call, snap *cluster.Snapshot, tablets []catalog.TabletID) (reply metastore.TableReply, err error) {
+func (e *Executor) beginSplitOrMerge(ctx context.Context, state stmtstate.State, c *sql.Call, snap *cluster.Snapshot, tablets []catalog.TabletID) (reply metastore.TableReply, err error) {
 	if c.Procedure == sql.MergeTablets {
 		request := metastore.ReshapeTablets{Kind: metastore.JobMerge, Tablets: tablets, AtUnixMS: time.Now().UnixMilli()}
 		err = e.cluster.Meta(ctx, request, &reply)
@@ -87,7 +88,7 @@ func (e *Executor) beginSplitOrMerge(ctx context.Context, c *sql.Call, snap *clu
 	}
 	request := metastore.SplitTablet{Tablet: tablet, AtUnixMS: time.Now().UnixMilli()}
 	if len(c.Args) > 1 {
-		if request.At, err = splitKeyOf(ctx, table, c.Args[1].(*planner.Literal)); err != nil {
+		if request.At, err = splitKeyOf(ctx, state, table, c.Args[1].(*planner.Literal)); err != nil {
 			return reply, err
 		}
 	}
@@ -105,7 +106,7 @@ func tabletArgument(c *sql.Call, i int) (catalog.TabletID, error) {
 
 // splitKeyOf reads where to split a table's tablet: a bucket of a hashed table,
 // else a value of the first column by which its rows are divided.
-func splitKeyOf(ctx context.Context, t *catalog.Table, key *planner.Literal) (*catalog.Splitter, error) {
+func splitKeyOf(ctx context.Context, state stmtstate.State, t *catalog.Table, key *planner.Literal) (*catalog.Splitter, error) {
 	text, ok := key.Value.(string)
 	if !ok {
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "the key to split at is NULL")
@@ -125,7 +126,7 @@ func splitKeyOf(ctx context.Context, t *catalog.Table, key *planner.Literal) (*c
 	}
 	column := t.Columns[t.ColumnByID(at.Columns[0])]
 	column.Default = sqllex.QuoteString(text)
-	value, err := sql.Default(ctx, &column)
+	value, err := sql.Default(state.Context(ctx), &column)
 	if err != nil {
 		return nil, sqlstate.New(sqlstate.InvalidText, "%q is not a value of column %q to split at", text, column.Name).
 			WithHint("give a constant of type %s", catalog.TypeName(column.Type))

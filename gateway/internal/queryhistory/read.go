@@ -49,7 +49,7 @@ var views = map[string]view{
 // Open returns the rows of a system table of the history that a user may see, in a schema.
 // They include what this gateway has recorded, if that can be written. Open returns nil for
 // another system table, and if nothing is stored.
-func (r *Recorder) Open(ctx context.Context, who auth.Identity, scan *planner.TabletScan, schema *arrow.Schema) (exec.Operator, error) {
+func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who auth.Identity, scan *planner.TabletScan, schema *arrow.Schema) (exec.Operator, error) {
 	v, ok := views[scan.Table.Name]
 	if !ok || !catalog.ReservedSchema(scan.Table.Schema) || scan.Table.Temporary != nil {
 		return nil, nil
@@ -80,7 +80,7 @@ func (r *Recorder) Open(ctx context.Context, who auth.Identity, scan *planner.Ta
 		root = &planner.Filter{Input: root, Predicate: planner.And(safe...)}
 	}
 	return newStream(ctx, schema, func(ctx context.Context, emit func(*columnar.Batch) error) error {
-		return r.Query(ctx, root, constraint.Read{}, emit)
+		return query(ctx, root, constraint.Read{}, emit)
 	}), nil
 }
 

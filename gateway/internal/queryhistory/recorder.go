@@ -12,7 +12,6 @@ import (
 
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
-	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/tablewrite"
 	"skein/internal/base/batchsize"
@@ -32,7 +31,6 @@ const (
 type Config struct {
 	Cluster *cluster.Client
 	Writes  *tablewrite.Client
-	Query   constraint.QueryFunc
 	Logger  *slog.Logger
 }
 

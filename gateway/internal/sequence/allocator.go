@@ -59,7 +59,7 @@ func (a *Allocator) draw(ctx context.Context, id catalog.SequenceID, from *metas
 
 func (a *Allocator) allocate(ctx context.Context, id catalog.SequenceID, count int64) (metastore.ValueRange, error) {
 	var reply metastore.TableReply
-	err := retry.Usual.Do(ctx, a.cluster.Pause(nil), func(retry.Attempt) (bool, error) {
+	err := retry.Usual.Do(ctx, a.cluster.Backoff, func(retry.Attempt) (bool, error) {
 		err := a.cluster.Meta(ctx, metastore.AllocateValues{ID: id, Count: count}, &reply)
 		return retry.IsTransient(err), err
 	})

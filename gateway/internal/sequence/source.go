@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/internal/base/sqllex"
@@ -32,7 +33,7 @@ const (
 // resolves names with the settings and the uncommitted definitions that it was given.
 type source struct {
 	*Allocator
-	settings *session.Settings
+	state *stmtstate.State // a pointer, because Writes is set after Begin
 
 	lock    sync.Mutex
 	preview *metastore.Preview
@@ -68,8 +69,8 @@ func newUse(q *metastore.SequenceState, meta *metastore.MetaSnapshot, role strin
 
 // Begin returns the context in which a statement can call the sequence functions. Call
 // end when the statement is over. Tx may be nil.
-func (a *Allocator) Begin(ctx context.Context, tx *txn.Transaction, settings *session.Settings) (_ context.Context, end func()) {
-	s := &source{Allocator: a, settings: settings}
+func (a *Allocator) Begin(ctx context.Context, state *stmtstate.State, tx *txn.Transaction) (_ context.Context, end func()) {
+	s := &source{Allocator: a, state: state}
 	s.preview, s.changes = tx.Preview()
 	return seqfn.WithSource(ctx, s), func() { s.end(ctx) }
 }
@@ -129,7 +130,7 @@ func (s *source) with(ctx context.Context, text string, f func(*use) error) erro
 		return f(u)
 	}
 	name, invalid := bind.NameOf(sqllex.SplitName(text))
-	in, err := s.sessions.ScopeWith(ctx, s.settings, s.preview, s.changes)
+	in, err := s.sessions.ScopeWith(ctx, *s.state, s.preview, s.changes)
 	if err := cmp.Or(invalid, err); err != nil {
 		return err
 	}
@@ -144,7 +145,7 @@ func (s *source) with(ctx context.Context, text string, f func(*use) error) erro
 		s.uses[q.ID] = newUse(q, in.Catalog(s.cluster.Current()), in.Role)
 		s.byName[text] = s.uses[q.ID]
 		// A Flight client's BEGIN READ ONLY lets it draw values.
-		if s.settings.IsReadOnly() && (s.settings.PostgreSQL || s.settings.DefaultReadOnly) {
+		if s.state.Settings.IsReadOnly() && (s.state.Settings.PostgreSQL || s.state.Settings.DefaultReadOnly) {
 			s.uses[q.ID].denied.next, s.uses[q.ID].denied.set = txn.ReadOnlyError(), txn.ReadOnlyError()
 		}
 	}
@@ -249,7 +250,7 @@ func (s *source) OwnedBy(ctx context.Context, table, column string) (string, err
 	s.lock.Lock()
 	preview, changes := s.preview, s.changes
 	s.lock.Unlock()
-	in, err := s.sessions.ScopeWith(ctx, s.settings, preview, changes)
+	in, err := s.sessions.ScopeWith(ctx, *s.state, preview, changes)
 	if err := cmp.Or(invalid, err); err != nil {
 		return "", err
 	}

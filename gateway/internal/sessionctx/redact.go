@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/txn"
 	"skein/sqlstate"
@@ -16,7 +15,7 @@ func (m *Manager) Redact(ctx context.Context, tx *txn.Transaction, err error, wr
 		return err
 	}
 	snap := m.cluster.Current()
-	in, unknown := m.Scope(cluster.WithoutConfirm(ctx), tx)
+	in, unknown := m.CachedScope(ctx, tx)
 	if unknown != nil {
 		cause, _ := errors.AsType[*sqlstate.Error](err)
 		return constraint.WithoutValues(cause, "the session has ended")

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -53,8 +54,17 @@ func (c *Scope) Access(snap *cluster.Snapshot) metastore.Access {
 }
 
 // Access returns what the call's role may do. It reflects every acknowledged change.
-func (m *Manager) Access(ctx context.Context, tx *txn.Transaction) (metastore.Access, error) {
-	in, err := m.Scope(ctx, tx)
+func (m *Manager) Access(ctx context.Context, state stmtstate.State, tx *txn.Transaction) (metastore.Access, error) {
+	in, err := m.Scope(ctx, state, tx)
+	if err != nil {
+		return metastore.Access{}, err
+	}
+	return in.Access(m.cluster.Current()), nil
+}
+
+// CachedAccess is Access with the gateway's cached metadata. It never waits for the meta group.
+func (m *Manager) CachedAccess(ctx context.Context, tx *txn.Transaction) (metastore.Access, error) {
+	in, err := m.CachedScope(ctx, tx)
 	if err != nil {
 		return metastore.Access{}, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
@@ -92,8 +93,16 @@ func (c *Scope) Catalog(snap *cluster.Snapshot) *metastore.MetaSnapshot {
 
 // Scope returns the scope in which the call's names are resolved. When it returns, the
 // gateway's metadata has every acknowledged change.
-func (m *Manager) Scope(ctx context.Context, tx *txn.Transaction) (*Scope, error) {
-	found, err := m.confirmedSession(ctx)
+func (m *Manager) Scope(ctx context.Context, state stmtstate.State, tx *txn.Transaction) (*Scope, error) {
+	if err := m.cluster.Lease.Confirm(ctx, state); err != nil {
+		return nil, err
+	}
+	return m.CachedScope(ctx, tx)
+}
+
+// CachedScope is Scope with the gateway's cached metadata. It never waits for the meta group.
+func (m *Manager) CachedScope(ctx context.Context, tx *txn.Transaction) (*Scope, error) {
+	found, err := m.Session(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -102,20 +111,16 @@ func (m *Manager) Scope(ctx context.Context, tx *txn.Transaction) (*Scope, error
 	return m.scope(ctx, found, settings, preview, changes).fixedBy(t, settings), nil
 }
 
-// ScopeWith is Scope for a caller that has the results of SettingsOf and of the transaction's Preview.
-func (m *Manager) ScopeWith(ctx context.Context, settings *session.Settings, preview *metastore.Preview, changes string) (*Scope, error) {
-	found, err := m.confirmedSession(ctx)
+// ScopeWith is Scope for a running statement that has the results of its transaction's Preview.
+func (m *Manager) ScopeWith(ctx context.Context, state stmtstate.State, preview *metastore.Preview, changes string) (*Scope, error) {
+	if err := m.cluster.Lease.Confirm(ctx, state); err != nil {
+		return nil, err
+	}
+	found, err := m.Session(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return m.scope(ctx, found, settings, preview, changes), nil
-}
-
-func (m *Manager) confirmedSession(ctx context.Context) (*session.Session, error) {
-	if err := m.cluster.Lease.Confirm(ctx); err != nil {
-		return nil, err
-	}
-	return m.Session(ctx)
+	return m.scope(ctx, found, state.Settings, preview, changes), nil
 }
 
 func (m *Manager) scope(ctx context.Context, found *session.Session, settings *session.Settings, preview *metastore.Preview, changes string) *Scope {

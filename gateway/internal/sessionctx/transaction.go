@@ -67,9 +67,3 @@ func (m *Manager) replaceLostTransaction(ctx context.Context, token session.Toke
 	m.Join(ctx, s, t)
 	return lost
 }
-
-// WithClock returns a context in which now() is the start of the call's transaction, if that follows PostgreSQL's rules.
-func (m *Manager) WithClock(ctx context.Context, tx *txn.Transaction) context.Context {
-	t, _ := m.Transaction(ctx, tx) // The call has reported an ended session already.
-	return t.WithClock(ctx)
-}

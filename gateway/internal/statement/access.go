@@ -16,7 +16,7 @@ func init() {
 }
 
 func changeAccess(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.ChangeAccess) error {
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func alteredTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if _, err := e.cluster.Fresh(ctx); err != nil {
 		return nil, err
 	}
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if t.Lock != nil {
 		return cluster.Locked(t)
 	}
-	plan, err := b.Plan(ctx, t)
+	plan, err := b.Plan(e.state.Context(ctx), t)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 		return alterInTransaction(ctx, e, tx, plan, t)
 	}
 	if rebindsReaders(plan) {
-		return e.txns.Implicit(ctx, false, func(ctx context.Context, tx *txn.Transaction) error { return alterInTransaction(ctx, e, tx, plan, t) })
+		return e.txns.Implicit(ctx, e.state, false, func(ctx context.Context, tx *txn.Transaction) error { return alterInTransaction(ctx, e, tx, plan, t) })
 	}
 	if !failsWriters(plan, t) || t.Kind() == catalog.KindView {
 		return alterAlone(ctx, e, b, plan, t)
@@ -87,7 +87,7 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if plan.Method == bind.ByRewrite || plan.Cascade { // The children lose their locks on its keys, or their foreign keys.
 		x.Related = slices.Concat(x.Related, e.ddl.Children(nil, t.ID))
 	}
-	return e.ddl.Exclusively(ctx, nil, x, func() error { return alterAlone(ctx, e, b, plan, t) })
+	return e.ddl.Exclusively(ctx, e.state, nil, x, func() error { return alterAlone(ctx, e, b, plan, t) })
 }
 
 // alterAlone applies a plan for table t outside a transaction.
@@ -99,7 +99,7 @@ func alterAlone(ctx context.Context, e *Executor, b *bind.AlterTable, plan *bind
 	if plan.Method == bind.ByValidation && len(plan.Unique) == 1 && len(b.Actions) == 1 && len(plan.Actions) == 0 {
 		return addUniqueOnline(ctx, nil, e, plan, t, request)
 	}
-	return e.ddl.WithParentsLocked(ctx, nil, plan.Parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
+	return e.ddl.WithParentsLocked(ctx, e.state, nil, plan.Parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
 		return e.ddl.WithWriteLock(ctx, nil, t, func(ctx context.Context, locked *catalog.Table) error {
 			if _, err := prepareRows(ctx, nil, e, plan, locked); err != nil {
 				return err

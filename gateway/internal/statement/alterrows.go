@@ -25,7 +25,7 @@ func prepareRows(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bi
 		if err := runValidations(ctx, tx, e, plan, locked); err != nil {
 			return 0, err
 		}
-		target, err := e.ddl.CreateTable(ctx, tx, inheritLayout(plan.Copy(locked), plan.Table), true)
+		target, err := e.ddl.CreateTable(ctx, e.state, tx, inheritLayout(plan.Copy(locked), plan.Table), true)
 		if err != nil {
 			return 0, err
 		}
@@ -52,17 +52,17 @@ func validateRows(ctx context.Context, tx *txn.Transaction, e *Executor, plan *b
 }
 
 func runValidations(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bind.AlterPlan, locked *catalog.Table) error {
-	validations, err := plan.Validations(ctx, locked)
+	validations, err := plan.Validations(e.state.Context(ctx), locked)
 	if err != nil {
 		return err
 	}
 	for _, v := range validations {
-		root, err := e.compiler.Optimize(ctx, v.Query)
+		root, err := e.compiler.Optimize(ctx, e.state, v.Query)
 		if err != nil {
 			return err
 		}
 		found := 0
-		err = e.coordinator.Run(ctx, tx, cluster.NewID(), &coordinator.Job{Root: root}, coordinator.Sink{Batch: func(b *columnar.Batch) error {
+		err = e.coordinator.Run(ctx, e.state, tx, cluster.NewID(), &coordinator.Job{Root: root}, coordinator.Sink{Batch: func(b *columnar.Batch) error {
 			found += b.Rows()
 			return nil
 		}})
@@ -75,12 +75,12 @@ func runValidations(ctx context.Context, tx *txn.Transaction, e *Executor, plan 
 
 // rewriteRows fills the copy of a locked table.
 func rewriteRows(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bind.AlterPlan, locked, target *catalog.Table) error {
-	rows, err := plan.Rows(ctx, locked, target)
+	rows, err := plan.Rows(e.state.Context(ctx), locked, target)
 	if err != nil {
 		return err
 	}
 	// A transaction checks the foreign keys once the copy is its own.
-	if _, err = e.dml.Fill(ctx, tx, dml.Request{ID: cluster.NewID()}, target, rows); err != nil || len(plan.ForeignKeys) == 0 || tx != nil {
+	if _, err = e.dml.Fill(ctx, e.state, tx, dml.Request{ID: cluster.NewID()}, target, rows); err != nil || len(plan.ForeignKeys) == 0 || tx != nil {
 		return e.sessions.Redact(ctx, tx, err, constraint.Written{Table: plan.Table})
 	}
 	if target, err = e.cluster.LatestTable(ctx, target); err != nil {

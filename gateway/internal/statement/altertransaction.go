@@ -25,7 +25,7 @@ func alterInTransaction(ctx context.Context, e *Executor, tx *txn.Transaction, p
 		if ddl.HasWriters(t) {
 			x.Named = append(x.Named, t)
 		}
-		return e.ddl.Exclusively(ctx, tx, x, func() error { return tx.Catalog.Define(ctx, metastore.CatalogChange{Rename: &request}) })
+		return e.ddl.Exclusively(ctx, e.state, tx, x, func() error { return tx.Catalog.Define(ctx, metastore.CatalogChange{Rename: &request}) })
 	case t.Kind() == catalog.KindView: // It has no rows, and so no lock.
 		return tx.Catalog.Define(ctx, metastore.CatalogChange{Alter: &request})
 	case slices.ContainsFunc(plan.Actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetReplicas }):
@@ -33,7 +33,7 @@ func alterInTransaction(ctx context.Context, e *Executor, tx *txn.Transaction, p
 	case slices.ContainsFunc(plan.Table.Columns, func(c catalog.Column) bool { return c.Sequence != nil && c.Sequence.ID == 0 }):
 		plan.Method = bind.ByRewrite // The copy brings the new sequence, which later statements may draw from.
 	}
-	return tx.Write(ctx, func(ctx context.Context) error { // A failed attempt releases its locks.
+	return tx.Write(ctx, e.state, func(ctx context.Context) error { // A failed attempt releases its locks.
 		if err := lockForAlter(ctx, e, tx, plan, t); err != nil {
 			return err
 		}
@@ -50,7 +50,7 @@ func alterInTransaction(ctx context.Context, e *Executor, tx *txn.Transaction, p
 			}
 		}
 		if rebindsReaders(plan) {
-			readers, err := e.compiler.RebindReaders(ctx, tx, plan.Table)
+			readers, err := e.compiler.RebindReaders(ctx, e.state, tx, plan.Table)
 			if err != nil {
 				return err
 			}
@@ -87,7 +87,7 @@ func lockForAlter(ctx context.Context, e *Executor, tx *txn.Transaction, plan *b
 			x.Related = append(x.Related, r.Parent.ID)
 		}
 	}
-	return e.ddl.Exclusively(ctx, tx, x, func() error { return nil })
+	return e.ddl.Exclusively(ctx, e.state, tx, x, func() error { return nil })
 }
 
 // addForeignKeys gives a table that the transaction has just created its foreign keys.

@@ -18,7 +18,7 @@ func init() {
 func callProcedure(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	var done dml.Result
 	for _, set := range r.Sets {
-		bound, err := r.Statement.Substitute(ctx, set)
+		bound, err := r.Statement.Substitute(e.state, set)
 		if err != nil {
 			return done, err
 		}
@@ -47,5 +47,5 @@ func (e *Executor) call(ctx context.Context, tx *txn.Transaction, call *bind.Cal
 	case call.Procedure == bind.StageTable, call.Procedure == bind.StageDefinition:
 		return 0, e.stage(ctx, tx, call)
 	}
-	return e.procedures.Call(ctx, call)
+	return e.procedures.Call(ctx, e.state, call)
 }

@@ -5,6 +5,7 @@ import (
 
 	"skein/columnar"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/stmtstate"
 )
 
 // Complete runs a query to its end, and returns a query that has its rows. Fetching those repeats no effect.
@@ -25,15 +26,16 @@ type storingWriter struct {
 	to        *Query
 	spool     *coordinator.Spool
 	statement context.Context
+	state     stmtstate.State
 }
 
-func (w *storingWriter) Begin(ctx context.Context, schema *coordinator.ResultSchema) error {
-	w.statement, w.to.Schema = ctx, schema
+func (w *storingWriter) Begin(ctx context.Context, state stmtstate.State, schema *coordinator.ResultSchema) error {
+	w.statement, w.state, w.to.Schema = ctx, state, schema
 	return nil
 }
 
 func (w *storingWriter) Write(b *columnar.Batch) error {
-	return w.spool.Put(w.statement, b.Clone())
+	return w.spool.Put(w.statement, w.state, b.Clone())
 }
 
 func (w *storingWriter) Close() error {

@@ -15,7 +15,7 @@ func init() {
 		kind:     "insert",
 		describe: func(b *bind.CopyIn) (compiler.Description, error) { return describeDML(b.Table, nil), nil },
 		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.CopyIn(ctx, tx, r)
+			return e.dml.CopyIn(ctx, e.state, tx, r)
 		},
 	})
 }

@@ -29,9 +29,9 @@ func copyTo(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request
 		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY TO with several parameter sets is not supported")
 	}
 	var rows int64
-	err := retry.Usual.Do(ctx, e.cluster.Pause(tx), func(a retry.Attempt) (again bool, err error) {
+	err := retry.Usual.Do(ctx, e.cluster.Pause(e.state, tx), func(a retry.Attempt) (again bool, err error) {
 		if a.Cause != nil && retry.NeedsReplan(a.Cause) {
-			if r.Statement, err = e.compiler.BindAgain(ctx, tx, r.Statement); err != nil {
+			if r.Statement, err = e.compiler.BindAgain(ctx, e.state, tx, r.Statement); err != nil {
 				return false, err
 			}
 		}
@@ -49,7 +49,7 @@ func copyTo(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request
 }
 
 func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request, attempt int) (int64, error) {
-	bound, err := r.Statement.Substitute(ctx, r.Sets[0])
+	bound, err := r.Statement.Substitute(e.state, r.Sets[0])
 	if err != nil {
 		return 0, err
 	}
@@ -76,10 +76,10 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 			if err = table.Pin(ctx, files); err != nil {
 				return 0, err
 			}
-			if r.Statement, err = e.compiler.BindAgain(ctx, tx, r.Statement); err != nil {
+			if r.Statement, err = e.compiler.BindAgain(ctx, e.state, tx, r.Statement); err != nil {
 				return 0, err
 			}
-			if bound, err = r.Statement.Substitute(ctx, r.Sets[0]); err != nil {
+			if bound, err = r.Statement.Substitute(e.state, r.Sets[0]); err != nil {
 				return 0, err
 			}
 			b = bound.(*bind.CopyTo)
@@ -97,12 +97,12 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 			e.log.Warn("COPY TO has left hidden files", "query_id", r.ID, "folder", job.Plan.URL, "err", err)
 		}
 	}()
-	root, err := e.compiler.Optimize(ctx, source)
+	root, err := e.compiler.Optimize(ctx, e.state, source)
 	if err != nil {
 		return 0, err
 	}
 	to := coordinator.Sink{Batch: job.Record, Verify: e.compiler.Verifier(r.Statement), Retried: attempt > 1}
-	if err := e.coordinator.WriteFiles(ctx, tx, fmt.Sprintf("%s-%d", r.ID, attempt), root, job.Plan, to); err != nil && !job.Visible() {
+	if err := e.coordinator.WriteFiles(ctx, e.state, tx, fmt.Sprintf("%s-%d", r.ID, attempt), root, job.Plan, to); err != nil && !job.Visible() {
 		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
 	}
 	rows, err := job.Commit(ctx)

@@ -50,8 +50,8 @@ func createTableAs(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 			if _, _, err := tableDefinition(ctx, tx, e, r.Statement.Bound.Statement.(*bind.CreateTableAs).Create); err != nil {
 				return false, err // Who may not replace the table must not hold up its writers.
 			}
-			return false, e.ddl.Exclusively(ctx, tx, txn.Exclusion{Named: replacesItsSource(e, tx, r)}, func() (err error) {
-				if r.Statement, err = e.compiler.BindUnderLocks(ctx, tx, r.Statement); err == nil {
+			return false, e.ddl.Exclusively(ctx, e.state, tx, txn.Exclusion{Named: replacesItsSource(e, tx, r)}, func() (err error) {
+				if r.Statement, err = e.compiler.BindUnderLocks(ctx, e.state, tx, r.Statement); err == nil {
 					done, err = createAndFill(ctx, tx, e, r)
 				}
 				return err
@@ -62,7 +62,7 @@ func createTableAs(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	if tx != nil {
 		err = locked(ctx, tx)
 	} else {
-		err = e.txns.Implicit(ctx, false, locked)
+		err = e.txns.Implicit(ctx, e.state, false, locked)
 	}
 	return done, err
 }
@@ -87,9 +87,9 @@ func replacesItsSource(e *Executor, tx *txn.Transaction, r dml.Request) []*catal
 func createAndFill(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	var rows int64
 	id := r.ID
-	err := retry.Usual.Do(ctx, e.cluster.Pause(tx), func(a retry.Attempt) (again bool, err error) {
+	err := retry.Usual.Do(ctx, e.cluster.Pause(e.state, tx), func(a retry.Attempt) (again bool, err error) {
 		if a.Cause != nil {
-			if r.Statement, err = e.compiler.BindAgain(ctx, tx, r.Statement); err != nil {
+			if r.Statement, err = e.compiler.BindAgain(ctx, e.state, tx, r.Statement); err != nil {
 				return false, err
 			}
 		}
@@ -104,7 +104,7 @@ func createAndFill(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 }
 
 func createFromQuery(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (rows int64, err error) {
-	bound, err := r.Statement.Substitute(ctx, r.Sets[0])
+	bound, err := r.Statement.Substitute(e.state, r.Sets[0])
 	if err != nil {
 		return 0, err
 	}
@@ -127,7 +127,7 @@ func createAndStore(ctx context.Context, tx *txn.Transaction, e *Executor, r dml
 			t, err = e.dml.AddTablets(ctx, t, b.Tablets)
 		}
 		if err == nil && !b.NoData {
-			rows, err = e.dml.Fill(refreshing(ctx, e.txns.Catalog(tx), t), tx, r, t, b.Source)
+			rows, err = e.dml.Fill(refreshing(ctx, e.txns.Catalog(tx), t), e.state, tx, r, t, b.Source)
 		}
 		return err
 	})
@@ -193,7 +193,7 @@ func createHidden(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if later {
 		definition.ForeignKeys = nil
 	}
-	t, err := e.ddl.CreateTable(ctx, tx, definition, true)
+	t, err := e.ddl.CreateTable(ctx, e.state, tx, definition, true)
 	if err != nil {
 		return err
 	}
@@ -201,7 +201,7 @@ func createHidden(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 		e.ddl.DiscardTable(t)
 		return err
 	}
-	if err = e.ddl.PublishTable(ctx, tx, t, b.Replace); err == nil {
+	if err = e.ddl.PublishTable(ctx, e.state, tx, t, b.Replace); err == nil {
 		err = e.sessions.CheckOwner(owner)
 	}
 	if err == nil && b.DropOnCommit {

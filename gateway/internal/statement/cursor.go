@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/internal/base/notice"
@@ -73,7 +74,7 @@ func (e *Executor) join(ctx context.Context, tx *txn.Transaction, c *Cursor) err
 	if t == nil || t.Aborted() || c.joined() != nil { // A portal of ROLLBACK is bound in an aborted one.
 		return err
 	}
-	in, err := t.Cursors.Add(ctx, c.info.Hold, c.Close)
+	in, err := t.Cursors.Add(ctx, e.state, c.info.Hold, c.Close)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.in = in
@@ -191,6 +192,7 @@ type cursorWriter struct {
 	spool     *coordinator.Spool
 	whole     bool // the cursor starts when the query has ended
 	statement context.Context
+	state     stmtstate.State
 	ready     chan error
 	// watch cancels the query if one batch takes longer than the statement timeout. It is nil without one.
 	watch   *time.Timer
@@ -213,8 +215,8 @@ func (w *cursorWriter) wait(ctx context.Context) error {
 	}
 }
 
-func (w *cursorWriter) begin(ctx context.Context, _ *arrow.Schema) {
-	if w.statement = ctx; !w.whole {
+func (w *cursorWriter) begin(ctx context.Context, state stmtstate.State, _ *arrow.Schema) {
+	if w.statement, w.state = ctx, state; !w.whole {
 		w.announce(nil)
 	}
 }
@@ -223,7 +225,7 @@ func (w *cursorWriter) keep(b *columnar.Batch) error {
 	if w.watch != nil && w.watch.Stop() {
 		defer w.watch.Reset(w.timeout)
 	}
-	return w.spool.Put(w.statement, b)
+	return w.spool.Put(w.statement, w.state, b)
 }
 
 // cursorFetch is the resultSource of a FETCH.
@@ -258,7 +260,7 @@ func (e *Executor) advance(ctx context.Context, f *cursorFetch, emit coordinator
 		return sqlstate.New(sqlstate.ObjectNotInState, "portal %q cannot be run", c.info.Name).WithHint("It has failed, was closed, or has no rows.")
 	}
 	if !c.info.Hold { // That one has read its tables to the end.
-		if err := e.compiler.Recheck(ctx, st); err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
+		if err := e.compiler.Recheck(ctx, e.state, st); err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
 			return err
 		}
 	}
@@ -268,7 +270,7 @@ func (e *Executor) advance(ctx context.Context, f *cursorFetch, emit coordinator
 	}
 	drop := func(*columnar.Batch) error { return nil }
 	if list != nil {
-		budget := e.coordinator.NewBudget(ctx)
+		budget := e.coordinator.NewBudget(e.state)
 		drop, emit = list.before(ctx, budget, drop), list.before(ctx, budget, emit)
 	}
 	if err = c.pass(ctx, spool, skip, drop); err == nil {

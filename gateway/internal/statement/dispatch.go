@@ -153,7 +153,7 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 			return dml.Result{}, readOnlySession()
 		}
 	}
-	ctx = cluster.ForWrite(ctx)
+	e.state.Writes = true
 	if err := e.confirmBinding(ctx, tx, &r); err != nil {
 		return dml.Result{}, err
 	}
@@ -161,7 +161,7 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 		return h.run(ctx, tx, e, r)
 	}
 	var done dml.Result
-	err := tx.Write(ctx, func(ctx context.Context) (err error) {
+	err := tx.Write(ctx, e.state, func(ctx context.Context) (err error) {
 		if done, err = h.run(ctx, tx, e, r); err == nil && h.event != "" {
 			tx.Outcomes.Record(ctx, e.audit, e.cluster.Signer.Caller(ctx).User, slog.String("query_id", r.ID))
 		}
@@ -178,14 +178,14 @@ func readOnlySession() error {
 // It binds a statement again that was bound without the quorum.
 func (e *Executor) confirmBinding(ctx context.Context, tx *txn.Transaction, r *dml.Request) (err error) {
 	unconfirmed := e.cluster.Lease.Unconfirmed()
-	if err := e.cluster.Lease.Confirm(ctx); err != nil || !unconfirmed || e.compiler.IsCurrent(r.Statement, r.Statement.Scope) {
+	if err := e.cluster.Lease.Confirm(ctx, e.state); err != nil || !unconfirmed || e.compiler.IsCurrent(r.Statement, r.Statement.Scope) {
 		return err
 	}
 	if r.Analysis != nil { // It is bound with its parameters.
 		return sqlstate.New(sqlstate.SerializationFailure, "the metadata changed while EXPLAIN ANALYZE waited for the meta group").
 			WithHint("Nothing was stored. Run the statement again.")
 	}
-	r.Statement, err = e.compiler.Rebind(ctx, tx, r.Statement, 0, nil)
+	r.Statement, err = e.compiler.Rebind(ctx, e.state, tx, r.Statement, 0, nil)
 	return err
 }
 

@@ -17,7 +17,7 @@ func init() {
 		describe: func(b *bind.Insert) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
 		explain:  func(b *bind.Insert) (string, planner.Node) { return "INSERT", b.Source },
 		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Insert(ctx, tx, r)
+			return e.dml.Insert(ctx, e.state, tx, r)
 		},
 	})
 	register(handler[*bind.Update]{
@@ -25,7 +25,7 @@ func init() {
 		describe: func(b *bind.Update) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
 		explain:  func(b *bind.Update) (string, planner.Node) { return "UPDATE", b.Source },
 		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Update(ctx, tx, r)
+			return e.dml.Update(ctx, e.state, tx, r)
 		},
 	})
 	register(handler[*bind.Delete]{
@@ -33,7 +33,7 @@ func init() {
 		describe: func(b *bind.Delete) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
 		explain:  func(b *bind.Delete) (string, planner.Node) { return "DELETE", b.Source },
 		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Delete(ctx, tx, r)
+			return e.dml.Delete(ctx, e.state, tx, r)
 		},
 	})
 	register(handler[*bind.LockRows]{
@@ -44,7 +44,7 @@ func init() {
 		},
 		explain: func(b *bind.LockRows) (string, planner.Node) { return b.Command(), b.Source },
 		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Lock(ctx, tx, r)
+			return e.dml.Lock(ctx, e.state, tx, r)
 		},
 	})
 	register(handler[*bind.Merge]{
@@ -52,7 +52,7 @@ func init() {
 		describe: func(b *bind.Merge) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
 		explain:  func(b *bind.Merge) (string, planner.Node) { return "MERGE", b.Source },
 		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Merge(ctx, tx, r)
+			return e.dml.Merge(ctx, e.state, tx, r)
 		},
 	})
 }

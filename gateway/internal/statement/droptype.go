@@ -14,7 +14,7 @@ import (
 // columnDrops returns the statements by which DROP ... CASCADE drops the columns of its types, and the
 // parts of tables that call its functions.
 func columnDrops(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropObjects) (statements []string, _ error) {
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil || !b.Cascade {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func columnDrops(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 func dropWithColumns(ctx context.Context, tx *txn.Transaction, e *Executor, statements []string, drop func(context.Context, *txn.Transaction) error) error {
 	all := func(ctx context.Context, tx *txn.Transaction) error {
 		for _, text := range statements {
-			st, err := e.compiler.Compile(ctx, tx, text)
+			st, err := e.compiler.Compile(ctx, e.state, tx, text)
 			if err != nil {
 				return err
 			}
@@ -70,5 +70,5 @@ func dropWithColumns(ctx context.Context, tx *txn.Transaction, e *Executor, stat
 	if tx != nil {
 		return all(ctx, tx)
 	}
-	return e.txns.Implicit(ctx, false, all)
+	return e.txns.Implicit(ctx, e.state, false, all)
 }

@@ -17,7 +17,7 @@ import (
 // transaction, they are those of its snapshot. The result has no keys and no temporary objects.
 func (e *Executor) DumpCatalog(ctx context.Context) (dump *metastore.MetaSnapshot, err error) {
 	id, text := cluster.NewID(), "DUMP CATALOG"
-	err = e.Track(ctx, nil, id, "call", text, new(int64), func(ctx context.Context, tx *txn.Transaction) error {
+	err = e.track(ctx, nil, tracking{}, id, "call", text, new(int64), func(ctx context.Context, tx *txn.Transaction, e *Executor) error {
 		if err := e.requireBackup(ctx, tx, "back up or restore the cluster"); err != nil {
 			return err
 		}
@@ -37,7 +37,7 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 		e.cluster.Clock.Observe(now.Timestamp)
 		// The metadata is read again after the snapshot. No sequence is then behind a row.
 		before, at := tx.Snapshot.Catalog(), tx.Snapshot.At()
-		if err := cmp.Or(e.cluster.Lease.ConfirmAt(ctx, at), e.cluster.Refresh(ctx, false)); err != nil {
+		if err := cmp.Or(e.cluster.Lease.ConfirmAt(ctx, e.state, at), e.cluster.Refresh(ctx, false)); err != nil {
 			return nil, err
 		}
 		now = e.cluster.Current().Meta

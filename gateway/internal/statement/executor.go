@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/queryhistory"
 	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
 	"skein/internal/files/icebergrest"
@@ -46,6 +47,9 @@ type Config struct {
 // Executor runs compiled statements through the dispatch table. It is safe for
 // concurrent use.
 type Executor struct {
+	// state is zero in the Executor that New returns. Each statement gets a copy of the Executor that has its state.
+	state stmtstate.State
+
 	cluster     *cluster.Client
 	sessions    *sessionctx.Manager
 	compiler    *compiler.Compiler
@@ -90,7 +94,14 @@ func New(cfg Config) *Executor {
 	}
 }
 
-// Update runs a statement for its effect, under Track. It refuses a query that has none. It adds
+// withState returns a copy of an Executor for a statement, or for a part of one.
+func withState(e *Executor, state stmtstate.State) *Executor {
+	own := *e
+	own.state = state
+	return &own
+}
+
+// Update runs a statement for its effect, under track. It refuses a query that has none. It adds
 // the statement's notices to those of ctx.
 func (e *Executor) Update(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal) (dml.Result, error) {
 	if st.Script != nil {
@@ -112,7 +123,7 @@ func (e *Executor) update(ctx context.Context, tx *txn.Transaction, r dml.Reques
 	notice.From(ctx).Add(st.Notices()...)
 	var done dml.Result
 	r.ID = cluster.NewID()
-	err = e.track(ctx, tx, tracking{prepared: st.Prepared()}, r.ID, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context, tx *txn.Transaction) (err error) {
+	err = e.track(ctx, tx, tracking{prepared: st.Prepared()}, r.ID, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
 		done, err = h.runUpdate(ctx, tx, e, r)
 		if err == nil && st.OneRowOnly != nil && done.Rows > int64(len(r.Sets)) && tx.FollowsPostgreSQL() { // The error aborts it.
 			done.Returning.Close()

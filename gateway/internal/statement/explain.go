@@ -31,7 +31,7 @@ func describeExplain(b *bind.Explain) (compiler.Description, error) {
 
 // planExplain draws a plan at once. EXPLAIN ANALYZE waits until its result is fetched.
 func planExplain(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, _ *bind.Explain, set []*planner.Literal) error {
-	bound, err := q.stmt.Substitute(ctx, set)
+	bound, err := q.stmt.Substitute(e.state, set)
 	if err != nil {
 		return err
 	}
@@ -83,19 +83,19 @@ func (x *explanation) addPlan(ctx context.Context, tx *txn.Transaction, e *Execu
 	}
 	switch b := writes.(type) {
 	case *bind.Insert:
-		x.WritePath, target, err = e.dml.ExplainInsert(ctx, tx, b)
+		x.WritePath, target, err = e.dml.ExplainInsert(ctx, e.state, tx, b)
 	case *bind.Update:
-		x.WritePath, root, err = e.dml.ExplainUpdate(ctx, b)
+		x.WritePath, root, err = e.dml.ExplainUpdate(ctx, e.state, b)
 	case *bind.CreateTableAs:
-		x.WritePath, target, err = e.dml.ExplainInsert(ctx, tx, &bind.Insert{Table: b.Create.Table, Source: b.Source})
+		x.WritePath, target, err = e.dml.ExplainInsert(ctx, e.state, tx, &bind.Insert{Table: b.Create.Table, Source: b.Source})
 	}
 	if err == nil && root == nil {
-		root, err = planner.OptimizeContext(ctx, node, snap)
+		root, err = planner.OptimizeContext(e.state.Context(ctx), node, snap)
 	}
 	if err != nil {
 		return err
 	}
-	plan, worker, err := e.coordinator.Explain(ctx, root, target, snap)
+	plan, worker, err := e.coordinator.Explain(ctx, e.state, root, target, snap)
 	if err != nil {
 		return err
 	}
@@ -161,12 +161,12 @@ func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id, t
 // analyzeQuery runs a query and returns how long planning it took.
 func analyzeQuery(ctx context.Context, tx *txn.Transaction, e *Executor, id string, node planner.Node, a *coordinator.Analysis) (time.Duration, error) {
 	began := time.Now()
-	root, err := e.compiler.Optimize(ctx, node)
+	root, err := e.compiler.Optimize(ctx, e.state, node)
 	if err != nil {
 		return 0, err
 	}
 	drop := func(*columnar.Batch) error { return nil }
-	if err := e.coordinator.Run(ctx, tx, id, &coordinator.Job{Root: root}, coordinator.Sink{Batch: drop, Analysis: a}); err != nil {
+	if err := e.coordinator.Run(ctx, e.state, tx, id, &coordinator.Job{Root: root}, coordinator.Sink{Batch: drop, Analysis: a}); err != nil {
 		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
 	}
 	return a.Queries[0].Started.Sub(began), nil

@@ -15,14 +15,14 @@ import (
 // explainRules names the rules without which the statement of an EXPLAIN has another plan, or none.
 func explainRules(ctx context.Context, tx *txn.Transaction, e *Executor, st *compiler.Statement, set []*planner.Literal) ([]string, error) {
 	now := time.Now()
-	draw := func(ctx context.Context, st *compiler.Statement) ([]string, error) {
+	draw := func(e *Executor, st *compiler.Statement) ([]string, error) {
 		bound, err := st.Bound.At(now).Substitute(set)
 		if err != nil {
 			return nil, err
 		}
 		return explainPlan(ctx, tx, e, &bind.Explain{Statement: bound.Statement.(*bind.Explain).Statement, Verbose: true})
 	}
-	usual, err := draw(ctx, st)
+	usual, err := draw(e, st)
 	if err != nil {
 		return nil, err
 	}
@@ -31,10 +31,10 @@ func explainRules(ctx context.Context, tx *txn.Transaction, e *Executor, st *com
 		var lines []string
 		bound, err := st, error(nil)
 		if r.OfBinder() {
-			bound, err = e.compiler.Without(ctx, tx, st, r)
+			bound, err = e.compiler.Without(ctx, e.state, tx, st, r)
 		}
 		if err == nil {
-			lines, err = draw(rules.With(ctx, rules.From(ctx).Without(r)), bound)
+			lines, err = draw(withState(e, e.state.WithRules(e.state.Rules.Without(r))), bound)
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)

@@ -10,12 +10,13 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 )
 
 // ResultWriter takes the result of a query. A query that fails calls no further method.
 type ResultWriter interface {
 	// Begin precedes the first rows, or the Close of an empty result. Ctx ends with the statement.
-	Begin(ctx context.Context, schema *coordinator.ResultSchema) error
+	Begin(ctx context.Context, state stmtstate.State, schema *coordinator.ResultSchema) error
 	// Write must not keep the batch, because operators reuse their buffers.
 	Write(*columnar.Batch) error
 	// Close ends a complete result.
@@ -35,7 +36,7 @@ func (e *Executor) Fetch(ctx context.Context, id string, q *Query, to ResultWrit
 		// The statement has committed. No limit on running statements may refuse its result.
 		return e.stream(ctx, out)
 	}
-	err := e.trackQuery(ctx, id, q, &out.rows, func(ctx context.Context) error {
+	err := e.trackQuery(ctx, id, q, &out.rows, func(ctx context.Context, e *Executor) error {
 		if err := e.stream(ctx, out); !errors.Is(retry.Cause(ctx, err), errEnough) {
 			return err
 		}
@@ -59,7 +60,7 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 		if !out.query.unsent {
 			e.metrics.RowsSent.Add(float64(b.Rows()))
 		}
-		if err := out.begin(ctx); err != nil {
+		if err := out.begin(ctx, e.state); err != nil {
 			return err
 		}
 		return out.to.Write(b)
@@ -72,7 +73,7 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 			if !out.query.unsent {
 				e.metrics.RowsSent.Add(float64(m.Rows))
 			}
-			if err := out.begin(ctx); err != nil {
+			if err := out.begin(ctx, e.state); err != nil {
 				return err
 			}
 			return to.Forward(m)
@@ -83,7 +84,7 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 			return err
 		}
 	}
-	if err := out.begin(ctx); err != nil {
+	if err := out.begin(ctx, e.state); err != nil {
 		return err
 	}
 	return out.to.Close()
@@ -100,7 +101,7 @@ type resultStream struct {
 	begun   bool
 }
 
-func (s *resultStream) begin(ctx context.Context) error {
+func (s *resultStream) begin(ctx context.Context, state stmtstate.State) error {
 	if s.begun {
 		return nil
 	}
@@ -109,13 +110,13 @@ func (s *resultStream) begin(ctx context.Context) error {
 	if q.stmt != nil && s.cluster.Lease.Waived() != s.waived && !slices.Contains(q.notices, cluster.UnconfirmedNotice) {
 		schema = q.stmt.EncodedSchemaWith(append([]string{cluster.UnconfirmedNotice}, q.notices...))
 	}
-	return s.to.Begin(ctx, schema)
+	return s.to.Begin(ctx, state, schema)
 }
 
 // Batches runs a planned SELECT as a registered statement, and passes its rows to emit.
 func (e *Executor) Batches(ctx context.Context, q *Query, emit coordinator.BatchFunc) error {
 	var rows int64
-	return e.trackQuery(ctx, q.ID, q, &rows, func(ctx context.Context) error {
+	return e.trackQuery(ctx, q.ID, q, &rows, func(ctx context.Context, e *Executor) error {
 		permitted, err := e.stillPermitted(ctx, q.in, q)
 		if err != nil {
 			return err

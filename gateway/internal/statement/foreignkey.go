@@ -18,13 +18,13 @@ import (
 func findOrphans(ctx context.Context, tx *txn.Transaction, e *Executor, plan, conversion *bind.AlterPlan, stored *catalog.Table) error {
 	for _, key := range plan.ForeignKeys {
 		r := catalog.Reference{Key: key, Child: plan.Table, Parent: plan.Table}
-		children, err := conversion.Rows(ctx, stored, plan.Table)
+		children, err := conversion.Rows(e.state.Context(ctx), stored, plan.Table)
 		if err != nil {
 			return err
 		}
 		var parents planner.Node
 		if key.Parent == 0 {
-			if parents, err = conversion.Rows(ctx, stored, plan.Table); err != nil {
+			if parents, err = conversion.Rows(e.state.Context(ctx), stored, plan.Table); err != nil {
 				return err
 			}
 			parents = constraint.Project(parents, r.ParentOrdinals())
@@ -34,7 +34,7 @@ func findOrphans(ctx context.Context, tx *txn.Transaction, e *Executor, plan, co
 			return sqlstate.New(sqlstate.SerializationFailure, "another statement has altered the table that foreign key %q references", key.Name).WithHint("Run the statement again.")
 		}
 		orphans := constraint.Orphans(constraint.Project(children, r.ChildOrdinals()), parents, len(key.Columns))
-		err = e.dml.Query(ctx, tx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
+		err = e.dml.Query(ctx, e.state, tx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				return constraint.NotPresent(r, catalog.AppendKey(nil, b.Cols, row)).WithHint("Correct the stored rows first. Until then, the constraint can only be NOT VALID.")
 			})

@@ -45,7 +45,7 @@ func indexedTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bi
 	if _, err := e.cluster.Fresh(ctx); err != nil {
 		return nil, err
 	}
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return nil, err
 	}

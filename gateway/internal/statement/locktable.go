@@ -21,11 +21,12 @@ func lockTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.L
 	if tx == nil {
 		return outsideTransaction("LOCK TABLE")
 	}
+	e.state.Writes = true
 	if b.NoWait {
-		ctx = txn.WithLockTimeout(ctx, time.Millisecond)
+		e.state.LockTimeout = time.Millisecond
 	}
 	for _, bound := range b.Tables {
-		err := tx.Write(cluster.ForWrite(ctx), func(ctx context.Context) error {
+		err := tx.Write(ctx, e.state, func(ctx context.Context) error {
 			return untilLocked(ctx, tx, e, func() (bool, error) {
 				err := lockTable(ctx, tx, e, bind.TableName{Schema: bound.Schema, Name: bound.Name}, b.Keys)
 				return retry.CanRerun(err) && !txn.IsConflict(err), err
@@ -42,11 +43,11 @@ func lockTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bind.
 	if _, err := e.cluster.Fresh(ctx); err != nil {
 		return err
 	}
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}
-	t, err := e.compiler.LookupTarget(ctx, tx, in, name.Schema, name.Name)
+	t, err := e.compiler.LookupTarget(ctx, e.state, tx, in, name.Schema, name.Name)
 	if err != nil {
 		return err
 	}
@@ -58,21 +59,21 @@ func lockTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bind.
 	x := txn.Exclusion{Named: []*catalog.Table{t}, NoPreempt: true}
 	children := e.ddl.Children(tx, t.ID)
 	if !keys || len(children) == 0 {
-		return e.ddl.Exclusively(ctx, tx, x, func() error { return nil })
+		return e.ddl.Exclusively(ctx, e.state, tx, x, func() error { return nil })
 	}
 	// The writers of the children end first. One that has a key may yet write to the table, and the other way round.
-	_, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Named: x.Named, Related: children, NoPreempt: true})
+	_, reopen, err := e.txns.AwaitWriters(ctx, e.state, tx, txn.Exclusion{Named: x.Named, Related: children, NoPreempt: true})
 	if err != nil {
 		return err
 	}
 	defer reopen()
-	return e.ddl.Exclusively(ctx, tx, x, func() error { return tx.Locks.LockReferenced(ctx, t.ID) })
+	return e.ddl.Exclusively(ctx, e.state, tx, x, func() error { return tx.Locks.LockReferenced(ctx, t.ID) })
 }
 
 // untilLocked repeats an attempt to change tables while that asks for it. Each attempt looks its names
 // up again. One that has found a table locked is repeated any number of times, so that statements queue.
 func untilLocked(ctx context.Context, tx *txn.Transaction, e *Executor, attempt func() (again bool, err error)) error {
-	pause := e.txns.Pause(tx)
+	pause := e.txns.Pause(e.state, tx)
 	return alterRetries.Do(ctx, pause, func(retry.Attempt) (bool, error) {
 		for {
 			again, err := attempt()

@@ -39,7 +39,7 @@ func mayMark(in *sessionctx.Scope, t *catalog.Table, id string) error {
 
 // assignMirror checks the mirror of a new table. A replacement keeps that of the former table.
 func assignMirror(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table, replace bool) error {
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ func init() {
 }
 
 func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DefineObject) error {
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}

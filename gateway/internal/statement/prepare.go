@@ -85,7 +85,7 @@ func discardTemporary(ctx context.Context, tx *txn.Transaction, e *Executor, s *
 	if request.IDs == nil && sequences.IDs == nil {
 		return nil
 	}
-	return tx.Write(ctx, func(ctx context.Context) (err error) {
+	return tx.Write(ctx, e.state, func(ctx context.Context) (err error) {
 		if request.IDs != nil {
 			err = tx.Catalog.Define(ctx, metastore.CatalogChange{Drop: &request})
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"skein/catalog"
-	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -15,7 +14,7 @@ import (
 // requireSuperuser fails with SQLSTATE 42501 unless the caller's role is a superuser.
 func (e *Executor) requireSuperuser(ctx context.Context, tx *txn.Transaction, what string) error {
 	// An operator must not wait for the workers that a procedure is to repair.
-	access, err := e.sessions.Access(cluster.WithoutConfirm(ctx), tx)
+	access, err := e.sessions.CachedAccess(ctx, tx)
 	if err != nil || access.Superuser {
 		return err
 	}
@@ -24,7 +23,7 @@ func (e *Executor) requireSuperuser(ctx context.Context, tx *txn.Transaction, wh
 
 // check runs a check of what the caller's role may do.
 func (e *Executor) check(ctx context.Context, tx *txn.Transaction, f func(metastore.Access) error) error {
-	access, err := e.sessions.Access(ctx, tx)
+	access, err := e.sessions.Access(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/internal/base/notice"
@@ -110,7 +111,8 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 		return nil, err
 	}
 	began := time.Now()
-	err = e.compiler.Planning(q.in.WithClock(ctx), tx, q.ID, q.Text, func(ctx context.Context) error {
+	err = e.compiler.Planning(ctx, q.in.WithClock(e.state), tx, q.ID, q.Text, func(ctx context.Context, state stmtstate.State) error {
+		e := withState(e, state)
 		for _, set := range st.ParameterSets(args) {
 			if err := h.planQuery(ctx, tx, e, q, set); err != nil {
 				return err
@@ -124,7 +126,7 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 	if !retry.TableGone(err) || e.compiler.IsCurrent(st, st.Scope) {
 		return q, &compiler.Failure{Text: q.Text, Began: began, Err: err}
 	}
-	if st, err = e.compiler.Rebind(ctx, tx, st, 1, err); err != nil {
+	if st, err = e.compiler.Rebind(ctx, e.state, tx, st, 1, err); err != nil {
 		return nil, err
 	}
 	return e.Plan(ctx, tx, st, args)
@@ -136,11 +138,11 @@ func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Q
 	if _, fetch := q.source.(*cursorFetch); q.stmt == nil || fetch {
 		return q, nil
 	}
-	err := e.compiler.Recheck(ctx, q.stmt)
+	err := e.compiler.Recheck(ctx, e.state, q.stmt)
 	if sqlstate.CodeOf(err) != sqlstate.UndefinedTable && !errors.Is(err, metastore.ErrPoliciesChanged) {
 		return q, err
 	}
-	stmt, err := e.compiler.Rebind(ctx, tx, q.stmt, 1, err)
+	stmt, err := e.compiler.Rebind(ctx, e.state, tx, q.stmt, 1, err)
 	if err != nil {
 		return nil, err
 	}
@@ -169,9 +171,9 @@ var replans = retry.Policy{Attempts: 9, Doublings: 3}
 func (e *Executor) runJobs(ctx context.Context, tx *txn.Transaction, q *Query, to coordinator.Sink) error {
 	asked, begun := q.ID, false
 	to = to.TrackOutput(&begun)
-	return replans.Do(ctx, e.cluster.Pause(tx), func(a retry.Attempt) (bool, error) {
+	return replans.Do(ctx, e.cluster.Pause(e.state, tx), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil {
-			stmt, err := e.compiler.BindAgain(ctx, tx, q.stmt)
+			stmt, err := e.compiler.BindAgain(ctx, e.state, tx, q.stmt)
 			if err != nil {
 				return false, err
 			}
@@ -189,7 +191,7 @@ func (e *Executor) runJobs(ctx context.Context, tx *txn.Transaction, q *Query, t
 			if to.Verify = e.compiler.Verifier(q.stmt); q.stmt != nil {
 				to.Snapshot = q.stmt.Snapshot()
 			}
-			switch err := e.coordinator.Run(ctx, tx, id, job, to); {
+			switch err := e.coordinator.Run(ctx, e.state, tx, id, job, to); {
 			case err == nil:
 			case begun || i > 0 || ctx.Err() != nil || q.stmt == nil || a.Last || !e.coordinator.NeedsRebind(err, job.Root):
 				return false, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(job.Root, nil)...)
@@ -212,12 +214,12 @@ func (e *Executor) StartDirect(ctx context.Context, in *session.Session, q *Quer
 	if !settings.Direct {
 		return nil, nil
 	}
-	if ok, err := e.coordinator.PrepareDirect(ctx, q.jobs()[0], q.Schema); !ok {
+	if ok, err := e.coordinator.PrepareDirect(ctx, e.state, q.jobs()[0], q.Schema); !ok {
 		return nil, err
 	}
 	q.direct = new(coordinator.Direct)
 	defer func() { q.direct = nil }()
-	err := e.trackQuery(ctx, q.ID, q, new(int64), func(ctx context.Context) error {
+	err := e.trackQuery(ctx, q.ID, q, new(int64), func(ctx context.Context, e *Executor) error {
 		return e.runJobs(ctx, q.in, q, q.direct.Sink(q.Schema, settings))
 	})
 	if q.direct.Endpoints == nil {

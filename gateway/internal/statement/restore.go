@@ -31,7 +31,7 @@ func init() {
 // restoreTables runs RESTORE TABLE as a transaction that rewrites each table from its past. A rewrite
 // deletes no rows, so it starts no referential action, and the former copy stays as history.
 func restoreTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-	bound, err := r.Statement.Substitute(ctx, r.Sets[0])
+	bound, err := r.Statement.Substitute(e.state, r.Sets[0])
 	if err != nil {
 		return dml.Result{}, err
 	}
@@ -43,10 +43,10 @@ func restoreTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	}
 	err = untilLocked(ctx, tx, e, func() (bool, error) {
 		if tx != nil {
-			err := tx.Write(ctx, func(ctx context.Context) error { return attempt(ctx, tx) })
+			err := tx.Write(ctx, e.state, func(ctx context.Context) error { return attempt(ctx, tx) })
 			return retry.CanRerun(err) && !txn.IsConflict(err) || errors.As(err, new(formerConstraint)), err
 		}
-		err := e.txns.Implicit(ctx, false, attempt)
+		err := e.txns.Implicit(ctx, e.state, false, attempt)
 		return retry.CanRerun(err) || sqlstate.CodeOf(err) == sqlstate.Deadlock || errors.As(err, new(formerConstraint)), err
 	})
 	if err == nil {
@@ -128,11 +128,11 @@ func (r *restoration) rewrite(ctx context.Context, target bind.RestoredTable) er
 	if _, err := r.cluster.Fresh(ctx); err != nil {
 		return err
 	}
-	scope, err := r.sessions.Scope(ctx, r.tx)
+	scope, err := r.sessions.Scope(ctx, r.state, r.tx)
 	if err != nil {
 		return err
 	}
-	t, err := r.compiler.LookupTarget(ctx, r.tx, scope, target.Name.Schema, target.Name.Name)
+	t, err := r.compiler.LookupTarget(ctx, r.state, r.tx, scope, target.Name.Schema, target.Name.Name)
 	if err == nil {
 		err = cmp.Or(r.mayAlter(ctx, r.tx, t), scope.MayChange(r.cluster.Current(), t))
 	}
@@ -190,7 +190,7 @@ func (r *restoration) plan(ctx context.Context, t, past *catalog.Table) (*bind.A
 	for _, q := range meta.Sequences {
 		from.Sequences = append(from.Sequences, &q.Sequence)
 	}
-	plan, notices, err := from.Plan(ctx)
+	plan, notices, err := from.Plan(r.state.Context(ctx))
 	if err != nil {
 		return nil, cannotRestore(t, err)
 	}
@@ -240,7 +240,7 @@ func (r *restoration) checkReferences(ctx context.Context, t *catalog.Table, che
 		orphans := constraint.Orphans(
 			&planner.Scan{Table: ref.Child, Alias: ref.Child.Name, Projection: ref.ChildOrdinals()},
 			&planner.Scan{Table: ref.Parent, Alias: ref.Parent.Name, Projection: ref.ParentOrdinals()}, len(ref.Key.Columns))
-		err := r.dml.Query(ctx, r.tx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
+		err := r.dml.Query(ctx, r.state, r.tx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				return sqlstate.New(sqlstate.ForeignKeyViolation, "cannot restore table %s: that would violate foreign key constraint %q of table %s",
 					t.QualifiedName(), ref.Key.Name, ref.Child.QualifiedName()).
@@ -287,7 +287,7 @@ func (r *restoration) lastValue(ctx context.Context, t *catalog.Table, at int, d
 	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: []int{at}}
 	wide := constraint.Project(constraint.WithoutNulls(scan, []int{0}), nil, constraint.Cast(planner.ColumnOf(scan.Schema(), 0), catalog.BigInt))
 	first := &planner.Sort{Input: wide, Keys: []planner.SortKey{{Descending: !descending}}, Limit: 1}
-	err = r.dml.Query(ctx, r.tx, first, constraint.Read{}, func(b *columnar.Batch) error {
+	err = r.dml.Query(ctx, r.state, r.tx, first, constraint.Read{}, func(b *columnar.Batch) error {
 		column, err := b.Cols[0].Flatten()
 		if err != nil {
 			return err

@@ -21,7 +21,7 @@ func init() {
 
 // createSchema runs CREATE SCHEMA.
 func createSchema(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.CreateSchema) error {
-	access, err := e.sessions.Access(ctx, tx)
+	access, err := e.sessions.Access(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func dropSchemas(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	for _, request := range requests {
 		err := untilLocked(ctx, tx, e, func() (bool, error) {
 			tables := slices.DeleteFunc(slices.Clone(e.txns.Catalog(tx).Tables), func(t *catalog.Table) bool { return t.Schema != request.Name || !b.Cascade })
-			return false, e.ddl.ExclusivelyToDrop(ctx, tx, tables, true, func() error { return e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSchema: &request}) })
+			return false, e.ddl.ExclusivelyToDrop(ctx, e.state, tx, tables, true, func() error { return e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSchema: &request}) })
 		})
 		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName { // somebody was quicker
 			continue

@@ -22,7 +22,7 @@ func describeSelect(b *bind.Query) (compiler.Description, error) {
 }
 
 func planSelect(ctx context.Context, _ *txn.Transaction, e *Executor, q *Query, b *bind.Query, set []*planner.Literal) error {
-	j, err := e.compiler.Plan(ctx, q.stmt, b, set)
+	j, err := e.compiler.Plan(ctx, e.state, q.stmt, b, set)
 	if err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func deferSelectList(ctx context.Context, e *Executor, q *Query) error {
 	if _, query := q.stmt.Bound.Statement.(*bind.Query); !query || len(q.jobs()) != 1 {
 		return nil
 	}
-	bound, err := q.stmt.Substitute(q.in.WithClock(ctx), q.stmt.ParameterSets(q.args)[0])
+	bound, err := q.stmt.Substitute(q.in.WithClock(e.state), q.stmt.ParameterSets(q.args)[0])
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func deferSelectList(ctx context.Context, e *Executor, q *Query) error {
 			list.projections[i] = append(list.projections[i], evaluator)
 		}
 	}
-	root, err := e.compiler.Optimize(ctx, rest)
+	root, err := e.compiler.Optimize(ctx, e.state, rest)
 	if err != nil {
 		return err
 	}

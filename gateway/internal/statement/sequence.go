@@ -42,7 +42,7 @@ func defineSequence(ctx context.Context, tx *txn.Transaction, e *Executor, b *bi
 		x.Related = tablesDrawingFrom(e.txns.Catalog(tx), q.ID)
 	}
 	err = untilLocked(ctx, tx, e, func() (bool, error) {
-		return false, e.ddl.Exclusively(ctx, tx, x, func() error { return e.ddl.DefineSequence(ctx, tx, request) })
+		return false, e.ddl.Exclusively(ctx, e.state, tx, x, func() error { return e.ddl.DefineSequence(ctx, tx, request) })
 	})
 	if err != nil && (!b.IfNotExists || sqlstate.CodeOf(err) != sqlstate.DuplicateTable) {
 		return err
@@ -82,7 +82,7 @@ func dropSequences(ctx context.Context, tx *txn.Transaction, e *Executor, b *bin
 		x.Related = tablesDrawingFrom(e.txns.Catalog(tx), b.IDs...)
 	}
 	return untilLocked(ctx, tx, e, func() (bool, error) {
-		return false, e.ddl.Exclusively(ctx, tx, x, func() error {
+		return false, e.ddl.Exclusively(ctx, e.state, tx, x, func() error {
 			return e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSequences: &metastore.DropSequences{IDs: b.IDs, Cascade: b.Cascade}})
 		})
 	})

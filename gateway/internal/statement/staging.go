@@ -46,7 +46,7 @@ func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Ca
 	if call.Procedure == bind.StageTable {
 		return e.stageTable(ctx, tx, r)
 	}
-	return alterRetries.Do(ctx, e.cluster.Pause(tx), func(retry.Attempt) (bool, error) {
+	return alterRetries.Do(ctx, e.cluster.Pause(e.state, tx), func(retry.Attempt) (bool, error) {
 		err := e.stageDefinition(ctx, tx, r)
 		return retry.CanRerun(err), err
 	})
@@ -78,7 +78,7 @@ func (e *Executor) stageTable(ctx context.Context, tx *txn.Transaction, r stagin
 	if err := e.claim(ctx, tx, inheritLayout(t, stored), false); err != nil {
 		return err
 	}
-	_, err = e.ddl.CreateTable(ctx, tx, t, false)
+	_, err = e.ddl.CreateTable(ctx, e.state, tx, t, false)
 	return err
 }
 
@@ -124,7 +124,7 @@ func (e *Executor) stageDefinition(ctx context.Context, tx *txn.Transaction, r s
 	if t.TTL != nil {
 		request.Actions = append(request.Actions, metastore.AlterAction{Kind: metastore.AlterTTL, TTL: t.TTL})
 	}
-	return e.ddl.WithParentsLocked(ctx, tx, parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
+	return e.ddl.WithParentsLocked(ctx, e.state, tx, parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
 		request.Definition.ParentLocks = locks
 		return e.ddl.AlterTable(ctx, request)
 	})

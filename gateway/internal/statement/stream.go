@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/ipcstream"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/sqlstate"
 )
@@ -42,7 +43,7 @@ func (e *Executor) Stream(ctx context.Context, q *Query, limit int64, emit coord
 
 // keeper takes the result of a query in batches that it may keep.
 type keeper interface {
-	begin(ctx context.Context, schema *arrow.Schema)
+	begin(ctx context.Context, state stmtstate.State, schema *arrow.Schema)
 	keep(*columnar.Batch) error
 }
 
@@ -54,9 +55,9 @@ type batchWriter struct {
 	decoder  *ipcstream.Decoder // nil before the first message
 }
 
-func (w *batchWriter) Begin(ctx context.Context, schema *coordinator.ResultSchema) error {
+func (w *batchWriter) Begin(ctx context.Context, state stmtstate.State, schema *coordinator.ResultSchema) error {
 	w.schema = schema.Stream
-	w.to.begin(ctx, w.schema.Schema())
+	w.to.begin(ctx, state, w.schema.Schema())
 	return nil
 }
 
@@ -86,6 +87,7 @@ type streamer struct {
 	limit    int64
 
 	statement context.Context
+	state     stmtstate.State
 	schema    *arrow.Schema
 	rows      int64
 	first     []*columnar.Batch
@@ -94,8 +96,8 @@ type streamer struct {
 	sent      chan error // has the outcome of send, and is closed then
 }
 
-func (s *streamer) begin(ctx context.Context, schema *arrow.Schema) {
-	s.statement, s.schema = ctx, schema
+func (s *streamer) begin(ctx context.Context, state stmtstate.State, schema *arrow.Schema) {
+	s.statement, s.state, s.schema = ctx, state, schema
 }
 
 func (s *streamer) keep(b *columnar.Batch) error {
@@ -118,7 +120,7 @@ func (s *streamer) keep(b *columnar.Batch) error {
 			s.sent <- s.executor.guarded(s.send)
 		}()
 	}
-	return s.spool.Put(s.statement, b)
+	return s.spool.Put(s.statement, s.state, b)
 }
 
 // send passes all rows to emit.

@@ -28,7 +28,7 @@ func createTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 		}
 		var err error
 		if tx != nil {
-			err = tx.Write(ctx, create) // A failed attempt leaves no sequence.
+			err = tx.Write(ctx, e.state, create) // A failed attempt leaves no sequence.
 		} else {
 			err = create(ctx)
 		}
@@ -41,7 +41,7 @@ func createTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	if err != nil {
 		return err
 	}
-	_, err = e.ddl.CreateTable(ctx, tx, definition, false)
+	_, err = e.ddl.CreateTable(ctx, e.state, tx, definition, false)
 	if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
 		return nil
 	}
@@ -114,7 +114,7 @@ func dropTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.D
 
 // dropNamed looks the names up, and drops those relations.
 func dropNamed(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropTable) error {
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func dropNamed(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Dr
 		}
 		tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
 	}
-	return e.ddl.ExclusivelyToDrop(ctx, tx, tables, b.Cascade, func() error { return dropFound(ctx, tx, e, tables, request) })
+	return e.ddl.ExclusivelyToDrop(ctx, e.state, tx, tables, b.Cascade, func() error { return dropFound(ctx, tx, e, tables, request) })
 }
 
 func dropFound(ctx context.Context, tx *txn.Transaction, e *Executor, tables []*catalog.Table, request metastore.DropRelations) error {

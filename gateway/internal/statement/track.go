@@ -1,32 +1,41 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"skein/catalog"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/internal/exec/scalar/sessionfn"
 	"skein/sqlstate"
 )
 
-// Body is the work of a statement. Tx is the transaction that it runs in, or nil.
-type Body func(ctx context.Context, tx *txn.Transaction) error
+// body is the work of a statement. tx is the transaction that it runs in, or nil. e has the statement's state.
+type body func(ctx context.Context, tx *txn.Transaction, e *Executor) error
 
-// Track runs f as a registered statement that can be listed, cancelled and timed
-// out. It then records metrics and logs the statement. The function f sets *rows
-// to the rows returned or changed. It runs in tx, or else in the session's transaction.
-func (e *Executor) Track(ctx context.Context, tx *txn.Transaction, id, kind, text string, rows *int64, f Body) error {
-	return e.track(ctx, tx, tracking{}, id, kind, text, rows, f)
+// Ingest runs load as a statement, in tx or else in the session's transaction. It returns the rows stored.
+func (e *Executor) Ingest(ctx context.Context, tx *txn.Transaction, text string, load func(context.Context, stmtstate.State, *txn.Transaction) (int64, error)) (rows int64, err error) {
+	err = e.track(ctx, tx, tracking{}, cluster.NewID(), "ingest", text, &rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
+		e.state.Writes = true
+		rows, err = load(ctx, e.state, tx)
+		return err
+	})
+	return rows, err
 }
 
-func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking, id, kind, text string, rows *int64, f Body) error {
+// track runs f as a registered statement that can be listed, cancelled and timed out. It then records
+// metrics and logs the statement. f sets *rows to the rows returned or changed. It runs in tx, or else
+// in the session's transaction.
+func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking, id, kind, text string, rows *int64, f body) error {
 	began, version := time.Now(), e.cluster.Current().Version()
 	in, err := e.sessions.Session(ctx)
 	if err == nil {
@@ -75,8 +84,8 @@ type tracking struct {
 	cursor *txn.Cursor
 }
 
-// trackQuery is Track for a query. It runs in the transaction that it was planned in, or in none.
-func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *int64, f func(ctx context.Context) error) error {
+// trackQuery is track for a query. It runs in the transaction that it was planned in, or in none.
+func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *int64, f func(context.Context, *Executor) error) error {
 	_, analyzes := q.source.(analyzedStatements)
 	_, fetches := q.source.(*cursorFetch)
 	how := tracking{autocommit: q.in == nil, planned: q.jobs() == nil && !analyzes, registered: q.Registered, direct: q.direct}
@@ -88,12 +97,12 @@ func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *in
 		tables := coordinator.ScannedTables(q.jobs()[0].Root, nil)
 		how.monitoring = q.Repeated || len(tables) > 0 && !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return !t.System })
 	}
-	return e.track(ctx, q.in, how, id, "query", q.Text, rows, func(ctx context.Context, _ *txn.Transaction) error { return f(ctx) })
+	return e.track(ctx, q.in, how, id, "query", q.Text, rows, func(ctx context.Context, _ *txn.Transaction, e *Executor) error { return f(ctx, e) })
 }
 
 // inSession runs f as one registered statement of a session, nil for none, and in tx
 // or else the session's transaction.
-func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *session.Session, how tracking, id, kind, text string, f Body) error {
+func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *session.Session, how tracking, id, kind, text string, f body) error {
 	settings := e.sessions.SettingsOf(ctx, tx, in)
 	if (kind == setKind || how.ahead) && settings.Timeout > 0 { // SET must be able to lift any timeout.
 		settings = new(*settings)
@@ -102,7 +111,8 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	if in != nil && !how.ahead {
 		defer e.sessions.Begin(in)()
 	}
-	ctx, end, err := e.queries.Start(ctx, id, e.cluster.Signer.Caller(ctx), text, settings)
+	who := e.cluster.Signer.Caller(ctx)
+	ctx, end, err := e.queries.Start(ctx, id, who, text, settings)
 	if err != nil {
 		return err
 	}
@@ -111,48 +121,58 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 		how.registered()
 	}
 	t := sessionctx.TransactionOf(tx, in)
-	ctx, release := e.sequences.Begin(ctx, t, settings)
+	e = withState(e, startState(e.state, id, settings))
+	if !how.autocommit {
+		e.state = t.WithClock(e.state)
+	}
+	ctx, release := e.sequences.Begin(ctx, &e.state, t)
 	defer release()
 	config := &statementSettings{sessions: e.sessions, settings: settings}
-	if ctx = sessionfn.WithSource(ctx, config); !how.autocommit {
-		ctx = t.WithClock(ctx)
-	}
-	if weight := settings.UserLimits().Weight.Value; weight > 0 {
-		ctx = coordinator.WithCPUWeight(ctx, int(weight))
-	}
-	if settings.LockTimeout > 0 {
-		ctx = txn.WithLockTimeout(ctx, settings.LockTimeout)
-	}
+	ctx = sessionfn.WithSource(ctx, config)
 	if t != nil {
 		t.SetIdleCeiling(settings.UserLimits().IdleInTransaction)
 	}
 	if write := f; t != nil && kind == "ingest" {
-		f = func(ctx context.Context, tx *txn.Transaction) error {
-			return t.Write(ctx, func(ctx context.Context) error { return write(ctx, tx) })
+		f = func(ctx context.Context, tx *txn.Transaction, e *Executor) error {
+			return t.Write(ctx, e.state, func(ctx context.Context) error { return write(ctx, tx, e) })
 		}
 	}
 	// The transaction is not idle while its statement waits for a slot.
 	if counted := f; !how.planned && !slices.Contains(uncountedKinds, kind) {
-		f = func(ctx context.Context, tx *txn.Transaction) error {
-			return e.coordinator.InSlot(ctx, func(ctx context.Context) error { return counted(ctx, tx) })
+		f = func(ctx context.Context, tx *txn.Transaction, e *Executor) error {
+			slot, err := e.coordinator.AcquireSlot(ctx, who.User, settings.UserLimits())
+			if err != nil {
+				return err
+			}
+			defer slot.Release()
+			e.state.Slot = slot
+			return counted(ctx, tx, e)
 		}
 	}
 	switch {
 	case t == nil && kind == "ingest" && settings.DefaultReadOnly:
 		err = readOnlySession()
 	case t == nil || how.autocommit:
-		err = f(ctx, nil)
+		err = f(ctx, nil, e)
 	case how.cursor != nil:
-		err = how.cursor.Run(func() error { return f(ctx, t) })
+		err = how.cursor.Run(func() error { return f(ctx, t, e) })
 	case kind == transactionKind: // It also runs in an aborted one.
-		err = f(ctx, t)
+		err = f(ctx, t, e)
 	default:
-		err = t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return f(ctx, t) })
+		err = t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return f(ctx, t, e) })
 	}
 	if err != nil {
 		config.undo(ctx, t)
 	}
 	return coordinator.NameLimit(settings.UserLimits(), retry.Cause(ctx, err))
+}
+
+// startState returns the state of a statement that starts. For a nested statement, state is that of the outer one.
+func startState(state stmtstate.State, id string, settings *session.Settings) stmtstate.State {
+	state.ID, state.Settings, state.Rules, state.Plans = id, settings, settings.Rules, new(stmtstate.Plans)
+	state.CPUWeight = cmp.Or(int(settings.UserLimits().Weight.Value), state.CPUWeight)
+	state.LockTimeout = cmp.Or(settings.LockTimeout, state.LockTimeout)
+	return state
 }
 
 // uncountedKinds are exempt from max_concurrent_queries. A user at that limit must be able to commit and to cancel.

@@ -27,7 +27,7 @@ func init() {
 
 // Control runs a transaction statement that arrives as a call of the protocol, without a text.
 func (e *Executor) Control(ctx context.Context, tx *txn.Transaction, b *bind.Transaction) error {
-	return e.Track(ctx, tx, cluster.NewID(), transactionKind, string(b.Action), new(int64), func(ctx context.Context, tx *txn.Transaction) error {
+	return e.track(ctx, tx, tracking{}, cluster.NewID(), transactionKind, string(b.Action), new(int64), func(ctx context.Context, tx *txn.Transaction, e *Executor) error {
 		return controlTransaction(ctx, tx, e, b)
 	})
 }
@@ -67,7 +67,7 @@ func (e *Executor) EndImplicit(ctx context.Context, t *txn.Transaction) error {
 		return err
 	}
 	version := e.cluster.Current().Version()
-	err = e.inSession(ctx, t, in, tracking{}, cluster.NewID(), transactionKind, string(bind.Commit), func(ctx context.Context, t *txn.Transaction) error {
+	err = e.inSession(ctx, t, in, tracking{}, cluster.NewID(), transactionKind, string(bind.Commit), func(ctx context.Context, t *txn.Transaction, e *Executor) error {
 		return endTransaction(ctx, e, t, bind.Commit)
 	})
 	if e.cluster.Current().Version() != version {
@@ -105,15 +105,15 @@ func controlTransaction(ctx context.Context, tx *txn.Transaction, e *Executor, b
 		return endTransaction(ctx, e, t, b.Action)
 	case b.Action == bind.RollbackTo:
 		return t.Recover(func() error {
-			return t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return t.RollbackTo(ctx, b.Savepoint) })
+			return t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return t.RollbackTo(ctx, e.state, b.Savepoint) })
 		})
 	}
 	return t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error {
 		switch b.Action {
 		case bind.Savepoint:
-			return t.Savepoint(ctx, b.Savepoint)
+			return t.Savepoint(ctx, e.state, b.Savepoint)
 		case bind.Release:
-			return t.Release(ctx, b.Savepoint)
+			return t.Release(ctx, e.state, b.Savepoint)
 		case bind.Begin:
 			t.SetImplicit(false)
 		}
@@ -177,7 +177,7 @@ func endTransaction(ctx context.Context, e *Executor, t *txn.Transaction, action
 		}
 	default:
 		lasting := t.LastingSettings()
-		if err = t.Commit(ctx); err == nil && in != nil {
+		if err = t.Commit(ctx, e.state); err == nil && in != nil {
 			err = e.sessions.Apply(ctx, in, lasting...)
 		}
 	}

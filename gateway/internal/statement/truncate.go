@@ -27,7 +27,7 @@ func truncateTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml
 	first := true
 	err = untilLocked(ctx, tx, e, func() (again bool, err error) {
 		if !first {
-			if r.Statement, err = e.compiler.BindAgain(ctx, tx, r.Statement); err != nil {
+			if r.Statement, err = e.compiler.BindAgain(ctx, e.state, tx, r.Statement); err != nil {
 				return false, err
 			}
 		}
@@ -48,7 +48,7 @@ func truncateBound(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	var err error
 	if referenced := func(t *catalog.Table) bool { return len(e.txns.Catalog(tx).ReferencesTo(t.ID)) > 0 }; tx == nil && slices.ContainsFunc(b.Tables, referenced) {
 		// Parents and children commit together.
-		err = e.txns.Implicit(ctx, false, func(ctx context.Context, tx *txn.Transaction) error { return emptyTables(ctx, tx, e, r) })
+		err = e.txns.Implicit(ctx, e.state, false, func(ctx context.Context, tx *txn.Transaction) error { return emptyTables(ctx, tx, e, r) })
 	} else {
 		err = emptyTables(ctx, tx, e, r)
 	}
@@ -69,13 +69,13 @@ func truncateBound(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 // emptyTables locks the tables of a TRUNCATE, and deletes their rows.
 func emptyTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) error {
 	tables := slices.DeleteFunc(slices.Clone(r.Statement.Bound.Statement.(*bind.Truncate).Tables), func(t *catalog.Table) bool { return !ddl.HasWriters(t) })
-	return e.ddl.Exclusively(ctx, tx, txn.Exclusion{Named: tables}, func() (err error) {
+	return e.ddl.Exclusively(ctx, e.state, tx, txn.Exclusion{Named: tables}, func() (err error) {
 		if tx != nil {
-			if r.Statement, err = e.compiler.BindUnderLocks(ctx, tx, r.Statement); err != nil {
+			if r.Statement, err = e.compiler.BindUnderLocks(ctx, e.state, tx, r.Statement); err != nil {
 				return err
 			}
 		}
-		return e.dml.Truncate(ctx, tx, r)
+		return e.dml.Truncate(ctx, e.state, tx, r)
 	})
 }
 

@@ -26,7 +26,7 @@ func undropTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	if err != nil {
 		return err
 	}
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}

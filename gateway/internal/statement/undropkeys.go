@@ -34,7 +34,7 @@ func undropWithKeys(ctx context.Context, tx *txn.Transaction, e *Executor, acces
 	if err := commit(ctx, &metastore.CheckedKeys{}); !errors.Is(err, errKeysChanged) {
 		return reply, err
 	}
-	err = alterRetries.Do(ctx, e.cluster.Pause(tx), func(retry.Attempt) (bool, error) {
+	err = alterRetries.Do(ctx, e.cluster.Pause(e.state, tx), func(retry.Attempt) (bool, error) {
 		checked := &metastore.CheckedKeys{}
 		var others []catalog.TableID
 		for _, k := range keys {
@@ -44,12 +44,12 @@ func undropWithKeys(ctx context.Context, tx *txn.Transaction, e *Executor, acces
 			}
 		}
 		sent := false
-		_, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Related: others})
+		_, reopen, err := e.txns.AwaitWriters(ctx, e.state, tx, txn.Exclusion{Related: others})
 		if err != nil {
 			return false, err
 		}
 		defer reopen()
-		err = e.ddl.WithParentsLocked(ctx, tx, others, func(ctx context.Context, locks *metastore.ParentLocks) error {
+		err = e.ddl.WithParentsLocked(ctx, e.state, tx, others, func(ctx context.Context, locks *metastore.ParentLocks) error {
 			checked.Locks = locks
 			if err := checkKeys(ctx, tx, e, request.ID, checked); err != nil {
 				return err
@@ -116,7 +116,7 @@ func checkKeys(ctx context.Context, tx *txn.Transaction, e *Executor, id catalog
 			orphans := constraint.Orphans(
 				&planner.Scan{Table: r.Child, Alias: r.Child.Name, Projection: r.ChildOrdinals()},
 				&planner.Scan{Table: r.Parent, Alias: r.Parent.Name, Projection: r.ParentOrdinals()}, len(k.Key.Columns))
-			err := e.dml.Query(ctx, tx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
+			err := e.dml.Query(ctx, e.state, tx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
 				return batchutil.EachRow(b, func(int) error { return errOrphan })
 			})
 			if errors.Is(err, errOrphan) {

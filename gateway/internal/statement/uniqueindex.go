@@ -35,7 +35,7 @@ func addUniqueOnline(ctx context.Context, tx *txn.Transaction, e *Executor, plan
 		return findDuplicates(ctx, tx, e, rows, now)
 	})
 	if failure != nil { // Dropping the index would fail the writers that have begun since. It goes ahead if the wait fails.
-		if _, reopen, err := e.txns.AwaitWriters(ctx, tx, txn.Exclusion{Related: []catalog.TableID{t.ID}}); err == nil {
+		if _, reopen, err := e.txns.AwaitWriters(ctx, e.state, tx, txn.Exclusion{Related: []catalog.TableID{t.ID}}); err == nil {
 			defer reopen()
 		}
 	}
@@ -60,7 +60,7 @@ func addUniqueOnline(ctx context.Context, tx *txn.Transaction, e *Executor, plan
 // withIndex calls f with the latest version of a table and the place of its index, and again
 // after a concurrent change.
 func withIndex(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table, name string, f func(now *catalog.Table, at int) error) error {
-	return alterRetries.Do(ctx, e.cluster.Pause(tx), func(retry.Attempt) (bool, error) {
+	return alterRetries.Do(ctx, e.cluster.Pause(e.state, tx), func(retry.Attempt) (bool, error) {
 		snap, err := e.cluster.Fresh(ctx)
 		if err != nil {
 			return false, err
@@ -78,7 +78,7 @@ func withIndex(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog
 // expression of a new index fail.
 func findDuplicates(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bind.AlterPlan, stored *catalog.Table) error {
 	for _, x := range plan.Unique {
-		rows, err := plan.Rows(ctx, stored, plan.Table)
+		rows, err := plan.Rows(e.state.Context(ctx), stored, plan.Table)
 		if err != nil {
 			return err
 		}
@@ -87,14 +87,14 @@ func findDuplicates(ctx context.Context, tx *txn.Transaction, e *Executor, plan 
 			return err
 		}
 		if key.CanFail() {
-			if err := e.dml.Query(ctx, tx, constraint.Failures(key, rows), constraint.Read{}, func(*columnar.Batch) error { return nil }); err != nil {
+			if err := e.dml.Query(ctx, e.state, tx, constraint.Failures(key, rows), constraint.Read{}, func(*columnar.Batch) error { return nil }); err != nil {
 				return key.Blame(err)
 			}
 		}
 		if !x.Unique {
 			continue
 		}
-		err = e.dml.Query(ctx, tx, constraint.Duplicates(key, rows), constraint.Read{}, func(b *columnar.Batch) error {
+		err = e.dml.Query(ctx, e.state, tx, constraint.Duplicates(key, rows), constraint.Read{}, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				return sqlstate.New(sqlstate.UniqueViolation, "could not create unique index %q", x.Name).
 					WithDetail("%s is duplicated.", key.Describe(catalog.AppendKey(nil, b.Cols[:len(key.Parts)], row))).

@@ -110,7 +110,7 @@ func alterUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Al
 	own := e.cluster.Signer.Caller(ctx).User
 	request := metastore.PutUser{Name: b.Name, Superuser: b.Superuser, NoLogin: b.NoLogin, ConnectionLimit: b.ConnectionLimit}
 	if request.Name == "" {
-		in, err := e.sessions.Scope(ctx, tx)
+		in, err := e.sessions.Scope(ctx, e.state, tx)
 		if err != nil {
 			return err
 		}

@@ -28,7 +28,7 @@ func vacuum(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Vacuu
 	if err != nil {
 		return err
 	}
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}

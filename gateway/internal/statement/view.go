@@ -59,7 +59,7 @@ func alterView(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Al
 
 // relation finds a relation that must be of a kind. With ifExists, a missing one is nil.
 func (e *Executor) relation(ctx context.Context, tx *txn.Transaction, name bind.TableName, kind catalog.RelationKind, ifExists bool) (*catalog.Table, error) {
-	in, err := e.sessions.Scope(ctx, tx)
+	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return nil, err
 	}

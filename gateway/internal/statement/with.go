@@ -16,7 +16,7 @@ func init() {
 		kind: "with", describe: describeWith,
 		explain: func(*bind.ModifyingWith) (string, planner.Node) { return "WITH", nil }, // each step has a plan
 		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.With(ctx, tx, r)
+			return e.dml.With(ctx, e.state, tx, r)
 		},
 	})
 }

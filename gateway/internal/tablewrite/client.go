@@ -9,6 +9,7 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/twophase"
 	"skein/internal/metastore"
 )
@@ -39,6 +40,8 @@ func New(cfg Config) *Client {
 // Options make a Writer part of a transaction of several statements. The zero value makes it a
 // transaction of its own.
 type Options struct {
+	// State is that of the statement that writes.
+	State stmtstate.State
 	// ParentID is the transaction whose locks the Writer shares. Its statements have checked their keys.
 	ParentID string
 	// Catalog returns the present metadata with the parent's changes.

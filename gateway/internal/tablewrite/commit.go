@@ -118,7 +118,7 @@ func (w *Writer) prepared() constraint.Prepared {
 	if catalog == nil {
 		catalog = func() *metastore.MetaSnapshot { return w.cluster.Current().Meta }
 	}
-	return constraint.Prepared{Txn: w.txn.id, Table: w.table, Pending: w.pending, Catalog: catalog, Checked: w.opts.ParentID != ""}
+	return constraint.Prepared{State: w.opts.State, Txn: w.txn.id, Table: w.table, Pending: w.pending, Catalog: catalog, Checked: w.opts.ParentID != ""}
 }
 
 func (w *Writer) describe() string {

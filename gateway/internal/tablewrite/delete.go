@@ -65,7 +65,7 @@ func (w *Writer) Delete(b *columnar.Batch) error {
 // sendDeletes stages the rows to delete of a large write, by uploads of their own. Every worker makes
 // the same lists of the same sets, so those of a lost worker can be sent to another one.
 func (w *Writer) sendDeletes(ctx context.Context) error {
-	return retry.Keeping.Do(ctx, w.cluster.Pause(nil), func(a retry.Attempt) (bool, error) {
+	return retry.Keeping.Do(ctx, w.cluster.Pause(w.opts.State, nil), func(a retry.Attempt) (bool, error) {
 		err := w.sendDeletesOnce(ctx)
 		return retry.IsInterrupted(err) && a.N <= retry.MaxRestarts, err
 	})

@@ -37,7 +37,7 @@ func (w *Writer) listKeys(ctx context.Context) error {
 	read := constraint.KeyColumns(w.table)
 	scan := &planner.Scan{Table: w.table, Alias: w.table.Name, Projection: slices.Concat(read, []int{planner.RowIDColumn})}
 	var listed constraint.Pending
-	err := w.cfg.Checker.Query(ctx, constraint.OwnRows(scan), constraint.Read{Validation: staged[0], Others: staged[1:]}, func(b *columnar.Batch) error {
+	err := w.cfg.Checker.Queries(w.opts.State)(ctx, constraint.OwnRows(scan), constraint.Read{Validation: staged[0], Others: staged[1:]}, func(b *columnar.Batch) error {
 		rows := &columnar.Batch{Cols: make([]*columnar.Vector, len(w.table.Columns)), Len: b.Len, Sel: b.Sel}
 		for at, field := range w.schema.Fields() {
 			if i := slices.Index(read, at); i >= 0 {

@@ -94,7 +94,7 @@ func (w *Writer) StartPatch(ctx context.Context, p *Patch) (err error) {
 	}
 	w.patch = &patching{Patch: p, schema: arrow.NewSchema(fields, nil)}
 	w.DisablePresplit()
-	w.rules, err = rowrules.New(ctx, p.rules, w.cfg.Budget)
+	w.rules, err = rowrules.New(w.opts.State.Context(ctx), p.rules, w.cfg.Budget)
 	return err
 }
 

@@ -12,7 +12,7 @@ import (
 // the tablets that they were in. Rows that are on their way keep their tablets,
 // which are not split or merged before the transaction is over.
 func (w *Writer) rerouting(ctx context.Context, send func() error) error {
-	return retry.Keeping.Do(ctx, w.cluster.Pause(nil), func(a retry.Attempt) (bool, error) {
+	return retry.Keeping.Do(ctx, w.cluster.Pause(w.opts.State, nil), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil && (!w.streaming() && !w.restart() || !w.follow(w.cluster.Current())) {
 			return false, a.Cause
 		}

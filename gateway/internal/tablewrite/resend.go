@@ -52,7 +52,7 @@ func (w *Writer) KeepRows() {
 func (w *Writer) resend(ctx context.Context, err error) error {
 	for retry.IsInterrupted(err) && w.kept.complete && w.kept.resends < retry.MaxRestarts && ctx.Err() == nil {
 		w.kept.resends++
-		if w.cluster.Backoff(ctx, nil, w.kept.resends, err) != nil || !w.restart() {
+		if w.cluster.Pause(w.opts.State, nil)(ctx, w.kept.resends, err) != nil || !w.restart() {
 			break
 		}
 		w.cfg.Logger.Info("a write has lost a worker, its rows are sent again", "table", w.table.QualifiedName(), "err", err)

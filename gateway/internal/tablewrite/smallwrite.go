@@ -65,7 +65,7 @@ func (w *Writer) settle(ctx context.Context, since uint64, failure error) (commi
 // sendHeld sends a small write whole, again on other replicas if need be. All attempts
 // carry the timestamp since, by which the tablet tells whether it would remember an earlier one.
 func (w *Writer) sendHeld(ctx context.Context, since uint64) error {
-	return retry.Usual.Do(ctx, w.cluster.Pause(nil), func(a retry.Attempt) (bool, error) {
+	return retry.Usual.Do(ctx, w.cluster.Pause(w.opts.State, nil), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil {
 			w.snap = w.cluster.Current()
 		}

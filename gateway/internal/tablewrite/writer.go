@@ -144,7 +144,7 @@ func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
 	}
 	if w.rules == nil {
 		var err error
-		if w.rules, err = rowrules.New(ctx, w.table, w.cfg.Budget); err != nil {
+		if w.rules, err = rowrules.New(w.opts.State.Context(ctx), w.table, w.cfg.Budget); err != nil {
 			return err
 		}
 	}

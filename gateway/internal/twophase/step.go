@@ -40,7 +40,7 @@ func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.Trans
 	var resp *pb.TransactResponse
 	tablet, addr, lost := catalog.TabletID(req.GetTabletId()), "", false
 	begins := req.GetStep() == pb.TransactRequest_BEGIN || req.GetStep() == pb.TransactRequest_TRUNCATE || req.GetStep() == pb.TransactRequest_FENCE
-	err = stepRetries.Do(ctx, c.cluster.Pause(nil), func(a retry.Attempt) (again bool, err error) {
+	err = stepRetries.Do(ctx, c.cluster.Backoff, func(a retry.Attempt) (again bool, err error) {
 		if a.Cause != nil {
 			snap = c.cluster.Current()
 		}

@@ -7,6 +7,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
 )
 
@@ -14,7 +15,7 @@ import (
 // writes nothing. The workers then keep those locks, and skein.transactions and the deadlock detector see the waits.
 
 // Waiting runs f in tx, which has the turn. If tx is nil, f gets a transaction that ends with it.
-func (m *Manager) Waiting(ctx context.Context, tx *Transaction, f func(context.Context, *Transaction) error) error {
+func (m *Manager) Waiting(ctx context.Context, state stmtstate.State, tx *Transaction, f func(context.Context, *Transaction) error) error {
 	if tx != nil {
 		return f(ctx, tx)
 	}
@@ -23,28 +24,30 @@ func (m *Manager) Waiting(ctx context.Context, tx *Transaction, f func(context.C
 		return err
 	}
 	defer t.Rollback()
-	return t.inTurn(ctx, func(ctx context.Context) error { return f(ctx, t) })
+	return t.inTurn(ctx, state, func(ctx context.Context) error { return f(ctx, t) })
 }
 
 // Pause is that of the cluster's client for a statement that may wait for a table's Exclusive lock. Tx may be nil.
-func (m *Manager) Pause(tx *Transaction) retry.Pause {
+func (m *Manager) Pause(state stmtstate.State, tx *Transaction) retry.Pause {
 	return func(ctx context.Context, doublings int, cause error) error {
 		if !cluster.IsLocked(cause) {
-			return m.cluster.Backoff(ctx, tx, doublings, cause)
+			return m.cluster.Pause(state, tx)(ctx, doublings, cause)
 		}
-		return m.Waiting(ctx, tx, func(ctx context.Context, tx *Transaction) error { return m.cluster.Backoff(ctx, tx, doublings, cause) })
+		return m.Waiting(ctx, state, tx, func(ctx context.Context, tx *Transaction) error {
+			return m.cluster.Pause(state, tx)(ctx, doublings, cause)
+		})
 	}
 }
 
 // Autocommit runs f, which sends the long write with an id, under the Write lock of its table. A change of
 // the table waits for the write instead of failing it. The caller calls end after the commit or an error.
-func (m *Manager) Autocommit(ctx context.Context, id string, table *catalog.Table, f func(context.Context) error) (end func(), err error) {
+func (m *Manager) Autocommit(ctx context.Context, state stmtstate.State, id string, table *catalog.Table, f func(context.Context) error) (end func(), err error) {
 	t, end, err := m.ownerOf(ctx, id)
 	if err != nil {
 		return func() {}, err
 	}
 	t.mu.do(func() { t.autocommit = true })
-	return end, t.inTurn(ctx, func(ctx context.Context) error {
+	return end, t.inTurn(ctx, state, func(ctx context.Context) error {
 		if err := t.Locks.lock(ctx, table, LockMode{}, nil); err != nil {
 			return err
 		}
@@ -71,7 +74,7 @@ func (m *Manager) LockKeys(ctx context.Context, id string, writes []constraint.P
 			return nil, err
 		}
 	}
-	err = t.inTurn(ctx, func(ctx context.Context) (err error) {
+	err = t.inTurn(ctx, writes[0].State, func(ctx context.Context) (err error) {
 		savepoint := t.Locks.newSavepoint()
 		defer func() {
 			if err != nil {

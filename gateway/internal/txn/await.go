@@ -9,21 +9,21 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto/pb"
-	"skein/gateway/internal/admission"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/compat"
 )
 
 // AwaitChanges waits in mode Check for the transactions that are changing some rows, and reports whether
 // one of the rows has been deleted or replaced by now. It takes no locks. Tx may be nil. Otherwise the
 // caller runs inside Write.
-func (m *Manager) AwaitChanges(ctx context.Context, tx *Transaction, table *catalog.Table, rows RowSet) (changed bool, err error) {
+func (m *Manager) AwaitChanges(ctx context.Context, state stmtstate.State, tx *Transaction, table *catalog.Table, rows RowSet) (changed bool, err error) {
 	if len(rows) == 0 || !m.cluster.Current().Meta.Compatibility.Open(compat.LockModes) || tx != nil && tx.Catalog.Owns(table.ID) {
 		return false, nil
 	}
-	err = m.Waiting(ctx, tx, func(ctx context.Context, tx *Transaction) error {
+	err = m.Waiting(ctx, state, tx, func(ctx context.Context, tx *Transaction) error {
 		changed, err = tx.Locks.awaitChanges(ctx, table, rows)
 		return err
 	})
@@ -31,7 +31,7 @@ func (m *Manager) AwaitChanges(ctx context.Context, tx *Transaction, table *cata
 }
 
 func (l *LockSet) awaitChanges(ctx context.Context, table *catalog.Table, rows RowSet) (changed bool, _ error) {
-	waiting, stop := withRowLockTimeout(ctx, table)
+	waiting, stop := withRowLockTimeout(ctx, l.state, table)
 	defer stop()
 	for _, id := range slices.Sorted(maps.Keys(rows)) {
 		committed := committedRows(rows[id])
@@ -44,11 +44,11 @@ func (l *LockSet) awaitChanges(ctx context.Context, table *catalog.Table, rows R
 		}
 		changed = changed || response.GetOutcome() == pb.LockResponse_ROW_CHANGED
 	}
-	return changed, admission.Resume(ctx)
+	return changed, l.state.Slot.Resume(ctx)
 }
 
 // AwaitBlocker is AwaitChanges for the rows that have caused a violation at a timestamp.
-func (m *Manager) AwaitBlocker(ctx context.Context, t *Transaction, b *constraint.Blocker, at uint64) (changed bool, err error) {
+func (m *Manager) AwaitBlocker(ctx context.Context, state stmtstate.State, t *Transaction, b *constraint.Blocker, at uint64) (changed bool, err error) {
 	rows := RowSet{}
 	err = t.queries()(ctx, b.Rows, constraint.Read{At: at}, func(found *columnar.Batch) error {
 		return EachRow(found, len(found.Cols)-2, func(_ int, r Row) { rows.Add(r) })
@@ -56,7 +56,7 @@ func (m *Manager) AwaitBlocker(ctx context.Context, t *Transaction, b *constrain
 	if err != nil {
 		return false, err
 	}
-	return m.AwaitChanges(ctx, t, b.Table, rows)
+	return m.AwaitChanges(ctx, state, t, b.Table, rows)
 }
 
 // EachRow calls f for the rows of a batch that has tablets and row ids from a column on.

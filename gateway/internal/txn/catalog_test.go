@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -38,17 +39,17 @@ func TestSavepointsUndoDefinitions(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	must(t, f.publish(10, "a"))
 	_, first := f.published()
-	must(t, f.tx.Savepoint(ctx, "outer"))
+	must(t, f.tx.Savepoint(ctx, stmtstate.None, "outer"))
 	must(t, f.publish(11, "b"))
-	must(t, f.tx.Savepoint(ctx, "inner"))
+	must(t, f.tx.Savepoint(ctx, stmtstate.None, "inner"))
 	must(t, f.publish(12, "c"))
-	must(t, f.tx.Release(ctx, "inner"))
+	must(t, f.tx.Release(ctx, stmtstate.None, "inner"))
 	mustFail(t, f.publish(13, ""), sqlstate.InvalidTableDefinition)
 	ids, second := f.published()
 	if !slices.Equal(ids, []catalog.TableID{10, 11, 12}) || second == first {
 		t.Fatalf("the transaction sees %v under key %q, after %q", ids, second, first)
 	}
-	must(t, f.tx.RollbackTo(ctx, "outer"))
+	must(t, f.tx.RollbackTo(ctx, stmtstate.None, "outer"))
 	if ids, key := f.published(); !slices.Equal(ids, []catalog.TableID{10}) || key == second || f.tx.Catalog.Owns(11) {
 		t.Errorf("after the rollback it sees %v under key %q", ids, key)
 	}
@@ -76,15 +77,15 @@ func TestATableLockLastsAsLongAsItsLevel(t *testing.T) {
 			return then
 		})
 	}
-	must(t, f.tx.Savepoint(ctx, "before"))
+	must(t, f.tx.Savepoint(ctx, stmtstate.None, "before"))
 	must(t, lock(nil))
-	must(t, f.tx.Savepoint(ctx, "after"))
+	must(t, f.tx.Savepoint(ctx, stmtstate.None, "after"))
 	must(t, f.publish(10, "a"))
-	must(t, f.tx.RollbackTo(ctx, "after"))
+	must(t, f.tx.RollbackTo(ctx, stmtstate.None, "after"))
 	if !f.tx.Catalog.Owns(f.table.ID) || releases != nil || f.tx.Snapshot.read {
 		t.Fatalf("a later savepoint has released the lock: %v", releases)
 	}
-	must(t, f.tx.RollbackTo(ctx, "before"))
+	must(t, f.tx.RollbackTo(ctx, stmtstate.None, "before"))
 	if !f.tx.Snapshot.read {
 		t.Error("the snapshot may still move, although others can now change what was read")
 	}
@@ -105,7 +106,7 @@ func TestTheCommitStoresTheDefinitionsThatAreLeft(t *testing.T) {
 	must(t, f.publish(10, "kept"))
 	must(t, f.publish(11, "temporary"))
 	must(t, f.write(func(context.Context) error { f.tx.Catalog.DropOnCommit(11); return nil }))
-	must(t, f.tx.Commit(t.Context()))
+	must(t, f.tx.Commit(t.Context(), stmtstate.None))
 	if changes := <-sent; len(changes) != 3 || changes[2].Drop == nil || !slices.Equal(changes[2].Drop.IDs, []catalog.TableID{11}) {
 		t.Errorf("the commit has the changes %+v", changes)
 	}

@@ -13,9 +13,9 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto/pb"
-	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/compat"
 )
 
@@ -51,12 +51,12 @@ type Exclusion struct {
 // AwaitWriters keeps new writers out of tables, and waits until no other transaction holds a lock on one. It
 // fails at the lock timeout, and as the victim of a deadlock. It returns the tables in the order of their ids,
 // without those that tx owns. The caller locks or changes them at once, and then calls reopen. Tx may be nil.
-func (m *Manager) AwaitWriters(ctx context.Context, tx *Transaction, x Exclusion) (tables []*catalog.Table, reopen func(), err error) {
+func (m *Manager) AwaitWriters(ctx context.Context, state stmtstate.State, tx *Transaction, x Exclusion) (tables []*catalog.Table, reopen func(), err error) {
 	if reopen = func() {}; len(x.Named)+len(x.Related) == 0 {
 		return nil, reopen, nil
 	}
-	err = m.Waiting(ctx, tx, func(ctx context.Context, tx *Transaction) error {
-		c := &closing{manager: m, tx: tx, noPreempt: x.NoPreempt, began: time.Now()}
+	err = m.Waiting(ctx, state, tx, func(ctx context.Context, tx *Transaction) error {
+		c := &closing{manager: m, state: state, tx: tx, noPreempt: x.NoPreempt, began: time.Now()}
 		for {
 			if err := c.awaitUnlocked(ctx, x); err != nil {
 				return err
@@ -77,6 +77,7 @@ func (m *Manager) AwaitWriters(ctx context.Context, tx *Transaction, x Exclusion
 // closing is one statement's wait for the writers of some tables.
 type closing struct {
 	manager   *Manager
+	state     stmtstate.State
 	tx        *Transaction
 	noPreempt bool
 	began     time.Time
@@ -96,7 +97,7 @@ func (c *closing) awaitUnlocked(ctx context.Context, x Exclusion) error {
 	maps.DeleteFunc(named, func(id catalog.TableID, _ *catalog.Table) bool { return c.tx.Catalog.Owns(id) })
 	c.tables = nil
 	for _, id := range slices.Sorted(maps.Keys(named)) {
-		if err := c.manager.cluster.AwaitUnlocked(ctx, c.tx, id); err != nil {
+		if err := c.manager.cluster.AwaitUnlocked(ctx, c.state, c.tx, id); err != nil {
 			return err
 		}
 		now, ok := c.manager.cluster.Current().TableByID(id)
@@ -119,7 +120,7 @@ func (c *closing) seal(ctx context.Context) error {
 	c.tx.mu.do(func() { locks.preempt = &c.preempt })
 	defer c.tx.mu.do(func() { locks.preempt, locks.queued = nil, false })
 	if !c.noPreempt {
-		timer := time.AfterFunc(preemptionDelay(ctx)-time.Since(c.began), func() { c.preempt.Store(true) })
+		timer := time.AfterFunc(preemptionDelay(ctx, c.state)-time.Since(c.began), func() { c.preempt.Store(true) })
 		defer timer.Stop()
 	}
 	for hasModes := c.manager.cluster.Current().Meta.Compatibility.Open(compat.LockModes); ctx.Err() == nil; {
@@ -127,10 +128,10 @@ func (c *closing) seal(ctx context.Context) error {
 		if hasModes && !c.ask(ctx, pb.LockRequest_SEAL, preempts) || !hasModes && preempts {
 			break
 		}
-		if err := CheckLockTimeout(ctx, c.tables[0], time.Since(c.began)); err != nil && (preempts || c.noPreempt) {
+		if err := c.state.CheckLockTimeout(c.tables[0], time.Since(c.began)); err != nil && (preempts || c.noPreempt) {
 			return err
 		}
-		admission.Pause(ctx)
+		c.state.Slot.Pause()
 		c.tx.mu.do(func() { locks.queued = hasModes || locks.queued })
 		if c.ask(ctx, pb.LockRequest_CLOSE, preempts) {
 			c.tx.mu.do(func() { locks.queued = true })
@@ -140,7 +141,7 @@ func (c *closing) seal(ctx context.Context) error {
 			retry.Sleep(ctx, retry.Jitter(sealPause))
 		}
 	}
-	if err := cmp.Or(admission.Resume(ctx), ctx.Err()); err != nil {
+	if err := cmp.Or(c.state.Slot.Resume(ctx), ctx.Err()); err != nil {
 		return retry.Cause(ctx, err)
 	}
 	snap, err := c.manager.cluster.Fresh(ctx)
@@ -181,9 +182,9 @@ func (c *closing) unchanged(snap *cluster.Snapshot) error {
 }
 
 // preemptionDelay returns how long a statement waits for writers that are not protected. That wait must not make it time out.
-func preemptionDelay(ctx context.Context) time.Duration {
+func preemptionDelay(ctx context.Context, state stmtstate.State) time.Duration {
 	delay := preemptAfter
-	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); limit > 0 {
+	if limit := state.LockTimeout; limit > 0 {
 		delay = min(delay, limit)
 	}
 	if deadline, ok := ctx.Deadline(); ok {

@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
 	"skein/planner"
@@ -36,9 +37,9 @@ type collector struct {
 
 // Begin returns a Writer for a statement. Unless tx is nil, the caller runs inside Write,
 // and the Writer's Commit only adds to the transaction.
-func (m *Manager) Begin(ctx context.Context, tx *Transaction, table *catalog.Table) (*tablewrite.Writer, error) {
+func (m *Manager) Begin(ctx context.Context, state stmtstate.State, tx *Transaction, table *catalog.Table) (*tablewrite.Writer, error) {
 	if tx == nil {
-		return m.writes.Begin(table, tablewrite.Options{})
+		return m.writes.Begin(table, tablewrite.Options{State: state})
 	}
 	if err := tx.Catalog.use(table); err != nil {
 		return nil, err
@@ -47,13 +48,13 @@ func (m *Manager) Begin(ctx context.Context, tx *Transaction, table *catalog.Tab
 }
 
 // BeginGroup is Begin for several tables, whose rows to delete are read at a snapshot.
-func (m *Manager) BeginGroup(ctx context.Context, tx *Transaction, snapshot uint64) *tablewrite.Group {
-	return m.writes.BeginGroup(cluster.NewID(), snapshot, func(table *catalog.Table) (*tablewrite.Writer, error) { return m.Begin(ctx, tx, table) })
+func (m *Manager) BeginGroup(ctx context.Context, state stmtstate.State, tx *Transaction, snapshot uint64) *tablewrite.Group {
+	return m.writes.BeginGroup(cluster.NewID(), snapshot, func(table *catalog.Table) (*tablewrite.Writer, error) { return m.Begin(ctx, state, tx, table) })
 }
 
 // subtransaction returns a Writer that only stages rows.
 func (c *collector) subtransaction(table *catalog.Table) (*tablewrite.Writer, error) {
-	return c.manager.writes.Begin(table, tablewrite.Options{ParentID: c.id, Collect: c.collect})
+	return c.manager.writes.Begin(table, tablewrite.Options{State: c.locks.state, ParentID: c.id, Collect: c.collect})
 }
 
 func (c *collector) latest(written *catalog.Table) (*catalog.Table, error) {
@@ -74,7 +75,7 @@ func (c *collector) stage(ctx context.Context, table *catalog.Table, rows []*col
 }
 
 func (c *collector) read(ctx context.Context, scan *planner.Scan, staged []*pb.Uncommitted, emit func(*columnar.Batch) error) error {
-	return c.manager.Queries(nil)(ctx, constraint.OwnRows(scan), constraint.Read{Validation: staged[0], Others: staged[1:]}, emit)
+	return c.manager.Queries(c.locks.state, nil)(ctx, constraint.OwnRows(scan), constraint.Read{Validation: staged[0], Others: staged[1:]}, emit)
 }
 
 func (c *collector) abort(unused []twophase.Staged) {

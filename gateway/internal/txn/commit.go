@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
 	"skein/sqlstate"
@@ -14,7 +15,7 @@ import (
 
 // Commit makes all writes and changes of the catalog visible at once, or none. It ends the
 // transaction whatever the outcome. Only error 40003 leaves open whether it has committed.
-func (t *Transaction) Commit(ctx context.Context) error {
+func (t *Transaction) Commit(ctx context.Context, state stmtstate.State) error {
 	var cause error
 	t.mu.do(func() {
 		t.abortIfDoomed()
@@ -25,7 +26,7 @@ func (t *Transaction) Commit(ctx context.Context) error {
 		return sqlstate.New(sqlstate.SerializationFailure, "the transaction was aborted, and nothing is committed").
 			WithDetail("%s", describeCause(cause)).WithHint("Run the transaction again.")
 	}
-	err := t.inTurn(ctx, func(ctx context.Context) error {
+	err := t.inTurn(ctx, state, func(ctx context.Context) error {
 		t.mu.do(func() { t.writtenVersions.list = nil }) // The commit changes tables itself, and must not be cancelled for that.
 		t.merge(1)
 		err := redactCommitError(ctx, t, t.commit(ctx))
@@ -68,7 +69,7 @@ func (t *Transaction) commit(ctx context.Context) error {
 	if !changes { // Rows that were only locked need no check.
 		return nil
 	}
-	opts := tablewrite.Options{ParentID: t.id, Catalog: t.Catalog.present}
+	opts := tablewrite.Options{State: t.Locks.state, ParentID: t.id, Catalog: t.Catalog.present}
 	g := t.manager.writes.BeginGroup(t.id, t.Snapshot.At(), func(table *catalog.Table) (*tablewrite.Writer, error) { return t.manager.writes.Begin(table, opts) })
 	g.Catalog, g.Confirm = t.Catalog.list(), t.confirm
 	for _, writes := range t.Writes.lastLayers() {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"skein/gateway/internal/stmtstate"
 )
 
 // CursorSet has the cursors and portals of a transaction, whose mutex guards it. Its exported methods need no turn.
@@ -24,9 +26,9 @@ type Cursor struct {
 
 // Add has close called when the transaction ends, or is rolled back to a savepoint that exists now. With
 // hold set, a commit does not call it. Close must not block.
-func (s *CursorSet) Add(ctx context.Context, hold bool, close func()) (*Cursor, error) {
+func (s *CursorSet) Add(ctx context.Context, state stmtstate.State, hold bool, close func()) (*Cursor, error) {
 	c := &Cursor{set: s, close: close, hold: hold}
-	return c, s.t.inTurn(ctx, func(context.Context) error {
+	return c, s.t.inTurn(ctx, state, func(context.Context) error {
 		s.t.mu.do(func() { c.level, s.open = len(s.t.levels)-1, append(s.open, c) })
 		return nil
 	})

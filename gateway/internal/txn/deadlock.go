@@ -35,3 +35,13 @@ func (m *Manager) migrations() (ids []string) {
 	}
 	return ids
 }
+
+// WaitsFor implements cluster.LockWaiter. T may be nil.
+func (t *Transaction) WaitsFor(holder string) {
+	if t != nil {
+		t.mu.do(func() {
+			t.Locks.waitsFor = holder
+			t.abortIfDoomed()
+		})
+	}
+}

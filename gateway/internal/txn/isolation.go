@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
 	"skein/internal/metastore"
 	"skein/sqlstate"
@@ -10,7 +11,7 @@ import (
 
 // SetIsolation sets one of the levels of package session. It applies from the next statement on.
 func (t *Transaction) SetIsolation(ctx context.Context, level string) error {
-	return t.inTurn(ctx, func(context.Context) error {
+	return t.inTurn(ctx, stmtstate.None, func(context.Context) error { // SET and BEGIN hold no slot.
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		if t.Snapshot.isolation != session.RepeatableRead { // The last statement's snapshot was not kept.

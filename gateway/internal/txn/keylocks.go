@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"slices"
-	"time"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
@@ -73,8 +72,9 @@ func (l *LockSet) lockReference(ctx context.Context, c constraint.ReferenceCheck
 // LockReferenced keeps new children from all rows of a table. The caller has waited for the children's writers
 // within its lock timeout, so that must not run out during the request itself.
 func (l *LockSet) LockReferenced(ctx context.Context, id catalog.TableID) error {
-	if limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration); limit > 0 {
-		ctx = WithLockTimeout(ctx, max(limit, lockTimeout))
+	if limit := l.state.LockTimeout; limit > 0 {
+		l.state.LockTimeout = max(limit, lockTimeout)
+		defer func() { l.state.LockTimeout = limit }()
 	}
 	for _, r := range l.catalog.present().ReferencesTo(id) {
 		if err := l.lockReference(ctx, constraint.ReferenceCheck{Reference: r, Keys: constraint.Many(), Removed: true}, false); err != nil {
@@ -90,7 +90,7 @@ func (l *LockSet) lockWithKeys(ctx context.Context, table *catalog.Table, how Lo
 	if len(keys) == 0 {
 		return l.lock(ctx, table, how, rows)
 	}
-	ctx, stop := withRowLockTimeout(ctx, table) // for all rounds together
+	ctx, stop := withRowLockTimeout(ctx, l.state, table) // for all rounds together
 	defer stop()
 	for first, second, waited := rows, keys, false; ; first, second, waited = second, first, true {
 		savepoint, attempt := l.newSavepoint(), how

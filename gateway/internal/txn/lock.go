@@ -15,8 +15,8 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/gateway/internal/admission"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/compat"
 	"skein/internal/lockmode"
 	"skein/internal/rowid"
@@ -45,6 +45,7 @@ type LockSet struct {
 	protected func() bool // reports whether a change of a table must not preempt the transaction
 
 	// The turn guards these.
+	state      stmtstate.State     // of the statement that holds the turn
 	optimistic bool                // it takes no locks, and the commit finds the conflicts
 	purges     bool                // it never waits, and so joins no writers
 	sites      map[lockSite]uint64 // with the savepoint of the last request
@@ -86,12 +87,12 @@ func (l *LockSet) finish(ctx context.Context, table *catalog.Table, how LockMode
 	if err != nil && (sqlstate.CodeOf(err) == sqlstate.LockNotAvailable || ctx.Err() != nil) {
 		return err
 	}
-	return cmp.Or(admission.Resume(ctx), err)
+	return cmp.Or(l.state.Slot.Resume(ctx), err)
 }
 
 // withRowLockTimeout returns a context that ends at the statement's lock timeout.
-func withRowLockTimeout(ctx context.Context, table *catalog.Table) (_ context.Context, stop func()) {
-	limit, _ := ctx.Value(lockTimeoutKey{}).(time.Duration)
+func withRowLockTimeout(ctx context.Context, state stmtstate.State, table *catalog.Table) (_ context.Context, stop func()) {
+	limit := state.LockTimeout
 	if limit <= 0 {
 		return ctx, func() {}
 	}
@@ -115,7 +116,7 @@ func (l *LockSet) lockTablets(ctx context.Context, table *catalog.Table, how Loc
 	if err != nil {
 		return false, err
 	}
-	ctx, stop := withRowLockTimeout(ctx, table)
+	ctx, stop := withRowLockTimeout(ctx, l.state, table)
 	defer stop()
 	var taken error // A changed row on a later tablet may be its cause.
 	for _, request := range requests {
@@ -201,7 +202,7 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 	waited, searches := false, 0
 	for {
 		request.LeaderOnly = searches < leaderSearches
-		err := retry.Usual.Do(ctx, c.Pause(nil), func(retry.Attempt) (again bool, err error) {
+		err := retry.Usual.Do(ctx, c.Pause(l.state, nil), func(retry.Attempt) (again bool, err error) {
 			var site lockSite
 			response, site, err = l.manager.askForLocks(ctx, request)
 			if site.worker != "" && locks && response.GetOutcome() != pb.LockResponse_CLOSED {
@@ -221,7 +222,7 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 				searches = leaderSearches
 			}
 		case response.GetOutcome() == pb.LockResponse_BUSY && waits:
-			admission.Pause(ctx)
+			l.state.Slot.Pause()
 			waited = true
 		default:
 			c.Clock.Observe(response.GetClock())

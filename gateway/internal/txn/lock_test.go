@@ -11,6 +11,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/exec/vectest"
 	"skein/internal/lockmode"
 	"skein/sqlstate"
@@ -42,9 +43,9 @@ func (f *fixture) seen() (requests []*pb.LockRequest, unlocked []catalog.NodeID)
 
 func TestLocksAreTakenInOrderAndEndWithTheirSavepoint(t *testing.T) {
 	f := newFixture(t)
-	must(t, f.tx.Savepoint(t.Context(), "a"))
+	must(t, f.tx.Savepoint(t.Context(), stmtstate.None, "a"))
 	must(t, f.lock(LockMode{}, Row{3, 1}, Row{1, 2}))
-	must(t, f.tx.RollbackTo(t.Context(), "a"))
+	must(t, f.tx.RollbackTo(t.Context(), stmtstate.None, "a"))
 	requests, unlocked := f.seen()
 	if len(requests) != 2 || requests[0].GetUncommitted().GetTabletId() != 1 || requests[0].GetSavepoint() == 0 || !slices.Equal(unlocked, []catalog.NodeID{1, 3}) || len(f.tx.Writes.layers) > 0 {
 		t.Fatalf("after the requests %v, workers %v have released the locks", requests, unlocked)
@@ -52,7 +53,7 @@ func TestLocksAreTakenInOrderAndEndWithTheirSavepoint(t *testing.T) {
 	if requests[0].GetJoin() != pb.LockRequest_IF_OPEN || requests[1].GetJoin() == pb.LockRequest_IF_OPEN {
 		t.Errorf("not just the first of %v joins the table's writers", requests)
 	}
-	must(t, f.tx.RollbackTo(t.Context(), "a")) // It has no locks to release.
+	must(t, f.tx.RollbackTo(t.Context(), stmtstate.None, "a")) // It has no locks to release.
 	f.tx.Rollback()
 	if _, unlocked := f.seen(); !slices.Equal(unlocked, []catalog.NodeID{1, 1, 3, 3}) {
 		t.Errorf("workers %v were told of the end", unlocked)
@@ -146,7 +147,7 @@ func TestLostLocksFailTheCommit(t *testing.T) {
 	must(t, f.lock(LockMode{Mode: lockmode.Share}, Row{2, 8}))
 	must(t, f.insert(1))
 	f.answerWith(pb.LockResponse_BUSY)
-	mustFail(t, f.tx.Commit(t.Context()), sqlstate.SerializationFailure)
+	mustFail(t, f.tx.Commit(t.Context(), stmtstate.None), sqlstate.SerializationFailure)
 	if requests, unlocked := f.seen(); len(requests) != 1 || !requests[0].GetSharedRows() || !slices.Equal(unlocked, []catalog.NodeID{2}) {
 		t.Errorf("after the requests %v, workers %v were told of the end", requests, unlocked)
 	}
@@ -157,7 +158,7 @@ func TestABufferedKeyIsRefusedWithoutAWorker(t *testing.T) {
 	f.change(func(table *catalog.Table) { table.PrimaryKey = []int{0} })
 	f.table = f.manager.cluster.Current().Tables()[0]
 	must(t, f.insert(1))
-	must(t, f.tx.Savepoint(t.Context(), "a"))
+	must(t, f.tx.Savepoint(t.Context(), stmtstate.None, "a"))
 	mustFail(t, f.insert(2, 1), sqlstate.UniqueViolation)
 	if requests, _ := f.seen(); len(requests) != 1 || len(requests[0].GetKeys()) != 1 {
 		t.Errorf("the requests are %v, want one for the first key", requests)
@@ -174,7 +175,7 @@ func TestAWaitForATableNamesItsHolder(t *testing.T) {
 		return holder
 	}
 	done := make(chan error)
-	go func() { done <- f.manager.cluster.AwaitUnlocked(t.Context(), f.tx, f.table.ID) }()
+	go func() { done <- f.manager.cluster.AwaitUnlocked(t.Context(), stmtstate.None, f.tx, f.table.ID) }()
 	f.fakes.Eventually("the transaction waits", func() bool { return waitsFor() == "other" })
 	f.change(func(table *catalog.Table) { table.Lock = nil })
 	if err := <-done; err != nil || waitsFor() != "" {

@@ -12,6 +12,7 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
 	"skein/internal/metastore"
@@ -31,7 +32,7 @@ type Config struct {
 // Manager starts transactions and knows the open ones. It is safe for concurrent use.
 type Manager struct {
 	// Queries returns what runs the queries of checks in a transaction, or in none. It is set before the first write.
-	Queries func(*Transaction) constraint.QueryFunc
+	Queries func(stmtstate.State, *Transaction) constraint.QueryFunc
 	// Redact takes the values that its role may not see from the error of a commit. It is set with Queries.
 	Redact func(context.Context, *Transaction, error, ...constraint.Written) error
 
@@ -86,18 +87,18 @@ func (m *Manager) register(t *Transaction) error {
 }
 
 // Implicit runs f in a transaction of its own, and commits it. An optimistic one takes no locks.
-func (m *Manager) Implicit(ctx context.Context, optimistic bool, f func(context.Context, *Transaction) error) error {
+func (m *Manager) Implicit(ctx context.Context, state stmtstate.State, optimistic bool, f func(context.Context, *Transaction) error) error {
 	t, err := m.Start(ctx)
 	if err != nil {
 		return err
 	}
 	t.Locks.optimistic = optimistic
 	body := func(ctx context.Context) error { return f(ctx, t) }
-	if err := t.Run(ctx, 0, func(ctx context.Context) error { return t.Write(ctx, body) }); err != nil {
+	if err := t.Run(ctx, 0, func(ctx context.Context) error { return t.Write(ctx, state, body) }); err != nil {
 		t.Rollback()
 		return err
 	}
-	return t.Commit(ctx)
+	return t.Commit(ctx, state)
 }
 
 func (m *Manager) transactions() []*Transaction {

@@ -1,11 +1,10 @@
 package txn
 
 import (
-	"context"
 	"time"
 
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/hlc"
-	"skein/sql/bind"
 )
 
 // postgresRules is the state of a transaction that follows PostgreSQL's rules. The transaction's mutex guards it.
@@ -32,12 +31,12 @@ func (t *Transaction) rules() (r postgresRules) {
 	return r
 }
 
-// WithClock returns a context in which statements take now() from the transaction, if it follows PostgreSQL's rules. T may be nil.
-func (t *Transaction) WithClock(ctx context.Context) context.Context {
+// WithClock sets the transaction time of a statement, if the transaction follows PostgreSQL's rules. t may be nil.
+func (t *Transaction) WithClock(state stmtstate.State) stmtstate.State {
 	if now := t.rules().now; !now.IsZero() {
-		return bind.WithTransactionTime(ctx, now)
+		state.TransactionTime = now
 	}
-	return ctx
+	return state
 }
 
 // SetImplicit says whether the transaction is an implicit block.

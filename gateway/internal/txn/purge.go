@@ -8,6 +8,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
 	"skein/catalog"
+	"skein/gateway/internal/stmtstate"
 	"skein/internal/lockmode"
 )
 
@@ -15,7 +16,7 @@ import (
 // for a lock: it leaves out the rows that are locked, and those that were changed or deleted. No
 // foreign key may reference the table. Confirm is that of twophase.Commit.
 func (m *Manager) DeleteAvailable(ctx context.Context, table *catalog.Table, rows RowSet, confirm func(context.Context) error) (deleted int64, err error) {
-	err = m.Implicit(ctx, false, func(ctx context.Context, t *Transaction) error {
+	err = m.Implicit(ctx, stmtstate.None, false, func(ctx context.Context, t *Transaction) error {
 		t.Locks.purges = true
 		if err := t.Catalog.use(table); err != nil {
 			return err

@@ -12,7 +12,6 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/tablewrite"
@@ -152,7 +151,7 @@ func (l *LockSet) trySkipping(ctx context.Context, table *catalog.Table, id cata
 	request.Candidates = flightproto.EncodeRowSet(&candidates)
 	response, err := l.requestAsWriter(ctx, table, request)
 	if err == nil {
-		err = admission.Resume(ctx)
+		err = l.state.Slot.Resume(ctx)
 	}
 	if err == nil {
 		err = lockError(table, response)

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 
+	"skein/gateway/internal/stmtstate"
 	"skein/sqlstate"
 )
 
@@ -16,8 +17,8 @@ type level struct {
 }
 
 // Savepoint marks the present state. Of several savepoints with one name, the newest counts.
-func (t *Transaction) Savepoint(ctx context.Context, name string) error {
-	return t.inTurn(ctx, func(ctx context.Context) error {
+func (t *Transaction) Savepoint(ctx context.Context, state stmtstate.State, name string) error {
+	return t.inTurn(ctx, state, func(ctx context.Context) error {
 		if len(t.levels) > maxSavepoints {
 			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the transaction has %d savepoints", maxSavepoints).WithHint("Release those that are not needed.")
 		}
@@ -28,13 +29,13 @@ func (t *Transaction) Savepoint(ctx context.Context, name string) error {
 }
 
 // Release forgets a savepoint and all later ones, and keeps their writes.
-func (t *Transaction) Release(ctx context.Context, name string) error {
-	return t.atSavepoint(ctx, name, t.merge)
+func (t *Transaction) Release(ctx context.Context, state stmtstate.State, name string) error {
+	return t.atSavepoint(ctx, state, name, t.merge)
 }
 
 // RollbackTo undoes the writes since a savepoint, releases the locks that were taken since, and keeps the savepoint.
-func (t *Transaction) RollbackTo(ctx context.Context, name string) error {
-	return t.atSavepoint(ctx, name, t.rollbackTo)
+func (t *Transaction) RollbackTo(ctx context.Context, state stmtstate.State, name string) error {
+	return t.atSavepoint(ctx, state, name, t.rollbackTo)
 }
 
 func (t *Transaction) rollbackTo(at int) {
@@ -44,8 +45,8 @@ func (t *Transaction) rollbackTo(at int) {
 	t.beginLevel(savepoint.name)
 }
 
-func (t *Transaction) atSavepoint(ctx context.Context, name string, f func(at int)) error {
-	return t.inTurn(ctx, func(context.Context) error {
+func (t *Transaction) atSavepoint(ctx context.Context, state stmtstate.State, name string, f func(at int)) error {
+	return t.inTurn(ctx, state, func(context.Context) error {
 		for at := len(t.levels) - 1; at > 0; at-- {
 			if t.levels[at].name == name {
 				f(at)

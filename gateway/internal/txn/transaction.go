@@ -8,11 +8,11 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/auth"
-	"skein/gateway/internal/admission"
 	"skein/gateway/internal/caller"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
 	"skein/sqlstate"
 )
@@ -171,14 +171,14 @@ func (t *Transaction) usable() error {
 }
 
 // inTurn runs f with the turn, which the statement of ctx may have already.
-func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error) error {
+func (t *Transaction) inTurn(ctx context.Context, state stmtstate.State, f func(context.Context) error) error {
 	if ctx.Value(turnKey{}) == t.turn {
 		return f(ctx)
 	}
 	select {
 	case t.turn <- struct{}{}:
 	default:
-		admission.Pause(ctx) // The statement that has the turn may need the slot.
+		state.Slot.Pause() // The statement that has the turn may need the slot.
 		select {
 		case t.turn <- struct{}{}:
 		case <-ctx.Done():
@@ -186,6 +186,7 @@ func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error)
 		}
 	}
 	defer func() { <-t.turn }()
+	t.Locks.state = state
 	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, turnKey{}, t.turn))
 	defer cancel(nil)
 	t.mu.Lock()
@@ -197,7 +198,7 @@ func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error)
 		t.writtenVersions.note(t.Writes.layers, t.Catalog.preview)
 	})
 	if err == nil {
-		err = retry.Cause(ctx, admission.Resume(ctx))
+		err = retry.Cause(ctx, state.Slot.Resume(ctx))
 	}
 	if err != nil {
 		return err
@@ -208,14 +209,14 @@ func (t *Transaction) inTurn(ctx context.Context, f func(context.Context) error)
 
 // Write runs f, which writes or changes the catalog, as a unit, and then checks the foreign keys.
 // If either fails, f is undone and the transaction goes on. Calls may nest.
-func (t *Transaction) Write(ctx context.Context, f func(context.Context) error) error {
+func (t *Transaction) Write(ctx context.Context, state stmtstate.State, f func(context.Context) error) error {
 	t.mu.Lock()
 	readOnly := t.readOnly
 	t.mu.Unlock()
 	if readOnly {
 		return ReadOnlyError()
 	}
-	return t.inTurn(ctx, func(ctx context.Context) error {
+	return t.inTurn(ctx, state, func(ctx context.Context) error {
 		at := len(t.levels)
 		t.beginLevel("")
 		err := f(ctx)
@@ -240,7 +241,7 @@ func (t *Transaction) alone() bool {
 }
 
 // queries returns what runs a query in the transaction.
-func (t *Transaction) queries() constraint.QueryFunc { return t.manager.Queries(t) }
+func (t *Transaction) queries() constraint.QueryFunc { return t.manager.Queries(t.Locks.state, t) }
 
 // Rollback ends the transaction without effect, and cancels its statement that writes. It does
 // nothing if the transaction has ended.

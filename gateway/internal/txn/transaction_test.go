@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/cluster/clustertest"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/gatewaytest"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
 	"skein/gateway/session"
@@ -102,12 +103,12 @@ func previewOf(changes []metastore.CatalogChange) (*metastore.Preview, error) {
 
 // write runs a statement that writes.
 func (f *fixture) write(statement func(context.Context) error) error {
-	return f.tx.Run(f.t.Context(), 0, func(ctx context.Context) error { return f.tx.Write(ctx, statement) })
+	return f.tx.Run(f.t.Context(), 0, func(ctx context.Context) error { return f.tx.Write(ctx, stmtstate.None, statement) })
 }
 
 func (f *fixture) insert(ids ...int64) error {
 	return f.write(func(ctx context.Context) error {
-		w, err := f.manager.Begin(ctx, f.tx, f.table)
+		w, err := f.manager.Begin(ctx, stmtstate.None, f.tx, f.table)
 		if err == nil {
 			err = w.Write(ctx, vectest.IntBatch(ids...))
 		}
@@ -143,17 +144,17 @@ func TestSavepointsUndoWrites(t *testing.T) {
 	}
 	for id, name := range []string{"a", "b", "a"} {
 		must(t, f.insert(int64(id)))
-		must(t, f.tx.Savepoint(ctx, name))
+		must(t, f.tx.Savepoint(ctx, stmtstate.None, name))
 	}
 	for range 2 { // The savepoint stays.
 		must(t, f.insert(3))
-		must(t, f.tx.RollbackTo(ctx, "a"))
+		must(t, f.tx.RollbackTo(ctx, stmtstate.None, "a"))
 		has(0, 1, 2)
 	}
-	must(t, f.tx.Release(ctx, "b"))
+	must(t, f.tx.Release(ctx, stmtstate.None, "b"))
 	has(0, 1, 2)
-	mustFail(t, f.tx.RollbackTo(ctx, "b"), sqlstate.InvalidSavepoint)
-	must(t, f.tx.RollbackTo(ctx, "a"))
+	mustFail(t, f.tx.RollbackTo(ctx, stmtstate.None, "b"), sqlstate.InvalidSavepoint)
+	must(t, f.tx.RollbackTo(ctx, stmtstate.None, "a"))
 	has(0)
 }
 
@@ -165,10 +166,10 @@ func TestSavepointsUndoLocalSettings(t *testing.T) {
 		must(t, f.tx.Set(Setting{Name: "lock_timeout", From: &changed, Local: true}))
 	}
 	set(time.Second)
-	must(t, f.tx.Savepoint(ctx, "a"))
+	must(t, f.tx.Savepoint(ctx, stmtstate.None, "a"))
 	set(time.Minute)
 	before := f.tx.Settings(base).LockTimeout
-	must(t, f.tx.RollbackTo(ctx, "a"))
+	must(t, f.tx.RollbackTo(ctx, stmtstate.None, "a"))
 	if after := f.tx.Settings(base).LockTimeout; before != time.Minute || after != time.Second {
 		t.Errorf("the setting is %s before the rollback, and %s after it", before, after)
 	}
@@ -178,7 +179,7 @@ func TestOnlyConflictsAbortTheTransaction(t *testing.T) {
 	f := newFixture(t)
 	must(t, f.insert(1))
 	err := f.write(func(ctx context.Context) error {
-		w := vectest.Must(f.manager.Begin(ctx, f.tx, f.table))
+		w := vectest.Must(f.manager.Begin(ctx, stmtstate.None, f.tx, f.table))
 		must(t, w.Write(ctx, vectest.IntBatch(2)))
 		vectest.Must(w.Commit(ctx))
 		return errStatement
@@ -188,7 +189,7 @@ func TestOnlyConflictsAbortTheTransaction(t *testing.T) {
 	}
 	mustFail(t, f.write(func(context.Context) error { return ConcurrentUpdate(f.table) }), sqlstate.SerializationFailure)
 	mustFail(t, f.insert(3), sqlstate.FailedTransaction)
-	mustFail(t, f.tx.Commit(t.Context()), sqlstate.SerializationFailure)
+	mustFail(t, f.tx.Commit(t.Context(), stmtstate.None), sqlstate.SerializationFailure)
 	mustFail(t, f.insert(3), sqlstate.NoActiveTransaction)
 }
 
@@ -197,7 +198,7 @@ func TestATurnIsOfOneTransaction(t *testing.T) {
 	other := vectest.Must(f.manager.Start(t.Context()))
 	defer other.Rollback()
 	must(t, f.write(func(ctx context.Context) error {
-		return other.Write(ctx, func(context.Context) error {
+		return other.Write(ctx, stmtstate.None, func(context.Context) error {
 			if len(other.turn) == 0 {
 				t.Error("a statement writes without its transaction's turn")
 			}

@@ -11,6 +11,7 @@ import (
 	"skein/exec"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/stmtstate"
 	"skein/planner"
 )
 
@@ -23,12 +24,12 @@ type View struct {
 // View returns what lets a query see the snapshot and the writes of earlier statements. Bind
 // gives the parameters of the tree their values, and may be nil. At, if not 0, replaces the snapshot.
 // Verify checks the query's relations against the snapshot.
-func (t *Transaction) View(ctx context.Context, root planner.Node, bind planner.Binder, at uint64, verify func(at uint64) error) (view View, err error) {
+func (t *Transaction) View(ctx context.Context, state stmtstate.State, root planner.Node, bind planner.Binder, at uint64, verify func(at uint64) error) (view View, err error) {
 	scans := storedScans(root, nil)
 	if len(scans) == 0 {
 		return view, nil
 	}
-	err = t.inTurn(ctx, func(ctx context.Context) error {
+	err = t.inTurn(ctx, state, func(ctx context.Context) error {
 		for _, scan := range scans {
 			if err := t.Catalog.use(scan.Table); err != nil {
 				return err

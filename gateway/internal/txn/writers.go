@@ -8,7 +8,6 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto/pb"
-	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 )
@@ -62,9 +61,9 @@ func (l *LockSet) requestAsWriter(ctx context.Context, table *catalog.Table, req
 			return response, nil
 		}
 		closed = true
-		admission.Pause(ctx)
+		l.state.Slot.Pause()
 		l.mu.do(func() { l.queued = true })
-		if err := CheckLockTimeout(ctx, table, time.Since(began)); err != nil {
+		if err := l.state.CheckLockTimeout(table, time.Since(began)); err != nil {
 			return nil, err
 		}
 	}

@@ -37,7 +37,7 @@ func useVendedCredentials(bucketURL, region string) func(*middleware.Stack) erro
 }
 
 func (c *vendedCall) findKey(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
-	if creds := VendedCredentialsOf(ctx); creds != nil {
+	if creds := vendedCredentialsOf(ctx); creds != nil {
 		c.key = creds.keyFor(ctx, c.bucket+aws.ToString(objectOf(in.Parameters)))
 	}
 	return next.HandleInitialize(ctx, in)
@@ -76,7 +76,7 @@ func (c *vendedCall) tryKeys(ctx context.Context, in middleware.FinalizeInput, n
 	if c.key == nil {
 		return next.HandleFinalize(ctx, in)
 	}
-	creds, request := VendedCredentialsOf(ctx), in.Request.(*smithyhttp.Request)
+	creds, request := vendedCredentialsOf(ctx), in.Request.(*smithyhttp.Request)
 	reasons, ownFirst := map[bool]string{}, creds.ownFirst.Load()
 	for _, c.vended = range []bool{!ownFirst, ownFirst} {
 		in.Request = request.Clone()

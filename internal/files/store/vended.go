@@ -124,8 +124,8 @@ func (v *VendedCredentials) Context(ctx context.Context) context.Context {
 	return context.WithValue(ctx, credentialsKey{}, v)
 }
 
-// VendedCredentialsOf returns the credentials of a context, or nil.
-func VendedCredentialsOf(ctx context.Context) *VendedCredentials {
+// vendedCredentialsOf returns the credentials of a context, or nil.
+func vendedCredentialsOf(ctx context.Context) *VendedCredentials {
 	v, _ := ctx.Value(credentialsKey{}).(*VendedCredentials)
 	return v
 }

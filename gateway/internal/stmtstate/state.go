@@ -1,0 +1,82 @@
+// Package stmtstate defines the state of one statement. The gateway passes it as an argument, beside the
+// transaction, or stores it in an object that lives no longer than the statement.
+package stmtstate
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"skein/catalog"
+	"skein/gateway/internal/admission"
+	"skein/gateway/session"
+	"skein/internal/base/rules"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// State is passed by value, so a callee can change its copy for a part of the statement. A nested
+// statement starts with a copy of the outer statement's state.
+type State struct {
+	// ID is the statement's id in the coordinator's registry. It is empty until the statement runs.
+	ID string
+	// Settings are the session's settings at the start of the statement, or nil.
+	Settings *session.Settings
+	// Rules says which of the planner's optional rewrites are enabled.
+	Rules rules.Switches
+	// CPUWeight is from 1 to 10000, or 0 for the default of 100. It also applies on the workers.
+	CPUWeight int
+	// LockTimeout bounds each wait for a lock. 0 is no limit.
+	LockTimeout time.Duration
+	// TransactionTime is the value of now(). If it is zero, now() is the start of the statement.
+	TransactionTime time.Time
+	// Writes makes the statement fail if the meta group has no quorum, instead of using cached metadata.
+	Writes bool
+	// Slot counts the statement against max_concurrent_queries. It is nil for a statement that is exempt.
+	Slot *admission.Slot
+	// Plans is nil until the statement runs.
+	Plans *Plans
+}
+
+// None is the state of background work, and of a call whose statement has not started.
+var None State
+
+// Plans tracks those of a statement's distributed plans that are admitted.
+type Plans struct {
+	Admitted  atomic.Int32
+	Outermost atomic.Pointer[admission.Permit]
+}
+
+// Running reports whether the statement has started.
+func (s State) Running() bool { return s.ID != "" }
+
+// QueryMemory returns the bytes that the session lets the statement use on each node, or 0 for the node's own limit.
+func (s State) QueryMemory() int64 {
+	if s.Settings == nil {
+		return 0
+	}
+	return s.Settings.QueryMemory
+}
+
+// WithRules returns a copy with other switches.
+func (s State) WithRules(switches rules.Switches) State {
+	s.Rules = switches
+	return s
+}
+
+// Context returns the context for a call of the binder or the planner. Their released functions
+// have no parameters for the rules and the transaction time.
+func (s State) Context(ctx context.Context) context.Context {
+	if !s.TransactionTime.IsZero() {
+		ctx = bind.WithTransactionTime(ctx, s.TransactionTime)
+	}
+	return rules.With(ctx, s.Rules)
+}
+
+// CheckLockTimeout fails if the statement has waited longer than LockTimeout for a locked table.
+func (s State) CheckLockTimeout(locked *catalog.Table, waited time.Duration) error {
+	if s.LockTimeout > 0 && waited > s.LockTimeout {
+		return sqlstate.New(sqlstate.LockNotAvailable, "table %s stayed locked for longer than the lock timeout of %s", locked.QualifiedName(), s.LockTimeout)
+	}
+	return nil
+}
