@@ -4,6 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 )
@@ -41,3 +44,7 @@ func DependsOnParamTypes(ctx context.Context, stmt *parse.Statement, session Ses
 	_, err := b.statement(stmt.Tree)
 	return err != nil && slices.ContainsFunc(b.Types.Params.Uses(), func(u ParamUse) bool { return u&ParamComputed != 0 })
 }
+
+// IsDigitsText reports whether a parameter has its type from a partition column such as
+// month=09. A number must not be converted to that type, because 9 would not match.
+func IsDigitsText(dt arrow.DataType) bool { return dt == querybind.DigitsText }

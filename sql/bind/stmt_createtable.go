@@ -40,7 +40,6 @@ type CreateTable struct {
 
 func (c *CreateTable) substitute(*substitution) (Statement, error) { return c, nil }
 
-// createTable binds CREATE TABLE.
 func (b *ddlBinder) createTable(stmt *pgquery.CreateStmt) (*CreateTable, error) {
 	out, err := b.newTable(stmt)
 	if err != nil {

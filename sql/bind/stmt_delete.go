@@ -50,7 +50,6 @@ func (d *Delete) substitute(s *substitution) (Statement, error) {
 	return &out, err
 }
 
-// deleteRows binds DELETE.
 func (b *binder) deleteRows(stmt *pgquery.DeleteStmt) (*Delete, error) {
 	return bindChange(b, stmt.WhereClause, stmt.ReturningList, func(selects bool) (*Delete, *change, error) { return bindDelete(b, stmt, selects) })
 }

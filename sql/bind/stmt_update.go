@@ -55,7 +55,6 @@ func (u *Update) substitute(s *substitution) (Statement, error) {
 	return &out, err
 }
 
-// updateRows binds UPDATE.
 func (b *binder) updateRows(stmt *pgquery.UpdateStmt) (*Update, error) {
 	return bindChange(b, stmt.WhereClause, stmt.ReturningList, func(selects bool) (*Update, *change, error) { return bindUpdate(b, stmt, selects) })
 }

@@ -177,3 +177,9 @@ func (p targetPolicies) merge(actions privilege.Set, returning bool) (c MergeChe
 	}
 	return c, err
 }
+
+// checkScans refuses a statement that scans a table without applying its row-level security.
+func checkScans(s Statement) error {
+	_, err := s.substitute(&substitution{check: querybind.CheckScan})
+	return err
+}

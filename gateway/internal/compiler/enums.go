@@ -15,7 +15,6 @@ func (c infoCatalog) EnumNames() []catalog.EnumName {
 	})
 }
 
-// WithSnapshotLabels implements bind.BackupCatalog.
 func (c historyCatalog) WithSnapshotLabels(ctx context.Context, t *catalog.Table) (*catalog.Table, error) {
 	in, err := c.compiler.sessions.Transaction(ctx, c.sources.tx)
 	if len(catalog.EnumsOf(t.Columns)) == 0 {

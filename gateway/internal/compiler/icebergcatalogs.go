@@ -7,7 +7,6 @@ import (
 	"skein/internal/privilege"
 )
 
-// CatalogNames implements bind.IcebergCatalogs.
 func (c lakes) CatalogNames() (names []string, readable bool) {
 	c.sources.files = true // The statement is bound again for each execution.
 	// The check uses new sources, so that it is not recorded as a privilege that the statement needs.
@@ -16,7 +15,6 @@ func (c lakes) CatalogNames() (names []string, readable bool) {
 
 func anyName(string) bool { return true }
 
-// Namespaces implements bind.IcebergCatalogs.
 func (c lakes) Namespaces(ctx context.Context, catalog string) (rows [][]any, _ error) {
 	found, err := c.compiler.catalogs.List(ctx, catalog, icebergrest.Filter{Namespace: anyName})
 	for _, n := range found {
@@ -25,7 +23,6 @@ func (c lakes) Namespaces(ctx context.Context, catalog string) (rows [][]any, _ 
 	return rows, err
 }
 
-// NamespaceTables implements bind.IcebergCatalogs.
 func (c lakes) NamespaceTables(ctx context.Context, catalog, namespace string) (rows [][]any, _ error) {
 	found, err := c.compiler.catalogs.List(ctx, catalog, icebergrest.Filter{Only: namespace, Namespace: anyName, Table: anyName})
 	for _, n := range found {

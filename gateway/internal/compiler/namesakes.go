@@ -81,7 +81,6 @@ func (p *pastReads) withholds(past *catalog.Table, ordinal int) bool {
 	})
 }
 
-// Namesakes implements bind.NamesakeCatalog.
 func (c accessCatalog) Namesakes(past *catalog.Table) (list []*catalog.Table) {
 	for _, r := range c.sources.past.guarded {
 		for _, t := range r.namesakes {

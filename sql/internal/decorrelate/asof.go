@@ -59,11 +59,11 @@ func asThreshold(cond planner.Expr) (threshold, bool) {
 		return threshold{}, false
 	}
 	c := correlation{call.Func, call.Args[0], call.Args[1]}
-	if hasOuter(c.inner) {
+	if HasOuter(c.inner) {
 		c = correlation{cmpop.Mirror(c.op), c.outer, c.inner}
 	}
 	dt := c.inner.Type()
-	ok = !hasOuter(c.inner) && !ir.HasColumn(c.outer) && catalog.KeyableType(dt) && !arrow.IsNested(dt.ID()) && !coltype.IsJSON(dt)
+	ok = !HasOuter(c.inner) && !ir.HasColumn(c.outer) && catalog.KeyableType(dt) && !arrow.IsNested(dt.ID()) && !coltype.IsJSON(dt)
 	return newThreshold(c), ok
 }
 
@@ -132,7 +132,7 @@ type neighbours struct {
 // neighboursOf partitions the rows of p by the equality keys. It drops the rows whose threshold operand is NULL,
 // because they can never match. It returns nil if an output reads the outer query.
 func neighboursOf(p *pulled, o *ordered) *neighbours {
-	if p.global || slices.ContainsFunc(p.outputs, hasOuter) {
+	if p.global || slices.ContainsFunc(p.outputs, HasOuter) {
 		return nil
 	}
 	var present []planner.Expr

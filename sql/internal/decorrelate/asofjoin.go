@@ -97,12 +97,7 @@ func acrossInputs(cond planner.Expr, width int) correlation {
 func (d *Decorrelator) nearestPairs(kind planner.JoinKind, left, right planner.Node, conds []planner.Expr, t threshold) planner.Node {
 	width, on := ir.Width(left), make([]planner.Expr, len(conds))
 	for i, cond := range conds {
-		on[i] = planner.MapColumns(cond, func(c *planner.Column) planner.Expr {
-			if c.Index >= width {
-				return planner.ShiftColumns(c, 1)
-			}
-			return c
-		})
+		on[i] = ir.ShiftColumnsFrom(cond, width, 1)
 	}
 	rightWidth := ir.Width(right)
 	if keepsRight(kind) {

@@ -48,12 +48,7 @@ func deferJoin(n *planner.Join, l, r *deferred) *deferred {
 	at := ir.Width(l.node)
 	join := &planner.Join{Kind: n.Kind, Left: l.node, Right: r.node, On: n.On}
 	if n.Residual != nil && !inner {
-		join.Residual = planner.MapColumns(n.Residual, func(c *planner.Column) planner.Expr {
-			if c.Index >= lw {
-				return planner.ShiftColumns(c, at-lw)
-			}
-			return c
-		})
+		join.Residual = ir.ShiftColumnsFrom(n.Residual, lw, at-lw)
 	}
 	var out planner.Node = join
 	switch {

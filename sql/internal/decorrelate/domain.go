@@ -209,7 +209,7 @@ func (d *domain) needs(n planner.Node) bool {
 	if d.evaluatedOnce[n] {
 		return false
 	}
-	if slices.ContainsFunc(planner.NodeExprs(n), func(e planner.Expr) bool { return hasOuter(e) || planner.IsVolatile(e) }) {
+	if slices.ContainsFunc(planner.NodeExprs(n), func(e planner.Expr) bool { return HasOuter(e) || planner.IsVolatile(e) }) {
 		return true
 	}
 	return slices.ContainsFunc(n.Inputs(), d.needs)

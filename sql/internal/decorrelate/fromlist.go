@@ -233,7 +233,7 @@ func isEquality(e planner.Expr) bool {
 // movable reports whether a condition may filter rows before all entries are joined. A correlation that can fail may
 // not, because pull-up would not recognize it inside planner.Tolerate.
 func movable(cond planner.Expr) bool {
-	return !HasSubquery(cond) && !planner.IsVolatile(cond) && !(hasOuter(cond) && planner.CanFail(cond))
+	return !HasSubquery(cond) && !planner.IsVolatile(cond) && !(HasOuter(cond) && planner.CanFail(cond))
 }
 
 // inputsOf chooses the parts to join before an entry. These are the parts that the entry reads, and the earlier parts

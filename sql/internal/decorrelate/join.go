@@ -15,15 +15,7 @@ import (
 // Filter filters node by a condition that may contain subqueries. The result may have
 // extra columns after those of node.
 func (d *Decorrelator) Filter(node planner.Node, cond planner.Expr) (planner.Node, error) {
-	var plain []planner.Expr
-	var hard []planner.Expr
-	for _, c := range planner.Conjuncts(cond) {
-		if HasSubquery(c) {
-			hard = append(hard, c)
-		} else {
-			plain = append(plain, c)
-		}
-	}
+	plain, hard := SplitConditions(planner.Conjuncts(cond))
 	if len(plain) > 0 {
 		folded, err := d.build.Fold(d.build.Combine("and", plain, d.report.LocationOf(cond)))
 		if err != nil {
@@ -63,12 +55,7 @@ func (d *Decorrelator) filterBySubquery(node planner.Node, cond planner.Expr) (p
 }
 
 func argsHaveSubquery(s *subqueryRef) bool {
-	for _, a := range s.args {
-		if HasSubquery(a) {
-			return true
-		}
-	}
-	return s.cond != nil && HasSubquery(s.cond)
+	return slices.ContainsFunc(s.args, HasSubquery) || s.cond != nil && HasSubquery(s.cond)
 }
 
 // filterJoin returns the semi or anti join for [NOT] EXISTS and [NOT] IN, or nil if no such join is equivalent.
@@ -287,7 +274,7 @@ func (d *Decorrelator) scalarValue(s *subqueryRef, p *pair, g guard) (planner.No
 	at := -1
 	if c, ok := value.(*planner.Column); ok {
 		at = c.Index
-	} else if !hasOuter(value) && !planner.CanFail(value) {
+	} else if !HasOuter(value) && !planner.CanFail(value) {
 		right, at = withColumn(right, value)
 	} else if single {
 		return d.build.Join(planner.CrossJoin, node, right, nil), s.overPair(value, width)

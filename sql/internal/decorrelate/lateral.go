@@ -17,7 +17,7 @@ func (d *Decorrelator) Lateral(kind planner.JoinKind, node, plan planner.Node, w
 	if values, tests := d.lateralValues(kind, ir.Width(node), s, width, conds); values != nil && d.on(rules.LateralProjections) {
 		return d.withValues(kind, node, values, plan.Schema(), tests), nil
 	}
-	if p, ok := plan.(*planner.Project); ok && d.on(rules.LateralProjections) && slices.ContainsFunc(p.Exprs[:width], hasOuter) && !planner.IsVolatileNode(p) &&
+	if p, ok := plan.(*planner.Project); ok && d.on(rules.LateralProjections) && slices.ContainsFunc(p.Exprs[:width], HasOuter) && !planner.IsVolatileNode(p) &&
 		!slices.ContainsFunc(conds, func(c planner.Expr) bool { return planner.IsVolatile(c) || planner.ExprSize(c) > maxInlinedTerms }) {
 		return d.projectAfterJoin(kind, node, s, width, conds)
 	}
@@ -45,7 +45,7 @@ func outerConditions(s *subqueryRef, outerWidth int, conds []planner.Expr) []pla
 		case *planner.Project, *planner.Sort, *planner.Limit:
 		case *planner.Filter:
 			for _, c := range planner.Conjuncts(n.Predicate) {
-				if hasOuter(c) && !ir.HasColumn(c) {
+				if HasOuter(c) && !ir.HasColumn(c) {
 					own = append(own, s.overPair(c, 0))
 				}
 			}

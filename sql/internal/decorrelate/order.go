@@ -15,7 +15,7 @@ func (d *Decorrelator) LostOrder(n planner.Node, operands ...planner.Expr) *ir.O
 	if d.build.AtMostOneRow(n) {
 		return nil
 	}
-	correlated := Correlated(n) || slices.ContainsFunc(operands, hasOuter)
+	correlated := Correlated(n) || slices.ContainsFunc(operands, HasOuter)
 	if o := d.build.OrderOf(n, correlated); o != nil && (correlated || o.Joined) {
 		return o
 	}

@@ -89,17 +89,11 @@ func (d *Decorrelator) matchedFirst(kind planner.JoinKind, left, right planner.N
 	own := kept.Schema().NumFields()
 	number := ir.Column(own, numbered.Schema().Field(own))
 	if kind == planner.LeftJoin {
-		shift := func(c *planner.Column) planner.Expr {
-			if c.Index >= width {
-				return planner.ShiftColumns(c, 1)
-			}
-			return c
-		}
 		for i, c := range plain {
-			plain[i] = planner.MapColumns(c, shift)
+			plain[i] = ir.ShiftColumnsFrom(c, width, 1)
 		}
 		for i, c := range hard {
-			hard[i] = planner.MapColumns(c, shift)
+			hard[i] = ir.ShiftColumnsFrom(c, width, 1)
 		}
 		left = numbered
 	} else {

@@ -70,22 +70,12 @@ func tooCorrelated(how string) error {
 }
 
 func plainPulled(n planner.Node, unique bool) *pulled {
-	p := &pulled{node: n, unique: unique}
-	schema := n.Schema()
-	for i := range schema.NumFields() {
-		p.outputs = append(p.outputs, planner.ColumnOf(schema, i))
-	}
-	return p
+	return &pulled{node: n, unique: unique, outputs: columnsOf(n)}
 }
 
 // Correlated reports whether a subtree contains an outer reference.
 func Correlated(n planner.Node) bool {
-	for _, e := range planner.NodeExprs(n) {
-		if hasOuter(e) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(n.Inputs(), Correlated)
+	return slices.ContainsFunc(planner.NodeExprs(n), HasOuter) || slices.ContainsFunc(n.Inputs(), Correlated)
 }
 
 // over rewrites an expression over the subquery's outputs to read the columns of p.node.
@@ -146,7 +136,7 @@ func (d *Decorrelator) pullFilter(n *planner.Filter) (*pulled, error) {
 	}
 	var own []planner.Expr
 	for _, c := range planner.Conjuncts(cond) {
-		if hasOuter(c) {
+		if HasOuter(c) {
 			p.conds = append(p.conds, c)
 		} else {
 			own = append(own, c)
@@ -181,7 +171,7 @@ func (d *Decorrelator) pullJoin(n *planner.Join) (*pulled, error) {
 		n.Kind != planner.AntiJoin && n.Kind != planner.MarkJoin {
 		return nil, tooCorrelated("inside an outer join")
 	}
-	if !inner && (Correlated(n.Right) || n.Residual != nil && hasOuter(n.Residual)) {
+	if !inner && (Correlated(n.Right) || n.Residual != nil && HasOuter(n.Residual)) {
 		return nil, tooCorrelated("over several levels or inside an outer join")
 	}
 	left, err := d.pull(n.Left)
@@ -206,21 +196,12 @@ func (d *Decorrelator) pullJoin(n *planner.Join) (*pulled, error) {
 	}
 	// The columns of l come first: its outputs, and the columns that its conditions read.
 	width := l.Schema().NumFields()
-	rightAt := func(c *planner.Column) planner.Expr { return planner.ShiftColumns(c, width-leftWidth) }
-	pair := func(e planner.Expr) planner.Expr {
-		return planner.MapColumns(e, func(c *planner.Column) planner.Expr {
-			if c.Index >= leftWidth {
-				return rightAt(c)
-			}
-			return c
-		})
-	}
 	p := &pulled{conds: lc, unique: left.unique && right.unique}
 	join := &planner.Join{Kind: n.Kind, Left: l, Right: r, On: n.On}
 	var own []planner.Expr
 	if n.Residual != nil {
 		for _, c := range planner.Conjuncts(n.Residual) {
-			if c = pair(c); hasOuter(c) {
+			if c = ir.ShiftColumnsFrom(c, leftWidth, width-leftWidth); HasOuter(c) {
 				p.conds = append(p.conds, c)
 			} else {
 				own = append(own, c)
@@ -253,7 +234,7 @@ func (d *Decorrelator) pullJoin(n *planner.Join) (*pulled, error) {
 func materialize(p *pulled) (planner.Node, []planner.Expr, error) {
 	plain := true
 	for i, e := range p.outputs {
-		if hasOuter(e) {
+		if HasOuter(e) {
 			return nil, nil, tooCorrelated("in an expression below a join, an aggregate or a sort")
 		}
 		c, ok := e.(*planner.Column)
@@ -299,10 +280,10 @@ func correlations(conds []planner.Expr, of string) ([]correlation, error) {
 			return nil, tooCorrelated("other than by equalities below " + of)
 		}
 		x, y := call.Args[0], call.Args[1]
-		if hasOuter(x) {
+		if HasOuter(x) {
 			x, y = y, x
 		}
-		if hasOuter(x) || ir.HasColumn(y) || !ir.HasColumn(x) {
+		if HasOuter(x) || ir.HasColumn(y) || !ir.HasColumn(x) {
 			return nil, tooCorrelated("other than by equalities below " + of)
 		}
 		out = append(out, correlation{call.Func, x, y})

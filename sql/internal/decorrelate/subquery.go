@@ -66,16 +66,12 @@ type outerRef struct {
 	argument bool // see OuterRefs.Argument
 }
 
-// Type is the column's type.
 func (o *outerRef) Type() arrow.DataType { return o.dt }
 
-// Nullable is the column's nullability.
 func (o *outerRef) Nullable() bool { return o.null }
 
-// String is the column's name.
 func (o *outerRef) String() string { return o.name }
 
-// Equal reports whether other is the same outer reference.
 func (o *outerRef) Equal(other planner.Expr) bool {
 	y, ok := other.(*outerRef)
 	return ok && o.scope == y.scope && o.slot == y.slot
@@ -88,16 +84,12 @@ type innerRef struct {
 	field arrow.Field
 }
 
-// Type is the column's type.
 func (i *innerRef) Type() arrow.DataType { return i.field.Type }
 
-// Nullable is the column's nullability.
 func (i *innerRef) Nullable() bool { return i.field.Nullable }
 
-// String is the column's name.
 func (i *innerRef) String() string { return i.field.Name }
 
-// Equal reports whether other is the same output column.
 func (i *innerRef) Equal(other planner.Expr) bool {
 	y, ok := other.(*innerRef)
 	return ok && i.index == y.index
@@ -123,7 +115,6 @@ type subqueryRef struct {
 	number *outerRef
 }
 
-// Type is the type of the value.
 func (s *subqueryRef) Type() arrow.DataType { return s.dt }
 
 // Nullable holds unless the value is that of EXISTS.
@@ -140,7 +131,6 @@ func (s *subqueryRef) Nullable() bool {
 // String is shown where a subquery is named in an error.
 func (s *subqueryRef) String() string { return "(subquery)" }
 
-// Equal reports whether other is the same subquery.
 func (s *subqueryRef) Equal(other planner.Expr) bool {
 	y, ok := other.(*subqueryRef)
 	return ok && s.kind == y.kind && (s.scope == y.scope || s.scope.origin != origin{} && s.scope.origin == y.scope.origin) &&
@@ -148,7 +138,6 @@ func (s *subqueryRef) Equal(other planner.Expr) bool {
 		(s.cond == nil || planner.EqualExpr(s.cond, y.cond))
 }
 
-// Rebuild returns a copy with the operands replaced.
 func (s *subqueryRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
 	out := &subqueryRef{kind: s.kind, plan: s.plan, scope: s.scope, args: make([]planner.Expr, len(s.args)), dt: s.dt}
 	var err error
@@ -186,9 +175,7 @@ func OnlyOuter(exprs []planner.Expr) bool {
 }
 
 // HasOuter reports whether e contains an outer reference.
-func HasOuter(e planner.Expr) bool { return hasOuter(e) }
-
-func hasOuter(e planner.Expr) bool {
+func HasOuter(e planner.Expr) bool {
 	return planner.ContainsExpr(e, func(x planner.Expr) bool { _, ok := x.(*outerRef); return ok })
 }
 

@@ -41,7 +41,7 @@ func numbered(node planner.Node, s *subqueryRef, g guard) (planner.Node, *subque
 // pairIfReached is pairUp for an uncorrelated subquery with an effect that g may skip. The subquery gets a constant
 // argument, whose domain has one row if any row of node passes g, and none otherwise. It returns nil for other subqueries.
 func (d *Decorrelator) pairIfReached(node planner.Node, s *subqueryRef, g guard) (*pair, error) {
-	if len(g.skips) == 0 || !planner.ChangesState(s.plan) || Correlated(s.plan) || !Shareable(node) || slices.ContainsFunc(g.conditions(), hasOuter) {
+	if len(g.skips) == 0 || !planner.ChangesState(s.plan) || Correlated(s.plan) || !Shareable(node) || slices.ContainsFunc(g.conditions(), HasOuter) {
 		return nil, nil
 	}
 	reached := *s

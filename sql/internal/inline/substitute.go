@@ -21,13 +21,11 @@ type placeholder struct {
 	null  bool
 }
 
-// Type is the argument's.
 func (p *placeholder) Type() arrow.DataType { return p.value.Type() }
 
 // Nullable is true if the argument is nullable, or may become so.
 func (p *placeholder) Nullable() bool { return p.null }
 
-// String is the argument's.
 func (p *placeholder) String() string { return p.value.String() }
 
 // Size counts the terms of an expression, with the operands of its subqueries.

@@ -37,16 +37,13 @@ type aggregateRef struct {
 	null  bool
 }
 
-// Type is the aggregate's result type.
 func (a *aggregateRef) Type() arrow.DataType { return a.dt }
 
 // Nullable holds for all aggregates but counts.
 func (a *aggregateRef) Nullable() bool { return a.null }
 
-// String is the aggregate's name.
 func (a *aggregateRef) String() string { return a.name }
 
-// Equal reports whether other is the same aggregate call.
 func (a *aggregateRef) Equal(other planner.Expr) bool {
 	y, ok := other.(*aggregateRef)
 	return ok && a.index == y.index

@@ -52,7 +52,6 @@ type windowRef struct {
 	ignoreNulls bool
 }
 
-// Type is the function's result type.
 func (w *windowRef) Type() arrow.DataType { return w.dt }
 
 // Nullable is false for the functions that count rows.
@@ -64,10 +63,8 @@ func (w *windowRef) Nullable() bool {
 	return !aggregate.Get(w.fn).ZeroIfEmpty
 }
 
-// String is the function's name.
 func (w *windowRef) String() string { return string(w.fn) }
 
-// Equal reports whether other is the same window call.
 func (w *windowRef) Equal(other planner.Expr) bool {
 	y, ok := other.(*windowRef)
 	return ok && w.sameCall(y)
@@ -78,7 +75,6 @@ func (w *windowRef) sameCall(y *windowRef) bool {
 		w.distinct == y.distinct && w.ignoreNulls == y.ignoreNulls && slices.EqualFunc(w.argOrder, y.argOrder, aggregateOrder.equal)
 }
 
-// Rebuild returns a copy with the operands replaced.
 func (w *windowRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
 	out := *w
 	var err error

@@ -304,13 +304,11 @@ type constantKey struct {
 	value  planner.Expr
 }
 
-// Type is the constant's.
 func (c *constantKey) Type() arrow.DataType { return c.value.Type() }
 
 // Nullable is true, because a grouping set may lack the key.
 func (c *constantKey) Nullable() bool { return true }
 
-// String is the constant's.
 func (c *constantKey) String() string { return c.value.String() }
 
 // Equal reports whether other comes from the same place in the query.

@@ -16,22 +16,17 @@ import (
 // groupingRef is GROUPING(...) until its group is known.
 type groupingRef struct{ args []planner.Expr }
 
-// Type is integer.
 func (g *groupingRef) Type() arrow.DataType { return catalog.Integer }
 
-// Nullable is false.
 func (g *groupingRef) Nullable() bool { return false }
 
-// String is the function's name.
 func (g *groupingRef) String() string { return "grouping" }
 
-// Equal reports whether other is the same GROUPING call.
 func (g *groupingRef) Equal(other planner.Expr) bool {
 	y, ok := other.(*groupingRef)
 	return ok && slices.EqualFunc(g.args, y.args, planner.EqualExpr)
 }
 
-// Rebuild returns a copy with the operands replaced.
 func (g *groupingRef) Rebuild(replace func(planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
 	args, err := ir.RebuildList(g.args, replace)
 	return &groupingRef{args}, err

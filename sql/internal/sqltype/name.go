@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
 	"skein/sql/internal/syntax"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -344,4 +345,19 @@ func arrayType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	}
 	array.DataType = coltype.ArrayOf(array.DataType, len(t.ArrayBounds))
 	return array, nil
+}
+
+// ParseType returns the public type that a SQL type name such as numeric(9,2) stands for.
+// It ignores the length of a VARCHAR.
+func ParseType(name string) (arrow.DataType, error) {
+	statements, err := parse.Parse("SELECT CAST(NULL AS " + name + ")")
+	if err != nil {
+		return nil, err
+	}
+	targets := statements[0].Tree.GetSelectStmt().GetTargetList()
+	if len(statements) > 1 || len(targets) != 1 || !targets[0].GetResTarget().GetVal().GetTypeCast().GetArg().GetAConst().GetIsnull() {
+		return nil, sqlstate.New(sqlstate.SyntaxError, "%q is not the name of a type", name)
+	}
+	t, err := Resolve(syntax.NewReporter(statements[0]), targets[0].GetResTarget().GetVal().GetTypeCast().GetTypeName())
+	return t.DataType, err
 }

@@ -38,7 +38,6 @@ func (u *untyped) String() string {
 	return sqllex.QuoteString(u.text)
 }
 
-// Equal reports whether other is the same constant or parameter.
 func (u *untyped) Equal(other planner.Expr) bool {
 	y, ok := other.(*untyped)
 	return ok && *u == *y
