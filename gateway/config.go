@@ -15,6 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/admission"
 	"skein/gateway/session"
+	"skein/internal/base/rules"
 	"skein/internal/files/icebergrest"
 	"skein/internal/files/store"
 	"skein/planner"
@@ -116,6 +117,7 @@ type Config struct {
 	hungAfter    time.Duration    // WorkerLease before its default is applied
 	startTimeout time.Duration    // see coordinator.Config.FirstRowsWait
 	now          func() time.Time // see cluster.Config.Now; nil is time.Now
+	rules        rules.Switches   // the default of the setting disabled_rules
 }
 
 func (c *Config) setDefaults() {
@@ -187,7 +189,7 @@ func (c *Config) setDefaults() {
 // sessionDefaults are the settings that a session begins with.
 func (c *Config) sessionDefaults() session.Settings {
 	settings := session.NewSettings(c.Version, c.StatementTimeout)
-	settings.TokenLife = c.TokenLife
+	settings.TokenLife, settings.Rules = c.TokenLife, c.rules
 	if c.Embedded {
 		settings.IdleInTransaction = 0
 	}

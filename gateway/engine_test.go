@@ -44,7 +44,7 @@ func newEngineFixture(t *testing.T, users ...metastore.User) *engineFixture {
 	t.Helper()
 	workers := gatewaytest.NewCluster(t, 1)
 	workers.Metadata.Load().Users = users
-	g, err := New(Config{Workers: workers.Addresses(), Logger: slog.New(slog.DiscardHandler), SpillDir: t.TempDir(), Authenticate: users != nil})
+	g, err := New(Config{Workers: workers.Addresses(), Logger: slog.New(slog.DiscardHandler), SpillDir: t.TempDir(), Authenticate: users != nil, rules: planByTablet})
 	if err != nil {
 		t.Fatal(err)
 	}

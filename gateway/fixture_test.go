@@ -18,6 +18,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/internal/gatewaytest"
+	"skein/internal/base/rules"
 )
 
 // fixture is a gateway over fake workers, with a Flight SQL client.
@@ -28,6 +29,9 @@ type fixture struct {
 	client  *flightsql.Client
 }
 
+// planByTablet gives each tablet its own fragment, so that a test can fail the scan of one tablet.
+var planByTablet = rules.Switches{}.Without(rules.WorkerFragments)
+
 func newFixture(t *testing.T, workers int, configure func(*Config)) *fixture {
 	t.Helper()
 	return newFixtureOn(t, gatewaytest.NewCluster(t, workers), configure)
@@ -36,7 +40,7 @@ func newFixture(t *testing.T, workers int, configure func(*Config)) *fixture {
 func newFixtureOn(t *testing.T, workers *gatewaytest.Cluster, configure func(*Config)) *fixture {
 	t.Helper()
 	f := &fixture{Cluster: workers, t: t}
-	cfg := Config{Workers: f.Addresses(), Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), SpillDir: t.TempDir()}
+	cfg := Config{Workers: f.Addresses(), Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), SpillDir: t.TempDir(), rules: planByTablet}
 	if configure != nil {
 		configure(&cfg)
 	}

@@ -16,7 +16,6 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/gatewaytest"
 	"skein/gateway/internal/retry"
-	"skein/internal/base/compat"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
@@ -94,12 +93,10 @@ func TestFragmentsAreStartedAgain(t *testing.T) {
 	}
 }
 
-// planByWorker opens the gates, and gives the table a tablet on each list of nodes, led by the first.
+// planByWorker undoes planByTablet, and gives the table a tablet on each list of nodes, led by the first.
 func (f *fixture) planByWorker(replicas ...[]catalog.NodeID) {
 	f.t.Helper()
-	meta := *f.Metadata.Load()
-	meta.Compatibility = compat.Cluster{Active: compat.Version, Required: compat.Version}
-	f.Metadata.Store(&meta)
+	f.set("disabled_rules", "")
 	f.ChangeTable(func(table *catalog.Table) {
 		table.Tablets, table.Replicas, table.Partitioning.Buckets = nil, len(replicas[0]), uint32(len(replicas))
 		for i, nodes := range replicas {

@@ -8,6 +8,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/threshold"
 	"skein/internal/testing/faultproxy"
 	"skein/planner"
 	"skein/sqlstate"
@@ -59,6 +60,7 @@ func TestFaultsNeverChangeKeyedJoins(t *testing.T) {
 			c.nodes[0].mustWrite(large, 0, "a", 0, each)
 			c.nodes[1].mustWrite(large, 1, "b", each, each)
 			c.nodes[0].mustWrite(small, 0, "c", each-stored/2, stored)
+			c.nodes[0].mustWrite(small, 0, "d", 1<<20, 80_000) // They match no row, and make the keys too large for a ticket.
 			proxy := c.nodes[0].proxy
 			for _, f := range faults {
 				t.Run(fmt.Sprintf("%s-%s", f.Kind, f.Place), func(t *testing.T) {
@@ -70,7 +72,9 @@ func TestFaultsNeverChangeKeyedJoins(t *testing.T) {
 							t.Fatal("the fault did not happen")
 						}
 						j := newKeyedJoin(c, &planner.TabletScan{Table: large}, &planner.TabletScan{Table: small}, true)
-						f.Match = announcesKeys(j.id)
+						f.Match = func(method string, request []byte) bool { // The offer of a digest comes first, and is small.
+							return len(request) > threshold.TicketKeyBytes.Int() && announcesKeys(j.id)(method, request)
+						}
 						proxy.Arm(&f)
 						checkIDs(t, j.answer(t), each-stored/2, stored)
 						if rows, _ := j.sent(t, c); heard && rows != stored {

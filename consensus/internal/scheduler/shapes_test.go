@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/colocation"
 	"skein/internal/metastore/metastoretest"
@@ -22,7 +21,7 @@ type reported struct {
 
 func newReported(workers int) *reported {
 	c := &reported{observer: observer{timeout: time.Second}}
-	c.Compatibility, c.Reports = compat.Cluster{Active: compat.Version}, map[catalog.NodeID][]metastore.TabletReport{}
+	c.Reports = map[catalog.NodeID][]metastore.TabletReport{}
 	for id := range workers {
 		c.Nodes = append(c.Nodes, metastore.NodeInfo{ID: catalog.NodeID(id + 1)})
 	}
@@ -74,10 +73,6 @@ func TestHashedTablesShareAGrid(t *testing.T) {
 	}
 	if s := shapes[0]; s.staysEven(0, 1) || !s.staysEven(1, 2) || s.cuts(&c.MetaSnapshot) != nil {
 		t.Errorf("only the pieces of one range may be reshaped: %+v", s)
-	}
-	c.Compatibility.Active = int(compat.ColocationGroups) - 1
-	if shapes := c.later(); shapes != nil {
-		t.Errorf("with the gate closed: %+v", shapes)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/exec"
+	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster/clustertest"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
@@ -57,6 +58,10 @@ func newFixture(t *testing.T) *fixture {
 	}
 	meta.Tables = []*catalog.Table{f.parent, f.child}
 	fakes.Metadata.Store(&meta)
+	fakes.Workers[0].OnLock = func(*pb.LockRequest) (*pb.LockResponse, error) {
+		return &pb.LockResponse{Outcome: pb.LockResponse_GRANTED}, nil
+	}
+	fakes.Workers[0].OnKeep = func(*pb.KeepRequest) {}
 
 	client, log, budget, background := clustertest.Connect(t, fakes, time.Now), slog.New(slog.DiscardHandler), exec.NewBudget("test", 1<<30, nil), &sync.WaitGroup{}
 	commits := twophase.New(client, log)

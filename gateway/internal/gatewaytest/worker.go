@@ -67,8 +67,8 @@ type Worker struct {
 
 	// StatusRequests counts the status requests.
 	StatusRequests atomic.Int32
-	// ChangeRequests counts those of them that ask for changes only. Pings counts the answered pings.
-	ChangeRequests, Pings atomic.Int32
+	// Pings counts the answered pings.
+	Pings atomic.Int32
 
 	mu        sync.Mutex
 	started   []*pb.StartRequest
@@ -101,16 +101,12 @@ func (w *Worker) act(ctx context.Context, a *flight.Action) ([]byte, error) {
 	decode := func(m proto.Message) error { return flightproto.Decode(a.GetBody(), m, flightproto.MaxMessageBytes) }
 	encode := func(m proto.Message) ([]byte, error) { return flightproto.Encode(m, flightproto.MaxMessageBytes) }
 	switch a.GetType() {
-	case flightproto.ActionStatus, flightproto.ActionStatusChanges:
+	case flightproto.ActionStatusChanges:
 		w.StatusRequests.Add(1)
 		if err := w.beforeAnswer(ctx); err != nil {
 			return nil, err
 		}
-		if a.GetType() == flightproto.ActionStatusChanges {
-			w.ChangeRequests.Add(1)
-			return json.Marshal(flightproto.StatusChanges{Worker: *w.report(), Whole: true})
-		}
-		return json.Marshal(w.report())
+		return json.Marshal(flightproto.StatusChanges{Worker: *w.report(), Whole: true})
 	case flightproto.ActionMeta:
 		request := &pb.MetaRequest{}
 		if err := decode(request); err != nil {

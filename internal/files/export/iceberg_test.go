@@ -234,10 +234,6 @@ func TestIcebergRefusesTables(t *testing.T) {
 		table.files.Remove(t.Context(), key)
 	}
 	table.has("1")
-
-	// The zero Target has a cluster whose workers may lack the transforms.
-	server.Put("t/metadata/v2.metadata.json", bytes.Replace(first, []byte(`"spec-id":0,"fields":[]`), []byte(`"spec-id":0,"fields":[{"source-id":1,"transform":"bucket[2]"}]`), 1))
-	table.adds(1, nil, sqlstate.ObjectNotInState)
 }
 
 func TestIcebergRemovesTheFilesOfALostFragment(t *testing.T) {
