@@ -65,14 +65,14 @@ type Server struct {
 	service  *flightserver.Service
 	postgres *pgserver.Server
 
-	// background holds the session sweeper and the tasks that outlive their
-	// statement, such as cancels and aborts on their way to workers.
+	// background tracks the session sweeper and the tasks that outlive their statement, such as cancel and abort
+	// requests in flight to workers.
 	background sync.WaitGroup
 	stop       context.CancelFunc // tells the background tasks to end
 }
 
-// New starts a gateway that follows the cluster's metadata. It does not wait
-// for the cluster to be there: see Ready.
+// New starts a gateway that watches the cluster's metadata. It does not wait for the cluster to be reachable; see
+// Ready.
 func New(cfg Config) (*Server, error) {
 	cfg.setDefaults()
 	if len(cfg.Workers) == 0 {
@@ -88,7 +88,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	g.ledger = admission.NewLedger(cfg.Admission.limits(func() int { return len(g.cluster.Current().Meta.Nodes) }))
 	var self metastore.GatewayInfo
-	if id := cluster.NewID(); !cfg.Alone || len(cfg.Local) == 0 { // In skein dev, the worker's record stands for both.
+	if id := cluster.NewID(); !cfg.Alone || len(cfg.Local) == 0 { // In skein dev, the worker's record also represents the gateway.
 		self = metastore.GatewayInfo{ID: id, Address: cmp.Or(cfg.Address, id), Build: cfg.Version, Compatibility: compat.Version}
 	}
 	g.cluster = cluster.New(cluster.Config{
@@ -199,8 +199,7 @@ func (g *Server) Register(s *grpc.Server) { g.service.Register(s) }
 // ServerOptions are the gRPC options that the Flight service needs.
 func ServerOptions() []grpc.ServerOption { return flightproto.ServerOptions() }
 
-// AuthOptions are the gRPC options by which the server asks who its clients are,
-// none where it does not.
+// AuthOptions returns the gRPC options that authenticate clients. There are none without authentication.
 func (g *Server) AuthOptions() []grpc.ServerOption {
 	if !g.cfg.Authenticate {
 		return nil
@@ -208,20 +207,20 @@ func (g *Server) AuthOptions() []grpc.ServerOption {
 	return g.auth.ServerOptions()
 }
 
-// Ready returns nil once the cluster's metadata is known and its workers
-// answer, else why not.
+// Ready returns nil once the gateway has the cluster's metadata and the workers respond. Otherwise it returns the
+// reason.
 func (g *Server) Ready() error { return g.cluster.Ready() }
 
-// Compatibility returns the cluster's version, as far as the gateway knows it.
+// Compatibility returns the cluster's version according to the gateway's cached metadata.
 func (g *Server) Compatibility() compat.Cluster { return g.cluster.Current().Meta.Compatibility }
 
 // Refused returns a channel that is closed when the cluster refuses this gateway's version.
 func (g *Server) Refused() <-chan struct{} { return g.cluster.Admitted().Done() }
 
-// Refusal says why Refused is closed, and is nil before.
+// Refusal returns why the channel of Refused was closed, or nil while it is open.
 func (g *Server) Refusal() error { return context.Cause(g.cluster.Admitted()) }
 
-// NodeAt is the worker that is to be at a Flight address, 0 where none is known.
+// NodeAt returns the worker that the metadata lists at a Flight address, or 0.
 func (g *Server) NodeAt(address string) catalog.NodeID {
 	return g.cluster.Current().Meta.NodeAt(address)
 }
@@ -230,8 +229,8 @@ func (g *Server) NodeAt(address string) catalog.NodeID {
 // gRPC server stops.
 func (g *Server) Drain(ctx context.Context) { g.service.Drain(ctx) }
 
-// Close ends running statements, writes the query history, waits for what they left under way until ctx
-// ends, and closes the connections to workers. Stop the gRPC server first.
+// Close cancels running statements, writes the query history, waits for background tasks until ctx ends, and closes the
+// connections to workers. Stop the gRPC server first.
 func (g *Server) Close(ctx context.Context) error {
 	for _, q := range g.queries.List() {
 		g.queries.Cancel(q.ID)

@@ -25,8 +25,7 @@ import (
 	"skein/sqlstate"
 )
 
-// systemTables is the TableReader of the coordinator: it has no tablets, only
-// the tables that describe the cluster.
+// systemTables is the TableReader of the coordinator. It serves only system tables, because a gateway has no tablets.
 type systemTables struct {
 	gw        *Server
 	snap      *cluster.Snapshot
@@ -71,7 +70,7 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		s.gw.txns.RefreshWaits(ctx)
 	}
 	state := s.state(ctx)
-	// pg_stats has values of rows, for which a revoked privilege counts at once.
+	// pg_stats reveals column values, so it must use the current privileges and not the transaction's snapshot.
 	if state.PostgreSQL && scan.Table.Schema != system.Schema && scan.Table.Name != "pg_stats" && !system.ShowsPositions(scan.Table) {
 		state.Meta = cmp.Or(s.fixedCatalog(ctx), state.Meta)
 	}
@@ -108,7 +107,8 @@ func (s systemTables) mirrors(ctx context.Context, role string) (list []system.M
 	return list, err
 }
 
-// reader returns whose statements and connections the tables list: the caller's, or in a REFRESH the owner's.
+// reader returns the identity that decides which statements and connections are visible: the caller, or in a REFRESH
+// the view's owner.
 func (s systemTables) reader(ctx context.Context) Identity {
 	owner, ok := bind.OwnerIn(ctx)
 	if !ok {
@@ -122,7 +122,7 @@ func (s systemTables) reader(ctx context.Context) Identity {
 // snapshot if there is none.
 func (s systemTables) fixedCatalog(ctx context.Context) *metastore.MetaSnapshot {
 	settings, err := s.gw.sessions.Settings(ctx, s.tx)
-	t, _ := s.gw.sessions.Transaction(ctx, s.tx) // Settings has the same error.
+	t, _ := s.gw.sessions.Transaction(ctx, s.tx) // Any error has also been returned by Settings.
 	if err != nil || !sessionctx.FixesCatalog(t, settings) {
 		return nil
 	}
@@ -136,7 +136,7 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	state.Activity = func() []activity.Interval { return s.gw.activity.Intervals(time.Now()) }
 	state.Unconfirmed, state.Logins = s.gw.cluster.Lease.Unconfirmed(), s.gw.cfg.Authenticate
 	state.Temporary = s.gw.sessions.TemporaryOwner(ctx)
-	if settings, err := s.gw.sessions.Settings(ctx, s.tx); err == nil { // The call has reported an ended session already.
+	if settings, err := s.gw.sessions.Settings(ctx, s.tx); err == nil { // If the session has ended, the call has already reported that.
 		state.Isolation, state.PostgreSQL = settings.DefaultIsolation, settings.PostgreSQL
 		state.Settings = func() []session.Description {
 			in, _ := s.gw.sessions.Session(ctx)

@@ -24,7 +24,7 @@ const (
 	actionDumpCatalog   = "skein.dump_catalog"   // "" -> metastore.MetaSnapshot
 )
 
-// clusterStatus is what skein.cluster_status tells.
+// clusterStatus is the result of the action skein.cluster_status.
 type clusterStatus struct {
 	MetadataVersion uint64                      `json:"metadata_version"`
 	Queries         []queryStatus               `json:"queries"`
@@ -38,7 +38,7 @@ type queryStatus struct {
 	StartedUnixMS int64  `json:"started_unix_ms"`
 }
 
-// ListFlights lists the tables: a path to get their rows by, schema and rows.
+// ListFlights lists the tables, each with the descriptor path that reads it, its schema and its row count.
 func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_ListFlightsServer) error {
 	ctx := stream.Context()
 	tables, err := s.sql.visibleTables(ctx)
@@ -67,7 +67,7 @@ func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_Li
 	return nil
 }
 
-// actionTypes are the actions that do something here: Flight SQL also has one for Substrait plans.
+// actionTypes are the supported actions. Flight SQL's action for Substrait plans is not among them.
 var actionTypes = []*flight.ActionType{
 	{Type: flightsql.CreatePreparedStatementActionType, Description: "prepare a statement"},
 	{Type: flightsql.ClosePreparedStatementActionType, Description: "forget a prepared statement"},
@@ -87,7 +87,7 @@ var actionTypes = []*flight.ActionType{
 	{Type: signon.Action, Description: "the provider of single sign-on as JSON; needs no login"},
 }
 
-// ListActions lists the actions of Flight and Flight SQL that there are, and Skein's own.
+// ListActions lists the supported actions of Flight and Flight SQL, and Skein's own.
 func (s *Service) ListActions(_ *flight.Empty, stream flight.FlightService_ListActionsServer) error {
 	for _, a := range actionTypes {
 		if err := stream.Send(a); err != nil {
@@ -131,7 +131,7 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 		}
 		result = s.status(stream.Context(), access)
 	default:
-		return stated(s.FlightServer.DoAction(a, stream))
+		return withSQLState(s.FlightServer.DoAction(a, stream))
 	}
 	body, err := json.Marshal(result)
 	if err != nil {
@@ -158,15 +158,15 @@ func (s *Service) status(ctx context.Context, access metastore.Access) *clusterS
 	return st
 }
 
-// shownTablet returns the status of a tablet without what it tells of rows and columns that a role may not
-// read. The table is nil if it is dropped or not published yet.
+// shownTablet returns the status of a tablet without the statistics of the rows and columns that a role may not read.
+// The table is nil if it is dropped or not published yet.
 func shownTablet(access metastore.Access, t *catalog.Table, status flightproto.TabletStatus) flightproto.TabletStatus {
 	if t == nil || t.Restricts(access.Actor) {
 		return flightproto.TabletStatus{
 			Tablet: status.Tablet, Table: status.Table, Name: status.Name, Leader: status.Leader, Applied: status.Applied, Oldest: status.Oldest, Failure: status.Failure,
 		}
 	}
-	if !access.Reads(t) { // The list has no ids, and a worker may still report the columns before an ALTER TABLE.
+	if !access.Reads(t) { // Column privileges cannot be applied: the list has no column ids, and may predate an ALTER TABLE.
 		status.Columns = nil
 	}
 	return status

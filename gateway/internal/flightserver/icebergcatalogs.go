@@ -61,7 +61,7 @@ func (s *metadataService) listIceberg(ctx context.Context, cmd flightsql.GetDBSc
 	for i, name := range names {
 		group.Go(func() error {
 			limit := limit
-			if named == nil && !isOneName(cmd.GetDBSchemaFilterPattern()) { // Skein's own tables are waiting.
+			if named == nil && !isOneName(cmd.GetDBSchemaFilterPattern()) { // This listing includes Skein's own tables, which a slow catalog must not delay.
 				limit = s.timeout.limit(name, time.Now())
 			}
 			bounded, cancel := context.WithTimeoutCause(ctx, limit,

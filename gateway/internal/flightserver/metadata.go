@@ -36,9 +36,9 @@ type metadataService struct {
 	sessions *sessionctx.Manager
 	catalogs *icebergrest.Catalogs
 	log      *slog.Logger
-	// The SqlInfo for clients that are not told of transactions, and for those that are.
+	// The SqlInfo without and with the announcement of transaction support.
 	plain, announcing flightsql.BaseServer
-	timeout           timeout
+	timeout           listingTimeouts
 }
 
 // The types of tables, as SQL clients name them.
@@ -154,7 +154,7 @@ func (s *metadataService) DoGetCatalogs(ctx context.Context) (*arrow.Schema, <-c
 	}
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema_ref.Catalogs)
 	defer b.Release()
-	b.Field(0).(*array.StringBuilder).Append(catalogName) // Programs take the first one for the database.
+	b.Field(0).(*array.StringBuilder).Append(catalogName) // Clients treat the first catalog as the database.
 	b.Field(0).(*array.StringBuilder).AppendValues(others, nil)
 	return oneBatch(b.NewRecordBatch())
 }

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// polledTTL is how long a query that is polled waits for the next poll, and
-	// its first rows for being fetched.
+	// polledTTL is how long a polled query waits for the next poll, or for the fetch of its rows, before it is
+	// cancelled.
 	polledTTL = time.Minute
 	// firstPoll and longPoll bound how long a poll waits for a query's first rows.
 	firstPoll = 100 * time.Millisecond
@@ -35,23 +35,22 @@ const (
 	polledPrefix = "poll-"
 )
 
-// retryPrefix begins the command of the descriptors that ask after a query. It
-// is no Flight SQL message.
+// retryPrefix begins the command of a descriptor that polls a running query. Such a command is not a Flight SQL
+// message.
 var retryPrefix = []byte("skein.poll:")
 
-// polledQuery is a query that runs without a client that waits: until its first
-// rows are there, which then wait for a DoGet. Memory is bounded for the stream
-// holds back the query as one to a client does.
+// polledQuery is a query that runs in the background until it has produced its first rows, and then blocks until a
+// DoGet arrives. Its memory is bounded, because the blocked stream applies the same backpressure as a slow client.
 type polledQuery struct {
 	handle  string
 	q       *statement.Query
 	opened  chan struct{}                // closed once the statement is registered, or has ended
-	ready   chan struct{}                // closed when rows are there, or it has ended
-	fetched chan flight.DataStreamWriter // takes the stream that rows go to
+	ready   chan struct{}                // closed when the first rows are available, or the query has ended
+	fetched chan flight.DataStreamWriter // receives the client's stream
 	done    chan struct{}                // closed at the end, when err is set
 	err     error
 	cancel  context.CancelCauseFunc
-	idle    *time.Timer // gives the query up; stopped once it is fetched
+	idle    *time.Timer // cancels the query; stopped once it is fetched
 }
 
 // pollService runs the queries of PollFlightInfo, which belong to the gateway until they are fetched.
@@ -71,8 +70,8 @@ func newPollService(cfg *Config, results *results, prepared *preparedService) *p
 	}
 }
 
-// PollFlightInfoStatement starts a query and tells, a moment later, how far it
-// is. Statements that are no queries, or have an effect, are run at once.
+// PollFlightInfoStatement starts a query, waits briefly, and reports its progress. A statement that is not a query, or
+// that has side effects, runs to completion in this call.
 func (s *pollService) PollFlightInfoStatement(ctx context.Context, cmd flightsql.StatementQuery, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
 	return s.pollText(ctx, cmd.GetTransactionId(), cmd.GetQuery(), d)
 }
@@ -111,12 +110,12 @@ func (s *pollService) pollCompiled(ctx context.Context, tx *txn.Transaction, st 
 	return s.pollPlanned(ctx, q, d)
 }
 
-// PollFlightInfo asks after a query by the descriptor that the last poll gave.
+// PollFlightInfo polls a running query, by the descriptor that the previous poll returned.
 func (s *pollService) PollFlightInfo(ctx context.Context, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
 	handle, ok := bytes.CutPrefix(d.GetCmd(), retryPrefix)
 	if !ok {
 		return nil, fail(ctx, s.engine, sqlstate.New(sqlstate.FeatureNotSupported, "only statements can be polled").
-			WithHint("get the FlightInfo of a metadata command with GetFlightInfo"))
+			WithHint("Use GetFlightInfo for a metadata command."))
 	}
 	p, err := s.polled.get(string(handle))
 	if err != nil {
@@ -125,7 +124,7 @@ func (s *pollService) PollFlightInfo(ctx context.Context, d *flight.FlightDescri
 	return s.poll(ctx, p, d, longPoll)
 }
 
-// complete is the answer for what has come to its end.
+// complete returns the PollInfo of a statement that needs no further polling.
 func complete(info *flight.FlightInfo) *flight.PollInfo {
 	whole := 1.0
 	return &flight.PollInfo{Info: info, Progress: &whole}
@@ -150,11 +149,11 @@ func (s *pollService) runPolled(ctx context.Context, q *statement.Query) (*polle
 		return nil, err
 	}
 	p.handle, q.Registered = handle, func() { close(p.opened) }
-	// What identifies the caller stays, the end of this call does not matter.
+	// The query keeps the caller's identity, but outlives this call.
 	ctx, p.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	p.idle = time.AfterFunc(polledTTL, func() {
 		s.polled.drop(handle)
-		p.cancel(sqlstate.New(sqlstate.QueryCanceled, "nobody asked after the query for %s", polledTTL))
+		p.cancel(sqlstate.New(sqlstate.QueryCanceled, "the query was not polled or fetched for %s", polledTTL))
 	})
 	lease := caller.LocalOf(ctx).Lease
 	lease.Hold(p, func() { p.cancel(sqlstate.New(sqlstate.QueryCanceled, "the client went away")) })
@@ -184,8 +183,8 @@ func (p *polledQuery) run(ctx context.Context, e *engine.Engine) {
 	}
 }
 
-// rendezvous is the stream of a polled query: the first message waits for the
-// client's stream, which all of them then go to.
+// rendezvous is the output stream of a polled query. It blocks the first message until the client's stream arrives, and
+// then forwards all messages to that stream.
 type rendezvous struct {
 	*ipcstream.Writer // sends to the rendezvous itself
 
@@ -201,8 +200,8 @@ func (r *rendezvous) Begin(ctx context.Context, state stmtstate.State, schema *c
 	return r.Writer.Begin(ctx, state, schema)
 }
 
-// meet waits for the client's stream.
-func (r *rendezvous) meet() error {
+// awaitClient waits for the client's stream.
+func (r *rendezvous) awaitClient() error {
 	if r.to != nil {
 		return nil
 	}
@@ -219,7 +218,7 @@ func (r *rendezvous) meet() error {
 }
 
 func (r *rendezvous) Send(d *flight.FlightData) error {
-	if err := r.meet(); err != nil {
+	if err := r.awaitClient(); err != nil {
 		return err
 	}
 	return r.to.Send(d)
@@ -267,7 +266,7 @@ func (s *pollService) polledReady(p *polledQuery, d *flight.FlightDescriptor) (*
 	return out, nil
 }
 
-// sendPolled answers the DoGet of a polled query; there can be one.
+// sendPolled answers the DoGet of a polled query, which can be fetched only once.
 func (s *pollService) sendPolled(handle string, stream flight.FlightService_DoGetServer) error {
 	ctx := stream.Context()
 	p, err := s.polled.take(strings.TrimPrefix(handle, polledPrefix))
@@ -281,8 +280,7 @@ func (s *pollService) sendPolled(handle string, stream flight.FlightService_DoGe
 	case <-ctx.Done():
 		p.cancel(sqlstate.New(sqlstate.QueryCanceled, "the client went away: %w", ctx.Err()))
 	}
-	// The stream is the query's until that is over: a handler must not return
-	// while others write to it.
+	// The query writes to the stream until it ends, and a gRPC handler must not return while its stream is in use.
 	stop := context.AfterFunc(ctx, func() {
 		p.cancel(sqlstate.New(sqlstate.QueryCanceled, "the client went away: %w", ctx.Err()))
 	})
@@ -294,9 +292,9 @@ func (s *pollService) sendPolled(handle string, stream flight.FlightService_DoGe
 	return nil
 }
 
-// RenewFlightEndpoint keeps a result for another while. An endpoint that was
-// renewed can be fetched any number of times until it expires, each time with
-// the rows of that moment; one that was not, a direct one and one that writes, once.
+// RenewFlightEndpoint extends the lifetime of a result. A renewed endpoint can be fetched any number of times until it
+// expires, and each fetch returns the current rows. An endpoint can be fetched only once if it was not renewed, is
+// direct, or writes.
 func (s *pollService) RenewFlightEndpoint(ctx context.Context, req *flight.RenewFlightEndpointRequest) (*flight.FlightEndpoint, error) {
 	endpoint := req.GetEndpoint()
 	if ticket := coordinator.ParseDirectTicket(endpoint.GetTicket()); ticket != nil {
@@ -305,7 +303,7 @@ func (s *pollService) RenewFlightEndpoint(ctx context.Context, req *flight.Renew
 	}
 	statement, ok := statementHandle(endpoint.GetTicket())
 	if !ok {
-		return nil, fail(ctx, s.engine, sqlstate.New(sqlstate.FeatureNotSupported, "the endpoint is not one of a statement, whose results alone expire"))
+		return nil, fail(ctx, s.engine, sqlstate.New(sqlstate.FeatureNotSupported, "only the endpoint of a statement can be renewed"))
 	}
 	ticket, ttl := endpoint.GetTicket(), s.results.ttl
 	if handle, polled := strings.CutPrefix(statement, polledPrefix); polled {

@@ -128,7 +128,7 @@ func (s *Service) GetFlightInfo(ctx context.Context, d *flight.FlightDescriptor)
 			s.cfg.Sessions.OfferToken(ctx)
 		}
 		info, err := s.FlightServer.GetFlightInfo(ctx, d)
-		return info, stated(err)
+		return info, withSQLState(err)
 	}
 	s.cfg.Sessions.OfferToken(ctx)
 	text, err := s.statementText(d)
@@ -146,7 +146,7 @@ func (s *Service) PollFlightInfo(ctx context.Context, d *flight.FlightDescriptor
 		}
 		if commandIsFlightSQL(d.GetCmd()) {
 			info, err := s.FlightServer.PollFlightInfo(ctx, d)
-			return info, stated(err)
+			return info, withSQLState(err)
 		}
 	}
 	text, err := s.statementText(d)
@@ -160,7 +160,7 @@ func (s *Service) PollFlightInfo(ctx context.Context, d *flight.FlightDescriptor
 func (s *Service) GetSchema(ctx context.Context, d *flight.FlightDescriptor) (*flight.SchemaResult, error) {
 	if d.GetType() == flight.DescriptorCMD && commandIsFlightSQL(d.GetCmd()) {
 		schema, err := s.FlightServer.GetSchema(ctx, d)
-		return schema, stated(err)
+		return schema, withSQLState(err)
 	}
 	text, err := s.statementText(d)
 	if err != nil {
@@ -173,7 +173,7 @@ func (s *Service) GetSchema(ctx context.Context, d *flight.FlightDescriptor) (*f
 func (s *Service) getListing(t *flight.Ticket, stream flight.FlightService_DoGetServer) error {
 	switch {
 	case commandIsFlightSQL(t.GetTicket()):
-		return stated(s.FlightServer.DoGet(t, stream))
+		return withSQLState(s.FlightServer.DoGet(t, stream))
 	case coordinator.ParseDirectTicket(t) != nil:
 		return flightproto.ToStatus(sqlstate.New(sqlstate.ProtocolViolation, "the ticket is for a worker, not for a gateway").
 			WithHint("Send the ticket to the location of its endpoint, or SET skein.direct_endpoints = off."))
@@ -183,7 +183,7 @@ func (s *Service) getListing(t *flight.Ticket, stream flight.FlightService_DoGet
 
 // withSQLState adds a SQLSTATE to those errors of the flightsql adapter that lack one: unsupported calls and malformed
 // messages.
-func stated(err error) error {
+func withSQLState(err error) error {
 	st, ok := status.FromError(err)
 	if !ok || len(st.Details()) > 0 || (st.Code() != codes.Unimplemented && st.Code() != codes.InvalidArgument) {
 		return err
@@ -226,7 +226,7 @@ func (s *Service) DoPut(stream flight.FlightService_DoPutServer) error {
 			"the first message of a DoPut carries no descriptor that Skein knows").
 			WithHint("Send a Flight SQL command, or a path that names a table."))
 	}
-	return stated(s.FlightServer.DoPut(put))
+	return withSQLState(s.FlightServer.DoPut(put))
 }
 
 // checkedPut returns the first message, which has already been read, and validates all that follow.

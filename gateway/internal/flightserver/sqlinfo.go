@@ -39,8 +39,8 @@ const (
 // maxName is the bytes of the longest name: PostgreSQL's parser cuts longer ones.
 const maxName = 63
 
-// registerSqlInfo declares what this server can do. Keep it truthful: clients
-// switch features on and off by it. Limits of 0 are none, or none known.
+// registerSqlInfo declares what this server can do. Keep it accurate, because clients turn features on and off by it. A
+// limit of 0 means no limit, or an unknown one.
 func registerSqlInfo(s *metadataService, cfg *Config) error {
 	for _, group := range []map[flightsql.SqlInfo]any{serverInfo(cfg), syntaxInfo(), supportInfo(), limitInfo(cfg)} {
 		for id, value := range group {
@@ -76,7 +76,7 @@ func serverInfo(cfg *Config) map[flightsql.SqlInfo]any {
 	}
 }
 
-// transactionInfo replaces entries for the clients that are told of transactions.
+// transactionInfo has the entries that differ when transaction support is announced.
 func transactionInfo() map[flightsql.SqlInfo]any {
 	return map[flightsql.SqlInfo]any{
 		flightsql.SqlInfoFlightSqlServerTransaction:                 int32(flightsql.SqlTransactionSavepoint),
@@ -96,7 +96,7 @@ func syntaxInfo() map[flightsql.SqlInfo]any {
 		flightsql.SqlInfoDDLTable:                                            true,
 		flightsql.SqlInfoIdentifierCase:                                      int64(flightsql.SqlCaseSensitivityLowerCase),
 		flightsql.SqlInfoIdentifierQuoteChar:                                 `"`,
-		flightsql.SqlInfoQuotedIdentifierCase:                                int64(flightsql.SqlCaseSensitivityUnknown), // kept as written, which has no value
+		flightsql.SqlInfoQuotedIdentifierCase:                                int64(flightsql.SqlCaseSensitivityUnknown), // quoted names keep their case, for which the enumeration has no value
 		flightsql.SqlInfoAllTablesAreASelectable:                             true,
 		flightsql.SqlInfoNullOrdering:                                        int64(flightsql.SqlNullOrderingSortHigh),
 		flightsql.SqlInfoKeywords:                                            keywords(),
@@ -181,8 +181,7 @@ func limitInfo(cfg *Config) map[flightsql.SqlInfo]any {
 	}
 }
 
-// The functions that JDBC and ODBC know by a name that Skein also uses, or may
-// come to use: those it has are told to clients.
+// The JDBC and ODBC function names that Skein uses or may come to use. Only those that exist are reported to clients.
 var (
 	numericFunctions = strings.Fields(`abs acos asin atan atan2 ceiling cos cot degrees exp floor log log10 mod pi power
 		radians random round sign sin sqrt tan truncate`)
@@ -191,12 +190,12 @@ var (
 	systemFunctions   = strings.Fields(`coalesce current_database current_schema current_user nullif version`)
 	datetimeFunctions = strings.Fields(`age current_date current_timestamp date_part date_trunc extract localtimestamp
 		make_date make_timestamp now to_char to_date to_timestamp`)
-	// expressions are those that the grammar knows rather than the registry.
+	// expressions are the functions that are part of the grammar, and so are not in the function registry.
 	expressions = strings.Fields(`coalesce current_database current_date current_schema current_timestamp current_user extract
 		localtimestamp now nullif position substring trim version`)
 )
 
-// functionsNamed are those of some names that SQL texts can call.
+// functionsNamed filters names down to the functions that SQL can call.
 func functionsNamed(names []string) []string {
 	known := exec.ScalarNames()
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
@@ -217,7 +216,7 @@ func keywords() []string {
 	return slices.DeleteFunc(sql.ReservedWords(), func(w string) bool { return slices.Contains(sql92Keywords, w) })
 }
 
-// convertible are the types of SQL that Flight SQL's conversions know.
+// convertible lists the SQL types that have a code in Flight SQL's table of conversions.
 var convertible = []struct {
 	to flightsql.SqlSupportsConvert
 	dt arrow.DataType
@@ -239,7 +238,7 @@ var convertible = []struct {
 	{flightsql.SqlConvertVarchar, catalog.Text},
 }
 
-// conversions are the types that CAST takes, and what it makes of each.
+// conversions maps each source type of CAST to its possible target types.
 func conversions() map[int32][]int32 {
 	out := make(map[int32][]int32, len(convertible))
 	for _, from := range convertible {
@@ -252,11 +251,11 @@ func conversions() map[int32][]int32 {
 	return out
 }
 
-// transactionsHeader is the call header by which a client asks to be told of transactions, or not to be.
+// transactionsHeader is the request header with which a client turns the announcement of transaction support on or off.
 const transactionsHeader = "skein-transactions"
 
-// DoGetSqlInfo announces transactions only on request. Python's ADBC turns autocommit off when
-// it hears of them, and a script that never commits would lose its writes.
+// DoGetSqlInfo announces transactions only on request. Python's ADBC turns autocommit off if the server announces them,
+// and a script that never commits would lose its writes.
 func (s *metadataService) DoGetSqlInfo(ctx context.Context, cmd flightsql.GetSqlInfo) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	if err := s.cluster.Lease.Confirm(ctx, stmtstate.None); err != nil {
 		return nil, nil, fail(ctx, s.engine, err)

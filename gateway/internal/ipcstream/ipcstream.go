@@ -40,17 +40,17 @@ func (s *Writer) Begin(_ context.Context, _ stmtstate.State, schema *coordinator
 	if s.w = flightproto.NewStreamWriter(s.to, schema.Stream, nil); schema.Ingested != nil {
 		s.converting = arrowconv.NewIngestedWriter(s.to, schema.Ingested)
 		s.w.Divert(s.converting.Write)
-		return nil // Joined batches could outgrow a client's limit in their conversion.
+		return nil // Batches are not coalesced, because the conversion could grow them beyond a client's message limit.
 	}
 	s.w.ForClient()
 	return nil
 }
 
 // Write encodes a batch.
-func (s *Writer) Write(b *columnar.Batch) error { return unsent(s.w.Write(b)) }
+func (s *Writer) Write(b *columnar.Batch) error { return sendError(s.w.Write(b)) }
 
 // Forward sends a message that a worker has encoded.
-func (s *Writer) Forward(m *flightproto.Message) error { return unsent(s.w.Forward(m)) }
+func (s *Writer) Forward(m *flightproto.Message) error { return sendError(s.w.Forward(m)) }
 
 // Close sends what is buffered, and the schema of an empty result.
 func (s *Writer) Close() error {
@@ -60,8 +60,8 @@ func (s *Writer) Close() error {
 	return s.converting.Close()
 }
 
-// unsent says why rows did not reach the client, if they did not.
-func unsent(err error) error {
+// sendError wraps an error from sending rows to the client. It returns nil for nil.
+func sendError(err error) error {
 	if err == nil {
 		return nil
 	}

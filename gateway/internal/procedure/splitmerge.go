@@ -17,8 +17,8 @@ import (
 	"skein/sqlstate"
 )
 
-// callSplitOrMerge runs skein.split_tablet and skein.merge_tablets, which return when
-// the job is over. A statement that is cancelled before leaves it going on.
+// callSplitOrMerge runs skein.split_tablet and skein.merge_tablets, which return when the job has ended. Cancelling the
+// statement does not stop the job.
 //
 // The balancer may move a replica at any time, so the statement waits for such a move.
 func (e *Executor) callSplitOrMerge(ctx context.Context, state stmtstate.State, c *sql.Call) (int64, error) {
@@ -104,8 +104,8 @@ func tabletArgument(c *sql.Call, i int) (catalog.TabletID, error) {
 	return catalog.TabletID(n), nil
 }
 
-// splitKeyOf reads where to split a table's tablet: a bucket of a hashed table,
-// else a value of the first column by which its rows are divided.
+// splitKeyOf parses the point at which to split a tablet: a bucket for a hash-partitioned table, and otherwise a value
+// of the first partitioning column.
 func splitKeyOf(ctx context.Context, state stmtstate.State, t *catalog.Table, key *planner.Literal) (*catalog.Splitter, error) {
 	text, ok := key.Value.(string)
 	if !ok {
@@ -129,7 +129,7 @@ func splitKeyOf(ctx context.Context, state stmtstate.State, t *catalog.Table, ke
 	value, err := sql.Default(state.Context(ctx), &column)
 	if err != nil {
 		return nil, sqlstate.New(sqlstate.InvalidText, "%q is not a value of column %q to split at", text, column.Name).
-			WithHint("give a constant of type %s", catalog.TypeName(column.Type))
+			WithHint("Give a constant of type %s.", catalog.TypeName(column.Type))
 	}
 	literal, ok := value.(*planner.Literal)
 	if !ok || literal.Value == nil {
@@ -152,10 +152,10 @@ func (e *Executor) awaitJob(ctx context.Context, begun metastore.TableReply) err
 func jobEnded(meta *metastore.MetaSnapshot, begun metastore.TableReply) (bool, error) {
 	switch job, ok := meta.Job(begun.Job.ID); {
 	case !ok && meta.Version >= begun.Version:
-		return true, sqlstate.New(sqlstate.UndefinedObject, "job %d is over and no longer remembered", begun.Job.ID).
+		return true, sqlstate.New(sqlstate.UndefinedObject, "job %d has ended, and its record has been removed", begun.Job.ID).
 			WithHint("See skein.tablets for whether it has taken effect.")
 	case ok && job.State == metastore.JobAborted:
-		return true, sqlstate.New(sqlstate.ObjectNotInState, "job %d, the %s of tablets %v, was given up: %s", job.ID, job.Kind, job.Tablets, job.Error)
+		return true, sqlstate.New(sqlstate.ObjectNotInState, "job %d, the %s of tablets %v, was aborted: %s", job.ID, job.Kind, job.Tablets, job.Error)
 	default:
 		return ok && job.State == metastore.JobDone, nil
 	}

@@ -99,7 +99,7 @@ func newBuffer() buffer {
 }
 
 // applyPolicy switches to a new policy, and discards the buffered data that it makes obsolete.
-func (b *buffer) follow(p policy) {
+func (b *buffer) applyPolicy(p policy) {
 	if p.retention == 0 {
 		b.listed, b.bytes = nil, 0
 	}
@@ -110,7 +110,7 @@ func (b *buffer) follow(p policy) {
 }
 
 // halfFull reports whether the buffer is more than half full.
-func (b *buffer) crowded() bool { return b.bytes > maxBuffered/2 || len(b.totals) > maxTotals/2 }
+func (b *buffer) halfFull() bool { return b.bytes > maxBuffered/2 || len(b.totals) > maxTotals/2 }
 
 // trySpend takes bytes from the token bucket, unless less than the fraction floor would remain.
 func (b *buffer) trySpend(bytes int, floor float64) bool {
@@ -177,13 +177,13 @@ func (b *buffer) total(key totalKey, of shape, started time.Time) *total {
 func (b *buffer) take(now time.Time) batch {
 	out := batch{listed: b.listed}
 	b.listed, b.bytes = nil, 0
-	crowded, life := len(b.totals) > maxTotals/2, min(totalLife, b.policy.retention/4)
+	halfFull, life := len(b.totals) > maxTotals/2, min(totalLife, b.policy.retention/4)
 	for key, t := range b.totals {
 		if t.unwritten != [2]int{} {
 			t.unwritten = [2]int{}
 			out.totals = append(out.totals, *t)
 		}
-		if crowded || now.Sub(t.first) > life {
+		if halfFull || now.Sub(t.first) > life {
 			delete(b.totals, key)
 		}
 	}

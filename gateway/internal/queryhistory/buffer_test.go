@@ -14,7 +14,7 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 func bufferWith(rate float64) *buffer {
 	b := newBuffer()
-	b.follow(policy{retention: 24 * time.Hour, rate: rate})
+	b.applyPolicy(policy{retention: 24 * time.Hour, rate: rate})
 	return &b
 }
 
@@ -80,12 +80,12 @@ func TestATotalIsRewrittenUntilItIsOldOrReset(t *testing.T) {
 	if fresh := next(later); fresh.row == first.row || fresh.calls != 1 {
 		t.Errorf("an old total went on as %+v", fresh)
 	}
-	b.follow(policy{retention: time.Hour, rate: 1 << 20, reset: 7})
+	b.applyPolicy(policy{retention: time.Hour, rate: 1 << 20, reset: 7})
 	if reset := next(later); reset.calls != 1 || reset.reset != 7 {
 		t.Errorf("a reset gave %+v", reset)
 	}
 	b.run("SELECT 1", later, 0)
-	if b.follow(policy{reset: 7}); len(b.listed)+len(b.totals) > 0 {
+	if b.applyPolicy(policy{reset: 7}); len(b.listed)+len(b.totals) > 0 {
 		t.Error("a history that is off keeps statements")
 	}
 }

@@ -46,9 +46,8 @@ var views = map[string]view{
 	}},
 }
 
-// Open returns the rows of a system table of the history that a user may see, in a schema.
-// They include what this gateway has recorded, if that can be written. Open returns nil for
-// another system table, and if nothing is stored.
+// Open returns the rows of a history table that a user may see, with the columns of schema. They include this gateway's
+// buffered statements, if those can be flushed. Open returns nil for any other system table, and if nothing is stored.
 func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who auth.Identity, scan *planner.TabletScan, schema *arrow.Schema) (exec.Operator, error) {
 	v, ok := views[scan.Table.Name]
 	if !ok || !catalog.ReservedSchema(scan.Table.Schema) || scan.Table.Temporary != nil {

@@ -21,8 +21,9 @@ import (
 const (
 	// tick is how often a Recorder checks whether a batch is due.
 	tick = 500 * time.Millisecond
-	// flushTimeout bounds a flush in the background, and hurriedTimeout one that a reader or a stop waits for.
-	flushTimeout, hurriedTimeout = 30 * time.Second, 2 * time.Second
+	// flushTimeout limits a flush in the background, and foregroundTimeout a flush that a reader or a shutdown waits
+	// for.
+	flushTimeout, foregroundTimeout = 30 * time.Second, 2 * time.Second
 	// writeBytes bounds one write, roughly.
 	writeBytes = 1 << 20
 )
@@ -40,9 +41,9 @@ type Recorder struct {
 
 	mu     sync.Mutex
 	buffer buffer
-	meta   *metastore.MetaSnapshot // that buffer.policy is from
-	// crowded gets a value when the buffer becomes half full.
-	crowded chan struct{}
+	meta   *metastore.MetaSnapshot // the source of buffer.policy
+	// halfFull gets a value when the buffer becomes half full.
+	halfFull chan struct{}
 
 	// flushing is a semaphore that guards unwritten and failing.
 	flushing  chan struct{}
@@ -56,7 +57,7 @@ type Recorder struct {
 // New returns a Recorder, which writes nothing in the background until Run.
 func New(cfg Config) *Recorder {
 	r := &Recorder{
-		Config: cfg, buffer: newBuffer(), crowded: make(chan struct{}, 1), flushing: make(chan struct{}, 1), dropped: map[drop]prometheus.Counter{},
+		Config: cfg, buffer: newBuffer(), halfFull: make(chan struct{}, 1), flushing: make(chan struct{}, 1), dropped: map[drop]prometheus.Counter{},
 		failures: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "skein_gateway_history_write_failures_total", Help: "Failed attempts to write a batch of the query history.",
 		}),
@@ -95,35 +96,35 @@ func (r *Recorder) Record(s coordinator.EndedStatement) {
 	var tokens [48]token
 	of := shapeOf(tokens[:0], expanded(s.Text, s.Prepared))
 	s.Text, s.Prepared = clipWithoutSecrets(s.Text), ""
-	if s.UserID == 0 { // Config.Identify need not know it.
+	if s.UserID == 0 { // A custom Config.Identify may leave the id unset.
 		user, _ := r.Cluster.Current().Meta.User(s.User)
 		s.UserID = user.ID
 	}
 	key := totalKey{s.User, s.UserID, of.fingerprint()}
 
 	r.mu.Lock()
-	wasCrowded := r.buffer.crowded()
+	wasHalfFull := r.buffer.halfFull()
 	reason := r.buffer.add(&s, key, of)
-	crowded := r.buffer.crowded()
+	halfFull := r.buffer.halfFull()
 	r.mu.Unlock()
 	if reason != "" {
 		r.dropped[reason].Inc()
 	}
-	if crowded && !wasCrowded {
+	if halfFull && !wasHalfFull {
 		select {
-		case r.crowded <- struct{}{}:
+		case r.halfFull <- struct{}{}:
 		default:
 		}
 	}
 }
 
-// policy returns that of the current metadata, which the buffer then follows.
+// policy returns the policy of the current metadata, and applies it to the buffer.
 func (r *Recorder) policy() policy {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if meta := r.Cluster.Current().Meta; meta != r.meta {
 		r.meta = meta
-		r.buffer.follow(policy{
+		r.buffer.applyPolicy(policy{
 			retention: meta.SettingDuration(metastore.SettingQueryHistoryRetention), interval: meta.SettingDuration(metastore.SettingQueryHistoryInterval),
 			rate: float64(meta.SettingInt(metastore.SettingQueryHistoryRate)), reset: meta.TotalsReset,
 		})
@@ -138,7 +139,7 @@ func (r *Recorder) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-r.crowded:
+		case <-r.halfFull:
 		case <-time.After(min(tick, interval)):
 			if time.Since(last) < interval {
 				continue
@@ -157,7 +158,7 @@ func (r *Recorder) Flush(ctx context.Context) {
 	own, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	r.flush(own, hurriedTimeout)
+	r.flush(own, foregroundTimeout)
 }
 
 // flush writes the rest of the last batch, and then a new one. A failure is counted and logged.
@@ -212,7 +213,7 @@ func (r *Recorder) writeBatch(ctx context.Context) (err error) {
 func write[R any](ctx context.Context, r *Recorder, l *layout[R], rows []R, textBytes func(*R) int) ([]R, error) {
 	for len(rows) > 0 {
 		n := 0
-		for bytes := 0; n < len(rows) && n < max(batchsize.HeldRows-1, 1) && bytes < writeBytes; n++ { // One log entry commits so many.
+		for bytes := 0; n < len(rows) && n < max(batchsize.HeldRows-1, 1) && bytes < writeBytes; n++ { // A write of this size commits in one log entry.
 			bytes += rowBytes + textBytes(&rows[n])
 		}
 		if err := l.store(ctx, r, rows[:n]); err != nil {

@@ -15,10 +15,10 @@ const (
 
 // listingTimeouts shortens the timeout of a slow catalog, so that it does not delay every listing of Skein's own
 // tables. The zero value is ready for use.
-type timeout struct{ lateAt sync.Map }
+type listingTimeouts struct{ lateAt sync.Map }
 
 // limit returns a catalog's timeout in a listing that does not name it.
-func (p *timeout) limit(catalog string, now time.Time) time.Duration {
+func (p *listingTimeouts) limit(catalog string, now time.Time) time.Duration {
 	if at, ok := p.lateAt.Load(catalog); ok && now.Sub(at.(time.Time)) < latePeriod {
 		return lateListingTime
 	}
@@ -26,7 +26,7 @@ func (p *timeout) limit(catalog string, now time.Time) time.Duration {
 }
 
 // exceeded records that a catalog has timed out.
-func (p *timeout) exceeded(catalog string, limit time.Duration, now time.Time) {
+func (p *listingTimeouts) exceeded(catalog string, limit time.Duration, now time.Time) {
 	if limit == unnamedListingTime {
 		p.lateAt.Store(catalog, now)
 	}

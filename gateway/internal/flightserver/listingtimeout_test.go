@@ -6,7 +6,7 @@ import (
 )
 
 func TestTimeoutReturns(t *testing.T) {
-	var p timeout
+	var p listingTimeouts
 	now := time.Unix(0, 0)
 	for _, want := range []time.Duration{unnamedListingTime, lateListingTime, unnamedListingTime} {
 		if got := p.limit("slow", now); got != want || p.limit("other", now) != unnamedListingTime {
