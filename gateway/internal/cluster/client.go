@@ -21,7 +21,7 @@ const (
 	watchBackoff = 200 * time.Millisecond
 	// MetaTimeout bounds one request to the meta group.
 	MetaTimeout = 10 * time.Second
-	// quorumTimeout bounds asking the quorum where any replica's answer may do.
+	// quorumTimeout bounds a quorum read that can fall back to any replica.
 	quorumTimeout = 2 * time.Second
 )
 
@@ -41,7 +41,7 @@ type Config struct {
 	Identify func(context.Context) auth.Identity
 	// Now is the clock by which the down mark of a failed worker expires.
 	Now func() time.Time
-	// Alone says that the cluster has no other gateway, for which commits would wait.
+	// Alone is set if the cluster has no other gateway, so that commits need no commit wait.
 	Alone bool
 	// Self is the record that the client keeps in the meta group. It keeps none without an ID.
 	Self metastore.GatewayInfo
@@ -68,8 +68,7 @@ type Client struct {
 	admitted  context.Context // see Admitted
 	refuse    context.CancelCauseFunc
 
-	// Failures come in crowds: all statements on a lost worker want to know what is
-	// there now.
+	// Failures come in bursts: all statements on a lost worker refresh the metadata at once.
 	quorum, replicas *coalescer // reads of the metadata
 	logged           string     // the last message of checkVersions
 

@@ -14,7 +14,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 )
 
-// connect returns a client that has heard of all workers.
+// connect returns a client that has the status of all workers.
 func connect(t *testing.T, f *gatewaytest.Cluster, options ...func(*Config)) *Client {
 	t.Helper()
 	pool := flightproto.NewPool()
@@ -40,8 +40,8 @@ func knows(c *Client) bool {
 	return len(snap.Leaders) == 3 && snap.Stats[7].Rows == 3*gatewaytest.TabletRows
 }
 
-// What workers told of themselves outlasts statements that go away while they are
-// asked, and workers that do not answer for a while.
+// The workers' last status survives statements that are cancelled during a poll, and workers that do not answer for a
+// while.
 func TestSilentWorkersAreRemembered(t *testing.T) {
 	t.Parallel()
 	f := gatewaytest.NewCluster(t, 3)

@@ -10,12 +10,12 @@ import (
 	"skein/sqlstate"
 )
 
-// Decide sends a command that is a commit point, until it knows the outcome, and returns
-// its reply. If it cannot know, the error has SQLSTATE 40003 and names the question.
+// Decide sends a command that is a commit point, and retries it until the outcome is known. If the outcome stays
+// unknown, the error has SQLSTATE 40003 and reads "it is not known whether" followed by question.
 func (c *Client) Decide(ctx context.Context, request metastore.Request, question string) (metastore.TableReply, error) {
 	request = c.stamped(request)
 	var reply metastore.TableReply
-	lost, unknown := false, false // an answer, and the outcome
+	lost, unknown := false, false // lost: some attempt got no reply
 	err := retry.Keeping.Do(ctx, c.Backoff, func(retry.Attempt) (bool, error) {
 		reply = metastore.TableReply{}
 		asking, cancel := context.WithTimeout(ctx, MetaTimeout)
@@ -35,15 +35,15 @@ func (c *Client) Decide(ctx context.Context, request metastore.Request, question
 	return reply, err
 }
 
-// stamped returns a request with an id and a date. The meta group runs it at most once, however
-// late it is repeated.
+// stamped adds an id and the current metadata version to a request. The meta group then runs it at most once, however
+// late it is retried.
 func (c *Client) stamped(request metastore.Request) metastore.Request {
 	return metastore.Dated(metastore.Identified(request, NewID), c.Current().Meta.Version).(metastore.Request)
 }
 
-// groupRefuses reports whether the meta group, which knows what it has done by the request's
-// id, has rejected a command. Other errors are a worker's own, which may refuse to ask for what
-// another one has done.
+// groupRefuses reports whether the meta group itself has rejected a command. That is definitive, because the group
+// deduplicates requests by id. Any other error may come from a worker that did not forward the command, and says
+// nothing about an earlier attempt.
 func groupRefuses(err error) bool {
 	code := string(sqlstate.CodeOf(err))
 	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "3F") || strings.HasPrefix(code, "2B") || code == string(sqlstate.SerializationFailure)

@@ -14,8 +14,8 @@ import (
 // Alone reports whether the cluster has no other gateway.
 func (c *Client) Alone() bool { return c.alone }
 
-// Maintain has every reachable replica of the tables do some work, and then reads the
-// new statistics. It fails if no replica of some tablet did the work.
+// Maintain runs VACUUM or ANALYZE work on every reachable replica of the tables, and then reads the new statistics. It
+// fails if no replica of some tablet did the work.
 func (c *Client) Maintain(ctx context.Context, tables []*catalog.Table, work flightproto.Maintenance) (err error) {
 	if work.Authorization, err = c.Signer.Sign(ctx, flightproto.SubjectMaintain); err != nil {
 		return err

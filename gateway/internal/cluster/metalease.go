@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// metadataLease is how long a gateway binds statements after it has asked the quorum for the
-	// metadata version. A change is acknowledged only after that time.
+	// metadataLease is how long a gateway may use its cached metadata after it has asked the quorum for the current
+	// version. A change is acknowledged only after that time.
 	metadataLease = 50 * time.Millisecond
 	// closeAhead is how far ahead a gateway closes the catalog. It exceeds the lease, so that a
 	// write which is sent at the lease's end still commits below the closed timestamp.
 	closeAhead = metadataLease + 20*time.Millisecond
-	// leaseHedgeDelay is the wait before a further worker is asked. leaseTimeout bounds the wait
-	// for a quorum, and outlasts an election.
+	// leaseHedgeDelay is the delay before a renewal is also sent to another worker. leaseTimeout bounds the wait for a
+	// quorum, and is longer than an election.
 	leaseHedgeDelay = 500 * time.Millisecond
 	leaseTimeout    = 5 * time.Second
 )
@@ -39,8 +39,21 @@ type metaGroup interface {
 	incompatible() error
 }
 
-// Lease says until when the gateway's metadata has all acknowledged changes. Its times
-// are those of Clock.monotonic. It is safe for concurrent use.
+// Lease is the gateway's metadata lease. Its times are those of Clock.monotonic. It is safe for concurrent use.
+//
+// # The metadata lease
+//
+// Gateways bind statements against cached metadata, without a round trip per statement. A renewal is a log entry of the
+// meta group, and gives two guarantees:
+//
+//   - Until the lease ends, Current has every acknowledged change. This holds because the gateway that makes a change
+//     waits out all earlier leases before it acknowledges (AwaitLeases). It relies on bounded clock drift. Without that
+//     wait, a statement could use a dropped table or a revoked privilege.
+//   - Current has every change up to the closed timestamp, because later versions commit above it. This depends only on
+//     the order of the log, and is what a Permit relies on.
+//
+// Without a quorum, reads continue on the last known metadata, with a notice. Writes fail, because they could be
+// acknowledged in a table that has been dropped or replaced.
 type Lease struct {
 	group metaGroup
 	clock *Clock
@@ -54,13 +67,13 @@ type Lease struct {
 	wake     chan struct{}
 	until    atomic.Int64
 	closed   atomic.Uint64 // Current has every change up to this timestamp
-	commits  atomic.Int64  // of definitions together with rows, which Current may lack
+	commits  atomic.Int64  // commits in flight of definitions together with rows, which Current may lack
 	used     atomic.Int64
 	running  atomic.Int64  // plans on the workers
 	changed  atomic.Int64  // when the gateway first saw its current version
 	noQuorum atomic.Bool   // the last renewal has failed
 	lost     atomic.Int64  // when the first of the failed renewals began
-	waived   atomic.Uint64 // how often the last known metadata has served
+	waived   atomic.Uint64 // how often unconfirmed metadata was used
 	local    localPermits
 }
 
@@ -95,10 +108,10 @@ func (l *Lease) Waived() uint64 { return l.waived.Load() }
 const UnconfirmedNotice = "the gateway reaches no quorum of the meta group, and has used the last definitions that it knows: " +
 	"a table may have been dropped, replaced, altered or given more tablets since"
 
-// ConfirmAt is Confirm that also waits until Current includes every change up to a timestamp.
+// ConfirmAt is like Confirm, but also waits until Current includes every change up to a timestamp.
 //
-// A gateway that is alone applies its changes in order. Only a commit that is under way can
-// put rows before the definitions.
+// The only gateway of a cluster applies its changes in order. It needs to wait only while a commit in flight could make
+// rows visible before their definitions.
 func (l *Lease) ConfirmAt(ctx context.Context, state stmtstate.State, timestamp uint64) error {
 	if l.alone && l.commits.Load() == 0 {
 		return nil
@@ -106,8 +119,8 @@ func (l *Lease) ConfirmAt(ctx context.Context, state stmtstate.State, timestamp 
 	return l.confirm(ctx, state, timestamp)
 }
 
-// ConfirmPast is ConfirmAt for a read that can be repeated at its timestamp. It also covers a change
-// that the only gateway has under way, which may commit below the timestamp.
+// ConfirmPast is ConfirmAt for a historical read, which must be repeatable. It also waits for a change that the only
+// gateway has in flight, which may commit below the timestamp.
 func (l *Lease) ConfirmPast(ctx context.Context, state stmtstate.State, timestamp uint64) error {
 	if l.alone && timestamp <= l.closed.Load() {
 		return nil
@@ -124,15 +137,16 @@ func (l *Lease) CloseCatalog(ctx context.Context, state stmtstate.State, timesta
 		WithHint("Try again when a majority of the workers is up.")
 }
 
-// BeginCatalogCommit precedes the choice of the timestamp at which definitions commit together
-// with rows. The caller calls end once Current has the outcome, and never if that stays unknown.
+// BeginCatalogCommit must be called before the timestamp is chosen at which definitions commit together with rows. The
+// caller calls end once Current has the outcome. It must not call end if the outcome stays unknown.
 func (l *Lease) BeginCatalogCommit() (end func()) {
 	l.commits.Add(1)
 	return func() { l.commits.Add(-1) }
 }
 
-// idleLimit is how long after its last use the lease is renewed in the background. Each renewal is a log
-// entry on every worker. While a long query runs, the next statement can better afford to wait for one.
+// idleLimit is how long after its last use the lease is renewed in the background. Each renewal costs a log entry on
+// every worker. The limit is shorter while a query runs, because beside a long query the wait for one renewal matters
+// less.
 func (l *Lease) idleLimit() time.Duration {
 	if l.running.Load() > 0 {
 		return min(metadataLease, retention.IdleLease)
@@ -186,8 +200,8 @@ func (l *Lease) requireLease(ctx context.Context, timestamp uint64) error {
 	return l.requireRenewal(ctx)
 }
 
-// requireRenewal returns nil after a renewal that began after the call. It outlasts an election, and
-// waits a little for a quorum that is known to be lost.
+// requireRenewal waits for a successful renewal that began after the call. Its timeout is longer than an election, but
+// shorter if the quorum is already known to be lost.
 func (l *Lease) requireRenewal(ctx context.Context) error {
 	if err := l.group.Refusal(); err != nil {
 		return err
@@ -221,7 +235,7 @@ func (l *Lease) awaitRenewal(ctx context.Context) bool {
 	return true
 }
 
-// noQuorumText says for an error that the meta group has not answered.
+// noQuorumText describes a missing quorum for an error message.
 func (l *Lease) noQuorumText() string {
 	const text = "this gateway reaches no quorum of the meta group"
 	if away := l.group.Current().Unreachable(); away != nil {

@@ -12,7 +12,7 @@ import (
 	"skein/sqlstate"
 )
 
-// lockPoll is how often a waiting statement looks at the gateway's copy of a lock.
+// lockPoll is how often a waiting statement checks the lock in the gateway's metadata.
 const lockPoll = 10 * time.Millisecond
 
 type lockedError struct {
@@ -32,8 +32,8 @@ func Locked(t *catalog.Table) error {
 // IsLocked reports whether err comes from Locked.
 func IsLocked(err error) bool { return errors.As(err, new(lockedError)) }
 
-// LockWaiter is the transaction of a statement that may wait for a table's write lock. The deadlock
-// detector must know of that wait. It is nil outside a transaction, and where no error comes from Locked.
+// LockWaiter is the transaction of a statement that may wait for a table's write lock. It reports that wait to the
+// deadlock detector. It is nil outside a transaction, and for operations that never fail with Locked.
 type LockWaiter interface {
 	// WaitsFor names the holder of the lock, or is called with "" when the wait has ended.
 	WaitsFor(holder string)

@@ -13,17 +13,18 @@ import (
 	"skein/sqlstate"
 )
 
-// ReferenceCheck is the search for the orphans that a transaction may have made in one foreign key.
+// ReferenceCheck searches for the orphans (referencing rows without a parent) that a transaction may have created under
+// one foreign key.
 type ReferenceCheck struct {
 	catalog.Reference
 	Keys    *Keys
-	Removed bool // the parent has lost the keys; otherwise new children have them
+	Removed bool // Keys were removed from the parent table; otherwise they were added to the child table
 
 	replaced *Keys // of the children that the new ones replace, or nil
 }
 
-// Locked returns the keys to lock. A child that replaces one of the same parent needs no lock, as in
-// PostgreSQL. Whoever removes that parent meets the lock on the old child.
+// Locked returns the keys to lock. As in PostgreSQL, a child row that replaces one with the same parent needs no lock.
+// A transaction that removes that parent blocks on the lock of the old child row.
 func (c ReferenceCheck) Locked() *Keys {
 	if c.replaced == nil || !c.replaced.Listed() || !c.Keys.Listed() {
 		return c.Keys
@@ -58,7 +59,7 @@ func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) err
 	}
 	return eachKey(orphans, func(key []byte, b *columnar.Batch, row int) error {
 		switch {
-		case c.Keys.Listed() && !suspects[string(key)]: // a lookup by several columns finds too much
+		case c.Keys.Listed() && !suspects[string(key)]: // A lookup by several columns returns false positives.
 			return nil
 		case !c.Removed:
 			return NotPresent(c.Reference, key)
@@ -97,7 +98,7 @@ func (c ReferenceCheck) orphans(validation *pb.Uncommitted) (planner.Node, error
 	return Orphans(children, parents, len(c.Key.Columns)), nil
 }
 
-// ConcurrentChange returns error 40001 for an orphan that two transactions would make together.
+// ConcurrentChange returns error 40001 for an orphan that two concurrent transactions would create together.
 func (c ReferenceCheck) ConcurrentChange() error {
 	written, other := c.Child, c.Parent
 	if c.Removed {
@@ -107,14 +108,14 @@ func (c ReferenceCheck) ConcurrentChange() error {
 		WithDetail("Together the two transactions would violate foreign key constraint %q.", c.Key.Name).WithHint("Roll back, and run the transaction again.")
 }
 
-// doubtRetries bounds how often a validation looks at rows whose transactions are undecided.
+// inDoubtRetries bounds how often a validation rereads the rows of in-doubt transactions.
 var doubtRetries = retry.Policy{Attempts: 10, Doublings: 10}
 
-// doubtPause makes the first pause between these attempts a millisecond.
+// inDoubtPause is doubled before its first use, so the first backoff is a millisecond.
 const doubtPause = time.Millisecond / 2
 
-// validateReferences fails if a prepared transaction may leave an orphan. Of a new child and the
-// removal of its parent, the one that prepares later sees the other.
+// validateReferences fails if a prepared transaction may leave an orphan. If one transaction adds a child and another
+// removes its parent, the one that prepares later sees the other.
 func (k *Checker) validateReferences(ctx context.Context, w Prepared) error {
 	if w.Pending.References.Empty() {
 		return nil
@@ -127,7 +128,8 @@ func (k *Checker) validateReferences(ctx context.Context, w Prepared) error {
 			doubt, err := c.validate(ctx, k.Queries(w.State), w.Txn)
 			switch {
 			case err == nil && !c.Removed && !c.Keys.Listed():
-				// The commit must follow those of the parents. A join does not bring back the clock of every worker.
+				// The commit timestamp must be above those of the parents. A join does not return the clock of every
+				// worker, so poll them all.
 				k.Cluster.Monitor.RefreshLeaders(ctx)
 				return false, nil
 			case err == nil || sqlstate.CodeOf(err) != sqlstate.ForeignKeyViolation || !doubt && !w.Checked:
@@ -138,11 +140,11 @@ func (k *Checker) validateReferences(ctx context.Context, w Prepared) error {
 	})
 }
 
-// validate runs the check for a prepared transaction. Doubt says that an orphan may be none once
-// other prepared transactions have ended.
+// validate runs the check for a prepared transaction. doubt is true if the violation may disappear once other prepared
+// transactions have ended.
 func (c ReferenceCheck) validate(ctx context.Context, query QueryFunc, txn string) (doubt bool, err error) {
 	possible := &pb.Uncommitted{Prepared: txn}
-	if c.Removed { // Without a list, the check also meets the new children of others' new parents.
+	if c.Removed { // Without a list of keys, the check also finds other transactions' new children of their own new parents.
 		return !c.Keys.Listed(), c.Run(ctx, query, Read{Validation: possible})
 	}
 	err = c.Run(ctx, query, Read{Validation: &pb.Uncommitted{Prepared: txn, Certain: true}})

@@ -18,11 +18,11 @@ type QueryFunc func(ctx context.Context, root planner.Node, read Read, emit func
 
 // Read says which rows a query reads. The zero value reads as a statement does, in the transaction of the QueryFunc.
 type Read struct {
-	// At, if not 0, replaces the transaction's snapshot. The snapshot may then still move.
+	// At, if not 0, is read instead of the transaction's snapshot. Such a read does not fix that snapshot.
 	At uint64
 	// Validation, if not nil, names the uncommitted rows to read. The query is then in no transaction.
 	Validation *pb.Uncommitted
-	// Others name those of further tablets, if Validation is for one tablet.
+	// Others names the uncommitted rows of further tablets, if Validation is for one tablet.
 	Others []*pb.Uncommitted
 }
 
@@ -31,9 +31,9 @@ type Checker struct {
 	Cluster *cluster.Client
 	// Queries returns the function that runs the queries of a statement outside any transaction.
 	Queries func(stmtstate.State) QueryFunc
-	// Lock locks the keys of a write outside a transaction, before that prepares. It would otherwise
-	// overtake an open transaction that has locked one of them. The caller calls release after the commit.
-	// With noWait, a busy key is error 55P03, and nothing is locked.
+	// Lock locks the keys of an autocommit write before it prepares. The write could otherwise overtake an open
+	// transaction that has locked one of the keys. The caller calls release after the commit. With noWait, a busy key
+	// gives error 55P03, and nothing is locked.
 	Lock func(ctx context.Context, txn string, writes []Prepared, noWait bool) (release func(), err error)
 }
 
@@ -45,11 +45,24 @@ type Prepared struct {
 	Pending Pending
 	// Catalog returns the present metadata, with the transaction's own changes.
 	Catalog func() *metastore.MetaSnapshot
-	// Checked says that each statement has passed its own check. A violation is then a conflict.
+	// Checked is set if each statement has passed its own check. A violation is then due to a concurrent transaction.
 	Checked bool
 }
 
-// Validate checks the keys of a write against the committed and the other prepared transactions.
+// Validate checks the keys of a prepared write against the committed rows and the other prepared transactions.
+//
+// # Unique and foreign keys
+//
+// Invariant: two transactions that would together violate a constraint never both commit. The rows involved can be on
+// different tablets, so no single Raft log can check this.
+//
+// Each transaction prepares on all its tablets first, and validates afterwards. The validation reads a snapshot that
+// includes everything prepared before the read began. Of two concurrent transactions, at least the one that finished
+// preparing later therefore sees the other's rows, and fails. Both may fail, which is safe. If validation preceded the
+// prepare, or read an ordinary snapshot, each could miss the other (write skew).
+//
+// Locks on key values only make transactions queue, so that validation rarely fails. Losing them cannot violate a
+// constraint.
 func (k *Checker) Validate(ctx context.Context, w Prepared) error {
 	return retry.Usual.Do(ctx, k.Cluster.Pause(w.State, nil), func(retry.Attempt) (again bool, err error) {
 		table, ok := k.Cluster.Current().TableByID(w.Table.ID) // with its present tablets

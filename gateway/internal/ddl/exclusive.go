@@ -14,11 +14,11 @@ import (
 // lockParallelism bounds the tables that a statement locks at a time.
 const lockParallelism = 16
 
-// Exclusively runs f, which changes tables with one command or commit, in mode Exclusive. The error is
-// cluster.Locked if the caller must look its names up again.
+// Exclusively runs f, which changes tables with one command or commit, in lock mode Exclusive. The error is
+// cluster.Locked if the caller must resolve its names again.
 //
-// A transaction takes the write locks, and keeps them until it ends or undoes the statement. The caller
-// then runs inside Write. If tx is nil, it is enough that no writer holds a lock while f runs.
+// A transaction takes the write locks, and keeps them until it ends or undoes the statement. The caller then runs
+// inside Write. If tx is nil, it is enough that no writer holds a lock while f runs.
 func (e *Executor) Exclusively(ctx context.Context, state stmtstate.State, tx *txn.Transaction, x txn.Exclusion, f func() error) error {
 	return e.exclusively(ctx, state, tx, x, true, f)
 }
@@ -63,7 +63,7 @@ func (e *Executor) exclusively(ctx context.Context, state stmtstate.State, tx *t
 	err = tx.LockTables(ctx, tables, func(locks []*txn.TableLock) error {
 		return parallel.Each(len(tables), lockParallelism, func(i int) (err error) {
 			locks[i], err = e.acquire(ctx, tx, tables[i], tx.ID(), fence)
-			if code := sqlstate.CodeOf(err); code == sqlstate.SerializationFailure || code == sqlstate.UndefinedTable { // Another statement was quicker.
+			if code := sqlstate.CodeOf(err); code == sqlstate.SerializationFailure || code == sqlstate.UndefinedTable { // Another statement won the race.
 				return cluster.Locked(tables[i])
 			}
 			return err

@@ -15,11 +15,11 @@ import (
 // parentRetries bounds how often taking the lock of one parent may lose a race.
 var parentRetries = retry.Policy{Attempts: 50, Doublings: 3}
 
-// WithParentsLocked runs f while it holds the write locks of the tables that new foreign keys
-// reference. Later writers of those tables know the keys that f adds.
+// WithParentsLocked runs f while it holds the write locks of the tables that new foreign keys reference. Later writers
+// of those tables therefore see the foreign keys that f adds.
 func (e *Executor) WithParentsLocked(ctx context.Context, state stmtstate.State, tx *txn.Transaction, parents []catalog.TableID, f func(context.Context, *metastore.ParentLocks) error) error {
 	parents = slices.Compact(slices.Sorted(slices.Values(parents)))
-	// It waits for a locked parent only while it holds no other, which the deadlock detector would not see.
+	// Never wait for one parent while holding the lock of another, because the deadlock detector would not see that.
 	return parentRetries.Do(ctx, e.cluster.Pause(state, tx), func(retry.Attempt) (bool, error) {
 		locked := false
 		err := e.lockParents(ctx, tx, parents, nil, func(ctx context.Context, locks *metastore.ParentLocks) error {

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// changeAttempts is how often a statement runs into anything but a locked row before it fails.
+	// changeAttempts bounds the attempts of a statement that fail for any reason but a locked row.
 	changeAttempts = 6
 	// changePause is the first wait before another attempt; it doubles.
 	changePause = 2 * time.Millisecond
@@ -37,7 +37,7 @@ type missedKey struct{ error }
 
 func (e missedKey) Unwrap() error { return e.error }
 
-// nextStep is how a statement goes on.
+// nextStep is how a statement is retried.
 type nextStep int
 
 const (
@@ -69,12 +69,12 @@ func (a *attempts) after(err error) nextStep {
 			return runWithLocks
 		}
 		return runAsIs
-	case a.in != nil && txn.IsConflict(err) && a.in.Snapshot.Renew(): // It keeps the locks that it has won.
+	case a.in != nil && txn.IsConflict(err) && a.in.Snapshot.Renew(): // It keeps the locks that it has acquired.
 		return runAsIs
 	case a.in != nil && errors.As(err, new(missedKey)) && a.lookups < upsertLookups && a.in.Snapshot.Renew():
 		a.lookups++
 		return runAsIs
-	case a.transactions == 0 && cluster.IsLocked(err) && !retry.IsPartial(err): // It waits for any number of migrations.
+	case a.transactions == 0 && cluster.IsLocked(err) && !retry.IsPartial(err): // Waits for schema changes do not count as attempts.
 		a.replans = 0
 		return planAgain
 	case a.transactions == 0 && a.replans+1 < changeAttempts && retry.NeedsReplan(err) && !retry.IsPartial(err):
@@ -83,7 +83,7 @@ func (a *attempts) after(err error) nextStep {
 		return fail
 	case errors.Is(err, errNeedsLocks) || lostRace(err):
 		return runWithLocks
-	case a.transactions == 0 && constraint.BlockerOf(err) != nil: // Only a transaction can wait for the row that is in the way.
+	case a.transactions == 0 && constraint.BlockerOf(err) != nil: // Only a transaction can wait for the writer of the blocking row.
 		return runWithLocks
 	case errors.Is(err, errNeedsTransaction) && a.constrained:
 		return runWithLocks
@@ -168,7 +168,7 @@ func (e *Executor) attempt(ctx context.Context, state stmtstate.State, tx *txn.T
 	return Result{}, err
 }
 
-// joinTargets takes the Write locks of a statement's tables, which it lacks where it has found no row.
+// joinTargets takes the Write lock of each target table, which the statement lacks if it has found no row there.
 func joinTargets(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) error {
 	tables := []*catalog.Table{st.Target}
 	if with, ok := st.Bound.Statement.(*bind.ModifyingWith); ok {
@@ -224,7 +224,7 @@ func (e *Executor) rebind(ctx context.Context, state stmtstate.State, tx *txn.Tr
 	}
 	st, err := e.compiler.BindAgain(ctx, state, tx, r.Statement)
 	if tx != nil && err == nil {
-		tx.Snapshot.Renew() // New tablets cannot be read at the old one.
+		tx.Snapshot.Renew() // New tablets cannot be read at the old snapshot.
 	}
 	return st, err
 }

@@ -18,7 +18,7 @@ import (
 	"skein/sqlstate"
 )
 
-// maxUpdateCascades bounds a chain of ON UPDATE actions. Unlike deletes, they can go round in a circle.
+// maxUpdateCascades bounds a chain of ON UPDATE actions. Unlike deletes, they can form an endless cycle.
 const maxUpdateCascades = 100
 
 // runWithActions runs the statement, and then the referential actions of the keys that it has
@@ -47,13 +47,14 @@ func (c *change) runWithActions(ctx context.Context, sets [][]*planner.Literal) 
 	return done, err
 }
 
-// action is what a removal does to the children of one foreign key.
+// action is the referential action of one foreign key for one removal.
 type action struct {
 	*removal
 	reference catalog.Reference
 }
 
-// actions lists those of deletes first, because an update may give a deleted key to another row.
+// actions lists the referential actions. Those of deletes come first, because an update may give a deleted key to
+// another row.
 func (c *change) actions() (list []action) {
 	for _, updates := range []bool{false, true} {
 		for _, r := range c.removals.list {

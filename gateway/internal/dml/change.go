@@ -23,12 +23,11 @@ type change struct {
 	st       *compiler.Statement
 	run      attemptFunc
 	analysis *coordinator.Analysis
-	// upserts says that a taken key may be the work of a transaction that was
-	// not visible yet.
+	// upserts is set if a duplicate key may come from a transaction that the snapshot does not include.
 	upserts bool
 	// fills says that the table is hidden. Its rows are committed at once, even in a transaction.
 	fills bool
-	// alone says that the change is a whole statement with one set of parameters.
+	// alone is set if the change is a whole statement with one parameter set.
 	alone bool
 	// patchInterrupted is as in Request.
 	patchInterrupted bool
@@ -70,7 +69,7 @@ func (c *change) readTimestamp() uint64 {
 	return c.executor.cluster.Clock.Now()
 }
 
-// together runs the statement for all sets in one transaction.
+// runSets runs the statement for all parameter sets in one transaction.
 func (c *change) together(ctx context.Context, table *catalog.Table, sets [][]*planner.Literal, body func(context.Context, [][]*planner.Literal) error) (Result, error) {
 	w, err := c.begin(ctx, table)
 	if err != nil {
@@ -80,7 +79,7 @@ func (c *change) together(ctx context.Context, table *catalog.Table, sets [][]*p
 	return c.writeWith(ctx, w, sets, body)
 }
 
-// writeWith is together with a writer that has begun.
+// writeWith is runSets with a writer that has already begun.
 func (c *change) writeWith(ctx context.Context, w *tablewrite.Writer, sets [][]*planner.Literal, body func(context.Context, [][]*planner.Literal) error) (Result, error) {
 	c.w, c.snapshot = w, c.readTimestamp()
 	w.Snapshot = c.snapshot

@@ -20,7 +20,7 @@ type ClientRows interface {
 	// Next returns rows of the statement's Input in physical types, or nil at the end. They are valid
 	// until the next call.
 	Next() (*columnar.Batch, error)
-	// Blame says which row of the last batch has made the statement fail.
+	// Blame records which row of the last batch has made the statement fail.
 	Blame(row int)
 }
 

@@ -102,7 +102,7 @@ func (e *Executor) ExplainInsert(ctx context.Context, state stmtstate.State, tx 
 	return plan.path, w.Target(plan.expected), nil
 }
 
-// errNeedsGateway says that an INSERT was not run, because its rows must pass the gateway.
+// errNeedsGateway means that an INSERT was not run, because its rows must go through the gateway.
 var errNeedsGateway = errors.New("the rows must pass the gateway")
 
 // delegate runs an INSERT whose rows go from worker to worker, and counts them.

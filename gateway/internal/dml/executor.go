@@ -25,7 +25,7 @@ type Config struct {
 	Coordinator  *coordinator.Coordinator // runs queries
 	Transactions *txn.Manager             // begins writes in transactions
 	Writes       *tablewrite.Client       // begins writes outside them
-	Budget       *exec.Budget             // pays for RETURNING rows and ON CONFLICT expressions
+	Budget       *exec.Budget             // accounts for RETURNING rows and ON CONFLICT expressions
 	RowsWritten  prometheus.Counter       // counts written rows
 	Logger       *slog.Logger             // must not be nil
 }

@@ -70,9 +70,9 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 	}
 	conflict := first.Conflict
 	if !canConflict(first) {
-		conflict = nil // nothing to be in conflict with
+		conflict = nil // no key can conflict
 	}
-	// The store can resolve the conflicts at the commit if nobody needs the result before.
+	// The store can resolve the conflicts at the commit if the result is not needed earlier.
 	write, stores := c.insertRows, first.Returning == nil && c.tx == nil
 	switch {
 	case conflict == nil:
@@ -93,7 +93,7 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 			return c.upsertRows(ctx, &all, true)
 		}
 		for i, b := range bound {
-			// Later sets see the keys of earlier ones as those of a statement before.
+			// A later set treats the keys of earlier sets like those of an earlier statement.
 			if err := c.upsertRows(ctx, b, i > 0); err != nil {
 				return err
 			}
@@ -158,11 +158,11 @@ func mergeValues(roots []planner.Node) []planner.Node {
 	return []planner.Node{all}
 }
 
-// errSetsOverlap ends an attempt to run several sets of parameters in one
-// transaction when a later one is about a row that an earlier one wrote.
+// errSetsOverlap ends an attempt to run several parameter sets together when a later set affects a row that an earlier
+// set has written.
 var errSetsOverlap = sqlstate.New(sqlstate.CardinalityViolation, "sets of parameters have the same key")
 
-// sameReturning reports whether two sets of parameters leave RETURNING alike.
+// sameReturning reports whether two parameter sets give the same RETURNING clause.
 func sameReturning(a, b *sql.Returning) bool {
 	if a == nil || b == nil {
 		return a == b

@@ -152,8 +152,8 @@ func (c *change) lockAvailable(ctx context.Context, b *bind.LockRows, emit coord
 	return nil
 }
 
-// lockCandidates locks the first n candidates whose rows and referenced values are free. Positions has the
-// index of each candidate in rows, and lockCandidates returns those of the locked ones.
+// lockCandidates locks the first n candidates whose rows and referenced values are free. positions has the index in
+// rows of each candidate. The result has the positions of the locked candidates.
 func (c *change) lockCandidates(ctx context.Context, b *bind.LockRows, keys keyColumns, rows *columnar.Batch, candidates []txn.Row, positions []int32, n int) ([]int32, error) {
 	positionsOf := func(places []int) (selected []int32) {
 		for _, place := range places {

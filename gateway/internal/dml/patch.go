@@ -27,7 +27,7 @@ const (
 	pathInterrupted = "whole rows (sending the changed columns has failed)"
 )
 
-// errNeedsWholeRows says that an UPDATE has left no trace, and must run again without a patch.
+// errNeedsWholeRows means that an UPDATE has had no effect, and must be retried without a patch.
 var errNeedsWholeRows = errors.New("the statement must send whole rows")
 
 // updatePlan says how an UPDATE writes its rows.

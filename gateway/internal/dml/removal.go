@@ -18,8 +18,7 @@ import (
 // errNeedsLocks says that a statement needs locks that only a transaction can hold, such as those on removed keys.
 var errNeedsLocks = fmt.Errorf("%w with locks", errNeedsTransaction)
 
-// removal is the values that one statement takes from some referenced columns, either by deleting
-// rows or by updating them.
+// removal holds the values that one statement removes from some referenced columns, by deleting or updating rows.
 type removal struct {
 	references []catalog.Reference // all have the same ParentColumns
 	updates    bool
@@ -50,7 +49,7 @@ func (r *removals) close() {
 	*r = removals{}
 }
 
-// keyWatch finds the referenced keys that the rows of a statement lose. A nil keyWatch does nothing.
+// keyWatch tracks the referenced keys that a statement removes. A nil keyWatch does nothing.
 type keyWatch struct {
 	c          *change
 	referenced []int                 // ordinals of the columns whose old values the rows have
@@ -95,7 +94,7 @@ func (c *change) replaces(rows *columnar.Batch, foreignKeys, referenced []int) {
 	c.w.Replaces(&columnar.Batch{Cols: rows.Cols[from:], Len: rows.Len, Sel: rows.Sel}, foreignKeys)
 }
 
-// deleted takes rows that end with the old values.
+// deleted records deleted rows, whose last columns are the old values.
 func (w *keyWatch) deleted(ctx context.Context, rows *columnar.Batch) error {
 	if w == nil || rows.Rows() == 0 {
 		return nil
@@ -103,7 +102,7 @@ func (w *keyWatch) deleted(ctx context.Context, rows *columnar.Batch) error {
 	return w.note(ctx, rows, false)
 }
 
-// updated takes rows that begin with the table's new columns and end with the old values.
+// updated records updated rows, which begin with the table's new columns and end with the old values.
 func (w *keyWatch) updated(ctx context.Context, rows *columnar.Batch) error {
 	if w == nil || rows.Rows() == 0 {
 		return nil
@@ -146,7 +145,7 @@ func (w *keyWatch) note(ctx context.Context, rows *columnar.Batch, updates bool)
 	return err
 }
 
-// removal finds or adds one of the statement's.
+// removal returns the statement's removal for a group of references, and creates it if needed.
 func (c *change) removal(ctx context.Context, group []catalog.Reference, updates bool) *removal {
 	all, first := &c.removals, group[0]
 	for _, r := range all.list {

@@ -53,7 +53,7 @@ func (e *Executor) IngestChecker(state stmtstate.State, tx *txn.Transaction, w *
 		return nil, nil
 	}
 	c := &change{executor: e, state: state, tx: tx, id: cluster.NewID(), w: w}
-	if tx != nil { // Otherwise each batch reads the present, because a stream may outlast the history.
+	if tx != nil { // Outside a transaction, each batch reads at a new timestamp, because a stream may outlast the retained history.
 		c.snapshot = c.readTimestamp()
 	}
 	return c.checker(check)

@@ -14,8 +14,8 @@ import (
 	"skein/sqlstate"
 )
 
-// inTurn runs the statement with one set of parameters after the other, in one transaction.
-// Later sets see what earlier ones did. Sets whose order cannot matter run as a batch.
+// runInOrder runs the statement with each parameter set in order, in one transaction. Later sets see the effects of
+// earlier ones. Sets whose order cannot matter run as a batch.
 func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result, error) {
 	if c.tx == nil {
 		return Result{}, errNeedsTransaction
@@ -37,7 +37,7 @@ func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result,
 			if done {
 				continue
 			}
-			// After a batch has failed, this finds the set that is to blame.
+			// After a batch has failed, this finds the set that caused the failure.
 			step := c.step(i)
 			one, err := step.runWithActions(ctx, sets[i:i+1])
 			if err != nil {
@@ -53,7 +53,7 @@ func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result,
 	return all, nil
 }
 
-// step returns the change for the parameter set at a place.
+// step returns the change for the parameter set at an index.
 func (c *change) step(at int) *change {
 	c.queries++
 	return &change{executor: c.executor, state: c.state, tx: c.tx, id: fmt.Sprintf("%s.%d.%d", c.id, at+1, c.queries), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
@@ -77,8 +77,8 @@ func (c *change) runBatch(ctx context.Context, batch bind.Statement) (rows int64
 	return c.w.Deleted(), nil
 }
 
-// causedByValues reports whether single sets may meet another fate than their batch. That holds for
-// invalid data, violated constraints, size limits, and functions that take only constants.
+// causedByValues reports whether running the sets one by one may give another result than their failed batch. That
+// holds for invalid data, violated constraints, size limits, and functions that take only constants.
 func causedByValues(err error) bool {
 	code := string(sqlstate.CodeOf(err))
 	return !retry.NeedsReplan(err) && (strings.HasPrefix(code, "22") || strings.HasPrefix(code, "23") || strings.HasPrefix(code, "42") ||

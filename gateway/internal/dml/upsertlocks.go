@@ -12,11 +12,11 @@ import (
 	"skein/planner"
 )
 
-// An upsert decides by stored rows that it does not always change. Another transaction may be changing
-// them, so it waits for that before it relies on them.
+// The result of an upsert depends on stored rows that it does not always change. Another transaction may be changing
+// such a row, so the upsert waits for that transaction before it relies on the row.
 
-// noteUnchanged records the stored rows that fail the condition of DO UPDATE. Match has the rows of stored
-// that the condition was tested on, and passed the ascending places in match of those that it holds for.
+// noteUnchanged records the stored rows that fail the condition of DO UPDATE. match has the rows of stored that the
+// condition was tested on. passed has the ascending indexes in match of the rows that satisfy it.
 func (u *upsert) noteUnchanged(stored *columnar.Batch, match, passed []int32) error {
 	failed := &columnar.Batch{Cols: stored.Cols, Len: stored.Len, Sel: []int32{}}
 	for place, row := range match {
@@ -27,7 +27,7 @@ func (u *upsert) noteUnchanged(stored *columnar.Batch, match, passed []int32) er
 	return txn.EachRow(failed, len(u.table.Columns), func(_ int, r txn.Row) { u.unchanged.Add(r) })
 }
 
-// lockUnchanged locks the rows of noteUnchanged, as PostgreSQL does, and forgets them.
+// lockUnchanged locks the rows of noteUnchanged, as PostgreSQL does, and clears that set.
 func (u *upsert) lockUnchanged(ctx context.Context) error {
 	if len(u.unchanged) == 0 {
 		return nil
@@ -55,7 +55,7 @@ func (u *upsert) takenKeys(ctx context.Context, incoming *columnar.Batch, keys [
 		if err != nil {
 			return nil, nil, err
 		}
-		wanted := make(map[string]bool, len(keys[i])) // The lookup finds too much for keys of several columns.
+		wanted := make(map[string]bool, len(keys[i])) // A lookup by several columns returns false positives.
 		for _, value := range keys[i] {
 			wanted[value] = value != ""
 		}
@@ -72,11 +72,11 @@ func (u *upsert) takenKeys(ctx context.Context, incoming *columnar.Batch, keys [
 	return taken, rows, nil
 }
 
-// awaitTakenKeys returns the values of takenKeys once no transaction is freeing one. It fails with a
-// conflict if one has been freed since the snapshot.
+// awaitTakenKeys returns the values of takenKeys, after waiting for the transactions that are changing their rows. It
+// fails with a conflict if a key has been freed since the snapshot.
 //
-// It waits only once. A key that is still there afterwards was committed while the statement ran, and a
-// row that is always being updated would hold the statement up for ever.
+// It waits only once, because a row that is constantly updated would starve the statement. A key that still exists
+// afterwards was committed while the statement ran.
 func (u *upsert) awaitTakenKeys(ctx context.Context, incoming *columnar.Batch, keys [][]string) (map[string]bool, error) {
 	e := u.c.executor
 	taken, rows, err := u.takenKeys(ctx, incoming, keys, u.c.query)

@@ -82,7 +82,7 @@ func (f *follower) start(ctx context.Context) error {
 	return f.send(ctx, empty.Schema(), rows, f.resolved)
 }
 
-// advance sends the changes up to a time, and resolves it.
+// advance sends the changes up to a time, and then that time as a resolved timestamp.
 func (f *follower) advance(ctx context.Context, upTo time.Time) error {
 	st, err := f.compile(ctx, fmt.Sprintf("SELECT * FROM skein.changes(%s, %s, %s) ORDER BY 2, 1", sqllex.QuoteString(f.request.Table), timeLiteral(f.resolved), timeLiteral(upTo)))
 	if err != nil {
@@ -104,9 +104,9 @@ func (f *follower) compile(ctx context.Context, text string) (*compiler.Statemen
 	return st, err
 }
 
-// send runs a query whose rows are in commit order, and then resolves a time.
+// send runs a query whose rows are in commit order, and then sends a resolved timestamp.
 func (f *follower) send(ctx context.Context, columns *arrow.Schema, st *compiler.Statement, upTo time.Time) error {
-	if !slices.Equal(st.PolicyDigests(), f.policies) { // Rows have come or gone without a write.
+	if !slices.Equal(st.PolicyDigests(), f.policies) { // A changed policy adds or removes visible rows without a write.
 		return sqlstate.New(sqlstate.ObjectNotInState, "the row-level security of table %s has changed after %s", f.request.Table, catalog.TimeText(f.resolved)).
 			WithHint("Follow the table again with a copy.")
 	}
@@ -124,7 +124,7 @@ func (f *follower) send(ctx context.Context, columns *arrow.Schema, st *compiler
 		return sqlstate.New(sqlstate.ObjectNotInState, "the columns of table %s have changed after %s", f.request.Table, catalog.TimeText(f.resolved)).
 			WithHint("Change the columns of your copy alike. " + resume)
 	}
-	// No gateway may take a resolved time for one of the future.
+	// No gateway may see a resolved timestamp as being in the future.
 	f.cfg.Cluster.Clock.AwaitVisible(ctx, hlc.TimestampOf(upTo))
 	if err := f.cfg.Executor.Batches(ctx, q, f.out.write); err != nil {
 		return err

@@ -34,9 +34,9 @@ type Config struct {
 	DDL          *ddl.Executor       // creates and publishes tables
 	DML          *dml.Executor       // checks rows against policies
 	Transactions *txn.Manager        // begins writes
-	Writes       *tablewrite.Client  // knows the outcome of named writes
+	Writes       *tablewrite.Client  // finds the outcome of named writes
 	RowsWritten  prometheus.Counter  // counts committed rows
-	AuditLogger  *slog.Logger        // is told of tables that are created
+	AuditLogger  *slog.Logger        // records the tables that are created
 }
 
 // Loader runs bulk ingests. It is safe for concurrent use.
@@ -135,8 +135,8 @@ func (l *Loader) ingest(ctx context.Context, state stmtstate.State, tx *txn.Tran
 	return rows, nil
 }
 
-// publish makes the table visible that an ingest has filled. If that fails the table
-// is dropped, unless it may be visible and have taken another one's place.
+// publish makes the table that an ingest has filled visible. If that fails, the table is dropped, unless the outcome is
+// unknown and it may have replaced another table.
 func (l *Loader) publish(ctx context.Context, state stmtstate.State, tx *txn.Transaction, target *ingestTarget) error {
 	err := l.ddl.PublishTable(ctx, state, tx, target.table, target.replace)
 	if err == nil {
@@ -155,8 +155,8 @@ func (l *Loader) publish(ctx context.Context, state stmtstate.State, tx *txn.Tra
 	return err
 }
 
-// sentSchema is the schema of a stream of rows. The library reads it when it is
-// first asked for, and panics where it is damaged.
+// sentSchema returns the schema of a stream of rows. The Arrow reader decodes it on first use, and panics if it is
+// corrupt.
 func sentSchema(r Reader) (schema *arrow.Schema, err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -48,7 +48,7 @@ func (l *Loader) ingestTarget(ctx context.Context, state stmtstate.State, tx *tx
 		return nil, err
 	}
 	definition := name.created
-	if replace { // what is replaced stays where it is
+	if replace { // The replacement goes into the schema of the replaced table.
 		definition.Schema, definition.Temporary = table.Schema, table.Temporary
 	}
 	access := name.scope.Access(l.cluster.Current())

@@ -1,5 +1,4 @@
-// Package sequence draws the values of sequences from the meta group, many at a time,
-// and remembers them for currval.
+// Package sequence allocates the values of sequences from the meta group in batches, and records them for currval.
 package sequence
 
 import (
@@ -69,7 +68,7 @@ func (a *Allocator) allocate(ctx context.Context, id catalog.SequenceID, count i
 	return *reply.Values, nil
 }
 
-// drawOwn fills values from the position that a transaction has to itself.
+// drawOwn fills values from a position that is private to a transaction.
 func drawOwn(own *sequences.Position, values []int64) error {
 	return own.Update(func(q *metastore.SequenceState) *sqlstate.Error {
 		for at := 0; at < len(values); {
@@ -122,7 +121,7 @@ func (a *Allocator) set(ctx context.Context, id catalog.SequenceID, value int64,
 	return a.cluster.Apply(ctx, metastore.SetSequence{ID: id, Last: value, Called: called})
 }
 
-// Skip moves a sequence so that its next value lies beyond one. Tx may be nil.
+// Skip advances a sequence so that its next value lies beyond a given value. tx may be nil.
 func (a *Allocator) Skip(ctx context.Context, tx *txn.Transaction, id catalog.SequenceID, value int64) error {
 	preview, _ := tx.Preview()
 	if own := preview.Position(id); own != nil {

@@ -25,7 +25,7 @@ const (
 	// up to maxAhead. The rows of VALUES ask one at a time.
 	growth   = 3
 	maxAhead = 1 << 16
-	// returnTimeout bounds giving unused values back.
+	// returnTimeout bounds the request that returns unused values.
 	returnTimeout = 2 * time.Second
 )
 

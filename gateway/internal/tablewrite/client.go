@@ -19,12 +19,12 @@ type Config struct {
 	Cluster    *cluster.Client     // reaches the workers and the meta group
 	Commits    *twophase.Client    // sends the steps of transactions
 	Checker    *constraint.Checker // validates keys
-	Budget     *exec.Budget        // pays for replay buffers and row rules
-	Copies     *exec.Budget        // pays for Writer.KeepRows
+	Budget     *exec.Budget        // accounts for replay buffers and row rules
+	Copies     *exec.Budget        // accounts for Writer.KeepRows
 	Background *sync.WaitGroup     // tracks aborts that outlive their statement
 	Logger     *slog.Logger        // must not be nil
 
-	// grown says that a large write has committed since ManyRowsIn last asked the workers.
+	// grown is set if a large write has committed since ManyRowsIn last polled the workers.
 	grown *atomic.Bool
 }
 
@@ -46,8 +46,8 @@ type Options struct {
 	ParentID string
 	// Catalog returns the present metadata with the parent's changes.
 	Catalog func() *metastore.MetaSnapshot
-	// Repeatable says that the caller repeats a failed write, which does no harm if it has committed.
-	// A small write then fails at once, and does not find out what has become of it.
+	// Repeatable is set if the caller retries a failed write, and doing so is harmless even if it has committed. A
+	// small write then fails at once, without determining its outcome.
 	Repeatable bool
 	// Collect makes the Writer a subtransaction, which only stages rows. Commit then calls Collect.
 	Collect func(context.Context, *Writer) error

@@ -42,7 +42,7 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 	return w.rows, nil
 }
 
-// acknowledge ends a write that has committed by itself, and returns its row count.
+// acknowledge completes a one-phase commit, and returns its row count.
 func (w *Writer) acknowledge(ctx context.Context, timestamp uint64) (int64, error) {
 	if err := w.cluster.Lease.Acknowledge(ctx, w.permit, timestamp); err != nil {
 		return 0, err
@@ -50,7 +50,8 @@ func (w *Writer) acknowledge(ctx context.Context, timestamp uint64) (int64, erro
 	return w.rows, nil
 }
 
-// commitStaged adds what writers have staged to a commit, and runs it. It aborts them if it is refused.
+// commitStaged adds the writers' staged parts to a commit, and runs it. It aborts the writers only if the commit has
+// definitely failed.
 func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, writers ...*Writer) error {
 	var constrained []*Writer
 	for _, w := range writers {
@@ -92,7 +93,8 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 	return err
 }
 
-// lockKeys locks the keys of the writers that have no parent transaction to do so.
+// lockKeys locks the keys of autocommit writers. A writer with a parent transaction has had its keys locked by the
+// parent.
 func lockKeys(ctx context.Context, cfg *Config, txn string, writers []*Writer) (release func(), err error) {
 	writers = slices.DeleteFunc(slices.Clone(writers), func(w *Writer) bool { return w.opts.ParentID != "" || !w.locksKeys() })
 	if len(writers) == 0 {
@@ -135,8 +137,8 @@ func (w *Writer) Stored() (rows int64) {
 	return rows
 }
 
-// stage sends what is left and waits until it is staged. If a small write turns out to be
-// committed, stage returns its timestamp. After an error, the transaction is over.
+// stage sends the remaining rows and deletes, and waits until they are staged. If an ambiguous attempt of a small write
+// turns out to have committed, stage returns its timestamp. After an error, the transaction has ended.
 func (w *Writer) stage(ctx context.Context) (committedAt uint64, err error) {
 	if w.delegated {
 		return 0, nil
@@ -144,7 +146,7 @@ func (w *Writer) stage(ctx context.Context) (committedAt uint64, err error) {
 	if w.deleted = w.countDeletes(); !w.streaming() && w.deleted <= batchsize.InlineDeletes {
 		return w.sendSmall(ctx)
 	}
-	w.txn.startHeartbeat(ctx) // beyond the uploads
+	w.txn.startHeartbeat(ctx) // It must outlast the uploads.
 	// The rows end before the deletes begin, so that the write has one upload on a worker at a time.
 	if err = w.finishRows(ctx); err == nil {
 		err = w.sendDeletes(ctx)
@@ -173,8 +175,7 @@ func (w *Writer) finishRows(ctx context.Context) error {
 	}
 }
 
-// Abort drops everything that was staged. It never fails: what it cannot reach
-// expires on the workers.
+// Abort drops everything that was staged. It never fails, because staged rows on unreachable workers expire.
 func (w *Writer) Abort() {
 	w.kept.drop()
 	w.DisablePresplit()

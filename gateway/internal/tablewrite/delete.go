@@ -18,7 +18,7 @@ import (
 	"skein/planner"
 )
 
-// deletedSetSchema is what a stream of sets of rows to delete holds.
+// deletedSetSchema is the schema of a stream of encoded sets of row ids to delete.
 func deletedSetSchema() *arrow.Schema {
 	return arrow.NewSchema([]arrow.Field{{Name: planner.RowIDName, Type: arrow.BinaryTypes.Binary}}, nil)
 }
@@ -62,8 +62,8 @@ func (w *Writer) Delete(b *columnar.Batch) error {
 	return nil
 }
 
-// sendDeletes stages the rows to delete of a large write, by uploads of their own. Every worker makes
-// the same lists of the same sets, so those of a lost worker can be sent to another one.
+// sendDeletes stages the deletes of a large write through separate uploads. Every worker turns the same sets into the
+// same lists, so the deletes can be resent to another worker after a failure.
 func (w *Writer) sendDeletes(ctx context.Context) error {
 	return retry.Keeping.Do(ctx, w.cluster.Pause(w.opts.State, nil), func(a retry.Attempt) (bool, error) {
 		err := w.sendDeletesOnce(ctx)
@@ -121,8 +121,8 @@ func (p *writePart) sendRowSets(set *roaring64.Bitmap) error {
 	return nil
 }
 
-// staged is how many lists of rows to delete a participant holds.
+// staged returns the number of delete lists that a participant holds.
 func (p *writePart) staged() uint32 { return p.lists + p.result.GetDeletes() }
 
-// segments is how many a participant holds once it has absorbed its subtransactions.
+// segments returns the number of segments that a participant holds after absorbing its subtransactions.
 func (p *writePart) segments() uint32 { return p.result.GetSegments() + CountSegments(p.absorbs) }

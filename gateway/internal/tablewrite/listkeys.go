@@ -18,8 +18,9 @@ func (w *Writer) locksKeys() bool {
 	return !w.pending.Empty() && w.snap.Meta.Compatibility.Open(compat.LockModes) && (w.collected() || ok && named.ID == w.table.ID)
 }
 
-// defersListing reports whether the write calls listKeys only if others have locked values of its keys. Outside a
-// transaction it holds its locks just for the commit, so a lock on all values does no harm while that is free.
+// defersListing reports whether the write calls listKeys only if other transactions have locked values of its keys. An
+// autocommit write holds its locks only during the commit, so a lock on all values is harmless if it can be acquired
+// without waiting.
 func (w *Writer) defersListing() bool {
 	return w.delegated && !w.collected() && w.rows > constraint.MaxListed
 }

@@ -67,8 +67,8 @@ func NewPatch(ctx context.Context, table *catalog.Table, assigned []int) (*Patch
 	return p, err
 }
 
-// ManyRowsIn reports whether a table has enough rows for a Patch. It asks the workers before it denies that,
-// if their last report lacks one of its tablets or may be older than a large write of this gateway.
+// ManyRowsIn reports whether a table has enough rows for a Patch. Before it returns false, it refreshes the statistics
+// if they lack one of the table's tablets or may predate a large write of this gateway.
 func (c *Client) ManyRowsIn(ctx context.Context, table *catalog.Table) bool {
 	snap, least := c.cfg.Cluster.Current(), uint64(batchsize.PatchRows)
 	unknown := func(t catalog.Tablet) bool { _, known := snap.Sizes[t.ID]; return !known }
@@ -162,7 +162,7 @@ func (w *Writer) partsOfTablets(b *columnar.Batch, tablets []int64) ([]*writePar
 	return w.selectRows(b), nil
 }
 
-// note returns the error of a stream, and remembers its kind. p may be nil.
+// note returns the error of a stream, and records whether whole rows may avoid it. p may be nil.
 func (p *patching) note(err error) error {
 	if p != nil && err != nil && (retry.IsTransient(err) || sqlstate.CodeOf(err) == sqlstate.SerializationFailure) {
 		p.interrupted = true
@@ -170,6 +170,6 @@ func (p *patching) note(err error) error {
 	return err
 }
 
-// PatchInterrupted reports whether a stream of changed columns has failed before the commit, for a cause
-// that whole rows may avoid. Only the former need the old rows on the worker that receives them.
+// PatchInterrupted reports whether a stream of changed columns has failed before the commit, for a cause that whole
+// rows may avoid. Unlike whole rows, a patch needs the old rows on the worker that receives it.
 func (w *Writer) PatchInterrupted() bool { return w.patch != nil && w.patch.interrupted }

@@ -6,11 +6,10 @@ import (
 	"skein/gateway/internal/retry"
 )
 
-// rerouting repeats send on the tablets that the table has now, while its error says that
-// those known here were split or merged. It returns the error if that does not
-// help: the table's columns have changed as well, or rows to delete are named by
-// the tablets that they were in. Rows that are on their way keep their tablets,
-// which are not split or merged before the transaction is over.
+// rerouting retries send on the table's current tablets for as long as it fails because of a split or merge. It returns
+// the error if rerouting cannot help: the table was also altered, or the write deletes rows, whose ids belong to the
+// old tablets. Rows that are already streaming keep their tablets, which cannot be split or merged until the
+// transaction ends.
 func (w *Writer) rerouting(ctx context.Context, send func() error) error {
 	return retry.Keeping.Do(ctx, w.cluster.Pause(w.opts.State, nil), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil && (!w.streaming() && !w.restart() || !w.follow(w.cluster.Current())) {

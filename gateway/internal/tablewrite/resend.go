@@ -40,8 +40,8 @@ func (c *rowCopy) drop() {
 	*c = rowCopy{}
 }
 
-// KeepRows lets a write outlast the loss of a worker, although its caller cannot produce the rows
-// again. Call it before the first Write. The write must not delete rows.
+// KeepRows keeps a copy of the streamed rows, so that the write survives the loss of a worker even though its caller
+// cannot produce the rows again. Call it before the first Write. The write must not delete rows.
 func (w *Writer) KeepRows() {
 	w.kept.budget = w.cfg.Copies
 	w.kept.complete = slices.ContainsFunc(w.table.Tablets, func(t catalog.Tablet) bool { return len(t.Replicas) > 1 })

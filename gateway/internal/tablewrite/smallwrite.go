@@ -11,9 +11,8 @@ import (
 	"skein/gateway/internal/twophase"
 )
 
-// sendSmall sends a write whole, anew to the tablets that there are when those it
-// was routed to were split or merged. If an attempt without an answer has committed it,
-// sendSmall returns that timestamp.
+// sendSmall sends a buffered write, and reroutes it if its tablets were split or merged. If an unanswered attempt turns
+// out to have committed, sendSmall returns the commit timestamp.
 func (w *Writer) sendSmall(ctx context.Context) (committedAt uint64, err error) {
 	err = w.rerouting(ctx, func() error {
 		since := w.cluster.Clock.Now()
@@ -29,9 +28,12 @@ func (w *Writer) sendSmall(ctx context.Context) (committedAt uint64, err error) 
 	return committedAt, nil
 }
 
-// settle ends a small write that failed. When the failure leaves open whether
-// the one participant committed by itself, its word decides: asking it to abort
-// answers what it did.
+// resolveFailure ends a small write that has failed.
+//
+// If the write was a one-phase commit and the failure is ambiguous, resolveFailure sends Abort to the tablet and uses
+// the reply. The log orders that Abort against the commit: either the tablet reports the commit, or the commit can
+// never apply. Without a reply the result is 40003. Returning the original error instead would invite a retry that
+// stores the rows twice.
 func (w *Writer) settle(ctx context.Context, since uint64, failure error) (committedAt uint64, _ error) {
 	if w.autoCommit && w.opts.Repeatable {
 		w.uploads.close()
@@ -62,8 +64,8 @@ func (w *Writer) settle(ctx context.Context, since uint64, failure error) (commi
 	return 0, failure
 }
 
-// sendHeld sends a small write whole, again on other replicas if need be. All attempts
-// carry the timestamp since, by which the tablet tells whether it would remember an earlier one.
+// sendHeld sends a buffered write, and retries it on other replicas. All attempts carry the timestamp since, from which
+// the tablet determines whether it may have evicted the outcome of an earlier attempt.
 func (w *Writer) sendHeld(ctx context.Context, since uint64) error {
 	return retry.Usual.Do(ctx, w.cluster.Pause(w.opts.State, nil), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil {
@@ -74,11 +76,12 @@ func (w *Writer) sendHeld(ctx context.Context, since uint64) error {
 			return false, retry.Cause(ctx, err)
 		}
 		if retry.NeedsReplan(err) {
-			return false, err // the table's layout is part of this writer
+			return false, err // The caller must reroute.
 		}
 		w.unheard = w.unheard || (w.autoCommit && flightproto.ReasonOf(err) == flightproto.Unavailable)
 		w.uploads.close()
-		// A hung worker aborts what it was sent when it wakes, and the parent may still be open by then.
+		// A hung worker aborts the subtransaction when it resumes, and the parent may still be open then. So take a new
+		// id.
 		if w.collected() && flightproto.ReasonOf(err) == flightproto.Unavailable {
 			w.restart()
 		}
@@ -95,7 +98,7 @@ func (w *Writer) sendHeldOnce(ctx context.Context, since uint64) error {
 	switch {
 	case rows.Len == 0:
 	case w.table.Keyless():
-		if w.run.part == nil { // a repetition must reach the same tablet
+		if w.run.part == nil { // A retry must reach the same tablet.
 			w.startRun(ctx, true)
 		}
 		receivers = []*writePart{w.run.part}

@@ -35,29 +35,30 @@ type Writer struct {
 	draft  []byte          // the table's definition, if the workers do not have it
 	rows   int64
 
-	// autoCommit: the write went to its only tablet to commit by itself.
+	// autoCommit is set if the write was sent to its only tablet as a one-phase commit.
 	autoCommit bool
 	permit     cluster.Permit // of such a write
-	// grouped: the transaction is a Group's. delegated: workers have staged its rows.
+	// grouped is set if the transaction belongs to a Group, and delegated if workers have staged its rows.
 	grouped, delegated bool
 	// Assigned, if not nil, says that every row written replaces a deleted one, from which it
 	// differs only in these columns and the generated ones.
 	Assigned []int
 	patch    *patching // nil for whole rows
 	pending  constraint.Pending
-	// unheard: it has been sent so once without an answer.
+	// unanswered is set if an attempt of a one-phase commit got no reply, and so may have committed.
 	unheard bool
 	// OnConflict says what happens to a row whose key exists. Set it before the first
 	// Write.
 	OnConflict pb.WriteHeader_OnConflict
 	// Snapshot is the timestamp at which the rows to delete were read.
 	Snapshot uint64
-	// Yields makes the write fail with 40001 at a table that is closed for a change, so that its statement can queue.
+	// Yields makes the write fail with 40001 if the table is closed for a schema change, so that its statement can
+	// queue.
 	Yields    bool
 	deleted   int                     // rows to delete, over all parts
 	committed []*twophase.Participant // what the commit has done
 
-	held      []*columnar.Batch // own copies, in order, of rows that are not sent yet
+	held      []*columnar.Batch // buffered copies of the unsent rows, in order
 	heldRows  int
 	heldBytes int     // of variable-length values
 	uploads   uploads // of rows
@@ -105,7 +106,7 @@ func (w *Writer) newID() string {
 // ID returns the id under which the write is staged.
 func (w *Writer) ID() string { return w.txn.id }
 
-// collected reports whether the writer is a subtransaction.
+// isSubtransaction reports whether the writer only stages rows for a parent transaction.
 func (w *Writer) collected() bool { return w.opts.Collect != nil }
 
 // Assigns reports whether the write may give new values to some columns.
@@ -135,9 +136,8 @@ func (w *Writer) Written() int64 { return w.rows }
 // Deleted returns the number of distinct rows that a committed write deleted.
 func (w *Writer) Deleted() int64 { return int64(w.deleted) }
 
-// Write adds rows: one physical vector per column of the table. The batch is
-// the caller's again when Write returns. Write computes the generated columns and
-// enforces the constraints.
+// Write adds rows, with one physical vector per column of the table. It does not retain the batch. It computes the
+// generated columns and enforces the constraints.
 func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
 	if b.Rows() == 0 {
 		return nil
@@ -160,8 +160,8 @@ func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
 	return w.hold(ctx, b)
 }
 
-// hold keeps a copy of a batch until there are enough rows to stream. Once the write is streamed,
-// it does so only for a table that gathers.
+// hold buffers a copy of a batch until there are enough rows to stream. Once the write is streaming, it buffers only if
+// coalesces is true.
 func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
 	if w.held == nil && w.streaming() && (!w.gathers() || b.Rows() >= batchsize.HeldRows) {
 		return w.stream(ctx, b)
@@ -172,17 +172,17 @@ func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
 	switch {
 	case w.heldRows >= batchsize.HeldRows || w.heldBytes >= HoldBytes:
 		return w.streamHeld(ctx)
-	case w.streaming(): // The tablets must hear that rows still arrive.
+	case w.streaming(): // The tablets must not drop the transaction as idle.
 		return w.txn.renew(ctx)
 	}
 	return nil
 }
 
-// gatherTablets is the number of tablets from which a table gathers.
+// coalesceTablets is the number of tablets from which batches are coalesced.
 const gatherTablets = 16
 
-// gathers reports whether batches are joined before they are routed. Each tablet then gets a longer
-// run of rows. Rows that come tablet by tablet, as those of an UPDATE do, wait for many Begins at once.
+// coalesces reports whether batches are concatenated before they are routed. Each tablet then gets a longer run of
+// rows. For rows that arrive tablet by tablet, as in an UPDATE, many Begins can also be sent concurrently.
 func (w *Writer) gathers() bool {
 	return len(w.parts) >= gatherTablets && (w.patch != nil || !w.table.Keyless())
 }

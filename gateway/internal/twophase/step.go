@@ -23,15 +23,21 @@ type Client struct {
 	log     *slog.Logger
 }
 
-// stepRetries waits twice as long as usual, because a step that fails may leave an outcome unknown.
+// stepRetries retries for twice as long as usual, because a failed step may leave the outcome unknown.
 var stepRetries = retry.Policy{Attempts: retry.MaxAttempts + 1, Doublings: retry.MaxAttempts, KeepError: true}
 
 // New returns a Client.
 func New(c *cluster.Client, log *slog.Logger) *Client { return &Client{cluster: c, log: log} }
 
-// Step sends one step to a tablet, and tries its replicas until one answers. It also returns the
-// worker that has answered. If the tablet was split or merged, a step that begins something
-// fails. Other steps go to the successor, which knows the outcome.
+// Step sends one step to a tablet, and tries its replicas until one answers. It also returns the address of that
+// worker. If the tablet was split or merged, BEGIN, TRUNCATE and FENCE fail. Other steps go to the successor, which has
+// the tablet's outcomes.
+//
+// # Ambiguous outcomes
+//
+// An attempt that ends as Unavailable may have been applied. From then on, only the tablet's own verdict (see
+// isOutcome) counts as a definite failure. Any other error is marked with retry.Ambiguous, because one worker's refusal
+// to propose the step says nothing about the earlier attempt. Retrying is safe because steps are idempotent.
 func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.TransactRequest) (*pb.TransactResponse, string, error) {
 	var err error
 	if req.Authorization, err = c.cluster.Signer.Sign(ctx, req.GetTransactionId()); err != nil {
@@ -52,7 +58,7 @@ func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.Trans
 			return false, nil
 		}
 		lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable
-		// Where one may have taken the step, the refusal of another to take it says nothing.
+		// After an ambiguous attempt, keep trying until the tablet reports an outcome.
 		again = ctx.Err() == nil && (retry.IsTransient(err) || lost && !decides(err)) && !(begins && retry.NeedsReplan(err))
 		again = again && !c.cluster.Workers().AllHung(snap, tablet)
 		return again, fmt.Errorf("transaction step %s on tablet %d at worker %s: %w", req.GetStep(), tablet, addr, err)
@@ -67,8 +73,8 @@ func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.Trans
 	return nil, "", err
 }
 
-// decides reports whether an error is what became of a transaction: it violated a
-// constraint or was aborted. Others say why a worker did not take a step.
+// isOutcome reports whether an error is the tablet's verdict on a transaction: a constraint violation or an abort.
+// Other errors only say why a worker did not run the step.
 func decides(err error) bool {
 	code := string(sqlstate.CodeOf(err))
 	return strings.HasPrefix(code, "23") || strings.HasPrefix(code, "40")
@@ -95,9 +101,9 @@ func (c *Client) stepOnce(ctx context.Context, snap *cluster.Snapshot, tablet ca
 	return resp, addr, err
 }
 
-// timeout bounds one attempt of a step that decides or asks for an outcome to a third of
-// the time that is left, so that others can be asked when a worker hangs; asking again is
-// harmless if it was only slow. Other steps last as long as there is something to check.
+// stepTimeout limits one attempt of a step that decides or queries an outcome to a third of the remaining time, so that
+// other replicas can be tried if a worker hangs. The retry is harmless if the worker was only slow. Other steps have no
+// limit, because their checks take as long as the data requires.
 func timeout(ctx context.Context, step pb.TransactRequest_Step) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
 		switch step {
@@ -108,12 +114,12 @@ func timeout(ctx context.Context, step pb.TransactRequest_Step) (context.Context
 	return context.WithCancel(ctx)
 }
 
-// Parallelism bounds the steps of a transaction that are under way at a time. It is enough to fill
-// the workers' shared log writes, and leaves room for their heartbeats.
+// Parallelism bounds a transaction's steps in flight. It is enough to fill the workers' batched log writes, and leaves
+// room for their heartbeats.
 const Parallelism = 128
 
-// tellAll calls tell for n tablets, each with a timeout. tell reports whether its tablet has
-// answered. When none has for as long as the timeout, the others are not told.
+// notifyAll calls notify for n tablets, each with a timeout. notify reports whether its tablet has answered. If no
+// tablet has answered for a whole timeout, the remaining tablets are skipped.
 func tellAll(ctx context.Context, n int, timeout time.Duration, tell func(ctx context.Context, i int) bool) {
 	began := time.Now()
 	var answered atomic.Int64 // how long after began
@@ -129,7 +135,7 @@ func tellAll(ctx context.Context, n int, timeout time.Duration, tell func(ctx co
 	})
 }
 
-// abortTimeout bounds telling one tablet to abort.
+// abortTimeout bounds the abort of one tablet.
 const abortTimeout = 5 * time.Second
 
 // Staged names what a transaction or subtransaction may have on one tablet.
@@ -138,12 +144,12 @@ type Staged struct {
 	Tablet catalog.TabletID
 }
 
-// Abort tells tablets to abort. One that it does not reach aborts when the heartbeat has stopped.
+// Abort aborts transactions on tablets. An unreachable tablet aborts by itself after the heartbeats have stopped.
 func (c *Client) Abort(snap *cluster.Snapshot, all []Staged) {
 	tellAll(context.Background(), len(all), abortTimeout, func(ctx context.Context, i int) bool {
 		_, _, err := c.Step(ctx, snap, &pb.TransactRequest{
 			Step: pb.TransactRequest_ABORT, TransactionId: all[i].Txn, TabletId: uint64(all[i].Tablet),
-			Since: c.cluster.Clock.Now(), // above that of any step still on its way
+			Since: c.cluster.Clock.Now(), // above the Since of any step in flight
 		})
 		if err != nil {
 			c.log.Info("abort did not reach the tablet", "txn", all[i].Txn, "tablet", all[i].Tablet, "err", err)

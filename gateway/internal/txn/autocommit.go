@@ -11,10 +11,12 @@ import (
 	"skein/gateway/session"
 )
 
-// A statement outside a transaction commits by itself. For its locks and waits it gets a Transaction that
-// writes nothing. The workers then keep those locks, and skein.transactions and the deadlock detector see the waits.
+// An autocommit statement commits without a Transaction. If it must hold locks or wait, it gets a Transaction that
+// writes nothing. The heartbeats of that Transaction keep the locks alive, and skein.transactions and the deadlock
+// detector see its waits.
 
-// Waiting runs f in tx, which has the turn. If tx is nil, f gets a transaction that ends with it.
+// Waiting runs f in tx, whose statement lock the caller holds. If tx is nil, f gets a transaction that ends when f
+// returns.
 func (m *Manager) Waiting(ctx context.Context, state stmtstate.State, tx *Transaction, f func(context.Context, *Transaction) error) error {
 	if tx != nil {
 		return f(ctx, tx)
@@ -27,7 +29,7 @@ func (m *Manager) Waiting(ctx context.Context, state stmtstate.State, tx *Transa
 	return t.inTurn(ctx, state, func(ctx context.Context) error { return f(ctx, t) })
 }
 
-// Pause is that of the cluster's client for a statement that may wait for a table's Exclusive lock. Tx may be nil.
+// Pause returns the backoff for a statement that may wait for a table's Exclusive lock. tx may be nil.
 func (m *Manager) Pause(state stmtstate.State, tx *Transaction) retry.Pause {
 	return func(ctx context.Context, doublings int, cause error) error {
 		if !cluster.IsLocked(cause) {
@@ -39,8 +41,8 @@ func (m *Manager) Pause(state stmtstate.State, tx *Transaction) retry.Pause {
 	}
 }
 
-// Autocommit runs f, which sends the long write with an id, under the Write lock of its table. A change of
-// the table waits for the write instead of failing it. The caller calls end after the commit or an error.
+// Autocommit runs f, which sends the long write with the given id, under the Write lock of its table. A schema change
+// then waits for the write instead of failing it. The caller calls end after the commit or an error.
 func (m *Manager) Autocommit(ctx context.Context, state stmtstate.State, id string, table *catalog.Table, f func(context.Context) error) (end func(), err error) {
 	t, end, err := m.ownerOf(ctx, id)
 	if err != nil {
@@ -55,15 +57,15 @@ func (m *Manager) Autocommit(ctx context.Context, state stmtstate.State, id stri
 	})
 }
 
-// ownerOf begins the transaction that holds the locks of the write with an id. It has the same id, so the
-// deadlock detector takes the two for one. The caller calls end when the write has ended.
+// ownerOf begins the transaction that holds the locks of an autocommit write. It shares the write's id, so the deadlock
+// detector treats the two as one. The caller calls end when the write has ended.
 func (m *Manager) ownerOf(ctx context.Context, id string) (t *Transaction, end func(), err error) {
 	t = newTransaction(m, id, m.cluster.Signer.Caller(ctx))
 	t.Snapshot.isolation = session.ReadCommitted // It keeps no history, and is a protected writer.
 	return t, t.Rollback, m.register(t)
 }
 
-// LockKeys is constraint.Checker.Lock.
+// LockKeys implements constraint.Checker.Lock.
 func (m *Manager) LockKeys(ctx context.Context, id string, writes []constraint.Prepared, noWait bool) (release func(), err error) {
 	t, release, begun := m.byID(id), func() {}, false
 	if t != nil {

@@ -59,7 +59,7 @@ func (m *Manager) AwaitBlocker(ctx context.Context, state stmtstate.State, t *Tr
 	return m.AwaitChanges(ctx, state, t, b.Table, rows)
 }
 
-// EachRow calls f for the rows of a batch that has tablets and row ids from a column on.
+// EachRow calls f for each row of a batch. The given column holds the tablet ids, and the next one the row ids.
 func EachRow(b *columnar.Batch, column int, f func(at int, r Row)) error {
 	tablets, err := b.Cols[column].Flatten()
 	if err != nil {

@@ -10,8 +10,9 @@ import (
 	"skein/sqlstate"
 )
 
-// keyChecker locks and checks the keys of each statement, so that writers queue and the statement reports
-// the error. Validation at the commit alone would keep unique indexes and foreign keys. Its methods need the turn.
+// keyChecker locks and checks the keys of each statement, so that writers queue and a violation is reported by the
+// statement that causes it. The constraints do not depend on it: validation at the commit enforces them (see
+// constraint.Checker.Validate). Its methods need the statement lock.
 type keyChecker struct {
 	cluster  *cluster.Client
 	tx       *Transaction
@@ -21,12 +22,12 @@ type keyChecker struct {
 	locks    *LockSet
 }
 
-// checkLatest calls lock, and then runs a check on the latest rows and the transaction's own. If that finds a
-// violation, concurrent reports whether the snapshot has none.
+// checkLatest calls lock, and then runs check on the latest committed rows and the transaction's own rows. If check
+// finds a violation, concurrent reports whether the transaction's snapshot is free of it.
 //
-// If another transaction is changing the row that causes the violation, checkLatest waits for it and begins
-// again. It gives up its locks first, because that transaction may need them. It waits only once for each
-// value: one that is there afterwards has been committed while the statement ran.
+// If another transaction is changing the row that causes the violation, checkLatest waits for that transaction and
+// starts again. It first releases the locks that it took, because the other transaction may need them. It waits only
+// once per value, so constant updates cannot starve it.
 func (k *keyChecker) checkLatest(ctx context.Context, violation sqlstate.Code, lock func() error, check func(context.Context, constraint.QueryFunc, constraint.Read) error) (concurrent bool, err error) {
 	at := func(timestamp uint64) error {
 		return check(ctx, k.tx.queries(), constraint.Read{At: timestamp})
@@ -90,14 +91,14 @@ func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceC
 	switch {
 	case !concurrent:
 		return err
-	case c.Keys.Listed() || k.snapshot.readCommitted(): // The locks of listed keys keep another attempt from meeting the same fate.
+	case c.Keys.Listed() || k.snapshot.readCommitted(): // The locks on listed keys keep a retry from hitting the same conflict.
 		return Conflict(c.ConcurrentChange())
 	}
 	return c.ConcurrentChange()
 }
 
-// buffersParents reports whether all parents of new children are rows in the transaction's
-// buffers. A query would have to stage them.
+// buffersParents reports whether the parents of all new children are in the transaction's buffers. That saves a query,
+// which would have to stage the buffers.
 func (k *keyChecker) buffersParents(c constraint.ReferenceCheck) bool {
 	all, err := k.writes.of(c.Parent)
 	if err != nil || !c.Keys.Listed() || !slices.Equal(c.ParentOrdinals(), c.Parent.PrimaryKey) {

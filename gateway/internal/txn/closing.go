@@ -19,19 +19,20 @@ import (
 	"skein/internal/base/compat"
 )
 
-// The Exclusive lock of a table fails the transactions that have written to it, so a statement lets them
-// finish first. It closes all tablets to new writers, waits for those that hold the Write lock, and then
-// seals the tablets. Only progress depends on this: the fence and the commit keep the rows right.
+// Taking a table's Exclusive lock fails the open transactions that have written to the table, so a statement first lets
+// them finish. It closes all tablets to new writers, waits for the holders of the Write lock, and then seals the
+// tablets. Only progress depends on this protocol. If a leader loses its closure, a writer gets in, and is then either
+// waited for or aborted by the fence (see twophase.Client.Fence).
 //
-// A writer is protected if its client expects no error 40001: under READ COMMITTED, and under PostgreSQL's
-// rules. The others are preempted after preemptAfter, as the clients of earlier releases rely on.
+// A writer is protected if its client does not expect error 40001, which is the case under READ COMMITTED and under
+// PostgreSQL's rules. Other writers are preempted after preemptAfter, which the clients of earlier releases rely on.
 
 const (
 	preemptAfter = 5 * time.Second
 	// closeParallelism bounds the tablets that are asked at a time. A busy one answers after a quarter
 	// of a second, and a round over 4,096 must end within the two seconds for which a tablet stays closed.
 	closeParallelism = 1024
-	// sealPause separates two statements that have each sealed some of the same tablets.
+	// sealPause is the backoff of two statements that have each sealed some of the same tablets.
 	sealPause = 4 * time.Millisecond
 	// sealRenewal is well below the two seconds for which a seal lasts.
 	sealRenewal = 500 * time.Millisecond
@@ -39,8 +40,8 @@ const (
 
 // Exclusion names the tables whose Exclusive locks a statement needs.
 type Exclusion struct {
-	// Named are the tables as the statement has found them. If one changes meanwhile, the error
-	// is cluster.Locked, and the statement looks its names up again.
+	// Named holds the tables as the statement has resolved them. If one changes meanwhile, the error is cluster.Locked,
+	// and the statement resolves its names again.
 	Named []*catalog.Table
 	// Related are further tables, in any version.
 	Related []catalog.TableID
@@ -199,8 +200,8 @@ func (c *closing) reopen(ctx context.Context) {
 	c.ask(ctx, pb.LockRequest_REOPEN, false)
 }
 
-// ask sends a request to the tablets of the tables that have not changed, and reports whether one is busy.
-// A tablet that does not answer has lost its locks, or will fail the change itself.
+// ask sends a request to the tablets of the unchanged tables, and reports whether any is busy. Errors are ignored: a
+// tablet that does not answer has lost its locks, or will fail the schema change later.
 func (c *closing) ask(ctx context.Context, mode pb.LockRequest_Mode, preempt bool) bool {
 	m := c.manager
 	authorization, err := m.cluster.Signer.Sign(ctx, c.tx.id)

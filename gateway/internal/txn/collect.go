@@ -18,11 +18,11 @@ import (
 	"skein/sqlstate"
 )
 
-// collector connects a transaction with its subtransactions. It takes over what the Writers of statements
-// would have committed, and is the store of the WriteSet. Its methods need the turn.
+// collector connects a transaction with its subtransactions. It receives what the Writers of statements would otherwise
+// have committed, and implements the store of the WriteSet. Its methods need the statement lock.
 //
-// Invariant: when collect succeeds, the transaction has locked the statement's deleted rows and new
-// keys, and has checked its unique values. Foreign keys wait for the statement's end.
+// Invariant: when collect succeeds, the transaction has locked the statement's deleted rows and new keys, and has
+// checked its unique values. Foreign keys are checked when the statement ends.
 type collector struct {
 	manager *Manager
 	id      string // of the transaction
@@ -109,7 +109,8 @@ func (c *collector) collect(ctx context.Context, w *tablewrite.Writer) error {
 // addRows takes over the new rows of a statement, and takes its locks.
 func (c *collector) addRows(ctx context.Context, w *tablewrite.Writer, changes tablewrite.Changes, top *tableWrites, wanted claims) (err error) {
 	table, values := w.Table(), changes.Pending.Unique
-	// Few values are checked before the rows are added, so that these can stay in the buffer.
+	// A short list of values is checked before the rows are added, so that the check does not force the rows to be
+	// staged.
 	early := len(values) > 0 && !w.Large() && values.Listed()
 	if early {
 		err = c.keys.checkUnique(ctx, table, values, wanted, values.Taken)
@@ -137,7 +138,8 @@ func (c *collector) addRows(ctx context.Context, w *tablewrite.Writer, changes t
 	return c.keys.checkUnique(ctx, table, values, claims{}, values.Collisions)
 }
 
-// addStaged ends the streams of a large write. Its primary keys are locked and checked where they are.
+// addStaged ends the streams of a large write. Its primary keys are locked and checked on the workers that have staged
+// them.
 func (c *collector) addStaged(ctx context.Context, w *tablewrite.Writer, top *tableWrites, wanted claims) error {
 	table := w.Table()
 	all, err := c.writes.of(table)

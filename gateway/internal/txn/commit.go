@@ -13,8 +13,9 @@ import (
 	"skein/sqlstate"
 )
 
-// Commit makes all writes and changes of the catalog visible at once, or none. It ends the
-// transaction whatever the outcome. Only error 40003 leaves open whether it has committed.
+// Commit atomically makes all writes and catalog changes visible. It ends the transaction whatever the outcome. After
+// error 40003 the transaction may have committed, so its staged rows and hidden tables are left in place. After any
+// other error it has not.
 func (t *Transaction) Commit(ctx context.Context, state stmtstate.State) error {
 	var cause error
 	t.mu.do(func() {

@@ -24,8 +24,8 @@ type Cursor struct {
 	snapshot uint64 // at most that of its query; 0 unless that runs
 }
 
-// Add has close called when the transaction ends, or is rolled back to a savepoint that exists now. With
-// hold set, a commit does not call it. Close must not block.
+// Add registers a cursor. close is called when the transaction ends, or is rolled back to a savepoint that exists now.
+// If hold is set, a commit does not call it. close must not block.
 func (s *CursorSet) Add(ctx context.Context, state stmtstate.State, hold bool, close func()) (*Cursor, error) {
 	c := &Cursor{set: s, close: close, hold: hold}
 	return c, s.t.inTurn(ctx, state, func(context.Context) error {
@@ -46,7 +46,7 @@ func (c *Cursor) Run(query func() error) error {
 	return query()
 }
 
-// Remove makes the transaction forget a cursor that was closed. C may be nil.
+// Remove unregisters a closed cursor. c may be nil.
 func (c *Cursor) Remove() {
 	if c != nil {
 		c.set.remove(func(other *Cursor) bool { return other == c })
@@ -57,7 +57,7 @@ func (s *CursorSet) remove(which func(*Cursor) bool) {
 	s.t.mu.do(func() { s.open = slices.DeleteFunc(s.open, which) })
 }
 
-// committed forgets the cursors that outlive a commit.
+// committed unregisters the WITH HOLD cursors, which outlive a commit.
 func (s *CursorSet) committed() { s.remove(func(c *Cursor) bool { return c.hold }) }
 
 // undo closes the cursors of the levels from at on.

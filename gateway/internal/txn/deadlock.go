@@ -2,11 +2,21 @@ package txn
 
 import "slices"
 
-// waitGraph has the transactions that each one waits for.
+// waitGraph is the wait-for graph: for each waiting transaction, the transactions that block it.
+//
+// # Deadlock detection
+//
+// There is no central detector. In each heartbeat round, a gateway merges the edges that all workers report, and
+// cancels only its own transactions. The victim of a cycle is its youngest member. Ids give all gateways the same
+// order, so they agree on the victim without coordination. A choice that differed between gateways could cancel several
+// members, or none.
+//
+// The graph is not a consistent snapshot. An unreachable worker's edges are missing, which delays detection. A stale
+// edge can cause a needless 40P01, but never a wrong result.
 type waitGraph map[string][]string
 
-// isVictim reports whether a transaction is the youngest in a cycle. Spared ones count as older than
-// all others. Every gateway picks the same one.
+// isVictim reports whether a transaction is the youngest in a cycle. The spared transactions count as older than all
+// others.
 func (g waitGraph) isVictim(id string, spared []string) bool {
 	older := func(other string) bool {
 		if is := slices.Contains(spared, other); is != slices.Contains(spared, id) {
@@ -26,7 +36,7 @@ func (g waitGraph) isVictim(id string, spared []string) bool {
 	return false
 }
 
-// migrations returns the transactions that hold the write lock of a table.
+// writeLockHolders returns the transactions that hold the write lock of a table.
 func (m *Manager) migrations() (ids []string) {
 	for _, table := range m.cluster.Current().Tables() {
 		if table.Lock != nil {

@@ -36,8 +36,8 @@ func (t *Transaction) FixedSnapshot() (uint64, *metastore.MetaSnapshot) {
 	return t.Snapshot.at, t.Snapshot.meta
 }
 
-// Outdated aborts the transaction, and returns the error of a statement that suits only the definitions
-// of the snapshot. Cause is its error under the present ones.
+// Outdated aborts the transaction, and returns the error for a statement that is valid only under the snapshot's
+// definitions. cause is the statement's error under the current definitions.
 func (t *Transaction) Outdated(cause error) error {
 	err := sqlstate.New(sqlstate.SerializationFailure, "a definition that the statement needs was changed or dropped after the transaction's snapshot").
 		WithDetail("%s", describeCause(cause)).WithHint("Roll back, and run the transaction again.")

@@ -48,7 +48,7 @@ func (l *LockSet) claimValues(wanted claims, table *catalog.Table, values constr
 	}
 }
 
-// claimReferenced returns the locks that keep new children from some values of a table's referenced keys.
+// claimReferenced returns the locks that block new children of some values of a table's referenced keys.
 func (l *LockSet) claimReferenced(table *catalog.Table, values constraint.ReferencedKeys) claims {
 	wanted := claims{}
 	if l.hasModes() && !l.optimistic && !l.catalog.created(table.ID) {
@@ -69,8 +69,8 @@ func (l *LockSet) lockReference(ctx context.Context, c constraint.ReferenceCheck
 	return l.lock(ctx, c.Parent, LockMode{NoWait: noWait, keysOnly: true}, wanted)
 }
 
-// LockReferenced keeps new children from all rows of a table. The caller has waited for the children's writers
-// within its lock timeout, so that must not run out during the request itself.
+// LockReferenced blocks new children of all rows of a table. The caller has already waited for the children's writers
+// within its lock timeout, so a short timeout is extended to cover the request itself.
 func (l *LockSet) LockReferenced(ctx context.Context, id catalog.TableID) error {
 	if limit := l.state.LockTimeout; limit > 0 {
 		l.state.LockTimeout = max(limit, lockTimeout)
@@ -84,8 +84,9 @@ func (l *LockSet) LockReferenced(ctx context.Context, id catalog.TableID) error 
 	return nil
 }
 
-// lockWithKeys locks rows together with their referenced values. It holds neither while it waits for the
-// other. The owner of a row may yet add a child, and the owner of a child may yet change the row.
+// lockWithKeys locks rows together with their referenced values. It never holds one set while it waits for the other.
+// That could deadlock, because the holder of a row may still add a child, and the writer of a child may still change
+// the row.
 func (l *LockSet) lockWithKeys(ctx context.Context, table *catalog.Table, how LockMode, rows, keys claims) error {
 	if len(keys) == 0 {
 		return l.lock(ctx, table, how, rows)
@@ -112,8 +113,8 @@ func (l *LockSet) lockWithKeys(ctx context.Context, table *catalog.Table, how Lo
 	}
 }
 
-// BusyKeys reports for each of some values of a referenced key whether another transaction has locked it.
-// The key has a name of constraint.ColumnsName, and the values are constraint.Hash of it.
+// BusyKeys reports, for each of some values of a referenced key, whether another transaction has locked it. name is the
+// key's constraint.ColumnsName, and hashes has the constraint.Hash of each value.
 func (l *LockSet) BusyKeys(ctx context.Context, table *catalog.Table, name string, hashes []uint64) (busy []bool, err error) {
 	if busy = make([]bool, len(hashes)); !l.hasModes() || l.catalog.created(table.ID) {
 		return busy, nil

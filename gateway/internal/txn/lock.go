@@ -26,16 +26,26 @@ import (
 const (
 	// lockTimeout bounds one request for locks, which a worker answers within two seconds.
 	lockTimeout = 5 * time.Second
-	// leaderSearches bounds the search for a tablet's leader. Any replica then takes the locks,
-	// so that a gateway that cannot reach the leader can still write.
+	// leaderSearches bounds the attempts to find a tablet's leader. After that any replica may grant the locks, so that
+	// a gateway that cannot reach the leader can still write.
 	leaderSearches = 6
 	leaderPause    = 10 * time.Millisecond // after the first search; it doubles
 )
 
-// LockSet takes a transaction's locks on rows and keys, and knows where it holds them. The WriteSet has the rows.
+// LockSet acquires a transaction's locks on rows and keys, and tracks the workers that hold them. The WriteSet has the
+// ids of the locked rows.
 //
-// Invariants: sites has every worker that a request for locks may have reached, also if its answer was lost.
-// Locks outlast a statement that fails or runs again. A rollback to an earlier savepoint releases them.
+// Invariant: sites has every worker that a lock request may have reached, even if the reply was lost. A lock at an
+// unlisted worker would not be released when the transaction ends, and would block others until it expires. Locks
+// outlast a statement that fails or is retried, so that a retry keeps its place. A rollback to an earlier savepoint
+// releases them.
+//
+// # Lost locks
+//
+// Locks live only in a worker's memory, and can vanish at any time. For a row that the transaction has changed, that is
+// harmless: the tablet detects a conflicting write at the commit. A row that it has only locked (FOR UPDATE, FOR SHARE)
+// is checked for changes in the same way, but another transaction could also have locked it without changing it.
+// confirmLocks looks for that before the commit. It misses a holder that came and went under another leader in between.
 type LockSet struct {
 	manager   *Manager
 	id        string // of the transaction
@@ -64,13 +74,13 @@ type LockSet struct {
 // Optimistic reports whether the transaction takes no locks.
 func (l *LockSet) Optimistic() bool { return l.optimistic }
 
-// hasModes reports whether the workers know all modes of package lockmode, and savepoints.
+// hasModes reports whether the workers support all modes of package lockmode, and savepoints.
 func (l *LockSet) hasModes() bool {
 	return l.manager.cluster.Current().Meta.Compatibility.Open(compat.LockModes)
 }
 
-// lock waits for the locks of a statement, and reports its conflicts. A statement that goes on
-// afterwards has its slot again.
+// lock acquires the locks of a statement, and reports its conflicts. A waiting statement releases its admission slot,
+// and has reacquired it if it can continue.
 func (l *LockSet) lock(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) error {
 	contended, err := l.lockTablets(ctx, table, how, wanted)
 	return l.finish(ctx, table, how, contended, err)
@@ -106,8 +116,8 @@ func withRowLockTimeout(ctx context.Context, state stmtstate.State, table *catal
 	}
 }
 
-// lockTablets goes through the tablets in order, so that single statements do not deadlock. It reports
-// whether another transaction has held one of the locks since the snapshot.
+// lockTablets locks tablets in the order of their ids, so that single statements do not deadlock. It reports whether
+// another transaction has held one of the locks since the snapshot.
 func (l *LockSet) lockTablets(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) (contended bool, _ error) {
 	if len(wanted) == 0 {
 		return false, nil
@@ -118,7 +128,7 @@ func (l *LockSet) lockTablets(ctx context.Context, table *catalog.Table, how Loc
 	}
 	ctx, stop := withRowLockTimeout(ctx, l.state, table)
 	defer stop()
-	var taken error // A changed row on a later tablet may be its cause.
+	var taken error // A duplicate key is reported last, because a changed row on a later tablet may be its cause.
 	for _, request := range requests {
 		var response *pb.LockResponse
 		if how.keysOnly {
@@ -208,7 +218,7 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 			if site.worker != "" && locks && response.GetOutcome() != pb.LockResponse_CLOSED {
 				l.sites[site] = l.savepoint
 			}
-			waited = waited || err != nil // The answer that was lost may have said so.
+			waited = waited || err != nil // The lost reply may have reported contention.
 			return err != nil && ctx.Err() == nil && retry.IsTransient(err) && !retry.NeedsReplan(err), err
 		})
 		switch {
@@ -245,7 +255,7 @@ func (m *Manager) askForLocks(ctx context.Context, request *pb.LockRequest) (*pb
 	}
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if !request.GetCheckStaged() { // which takes as long as there are rows
+	if !request.GetCheckStaged() { // Checking staged rows takes time in proportion to their number.
 		defer time.AfterFunc(lockTimeout, cancel).Stop()
 	}
 	response, err := conn.Lock(asking, request)

@@ -24,16 +24,18 @@ type Config struct {
 	Cluster    *cluster.Client    // reaches the workers and the meta group
 	Commits    *twophase.Client   // aborts subtransactions
 	Writes     *tablewrite.Client // stages and commits rows
-	Budget     *exec.Budget       // pays for buffered rows
+	Budget     *exec.Budget       // accounts for buffered rows
 	Background *sync.WaitGroup    // tracks aborts that outlive their statement
 	Logger     *slog.Logger       // must not be nil
 }
 
-// Manager starts transactions and knows the open ones. It is safe for concurrent use.
+// Manager starts transactions and tracks the open ones. It is safe for concurrent use.
 type Manager struct {
-	// Queries returns what runs the queries of checks in a transaction, or in none. It is set before the first write.
+	// Queries returns the function that runs constraint checks in a transaction, which may be nil. It is set before the
+	// first write.
 	Queries func(stmtstate.State, *Transaction) constraint.QueryFunc
-	// Redact takes the values that its role may not see from the error of a commit. It is set with Queries.
+	// Redact removes from a commit's error the values that the transaction's role may not read. It is set together with
+	// Queries.
 	Redact func(context.Context, *Transaction, error, ...constraint.Written) error
 
 	cluster    *cluster.Client

@@ -14,7 +14,7 @@ type postgresRules struct {
 	failed   error     // of a statement after the last savepoint, until ROLLBACK TO
 }
 
-// FollowPostgreSQL gives a new transaction PostgreSQL's rules: now() stands still, a rollback undoes SET, and
+// FollowPostgreSQL gives a new transaction PostgreSQL's rules: now() is constant, a rollback undoes SET, and
 // StatementFailed takes effect.
 func (t *Transaction) FollowPostgreSQL() {
 	now := hlc.TimeOf(t.manager.cluster.Clock.Now()) // AS OF SYSTEM TIME now() must have every earlier commit.
@@ -78,7 +78,7 @@ func (t *Transaction) Refusal() (err error) {
 	return err
 }
 
-// Failure returns why the transaction cannot commit, or nil, and whether its client has had that error.
+// Failure returns why the transaction cannot commit, or nil, and whether that error has been reported to the client.
 func (t *Transaction) Failure() (told bool, cause error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,9 +12,9 @@ import (
 	"skein/internal/lockmode"
 )
 
-// DeleteAvailable deletes rows in a transaction of its own, and returns their number. It never waits
-// for a lock: it leaves out the rows that are locked, and those that were changed or deleted. No
-// foreign key may reference the table. Confirm is that of twophase.Commit.
+// DeleteAvailable deletes rows in a transaction of its own, and returns their number. It never waits for a lock, and
+// skips the rows that are locked, changed or deleted. No foreign key may reference the table. confirm is passed to
+// twophase.Commit.
 func (m *Manager) DeleteAvailable(ctx context.Context, table *catalog.Table, rows RowSet, confirm func(context.Context) error) (deleted int64, err error) {
 	err = m.Implicit(ctx, stmtstate.None, false, func(ctx context.Context, t *Transaction) error {
 		t.Locks.purges = true

@@ -31,7 +31,7 @@ type LockMode struct {
 	keysOnly bool
 }
 
-// Row is where a row lives.
+// Row identifies a row version by its tablet and row id.
 type Row struct {
 	Tablet catalog.TabletID
 	ID     uint64
@@ -84,16 +84,16 @@ func (l *LockSet) noteLocked(table *catalog.Table, mode lockmode.Mode, rows RowS
 	return nil
 }
 
-// ErrKeyBusy says that a row has got a new child since BusyKeys was asked.
+// ErrKeyBusy means that another transaction has locked a row's referenced value since the call of BusyKeys.
 var ErrKeyBusy = errors.New("another transaction has locked a referenced value")
 
-// LockAvailable locks the first n candidates that need no wait, and returns their places.
+// LockAvailable implements SKIP LOCKED. It locks the first n candidates that are free, and returns their indexes.
 //
-// A row that has changed during the statement was locked meanwhile, and is skipped too. If the
-// snapshot is older than the statement, such a row is a Conflict.
+// A row that has changed during the statement was locked meanwhile, and is skipped too. If the snapshot is older than
+// the statement, such a row is a Conflict.
 //
-// Referenced returns the referenced values of the candidates at some places, which are locked too. If one
-// of those is busy, nothing is locked, and the error is ErrKeyBusy.
+// referenced returns the referenced values of the candidates at some indexes, which are locked too. If one of those
+// values is busy, nothing is locked, and the error is ErrKeyBusy.
 func (l *LockSet) LockAvailable(ctx context.Context, table *catalog.Table, mode lockmode.Mode, candidates []Row, n int, referenced func(places []int) constraint.ReferencedKeys) (places []int, err error) {
 	busy, changed, taken, contended, savepoint := RowSet{}, RowSet{}, RowSet{}, false, l.newSavepoint()
 	for next := 0; next < len(candidates) && len(places) < n; {
@@ -139,8 +139,8 @@ func (l *LockSet) LockAvailable(ctx context.Context, table *catalog.Table, mode 
 	return places, l.snapshot.afterContention(table)
 }
 
-// trySkipping locks the free ones of some rows of a tablet. It adds to busy and changed what it
-// learns of them and of further rows.
+// trySkipping locks those rows of a tablet that are free. It adds to busy and changed the ids, from rows and further,
+// that the worker reports as locked or changed.
 func (l *LockSet) trySkipping(ctx context.Context, table *catalog.Table, id catalog.TabletID, mode lockmode.Mode, rows, further, busy, changed *roaring64.Bitmap) (contended bool, err error) {
 	wanted, candidates := committedRows(rows), committedRows(further)
 	if wanted.IsEmpty() || l.catalog.created(table.ID) {
@@ -169,8 +169,8 @@ func (l *LockSet) trySkipping(ctx context.Context, table *catalog.Table, id cata
 	return response.GetContended(), err
 }
 
-// confirmLocks fails if another transaction may have had a row that this one has only locked. That
-// happens when a worker loses its locks. The tablets' own check at the commit covers changed rows.
+// confirmLocks fails if another transaction may have held a row that this one has locked but not changed. That happens
+// when a worker loses its locks. Changed rows are covered by the tablets' check at the commit.
 func (l *LockSet) confirmLocks(ctx context.Context, table *catalog.Table, writes *tableWrites) error {
 	if l.catalog.created(table.ID) {
 		return nil

@@ -11,6 +11,17 @@ import (
 const maxSavepoints = 10_000
 
 // level is the part of a transaction since a savepoint or the start of a statement.
+//
+// # Savepoints
+//
+// A transaction is a stack of levels. Its writes, catalog changes, settings, cursors and audit records are each tagged
+// with the index of their level, and beginLevel, merge and undo keep them in step. A statement that writes runs in its
+// own level, which makes it atomic.
+//
+// Invariant: undoing a level never depends on reaching a worker. Deletes and small inserts stay on the gateway until
+// the commit. Staged rows belong to subtransactions, which a read or the commit includes only if the gateway names
+// them. A lost abort therefore only wastes space. Rows staged under the transaction's own id could not be rolled back
+// in this way.
 type level struct {
 	name  string // of the savepoint, or ""
 	locks uint64 // the LockSet's number of the savepoint
@@ -28,7 +39,7 @@ func (t *Transaction) Savepoint(ctx context.Context, state stmtstate.State, name
 	})
 }
 
-// Release forgets a savepoint and all later ones, and keeps their writes.
+// Release removes a savepoint and all later ones, and keeps their writes.
 func (t *Transaction) Release(ctx context.Context, state stmtstate.State, name string) error {
 	return t.atSavepoint(ctx, state, name, t.merge)
 }
@@ -85,7 +96,7 @@ func (t *Transaction) undo(at int) {
 	t.Outcomes.settle(at, outcomeRolledBack)
 	t.mu.do(func() {
 		t.local.cut(at)
-		t.writtenVersions.list = t.writtenVersions.list[:0] // They may name a draft that is about to go. The end of the turn notes them again.
+		t.writtenVersions.list = t.writtenVersions.list[:0] // They may name a draft that is being undone. The list is rebuilt when the statement lock is released.
 	})
 	t.levels = t.levels[:at]
 	t.Writes.undo(at)

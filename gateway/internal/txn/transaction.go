@@ -17,12 +17,12 @@ import (
 	"skein/sqlstate"
 )
 
-// Transaction is a transaction of several statements. The caller
-// ends it with Commit or Rollback. It is safe for concurrent use. Statements that write take
-// turns, and queries run beside them.
+// Transaction is a multi-statement transaction. The caller ends it with Commit or Rollback. It is safe for concurrent
+// use. Statements that write are serialized by the statement lock. A query holds that lock only while it builds its
+// View, and then runs concurrently.
 //
-// The turn and mu guard the fields of its parts too, each of which says how. A goroutine takes
-// the turn before mu.
+// The statement lock and mu also guard the fields of the transaction's parts, as each part documents. The statement
+// lock is acquired before mu.
 type Transaction struct {
 	// Callers use these inside Write, unless a method says otherwise.
 	Snapshot Snapshot
@@ -41,10 +41,10 @@ type Transaction struct {
 	handle  string // guarded by the Manager's mutex
 	started time.Time
 
-	// turn has a token while the fields down to mu are in use.
+	// statementLock holds a token while it is locked. It guards the fields down to mu.
 	turn chan struct{}
-	// levels has the transaction, then its savepoints by name and its running statements. Catalog, Writes
-	// and local know a level by its index.
+	// levels has the transaction's base level, then its savepoints and its running statements. Catalog, Writes and
+	// local refer to a level by its index.
 	levels  []level
 	confirm func(context.Context) error // see twophase.Commit
 
@@ -64,7 +64,7 @@ type Transaction struct {
 	idleLimit       time.Duration
 	ceiling         session.Limit           // of idleLimit
 	cancel          context.CancelCauseFunc // of the statement that writes, or nil
-	writing         time.Time               // since when that runs
+	writing         time.Time               // when that statement began
 }
 
 // mutex is the lock that a Transaction shares with its parts.
@@ -97,14 +97,14 @@ func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 	return t
 }
 
-// turnKey is the context key of the turn that a statement has.
+// statementLockKey is the context key that marks a statement as holding the statement lock.
 type turnKey struct{}
 
 // ID names the transaction to clients and workers.
 func (t *Transaction) ID() string { return t.id }
 
-// SetAttached says whether a session ends the transaction at the latest. Otherwise the Manager
-// forgets it after an hour without use.
+// SetAttached records whether a session will end the transaction. Without a session, the Manager rolls the transaction
+// back after an idle hour.
 func (t *Transaction) SetAttached(attached bool) { t.mu.do(func() { t.attached = attached }) }
 
 // Ended reports whether Commit or Rollback has finished.
@@ -133,8 +133,8 @@ func ReadOnlyError() *sqlstate.Error {
 // SetIdleCeiling gives the user's limit of the idle time, so that the error can name it.
 func (t *Transaction) SetIdleCeiling(limit session.Limit) { t.mu.do(func() { t.ceiling = limit }) }
 
-// Run runs a statement in the transaction. Afterwards the transaction may be idle for so long,
-// or for ever with 0. Errors 40001 and 40P01 abort it.
+// Run runs a statement in the transaction. Afterwards the transaction may be idle for idleLimit, or indefinitely if
+// that is 0. Errors 40001 and 40P01 abort the transaction.
 func (t *Transaction) Run(ctx context.Context, idleLimit time.Duration, statement func(context.Context) error) error {
 	t.mu.Lock()
 	t.abortIfDoomed()
@@ -170,7 +170,7 @@ func (t *Transaction) usable() error {
 	return nil
 }
 
-// inTurn runs f with the turn, which the statement of ctx may have already.
+// withStatementLock runs f under the statement lock. It is reentrant through ctx.
 func (t *Transaction) inTurn(ctx context.Context, state stmtstate.State, f func(context.Context) error) error {
 	if ctx.Value(turnKey{}) == t.turn {
 		return f(ctx)
@@ -178,7 +178,7 @@ func (t *Transaction) inTurn(ctx context.Context, state stmtstate.State, f func(
 	select {
 	case t.turn <- struct{}{}:
 	default:
-		state.Slot.Pause() // The statement that has the turn may need the slot.
+		state.Slot.Pause() // The holder of the statement lock may need this admission slot.
 		select {
 		case t.turn <- struct{}{}:
 		case <-ctx.Done():
@@ -250,7 +250,7 @@ func (t *Transaction) Rollback() {
 	t.end()
 }
 
-// Fail aborts the transaction for a cause that the client knows.
+// Fail aborts the transaction for a cause that has been reported to the client.
 func (t *Transaction) Fail(cause error) { t.abort(cause, true) }
 
 // FailNext aborts the transaction for a cause that its next statement reports.
@@ -266,14 +266,14 @@ func (t *Transaction) Aborted() bool {
 // Abandon is Rollback in the background.
 func (t *Transaction) Abandon() { t.manager.background.Go(t.Rollback) }
 
-// EndWith has the end of a lease, which may be nil, abandon the transaction.
+// EndWith makes the transaction roll back when a lease ends. The lease may be nil.
 func (t *Transaction) EndWith(lease *caller.Lease) {
 	t.mu.do(func() { t.lease = lease })
 	lease.Hold(t, t.Abandon)
 }
 
-// abort drops the writes and the locks, and refuses further statements. Told says that the
-// client knows the cause.
+// abort drops the writes and the locks, and refuses further statements. reported is set if the client has received the
+// cause.
 func (t *Transaction) abort(cause error, told bool) {
 	t.mu.do(func() {
 		if t.failure == nil && !t.ended {

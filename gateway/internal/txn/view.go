@@ -15,15 +15,15 @@ import (
 	"skein/planner"
 )
 
-// View is how a query reads in a transaction.
+// View is what a query needs to read in a transaction.
 type View struct {
 	Snapshot    uint64 // 0 if the query scans no stored table
 	Uncommitted []*pb.Uncommitted
 }
 
-// View returns what lets a query see the snapshot and the writes of earlier statements. Bind
-// gives the parameters of the tree their values, and may be nil. At, if not 0, replaces the snapshot.
-// Verify checks the query's relations against the snapshot.
+// View returns the snapshot and the uncommitted writes that a query must see. bind substitutes the values of the tree's
+// parameters, and may be nil. at, if not 0, is read instead of the snapshot. verify checks the query's relations
+// against the snapshot.
 func (t *Transaction) View(ctx context.Context, state stmtstate.State, root planner.Node, bind planner.Binder, at uint64, verify func(at uint64) error) (view View, err error) {
 	scans := storedScans(root, nil)
 	if len(scans) == 0 {
@@ -70,7 +70,7 @@ func (t *Transaction) View(ctx context.Context, state stmtstate.State, root plan
 	return view, err
 }
 
-// storedScans lists the scans that read in the transaction. Those of the past do not.
+// storedScans lists the scans that read the transaction's snapshot. Historical reads do not.
 func storedScans(n planner.Node, list []*planner.Scan) []*planner.Scan {
 	if scan, ok := n.(*planner.Scan); ok && scan.Files == nil && !scan.Table.System && scan.Table.AsOf == 0 {
 		list = append(list, scan)

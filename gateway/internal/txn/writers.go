@@ -12,12 +12,12 @@ import (
 	"skein/gateway/internal/retry"
 )
 
-// A transaction joins a table's writers, and so takes the table's Write lock, with its first request for
-// locks there. One tablet keeps that lock. A statement that needs the Exclusive lock asks them all.
+// A transaction joins a table's writers, and so takes the table's Write lock, with its first lock request for the
+// table. Only one tablet records that lock, so a statement that needs the Exclusive lock asks all tablets.
 
 const (
-	// closedTimeout is how long a transaction that holds locks waits at a closed table. A writer
-	// for which the change waits may need those locks.
+	// closedTimeout is how long a transaction that holds locks waits at a closed table before it joins anyway. The
+	// schema change may be waiting for a writer that needs those locks.
 	closedTimeout = 250 * time.Millisecond
 	closedPoll    = 10 * time.Millisecond
 )
@@ -69,8 +69,8 @@ func (l *LockSet) requestAsWriter(ctx context.Context, table *catalog.Table, req
 	}
 }
 
-// Join makes a change of a table wait for a transaction, unless that is nil. A write that
-// cannot be repeated, such as a stream, calls it before its first row. Others call it last, in case they have found no row.
+// Join makes schema changes of a table wait for tx, unless tx is nil. A write that cannot be retried, such as a stream,
+// calls it before its first row. Other writes call it last, in case they have locked no row.
 func Join(ctx context.Context, tx *Transaction, table *catalog.Table) error {
 	if tx == nil {
 		return nil
