@@ -312,7 +312,7 @@ func TestNamedWrites(t *testing.T) {
 		{"no tablets", map[string]string{"skein.write_id": "e"}, "go together", "21"},
 		{"a negative attempt", named("e", "-1", tablets), "22023", "21"},
 		{"too many attempts", named("e", "100", tablets), "22023", "21"},
-		{"an unknown option", map[string]string{"skein.write": "e"}, "the options are", "21"},
+		{"an unknown option", map[string]string{"skein.write": "e"}, "The options are", "21"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			n, err := ingest(tc.options)

@@ -46,7 +46,7 @@ func (s *fragmentService) mayEnd(claims *flightproto.Claims, statement string) (
 		owner, err := s.auth.authority.Verify(id, envelope)
 		if err != nil || owner.User != claims.User {
 			return false, sqlstate.New(sqlstate.InsufficientPrivilege, "statement %s is another user's", statement).
-				WithHint("Its user may cancel it, and a superuser.")
+				WithHint("Only its user or a superuser may cancel it.")
 		}
 	}
 	return len(envelopes) > 0, nil

@@ -18,7 +18,7 @@ const (
 
 // errUnannounced keeps a gateway from being ready until it has registered, so that the finalization of an upgrade
 // cannot overlook it.
-var errUnannounced = errors.New("this gateway has not told the cluster its version yet")
+var errUnannounced = errors.New("this gateway has not registered its version with the cluster yet")
 
 // announce keeps the gateway's record in the meta group until ctx ends, and then deletes it.
 func (c *Client) announce(ctx context.Context) {

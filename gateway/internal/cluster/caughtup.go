@@ -28,7 +28,7 @@ func (s *Snapshot) CaughtUp(tablet catalog.TabletID, node catalog.NodeID) bool {
 // came. It counts at most those since the replica's own previous report.
 func appliedSince(older, newer *report, replica *flightproto.TabletStatus) uint64 {
 	at, known := flightproto.FindTablet(newer.earlier, replica.Tablet)
-	age, interval := newer.told.Sub(older.told), newer.told.Sub(newer.toldEarlier)
+	age, interval := newer.statusAt.Sub(older.statusAt), newer.statusAt.Sub(newer.earlierAt)
 	if !known || age <= 0 || interval <= 0 || newer.earlier[at].Applied >= replica.Applied {
 		return 0
 	}

@@ -30,7 +30,7 @@ func (c *Client) Decide(ctx context.Context, request metastore.Request, question
 	})
 	if unknown {
 		return reply, sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether %s: %v", question, err).
-			WithHint("see whether it is there before you repeat the statement")
+			WithHint("Check whether the change has taken effect before you repeat the statement.")
 	}
 	return reply, err
 }

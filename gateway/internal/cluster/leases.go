@@ -16,9 +16,9 @@ type leases struct {
 	life time.Duration
 	now  func() time.Time
 
-	mu       sync.Mutex
-	heard    map[string]time.Time // by address
-	attempts map[*attempt]struct{}
+	mu         sync.Mutex
+	lastAnswer map[string]time.Time // by address
+	attempts   map[*attempt]struct{}
 }
 
 // attempt is a query attempt that has fragments on workers.
@@ -29,14 +29,14 @@ type attempt struct {
 }
 
 func newLeases(life time.Duration) *leases {
-	return &leases{life: life, now: time.Now, heard: make(map[string]time.Time), attempts: make(map[*attempt]struct{})}
+	return &leases{life: life, now: time.Now, lastAnswer: make(map[string]time.Time), attempts: make(map[*attempt]struct{})}
 }
 
 // renew notes that a worker has answered.
 func (l *leases) renew(addr string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.heard[addr] = l.now()
+	l.lastAnswer[addr] = l.now()
 }
 
 // hold registers an attempt until the function returned is called.
@@ -61,7 +61,7 @@ func (l *leases) sweep() []string {
 	silent := map[string]bool{}
 	for a := range l.attempts {
 		for _, addr := range a.workers {
-			last := l.heard[addr]
+			last := l.lastAnswer[addr]
 			if a.began.After(last) {
 				last = a.began
 			}
@@ -70,14 +70,14 @@ func (l *leases) sweep() []string {
 			}
 			silent[addr] = true
 			a.abandon(flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure,
-				"worker %s has not been heard of for %s", addr, now.Sub(last).Round(time.Second)).
-				WithHint("Its fragments were given up. Look after the worker.")))
+				"worker %s has not answered for %s", addr, now.Sub(last).Round(time.Second)).
+				WithHint("Its fragments were canceled. Check that the worker is running and reachable.")))
 			break
 		}
 	}
-	for addr, last := range l.heard {
+	for addr, last := range l.lastAnswer {
 		if now.Sub(last) > 10*l.life {
-			delete(l.heard, addr)
+			delete(l.lastAnswer, addr)
 		}
 	}
 	out := make([]string, 0, len(silent))

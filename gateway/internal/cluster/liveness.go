@@ -33,7 +33,7 @@ func (m *Monitor) keepPinging(ctx context.Context) {
 			}
 		}
 		for _, addr := range m.leases.sweep() {
-			m.log.Warn("a worker has not been heard of for long, its fragments are given up", "worker", addr)
+			m.log.Warn("a worker has not answered within its lease, canceling its fragments", "worker", addr)
 			m.workers.suspect(addr)
 		}
 	}
@@ -50,7 +50,7 @@ func (m *Monitor) ping(ctx context.Context, n metastore.NodeInfo) bool {
 		return false
 	}
 	m.leases.renew(n.FlightAddress)
-	if m.reports.heard(n.ID) {
+	if m.reports.answered(n.ID) {
 		m.workers.markUp(n.FlightAddress)
 		m.publish()
 		m.RequestStatus()

@@ -88,9 +88,9 @@ func (l *Lease) start() {
 	l.tasks.Go(func() { l.keepLease(l.life) })
 }
 
-// Confirm returns when Current includes every change that any gateway has acknowledged.
-// While the meta group has no quorum, it returns at once and the last known metadata serves, unless state.Writes is set.
-// It fails with the Refusal if there is one.
+// Confirm returns when Current includes every change that any gateway has acknowledged. While the meta group has no
+// quorum, it returns at once and the caller uses the last known metadata, unless state.Writes is set. It fails with
+// Client.Refusal if that is not nil.
 func (l *Lease) Confirm(ctx context.Context, state stmtstate.State) error {
 	if l.alone {
 		return nil
@@ -238,8 +238,8 @@ func (l *Lease) awaitRenewal(ctx context.Context) bool {
 // noQuorumText describes a missing quorum for an error message.
 func (l *Lease) noQuorumText() string {
 	const text = "this gateway reaches no quorum of the meta group"
-	if away := l.group.Current().Unreachable(); away != nil {
-		return fmt.Sprintf("%s, and nodes %v do not answer it", text, away)
+	if unreachable := l.group.Current().Unreachable(); unreachable != nil {
+		return fmt.Sprintf("%s, and nodes %v do not answer it", text, unreachable)
 	}
 	return text
 }

@@ -50,7 +50,7 @@ func (s *Snapshot) LeaderOutOfReach(id catalog.TabletID) bool {
 
 // lacksQuorum reports whether a tablet is known to have no leader and too few working replicas to
 // elect one. It also returns the nodes of the replicas that are silent or have stopped.
-func (s *Snapshot) lacksQuorum(id catalog.TabletID) (away []catalog.NodeID, lacks bool) {
+func (s *Snapshot) lacksQuorum(id catalog.TabletID) (unreachable []catalog.NodeID, lacks bool) {
 	tablet, known := s.TabletsByID[id]
 	if !known || s.Leaders[id] != 0 && !slices.ContainsFunc(s.reports, func(r report) bool { return r.silent }) {
 		return nil, false
@@ -59,7 +59,7 @@ func (s *Snapshot) lacksQuorum(id catalog.TabletID) (away []catalog.NodeID, lack
 	for _, replica := range tablet.Replicas {
 		at := slices.IndexFunc(s.reports, func(r report) bool { return r.Node == replica.Node })
 		if at < 0 || s.reports[at].silent {
-			away = append(away, replica.Node)
+			unreachable = append(unreachable, replica.Node)
 			certain = certain || at >= 0 && s.reports[at].hung()
 			continue
 		}
@@ -67,20 +67,20 @@ func (s *Snapshot) lacksQuorum(id catalog.TabletID) (away []catalog.NodeID, lack
 			switch {
 			case status.Tablet != id:
 			case status.Failure != "":
-				away = append(away, replica.Node)
+				unreachable = append(unreachable, replica.Node)
 			case status.Leader != 0:
 				return nil, false
 			}
 		}
 	}
-	return away, 2*len(away) >= len(tablet.Replicas) && (len(away) < len(tablet.Replicas) || certain)
+	return unreachable, 2*len(unreachable) >= len(tablet.Replicas) && (len(unreachable) < len(tablet.Replicas) || certain)
 }
 
 // AwaitQuorum returns at once unless a tablet is known to have lost its quorum. In that case it waits briefly for the
 // quorum to return. The caller has sent nothing yet, so the error is never ambiguous.
 func (c *Client) AwaitQuorum(ctx context.Context, table *catalog.Table, id catalog.TabletID) error {
 	for began := time.Now(); ; {
-		away, lacks := c.Current().lacksQuorum(id)
+		unreachable, lacks := c.Current().lacksQuorum(id)
 		switch {
 		case !lacks || c.alone:
 			return nil
@@ -90,7 +90,7 @@ func (c *Client) AwaitQuorum(ctx context.Context, table *catalog.Table, id catal
 			return retry.Cause(ctx, ctx.Err())
 		case time.Since(began) > quorumReturnTimeout:
 			return sqlstate.New(sqlstate.ConnectionFailure, "tablet %d of table %s has no quorum: its replicas on nodes %v are down or stopped",
-				id, table.QualifiedName(), away).
+				id, table.QualifiedName(), unreachable).
 				WithHint("Start those workers or free their disks, and run the statement again. skein.replicas shows the state of each replica.")
 		}
 		retry.Sleep(ctx, statusPause)

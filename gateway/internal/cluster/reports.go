@@ -23,11 +23,11 @@ type reports struct {
 // report is what snapshots know of one worker.
 type report struct {
 	*flightproto.WorkerStatus           // nil before the first one
-	told                      time.Time // when the status arrived
+	statusAt                  time.Time // when the status arrived
 	sketches                  workerSketches
 	// earlier has the tablets of the previous status, which arrived at earlierAt.
-	earlier     []flightproto.TabletStatus
-	toldEarlier time.Time
+	earlier   []flightproto.TabletStatus
+	earlierAt time.Time
 
 	at     time.Time // when the worker last answered a ping or a status request
 	silent bool      // it has missed a ping since
@@ -63,7 +63,7 @@ func (h *reports) startPing(id catalog.NodeID) (done func(), ok bool) {
 }
 
 // answered records an answer to a ping, and reports whether the worker was silent before.
-func (h *reports) heard(id catalog.NodeID) (back bool) {
+func (h *reports) answered(id catalog.NodeID) (back bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.track(id)
@@ -108,10 +108,10 @@ func (h *reports) answer(id catalog.NodeID, status *flightproto.WorkerStatus, ne
 	}
 	back = r.silent || r.WorkerStatus == nil
 	if r.WorkerStatus != nil {
-		r.earlier, r.toldEarlier = r.Tablets, r.told
+		r.earlier, r.earlierAt = r.Tablets, r.statusAt
 	}
-	r.WorkerStatus, r.sketches, r.told = status, next.sketches, time.Now()
-	r.at, r.silent = r.told, false
+	r.WorkerStatus, r.sketches, r.statusAt = status, next.sketches, time.Now()
+	r.at, r.silent = r.statusAt, false
 	return back
 }
 
@@ -150,6 +150,6 @@ func (h *reports) of(nodes []metastore.NodeInfo) []report {
 			list = append(list, r.report)
 		}
 	}
-	slices.SortFunc(list, func(a, b report) int { return a.told.Compare(b.told) })
+	slices.SortFunc(list, func(a, b report) int { return a.statusAt.Compare(b.statusAt) })
 	return list
 }

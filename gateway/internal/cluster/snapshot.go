@@ -193,7 +193,7 @@ func (s *Snapshot) TableStats(t *catalog.Table) (planner.TableStats, error) {
 		return planner.TableStats{}, nil
 	}
 	if t.AsOf != 0 {
-		return s.pastStats(t)
+		return s.historicalStats(t)
 	}
 	if _, ok := s.Meta.Table(t.ID); !ok {
 		return planner.TableStats{}, &planner.UnknownTableError{Table: t.Name}

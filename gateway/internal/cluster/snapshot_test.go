@@ -98,7 +98,7 @@ func TestSnapshotsShareWhatIsUnchanged(t *testing.T) {
 func TestCaughtUp(t *testing.T) {
 	now := time.Now()
 	replica := func(node catalog.NodeID, applied uint64, age time.Duration, change func(*report)) report {
-		r := report{told: now.Add(-age), WorkerStatus: &flightproto.WorkerStatus{
+		r := report{statusAt: now.Add(-age), WorkerStatus: &flightproto.WorkerStatus{
 			Node: node, Tablets: []flightproto.TabletStatus{{Tablet: 1, Leader: 1, Applied: applied, FirstRow: 1, EndRow: applied}},
 		}}
 		if change != nil {
@@ -108,7 +108,7 @@ func TestCaughtUp(t *testing.T) {
 	}
 	// The leader applies 1,000 entries a second.
 	leader := replica(1, 5000, 0, func(r *report) {
-		r.earlier, r.toldEarlier = []flightproto.TabletStatus{{Tablet: 1, Applied: 3000}}, now.Add(-2*time.Second)
+		r.earlier, r.earlierAt = []flightproto.TabletStatus{{Tablet: 1, Applied: 3000}}, now.Add(-2*time.Second)
 	})
 	for name, c := range map[string]struct {
 		follower report

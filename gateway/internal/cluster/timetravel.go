@@ -39,7 +39,7 @@ func (s *Snapshot) LastNamed(schema, name string) *catalog.Table {
 
 // historicalStats estimates the size of a table at an earlier time. Any row in its history may have existed then, so a
 // table that has since been emptied is not mistaken for a small one.
-func (s *Snapshot) pastStats(t *catalog.Table) (planner.TableStats, error) {
+func (s *Snapshot) historicalStats(t *catalog.Table) (planner.TableStats, error) {
 	stored, ok := s.Meta.Stored(t.ID)
 	if !ok {
 		return planner.TableStats{}, &planner.UnknownTableError{Table: t.Name}

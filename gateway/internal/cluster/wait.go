@@ -148,7 +148,7 @@ func (c *Client) pollLeaders(ctx context.Context, t *catalog.Table, version uint
 		now, ok := snap.TableByID(t.ID)
 		if !ok && snap.Version() >= version {
 			return sqlstate.New(sqlstate.UndefinedTable, "table %s was dropped while it was being created", t.QualifiedName()).
-				WithHint("create it again if it is still wanted")
+				WithHint("Create it again if it is still wanted.")
 		}
 		if ok {
 			t = now
@@ -171,7 +171,7 @@ func (c *Client) pollLeaders(ctx context.Context, t *catalog.Table, version uint
 		if err := ctx.Err(); errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 			return flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow,
 				"table %s was created, but only %d of its %d tablets have a leader after %s", t.QualifiedName(), ready, len(t.Tablets), tabletsTimeout).
-				WithHint("check that a majority of its replicas' workers is up"))
+				WithHint("Check that a majority of its replicas' workers is up."))
 		} else if err != nil {
 			return retry.Cause(ctx, err)
 		}

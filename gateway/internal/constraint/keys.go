@@ -100,7 +100,7 @@ func (k *Keys) Hashes() (hashes []uint64, all bool) {
 }
 
 // minus returns the multiset difference of k and other. Both must be listed.
-func (k *Keys) beyond(other *Keys) *Keys {
+func (k *Keys) minus(other *Keys) *Keys {
 	out, left := &Keys{}, map[string]int{}
 	for _, value := range other.Encoded() {
 		left[string(value)]++

@@ -34,7 +34,7 @@ func TestKeysKeepTheirHashesBeyondTheList(t *testing.T) {
 }
 
 func TestBeyondKeepsTheValuesThatHaveGainedRows(t *testing.T) {
-	got, _ := keysOf(1, 1, 2, 2, 3).beyond(keysOf(1, 2, 2, 4)).Hashes()
+	got, _ := keysOf(1, 1, 2, 2, 3).minus(keysOf(1, 2, 2, 4)).Hashes()
 	if want, _ := keysOf(1, 3).Hashes(); !slices.Equal(got, want) {
 		t.Errorf("the hashes are %v, want %v", got, want)
 	}

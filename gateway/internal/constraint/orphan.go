@@ -29,7 +29,7 @@ func (c ReferenceCheck) Locked() *Keys {
 	if c.replaced == nil || !c.replaced.Listed() || !c.Keys.Listed() {
 		return c.Keys
 	}
-	return c.Keys.beyond(c.replaced)
+	return c.Keys.minus(c.replaced)
 }
 
 // Run fails with 23503 if it finds an orphan.
@@ -109,10 +109,10 @@ func (c ReferenceCheck) ConcurrentChange() error {
 }
 
 // inDoubtRetries bounds how often a validation rereads the rows of in-doubt transactions.
-var doubtRetries = retry.Policy{Attempts: 10, Doublings: 10}
+var inDoubtRetries = retry.Policy{Attempts: 10, Doublings: 10}
 
 // inDoubtPause is doubled before its first use, so the first backoff is a millisecond.
-const doubtPause = time.Millisecond / 2
+const inDoubtPause = time.Millisecond / 2
 
 // validateReferences fails if a prepared transaction may leave an orphan. If one transaction adds a child and another
 // removes its parent, the one that prepares later sees the other.
@@ -124,7 +124,7 @@ func (k *Checker) validateReferences(ctx context.Context, w Prepared) error {
 		return err
 	}
 	return w.Pending.References.Each(w.Catalog(), w.Table, func(c ReferenceCheck) error {
-		return doubtRetries.Do(ctx, retry.Delay(doubtPause), func(retry.Attempt) (bool, error) {
+		return inDoubtRetries.Do(ctx, retry.Delay(inDoubtPause), func(retry.Attempt) (bool, error) {
 			doubt, err := c.validate(ctx, k.Queries(w.State), w.Txn)
 			switch {
 			case err == nil && !c.Removed && !c.Keys.Listed():

@@ -94,9 +94,9 @@ func checkSchema(t *catalog.Table) error {
 	switch {
 	case t.Schema == sessionctx.NoSchema:
 		return sqlstate.New(sqlstate.InvalidSchemaName, "no schema has been selected to create in").
-			WithHint("name a schema, or set search_path")
+			WithHint("Name a schema, or set search_path.")
 	case slices.Contains(system.Schemas(), t.Schema):
-		return sqlstate.New(sqlstate.ReservedName, "schema %q is for system tables", t.Schema).WithHint("name another schema")
+		return sqlstate.New(sqlstate.ReservedName, "schema %q is for system tables", t.Schema).WithHint("Name another schema.")
 	}
 	return nil
 }

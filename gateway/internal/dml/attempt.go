@@ -217,7 +217,7 @@ func (e *Executor) inOwnTransaction(ctx context.Context, state stmtstate.State, 
 func (e *Executor) rebind(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request, replans int, cause error) (*compiler.Statement, error) {
 	e.log.Debug("a statement is run again", "query_id", r.ID, "attempt", replans, "err", cause)
 	if r.Analysis != nil { // The statement is bound with its parameters.
-		return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was altered while EXPLAIN ANALYZE ran").WithHint("run it again")
+		return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was altered while EXPLAIN ANALYZE ran").WithHint("Run it again.")
 	}
 	if err := e.txns.Pause(state, tx)(ctx, replans, cause); err != nil {
 		return nil, err

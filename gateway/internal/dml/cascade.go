@@ -80,7 +80,7 @@ func (c *change) act(ctx context.Context, a action) error {
 	if kind == catalog.Restrict {
 		return c.restrict(ctx, a)
 	}
-	_, err := c.together(ctx, child, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
+	_, err := c.runSets(ctx, child, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
 		if kind == catalog.Cascade && !a.updates {
 			return c.deleteChildren(ctx, a)
 		}

@@ -70,7 +70,7 @@ func (c *change) readTimestamp() uint64 {
 }
 
 // runSets runs the statement for all parameter sets in one transaction.
-func (c *change) together(ctx context.Context, table *catalog.Table, sets [][]*planner.Literal, body func(context.Context, [][]*planner.Literal) error) (Result, error) {
+func (c *change) runSets(ctx context.Context, table *catalog.Table, sets [][]*planner.Literal, body func(context.Context, [][]*planner.Literal) error) (Result, error) {
 	w, err := c.begin(ctx, table)
 	if err != nil {
 		return Result{}, err

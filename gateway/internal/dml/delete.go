@@ -18,9 +18,9 @@ func (e *Executor) Delete(ctx context.Context, state stmtstate.State, tx *txn.Tr
 func attemptDelete(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	b := c.st.Bound.Statement.(*sql.Delete)
 	if len(sets) > 1 && (b.Returning != nil || scans(b.Source) != 1 || c.st.Bound.Batcher() != nil) {
-		return c.inTurn(ctx, sets)
+		return c.runInOrder(ctx, sets)
 	}
-	done, err := c.together(ctx, b.Table, sets, c.eachSet(c.deleteRows))
+	done, err := c.runSets(ctx, b.Table, sets, c.eachSet(c.deleteRows))
 	if err == nil {
 		done.Rows = c.w.Deleted()
 	}

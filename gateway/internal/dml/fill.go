@@ -23,7 +23,7 @@ func (e *Executor) Fill(ctx context.Context, state stmtstate.State, tx *txn.Tran
 	done := Result{Rows: rows}
 	if errors.Is(err, errNeedsGateway) {
 		err = retry.Keeping.Do(ctx, e.cluster.Pause(state, tx), func(a retry.Attempt) (again bool, err error) {
-			done, err = c.together(ctx, table, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
+			done, err = c.runSets(ctx, table, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
 				return c.query(ctx, source, func(b *columnar.Batch) error { return c.insertRows(ctx, b) })
 			})
 			return retry.IsInterrupted(err) && a.N <= retry.MaxRestarts, err

@@ -25,7 +25,7 @@ func (e *Executor) Insert(ctx context.Context, state stmtstate.State, tx *txn.Tr
 func attemptInsert(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	b := c.st.Bound.Statement.(*sql.Insert)
 	if len(sets) > 1 && b.ChecksReadTable() { // The policies must see the rows of earlier sets.
-		return c.inTurn(ctx, sets)
+		return c.runInOrder(ctx, sets)
 	}
 	if len(sets) == 1 && (producesRows(b.Source) || c.analysis != nil) {
 		bound, err := c.st.Substitute(c.state, sets[0])
@@ -36,9 +36,9 @@ func attemptInsert(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 			return Result{Rows: rows}, err
 		}
 	}
-	done, err := c.together(ctx, b.Table, sets, c.insertSets)
+	done, err := c.runSets(ctx, b.Table, sets, c.insertSets)
 	if errors.Is(err, errSetsOverlap) {
-		return c.inTurn(ctx, sets)
+		return c.runInOrder(ctx, sets)
 	}
 	if err == nil && b.Conflict != nil && c.w.OnConflict != pb.WriteHeader_ERROR {
 		done.Rows = c.w.Stored()

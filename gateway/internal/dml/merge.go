@@ -20,9 +20,9 @@ func (e *Executor) Merge(ctx context.Context, state stmtstate.State, tx *txn.Tra
 
 func attemptMerge(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	if len(sets) > 1 {
-		return c.inTurn(ctx, sets)
+		return c.runInOrder(ctx, sets)
 	}
-	done, err := c.together(ctx, c.st.Target, sets, c.eachSet(c.mergeRows))
+	done, err := c.runSets(ctx, c.st.Target, sets, c.eachSet(c.mergeRows))
 	done.Rows += c.removed
 	return done, err
 }

@@ -16,7 +16,7 @@ import (
 
 // runInOrder runs the statement with each parameter set in order, in one transaction. Later sets see the effects of
 // earlier ones. Sets whose order cannot matter run as a batch.
-func (c *change) inTurn(ctx context.Context, sets [][]*planner.Literal) (Result, error) {
+func (c *change) runInOrder(ctx context.Context, sets [][]*planner.Literal) (Result, error) {
 	if c.tx == nil {
 		return Result{}, errNeedsTransaction
 	}
@@ -62,7 +62,7 @@ func (c *change) step(at int) *change {
 // runBatch runs a statement of a bind.Batcher, and undoes it if it fails.
 func (c *change) runBatch(ctx context.Context, batch bind.Statement) (rows int64, err error) {
 	err = c.tx.Write(ctx, c.state, func(ctx context.Context) error {
-		_, err := c.together(ctx, c.st.Target, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
+		_, err := c.runSets(ctx, c.st.Target, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
 			if update, ok := batch.(*sql.Update); ok {
 				c.w.Assigned = update.Columns
 				return c.updateRows(ctx, update)

@@ -32,7 +32,7 @@ func TestParameterSetsRunInTurn(t *testing.T) {
 		for _, v := range values {
 			sets = append(sets, []*planner.Literal{{DataType: catalog.BigInt, Value: v}})
 		}
-		return c.inTurn(t.Context(), sets)
+		return c.runInOrder(t.Context(), sets)
 	}
 	if _, err := run(nil, 1, 2); !errors.Is(err, errNeedsTransaction) {
 		t.Errorf("without a transaction: %v", err)

@@ -73,7 +73,7 @@ func attemptDeleteAll(ctx context.Context, c *change, _ [][]*planner.Literal) (R
 		return Result{}, errNeedsLocks
 	}
 	for _, t := range c.st.Bound.Statement.(*bind.Truncate).Tables {
-		_, err := c.together(ctx, t, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
+		_, err := c.runSets(ctx, t, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
 			for _, r := range c.executor.txns.Catalog(c.tx).ReferencesTo(t.ID) {
 				c.w.RemoveKeys(r, constraint.Many())
 			}

@@ -18,9 +18,9 @@ func (e *Executor) Update(ctx context.Context, state stmtstate.State, tx *txn.Tr
 func attemptUpdate(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	b := c.st.Bound.Statement.(*sql.Update)
 	if len(sets) > 1 {
-		return c.inTurn(ctx, sets)
+		return c.runInOrder(ctx, sets)
 	}
-	return c.together(ctx, b.Table, sets, c.eachSet(func(ctx context.Context, bound sql.Bound) error {
+	return c.runSets(ctx, b.Table, sets, c.eachSet(func(ctx context.Context, bound sql.Bound) error {
 		c.w.Assigned = b.Columns
 		if !c.alone {
 			return c.updateRows(ctx, bound)

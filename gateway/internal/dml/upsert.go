@@ -22,7 +22,7 @@ import (
 
 func errSecondTime() error {
 	return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
-		WithHint("make sure that no rows to be inserted by one statement have the same key")
+		WithHint("Make sure that no rows to be inserted by one statement have the same key.")
 }
 
 // upsert runs an ON CONFLICT that must read stored rows. It buffers incoming rows, and looks their keys up at the

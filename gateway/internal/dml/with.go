@@ -26,7 +26,7 @@ type tableChanges struct {
 
 func attemptWith(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	if len(sets) > 1 {
-		return c.inTurn(ctx, sets)
+		return c.runInOrder(ctx, sets)
 	}
 	bound, err := c.st.Substitute(c.state, sets[0])
 	if err != nil {

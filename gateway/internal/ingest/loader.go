@@ -229,7 +229,7 @@ func (l *Loader) ingestRows(ctx context.Context, state stmtstate.State, tx *txn.
 	if target.write != nil {
 		if target.created {
 			return 0, sqlstate.New(sqlstate.InvalidParameter, "an ingest that creates its table has no %s", ingestWriteID).
-				WithHint("create the table first")
+				WithHint("Create the table first.")
 		}
 		done, rows, err := w.Deduplicate(ctx, target.write)
 		if done || err != nil {

@@ -102,7 +102,7 @@ func ingestOptions(options map[string]string) (ingestSettings, error) {
 			}
 		default:
 			return settings, sqlstate.New(sqlstate.InvalidParameter, "unknown option %q of the ingest", key).
-				WithHint("the options are %s, %s, %s, %s, %s, %s and %s",
+				WithHint("The options are %s, %s, %s, %s, %s, %s and %s.",
 					ingestOnConflict, ingestPrimaryKey, ingestColumnTypes, ingestWriteID, ingestWriteAttempt, ingestWriteTablets, ingestWriteAge)
 		}
 	}

@@ -38,7 +38,7 @@ func (l *Loader) ingestTarget(ctx context.Context, state stmtstate.State, tx *tx
 		return nil, err
 	case err == nil && cmd.IfExists == FailIfExists:
 		return nil, sqlstate.New(sqlstate.DuplicateTable, "relation %q already exists", cmd.Table).
-			WithHint("use the append, replace or create_append mode")
+			WithHint("Use the append, replace or create_append mode.")
 	case err == nil && cmd.IfExists == AppendIfExists:
 		return &ingestTarget{table: table}, nil
 	}
@@ -84,7 +84,7 @@ type ingestName struct {
 func (l *Loader) ingestName(ctx context.Context, state stmtstate.State, tx *txn.Transaction, cmd Request) (*ingestName, error) {
 	switch {
 	case cmd.Catalog != "" && cmd.Catalog != system.Catalog:
-		return nil, sqlstate.New(sqlstate.UndefinedObject, "catalog %q does not exist", cmd.Catalog).WithHint("the catalog is %q", system.Catalog)
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "catalog %q does not exist", cmd.Catalog).WithHint("The catalog is %q.", system.Catalog)
 	case cmd.Table == "":
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "the ingest names no table")
 	}

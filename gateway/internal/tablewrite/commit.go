@@ -19,7 +19,7 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 		return 0, nil
 	}
 	defer w.txn.heartbeat.Stop()
-	if w.collected() {
+	if w.isSubtransaction() {
 		return w.rows, w.opts.Collect(ctx, w)
 	}
 	w.DisablePresplit()

@@ -57,7 +57,7 @@ func (w *Writer) Spread(ctx context.Context, e Expected) error {
 		if want := policy.KeylessTablets(w.tableSize().Plus(size)); want > len(w.parts) && w.mayAddTablets() {
 			err = w.addTablets(ctx, want)
 		}
-	case w.awaitsSpread(w.collected()) && policy.Weight(size) >= 1:
+	case w.awaitsSpread(w.isSubtransaction()) && policy.Weight(size) >= 1:
 		parts, _ := policy.FirstSplit(size)
 		err = w.splitOnlyTablet(ctx, w.table.EvenSplitter(&w.table.Tablets[0], parts))
 	}
@@ -75,7 +75,7 @@ func (w *Writer) Target(e Expected) *planner.WriteTarget {
 	policy, _ := w.snap.Meta.SpreadPolicy(w.table)
 	size := e.size(policy)
 	to := &planner.WriteTarget{Table: w.table, Tablets: w.table.Tablets, RunRows: uint32(policy.Run(w.tableSize().Plus(size), runRows))}
-	if w.awaitsSpread(w.collected()) && policy.Weight(size) < 1 { // the estimate may be too low
+	if w.awaitsSpread(w.isSubtransaction()) && policy.Weight(size) < 1 { // the estimate may be too low
 		to.MaxRows, to.MaxBytes = policy.Restart().Rows, policy.Restart().Bytes*assumedCompression
 	}
 	if w.table.Keyless() && len(w.parts) > 1 {

@@ -46,7 +46,7 @@ func (g *Group) Writer(table *catalog.Table) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !w.collected() {
+	if !w.isSubtransaction() {
 		w.txn.id, w.Snapshot, w.grouped = g.txn, g.snapshot, true
 	}
 	w.DisablePresplit()
@@ -59,7 +59,7 @@ func (g *Group) Commit(ctx context.Context) error {
 	g.writers = slices.DeleteFunc(g.writers, (*Writer).empty)
 	switch {
 	case len(g.Catalog) > 0:
-	case len(g.writers) == 0 || g.writers[0].collected():
+	case len(g.writers) == 0 || g.writers[0].isSubtransaction():
 		return g.commitEach(ctx)
 	case len(g.writers) == 1 && !g.writers[0].absorbs() && g.Confirm == nil: // A single writer may use a one-phase commit.
 		g.writers[0].grouped = false

@@ -23,7 +23,7 @@ import (
 )
 
 // inDoubtPoll is the mean interval at which a tablet that is in doubt about an attempt is polled.
-const writeDoubtPause = 50 * time.Millisecond
+const inDoubtPoll = 50 * time.Millisecond
 
 // IdempotencyKey identifies a write that its client may repeat.
 type IdempotencyKey struct {
@@ -82,7 +82,7 @@ var ErrAttemptCommitted = errors.New("this attempt of the write has already comm
 // Write. If an earlier attempt has committed, it returns done and that attempt's
 // row count. Otherwise it aborts all earlier attempts.
 func (w *Writer) Deduplicate(ctx context.Context, key *IdempotencyKey) (done bool, rows int64, err error) {
-	if done, rows, err = key.earlier(ctx, w.cfg, w.table); done || err != nil {
+	if done, rows, err = key.resolveEarlier(ctx, w.cfg, w.table); done || err != nil {
 		return done, rows, err
 	}
 	w.txn.named, w.txn.id = key, key.transactions(w.table, key.Attempt)[0]
@@ -95,7 +95,7 @@ func (w *Writer) Deduplicate(ctx context.Context, key *IdempotencyKey) (done boo
 func (c *Client) CommittedRows(ctx context.Context, key *IdempotencyKey, table *catalog.Table) (int64, error) {
 	next := *key
 	next.Attempt++
-	_, rows, err := next.earlier(ctx, &c.cfg, table)
+	_, rows, err := next.resolveEarlier(ctx, &c.cfg, table)
 	return rows, err
 }
 
@@ -121,7 +121,7 @@ func (c *IdempotencyKey) traceable(meta *metastore.MetaSnapshot, table *catalog.
 
 // resolveEarlier reports whether an earlier attempt has committed, and its row count. If none has, it aborts them all,
 // so that none can commit later.
-func (c *IdempotencyKey) earlier(ctx context.Context, cfg *Config, table *catalog.Table) (done bool, rows int64, err error) {
+func (c *IdempotencyKey) resolveEarlier(ctx context.Context, cfg *Config, table *catalog.Table) (done bool, rows int64, err error) {
 	snap := cfg.Cluster.Current()
 	tablets := make([]catalog.TabletID, len(table.Tablets))
 	for i := range table.Tablets {
@@ -130,11 +130,11 @@ func (c *IdempotencyKey) earlier(ctx context.Context, cfg *Config, table *catalo
 	if !c.traceable(snap.Meta, table) {
 		if c.Attempt == 0 {
 			return false, 0, sqlstate.New(sqlstate.SerializationFailure, "table %s has other tablets than the write is for", table.QualifiedName()).
-				WithHint("read the ids of its tablets again and repeat the write under another id")
+				WithHint("Read the ids of its tablets again and repeat the write under another id.")
 		}
 		return false, 0, sqlstate.New(sqlstate.ObjectNotInState,
 			"the tablets of %s have changed since the write was first tried, so its outcome is not known", table.QualifiedName()).
-			WithHint("check whether the rows are there before you repeat the write")
+			WithHint("Check whether the rows are there before you repeat the write.")
 	}
 	if c.Attempt == 0 {
 		return false, 0, nil
@@ -146,7 +146,7 @@ func (c *IdempotencyKey) earlier(ctx context.Context, cfg *Config, table *catalo
 	now, err := cfg.Cluster.LatestTable(ctx, table)
 	if sqlstate.CodeOf(err) == sqlstate.ConnectionFailure {
 		return false, 0, sqlstate.New(sqlstate.UnknownTxnOutcome, "an earlier attempt may have stored the write in table %s, and the meta group does not answer", table.QualifiedName()).
-			WithHint("repeat the write with its id and the next attempt number")
+			WithHint("Repeat the write with its id and the next attempt number.")
 	}
 	if err != nil {
 		return false, 0, err
@@ -154,10 +154,10 @@ func (c *IdempotencyKey) earlier(ctx context.Context, cfg *Config, table *catalo
 	if now.Schema != table.Schema || now.Name != table.Name {
 		return false, 0, sqlstate.New(sqlstate.ObjectNotInState,
 			"table %s was renamed to %s since the write was first tried", table.QualifiedName(), now.QualifiedName()).
-			WithHint("check whether the rows are there before you repeat the write")
+			WithHint("Check whether the rows are there before you repeat the write.")
 	}
 	if now.Layout != table.Layout {
-		return c.earlier(ctx, cfg, now)
+		return c.resolveEarlier(ctx, cfg, now)
 	}
 	return done, rows, nil
 }
@@ -171,7 +171,7 @@ func (c *IdempotencyKey) endAttempts(ctx context.Context, cfg *Config, snap *clu
 			if sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome { // 40003 would invite another attempt.
 				return false, 0, sqlstate.New(sqlstate.ObjectNotInState,
 					"table %s has had too many writes since this one was first tried, so its outcome is not known", table.QualifiedName()).
-					WithHint("check whether the rows are there before you repeat the write")
+					WithHint("Check whether the rows are there before you repeat the write.")
 			}
 			if done || err != nil {
 				return done, rows, err
@@ -194,7 +194,7 @@ func endWrite(ctx context.Context, cfg *Config, snap *cluster.Snapshot, tablets 
 		return err
 	}
 	if err := parallel.Each(len(tablets), twophase.Parallelism, func(i int) error { return ask(ctx, i) }); err != nil {
-		return false, 0, fmt.Errorf("asking what became of an earlier attempt: %w", err)
+		return false, 0, fmt.Errorf("finding the outcome of an earlier attempt: %w", err)
 	}
 	for _, a := range answers {
 		committed = committed || a.GetOutcome() == pb.TransactResponse_COMMITTED
@@ -206,7 +206,7 @@ func endWrite(ctx context.Context, cfg *Config, snap *cluster.Snapshot, tablets 
 		// A prepared tablet soon gets the outcome, from the earlier attempt's gateway or from the primary.
 		for answers[i].GetOutcome() == pb.TransactResponse_PREPARED {
 			select {
-			case <-time.After(writeDoubtPause/2 + rand.N(writeDoubtPause)):
+			case <-time.After(inDoubtPoll/2 + rand.N(inDoubtPoll)):
 			case <-ctx.Done():
 				return false, 0, retry.Cause(ctx, ctx.Err())
 			}

@@ -15,14 +15,14 @@ import (
 // keys. No other transaction writes to a hidden table.
 func (w *Writer) locksKeys() bool {
 	named, ok := w.snap.Meta.TableNamed(w.table.Schema, w.table.Name)
-	return !w.pending.Empty() && w.snap.Meta.Compatibility.Open(compat.LockModes) && (w.collected() || ok && named.ID == w.table.ID)
+	return !w.pending.Empty() && w.snap.Meta.Compatibility.Open(compat.LockModes) && (w.isSubtransaction() || ok && named.ID == w.table.ID)
 }
 
 // defersListing reports whether the write calls listKeys only if other transactions have locked values of its keys. An
 // autocommit write holds its locks only during the commit, so a lock on all values is harmless if it can be acquired
 // without waiting.
 func (w *Writer) defersListing() bool {
-	return w.delegated && !w.collected() && w.rows > constraint.MaxListed
+	return w.delegated && !w.isSubtransaction() && w.rows > constraint.MaxListed
 }
 
 // listKeys reads the keys of the rows that workers have staged, which the gateway has not seen. Without

@@ -24,7 +24,7 @@ func (w *Writer) rerouting(ctx context.Context, send func() error) error {
 // and reports false if a named write has used its second id already, or if other
 // writers share the id.
 func (w *Writer) restart() bool {
-	if w.grouped && !w.collected() {
+	if w.grouped && !w.isSubtransaction() {
 		return false
 	}
 	txn := w.newID()
@@ -37,7 +37,7 @@ func (w *Writer) restart() bool {
 	w.kept = rowCopy{} // Abort would drop it.
 	w.Abort()
 	w.kept = kept
-	w.txn.id, w.parts, w.autoCommit, w.unheard = txn, make([]*writePart, len(w.parts)), false, false
+	w.txn.id, w.parts, w.autoCommit, w.unanswered = txn, make([]*writePart, len(w.parts)), false, false
 	w.run = keylessRun{}
 	return true
 }

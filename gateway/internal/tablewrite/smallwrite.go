@@ -18,7 +18,7 @@ func (w *Writer) sendSmall(ctx context.Context) (committedAt uint64, err error) 
 		since := w.cluster.Clock.Now()
 		err := w.sendHeld(ctx, since)
 		if committedAt = 0; err != nil {
-			committedAt, err = w.settle(ctx, since, err)
+			committedAt, err = w.resolveFailure(ctx, since, err)
 		}
 		return err
 	})
@@ -34,12 +34,12 @@ func (w *Writer) sendSmall(ctx context.Context) (committedAt uint64, err error) 
 // the reply. The log orders that Abort against the commit: either the tablet reports the commit, or the commit can
 // never apply. Without a reply the result is 40003. Returning the original error instead would invite a retry that
 // stores the rows twice.
-func (w *Writer) settle(ctx context.Context, since uint64, failure error) (committedAt uint64, _ error) {
+func (w *Writer) resolveFailure(ctx context.Context, since uint64, failure error) (committedAt uint64, _ error) {
 	if w.autoCommit && w.opts.Repeatable {
 		w.uploads.close()
 		return 0, failure
 	}
-	if !w.autoCommit || (ctx.Err() == nil && !w.unheard && flightproto.ReasonOf(failure) != flightproto.Unavailable) {
+	if !w.autoCommit || (ctx.Err() == nil && !w.unanswered && flightproto.ReasonOf(failure) != flightproto.Unavailable) {
 		w.Abort()
 		return 0, failure
 	}
@@ -78,11 +78,11 @@ func (w *Writer) sendHeld(ctx context.Context, since uint64) error {
 		if retry.NeedsReplan(err) {
 			return false, err // The caller must reroute.
 		}
-		w.unheard = w.unheard || (w.autoCommit && flightproto.ReasonOf(err) == flightproto.Unavailable)
+		w.unanswered = w.unanswered || (w.autoCommit && flightproto.ReasonOf(err) == flightproto.Unavailable)
 		w.uploads.close()
 		// A hung worker aborts the subtransaction when it resumes, and the parent may still be open then. So take a new
 		// id.
-		if w.collected() && flightproto.ReasonOf(err) == flightproto.Unavailable {
+		if w.isSubtransaction() && flightproto.ReasonOf(err) == flightproto.Unavailable {
 			w.restart()
 		}
 		return true, err

@@ -15,9 +15,9 @@ const spreadTimeout = 10 * time.Second
 
 // awaitsSpread reports whether the table is one small tablet, which a large write should spread over several.
 // subtransaction is set if the write is one.
-func (l *layout) awaitsSpread(collected bool) bool {
+func (l *layout) awaitsSpread(subtransaction bool) bool {
 	policy, automatic := l.snap.Meta.SpreadPolicy(l.table)
-	return automatic && (!collected || l.table.Keyless()) && policy.Workers > 1 && len(l.parts) == 1 && policy.Weight(l.tableSize()) < 1 &&
+	return automatic && (!subtransaction || l.table.Keyless()) && policy.Workers > 1 && len(l.parts) == 1 && policy.Weight(l.tableSize()) < 1 &&
 		(l.table.Keyless() || l.table.Partitioning.Buckets > 1)
 }
 
@@ -25,21 +25,21 @@ func (l *layout) awaitsSpread(collected bool) bool {
 // quorum of the meta group, no running split, and for a visible table an answer
 // from each of its workers.
 func (l *layout) mayAddTablets() bool {
-	away, majority := l.snap.Unreachable(), 0
+	unreachable, majority := l.snap.Unreachable(), 0
 	for _, n := range l.snap.Meta.Nodes {
-		if n.Voter && slices.Contains(away, n.ID) {
+		if n.Voter && slices.Contains(unreachable, n.ID) {
 			majority--
 		} else if n.Voter {
 			majority++
 		}
 	}
-	if len(away) > 0 && majority <= 0 {
+	if len(unreachable) > 0 && majority <= 0 {
 		return false
 	}
 	return !slices.Contains(l.snap.Tables(), l.table) || !slices.ContainsFunc(l.table.Tablets, func(t catalog.Tablet) bool {
 		job, _ := l.snap.Meta.JobOf(t.ID)
 		return job.Kind == metastore.JobSplit ||
-			slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return slices.Contains(away, r.Node) })
+			slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return slices.Contains(unreachable, r.Node) })
 	})
 }
 

@@ -59,7 +59,7 @@ func (w *Writer) header() *pb.WriteHeader {
 		OnConflict: w.OnConflict, Snapshot: w.Snapshot, Draft: w.draft,
 		Yields: w.Yields && w.snap.Meta.Compatibility.Open(compat.LockModes),
 	}
-	if w.collected() { // A subtransaction deletes nothing, and waits for locked keys.
+	if w.isSubtransaction() { // A subtransaction deletes nothing, and waits for locked keys.
 		header.Snapshot = 0
 	}
 	return header

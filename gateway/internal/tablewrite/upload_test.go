@@ -139,8 +139,8 @@ func TestGatheredRowsRenewAndArrive(t *testing.T) {
 	f := newCluster(t, 1)
 	f.ChangeTable(func(table *catalog.Table) {
 		replicas := table.Tablets[0].Replicas
-		table.Tablets, table.Partitioning.Buckets = nil, gatherTablets
-		for i := range uint32(gatherTablets) {
+		table.Tablets, table.Partitioning.Buckets = nil, coalesceTablets
+		for i := range uint32(coalesceTablets) {
 			table.Tablets = append(table.Tablets, catalog.Tablet{ID: catalog.TabletID(i + 1), BucketLow: i, BucketHigh: i + 1, Replicas: replicas})
 		}
 	})
@@ -161,7 +161,7 @@ func TestGatheredRowsRenewAndArrive(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.txn.renewed = w.txn.renewed.Add(-renewEvery)
-	if err := w.Write(t.Context(), idBatch(batchsize.HeldRows, 5)); err != nil || w.heldRows != 5 || begins.Load() != 2*gatherTablets {
+	if err := w.Write(t.Context(), idBatch(batchsize.HeldRows, 5)); err != nil || w.heldRows != 5 || begins.Load() != 2*coalesceTablets {
 		t.Fatalf("%d rows are held after %d Begins, error %v", w.heldRows, begins.Load(), err)
 	}
 	taken := w.Changes().Rows

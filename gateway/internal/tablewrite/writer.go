@@ -46,7 +46,7 @@ type Writer struct {
 	patch    *patching // nil for whole rows
 	pending  constraint.Pending
 	// unanswered is set if an attempt of a one-phase commit got no reply, and so may have committed.
-	unheard bool
+	unanswered bool
 	// OnConflict says what happens to a row whose key exists. Set it before the first
 	// Write.
 	OnConflict pb.WriteHeader_OnConflict
@@ -89,7 +89,7 @@ func (c *Client) Begin(table *catalog.Table, opts Options) (*Writer, error) {
 	if w.draft, err = flightproto.EncodeDraft(table); err != nil {
 		return nil, err
 	}
-	if w.txn.id = w.newID(); w.collected() {
+	if w.txn.id = w.newID(); w.isSubtransaction() {
 		w.grouped = true
 		w.DisablePresplit() // The tablets that a split makes cannot be read at the snapshot.
 	}
@@ -107,7 +107,7 @@ func (w *Writer) newID() string {
 func (w *Writer) ID() string { return w.txn.id }
 
 // isSubtransaction reports whether the writer only stages rows for a parent transaction.
-func (w *Writer) collected() bool { return w.opts.Collect != nil }
+func (w *Writer) isSubtransaction() bool { return w.opts.Collect != nil }
 
 // Assigns reports whether the write may give new values to some columns.
 func (w *Writer) Assigns(columns []int) bool {
@@ -163,7 +163,7 @@ func (w *Writer) add(ctx context.Context, b *columnar.Batch) error {
 // hold buffers a copy of a batch until there are enough rows to stream. Once the write is streaming, it buffers only if
 // coalesces is true.
 func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
-	if w.held == nil && w.streaming() && (!w.gathers() || b.Rows() >= batchsize.HeldRows) {
+	if w.held == nil && w.streaming() && (!w.coalesces() || b.Rows() >= batchsize.HeldRows) {
 		return w.stream(ctx, b)
 	}
 	w.held = append(w.held, b.Clone())
@@ -179,19 +179,19 @@ func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
 }
 
 // coalesceTablets is the number of tablets from which batches are coalesced.
-const gatherTablets = 16
+const coalesceTablets = 16
 
 // coalesces reports whether batches are concatenated before they are routed. Each tablet then gets a longer run of
 // rows. For rows that arrive tablet by tablet, as in an UPDATE, many Begins can also be sent concurrently.
-func (w *Writer) gathers() bool {
-	return len(w.parts) >= gatherTablets && (w.patch != nil || !w.table.Keyless())
+func (w *Writer) coalesces() bool {
+	return len(w.parts) >= coalesceTablets && (w.patch != nil || !w.table.Keyless())
 }
 
 // streamHeld streams the rows that are held.
 func (w *Writer) streamHeld(ctx context.Context) error {
 	held := w.held
 	w.held, w.heldRows, w.heldBytes = nil, 0, 0
-	if len(held) > 1 && w.gathers() {
+	if len(held) > 1 && w.coalesces() {
 		all, err := batchutil.Concat(held)
 		if err != nil {
 			return fmt.Errorf("gathering the rows of a write: %w", err)

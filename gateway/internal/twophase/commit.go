@@ -111,7 +111,7 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 	for _, h := range t.Heartbeats {
 		h.Stop()
 	}
-	c.announce(ctx, t, d.timestamp)
+	c.commitSecondaries(ctx, t, d.timestamp)
 	ctx, cancel = context.WithTimeout(ctx, retry.DecisionTimeout)
 	defer cancel()
 	if d.version != 0 {
@@ -130,7 +130,7 @@ func MustAbort(err error) bool {
 // UnknownOutcome returns error 40003. It does not wrap the cause, whose reason could mark the write as retryable.
 func UnknownOutcome(what string, cause error) error {
 	return sqlstate.New(sqlstate.UnknownTxnOutcome, "the commit of %s was sent but not answered: %v", what, cause).
-		WithHint("check whether the rows are there before you repeat the statement")
+		WithHint("Check whether the rows are there before you repeat the statement.")
 }
 
 func (t *Commit) primary() catalog.TabletID {
@@ -198,7 +198,7 @@ func (c *Client) prepareTablets(ctx context.Context, t *Commit) error {
 			cancel(err)
 		case resp.GetOutcome() != pb.TransactResponse_PREPARED:
 			cancel(sqlstate.New(sqlstate.SerializationFailure, "the write was aborted on tablet %d before it was prepared", p.Tablet).
-				WithHint("retry the statement"))
+				WithHint("Retry the statement."))
 		}
 		return context.Cause(ctx)
 	})
@@ -231,7 +231,7 @@ func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error
 	case err != nil:
 		return decision{}, err
 	case resp.GetOutcome() != pb.TransactResponse_COMMITTED:
-		return decision{}, sqlstate.New(sqlstate.SerializationFailure, "the write was aborted before it could commit").WithHint("retry the statement")
+		return decision{}, sqlstate.New(sqlstate.SerializationFailure, "the write was aborted before it could commit").WithHint("Retry the statement.")
 	}
 	primary.Worker, primary.Changes = worker, resp.GetChanges()
 	return decision{timestamp: resp.GetCommitTimestamp()}, nil
@@ -256,15 +256,15 @@ func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, er
 // commitSecondaries sends Commit to the participants other than the primary. It runs before the client is acknowledged,
 // so that the client's next read need not wait. An unreachable participant asks the primary later, so a failure is only
 // logged.
-func (c *Client) announce(ctx context.Context, t *Commit, timestamp uint64) {
+func (c *Client) commitSecondaries(ctx context.Context, t *Commit, timestamp uint64) {
 	others := slices.DeleteFunc(slices.Clone(t.Participants), func(p *Participant) bool { return p.Tablet == t.primary() })
-	tellAll(ctx, len(others), retry.DecisionTimeout, func(ctx context.Context, i int) bool {
+	notifyAll(ctx, len(others), retry.DecisionTimeout, func(ctx context.Context, i int) bool {
 		p := others[i]
 		request := t.request(pb.TransactRequest_COMMIT, p)
 		request.CommitTimestamp = timestamp
 		resp, worker, err := c.Step(ctx, t.Snapshot, request)
 		if err != nil {
-			c.log.Warn("a participant did not hear of a commit and will ask for it", "txn", t.ID, "tablet", p.Tablet, "err", err)
+			c.log.Warn("a commit did not reach a participant, which will ask the primary", "txn", t.ID, "tablet", p.Tablet, "err", err)
 		}
 		p.Worker, p.Changes = worker, resp.GetChanges()
 		return err == nil

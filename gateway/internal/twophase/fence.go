@@ -35,7 +35,7 @@ func (c *Client) Fence(ctx context.Context, locked *catalog.Table) (uint64, erro
 				}
 				if resp.GetOutcome() == pb.TransactResponse_COMMITTED {
 					last[i] = resp.GetCommitTimestamp()
-					return c.pass(ctx, last[i])
+					return c.waitForClock(ctx, last[i])
 				}
 				retry.Sleep(ctx, fencePoll)
 			}
@@ -47,7 +47,7 @@ func (c *Client) Fence(ctx context.Context, locked *catalog.Table) (uint64, erro
 
 // waitForClock returns when the gateway's clock is above a timestamp. It has to wait only if the timestamp is too far
 // ahead for the clock to observe.
-func (c *Client) pass(ctx context.Context, timestamp uint64) error {
+func (c *Client) waitForClock(ctx context.Context, timestamp uint64) error {
 	for c.cluster.Clock.Observe(timestamp); c.cluster.Clock.Now() <= timestamp && ctx.Err() == nil; {
 		retry.Sleep(ctx, fencePoll)
 	}

@@ -20,10 +20,10 @@ const heartbeatInterval = time.Second
 type Heartbeat struct {
 	client *Client
 
-	mu   sync.Mutex
-	stop context.CancelFunc // nil while stopped
-	over <-chan struct{}    // closed when the context of the last Start ends
-	told sync.WaitGroup
+	mu      sync.Mutex
+	stop    context.CancelFunc // nil while stopped
+	over    <-chan struct{}    // closed when the context of the last Start ends
+	senders sync.WaitGroup
 }
 
 // NewHeartbeat returns a Heartbeat that has not started.
@@ -40,7 +40,7 @@ func (h *Heartbeat) Start(ctx context.Context, txn string, table catalog.TableID
 	h.halt()
 	ctx, h.stop = context.WithCancel(ctx)
 	h.over = ctx.Done()
-	h.told.Go(func() {
+	h.senders.Go(func() {
 		tick := time.NewTicker(heartbeatInterval)
 		defer tick.Stop()
 		for {
@@ -65,7 +65,7 @@ func (h *Heartbeat) Stop() {
 func (h *Heartbeat) halt() {
 	if h.stop != nil {
 		h.stop()
-		h.told.Wait()
+		h.senders.Wait()
 		h.stop = nil
 	}
 }
@@ -83,7 +83,7 @@ func isDone(c <-chan struct{}) bool {
 func (c *Client) sendHeartbeat(ctx context.Context, txn string, id catalog.TableID) {
 	authorization, err := c.cluster.Signer.Sign(ctx, txn)
 	if err != nil {
-		c.log.Warn("signing for a transaction that goes on failed", "txn", txn, "err", err)
+		c.log.Warn("signing a transaction heartbeat failed", "txn", txn, "err", err)
 		return
 	}
 	snap := c.cluster.Current()
@@ -96,9 +96,9 @@ func (c *Client) sendHeartbeat(ctx context.Context, txn string, id catalog.Table
 		addresses = append(addresses, snap.ReplicaAddresses(table.Tablets[i].ID)...)
 	}
 	slices.Sort(addresses)
-	var told sync.WaitGroup
+	var senders sync.WaitGroup
 	for _, addr := range slices.Compact(addresses) {
-		told.Go(func() {
+		senders.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, heartbeatInterval)
 			defer cancel()
 			if conn, err := c.cluster.Workers().Conn(addr); err == nil {
@@ -108,5 +108,5 @@ func (c *Client) sendHeartbeat(ctx context.Context, txn string, id catalog.Table
 			}
 		})
 	}
-	told.Wait()
+	senders.Wait()
 }

@@ -59,7 +59,7 @@ func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.Trans
 		}
 		lost = lost || flightproto.ReasonOf(err) == flightproto.Unavailable
 		// After an ambiguous attempt, keep trying until the tablet reports an outcome.
-		again = ctx.Err() == nil && (retry.IsTransient(err) || lost && !decides(err)) && !(begins && retry.NeedsReplan(err))
+		again = ctx.Err() == nil && (retry.IsTransient(err) || lost && !isOutcome(err)) && !(begins && retry.NeedsReplan(err))
 		again = again && !c.cluster.Workers().AllHung(snap, tablet)
 		return again, fmt.Errorf("transaction step %s on tablet %d at worker %s: %w", req.GetStep(), tablet, addr, err)
 	})
@@ -67,7 +67,7 @@ func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.Trans
 	case err == nil:
 		c.cluster.Clock.Observe(resp.GetClock())
 		return resp, addr, nil
-	case lost && (retry.IsTransient(err) || !decides(err)):
+	case lost && (retry.IsTransient(err) || !isOutcome(err)):
 		return nil, "", retry.Ambiguous(err)
 	}
 	return nil, "", err
@@ -75,7 +75,7 @@ func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.Trans
 
 // isOutcome reports whether an error is the tablet's verdict on a transaction: a constraint violation or an abort.
 // Other errors only say why a worker did not run the step.
-func decides(err error) bool {
+func isOutcome(err error) bool {
 	code := string(sqlstate.CodeOf(err))
 	return strings.HasPrefix(code, "23") || strings.HasPrefix(code, "40")
 }
@@ -120,13 +120,13 @@ const Parallelism = 128
 
 // notifyAll calls notify for n tablets, each with a timeout. notify reports whether its tablet has answered. If no
 // tablet has answered for a whole timeout, the remaining tablets are skipped.
-func tellAll(ctx context.Context, n int, timeout time.Duration, tell func(ctx context.Context, i int) bool) {
+func notifyAll(ctx context.Context, n int, timeout time.Duration, notify func(ctx context.Context, i int) bool) {
 	began := time.Now()
 	var answered atomic.Int64 // how long after began
 	_ = parallel.Each(n, Parallelism, func(i int) error {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		if tell(ctx, i) {
+		if notify(ctx, i) {
 			answered.Store(int64(time.Since(began)))
 		} else if time.Since(began)-time.Duration(answered.Load()) >= timeout {
 			return context.DeadlineExceeded
@@ -146,7 +146,7 @@ type Staged struct {
 
 // Abort aborts transactions on tablets. An unreachable tablet aborts by itself after the heartbeats have stopped.
 func (c *Client) Abort(snap *cluster.Snapshot, all []Staged) {
-	tellAll(context.Background(), len(all), abortTimeout, func(ctx context.Context, i int) bool {
+	notifyAll(context.Background(), len(all), abortTimeout, func(ctx context.Context, i int) bool {
 		_, _, err := c.Step(ctx, snap, &pb.TransactRequest{
 			Step: pb.TransactRequest_ABORT, TransactionId: all[i].Txn, TabletId: uint64(all[i].Tablet),
 			Since: c.cluster.Clock.Now(), // above the Since of any step in flight

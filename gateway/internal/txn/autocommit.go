@@ -26,7 +26,7 @@ func (m *Manager) Waiting(ctx context.Context, state stmtstate.State, tx *Transa
 		return err
 	}
 	defer t.Rollback()
-	return t.inTurn(ctx, state, func(ctx context.Context) error { return f(ctx, t) })
+	return t.withStatementLock(ctx, state, func(ctx context.Context) error { return f(ctx, t) })
 }
 
 // Pause returns the backoff for a statement that may wait for a table's Exclusive lock. tx may be nil.
@@ -49,7 +49,7 @@ func (m *Manager) Autocommit(ctx context.Context, state stmtstate.State, id stri
 		return func() {}, err
 	}
 	t.mu.do(func() { t.autocommit = true })
-	return end, t.inTurn(ctx, state, func(ctx context.Context) error {
+	return end, t.withStatementLock(ctx, state, func(ctx context.Context) error {
 		if err := t.Locks.lock(ctx, table, LockMode{}, nil); err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (m *Manager) LockKeys(ctx context.Context, id string, writes []constraint.P
 			return nil, err
 		}
 	}
-	err = t.inTurn(ctx, writes[0].State, func(ctx context.Context) (err error) {
+	err = t.withStatementLock(ctx, writes[0].State, func(ctx context.Context) (err error) {
 		savepoint := t.Locks.newSavepoint()
 		defer func() {
 			if err != nil {

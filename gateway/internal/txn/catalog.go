@@ -19,7 +19,7 @@ type CatalogChanges struct {
 	snapshot *Snapshot
 	since    uint64 // the metadata version at the transaction's start
 
-	// The turn guards these.
+	// The statement lock guards these.
 	level       int // the transaction's last one
 	definitions []definition
 	tableLocks  map[catalog.TableID]*TableLock
@@ -128,7 +128,7 @@ func (c *CatalogChanges) merge(level int) {
 }
 
 // detach discards the definitions without undoing them, because a commit may have stored them.
-func (c *CatalogChanges) handOver(committed bool) {
+func (c *CatalogChanges) detach(committed bool) {
 	c.definitions = nil
 	c.releaseTables(committed)
 }
@@ -206,14 +206,14 @@ func (t *Transaction) Preview() (_ *metastore.Preview, key string) {
 	return t.Catalog.preview, fmt.Sprintf("%s.%d", t.id, t.Catalog.previews)
 }
 
-// published returns the preview of all changes, or nil. It needs no turn.
+// published returns the preview of all changes, or nil. It does not need the statement lock.
 func (c *CatalogChanges) published() *metastore.Preview {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.preview
 }
 
-// present returns the present metadata with the changes. It needs no turn.
+// present returns the present metadata with the changes. It does not need the statement lock.
 func (c *CatalogChanges) present() *metastore.MetaSnapshot {
 	return c.published().Apply(c.manager.cluster.Current().Meta)
 }

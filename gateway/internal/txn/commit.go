@@ -27,19 +27,19 @@ func (t *Transaction) Commit(ctx context.Context, state stmtstate.State) error {
 		return sqlstate.New(sqlstate.SerializationFailure, "the transaction was aborted, and nothing is committed").
 			WithDetail("%s", describeCause(cause)).WithHint("Run the transaction again.")
 	}
-	err := t.inTurn(ctx, state, func(ctx context.Context) error {
+	err := t.withStatementLock(ctx, state, func(ctx context.Context) error {
 		t.mu.do(func() { t.writtenVersions.list = nil }) // The commit changes tables itself, and must not be cancelled for that.
 		t.merge(1)
 		err := redactCommitError(ctx, t, t.commit(ctx))
 		if !twophase.MustAbort(err) {
-			t.Writes.handOver()
-			t.Catalog.handOver(err == nil)
+			t.Writes.detach()
+			t.Catalog.detach(err == nil)
 		}
 		if err == nil {
 			t.Cursors.committed()
-			t.Outcomes.settle(0, outcomeCommitted)
+			t.Outcomes.report(0, outcomeCommitted)
 		} else if !twophase.MustAbort(err) {
-			t.Outcomes.settle(0, outcomeUnknown)
+			t.Outcomes.report(0, outcomeUnknown)
 		}
 		t.discard()
 		t.end()
@@ -124,7 +124,7 @@ func (t *Transaction) addWriter(ctx context.Context, g *tablewrite.Group, writes
 	if err != nil {
 		return err
 	}
-	t.Catalog.forgetDropped(table, &writes.pending)
+	t.Catalog.removeDroppedKeys(table, &writes.pending)
 	w.Resume(writes.changes())
 	return nil
 }

@@ -9,7 +9,8 @@ import (
 	"skein/gateway/internal/stmtstate"
 )
 
-// CursorSet has the cursors and portals of a transaction, whose mutex guards it. Its exported methods need no turn.
+// CursorSet has the cursors and portals of a transaction, whose mutex guards it. Its exported methods do not need the
+// statement lock.
 type CursorSet struct {
 	t    *Transaction
 	open []*Cursor // by level
@@ -28,7 +29,7 @@ type Cursor struct {
 // If hold is set, a commit does not call it. close must not block.
 func (s *CursorSet) Add(ctx context.Context, state stmtstate.State, hold bool, close func()) (*Cursor, error) {
 	c := &Cursor{set: s, close: close, hold: hold}
-	return c, s.t.inTurn(ctx, state, func(context.Context) error {
+	return c, s.t.withStatementLock(ctx, state, func(context.Context) error {
 		s.t.mu.do(func() { c.level, s.open = len(s.t.levels)-1, append(s.open, c) })
 		return nil
 	})

@@ -37,7 +37,7 @@ func (g waitGraph) isVictim(id string, spared []string) bool {
 }
 
 // writeLockHolders returns the transactions that hold the write lock of a table.
-func (m *Manager) migrations() (ids []string) {
+func (m *Manager) writeLockHolders() (ids []string) {
 	for _, table := range m.cluster.Current().Tables() {
 		if table.Lock != nil {
 			ids = append(ids, table.Lock.Holder)

@@ -33,7 +33,7 @@ func (c *CatalogChanges) checkDefinitions(scans []*planner.Scan, verify func(at 
 }
 
 // removeDroppedKeys removes the keys of the constraints that the transaction has dropped from a table.
-func (c *CatalogChanges) forgetDropped(table *catalog.Table, pending *constraint.Pending) {
+func (c *CatalogChanges) removeDroppedKeys(table *catalog.Table, pending *constraint.Pending) {
 	if preview := c.published(); preview != nil && preview.Has(table.ID) {
 		pending.Retain(preview.Table(table))
 	}

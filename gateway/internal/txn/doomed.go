@@ -11,8 +11,8 @@ import (
 // A transaction is doomed once another one has locked, altered, dropped or split a table that it has written. Its
 // commit would fail, so the gateway aborts it as soon as it sees the new metadata, which releases its locks early.
 
-// writtenVersion is a table version that the transaction has written to, with one of the written tablets or 0.
-// It can be checked without holding the turn, and so also while a statement waits.
+// writtenVersion is a table version that the transaction has written to, with one of the written tablets or 0. It can
+// be checked without holding the statement lock, and so also while a statement waits.
 type writtenVersion struct {
 	table  *catalog.Table
 	tablet catalog.TabletID
@@ -81,17 +81,17 @@ func (t *Transaction) abortIfDoomed() {
 		return
 	}
 	if err := t.writtenVersions.doom(t.manager.cluster.Current(), t.id); err != nil {
-		t.failSoon(err, false)
+		t.abortAsync(err, false)
 	}
 }
 
 // abortAsync is abort in the background, for a caller that holds mu and may hold the statement lock.
-func (t *Transaction) failSoon(cause error, told bool) {
+func (t *Transaction) abortAsync(cause error, reported bool) {
 	if t.failure != nil || t.ended {
 		return
 	}
-	if t.failure, t.told = cause, told; t.cancel != nil {
+	if t.failure, t.reported = cause, reported; t.cancel != nil {
 		t.cancel(cause)
 	}
-	t.manager.background.Go(func() { t.abort(cause, told) })
+	t.manager.background.Go(func() { t.abort(cause, reported) })
 }

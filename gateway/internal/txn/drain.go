@@ -19,7 +19,7 @@ const (
 // Drain refuses new transactions. It returns when the admitted requests and the clients' transactions have ended, or ctx does.
 func (m *Manager) Drain(ctx context.Context) {
 	m.draining.Store(true)
-	for ctx.Err() == nil && (m.admitted.Load() > 0 || slices.ContainsFunc(m.transactions(), (*Transaction).worthWaiting)) {
+	for ctx.Err() == nil && (m.admitted.Load() > 0 || slices.ContainsFunc(m.transactions(), (*Transaction).blocksDrain)) {
 		retry.Sleep(ctx, drainPoll)
 	}
 }
@@ -76,7 +76,7 @@ func errStopping() error {
 }
 
 // blocksDrain reports whether the transaction belongs to a client that would lose work if it were aborted.
-func (t *Transaction) worthWaiting() bool {
+func (t *Transaction) blocksDrain() bool {
 	t.manager.mu.Lock()
 	named := t.handle != ""
 	t.manager.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 
 // SetIsolation sets one of the levels of package session. It applies from the next statement on.
 func (t *Transaction) SetIsolation(ctx context.Context, level string) error {
-	return t.inTurn(ctx, stmtstate.None, func(context.Context) error { // SET and BEGIN hold no slot.
+	return t.withStatementLock(ctx, stmtstate.None, func(context.Context) error { // SET and BEGIN hold no slot.
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		if t.Snapshot.isolation != session.RepeatableRead { // The last statement's snapshot was not kept.
@@ -41,6 +41,6 @@ func (t *Transaction) FixedSnapshot() (uint64, *metastore.MetaSnapshot) {
 func (t *Transaction) Outdated(cause error) error {
 	err := sqlstate.New(sqlstate.SerializationFailure, "a definition that the statement needs was changed or dropped after the transaction's snapshot").
 		WithDetail("%s", describeCause(cause)).WithHint("Roll back, and run the transaction again.")
-	t.mu.do(func() { t.failSoon(err, true) })
+	t.mu.do(func() { t.abortAsync(err, true) })
 	return err
 }

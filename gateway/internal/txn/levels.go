@@ -94,7 +94,7 @@ func (s *WriteSet) dropTable(id catalog.TableID) {
 
 // detach discards the writes without aborting them, because they have or may have committed. There must be exactly one
 // level.
-func (s *WriteSet) handOver() {
+func (s *WriteSet) detach() {
 	for _, writes := range s.lastLayers() {
 		s.free(writes)
 	}

@@ -58,7 +58,7 @@ func (m *Manager) Cancel(ctx context.Context, id string) (bool, error) {
 	}
 	if who := m.cluster.Signer.Caller(ctx); !who.Superuser && who.Account() != t.user.Account() {
 		return false, sqlstate.New(sqlstate.InsufficientPrivilege, "transaction %s is another user's", id).
-			WithHint("Its user may cancel it, and a superuser.")
+			WithHint("Only its user or a superuser may cancel it.")
 	}
 	t.FailNext(sqlstate.New(sqlstate.QueryCanceled, "the transaction was aborted by skein.cancel_query").
 		WithHint("Roll back, and run the transaction again."))

@@ -54,8 +54,8 @@ type LockSet struct {
 	writes    *WriteSet
 	protected func() bool // reports whether a change of a table must not preempt the transaction
 
-	// The turn guards these.
-	state      stmtstate.State     // of the statement that holds the turn
+	// The statement lock guards these.
+	state      stmtstate.State     // of the statement that holds the statement lock
 	optimistic bool                // it takes no locks, and the commit finds the conflicts
 	purges     bool                // it never waits, and so joins no writers
 	sites      map[lockSite]uint64 // with the savepoint of the last request

@@ -45,9 +45,9 @@ type Manager struct {
 	background *sync.WaitGroup
 	log        *slog.Logger
 
-	name     string     // of the gateway, in heartbeats
-	beating  sync.Mutex // orders the heartbeats
-	reported bool       // the last one named open transactions; guarded by beating
+	name        string     // of the gateway, in heartbeats
+	heartbeatMu sync.Mutex // orders the heartbeats
+	reported    bool       // the last one named open transactions; guarded by beating
 
 	draining atomic.Bool
 	admitted atomic.Int64 // running requests that Drain waits for

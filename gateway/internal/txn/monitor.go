@@ -15,16 +15,16 @@ import (
 
 const (
 	// heartbeatInterval is the period of heartbeats and of deadlock detection.
-	keepEvery   = 500 * time.Millisecond
-	keepTimeout = 2 * time.Second
+	heartbeatInterval = 500 * time.Millisecond
+	keepTimeout       = 2 * time.Second
 	// abandonAfter is the idle time after which a transaction without a session is rolled back.
-	forgetAfter = time.Hour
+	abandonAfter = time.Hour
 )
 
 // Run keeps the open transactions alive on the workers, resolves deadlocks and aborts idle
 // transactions. When ctx ends, it rolls back those that are left.
 func (m *Manager) Run(ctx context.Context) {
-	tick := time.NewTicker(keepEvery)
+	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -44,15 +44,15 @@ func (m *Manager) Run(ctx context.Context) {
 func (m *Manager) Announce(ctx context.Context) (uint64, error) {
 	now := m.cluster.Clock.Now()
 	if !m.cluster.Alone() {
-		retry.Sleep(ctx, 2*keepEvery)
+		retry.Sleep(ctx, 2*heartbeatInterval)
 	}
 	m.round(ctx)
 	return now, context.Cause(ctx)
 }
 
 func (m *Manager) round(ctx context.Context) {
-	m.beating.Lock()
-	defer m.beating.Unlock()
+	m.heartbeatMu.Lock()
+	defer m.heartbeatMu.Unlock()
 	began, open, request := time.Now(), m.transactions(), &pb.KeepRequest{Gateway: m.name}
 	for _, t := range open {
 		if snapshot, active := t.expire(began); active {
@@ -73,7 +73,7 @@ func (m *Manager) round(ctx context.Context) {
 	for _, n := range m.cluster.Current().Meta.InUse() {
 		workers = append(workers, n.FlightAddress)
 	}
-	graph := m.keep(ctx, workers, request)
+	graph := m.sendKeep(ctx, workers, request)
 	for _, t := range open {
 		t.mu.do(func() {
 			if t.abortIfDoomed(); t.failure != nil { // It is about to free its locks, and so is in no deadlock.
@@ -81,7 +81,7 @@ func (m *Manager) round(ctx context.Context) {
 			}
 		})
 	}
-	spared := m.migrations()
+	spared := m.writeLockHolders()
 	for _, t := range open {
 		t.mu.do(func() {
 			t.Locks.blocked = t.cancel != nil && t.writing.Before(began) && len(graph[t.id]) > 0
@@ -113,7 +113,7 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 				WithHint("Roll back, and run the transaction again. A superuser can change the limit with ALTER ROLE.")
 		}
 		t.manager.background.Go(func() { t.abort(nil, false) })
-	case !t.attached && idle > max(forgetAfter, t.idleLimit) && (!active || t.idleLimit > 0):
+	case !t.attached && idle > max(abandonAfter, t.idleLimit) && (!active || t.idleLimit > 0):
 		t.Abandon()
 	}
 	if t.running == 0 && t.Snapshot.isolation != session.RepeatableRead { // Its next statement takes a new one.
@@ -123,13 +123,13 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 }
 
 // sendKeep sends a skein.keep request to workers, and merges the wait-for edges of those that answer.
-func (m *Manager) keep(ctx context.Context, workers []string, request *pb.KeepRequest) waitGraph {
+func (m *Manager) sendKeep(ctx context.Context, workers []string, request *pb.KeepRequest) waitGraph {
 	if len(workers) == 0 {
 		return nil
 	}
 	var err error
 	if request.Authorization, err = m.cluster.Signer.SignOwn(flightproto.SubjectKeep); err != nil {
-		m.log.Warn("signing for open transactions failed", "err", err)
+		m.log.Warn("signing the heartbeat of open transactions failed", "err", err)
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, keepTimeout)

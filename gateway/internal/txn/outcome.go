@@ -22,8 +22,8 @@ type Outcomes struct {
 }
 
 type watcher struct {
-	level int
-	tell  func(outcome string)
+	level  int
+	notify func(outcome string)
 }
 
 // Record writes one record when the running statement's changes are committed or undone. A rollback to a
@@ -49,10 +49,10 @@ func (o *Outcomes) merge(at int) {
 }
 
 // report passes the outcome to the watchers of the levels from at on, and removes them.
-func (o *Outcomes) settle(at int, outcome string) {
+func (o *Outcomes) report(at int, outcome string) {
 	first := o.from(at)
 	for _, w := range o.watchers[first:] {
-		w.tell(outcome)
+		w.notify(outcome)
 	}
 	o.watchers, o.level = slices.Delete(o.watchers, first, len(o.watchers)), at-1
 }

@@ -60,8 +60,8 @@ func (t *Transaction) StatementFailed(cause error) {
 	if !first {
 		return
 	}
-	t.turn <- struct{}{}
-	defer func() { <-t.turn }()
+	t.statementLock <- struct{}{}
+	defer func() { <-t.statementLock }()
 	if at := len(t.levels) - 1; at == 0 {
 		t.discard()
 	} else {
@@ -79,13 +79,13 @@ func (t *Transaction) Refusal() (err error) {
 }
 
 // Failure returns why the transaction cannot commit, or nil, and whether that error has been reported to the client.
-func (t *Transaction) Failure() (told bool, cause error) {
+func (t *Transaction) Failure() (reported bool, cause error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.postgres.failed != nil {
 		return true, t.postgres.failed
 	}
-	return t.told, t.failure
+	return t.reported, t.failure
 }
 
 // Recover runs rollBack, a ROLLBACK TO, in a transaction whose statement may have failed. An error that has aborted
@@ -94,7 +94,7 @@ func (t *Transaction) Recover(rollBack func() error) (err error) {
 	var failed error
 	t.mu.do(func() {
 		if t.failure != nil && !t.postgres.now.IsZero() {
-			err, t.told = t.failure, true
+			err, t.reported = t.failure, true
 		} else {
 			failed, t.postgres.failed = t.postgres.failed, nil
 		}

@@ -30,7 +30,7 @@ func (l *LockSet) releaseSince(first uint64) {
 		return
 	}
 	maps.DeleteFunc(l.joined, func(_ catalog.TableID, j joinedTable) bool { return j.savepoint >= first })
-	l.tell(sites, &pb.KeepRequest{Rollback: &pb.KeepRequest_Rollback{TransactionId: l.id, First: first, Last: l.savepoint}})
+	l.sendToSites(sites, &pb.KeepRequest{Rollback: &pb.KeepRequest_Rollback{TransactionId: l.id, First: first, Last: l.savepoint}})
 	l.newSavepoint() // The request may arrive late, and must not release later locks.
 }
 
@@ -39,17 +39,17 @@ func (l *LockSet) released(site lockSite) { delete(l.sites, site) }
 
 // unlock releases the remaining locks. Locks on an unreachable worker expire.
 func (l *LockSet) unlock() {
-	l.tell(l.sites, &pb.KeepRequest{Ended: []string{l.id}})
+	l.sendToSites(l.sites, &pb.KeepRequest{Ended: []string{l.id}})
 	clear(l.sites)
 	clear(l.joined)
 }
 
 // sendToSites sends a request to the workers of some sites.
-func (l *LockSet) tell(sites map[lockSite]uint64, request *pb.KeepRequest) {
+func (l *LockSet) sendToSites(sites map[lockSite]uint64, request *pb.KeepRequest) {
 	var workers []string
 	for site := range sites {
 		workers = append(workers, site.worker)
 	}
 	slices.Sort(workers)
-	l.manager.keep(context.Background(), slices.Compact(workers), request)
+	l.manager.sendKeep(context.Background(), slices.Compact(workers), request)
 }

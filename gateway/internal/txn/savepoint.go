@@ -18,10 +18,10 @@ const maxSavepoints = 10_000
 // with the index of their level, and beginLevel, merge and undo keep them in step. A statement that writes runs in its
 // own level, which makes it atomic.
 //
-// Invariant: undoing a level never depends on reaching a worker. Deletes and small inserts stay on the gateway until
-// the commit. Staged rows belong to subtransactions, which a read or the commit includes only if the gateway names
-// them. A lost abort therefore only wastes space. Rows staged under the transaction's own id could not be rolled back
-// in this way.
+// Invariant: undoing a level never depends on reaching a worker. Deletes and buffered inserts exist only on the
+// gateway. Staged rows belong to subtransactions, which a read or the commit includes only if the gateway names them. A
+// lost abort therefore only wastes space. Rows staged under the transaction's own id could not be rolled back in this
+// way.
 type level struct {
 	name  string // of the savepoint, or ""
 	locks uint64 // the LockSet's number of the savepoint
@@ -29,7 +29,7 @@ type level struct {
 
 // Savepoint marks the present state. Of several savepoints with one name, the newest counts.
 func (t *Transaction) Savepoint(ctx context.Context, state stmtstate.State, name string) error {
-	return t.inTurn(ctx, state, func(ctx context.Context) error {
+	return t.withStatementLock(ctx, state, func(ctx context.Context) error {
 		if len(t.levels) > maxSavepoints {
 			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the transaction has %d savepoints", maxSavepoints).WithHint("Release those that are not needed.")
 		}
@@ -57,7 +57,7 @@ func (t *Transaction) rollbackTo(at int) {
 }
 
 func (t *Transaction) atSavepoint(ctx context.Context, state stmtstate.State, name string, f func(at int)) error {
-	return t.inTurn(ctx, state, func(context.Context) error {
+	return t.withStatementLock(ctx, state, func(context.Context) error {
 		for at := len(t.levels) - 1; at > 0; at-- {
 			if t.levels[at].name == name {
 				f(at)
@@ -93,7 +93,7 @@ func (t *Transaction) merge(at int) {
 // undo removes the levels from at on, and drops what they have staged and created.
 func (t *Transaction) undo(at int) {
 	t.Cursors.undo(at)
-	t.Outcomes.settle(at, outcomeRolledBack)
+	t.Outcomes.report(at, outcomeRolledBack)
 	t.mu.do(func() {
 		t.local.cut(at)
 		t.writtenVersions.list = t.writtenVersions.list[:0] // They may name a draft that is being undone. The list is rebuilt when the statement lock is released.

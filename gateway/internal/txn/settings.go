@@ -30,7 +30,8 @@ type localSettings struct {
 	base, result *session.Settings // of the last call of Settings; result is nil after a change
 }
 
-// Set changes a setting until the transaction ends or rolls back to an earlier savepoint. It needs no turn.
+// Set changes a setting until the transaction ends or rolls back to an earlier savepoint. It does not need the
+// statement lock.
 func (t *Transaction) Set(c Setting) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

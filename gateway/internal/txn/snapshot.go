@@ -15,7 +15,7 @@ import (
 type Snapshot struct {
 	cluster *cluster.Client
 
-	// The turn guards these.
+	// The statement lock guards these.
 	read    bool // a statement has read rows that others can change
 	movable bool // no earlier statement has read such rows, so the snapshot may advance
 
@@ -34,7 +34,7 @@ func (s *Snapshot) readCommitted() bool {
 	return s.isolation != session.RepeatableRead
 }
 
-// beginStatement notes that a statement has taken the turn.
+// beginStatement notes that a statement has acquired the statement lock.
 func (s *Snapshot) beginStatement() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,7 +71,7 @@ func (s *Snapshot) Renew() bool {
 	return s.movable
 }
 
-// isFresh reports whether the statement that has the turn has taken the snapshot.
+// isFresh reports whether the statement that holds the statement lock has taken the snapshot.
 func (s *Snapshot) isFresh() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,7 +88,8 @@ func (s *Snapshot) afterContention(table *catalog.Table) error {
 	return nil
 }
 
-// Catalog takes the snapshot if there is none, and returns the metadata as of then. It needs no turn.
+// Catalog takes the snapshot if there is none, and returns the metadata as of then. It does not need the statement
+// lock.
 func (s *Snapshot) Catalog() *metastore.MetaSnapshot {
 	s.At()
 	s.mu.Lock()

@@ -42,7 +42,7 @@ type Transaction struct {
 	started time.Time
 
 	// statementLock holds a token while it is locked. It guards the fields down to mu.
-	turn chan struct{}
+	statementLock chan struct{}
 	// levels has the transaction's base level, then its savepoints and its running statements. Catalog, Writes and
 	// local refer to a level by its index.
 	levels  []level
@@ -57,7 +57,7 @@ type Transaction struct {
 	attached        bool          // a session refers to the transaction, and ends it
 	lease           *caller.Lease // ends it instead of a session, or nil
 	failure         error         // why it was aborted
-	told            bool          // a statement has returned failure
+	reported        bool          // a statement has returned failure
 	ended           bool
 	running         int // statements
 	idleSince       time.Time
@@ -81,7 +81,7 @@ func newID() string { return fmt.Sprintf("%014x%s", time.Now().UnixMicro(), clus
 
 func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 	now := time.Now()
-	t := &Transaction{manager: m, id: id, user: user, started: now, idleSince: now, turn: make(chan struct{}, 1)}
+	t := &Transaction{manager: m, id: id, user: user, started: now, idleSince: now, statementLock: make(chan struct{}, 1)}
 	t.Snapshot = Snapshot{cluster: m.cluster, mu: &t.mu, isolation: session.RepeatableRead}
 	t.Catalog = CatalogChanges{manager: m, snapshot: &t.Snapshot, mu: &t.mu, since: m.cluster.Current().Version()}
 	t.Writes = newWriteSet(t.id, &t.collector, t, m.budget, m.log)
@@ -98,7 +98,7 @@ func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 }
 
 // statementLockKey is the context key that marks a statement as holding the statement lock.
-type turnKey struct{}
+type statementLockKey struct{}
 
 // ID names the transaction to clients and workers.
 func (t *Transaction) ID() string { return t.id }
@@ -157,8 +157,8 @@ func (t *Transaction) usable() error {
 	switch {
 	case t.ended:
 		return sqlstate.New(sqlstate.NoActiveTransaction, "the transaction has ended").WithHint("Fetch a query's result before COMMIT or ROLLBACK.")
-	case t.failure != nil && !t.told:
-		t.told = true
+	case t.failure != nil && !t.reported:
+		t.reported = true
 		return t.failure
 	case t.failure != nil:
 		return sqlstate.New(sqlstate.FailedTransaction, "the transaction is aborted, and statements are refused until it ends").
@@ -171,23 +171,23 @@ func (t *Transaction) usable() error {
 }
 
 // withStatementLock runs f under the statement lock. It is reentrant through ctx.
-func (t *Transaction) inTurn(ctx context.Context, state stmtstate.State, f func(context.Context) error) error {
-	if ctx.Value(turnKey{}) == t.turn {
+func (t *Transaction) withStatementLock(ctx context.Context, state stmtstate.State, f func(context.Context) error) error {
+	if ctx.Value(statementLockKey{}) == t.statementLock {
 		return f(ctx)
 	}
 	select {
-	case t.turn <- struct{}{}:
+	case t.statementLock <- struct{}{}:
 	default:
 		state.Slot.Pause() // The holder of the statement lock may need this admission slot.
 		select {
-		case t.turn <- struct{}{}:
+		case t.statementLock <- struct{}{}:
 		case <-ctx.Done():
 			return retry.Cause(ctx, ctx.Err())
 		}
 	}
-	defer func() { <-t.turn }()
+	defer func() { <-t.statementLock }()
 	t.Locks.state = state
-	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, turnKey{}, t.turn))
+	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, statementLockKey{}, t.statementLock))
 	defer cancel(nil)
 	t.mu.Lock()
 	err := t.usable()
@@ -216,7 +216,7 @@ func (t *Transaction) Write(ctx context.Context, state stmtstate.State, f func(c
 	if readOnly {
 		return ReadOnlyError()
 	}
-	return t.inTurn(ctx, state, func(ctx context.Context) error {
+	return t.withStatementLock(ctx, state, func(ctx context.Context) error {
 		at := len(t.levels)
 		t.beginLevel("")
 		err := f(ctx)
@@ -274,22 +274,22 @@ func (t *Transaction) EndWith(lease *caller.Lease) {
 
 // abort drops the writes and the locks, and refuses further statements. reported is set if the client has received the
 // cause.
-func (t *Transaction) abort(cause error, told bool) {
+func (t *Transaction) abort(cause error, reported bool) {
 	t.mu.do(func() {
 		if t.failure == nil && !t.ended {
 			t.failure = cause
 		}
-		t.told = t.told || told
+		t.reported = t.reported || reported
 		if t.cancel != nil {
 			t.cancel(cause)
 		}
 	})
-	t.turn <- struct{}{}
-	defer func() { <-t.turn }()
+	t.statementLock <- struct{}{}
+	defer func() { <-t.statementLock }()
 	t.discard()
 }
 
-// discard drops the writes, the locks and the snapshot. The caller has the turn.
+// discard drops the writes, the locks and the snapshot. The caller holds the statement lock.
 func (t *Transaction) discard() {
 	t.undo(0)
 	t.beginLevel("")

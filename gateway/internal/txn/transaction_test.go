@@ -199,8 +199,8 @@ func TestATurnIsOfOneTransaction(t *testing.T) {
 	defer other.Rollback()
 	must(t, f.write(func(ctx context.Context) error {
 		return other.Write(ctx, stmtstate.None, func(context.Context) error {
-			if len(other.turn) == 0 {
-				t.Error("a statement writes without its transaction's turn")
+			if len(other.statementLock) == 0 {
+				t.Error("a statement writes without the statement lock")
 			}
 			return nil
 		})

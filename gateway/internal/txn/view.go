@@ -29,7 +29,7 @@ func (t *Transaction) View(ctx context.Context, state stmtstate.State, root plan
 	if len(scans) == 0 {
 		return view, nil
 	}
-	err = t.inTurn(ctx, state, func(ctx context.Context) error {
+	err = t.withStatementLock(ctx, state, func(ctx context.Context) error {
 		for _, scan := range scans {
 			if err := t.Catalog.use(scan.Table); err != nil {
 				return err

@@ -50,7 +50,7 @@ type store interface {
 
 // readers are the running statements of a transaction.
 type readers interface {
-	// alone reports whether no statement runs beside the one that has the turn.
+	// alone reports whether no statement runs beside the one that holds the statement lock.
 	alone() bool
 }
 

@@ -252,7 +252,7 @@ func TestAReleaseFreesTheCoveredLayers(t *testing.T) {
 	if rows := m.contents().values; len(rows) != 2*foldLayers {
 		t.Errorf("the rows are %v", rows)
 	}
-	m.set.handOver()
+	m.set.detach()
 	m.mustBeEmpty()
 }
 
@@ -357,7 +357,7 @@ func TestCommittedWritesAreNotAborted(t *testing.T) {
 	m := newMemoryStore(t, 1<<30)
 	m.stageOne(1)
 	must(t, m.insert(2))
-	m.set.handOver()
+	m.set.detach()
 	m.set.undo(0)
 	if len(m.staged) != 1 || m.set.budget.Used() != 0 {
 		t.Errorf("staged are %v, with %d buffered bytes", slices.Collect(maps.Keys(m.staged)), m.set.budget.Used())

@@ -5,7 +5,7 @@
 // Locks make conflicting writers queue instead of failing at commit. Isolation never depends on them: every replica
 // checks each Prepare and Commit entry for conflicts when it applies the entry. Locks therefore need no replication,
 // and losing one is safe. That happens when the worker restarts, when the leadership moves, and when the owner's
-// heartbeats stop (Expire). Two transactions may then both hold "the" lock, and the second to commit fails. Code that
+// heartbeats stop (Expire). Two transactions may then change the same row, and the second to commit fails. Code that
 // skipped a commit-time check because a lock is held would turn each of these events into a lost update.
 //
 // Within one Table, a request is granted completely or not at all, and no two owners hold conflicting modes. The Table
