@@ -26,9 +26,7 @@ type Common = logical.Common
 // CommonScan reads a Common. See [logical.CommonScan].
 type CommonScan = logical.CommonScan
 
-// Recursive is the rows of Seed and, again and again until there are none, those of Step
-// over the rows of the round before, which Step reads by WorkingScans of the same ID.
-// See [logical.Recursive].
+// Recursive is a recursive CTE. See [logical.Recursive].
 type Recursive = logical.Recursive
 
 // WorkingScan reads the rows of a recursion's last round, within its Step.
@@ -53,23 +51,22 @@ func ExplainLite(root Node) string { return explain.ExplainLite(root) }
 // yield, its operators, and where its output goes.
 func Explain(p *Plan) string { return explain.Explain(p) }
 
-// ActualStage is what the fragments of a stage did.
+// ActualStage holds the run-time statistics of a stage.
 type ActualStage = explain.ActualStage
 
-// ActualFragment is what one fragment did.
+// ActualFragment holds the run-time statistics of one fragment.
 type ActualFragment = explain.ActualFragment
 
-// ActualOperator is what an operator did in all fragments of its stage.
+// ActualOperator holds an operator's run-time statistics over all fragments of its stage.
 type ActualOperator = explain.ActualOperator
 
-// ActualScan is how much of the tablets was looked at.
+// ActualScan counts how much of its tablets a scan has read.
 type ActualScan = explain.ActualScan
 
 // Spread summarises one number over the fragments of a stage.
 type Spread = explain.Spread
 
-// Explained is a plan as EXPLAIN shows it: fragments that do the same next to different
-// tablets are one stage. See [explain.Explained].
+// Explained is a plan as EXPLAIN shows it, grouped into stages. See [explain.Explained].
 type Explained = explain.Explained
 
 // ExplainedStage is fragments that run the same operators.
@@ -153,7 +150,7 @@ type JoinKey = logical.JoinKey
 // WindowFunc names a function of a window: one of the constants below or any AggFunc.
 type WindowFunc = logical.WindowFunc
 
-// The functions that are windows' own. See [logical.RowNumber].
+// The window functions that are not aggregates. See [logical.RowNumber].
 const (
 	RowNumber   = logical.RowNumber
 	Rank        = logical.Rank
@@ -247,13 +244,10 @@ func Volatile(function string) bool { return logical.Volatile(function) }
 // Deprecated: Use [IsVolatileNode] for a plan, or [Volatile] for a function.
 func IsVolatile(e Expr) bool { return logical.IsVolatile(e) }
 
-// BucketOwners are, by bucket, the partitions of the exchanges that leave a fragment
-// whose rows follow the tablets of a table; nil if they do not. See
-// [physical.BucketOwners].
+// BucketOwners maps each bucket of a bucket shuffle to a partition. See [physical.BucketOwners].
 func BucketOwners(exchanges []*Exchange) ([]int32, error) { return physical.BucketOwners(exchanges) }
 
-// FrequentKeys are the frequent keys of the exchanges that leave a fragment: Spread and
-// Copied of the first partition's.
+// FrequentKeys returns the skewed keys of a fragment's outgoing exchanges. See [physical.FrequentKeys].
 func FrequentKeys(exchanges []*Exchange) (spread, copied []*Literal) {
 	return physical.FrequentKeys(exchanges)
 }
@@ -284,9 +278,7 @@ func ProjectedColumn(t *catalog.Table, ordinal int) catalog.Column {
 // included.
 func ValidProjection(t *catalog.Table, ordinal int) bool { return logical.ValidProjection(t, ordinal) }
 
-// AsKeys restates the operands of an equality so that equal values are represented
-// alike, as those of join keys are; false if there is no such form. See
-// [logical.AsKeys].
+// AsKeys converts the operands of an equality to join keys. See [logical.AsKeys].
 func AsKeys(x, y Expr) (left, right Expr, ok bool) { return logical.AsKeys(x, y) }
 
 // A let expression evaluates values once for a body that uses them several times. See
@@ -354,13 +346,13 @@ type Limit = logical.Limit
 // Values is an inline table of constant rows.
 type Values = logical.Values
 
-// FragmentStats is what a fragment did when it ran.
+// FragmentStats holds the run-time statistics of a fragment.
 type FragmentStats = physical.FragmentStats
 
-// OperatorStats is what one operator of one fragment did. See [physical.OperatorStats].
+// OperatorStats holds the run-time statistics of one operator. See [physical.OperatorStats].
 type OperatorStats = physical.OperatorStats
 
-// ScanStats is what a scan of one tablet looked at. See [physical.ScanStats].
+// ScanStats counts what a scan of one tablet has read. See [physical.ScanStats].
 type ScanStats = physical.ScanStats
 
 // Locator resolves which tablets serve a table. See [logical.Locator].
@@ -412,8 +404,7 @@ type Binder = physical.Binder
 // HasParams reports whether an expression holds parameters. See [physical.HasParams].
 func HasParams(e Expr) bool { return physical.HasParams(e) }
 
-// ReplaceParams rebuilds an expression with what replace returns for every parameter;
-// what holds none is shared.
+// ReplaceParams returns e with each parameter replaced. Subtrees without parameters are shared.
 func ReplaceParams(e Expr, replace func(*Param) (Expr, error)) (Expr, error) {
 	return physical.ReplaceParams(e, replace)
 }
@@ -433,10 +424,7 @@ func PrunedTablets(root Node, bind Binder, locator Locator) ([]catalog.TabletID,
 	return physical.PrunedTablets(root, bind, locator)
 }
 
-// ParamsSteer reports whether the best plan of an optimized tree depends on the values
-// of its parameters, so that one made without them may be much worse: a condition on
-// parameters alone switches a part of the tree on or off, and with joins, anything but
-// "expression = parameter" may change the sizes that joins are ordered by.
+// ParamsSteer reports whether the best plan depends on the values of the parameters. See [physical.ParamsSteer].
 func ParamsSteer(root Node) bool { return physical.ParamsSteer(root) }
 
 // FragmentID is a fragment's index in its Plan.
@@ -549,14 +537,10 @@ func ExprSize(e Expr) int { return logical.ExprSize(e) }
 // See [logical.Inlining].
 func Inlining(e Expr, exprs []Expr) (growth int, ok bool) { return logical.Inlining(e, exprs) }
 
-// ValidatePlan checks that a plan is well-formed: dense ids, exactly one root and that
-// on the coordinator, a source and a sink for each exchange with the same schema at both
-// ends, and operators that leave one stream. See [physical.ValidatePlan].
+// ValidatePlan checks that a plan is well-formed. See [physical.ValidatePlan].
 func ValidatePlan(p *Plan) error { return physical.ValidatePlan(p) }
 
-// ValidateLite checks that a tree is well-formed: that ordinals are in range and typed
-// like the columns they name, that predicates are boolean and that every node has what
-// it needs. See [logical.ValidateLite].
+// ValidateLite checks that a tree is well-formed. See [logical.ValidateLite].
 func ValidateLite(root Node) error { return logical.ValidateLite(root) }
 
 // NodeExprs returns the scalar expressions of n, without those of its inputs.

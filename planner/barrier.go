@@ -2,5 +2,5 @@ package planner
 
 import "skein/planner/internal/logical"
 
-// Barrier keeps the expressions above it from the rows that its input removes. See [logical.Barrier].
+// Barrier is a security barrier: expressions above it never see the rows that its input removes. See [logical.Barrier].
 type Barrier = logical.Barrier

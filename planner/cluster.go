@@ -5,8 +5,8 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// Cluster says where tablets can be read now. With a Cluster, a stage has one fragment for each
-// worker, and plans may have shared scans, exchanges to several ranges and nearest joins. Its answers steer plans, and never results.
+// Cluster reports where tablets can be read now. With a Cluster, a stage has one fragment for each worker, and plans
+// may have shared scans, exchanges to several ranges and nearest joins. Its answers affect plans, never results.
 type Cluster interface {
 	Tablet(id catalog.TabletID) TabletState
 }
@@ -15,7 +15,7 @@ type Cluster interface {
 type TabletState struct {
 	// Live are the responsive workers with a replica. The first is the leader, if that is known.
 	Live []catalog.NodeID
-	// CaughtUp are those of them that can read without a long wait. It includes the first.
+	// CaughtUp are the Live workers that can serve a read without a long wait. Live[0] is among them.
 	CaughtUp []catalog.NodeID
 	Rows     uint64
 	// FirstRow and EndRow bound the ids of the rows, or are 0.
@@ -59,8 +59,8 @@ func (p *scanPlanner) states(tablets []catalog.Tablet) []TabletState {
 	return states
 }
 
-// groupByNode groups the items 0 to n-1 by their worker, in the order of their first items. An item
-// without a worker stays alone, which gives a plan without a Cluster its fragment for each tablet.
+// groupByNode groups the items 0 to n-1 by worker, in order of first appearance. An item without a worker forms its own
+// group, so a plan without a Cluster gets one fragment per tablet.
 func groupByNode(n int, nodeOf func(i int) catalog.NodeID) (groups [][]int) {
 	index := make(map[catalog.NodeID]int)
 	for i := range n {

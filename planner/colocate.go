@@ -9,10 +9,10 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// layout is which worker reads which buckets in an earlier scan of the plan.
+// layout records which worker reads which buckets in an earlier scan of the plan.
 type layout struct {
 	placement *placement
-	spans     []span // by their buckets
+	spans     []span // sorted by bucket
 	workers   int
 }
 

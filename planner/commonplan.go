@@ -15,7 +15,7 @@ import (
 type commonTable struct {
 	common *logical.Common
 	scans  int
-	stage  *stage // what computes it; nil before the first of several scans
+	stage  *stage // computes the table; nil until the first of several scans is planned
 }
 
 // planWith makes the common tables known to their scans.
@@ -29,10 +29,9 @@ func (p *distributor) planWith(n *logical.With) (*stage, error) {
 	return p.plan(n.Main)
 }
 
-// planCommonScan lowers a scan of a common table. The only scan of one goes on
-// in its fragments. Otherwise each scan gets fragments of its own, one next to
-// each of those that compute the table, which keep their rows until all scans
-// have read them: no scan waits for another.
+// planCommonScan lowers a scan of a common table. A table's only scan continues in the fragments that compute it. With
+// several scans, each gets its own fragments beside the producers. The producers buffer their rows until all scans have
+// read them, so no scan blocks another.
 func (p *distributor) planCommonScan(n *logical.CommonScan) (*stage, error) {
 	c := p.commons[n.ID]
 	if c == nil {
@@ -63,7 +62,7 @@ func (p *distributor) planCommonScan(n *logical.CommonScan) (*stage, error) {
 			rows, bytes = cost.SaturatingAdd(rows, producer.EstimatedRows), cost.SaturatingAdd(bytes, producer.EstimatedBytes)
 		}
 		b := p.graph.newFragment(group[0].Assignment, rows, bytes)
-		p.graph.wire(&stage{producers: group, schema: c.stage.schema}, []*building{b}, physical.SharedExchange, nil, false)
+		p.graph.wire(&stage{producers: group, schema: c.stage.schema}, []*fragmentBuilder{b}, physical.SharedExchange, nil, false)
 		out.producers = append(out.producers, b)
 		if !b.onCoordinator() {
 			out.places = append(out.places, b.Assignment)
@@ -75,8 +74,8 @@ func (p *distributor) planCommonScan(n *logical.CommonScan) (*stage, error) {
 // readerGroups groups the producers of a common table by worker, or else by tablet. A scan reads each
 // group with one fragment. With one fragment per producer, every union of two scans
 // in a chain of common tables would double the fragments.
-func readerGroups(producers []*building) [][]*building {
-	var groups [][]*building
+func readerGroups(producers []*fragmentBuilder) [][]*fragmentBuilder {
+	var groups [][]*fragmentBuilder
 	index := make(map[physical.Assignment]int)
 	for _, b := range producers {
 		at := b.Assignment
@@ -93,9 +92,8 @@ func readerGroups(producers []*building) [][]*building {
 	return groups
 }
 
-// planRecursive lowers a recursion onto the coordinator. Subtrees of the step
-// that do not depend on the rows of the last round are inputs, which are read
-// once; the rest is a program that is run for each round.
+// planRecursive lowers a recursive CTE onto the coordinator. Subtrees of the step that do not read the working table
+// become inputs, which are read once. The rest becomes a program that runs in each iteration.
 func (p *distributor) planRecursive(n *logical.Recursive) (*stage, error) {
 	seed, err := p.plan(n.Seed)
 	if err != nil {
@@ -168,8 +166,7 @@ func (r *recursionPlan) input(n logical.Node) ([]physical.Operator, *arrow.Schem
 	return []physical.Operator{&physical.StoredSource{Index: len(r.inputs) - 1, Schema: s.schema}}, s.schema, nil
 }
 
-// join puts the side that depends on the last round, the smaller one as a rule,
-// into the hash table.
+// join builds the hash table from the side that reads the working table, which is usually the smaller one.
 func (r *recursionPlan) join(n *logical.Join) ([]physical.Operator, *arrow.Schema, error) {
 	left, l, err := r.program(n.Left)
 	if err != nil {
@@ -215,7 +212,7 @@ func renaming(from, to *arrow.Schema) physical.Operator {
 	return &physical.ProjectOp{Exprs: exprs, Schema: to}
 }
 
-// unaryOperators run a node of one input where all rows of that are.
+// unaryOperators returns the operators for a unary node whose whole input is in one fragment.
 func unaryOperators(n logical.Node, in *arrow.Schema) ([]physical.Operator, *arrow.Schema, error) {
 	switch n := n.(type) {
 	case *logical.Filter:

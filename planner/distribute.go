@@ -15,8 +15,8 @@ type Description struct {
 	QueryID string
 	Root    Node
 	Options Options
-	// Bind, for a tree whose parameters are open and stay so in the plan, gives
-	// them values to choose tablets by; nil for a tree without parameters.
+	// Bind supplies parameter values for tablet pruning only: the parameters stay unbound in the plan. It is nil for a
+	// tree without parameters.
 	Bind Binder
 	// Cluster gives each stage one fragment per worker. If it is nil, each tablet has its own.
 	Cluster Cluster
@@ -28,18 +28,17 @@ type Options struct {
 	// have for it to be broadcast; 0 never broadcasts anything but an empty
 	// input.
 	BroadcastThreshold uint64
-	// GatheredRows is the most groups that the coordinator finishes, as far as
-	// statistics tell, and the most rows that it pulls for a union with its own. More
-	// are handled next to the tablets.
+	// GatheredRows is the most estimated groups that the coordinator finishes, and the most rows that it pulls for a
+	// union with its own rows. Workers handle larger inputs.
 	GatheredRows uint64
 	// MaxSpill is stamped on every fragment: the bytes it may spill to disk for each tablet. 0 leaves
 	// the bound to the node that runs the fragment.
 	MaxSpill uint64
-	// AwaitingRows is the fewest rows that the fragments behind an exchange are
-	// expected to work on for them to wait for a join's keys; 0 lets none wait.
+	// AwaitingRows is the fewest estimated rows for which the producers of an exchange wait for a join's dynamic
+	// filter. 0 disables waiting.
 	AwaitingRows uint64
-	// FrequentRows is the fewest rows with one join key that are spread over fragments
-	// where they would crowd one; 0 spreads none.
+	// FrequentRows is the fewest rows with one join key for that key to be treated as skewed, and spread over
+	// fragments. 0 disables skew handling.
 	FrequentRows uint64
 }
 
@@ -51,23 +50,18 @@ func DefaultOptions() Options {
 	}
 }
 
-// Distribute lowers a tree onto tablets. It fails with an *UnknownTableError,
-// *EmptyLayoutError or *InvalidPlanError, or with what the Locator or the
-// Metadata answered.
+// Distribute turns a logical plan into a distributed one. It fails with an *UnknownTableError, *EmptyLayoutError or
+// *InvalidPlanError, or with an error of the Locator or the Metadata.
 //
-// Every operator runs in as many fragments as its input allows: scans in one
-// fragment per worker, filters, projections and the first half of aggregates,
-// sorts and limits with them; the second half runs on the coordinator, but that of
-// aggregates with many groups in fragments that these are divided among. Joins
-// are, by first that applies, gathered (an input already is on the
-// coordinator), colocated, following (one side's rows are divided by the keys, the
-// other's go after them) or broadcast, whichever costs less, or repartitioned.
+// A scan runs in one fragment per worker, with the filters, projections and the partial phase of the aggregates, sorts
+// and limits above it. The final phase runs on the coordinator, except that an aggregate with many groups is
+// repartitioned among the workers. docs/internals/distributed-plans.md describes the join strategies.
 func Distribute(d Description, locator Locator, metadata Metadata) (*Plan, error) {
 	return DistributeContext(context.Background(), d, locator, metadata)
 }
 
-// DistributeContext is Distribute, and returns the cause of ctx when that ends.
-// It leaves out the rules that ctx turns off.
+// DistributeContext is Distribute with cancellation: it returns the cause of a context that has ended. It skips the
+// disabled rules.
 func DistributeContext(ctx context.Context, d Description, locator Locator, metadata Metadata) (*Plan, error) {
 	p, s, err := distribute(ctx, d, locator, metadata, nil)
 	if err != nil {
@@ -102,8 +96,8 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 	if err != nil {
 		return nil, nil, err
 	}
-	if to != nil && len(to.Table.Partitioning.Columns) > 0 { // The rows may be at their writers already.
-		s.placement.rely()
+	if to != nil && len(to.Table.Partitioning.Columns) > 0 { // The rows may already be partitioned like the target table.
+		s.placement.markUsed()
 	}
 	if c, again := p.choose(); again {
 		return pass(c)
@@ -111,7 +105,7 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 	return p, s, nil
 }
 
-// environment is what a plan is made for. It does not change during planning.
+// environment holds the inputs of planning, which do not change during it.
 type environment struct {
 	locator  logical.Locator
 	metadata logical.Metadata
@@ -183,8 +177,7 @@ func (p *distributor) lowerNode(n logical.Node) (*stage, error) {
 	return nil, logical.Invalidf("%T cannot be distributed", n)
 }
 
-// finish numbers what is left of the fragments, the exchanges between them and
-// the inputs of each.
+// finish numbers the fragments that were not fused, their exchanges and their inputs.
 func (p *distributor) finish(d Description, root *stage) *physical.Plan {
 	plan := &physical.Plan{QueryID: d.QueryID, MetadataVersion: p.metadata.Version(), Schema: root.schema}
 	p.scans.keepRestartable()
@@ -193,7 +186,7 @@ func (p *distributor) finish(d Description, root *stage) *physical.Plan {
 			continue
 		}
 		b.ID = physical.FragmentID(len(plan.Fragments))
-		b.settle()
+		b.recordEstimate()
 		numberInputs(b.Operators)
 		plan.Fragments = append(plan.Fragments, &b.Fragment)
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// maxLoad is how far above the average a slot still takes the files that prefer it.
+// maxLoad bounds a slot's load, relative to the average. A fuller slot takes no further file.
 const maxLoad = 1.05
 
 // fileShares divides the remaining files of a set among workers. The shares belong to

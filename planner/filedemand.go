@@ -9,10 +9,10 @@ import (
 // FileDemand is what the consumer of a file scan needs.
 type FileDemand = logical.FileDemand
 
-// countingFiles tells the scan below an aggregate if only its number of rows matters.
+// countingFiles marks the file scan below an aggregate that needs only a row count.
 func countingFiles(n *logical.Aggregate) *logical.Aggregate {
 	reads := func(c logical.AggCall) bool { return c.Arg >= 0 || len(c.Args)+len(c.OrderBy) > 0 }
-	if in := demanding(n.Input, FileDemand{Counts: len(n.GroupBy) == 0 && !slices.ContainsFunc(n.Calls, reads)}); in != nil {
+	if in := withDemand(n.Input, FileDemand{Counts: len(n.GroupBy) == 0 && !slices.ContainsFunc(n.Calls, reads)}); in != nil {
 		out := *n
 		out.Input = in
 		return &out
@@ -20,10 +20,10 @@ func countingFiles(n *logical.Aggregate) *logical.Aggregate {
 	return n
 }
 
-// limitingFiles tells the scan below a limit how many rows suffice.
+// limitingFiles pushes a limit into the file scan below it.
 func limitingFiles(n *logical.Limit) *logical.Limit {
 	reach := logical.AddLimit(n.Limit, n.Offset)
-	if in := demanding(n.Input, FileDemand{Rows: max(reach, 1)}); in != nil && reach >= 0 {
+	if in := withDemand(n.Input, FileDemand{Rows: max(reach, 1)}); in != nil && reach >= 0 {
 		out := *n
 		out.Input = in
 		return &out
@@ -31,9 +31,9 @@ func limitingFiles(n *logical.Limit) *logical.Limit {
 	return n
 }
 
-// demanding copies the projections of a table's files that have no filter, and gives the scan
-// a demand. It returns nil for any other tree.
-func demanding(n logical.Node, demand FileDemand) logical.Node {
+// withDemand copies an unfiltered scan of a table's files, and the projections above it, and sets the scan's demand. It
+// returns nil for any other tree.
+func withDemand(n logical.Node, demand FileDemand) logical.Node {
 	switch n := n.(type) {
 	case *logical.Project:
 		counts := !slices.ContainsFunc(n.Exprs, func(e logical.Expr) bool {
@@ -41,7 +41,7 @@ func demanding(n logical.Node, demand FileDemand) logical.Node {
 			_, column := e.(*logical.Column)
 			return !literal && !(column && demand.Counts)
 		})
-		if in := demanding(n.Input, FileDemand{Counts: counts, Rows: demand.Rows}); in != nil {
+		if in := withDemand(n.Input, FileDemand{Counts: counts, Rows: demand.Rows}); in != nil {
 			return &logical.Project{Input: in, Exprs: n.Exprs, Names: n.Names}
 		}
 	case *logical.Scan:

@@ -9,8 +9,8 @@ import (
 	"skein/sqlstate"
 )
 
-// A view can show a part of some files to a role that may not read them. The remarks and the errors of
-// the readers quote any part, and so do those of expressions that run on the rows which the view leaves out.
+// A view can expose part of some files to a role that may not read them. The notices and errors of the file readers can
+// quote any part of a file. So can the errors of expressions that run on rows which the view excludes.
 
 // RedactFiles returns a copy of a set for such a role. It has no notices, and its errors quote nothing.
 func RedactFiles(set *FileSet) *FileSet {
@@ -41,17 +41,17 @@ func ReadsRedactedFiles(n Node) bool {
 	return slices.ContainsFunc(n.Inputs(), ReadsRedactedFiles)
 }
 
-// quoteNoFile has the classes and SQLSTATEs of the errors that never quote a file: those of connections, constraints,
-// transactions, resources, cancellation, locks, a second row and a division by zero. Errors about privileges and missing
-// objects are not among them: they quote the path of a data file, or the input of a cast to regclass.
-var quoteNoFile = strings.Fields("080 23 25 40 53 57 55P03 21000 22012")
+// safeErrorCodes lists the classes and SQLSTATEs of errors that never quote a file: connections, constraints,
+// transactions, resources, cancellation, locks, cardinality violation and division by zero. Errors about privileges and
+// missing objects are not listed, because they quote the path of a data file, or the input of a cast to regclass.
+var safeErrorCodes = strings.Fields("080 23 25 40 53 57 55P03 21000 22012")
 
 // WithoutFileContents replaces the texts of an error that may quote a file. The result keeps the SQLSTATE
 // and the position, and wraps the error. Err may be nil.
 func WithoutFileContents(err error) error {
 	code := sqlstate.CodeOf(err)
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) ||
-		slices.ContainsFunc(quoteNoFile, func(prefix string) bool { return strings.HasPrefix(string(code), prefix) }) {
+		slices.ContainsFunc(safeErrorCodes, func(prefix string) bool { return strings.HasPrefix(string(code), prefix) }) {
 		return err
 	}
 	out := sqlstate.New(code, "%w", err)

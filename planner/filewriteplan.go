@@ -43,7 +43,7 @@ func DistributeFileWrite(ctx context.Context, d Description, to *FileWrite, loca
 	}
 	s.push(to)
 	for _, b := range s.producers {
-		b.expects(1)
+		b.setOutputRows(1)
 	}
 	reports := &stage{producers: s.producers, schema: FileWriteSchema(), est: cost.Estimate{Rows: uint64(len(s.producers))}}
 	return p.finish(d, p.graph.gather(reports)), nil

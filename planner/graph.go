@@ -6,11 +6,11 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// graph is the fragments of a plan under construction, and the exchanges between them. Both are appended
-// as they come to be and numbered at the end, because colocated joins fuse fragments.
+// graph holds the fragments and exchanges of a plan under construction. They are numbered only at the end, because
+// colocated joins fuse fragments.
 type graph struct {
 	*environment
-	fragments []*building
+	fragments []*fragmentBuilder
 	edges     []*edge // index: exchange id
 	inputs    int     // groups of exchange sources so far
 }
@@ -18,11 +18,11 @@ type graph struct {
 // edge is an exchange whose ends may still be fused into other fragments.
 type edge struct {
 	physical.Exchange
-	producer, consumer *building
+	producer, consumer *fragmentBuilder
 }
 
-func (g *graph) newFragment(at physical.Assignment, rows, bytes uint64, ops ...physical.Operator) *building {
-	b := &building{Fragment: physical.Fragment{
+func (g *graph) newFragment(at physical.Assignment, rows, bytes uint64, ops ...physical.Operator) *fragmentBuilder {
+	b := &fragmentBuilder{Fragment: physical.Fragment{
 		Assignment: at, Operators: ops, EstimatedRows: rows, EstimatedBytes: bytes, MaxSpill: g.options.MaxSpill,
 	}}
 	g.fragments = append(g.fragments, b)
@@ -32,7 +32,7 @@ func (g *graph) newFragment(at physical.Assignment, rows, bytes uint64, ops ...p
 // wire connects every producer of s to every consumer. The consumers' sources
 // form one input of theirs; sources are appended to a consumer's operators or,
 // with front, put before them.
-func (g *graph) wire(s *stage, consumers []*building, kind physical.ExchangeKind, keys []int, front bool) {
+func (g *graph) wire(s *stage, consumers []*fragmentBuilder, kind physical.ExchangeKind, keys []int, front bool) {
 	input := g.inputs
 	g.inputs++
 	names := fingerprint.Of(s.schema)
@@ -60,7 +60,7 @@ func (g *graph) wire(s *stage, consumers []*building, kind physical.ExchangeKind
 
 // wireByHash connects every producer of s to every consumer, each of which gets
 // the rows of one partition of the keys.
-func (g *graph) wireByHash(s *stage, consumers []*building, keys []int, grain uint, front bool) {
+func (g *graph) wireByHash(s *stage, consumers []*fragmentBuilder, keys []int, grain uint, front bool) {
 	before := len(g.edges)
 	g.wire(s, consumers, physical.HashRepartitionExchange, keys, front)
 	for _, e := range g.edges[before:] {
@@ -69,13 +69,13 @@ func (g *graph) wireByHash(s *stage, consumers []*building, keys []int, grain ui
 }
 
 // toCoordinator pulls a stage into a new coordinator fragment.
-func (g *graph) toCoordinator(s *stage, est cost.Estimate, kind physical.ExchangeKind, keys []int) *building {
+func (g *graph) toCoordinator(s *stage, est cost.Estimate, kind physical.ExchangeKind, keys []int) *fragmentBuilder {
 	b := g.newFragment(physical.Coordinator, est.Rows, est.Bytes)
-	g.wire(s, []*building{b}, kind, keys, false)
+	g.wire(s, []*fragmentBuilder{b}, kind, keys, false)
 	return b
 }
 
-// gather makes the root: the stage itself when it is one coordinator fragment.
+// gather returns the root stage, which is s itself if s is one coordinator fragment.
 func (g *graph) gather(s *stage) *stage {
 	if s.coordinator() != nil {
 		return s

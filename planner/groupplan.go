@@ -13,11 +13,9 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// planAggregate lowers an aggregate. Groups that are whole in each fragment, as
-// the group columns include those the rows are placed by, are finished there;
-// other groups are folded to partial states first, which the coordinator
-// combines or, where they are many, fragments among which they are divided. Calls
-// without partial states need the rows of a group in one place.
+// planAggregate lowers an aggregate. If the group keys include the partition columns, each fragment finishes its own
+// groups. Otherwise the fragments compute partial states, which the coordinator combines, or repartitioned fragments if
+// there are many groups. A call without a partial state needs all rows of a group in one fragment.
 func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	s, err := p.plan(n.Input)
 	if err != nil {
@@ -43,7 +41,7 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	if n.Partial {
 		return s.inPlace([]physical.Operator{partial}, schema, est, origin), nil
 	}
-	if p.whole(s, n.GroupBy) || p.finishesInPlace(s) {
+	if p.partitionedBy(s, n.GroupBy) || p.finishesInPlace(s) {
 		ops := []physical.Operator{partial, final}
 		large := func(c logical.AggCall) bool { return aggregate.Get(c.Func).LargeState }
 		if slices.ContainsFunc(n.Calls, large) && s.est.KnownGroups(n.GroupBy) > p.options.GatheredRows && p.on(rules.SkipLargeStates) {
@@ -52,21 +50,21 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 		return s.inPlace(ops, schema, est, origin), nil
 	}
 	many := len(groups) > 0 && p.manyGroups(s, n.GroupBy)
-	by := p.dividingKeys(s, n.GroupBy)
+	by := p.repartitionKeys(s, n.GroupBy)
 	if many && s.est.LowReduction(n.GroupBy, len(s.producers)) {
 		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
 		return p.scans.repartitioned(s, pick(n.GroupBy, by), 0).inPlace([]physical.Operator{op}, schema, est, origin), nil
 	}
 	s.push(partial)
 	for _, b := range s.producers {
-		b.expects(min(b.EstimatedRows, est.Rows))
+		b.setOutputRows(min(b.EstimatedRows, est.Rows))
 	}
 	s.schema = partial.Schema
 	if many {
 		s.est = est
-		var grain uint // It keeps the runs of keys that the final aggregate finds without hashing.
+		var grain uint // A grain keeps runs of adjacent keys together, which the final aggregate finds without hashing.
 		if len(groups) == 1 && p.on(rules.NeighbouringKeys) && arrow.IsInteger(schema.Field(0).Type.ID()) {
-			grain = est.Grain(0, max(len(s.meetingPoints()), 1))
+			grain = est.Grain(0, max(len(s.repartitionSites()), 1))
 		}
 		return p.scans.repartitioned(s, by, grain).inPlace([]physical.Operator{final}, schema, est, groups), nil
 	}
@@ -89,17 +87,17 @@ func (p *distributor) manyGroups(s *stage, groupBy []int) bool {
 	return groups > p.options.GatheredRows || p.cluster != nil && len(s.producers) > 1 && states > p.options.GatheredRows/2
 }
 
-// dividingKeys are the positions of the group keys by which to repartition. One integer key with
+// repartitionKeys are the positions of the group keys by which to repartition. One integer key with
 // many values is cheaper to hash than all keys. It also leaves the groups in place for more of the
 // joins, windows and aggregates above.
-func (p *distributor) dividingKeys(s *stage, groupBy []int) []int {
+func (p *distributor) repartitionKeys(s *stage, groupBy []int) []int {
 	var all, integers []int
 	for i, c := range groupBy {
 		if all = append(all, i); arrow.IsInteger(s.schema.Field(c).Type.ID()) {
 			integers = append(integers, i)
 		}
 	}
-	if at, ok := s.est.SpreadingColumn(pick(groupBy, integers), max(len(s.meetingPoints()), 1)); ok && p.on(rules.RepartitionByOneKey) {
+	if at, ok := s.est.SpreadingColumn(pick(groupBy, integers), max(len(s.repartitionSites()), 1)); ok && p.on(rules.RepartitionByOneKey) {
 		return integers[at : at+1]
 	}
 	return all
@@ -114,10 +112,9 @@ func pick[T any](items []T, positions []int) []T {
 	return picked
 }
 
-// gathered runs operators that need all rows which agree on keys in one
-// fragment, bringing them together if they are not.
+// gathered runs operators that need all rows with equal keys in one fragment. It adds an exchange if necessary.
 func (p *distributor) gathered(s *stage, keys []int, ops []physical.Operator, schema *arrow.Schema, est cost.Estimate, origin []int) *stage {
-	if p.whole(s, keys) || p.finishesInPlace(s) {
+	if p.partitionedBy(s, keys) || p.finishesInPlace(s) {
 		return s.inPlace(ops, schema, est, origin)
 	}
 	if len(keys) == 0 {
@@ -129,9 +126,9 @@ func (p *distributor) gathered(s *stage, keys []int, ops []physical.Operator, sc
 	return p.scans.repartitioned(s, keys, 0).inPlace(ops, schema, est, origin)
 }
 
-// whole reports whether all rows that agree on the keys are in one fragment. If its placement
-// says so, the stage keeps that placement.
-func (p *distributor) whole(s *stage, keys []int) bool {
+// partitionedBy reports whether all rows with equal keys are in one fragment. If the answer depends on the stage's
+// placement, it marks that placement as used.
+func (p *distributor) partitionedBy(s *stage, keys []int) bool {
 	if len(s.producers) == 1 {
 		return len(keys) > 0 || s.coordinator() != nil
 	}
@@ -143,7 +140,7 @@ func (p *distributor) whole(s *stage, keys []int) bool {
 			return false
 		}
 	}
-	s.placement.rely()
+	s.placement.markUsed()
 	return true
 }
 
@@ -161,7 +158,7 @@ func (s *stage) inPlace(ops []physical.Operator, schema *arrow.Schema, est cost.
 // repartitioned sends a stage's rows to new fragments on the same workers,
 // by the hash of keys.
 func (p *scanPlanner) repartitioned(s *stage, keys []int, grain uint) *stage {
-	out := p.meeting(s.meetingPoints(), s.est.Rows)
+	out := p.repartitionStage(s.repartitionSites(), s.est.Rows)
 	out.schema, out.est = s.schema, s.est
 	out.placement = exchanged(s.schema, keys, len(out.producers), grain)
 	out.share()
@@ -169,17 +166,17 @@ func (p *scanPlanner) repartitioned(s *stage, keys []int, grain uint) *stage {
 	return out
 }
 
-// meetingPoints are the places at which the stage's rows are repartitioned.
-func (s *stage) meetingPoints() []physical.Assignment {
+// repartitionSites returns where the consumers of a repartition of the stage run.
+func (s *stage) repartitionSites() []physical.Assignment {
 	if s.sites != nil {
 		return s.sites
 	}
 	return s.places
 }
 
-// meeting is a stage of new fragments at the sites, or at as many of them as so many rows are worth.
-// It takes the workers of the plan's widest scan instead, if they are more.
-func (p *scanPlanner) meeting(sites []physical.Assignment, rows uint64) *stage {
+// repartitionStage returns a stage of new fragments at the sites, or at fewer if there are few rows. It uses the
+// workers of the plan's widest scan instead, if they are more.
+func (p *scanPlanner) repartitionStage(sites []physical.Assignment, rows uint64) *stage {
 	if p.cluster != nil && rows > 0 && p.on(rules.FewWorkers) {
 		if len(p.widest) > len(sites) {
 			sites = p.widest

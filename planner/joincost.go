@@ -8,8 +8,8 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// What the parts of a join cost one worker, in about nanoseconds. Only their ratios matter.
-// One end of a stream costs threshold.ShuffleBytes.
+// The costs of a join's steps on one worker, roughly in nanoseconds. Only their ratios matter. One end of a stream
+// costs threshold.ShuffleBytes.
 const (
 	rowCost, byteCost = 8.0, 0.8 // to send a row, and again to receive it
 	insertCost        = 80.0     // of a row of the build side
@@ -58,13 +58,13 @@ func (j *joinPlan) filtersAtSource(build logical.BuildSide) bool {
 		selective(j.est.Rows, j.side(build).est.Rows, probe.est.Rows, threshold.Reduction) && arrow.IsInteger(probe.schema.Field(j.keys(otherSide(build))[0]).Type.ID())
 }
 
-// maxRepartitionedProducers bounds the stages whose broadcast a repartition replaces, where each
-// tablet has a fragment. It adds a stage, whose fragments count against the query's limit.
+// maxRepartitionedProducers bounds the producers of a repartition that replaces a broadcast, in a plan without a
+// Cluster. The repartition adds a stage, whose fragments count against the query's limit.
 const maxRepartitionedProducers = 32
 
-// copiesExceedRows decides where each tablet has a fragment. It reports whether the copies of a side
-// are far more rows than both sides have. For a large hash table, it is enough that the additional
-// copies are more rows than the other side has.
+// copiesExceedRows chooses against a broadcast in a plan without a Cluster. It reports whether the copies of a side
+// have far more rows than both sides together. For a large hash table, it is enough that the additional copies have
+// more rows than the other side.
 func (j *joinPlan) copiesExceedRows(copied logical.BuildSide) bool {
 	small, big := j.side(copied), j.side(otherSide(copied))
 	copies := cost.SaturatingMul(small.est.Rows, uint64(len(big.producers)))

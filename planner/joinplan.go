@@ -45,8 +45,8 @@ func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 	if n.Nearest != nil { // a left row has at most one match
 		j.est = j.est.Limit(int64(min(left.est.Rows, math.MaxInt64)), 0)
 	}
-	p.accompany(left, right)
-	p.accompany(right, left)
+	p.moveBeside(left, right)
+	p.moveBeside(right, left)
 	l, r := left.coordinator(), right.coordinator()
 	switch {
 	case l != nil && r != nil:
@@ -59,17 +59,16 @@ func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 	return p.joins.exchangedJoin(j)
 }
 
-// exchangedJoin joins inputs on tablets whose rows have to meet first, by the
-// exchange that moves the least.
+// exchangedJoin joins two inputs on workers with the exchange that moves the least data.
 func (p *joinPlanner) exchangedJoin(j *joinPlan) (*stage, error) {
 	if s := p.replicatedJoin(j); s != nil {
 		return s, nil
 	}
 	copied, ok := p.broadcastSide(j)
-	if stays, keys := j.stayingSide(); keys != nil && p.on(rules.BucketShuffleJoin) && !(ok && j.cheaperCopied(copied, stays)) && !p.crowds(j, stays) {
-		return p.followingJoin(j, stays, keys), nil
+	if stays, keys := j.stationarySide(); keys != nil && p.on(rules.BucketShuffleJoin) && !(ok && j.broadcastIsCheaper(copied, stays)) && !p.shuffleIsSkewed(j, stays) {
+		return p.bucketShuffleJoin(j, stays, keys), nil
 	}
-	keyed := len(j.node.On) > 0 && j.splits()
+	keyed := len(j.node.On) > 0 && j.partitionable()
 	if ok && !(keyed && p.cheaperRepartitioned(j, copied)) {
 		return p.broadcastJoin(j, copied), nil
 	}
@@ -79,10 +78,9 @@ func (p *joinPlanner) exchangedJoin(j *joinPlan) (*stage, error) {
 	return p.gatherBoth(j), nil
 }
 
-// joinWithGathered joins an input on the coordinator with one on tablets. It
-// runs on the coordinator if little has to move there; else the coordinator's
-// part of the plan is moved to a tablet's worker, for only the root can stay, and
-// the join is one between tablets.
+// joinWithGathered joins an input on the coordinator with one on workers. The join runs on the coordinator if little
+// data has to move there. Otherwise the coordinator's input moves to a worker, since workers cannot pull from the
+// coordinator.
 func (p *joinPlanner) joinWithGathered(j *joinPlan) (*stage, error) {
 	there, here := j.left, j.right
 	if j.left.coordinator() != nil {
@@ -90,14 +88,14 @@ func (p *joinPlanner) joinWithGathered(j *joinPlan) (*stage, error) {
 	}
 	little := there.est.SentBytes() <= max(p.options.BroadcastThreshold, here.est.SentBytes()) &&
 		(len(j.node.On) > 0 || there.est.Rows <= max(threshold.PulledRows.Uint(), here.est.Rows))
-	if p.cluster != nil && len(there.producers) > 1 { // The coordinator has one thread for what they would share.
+	if p.cluster != nil && len(there.producers) > 1 { // The coordinator would do in one thread what the workers share.
 		little = little && there.est.Rows <= max(threshold.PartitionRows.Uint(), here.est.Rows)
 	}
 	if little || !here.producers[0].movable() {
 		return p.gatheredJoin(j), nil
 	}
 	side, ok := p.broadcastSide(j)
-	if ok && side == j.sideOf(here) || len(j.node.On) > 0 && j.splits() {
+	if ok && side == j.sideOf(here) || len(j.node.On) > 0 && j.partitionable() {
 		here.move(there.places[0])
 		return p.exchangedJoin(j)
 	}
@@ -125,10 +123,9 @@ func (j *joinPlan) side(s logical.BuildSide) *stage {
 	return j.right
 }
 
-// splits reports whether the join may be computed in parts, each over the rows
-// of both sides that agree on the keys. A mark over keys that may be NULL has
-// to look at all right rows.
-func (j *joinPlan) splits() bool {
+// partitionable reports whether the join can be partitioned by its keys. A mark join with nullable keys cannot, because
+// it needs all right rows.
+func (j *joinPlan) partitionable() bool {
 	if j.node.Kind != logical.MarkJoin {
 		return true
 	}
@@ -140,9 +137,9 @@ func (j *joinPlan) splits() bool {
 	return true
 }
 
-// copyable reports whether rows of a side may be in several fragments. Those of one
-// whose rows are kept, or filled in, must not: they would come out of each.
-func (j *joinPlan) copyable(side logical.BuildSide) bool {
+// broadcastable reports whether a side may be copied to several fragments. A side whose rows the join preserves may
+// not, because each fragment would emit them.
+func (j *joinPlan) broadcastable(side logical.BuildSide) bool {
 	switch j.node.Kind {
 	case logical.InnerJoin, logical.CrossJoin:
 		return j.node.Nearest == nil || side == logical.BuildRight
@@ -157,13 +154,13 @@ func (j *joinPlan) copyable(side logical.BuildSide) bool {
 // broadcastSide chooses the side to send to all fragments of the other one.
 func (p *joinPlanner) broadcastSide(j *joinPlan) (logical.BuildSide, bool) {
 	side := j.smaller()
-	if !j.copyable(side) {
+	if !j.broadcastable(side) {
 		side = otherSide(side)
 	}
-	if !j.copyable(side) {
+	if !j.broadcastable(side) {
 		return "", false
 	}
-	must := len(j.node.On) == 0 || !j.splits()
+	must := len(j.node.On) == 0 || !j.partitionable()
 	return side, must || p.on(rules.BroadcastJoin) && j.side(side).est.SentBytes() <= p.options.BroadcastThreshold
 }
 
@@ -234,11 +231,11 @@ func (p *joinPlanner) gatheredJoin(j *joinPlan) *stage {
 	case b != nil && other != nil:
 		b.fuse(other)
 	case b != nil:
-		p.graph.wire(j.right, []*building{b}, physical.MergeExchange, nil, false)
+		p.graph.wire(j.right, []*fragmentBuilder{b}, physical.MergeExchange, nil, false)
 	default:
 		// The stack takes the left input first.
 		b = other
-		p.graph.wire(j.left, []*building{b}, physical.MergeExchange, nil, true)
+		p.graph.wire(j.left, []*fragmentBuilder{b}, physical.MergeExchange, nil, true)
 	}
 	b.push(j.operator(physical.Gathered, j.smaller()))
 	est := j.plainEstimate(cost.SaturatingAdd(j.left.est.Bytes, j.right.est.Bytes))
@@ -246,11 +243,10 @@ func (p *joinPlanner) gatheredJoin(j *joinPlan) *stage {
 	return j.left.moved(j.schema, est, b)
 }
 
-// colocated reports whether the join can be made of pairs of fragments, each
-// next to the tablets of both.
+// colocated reports whether the fragments of both sides can be joined pairwise, without an exchange.
 func (p *joinPlanner) colocated(j *joinPlan) bool {
 	l, r := j.left, j.right
-	if !p.on(rules.ColocatedJoin) || len(l.producers) != len(r.producers) || len(l.producers) > 1 && !j.splits() {
+	if !p.on(rules.ColocatedJoin) || len(l.producers) != len(r.producers) || len(l.producers) > 1 && !j.partitionable() {
 		return false
 	}
 	if len(l.producers) > 1 && !l.placement.alignedWith(r.placement, j.node.On) {
@@ -266,8 +262,8 @@ func (p *joinPlanner) colocated(j *joinPlan) bool {
 
 // colocatedJoin fuses the fragments pairwise: no rows move.
 func (p *joinPlanner) colocatedJoin(j *joinPlan) *stage {
-	j.left.placement.rely()
-	j.right.placement.rely()
+	j.left.placement.markUsed()
+	j.right.placement.markUsed()
 	op := j.operator(physical.Colocated, j.smaller())
 	var places []physical.Assignment
 	for i, b := range j.left.producers {
@@ -276,16 +272,15 @@ func (p *joinPlanner) colocatedJoin(j *joinPlan) *stage {
 		places = append(places, b.Assignment)
 	}
 	s := &stage{
-		producers: j.left.producers, schema: j.schema, places: places, placement: j.placedAnywhere(),
+		producers: j.left.producers, schema: j.schema, places: places, placement: j.colocatedPlacement(),
 		est: j.plainEstimate(max(j.left.est.Bytes, j.right.est.Bytes)),
 	}
 	s.share()
 	return s
 }
 
-// placedAnywhere is the placement of the join's output where both sides' rows are
-// in the same fragments.
-func (j *joinPlan) placedAnywhere() *placement {
+// colocatedPlacement returns the placement of the output of a colocated join.
+func (j *joinPlan) colocatedPlacement() *placement {
 	if placed := j.placed(logical.BuildLeft); placed != nil {
 		return placed
 	}
@@ -321,11 +316,11 @@ func (p *joinPlanner) broadcastJoin(j *joinPlan, side logical.BuildSide) *stage 
 		p.graph.coalesce(small)
 	}
 	p.graph.wire(small, big.producers, physical.BroadcastExchange, nil, side == logical.BuildLeft)
-	return j.besideCopies(side, physical.Broadcast)
+	return j.joinWithCopies(side, physical.Broadcast)
 }
 
-// besideCopies joins in the fragments of one side, each of which has a copy of the other side.
-func (j *joinPlan) besideCopies(copied logical.BuildSide, strategy physical.JoinStrategy) *stage {
+// joinWithCopies joins in the fragments of one side, each of which has a copy of the other side.
+func (j *joinPlan) joinWithCopies(copied logical.BuildSide, strategy physical.JoinStrategy) *stage {
 	stays := otherSide(copied)
 	big, small := j.side(stays), j.side(copied)
 	big.push(j.operator(strategy, j.smaller()))
@@ -343,17 +338,17 @@ func (j *joinPlan) besideCopies(copied logical.BuildSide, strategy physical.Join
 // repartitionJoin sends both sides to new fragments by the hash of their keys.
 func (p *joinPlanner) repartitionJoin(j *joinPlan) (*stage, error) {
 	l, r := j.left, j.right
-	sites := l.meetingPoints()
-	if others := r.meetingPoints(); len(others) > len(sites) {
+	sites := l.repartitionSites()
+	if others := r.repartitionSites(); len(others) > len(sites) {
 		sites = others
 	}
 	if len(sites) == 0 {
 		return nil, logical.Invalidf("a repartitioned join needs an input on tablets")
 	}
-	s := p.scans.meeting(sites, max(cost.SaturatingAdd(l.est.Rows, r.est.Rows), j.est.Rows))
+	s := p.scans.repartitionStage(sites, max(cost.SaturatingAdd(l.est.Rows, r.est.Rows), j.est.Rows))
 	s.schema, s.est = j.schema, j.plainEstimate(cost.SaturatingAdd(l.est.Bytes, r.est.Bytes))
 	s.share()
-	crowd := p.crowdOf(j, len(s.producers))
+	crowd := p.findSkewedKeys(j, len(s.producers))
 	grain, build := j.grain(len(s.producers)), j.smaller()
 	if crowd.spared > 0 {
 		grain = 0
@@ -364,12 +359,12 @@ func (p *joinPlanner) repartitionJoin(j *joinPlan) (*stage, error) {
 		p.spreadFrequent(j, side, crowd, from)
 	}
 	s.push(j.operator(physical.Repartition, build))
-	s.placement = j.placedAnywhere()
+	s.placement = j.colocatedPlacement()
 	return s, nil
 }
 
 // repartition sends one side of a join to the consumers by the hash of its keys.
-func (p *joinPlanner) repartition(j *joinPlan, side logical.BuildSide, to []*building, grain uint) {
+func (p *joinPlanner) repartition(j *joinPlan, side logical.BuildSide, to []*fragmentBuilder, grain uint) {
 	s, keys, from := j.side(side), j.keys(side), len(p.graph.edges)
 	j.dropNullKeys(side)
 	p.graph.wireByHash(s, to, keys, grain, false)

@@ -47,8 +47,8 @@ func streamsOf(f *physical.Fragment) (all []*stream) {
 	return all
 }
 
-// trace follows a column to the exchanges that a runtime filter on it reaches, as operator.PushFilter
-// does. visit learns whether the path includes the build side of a join.
+// trace follows a column to the exchanges that a runtime filter on it reaches, as operator.PushFilter does. It passes
+// to visit whether the path includes the build side of a join.
 func (s *stream) trace(column int, built bool, visit func(received *stream, column int, built bool)) {
 	through := func(columns []int) {
 		if column < len(columns) {

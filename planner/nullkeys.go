@@ -9,13 +9,12 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// A row whose key is NULL has no match, unless NULLs match. The hash of its key would
-// send it to the same fragment as all others of the kind, and where many references
-// are missing most rows would be there. So such rows stay behind where a join drops
-// them, and go anywhere where it keeps them.
+// A row with a NULL key has no match, unless the key is null-safe. Hashing would send all such rows to one fragment,
+// which skews a join on a column with many NULLs. So the producer drops them if the join would, and spreads them over
+// all fragments if the join preserves them.
 
-// spreadShare is from which share of NULLs on they go anywhere: the join's output is
-// then not divided by these keys, which may cost it an exchange.
+// spreadShare is the smallest share of NULL keys that is spread. The join's output is then not partitioned by its keys,
+// which may cost a later exchange.
 const spreadShare = 0.25
 
 // nullsMatch reports whether a row may have a match although one of its keys is NULL.
@@ -34,8 +33,7 @@ func (j *joinPlan) keys(side logical.BuildSide) []int {
 	return keys
 }
 
-// dropNullKeys has a side that is about to move leave the rows behind that have no
-// match for a NULL, if the join drops them.
+// dropNullKeys filters out a side's rows with NULL keys before an exchange, if the join would drop them.
 func (j *joinPlan) dropNullKeys(side logical.BuildSide) {
 	if !j.switches.On(rules.SpreadNullKeys) || nullsMatch(j.node) || !j.node.Kind.DropsUnmatched(otherSide(side)) {
 		return
@@ -53,8 +51,8 @@ func (j *joinPlan) dropNullKeys(side logical.BuildSide) {
 	}
 }
 
-// spreadNullKeys lets rows without a key go anywhere, if the join keeps them and they
-// are many: keys are the columns by whose hash the exchanges from one on divide a side.
+// spreadNullKeys spreads rows with NULL keys over all consumers, if the join preserves them and they are many. keys are
+// the columns that the side's exchanges hash.
 func (p *joinPlanner) spreadNullKeys(j *joinPlan, side logical.BuildSide, keys []int, from int) {
 	s := j.side(side)
 	many := slices.ContainsFunc(keys, func(c int) bool { return s.est.Columns[c].NullFraction >= spreadShare })

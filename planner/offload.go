@@ -12,7 +12,7 @@ func (p *distributor) large(s *stage) bool {
 // that reads no tablet, or that only the coordinator can run, stays.
 func (p *distributor) offload(s *stage) *stage {
 	if b := s.coordinator(); b != nil && p.on(rules.Offload) && p.large(s) && b.movable() {
-		if at, ok := b.feeder(); ok {
+		if at, ok := b.workerInput(); ok {
 			s.move(at)
 		}
 	}

@@ -38,8 +38,8 @@ func (p *distributor) finishesInPlace(s *stage) bool {
 	return s.coordinator() != nil || p.inPacked && len(s.producers) == 1
 }
 
-// accompany moves one input of a join in a packed branch from the coordinator to the other input.
-func (p *distributor) accompany(s, other *stage) {
+// moveBeside moves one input of a join in a packed branch from the coordinator to the other input's worker.
+func (p *distributor) moveBeside(s, other *stage) {
 	if c := s.coordinator(); p.inPacked && c != nil && other.coordinator() == nil && len(other.producers) == 1 && c.movable() {
 		s.move(other.producers[0].Assignment)
 	}
@@ -47,7 +47,7 @@ func (p *distributor) accompany(s, other *stage) {
 
 // pack replaces the branches on workers by one stage of few fragments.
 func (p *distributor) pack(branches []*stage) (out []*stage) {
-	var groups [][]*building
+	var groups [][]*fragmentBuilder
 	var estimates []cost.Estimate
 	var firsts []int // the first group of each place
 	type filling struct{ group, operators int }

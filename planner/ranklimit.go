@@ -24,7 +24,7 @@ func RankLimit(op *WindowOp, filter Expr) (rank WindowFunc, n int64) {
 // rank in its fragment.
 func (p *distributor) keepFirstRanks(s *stage, op *physical.WindowOp, filter logical.Expr) {
 	rank, n := RankLimit(op, filter)
-	if n == 0 || !p.on(rules.RankLimitPushdown) || p.whole(s, op.PartitionBy) || s.est.Rows <= p.options.GatheredRows {
+	if n == 0 || !p.on(rules.RankLimitPushdown) || p.partitionedBy(s, op.PartitionBy) || s.est.Rows <= p.options.GatheredRows {
 		return
 	}
 	each := cost.SaturatingMul(s.est.KnownGroups(op.PartitionBy), uint64(n))
@@ -45,7 +45,7 @@ func (p *distributor) keepFirstRanks(s *stage, op *physical.WindowOp, filter log
 	} {
 		s.push(step)
 		for _, b := range s.producers {
-			b.expects(min(b.EstimatedRows, each))
+			b.setOutputRows(min(b.EstimatedRows, each))
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 // distributor makes them, and a second pass plans with them. Any choices give a correct plan.
 type choices struct {
 	packs bool // unions are packed
-	// unplaced has the scans, numbered in planning order, that do without their placement.
+	// unplaced has the scans, numbered in planning order, that give up their placement so that they can be shared.
 	unplaced map[int]bool
 	only     catalog.NodeID // the worker that reads all tablets, or 0
 }
@@ -23,7 +23,7 @@ type choices struct {
 func (p *distributor) choose() (choices, bool) {
 	c := choices{packs: p.needsPacking(), only: p.soleWorker()}
 	for i, scan := range p.tableScans {
-		if scan.hampered && !scan.relied {
+		if scan.constrained && !scan.placementUsed {
 			if c.unplaced == nil {
 				c.unplaced = map[int]bool{}
 			}
@@ -33,11 +33,11 @@ func (p *distributor) choose() (choices, bool) {
 	return c, c.packs || c.only != 0 || c.unplaced != nil
 }
 
-// soleWorker returns a worker that can run a small query alone, if the query has several scans or
-// moves rows between workers. That saves the streams, and all starts but one. It returns 0 otherwise.
+// soleWorker returns a worker that can run a small query alone, or 0. It applies if the query has several scans or
+// moves rows between workers, and saves the streams and the start-up on other workers.
 func (p *distributor) soleWorker() catalog.NodeID {
 	var first catalog.NodeID
-	spread := slices.ContainsFunc(p.graph.fragments, func(b *building) bool {
+	spread := slices.ContainsFunc(p.graph.fragments, func(b *fragmentBuilder) bool {
 		if b.fused || b.onCoordinator() {
 			return false
 		}
@@ -56,7 +56,7 @@ func (p *distributor) soleWorker() catalog.NodeID {
 		}
 	}
 	for _, b := range p.graph.fragments {
-		if b.settle(); !b.fused && len(b.OperatorRows) > 0 {
+		if b.recordEstimate(); !b.fused && len(b.OperatorRows) > 0 {
 			made = cost.SaturatingAdd(made, slices.Max(b.OperatorRows))
 		}
 	}

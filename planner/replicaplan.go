@@ -22,7 +22,7 @@ func (p *joinPlanner) replicatedJoin(j *joinPlan) *stage {
 	var rows uint64
 	for _, scan := range scans {
 		rows = cost.SaturatingAdd(rows, scan.rows)
-		if slices.ContainsFunc(big.producers, func(b *building) bool { return !scan.readableAt(b.Assignment.Node) }) {
+		if slices.ContainsFunc(big.producers, func(b *fragmentBuilder) bool { return !scan.readableAt(b.Assignment.Node) }) {
 			return nil
 		}
 	}
@@ -31,7 +31,7 @@ func (p *joinPlanner) replicatedJoin(j *joinPlan) *stage {
 	}
 	estimates := make([]uint64, len(program))
 	for _, b := range small.producers {
-		b.settle()
+		b.recordEstimate()
 		for i, n := range b.OperatorRows {
 			estimates[i] = cost.SaturatingAdd(estimates[i], n)
 		}
@@ -46,7 +46,7 @@ func (p *joinPlanner) replicatedJoin(j *joinPlan) *stage {
 			}
 		}
 	}
-	return j.besideCopies(side, physical.Replicated)
+	return j.joinWithCopies(side, physical.Replicated)
 }
 
 // repeatable returns the operators with which one fragment computes all rows of a stage, and the scans
@@ -55,7 +55,7 @@ func (p *scanPlanner) repeatable(s *stage) (program []physical.Operator, scans [
 	first := s.producers[0].Operators
 	for i, op := range first {
 		scan := p.scanAt(op)
-		differs := func(b *building) bool { // as the branches of a union do
+		differs := func(b *fragmentBuilder) bool { // as the branches of a union do
 			return len(b.Operators) != len(first) || p.scanAt(b.Operators[i]) != scan || scan == nil && b.Operators[i] != op
 		}
 		if !deterministic(op) || slices.ContainsFunc(s.producers, differs) {

@@ -29,9 +29,9 @@ type tableScan struct {
 	states  []TabletState // by tablet
 	rows    uint64        // stored in them
 	ops     []*physical.TabletScan
-	// hampered says that the scan would be divided better without its placement. relied says that
-	// an operator needs the placement.
-	hampered, relied bool
+	// constrained says that the scan could be balanced better without its placement. placementUsed says that an
+	// operator needs the placement.
+	constrained, placementUsed bool
 }
 
 // piece is rows of one tablet that one worker reads.
@@ -81,7 +81,7 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 		p.scans.widest = s.places
 	}
 	if shared && s.placement == nil && len(groups) > 1 {
-		p.scans.introducePeers(scan, s)
+		p.scans.assignPeers(scan, s)
 	}
 	if p.inPacked {
 		p.graph.unite(s)
@@ -110,9 +110,9 @@ func (p *scanPlanner) divide(scan *tableScan, s *stage, shared bool) []piece {
 	switch {
 	case p.only != 0:
 	case s.placement != nil:
-		scan.hampered = p.followLayout(scan, s.placement, pieces) || shared
+		scan.constrained = p.followLayout(scan, s.placement, pieces) || shared
 	case shared:
-		return evenOut(scan, pieces, readRowsOf(scan.rows, s.est.Rows))
+		return rebalance(scan, pieces, readRowsOf(scan.rows, s.est.Rows))
 	}
 	return pieces
 }
@@ -152,7 +152,7 @@ func (p *distributor) planSystemScan(n *logical.Scan) (*stage, error) {
 	est := cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)
 	b := p.graph.newFragment(physical.Coordinator, est.Rows, est.Bytes,
 		&physical.TabletScan{Table: n.Table, Projection: n.Projection, Filter: n.Filter})
-	return &stage{producers: []*building{b}, schema: n.Schema(), est: est}, nil
+	return &stage{producers: []*fragmentBuilder{b}, schema: n.Schema(), est: est}, nil
 }
 
 // scanPlacement is nil when a partition column is not part of the output. It has no ranges yet.

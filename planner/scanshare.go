@@ -19,7 +19,7 @@ const (
 	// readPerKept is how many rows a scan is taken to read for each one that its filter keeps.
 	// A filter that keeps fewer is likely to use keys or zone maps.
 	readPerKept = 64
-	// tolerance: a worker keeps its rows if they exceed the mean by less than one part in so many.
+	// A worker keeps its rows if they exceed the mean by less than 1/tolerance.
 	tolerance = 8
 	// maxPeers bounds the scans that one scan asks for rows.
 	maxPeers = 8
@@ -36,9 +36,9 @@ func (p *scanPlanner) mayShare(n *logical.Scan, stored, kept uint64) bool {
 		readRowsOf(stored, kept) >= 2*threshold.ScannedRowsPerWorker.Uint()
 }
 
-// evenOut moves rows from leaders with more than their share to followers with less. It returns
+// rebalance moves rows from leaders with more than their share to followers with less. It returns
 // pieces that have each row id of each tablet exactly once. read is the scan's work, in rows.
-func evenOut(scan *tableScan, pieces []piece, read uint64) []piece {
+func rebalance(scan *tableScan, pieces []piece, read uint64) []piece {
 	loads, candidates := map[catalog.NodeID]uint64{}, map[catalog.NodeID]bool{}
 	for i, pc := range pieces {
 		loads[pc.node] += pc.rows
@@ -83,8 +83,9 @@ func (pc piece) cut(state *TabletState, rows uint64) (tail piece, ok bool) {
 	return tail, tail.FirstRow > 0 && (tail.EndRow == 0 || tail.FirstRow < tail.EndRow)
 }
 
-// introducePeers tells each fragment of a scan which others read tablets that it could read too.
-func (p *scanPlanner) introducePeers(scan *tableScan, s *stage) {
+// assignPeers gives each fragment of a scan the peers from which it may steal rows: those that read tablets of which it
+// has replicas.
+func (p *scanPlanner) assignPeers(scan *tableScan, s *stage) {
 	states := make(map[catalog.TabletID]*TabletState, len(scan.tablets))
 	for i := range scan.tablets {
 		states[scan.tablets[i].ID] = &scan.states[i]
@@ -108,8 +109,8 @@ func (p *scanPlanner) introducePeers(scan *tableScan, s *stage) {
 	}
 }
 
-// keepRestartable ends the sharing of scans that stream all their rows to the coordinator. The client
-// sets their pace, and may have rows when a fragment fails, which should then be able to restart alone.
+// keepRestartable disables work stealing for scans that stream all their rows to the coordinator. The client sets their
+// pace and may already have rows when a fragment fails, so that fragment must be able to restart alone.
 func (p *scanPlanner) keepRestartable() {
 	for _, e := range p.graph.edges {
 		if !e.consumer.onCoordinator() || !onlyStreams(&e.producer.Fragment) {

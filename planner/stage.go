@@ -12,24 +12,22 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// stage is the output of a planned subtree: fragments whose outputs together
-// are its rows, with no sinks yet.
+// stage is a planned subtree: the fragments that together produce its rows. They have no sinks yet.
 type stage struct {
-	producers []*building
+	producers []*fragmentBuilder
 	schema    *arrow.Schema
 	est       cost.Estimate
 	// places are where the stage runs: one per producer for scans and what is
 	// fused onto them; empty on the coordinator.
 	places    []physical.Assignment
 	placement *placement // nil: rows are not placed by their values
-	// sites are where its rows meet when they are repartitioned; nil: places.
+	// sites are where the consumers of a repartition run. nil means places.
 	sites []physical.Assignment
 	// fewGroups marks groups that were gathered because statistics show few or none.
 	fewGroups bool
 }
 
-// placement says which rows of a stage come out of which producer: those that
-// the partitioning of a table puts there, or an exchange of so many partitions.
+// placement describes how a stage's rows are partitioned among its producers: like a table, or by a hash exchange.
 type placement struct {
 	kind       catalog.PartitionKind
 	buckets    uint32
@@ -40,13 +38,13 @@ type placement struct {
 	columns [][]int
 	types   []arrow.DataType
 	ranges  [][]catalog.Tablet // of a table, per producer: its ranges of buckets or keys, coalesced
-	scan    *tableScan         // that has placed the rows, or nil
+	scan    *tableScan         // the scan that the partitioning comes from, or nil
 }
 
-// rely notes that an operator needs the rows where they are. It does nothing for a nil placement.
-func (p *placement) rely() {
+// markUsed records that an operator depends on the placement. It does nothing for a nil placement.
+func (p *placement) markUsed() {
 	if p != nil && p.scan != nil {
-		p.scan.relied = true
+		p.scan.placementUsed = true
 	}
 }
 
@@ -80,16 +78,16 @@ func exchanged(schema *arrow.Schema, keys []int, partitions int, grain uint) *pl
 
 // coordinator returns the stage's fragment if that is a single one on the
 // coordinator.
-func (s *stage) coordinator() *building {
+func (s *stage) coordinator() *fragmentBuilder {
 	if len(s.producers) == 1 && s.producers[0].onCoordinator() {
 		return s.producers[0]
 	}
 	return nil
 }
 
-// moved is a stage in one new place.
-func (s *stage) moved(schema *arrow.Schema, est cost.Estimate, b *building) *stage {
-	return &stage{producers: []*building{b}, schema: schema, est: est}
+// moved returns a stage that runs in one new place.
+func (s *stage) moved(schema *arrow.Schema, est cost.Estimate, b *fragmentBuilder) *stage {
+	return &stage{producers: []*fragmentBuilder{b}, schema: schema, est: est}
 }
 
 // push appends an operator to all producers.
@@ -166,7 +164,7 @@ func pairsUp(left, right []int, on []logical.JoinKey) bool {
 }
 
 // together reports whether one worker can run both fragments' scans.
-func (g *graph) together(a, b *building) bool {
+func (g *graph) together(a, b *fragmentBuilder) bool {
 	if a.nodes != nil && b.nodes != nil {
 		if common := len(logical.IntersectNodes(a.nodes, b.nodes)) > 0; !common || g.cluster != nil {
 			return common

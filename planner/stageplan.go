@@ -12,7 +12,7 @@ func (p *distributor) planValues(n *logical.Values) *stage {
 	est := cost.Values(n)
 	b := p.graph.newFragment(physical.Coordinator, est.Rows, est.Bytes, &physical.ValuesSource{Schema: n.Fields, Rows: n.Rows})
 	b.pinned = NeedsSession(n)
-	return &stage{producers: []*building{b}, schema: n.Fields, est: est}
+	return &stage{producers: []*fragmentBuilder{b}, schema: n.Fields, est: est}
 }
 
 func (p *distributor) planFilter(n *logical.Filter) (s *stage, err error) {
@@ -54,8 +54,7 @@ func (p *distributor) planProject(n *logical.Project) (*stage, error) {
 	return s, nil
 }
 
-// rescale brings the producers' estimates in line with a change of the
-// stage's by an operator fused onto them.
+// rescale scales each producer's estimate as a new operator has changed the stage's.
 func (s *stage) rescale(before cost.Estimate) {
 	for _, b := range s.producers {
 		b.EstimatedRows = rescaled(b.EstimatedRows, before.Rows, s.est.Rows)
@@ -63,7 +62,7 @@ func (s *stage) rescale(before cost.Estimate) {
 	}
 }
 
-// rescaled changes n as from changes to to, rounding up.
+// rescaled returns n * to / from, rounded up.
 func rescaled(n, from, to uint64) uint64 {
 	if from == to || from == 0 {
 		return n
@@ -88,10 +87,10 @@ func (p *distributor) planSort(n *logical.Sort) (*stage, error) {
 		return nil, err
 	}
 	s = p.offload(s)
-	// Producers sort, also what they read from exchanges themselves.
+	// Each producer sorts its own rows, even those that it reads from exchanges.
 	local := &physical.MergeSort{Keys: n.Keys, Limit: n.Limit}
 	final := &physical.MergeSort{Keys: n.Keys, Limit: n.Limit, Sorted: !p.finishesInPlace(s)}
-	return p.inTwoHalves(s, s.est.Limit(n.Limit, 0), local, final), nil
+	return p.inTwoPhases(s, s.est.Limit(n.Limit, 0), local, final), nil
 }
 
 func (p *distributor) planLimit(n *logical.Limit) (*stage, error) {
@@ -105,15 +104,15 @@ func (p *distributor) planLimit(n *logical.Limit) (*stage, error) {
 	if reach := logical.AddLimit(n.Limit, n.Offset); reach >= 0 {
 		local = &physical.LimitOp{Limit: reach}
 	}
-	return p.inTwoHalves(s, est, local, &physical.LimitOp{Limit: n.Limit, Offset: n.Offset}), nil
+	return p.inTwoPhases(s, est, local, &physical.LimitOp{Limit: n.Limit, Offset: n.Offset}), nil
 }
 
-// inTwoHalves runs local on every producer and final over their merged
+// inTwoPhases runs local on every producer and final over their merged
 // outputs; a stage on the coordinator only needs final.
-func (p *distributor) inTwoHalves(s *stage, est cost.Estimate, local, final physical.Operator) *stage {
+func (p *distributor) inTwoPhases(s *stage, est cost.Estimate, local, final physical.Operator) *stage {
 	if b := s.coordinator(); b != nil {
 		b.push(final)
-		b.expects(est.Rows)
+		b.setOutputRows(est.Rows)
 		return s.moved(s.schema, est, b)
 	}
 	if p.finishesInPlace(s) {
@@ -122,7 +121,7 @@ func (p *distributor) inTwoHalves(s *stage, est cost.Estimate, local, final phys
 	if local != nil {
 		s.push(local)
 		for _, b := range s.producers {
-			b.expects(min(b.EstimatedRows, est.Rows))
+			b.setOutputRows(min(b.EstimatedRows, est.Rows))
 		}
 	}
 	b := p.graph.toCoordinator(s, est, physical.MergeExchange, nil)

@@ -13,7 +13,7 @@ import (
 // planTopK plans a sort with a limit. Rows that come straight from a table's
 // tablets carry their identity along, so that ties rank by tablet and row id.
 func (p *distributor) planTopK(n *logical.Sort) (*stage, error) {
-	in, known := identified(n.Input)
+	in, known := withRowIDs(n.Input)
 	s, err := p.plan(in)
 	if err != nil {
 		return nil, err
@@ -29,14 +29,14 @@ func (p *distributor) planTopK(n *logical.Sort) (*stage, error) {
 	}
 	switch {
 	case p.finishesInPlace(s):
-		s = p.inTwoHalves(s, est, top, top)
+		s = p.inTwoPhases(s, est, top, top)
 	case n.Limit > int64(threshold.RefilledRows.Int()) || !p.on(rules.TopKRefill):
-		s = p.inTwoHalves(s, est, top, &physical.MergeSort{Keys: physical.TopKOrder(top), Limit: n.Limit, Sorted: true})
+		s = p.inTwoPhases(s, est, top, &physical.MergeSort{Keys: physical.TopKOrder(top), Limit: n.Limit, Sorted: true})
 	default:
-		top.First = firstPortion(n.Limit, len(s.producers))
+		top.First = firstBatchRows(n.Limit, len(s.producers))
 		final := *top
 		final.Refill = true
-		s = p.inTwoHalves(s, est, top, &final)
+		s = p.inTwoPhases(s, est, top, &final)
 	}
 	if known {
 		before, exprs := s.est, leading(n)
@@ -47,10 +47,9 @@ func (p *distributor) planTopK(n *logical.Sort) (*stage, error) {
 	return s, nil
 }
 
-// firstPortion is how many rows each of several producers sends unasked: its
-// share of k if winners are spread evenly, and four standard deviations, so that
-// few are asked again.
-func firstPortion(k int64, producers int) int64 {
+// firstBatchRows is how many rows each producer of a top-k sends before any request: its share of k under an even
+// spread, plus four standard deviations, so that few producers are asked again.
+func firstBatchRows(k int64, producers int) int64 {
 	if producers <= 1 {
 		return k
 	}
@@ -68,9 +67,9 @@ func leading(n logical.Node) []logical.Expr {
 	return exprs
 }
 
-// identified appends the tablet and row id of each row to a tree that passes the
-// rows of one stored table on; it returns other trees as they are, and false.
-func identified(n logical.Node) (logical.Node, bool) {
+// withRowIDs appends the tablet and row id to a tree that passes on the rows of one stored table. It returns any other
+// tree unchanged, and false.
+func withRowIDs(n logical.Node) (logical.Node, bool) {
 	switch n := n.(type) {
 	case *logical.Scan:
 		if n.Table.System || n.Files != nil || n.Table.ChangesAfter != 0 {
@@ -80,10 +79,10 @@ func identified(n logical.Node) (logical.Node, bool) {
 		scan.Projection = append(slices.Clone(n.Projection), logical.TabletColumn, logical.RowIDColumn)
 		return &scan, true
 	case *logical.Filter:
-		in, ok := identified(n.Input)
+		in, ok := withRowIDs(n.Input)
 		return &logical.Filter{Input: in, Predicate: n.Predicate}, ok
 	case *logical.Project:
-		in, ok := identified(n.Input)
+		in, ok := withRowIDs(n.Input)
 		if !ok {
 			return n, false
 		}

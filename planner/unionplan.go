@@ -10,8 +10,8 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// planUnion lowers a union: the fragments of all branches together, or one on
-// the coordinator when a branch is there and cannot join larger ones elsewhere.
+// planUnion lowers a union to the fragments of all its branches. It gathers them on the coordinator if a branch is
+// there and is not moved to a worker.
 func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 	schema := n.Schema()
 	branches := make([]*stage, len(n.Branches))
@@ -28,7 +28,7 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 	if p.packs || p.cluster != nil && !slices.ContainsFunc(branches, func(s *stage) bool { return s.coordinator() != nil }) {
 		branches = p.pack(branches)
 	}
-	var root *building
+	var root *fragmentBuilder
 	for _, s := range branches {
 		if c := s.coordinator(); c != nil {
 			if root == nil {
@@ -44,7 +44,7 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 		for _, s := range branches {
 			out.producers = append(out.producers, s.producers...)
 			out.places = append(out.places, s.places...)
-			if at := s.meetingPoints(); len(at) > len(out.sites) {
+			if at := s.repartitionSites(); len(at) > len(out.sites) {
 				out.sites = at
 			}
 		}
@@ -55,7 +55,7 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 	}
 	for _, s := range branches {
 		if s.coordinator() == nil {
-			p.graph.wire(s, []*building{root}, physical.MergeExchange, nil, false)
+			p.graph.wire(s, []*fragmentBuilder{root}, physical.MergeExchange, nil, false)
 		}
 	}
 	if len(branches) > 1 {
@@ -65,9 +65,8 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 	return branches[0].moved(schema, est, root), nil
 }
 
-// spreadBranches moves those branches of a union that are on the coordinator to a
-// worker, where they all can be moved and more rows are on tablets than may be
-// gathered.
+// spreadBranches moves a union's branches from the coordinator to a worker, if all can move and the other branches have
+// too many rows to gather.
 func (p *distributor) spreadBranches(branches []*stage) {
 	var here, there uint64 // rows
 	var places []physical.Assignment

@@ -7,8 +7,7 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// planWindow lowers a window: partitions that are whole in each fragment are
-// computed there, others where the rows of each come together. filter is the
+// planWindow lowers a window. It adds an exchange unless each partition is already within one fragment. filter is the
 // condition above the window, or nil.
 func (p *distributor) planWindow(n *logical.Window, filter logical.Expr) (*stage, error) {
 	s, err := p.plan(n.Input)

@@ -114,7 +114,7 @@ func (p *distributor) leaveCoordinator(s *stage, to physical.Assignment) bool {
 }
 
 // wireWriters sends each row of a stage to the writer of its tablet. ranges has the buckets or keys of each.
-func (p *distributor) wireWriters(s *stage, writers []*building, ranges [][]catalog.Tablet, to *WriteTarget) {
+func (p *distributor) wireWriters(s *stage, writers []*fragmentBuilder, ranges [][]catalog.Tablet, to *WriteTarget) {
 	switch {
 	case len(writers) == 1:
 		p.graph.wire(s, writers, physical.MergeExchange, nil, false)
@@ -129,7 +129,7 @@ func (p *distributor) wireWriters(s *stage, writers []*building, ranges [][]cata
 	by, before := to.Table.Partitioning, len(p.graph.edges)
 	p.graph.wire(s, writers, physical.HashRepartitionExchange, by.Columns, false)
 	if by.Kind == catalog.Hash || by.Kind == catalog.Tenant {
-		followBuckets(p.graph.edges[before:], by.Buckets, ranges)
+		routeByBuckets(p.graph.edges[before:], by.Buckets, ranges)
 	}
 	for i, e := range p.graph.edges[before:] {
 		e.ToWriter = true
@@ -167,8 +167,8 @@ func (s *stage) placedAs(table *catalog.Table, ranges [][]catalog.Tablet) bool {
 		slices.EqualFunc(s.placement.types, want.types, func(a, b arrow.DataType) bool { return arrow.TypeEqual(a, b) })
 }
 
-// narrow merges the producers of a stage in groups, so that an exchange to so many
-// writers stays within threshold.WriteExchanges. With a Cluster there is one writer per worker, and no need.
+// narrow merges the producers of a stage in groups, so that the exchanges to the writers stay within
+// threshold.WriteExchanges. A plan with a Cluster has one writer per worker, and does not need this.
 func (p *distributor) narrow(s *stage, writers int) *stage {
 	most := max(threshold.WriteExchanges.Int()/max(writers, 1), 1)
 	if len(s.producers) <= most || p.cluster != nil {
@@ -177,7 +177,7 @@ func (p *distributor) narrow(s *stage, writers int) *stage {
 	out := &stage{schema: s.schema, est: s.est}
 	for group := range slices.Chunk(s.producers, (len(s.producers)+most-1)/most) {
 		b := p.graph.newFragment(group[0].Assignment, cost.CeilDiv(s.est.Rows, uint64(most)), 0)
-		p.graph.wire(&stage{producers: group, schema: s.schema}, []*building{b}, physical.MergeExchange, nil, false)
+		p.graph.wire(&stage{producers: group, schema: s.schema}, []*fragmentBuilder{b}, physical.MergeExchange, nil, false)
 		out.producers = append(out.producers, b)
 	}
 	return out

@@ -68,7 +68,7 @@ func Scan(table *catalog.Table, projection []int, stats logical.TableStats) Esti
 	}
 	e := Estimate{Rows: stats.Rows, base: stats.Rows, fraction: 1, Columns: make([]Column, len(projection)), measured: measured}
 	for i, ordinal := range projection {
-		if ordinal < 0 { // row ids differ, tablets hardly
+		if ordinal < 0 { // a hidden column: row ids are distinct, tablet ids are few
 			kept += TypeWidth(catalog.BigInt)
 			e.Columns[i] = Column{width: TypeWidth(catalog.BigInt)}
 			if ordinal == logical.RowIDColumn {
@@ -220,7 +220,7 @@ func (e Estimate) InnerJoin(r Estimate, on []logical.JoinKey, residual logical.E
 		out.Rows = pairedByKey(e, r, frequent, uint64(divisor))
 	case known:
 		if len(on) > 1 {
-			// Combinations of keys are no more than the rows that hold them.
+			// There cannot be more key combinations than rows.
 			divisor = min(divisor, float64(max(min(e.base, r.base), 1)))
 		}
 		out.Rows = scaled(max(e.Rows, r.Rows), float64(min(e.Rows, r.Rows))/divisor)
@@ -319,7 +319,7 @@ func (e Estimate) share(s float64) Estimate {
 	return e
 }
 
-// atLeast is an estimate of at least so many rows.
+// atLeast raises the row estimate to a minimum.
 func (e Estimate) atLeast(rows uint64) Estimate {
 	if e.Rows >= rows {
 		return e
@@ -460,7 +460,7 @@ func (s *Estimator) stats(table *catalog.Table) (logical.TableStats, error) {
 	if s.metadata == nil {
 		return logical.TableStats{}, nil
 	}
-	if table.AsOf != 0 { // It has other rows, and may have other columns, than the table with its id.
+	if table.AsOf != 0 { // A historical read has other rows, and may have other columns, than the current table.
 		return s.metadata.TableStats(table)
 	}
 	if known, ok := s.tables[table.ID]; ok {
@@ -578,13 +578,12 @@ func (e Estimate) selected(n *logical.CommonScan) Estimate {
 	return e.Project(exprs)
 }
 
-// roundsOfRecursion is how many times the rows of its seed a recursion is
-// thought to yield.
-const roundsOfRecursion = 10
+// assumedIterations is the assumed ratio of a recursive CTE's rows to those of its seed.
+const assumedIterations = 10
 
 // Recursive estimates the output of a recursive query whose seed is e.
 func (e Estimate) Recursive(schema *arrow.Schema) Estimate {
-	out := Estimate{Rows: max(SaturatingMul(e.Rows, roundsOfRecursion), roundsOfRecursion), fraction: 1}
+	out := Estimate{Rows: max(SaturatingMul(e.Rows, assumedIterations), assumedIterations), fraction: 1}
 	out.base = out.Rows
 	var width float64
 	for _, f := range schema.Fields() {

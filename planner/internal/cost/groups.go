@@ -54,8 +54,8 @@ func (c *Column) values() uint64 {
 	return max(c.Distinct, c.atMost)
 }
 
-// combinations are the distinct combinations of the columns that an expression
-// reads, and so the most values it can have; 0 when they are not known.
+// combinations returns the number of distinct combinations of the columns that x reads, which bounds the distinct
+// values of x. It returns 0 if unknown.
 func (e Estimate) combinations(x logical.Expr) uint64 {
 	used := make([]bool, len(e.Columns))
 	logical.MarkColumns(x, used)
@@ -87,17 +87,16 @@ func (e Estimate) LowReduction(groupBy []int, producers int) bool {
 	}
 	// A producer has no row of a group of n rows with probability (1-1/producers)^n.
 	of, n := float64(producers), float64(e.Rows)/float64(groups)
-	return of*(1-math.Pow(1-1/of, n)) > n*hardlyLess
+	return of*(1-math.Pow(1-1/of, n)) > n*lowReductionShare
 }
 
-// mostSpreadShare bounds the rows of a partition that are NULL or have one value, in a column
-// that spreads rows evenly by itself.
-const mostSpreadShare = 0.25
+// maxSpreadShare bounds the share of a partition that NULLs or one value may fill, in a column that is hashed alone.
+const maxSpreadShare = 0.25
 
 // SpreadingColumn returns the position in columns of the one with the most values, if hashing
 // it alone spreads the rows evenly over the partitions.
 func (e Estimate) SpreadingColumn(columns []int, partitions int) (at int, ok bool) {
-	most, share := uint64(threshold.SpreadingValues.Int()*partitions), mostSpreadShare/float64(partitions)
+	most, share := uint64(threshold.SpreadingValues.Int()*partitions), maxSpreadShare/float64(partitions)
 	for i, column := range columns {
 		c := &e.Columns[column]
 		skewed := c.NullFraction < 0 || c.NullFraction > share || len(c.frequent) > 0 && c.frequent[0].share > share
@@ -108,9 +107,8 @@ func (e Estimate) SpreadingColumn(columns []int, partitions int) (at int, ok boo
 	return at, ok
 }
 
-// hardlyLess is the share of rows that have to remain for moving them all to cost
-// less than grouping them twice.
-const hardlyLess = 0.7
+// lowReductionShare is the share of rows left by partial aggregation above which sending all rows is cheaper.
+const lowReductionShare = 0.7
 
 // groups multiplies the distinct values of the group columns, if all are known.
 func (e Estimate) groups(groupBy []int) (uint64, bool) {

@@ -17,8 +17,8 @@ type frequentShare struct {
 	share float64
 }
 
-// leastShare is from which share on a value is frequent.
-const leastShare = 0.01
+// minFrequentShare is the smallest share of rows that makes a value frequent.
+const minFrequentShare = 0.01
 
 // sharesOf turns the counts of statistics into shares of the rows.
 func sharesOf(values []logical.FrequentValue, rows uint64) []frequentShare {
@@ -32,8 +32,7 @@ func sharesOf(values []logical.FrequentValue, rows uint64) []frequentShare {
 	return shares
 }
 
-// unionFrequent returns the frequent values of a column of several inputs, which have so
-// many rows together.
+// unionFrequent returns the frequent values of a column of a union. rows is the union's row count.
 func unionFrequent(branches []Estimate, column int, rows uint64) []frequentShare {
 	var all []frequentShare
 	for _, b := range branches {
@@ -42,7 +41,7 @@ func unionFrequent(branches []Estimate, column int, rows uint64) []frequentShare
 			i := slices.IndexFunc(all, func(known frequentShare) bool { return logical.EqualValue(known.value, f.value) })
 			if i >= 0 {
 				all[i].share += share
-			} else if share >= leastShare {
+			} else if share >= minFrequentShare {
 				all = append(all, frequentShare{f.value, share})
 			}
 		}
@@ -51,8 +50,8 @@ func unionFrequent(branches []Estimate, column int, rows uint64) []frequentShare
 	return all
 }
 
-// shareOf is the share of rows that have a value, false when the column's frequent
-// values are not known. The others share what these leave.
+// shareOf returns the share of rows that have a value, or false if the column's frequent values are unknown. Other
+// values divide the remaining rows evenly.
 func (c *Column) shareOf(value any) (float64, bool) {
 	if len(c.frequent) == 0 {
 		return 0, false
@@ -68,8 +67,8 @@ func (c *Column) shareOf(value any) (float64, bool) {
 	return clampShare(min(rest/others, c.frequent[len(c.frequent)-1].share)), true
 }
 
-// below is the share of rows whose value is below a number, or is it, when of the
-// values that are not frequent such a share is.
+// below returns the share of rows below at, or also equal to it with orEqual, given that share among the values that
+// are not frequent.
 func (c *Column) below(at float64, orEqual bool, dt arrow.DataType, others float64) float64 {
 	share, rest := 0.0, 1.0
 	for _, f := range c.frequent {
@@ -105,9 +104,8 @@ func columnsWhere(columns []Column, conds []logical.Expr) []Column {
 	return out
 }
 
-// frequentWhere returns the frequent values of a column among the rows for which
-// all conditions are true. Each gains as much as the conditions are truer of it than
-// of all rows.
+// frequentWhere returns the frequent values of a column after a filter. Each share is scaled by the filter's
+// selectivity for that value, relative to its selectivity for all rows.
 func frequentWhere(columns []Column, column int, conds []logical.Expr) []frequentShare {
 	about := condsOn(column, conds)
 	if len(about) == 0 {
@@ -123,7 +121,7 @@ func frequentWhere(columns []Column, column int, conds []logical.Expr) []frequen
 	total := 0.0
 	for _, f := range columns[column].frequent {
 		alone[column].frequent = []frequentShare{{f.value, 1}}
-		if share := f.share * andSelectivity(about, alone) / all; share >= leastShare {
+		if share := f.share * andSelectivity(about, alone) / all; share >= minFrequentShare {
 			left = append(left, frequentShare{f.value, share})
 			total += share
 		}
@@ -145,8 +143,8 @@ func condsOn(column int, conds []logical.Expr) (about []logical.Expr) {
 	return about
 }
 
-// readsOnly reports whether an expression reads one column and no other. What a condition
-// over several says of one is not worth estimating it for each value.
+// readsOnly reports whether e reads this column and no other. Conditions on several columns are not worth estimating
+// for each frequent value.
 func readsOnly(e logical.Expr, column int) bool {
 	found, others := false, false
 	logical.Walk(e, func(x logical.Expr) {
@@ -208,8 +206,8 @@ func (c *Column) shareOrMean(value any) (float64, bool) {
 	return 1 / float64(c.Distinct), true
 }
 
-// pairedByKey is the rows of a join by one key, of which the larger side has so many
-// values: those with frequent ones, and of the others as many as by chance.
+// pairedByKey estimates the rows of a single-key join. It counts the pairs of each frequent key, and assumes that the
+// other keys are uniform.
 func pairedByKey(l, r Estimate, keys []KeyFrequency, distinct uint64) uint64 {
 	left, right, pairs := float64(l.Rows), float64(r.Rows), 0.0
 	for _, k := range keys {

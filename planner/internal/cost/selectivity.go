@@ -12,8 +12,7 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// Shares of rows that conditions are assumed to keep when statistics do not
-// tell.
+// Default selectivities, for columns without statistics.
 const (
 	defaultEqual   = 0.05
 	defaultRange   = 1.0 / 3
@@ -176,8 +175,7 @@ func rangeColumn(e logical.Expr, columns []Column) (column int, upper bool, shar
 	return -1, false, 0, false
 }
 
-// rangeBound places the constant of "column < constant" within the column's
-// values: share of them lie below it.
+// rangeBound estimates the share of a column's values that lie below the constant in "column < constant".
 func rangeBound(e *logical.Call, columns []Column) (column int, upper bool, share float64, known bool) {
 	col, lit, op := e.Args[0], e.Args[1], e.Func
 	if _, ok := col.(*logical.Literal); ok {

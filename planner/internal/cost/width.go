@@ -18,10 +18,9 @@ import (
 const (
 	// compression is the assumed ratio of text to its stored size. Segments do not record it.
 	compression = 2
-	// mostCodeBytes is the most stored bytes per row of text that is taken for a dictionary's codes.
-	mostCodeBytes = 2.5
-	// mostDictionary is the most entries of a dictionary.
-	mostDictionary = 1 << 15
+	// maxCodeBytes is the stored size per row up to which text is assumed to be dictionary-encoded.
+	maxCodeBytes         = 2.5
+	maxDictionaryEntries = 1 << 15
 	// offsetBytes is what a value of variable width takes besides its content.
 	offsetBytes = 4
 	// hashedRowBytes is what each row beyond threshold.CachedBuildRows adds to the cost of a hash table.
@@ -47,7 +46,7 @@ func widthsOf(dt arrow.DataType, s *logical.ColumnStats, rows uint64) (sent, dec
 	// The bounds are a sample of two values. They show the length of text that compresses well.
 	sampled := float64(len(low)+len(high)) / 2 * max(1-float64(s.Nulls)/float64(rows), 0)
 	decoded = max(sampled, compression*stored) + offsetBytes
-	if s.Distinct > 0 && s.Distinct <= mostDictionary && stored <= mostCodeBytes {
+	if s.Distinct > 0 && s.Distinct <= maxDictionaryEntries && stored <= maxCodeBytes {
 		return packedWidth(s.Distinct), decoded
 	}
 	return decoded, decoded
@@ -99,7 +98,7 @@ func (e Estimate) SentBytes() uint64 { return e.bytesBy((*Column).SentWidth) }
 // HashedBytes weighs the rows as the build side of a join.
 func (e Estimate) HashedBytes() uint64 { return HashWeight(e.Rows, e.bytesBy((*Column).decodedWidth)) }
 
-// HashWeight weighs a build side of so many rows and bytes.
+// HashWeight returns the cost of a build side of the given size.
 func HashWeight(rows, bytes uint64) uint64 {
 	return SaturatingAdd(bytes, SaturatingMul(rows-min(rows, threshold.CachedBuildRows.Uint()), hashedRowBytes))
 }

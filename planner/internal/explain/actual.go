@@ -7,16 +7,16 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// ActualStage is what the fragments of a stage did.
+// ActualStage holds the run-time statistics of a stage.
 type ActualStage struct {
 	Ran    int   `json:"fragments_run"`
 	Memory int64 `json:"memory_bytes"` // sum of the fragments' peaks
-	// Time is until the slowest fragment was through.
+	// Time is the duration of the slowest fragment.
 	Time      *float64          `json:"time_ms,omitempty"`
 	Fragments []*ActualFragment `json:"by_fragment,omitempty"`
 }
 
-// ActualFragment is what one fragment did.
+// ActualFragment holds the run-time statistics of one fragment.
 type ActualFragment struct {
 	Fragment physical.FragmentID `json:"fragment"`
 	Tablet   catalog.TabletID    `json:"tablet,omitempty"`
@@ -29,16 +29,15 @@ type ActualFragment struct {
 	CPU      *float64            `json:"cpu_ms,omitempty"`
 }
 
-// ActualOperator is what an operator did in all fragments of its stage.
+// ActualOperator holds an operator's run-time statistics over all fragments of its stage.
 type ActualOperator struct {
 	Ran     int     `json:"fragments_run"`
 	Parts   int     `json:"parts"` // parallel ones, in all fragments
 	RowsIn  *uint64 `json:"rows_in,omitempty"`
 	Rows    uint64  `json:"rows"`
 	Batches uint64  `json:"batches"`
-	// Time is of the slowest part of the slowest fragment, inputs and waiting
-	// included; Self and CPU are sums of what went into the operator alone, TotalCPU
-	// of it and its inputs in the stage.
+	// Time is that of the slowest parallel part, including inputs and waits. Self and CPU are sums for the operator
+	// alone. TotalCPU includes its inputs within the stage.
 	Time     *float64 `json:"time_ms,omitempty"`
 	Self     *float64 `json:"self_ms,omitempty"`
 	CPU      *float64 `json:"cpu_ms,omitempty"`
@@ -47,8 +46,7 @@ type ActualOperator struct {
 	Memory   int64 `json:"memory_bytes"` // the largest of the fragments' peaks
 	Spilled  int64 `json:"spilled_bytes"`
 	Received int64 `json:"received_bytes,omitempty"`
-	// Dropped are rows that runtime filters took out before this operator put
-	// them out, Filtered those that the scan's own filter did.
+	// Dropped counts the rows that runtime filters removed here, and Filtered those that the scan's own filter removed.
 	Dropped  uint64      `json:"rows_dropped_by_runtime_filters,omitempty"`
 	Filtered uint64      `json:"rows_removed_by_filter,omitempty"`
 	Scan     *ActualScan `json:"scan,omitempty"`
@@ -59,7 +57,7 @@ type ActualOperator struct {
 	MemorySpread *Spread `json:"memory_bytes_by_fragment,omitempty"`
 }
 
-// ActualScan is how much of the tablets was looked at.
+// ActualScan counts how much of its tablets a scan has read.
 type ActualScan struct {
 	Rows            uint64 `json:"rows_read"`
 	Segments        int    `json:"segments"`
@@ -109,7 +107,7 @@ func (e *explainer) measure(s *ExplainedStage) {
 	e.measureOperator(s.Root, s)
 }
 
-// ran is what was measured of a fragment, if it is of the fragment's program.
+// ran returns a fragment's statistics, if they match its program.
 func (e *explainer) ran(id physical.FragmentID) (*physical.FragmentStats, bool) {
 	f, ok := e.options.Measured[id]
 	return f, ok && len(f.Operators) == len(e.plan.Fragments[id].Operators)

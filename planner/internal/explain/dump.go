@@ -122,7 +122,7 @@ func explainFragment(p *physical.Plan, b *strings.Builder, f *physical.Fragment)
 	}
 	fmt.Fprintf(b, "Fragment %d on %s: %d rows, %d bytes, spill up to %s\n",
 		f.ID, where, f.EstimatedRows, f.EstimatedBytes, spillLimit(f.MaxSpill))
-	// A stack that does not work out is cut short here; ValidatePlan says why.
+	// A malformed program is printed up to its defect, which ValidatePlan reports.
 	_, _ = physical.WalkOperators(f.Operators, func(op physical.Operator, stack []*arrow.Schema) {
 		fmt.Fprintf(b, "  %s\n", operatorLine(p, op, stack))
 	})
@@ -224,7 +224,7 @@ func recursionText(p *physical.Plan, op *physical.RecursiveOp) string {
 	return b.String()
 }
 
-// spreadingText is said of an exchange that lets rows without a key go anywhere.
+// spreadingText marks an exchange that spreads rows with NULL keys.
 const spreadingText = " nulls anywhere"
 
 // frequentText says where rows with the frequent keys of an exchange go.
@@ -247,7 +247,7 @@ func literalNames(list []*logical.Literal) []string {
 	return names
 }
 
-// awaitingText is said of an exchange whose producers wait for a join's keys.
+// awaitingText marks an exchange whose producers wait for a dynamic filter.
 const awaitingText = " awaiting keys"
 
 // edgeText prints an exchange as seen from one of its ends.

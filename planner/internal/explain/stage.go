@@ -13,8 +13,8 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// Explained is a plan as EXPLAIN shows it: fragments that do the same in
-// different places are one stage. Its fields are those of EXPLAIN's JSON form.
+// Explained is a plan as EXPLAIN shows it, with the fragments that run the same operators grouped into a stage. Its
+// fields are those of EXPLAIN's JSON form.
 type Explained struct {
 	MetadataVersion uint64            `json:"metadata_version"`
 	FragmentCount   int               `json:"fragments"`
@@ -42,16 +42,16 @@ type ExplainedExchange struct {
 	To   int                   `json:"to_stage"`
 	Kind physical.ExchangeKind `json:"kind"`
 	Keys []string              `json:"keys,omitempty"`
-	// ByTablet says that each row goes to where a table would have one with its keys.
+	// ByTablet says that rows are routed by the partitioning of a table.
 	ByTablet bool     `json:"by_tablet,omitempty"`
 	Columns  []string `json:"columns"`
 	Edges    int      `json:"edges"`
 	// SpreadsNulls says that rows without a key go anywhere.
 	SpreadsNulls bool `json:"spreads_nulls,omitempty"`
-	// Spread are keys whose rows go anywhere, Copied those whose rows go everywhere.
+	// Spread are keys whose rows go to any one consumer, and Copied keys whose rows go to all.
 	Spread []string `json:"spread,omitempty"`
 	Copied []string `json:"copied,omitempty"`
-	// AwaitsKeys says that the stage waits for the keys that a join there looks for.
+	// AwaitsKeys says that the stage waits for the dynamic filter of a join in the consumer.
 	AwaitsKeys bool `json:"awaits_keys,omitempty"`
 }
 
@@ -74,8 +74,8 @@ type ExplainOptions struct {
 	// Worker names the place of a fragment that does not run in the gateway; nil
 	// leaves it out.
 	Worker func(physical.FragmentID) string
-	// Measured adds what fragments did; those that are missing did not run. Timing
-	// says whether times were measured, Verbose asks for the fragments one by one.
+	// Measured adds run-time statistics. A fragment without an entry did not run. Timing says whether times were
+	// measured, and Verbose lists each fragment.
 	Measured        map[physical.FragmentID]*physical.FragmentStats
 	Timing, Verbose bool
 }
@@ -102,8 +102,7 @@ type explainer struct {
 	order   []*ExplainedStage
 }
 
-// stage finds the stage of a fragment: that of the others that run the same
-// and send it to the same inputs.
+// stage returns the stage of a fragment. Fragments share a stage if they run the same program and feed the same inputs.
 func (e *explainer) stage(id physical.FragmentID) *ExplainedStage {
 	if s, ok := e.of[id]; ok {
 		return s

@@ -115,7 +115,7 @@ func actualText(a *ActualOperator) string {
 		msText(" time=", a.Time), msText(" self=", a.Self), msText(" cpu=", a.CPU), msText(" total cpu=", a.TotalCPU))
 }
 
-// details are the lines below an operator about what not every operator has.
+// details prints the optional lines below an operator.
 func (t *explainText) details(depth int, op *ExplainedOperator, fragments int) {
 	a := op.Actual
 	if a.Scan != nil && op.Files != nil {

@@ -14,7 +14,7 @@ type Barrier struct {
 	Input Node
 }
 
-// Schema is the input's.
+// Schema returns the input's schema.
 func (n *Barrier) Schema() *arrow.Schema { return n.Input.Schema() }
 
 // Inputs is the one input.
@@ -41,7 +41,7 @@ func HasBarrier(n Node) bool {
 	return ok || slices.ContainsFunc(n.Inputs(), HasBarrier)
 }
 
-// WithoutBarriers returns a tree in which no rewrite may move an expression any more.
+// WithoutBarriers removes the barriers from a tree. No rewrite may move an expression afterwards.
 func WithoutBarriers(root Node) Node {
 	if !HasBarrier(root) {
 		return root

@@ -47,8 +47,8 @@ func NewProject(input Node, exprs []Expr, names []string) Node {
 	return input
 }
 
-// foldProject restates upper expressions over the input of the lower ones. It
-// fails when one that may count as NULL no longer would.
+// foldProject substitutes the lower expressions into the upper ones. It fails if a nullable expression would become NOT
+// NULL.
 func foldProject(upper, lower []Expr) ([]Expr, bool) {
 	folded := make([]Expr, len(upper))
 	for i, e := range upper {

@@ -18,8 +18,8 @@ func CanFail(e Expr) bool {
 	return fails
 }
 
-// Fragile reports whether e fails for ordinary values: it parses text or JSON, or divides.
-// An overflow does not count, because it is too rare to restrict the order of joins.
+// Fragile reports whether e can fail on ordinary values: it parses text or JSON, or divides. Overflow does not count,
+// because it is too rare to justify restricting the join order.
 func Fragile(e Expr) bool {
 	if !CanFail(e) {
 		return false

@@ -6,8 +6,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 )
 
-// CommonID names a common table, and the working table of a recursion, within
-// one tree.
+// CommonID identifies a common table (a CTE or a shared subplan), or the working table of a recursive CTE, within one
+// tree.
 type CommonID int
 
 // With is the rows of Main, in which CommonScans may refer to the Commons. A
@@ -22,8 +22,7 @@ type Common struct {
 	ID    CommonID
 	Name  string // for display, "" if the query has no name for it
 	Input Node
-	// Keep says that the statement asks for it to be computed on its own (AS
-	// MATERIALIZED): it is never merged into what reads it.
+	// Keep is set by AS MATERIALIZED: the table is never inlined.
 	Keep bool
 }
 
@@ -36,10 +35,9 @@ type CommonScan struct {
 	Columns []int
 }
 
-// Recursive is the rows of Seed and, again and again until there are none, those
-// of Step over the rows of the round before, which Step reads by WorkingScans of
-// the same ID. With Distinct, rows that there have been already are left out.
-// The columns of Seed and Step have the types of Fields.
+// Recursive is a recursive CTE. It yields the rows of Seed, and then runs Step until an iteration yields no rows. Step
+// reads the previous iteration's rows through WorkingScans with the same ID. Distinct drops rows that were already
+// produced. The columns of Seed and Step have the types of Fields.
 type Recursive struct {
 	ID       CommonID
 	Name     string // for display

@@ -8,8 +8,8 @@ import "skein/catalog"
 const (
 	// TolerateFunc takes a condition. It is true where that is true or fails, else false.
 	TolerateFunc = "true_or_error"
-	// RecheckFunc takes a condition and returns its value. A tolerant copy has already
-	// removed the rows that it rejects, so it only raises errors.
+	// RecheckFunc takes a condition and returns its value. A TolerateFunc copy below has already removed the rows that
+	// the condition rejects, so this call only raises errors.
 	RecheckFunc = "recheck"
 	// OrNullFunc returns its argument, or NULL where that fails.
 	OrNullFunc = "null_on_error"

@@ -6,8 +6,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 )
 
-// described is what each node of this package says about itself, so that a walk over a
-// tree needs no case per node. Node is released and cannot gain these methods.
+// described is implemented by each node of this package, so that a tree walk needs no case per node type. Node is a
+// released interface and cannot gain these methods.
 type described interface {
 	Node
 	// fields returns the output columns.

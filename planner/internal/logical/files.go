@@ -31,7 +31,7 @@ type FileSet struct {
 	// returns the set that the scan reads. Until then there are no Files and no MayMatch, and
 	// Stats may lack the columns.
 	Select func(ctx context.Context, projection []int, filter Expr, demand FileDemand) (*FileSet, error)
-	// Demand is set in the copy of a set that one scan has to itself.
+	// Demand is set only in a copy of the set that belongs to one scan.
 	Demand FileDemand
 	// Measure, if set, returns the same set with the statistics of its columns.
 	Measure func(ctx context.Context) (*FileSet, error)
@@ -45,7 +45,7 @@ type FileSet struct {
 type FileDemand struct {
 	// Counts says that only the number of rows matters.
 	Counts bool
-	// Rows, if positive, says that any so many rows suffice.
+	// Rows, if positive, is a limit: any Rows rows suffice.
 	Rows int64
 }
 

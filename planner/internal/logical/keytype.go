@@ -6,10 +6,9 @@ import (
 	"skein/catalog"
 )
 
-// AsKeys restates the operands of an equality so that equal values are represented
-// alike, as those of join keys are; false if there is no such form. Decimals of
-// different scale become those of one type that holds all their values exactly: the
-// casts neither fail nor round.
+// AsKeys converts the operands of an equality to join keys, in which equal values have the same representation. It
+// reports false if there is no such form. Decimals of different scales get one type that holds all their values
+// exactly, so the casts neither fail nor round.
 func AsKeys(x, y Expr) (left, right Expr, ok bool) {
 	if SameKeyType(x.Type(), y.Type()) {
 		return x, y, true
@@ -21,8 +20,7 @@ func AsKeys(x, y Expr) (left, right Expr, ok bool) {
 	return keyOfType(x, common), keyOfType(y, common), true
 }
 
-// keyOfType casts a key only if it has to: the rows of a table lie where the hash of
-// its own columns says.
+// keyOfType casts a key only if necessary, because a cast hides that the table is partitioned by that column.
 func keyOfType(e Expr, dt arrow.DataType) Expr {
 	if SameKeyType(e.Type(), dt) {
 		return e

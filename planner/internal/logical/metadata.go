@@ -30,8 +30,7 @@ type Metadata interface {
 	TableStats(table *catalog.Table) (TableStats, error)
 }
 
-// TableStats is what the planner knows of a table's content. Estimates may be
-// stale: they steer plans, never results.
+// TableStats are the statistics of a table. They may be stale, so they affect plans but never results.
 type TableStats struct {
 	Rows  uint64 // live rows
 	Bytes uint64 // their size; 0 with Rows > 0 means unknown

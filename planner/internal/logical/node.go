@@ -93,10 +93,9 @@ type Join struct {
 	Right    Node
 	On       []JoinKey
 	Residual Expr
-	// Nearest, if not nil, is an order of the right rows, in which only the first match of a left
-	// row counts. The join is then an inner or a left one. Residual compares the first of these keys
-	// with a left column, and accepts the rows from some place in that order on. All these keys
-	// have at most 8 bytes. Distribute sets it, and Validate refuses it.
+	// Nearest, if not nil, orders the right rows, and a left row joins only its first match in that order. The join is
+	// then an inner or a left one. Residual compares the first of these keys with a left column, and accepts a suffix
+	// of that order. Each key has at most 8 bytes. Only Distribute sets Nearest; Validate rejects it.
 	Nearest []SortKey
 }
 
@@ -137,8 +136,7 @@ type Values struct {
 	Rows   [][]Expr
 }
 
-// DropsUnmatched reports whether rows without a match leave no trace where they are
-// looked up in a stored side.
+// DropsUnmatched reports whether the join discards probe rows without a match, given its build side.
 func (k JoinKind) DropsUnmatched(stored BuildSide) bool {
 	switch k {
 	case InnerJoin, SemiJoin:

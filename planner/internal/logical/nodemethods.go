@@ -103,9 +103,8 @@ func (n *Project) same(other Node) bool {
 	return ok
 }
 
-// Schema is the group columns as in the input, then one column per call: a
-// count is never NULL, nor is any value of a group if none is; other aggregates
-// may be.
+// Schema is the group columns, then one column per call. A count is never NULL, and neither is ANY_VALUE of a group's
+// NOT NULL column. Other aggregates may be.
 func (n *Aggregate) Schema() *arrow.Schema { return arrow.NewSchema(OutputFields(n), nil) }
 
 // Inputs is the one input.

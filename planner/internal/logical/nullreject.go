@@ -42,8 +42,8 @@ func strictOver(e Expr, low, high int) bool {
 	return false
 }
 
-// rejectsNulls reports whether a condition is not true in any row whose columns
-// in [low, high) are all NULL, as those that an outer join fills in.
+// rejectsNulls reports whether a condition rejects every row whose columns in [low, high) are all NULL, such as a
+// NULL-extended row of an outer join.
 func rejectsNulls(e Expr, low, high int) bool {
 	c, ok := e.(*Call)
 	if !ok {

@@ -13,8 +13,7 @@ type Origin struct {
 	Column int // ordinal in Table
 }
 
-// Origins tells where the output columns of a tree come from, one by one. NULLs
-// that outer joins fill in do not make a column another one.
+// Origins returns the origin of each output column. A column keeps its origin when an outer join extends it with NULLs.
 func Origins(n Node) []Origin {
 	commons := map[CommonID][]Origin{}
 	if with, ok := n.(*With); ok {

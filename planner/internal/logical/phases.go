@@ -9,9 +9,9 @@ import (
 	"skein/internal/aggregate"
 )
 
-// Phases divides calls between two aggregates. The lower one reads the columns in and
-// computes states. The upper one finds the states from column first on, and computes
-// merges: the results of the calls. ok is false if a call cannot be divided.
+// Phases splits calls into a partial and a final aggregate. The partial one reads the columns in and computes states.
+// The final one reads those states, starting at column first, and its merges yield the results of the calls. ok is
+// false if a call cannot be split.
 func Phases(calls []AggCall, in []arrow.Field, first int) (states, merges []AggCall, ok bool) {
 	schema := arrow.NewSchema(in, nil)
 	for _, c := range calls {

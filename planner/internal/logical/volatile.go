@@ -2,8 +2,8 @@ package logical
 
 import "slices"
 
-// Volatile reports whether a function may give another result each time with
-// the same arguments. Calls of it are neither repeated nor moved nor folded.
+// Volatile reports whether a function may return different results for the same arguments. The optimizer never
+// duplicates, moves or folds a call of such a function.
 func Volatile(function string) bool {
 	return UsesSession(function) || function == "random" || function == "random_normal" || function == "gen_random_uuid" ||
 		function == "clock_timestamp" ||

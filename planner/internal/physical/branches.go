@@ -29,7 +29,7 @@ func (f inequalityFinder) split(s search, limit int) []search {
 			continue
 		}
 		others := slices.Delete(slices.Clone(s.conds), i, i+1)
-		if bounds, _ := f.bounds(others); len(bounds) > 1 { // they leave few pairs to the OR
+		if bounds, _ := f.bounds(others); len(bounds) > 1 { // the other bounds are selective enough
 			continue
 		}
 		var out []search
@@ -61,7 +61,7 @@ func (f inequalityFinder) splits(or logical.Expr) bool {
 		}) {
 			return false
 		}
-		if ranged = ranged || len(bounds) > 0; logical.ArgumentOf("is null", intolerant(b)) == nil {
+		if ranged = ranged || len(bounds) > 0; logical.ArgumentOf("is null", withoutTolerate(b)) == nil {
 			values++
 		}
 	}

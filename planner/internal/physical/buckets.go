@@ -15,8 +15,7 @@ func (x *Exchange) bucketRanges() []BucketRange {
 	return append([]BucketRange{{x.BucketLow, x.BucketHigh}}, x.MoreBuckets...)
 }
 
-// checkBuckets fails with an *InvalidPlanError unless the exchange follows no tablets
-// or has some buckets of a table.
+// checkBuckets returns an *InvalidPlanError if the exchange is a bucket shuffle with invalid bucket ranges.
 func (x *Exchange) checkBuckets() error {
 	if x.Buckets == 0 && x.BucketLow == 0 && x.BucketHigh == 0 && len(x.MoreBuckets) == 0 {
 		return nil
@@ -29,10 +28,9 @@ func (x *Exchange) checkBuckets() error {
 	return nil
 }
 
-// BucketOwners are, by bucket, the partitions of the exchanges that leave a fragment
-// whose rows follow the tablets of a table; nil if they do not. Rows whose bucket
-// nobody has match nothing, but a join may keep them: they are spread evenly. It fails
-// with an *InvalidPlanError if the exchanges do not fit together.
+// BucketOwners maps each bucket to a partition, for the outgoing exchanges of a fragment in a bucket shuffle. It
+// returns nil for other exchanges. Buckets without a consumer are spread evenly: their rows match nothing, but an outer
+// join may preserve them. Inconsistent exchanges yield an *InvalidPlanError.
 func BucketOwners(exchanges []*Exchange) ([]int32, error) {
 	const nobody = -1
 	buckets := exchanges[0].Buckets

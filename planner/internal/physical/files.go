@@ -18,7 +18,7 @@ type FileScan struct {
 	Files []logical.File
 	// PacksPaths has the paths of the files compressed on the wire.
 	PacksPaths bool
-	// Summary serves EXPLAIN and does not travel.
+	// Summary is for EXPLAIN, and is not sent to workers.
 	Summary *FileScanSummary
 }
 

@@ -114,7 +114,7 @@ func asWideDecimals(x, y logical.Expr) (_, _ logical.Expr, ok bool) {
 	return &logical.Cast{Arg: x, DataType: common}, &logical.Cast{Arg: y, DataType: common}, true
 }
 
-// difference solves x - y < limit, or > without below, for x. It also takes abs(x - y) < limit.
+// difference solves x - y < limit for x, or x - y > limit if below is false. It also accepts abs(x - y) < limit.
 func (f inequalityFinder) difference(e, limit logical.Expr, below, strict bool) []inequality {
 	inner := logical.ArgumentOf("abs", e)
 	if inner != nil {
@@ -169,8 +169,8 @@ func exactSum(x, distance logical.Expr) logical.Expr {
 	return &logical.Call{Func: "+", Args: []logical.Expr{x, distance}, DataType: x.Type(), Null: true}
 }
 
-// floatCeiling returns a float that no y exceeds whose rounded difference y - x is at most
-// distance. It returns nil unless distance is a finite literal.
+// floatCeiling returns an upper bound for every y whose rounded difference y - x is at most distance. It returns nil
+// unless distance is a finite literal.
 func floatCeiling(x, distance logical.Expr) logical.Expr {
 	l, ok := distance.(*logical.Literal)
 	if !ok || x.Type().ID() != arrow.FLOAT64 {
@@ -192,7 +192,7 @@ func (f inequalityFinder) impliedByOr(or *logical.Call) (found []inequality, exa
 	var nulls []logical.Expr
 	branches := 0
 	for _, branch := range logical.Disjuncts(or) {
-		branch = intolerant(branch)
+		branch = withoutTolerate(branch)
 		if tested := logical.ArgumentOf("is null", branch); tested != nil {
 			nulls = append(nulls, tested)
 			continue

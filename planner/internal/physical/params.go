@@ -16,8 +16,7 @@ func HasParams(e logical.Expr) bool {
 	return logical.Contains(e, func(x logical.Expr) bool { _, ok := x.(*logical.Param); return ok })
 }
 
-// ReplaceParams rebuilds an expression with what replace returns for every
-// parameter; what holds none is shared.
+// ReplaceParams returns e with each parameter replaced. Subtrees without parameters are shared.
 func ReplaceParams(e logical.Expr, replace func(*logical.Param) (logical.Expr, error)) (logical.Expr, error) {
 	if p, ok := e.(*logical.Param); ok {
 		return replace(p)
@@ -160,7 +159,7 @@ func PrunedTablets(root logical.Node, bind Binder, locator logical.Locator) ([]c
 		for i := range tablets {
 			list = append(list, tablets[i].ID)
 		}
-		list = append(list, 0) // no tablet's: between two scans
+		list = append(list, 0) // an invalid tablet id separates two scans
 		return nil
 	}
 	return list, visit(root)
@@ -190,12 +189,10 @@ func ScanTablets(n *logical.Scan, bind Binder, locator logical.Locator) ([]catal
 	return pruneTablets(n, all, partitioning), partitioning, nil
 }
 
-// ParamsSteer reports whether the best plan of an optimized tree depends on the
-// values of its parameters, so that one made without them may be much worse: a
-// condition on parameters alone switches a part of the tree on or off, and with
-// joins, anything but "expression = parameter" may change the sizes that joins
-// are ordered by. A value that is computed from parameters passes a barrier only
-// once it is folded.
+// ParamsSteer reports whether the best plan of an optimized tree depends on the values of its parameters, so that a
+// generic plan may be much worse. That is so if a condition on parameters alone switches a subtree on or off, or if the
+// tree has joins and a parameter occurs outside "expression = parameter", where it may change the join order. Also, a
+// value computed from parameters passes a barrier only once it is folded.
 func ParamsSteer(root logical.Node) bool {
 	return steers(root, hasJoin(root)) || waitsAtBarrier(root)
 }
@@ -236,7 +233,7 @@ func steers(n logical.Node, joins bool) bool {
 	return slices.ContainsFunc(n.Inputs(), func(in logical.Node) bool { return steers(in, joins) })
 }
 
-// equalsParam recognises an equality with what only parameters decide.
+// equalsParam recognises an equality with an expression that depends only on parameters.
 func equalsParam(e logical.Expr) bool {
 	c, ok := e.(*logical.Call)
 	if !ok || c.Func != "=" || len(c.Args) != 2 {

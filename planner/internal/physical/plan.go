@@ -29,7 +29,7 @@ const (
 // when Tablet is 0, or on any worker when Tablet stands for a Slot.
 type Assignment struct {
 	Tablet catalog.TabletID
-	// Node is the worker that the planner has chosen, or 0. Another one with the replicas will do.
+	// Node is the worker that the planner prefers, or 0. Any other worker with the replicas can run the fragment.
 	Node catalog.NodeID
 }
 
@@ -133,9 +133,8 @@ type (
 		Inputs int
 		Schema *arrow.Schema
 	}
-	// HashJoin joins the two top streams as Join says. What decides a row of the
-	// output is whole in this fragment: of a kept side's rows all that may match
-	// them. Build may be either side for every kind.
+	// HashJoin joins the two top streams, as described at Join. For each row of a preserved side, all rows that may
+	// match it must be in this fragment. Build may be either side for every kind of join.
 	HashJoin struct {
 		Strategy JoinStrategy
 		Kind     logical.JoinKind
@@ -152,11 +151,10 @@ type (
 		Limit  int64
 		Sorted bool
 	}
-	// TopK keeps the first K rows in the order of Keys. Rows that tie rank by Ties,
-	// or by all other columns where there are none. With First above 0 it is half
-	// of a distributed top-k: a fragment that ends with it sends First rows, the
-	// best first, and more when it is asked to; over a group of exchange sources
-	// that is to Refill it asks those whose unseen rows may be among the first K.
+	// TopK keeps the first K rows in the order of Keys. Ties breaks ties, or else all other columns do. With First
+	// above 0 it is one phase of a distributed top-k. A fragment that ends with it sends its best First rows in order,
+	// and more on request. With Refill, over a group of exchange sources, it requests more from the producers whose
+	// unsent rows may be among the first K.
 	TopK struct {
 		K      int64
 		Keys   []logical.SortKey
@@ -164,9 +162,8 @@ type (
 		First  int64
 		Refill bool
 	}
-	// StoredSource pushes stored rows of the recursion around; only the Step of a
-	// RecursiveOp has one. Index 0 is the rows of the last round, others are the
-	// recursion's inputs.
+	// StoredSource pushes rows that the enclosing RecursiveOp has buffered, and occurs only in its Step. Index 0 is the
+	// working table, and the others are the RecursiveOp's inputs.
 	StoredSource struct {
 		Index  int
 		Schema *arrow.Schema
@@ -252,9 +249,9 @@ type Exchange struct {
 	// Grain, where the only key is an integer, is how many of its low bits the
 	// hash leaves out: neighbouring keys go to the same consumer.
 	Grain uint
-	// Buckets is above 0 where rows follow the tablets of a table that is partitioned
-	// by hash into so many buckets: the consumer gets those whose keys are in its own
-	// ones, [BucketLow, BucketHigh), and some of those in nobody's; see BucketOwners.
+	// Buckets is above 0 in a bucket shuffle, and is the bucket count of the hash-partitioned table. The consumer gets
+	// the rows in its buckets [BucketLow, BucketHigh), and a share of the rows in buckets without a consumer. See
+	// BucketOwners.
 	Buckets, BucketLow, BucketHigh uint32
 	// ToWriter says that the consumers of a repartition are TabletWrites. Without Buckets,
 	// they get runs of RunRows rows in turn or, if that is 0, the keys from their KeyLow on.
@@ -267,18 +264,17 @@ type Exchange struct {
 	// SpreadsNulls says that rows with a NULL among their keys may go to any consumer: they
 	// match nothing there.
 	SpreadsNulls bool
-	// Spread and Copied, of the first partition, are values of the only key that too many
-	// rows share for one consumer. Of all rows that the producer sends, those with one of
-	// Spread may go to any, and those with one of Copied go to every one.
+	// Spread and Copied are skewed values of the only key, and are set on the first partition. A row with a value in
+	// Spread goes to any one consumer, and a row with a value in Copied goes to all.
 	Spread, Copied []*logical.Literal
 	// Schema is what the producer sends; Fingerprint is FNV-1a over its names.
 	Schema      *arrow.Schema
 	Fingerprint uint64
-	// Public says that rows travel in the very types of Schema, because the consumer
-	// passes them on to a client without looking at them; else in physical types.
+	// Public says that rows are sent in the public types of Schema, because the consumer forwards them to a client
+	// unread. Otherwise they are sent in physical types.
 	Public bool
-	// AwaitsKeys says that the consumer joins the rows with few others: the producer
-	// does not begin before all its consumers have said which keys those have.
+	// AwaitsKeys says that the rows feed a selective join. The producer starts only after all its consumers have sent
+	// their dynamic filters.
 	AwaitsKeys bool
 }
 
@@ -292,8 +288,7 @@ type Fragment struct {
 	MaxSpill       uint64 // bytes
 	// SpillShares, if not 0, multiplies MaxSpill and the worker's own limit, which are set per tablet.
 	SpillShares uint32
-	// OperatorRows are the rows that each operator is expected to put out. They
-	// serve EXPLAIN and do not travel.
+	// OperatorRows is the estimated output of each operator. It is for EXPLAIN, and is not sent to workers.
 	OperatorRows []uint64
 }
 

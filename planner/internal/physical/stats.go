@@ -2,7 +2,7 @@ package physical
 
 import "time"
 
-// FragmentStats is what a fragment did when it ran.
+// FragmentStats holds the run-time statistics of a fragment.
 type FragmentStats struct {
 	Fragment FragmentID
 	// Node is the worker that ran it, 0 for the gateway.
@@ -15,31 +15,28 @@ type FragmentStats struct {
 	Operators []OperatorStats
 }
 
-// OperatorStats is what one operator of one fragment did. An operator that runs
-// as several parallel parts has the sum of what they did, unless said otherwise.
+// OperatorStats holds the run-time statistics of one operator of one fragment. Unless noted, each is the sum over the
+// operator's parallel parts.
 type OperatorStats struct {
-	Parts   int    // goroutines' worth of it; 0 if it never came to be
+	Parts   int    // parallel instances; 0 if the operator was never created
 	Rows    uint64 // put out
 	Batches uint64 // put out
-	// Time is what was spent in the operator and in what it waited for, its
-	// inputs included, by the part that took longest.
+	// Time is the elapsed time of the slowest part, including inputs and waits.
 	Time time.Duration
-	// Self is what was spent in the operator without its inputs, and CPU how much
-	// of it a processor was at work. Both are 0 where the operating system does
-	// not tell.
+	// Self is the elapsed time without the inputs, and CPU the processor time within that. Both are 0 if the operating
+	// system does not report them.
 	Self, CPU time.Duration
 	// Memory is the most bytes held at once, Spilled the bytes written to disk.
 	Memory, Spilled int64
 	// Received is the bytes of messages that an ExchangeSource got.
 	Received int64
-	// Dropped are rows that filters made by joins above took out here.
+	// Dropped counts the rows that runtime filters removed here.
 	Dropped uint64
 	// Scan is set for a TabletScan. For a FileScan it has only Rows.
 	Scan *ScanStats
 }
 
-// ScanStats is what a scan of one tablet looked at. The rest was known, from
-// bounds and key indexes, to hold no row that the filter accepts.
+// ScanStats counts what a scan of one tablet has read. Zone maps and key indexes pruned the rest.
 type ScanStats struct {
 	Segments, SegmentsRead int
 	Blocks, BlocksRead     int

@@ -76,7 +76,7 @@ func bucketFilter(n *logical.Scan, conds []logical.Expr, partitioning catalog.Pa
 			for _, v := range values {
 				k, err := catalog.AppendKeyValue(bytes.Clone(key), n.Table.Columns[ordinal].Type, v.Value)
 				if err != nil {
-					return nil // such a value is the scan's to report
+					return nil // the scan reports the invalid value
 				}
 				longer = append(longer, k)
 			}

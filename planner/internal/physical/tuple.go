@@ -21,7 +21,7 @@ type equality struct {
 
 // equalityIn recognises an equality between the inputs.
 func (f inequalityFinder) equalityIn(cond logical.Expr) (equality, bool) {
-	c, ok := intolerant(cond).(*logical.Call)
+	c, ok := withoutTolerate(cond).(*logical.Call)
 	if !ok || c.Func != "=" && c.Func != "is not distinct from" || f.side(c.Args[0]) == "" || f.side(c.Args[1]) == "" {
 		return equality{}, false
 	}
@@ -79,7 +79,7 @@ func tuples(fields []equality, required int) (inequality, bool) {
 // lexicographic recognises "x < y OR (x = y AND ...)", the form of a row comparison.
 func (f inequalityFinder) lexicographic(or logical.Expr) (inequality, bool) {
 	branches := logical.Disjuncts(or)
-	if len(branches) != 2 || !isComparison(intolerant(branches[0])) {
+	if len(branches) != 2 || !isComparison(withoutTolerate(branches[0])) {
 		return inequality{}, false
 	}
 	first, _ := f.impliedBy(branches[0])
@@ -118,8 +118,8 @@ func onlyWhen(conds []logical.Expr, e logical.Expr) logical.Expr {
 	return &logical.Case{Whens: []logical.When{{Cond: logical.And(conds...), Then: e}}, Else: &logical.Literal{DataType: e.Type()}, DataType: e.Type()}
 }
 
-// intolerant returns the condition of which e is a tolerant copy, or else e.
-func intolerant(e logical.Expr) logical.Expr {
+// withoutTolerate returns the condition of which e is a tolerant copy, or else e.
+func withoutTolerate(e logical.Expr) logical.Expr {
 	if inner := logical.ArgumentOf(logical.TolerateFunc, e); inner != nil {
 		return inner
 	}

@@ -50,7 +50,7 @@ func (a *pairAvoidance) node(n logical.Node) logical.Node {
 	var keys []keyPair
 	_, rest := partition(logical.Conjuncts(j.Residual), func(e logical.Expr) bool {
 		k, ok := s.key(e)
-		// A key is computed for all rows, so one that can fail must be the only hope.
+		// A key is computed for all rows, so one that can fail is used only if the join has no other.
 		if ok = ok && (len(j.On) == 0 || !logical.CanFail(k.sides[0]) && !logical.CanFail(k.sides[1])); ok {
 			keys = append(keys, k)
 		}
@@ -75,7 +75,7 @@ func (a *pairAvoidance) join(j *logical.Join) logical.Node {
 	if j.Residual == nil {
 		return j
 	}
-	if onlyTests(j.Kind) && a.sizes.on(rules.JoinExtremes) {
+	if isExistenceJoin(j.Kind) && a.sizes.on(rules.JoinExtremes) {
 		if out := joinWithExtremes(j); out != nil && a.manyPairs(j) {
 			return out
 		}
@@ -88,14 +88,14 @@ func (a *pairAvoidance) join(j *logical.Join) logical.Node {
 	return j
 }
 
-// onlyTests reports whether a join only asks whether a left row has a match.
-func onlyTests(kind logical.JoinKind) bool {
+// isExistenceJoin reports whether a join only tests whether a left row has a match.
+func isExistenceJoin(kind logical.JoinKind) bool {
 	return kind == logical.SemiJoin || kind == logical.AntiJoin || kind == logical.MarkJoin
 }
 
 // needsOneRow reports whether a join only asks if a right input of several rows has any.
 func needsOneRow(j *logical.Join) bool {
-	if !onlyTests(j.Kind) || len(j.On) > 0 || j.Residual != nil && (!sidesOf(j).within(0, j.Residual) || logical.IsVolatile(j.Residual)) {
+	if !isExistenceJoin(j.Kind) || len(j.On) > 0 || j.Residual != nil && (!sidesOf(j).within(0, j.Residual) || logical.IsVolatile(j.Residual)) {
 		return false
 	}
 	in, _ := underProjection(j.Right)
@@ -124,7 +124,7 @@ func (a *pairAvoidance) shared(n logical.Node) logical.Node {
 	if _, ok := n.(*logical.CommonScan); ok {
 		return n
 	}
-	if !inRound(n) {
+	if !readsOuterWorkingTable(n) {
 		c := &logical.Common{ID: a.next, Input: n}
 		a.next, a.commons = a.next+1, append(a.commons, c)
 		a.sizes.estimator.SetCTE(c.ID, a.sizes.of(n))
@@ -136,16 +136,16 @@ func (a *pairAvoidance) shared(n logical.Node) logical.Node {
 	return nil
 }
 
-// inRound reports whether n reads the working table of a recursion around it. A common
-// table cannot.
-func inRound(n logical.Node, inner ...logical.CommonID) bool {
+// readsOuterWorkingTable reports whether n reads the working table of an enclosing recursive CTE, which a common table
+// cannot do.
+func readsOuterWorkingTable(n logical.Node, inner ...logical.CommonID) bool {
 	switch n := n.(type) {
 	case *logical.WorkingScan:
 		return !slices.Contains(inner, n.ID)
 	case *logical.Recursive:
 		inner = append(slices.Clip(inner), n.ID)
 	}
-	return slices.ContainsFunc(n.Inputs(), func(in logical.Node) bool { return inRound(in, inner...) })
+	return slices.ContainsFunc(n.Inputs(), func(in logical.Node) bool { return readsOuterWorkingTable(in, inner...) })
 }
 
 // maxCopiedNodes is the size of the largest subtree that is computed twice.
@@ -171,7 +171,7 @@ func copyable(n logical.Node, budget *int) bool {
 		!slices.ContainsFunc(n.Inputs(), func(in logical.Node) bool { return !copyable(in, budget) })
 }
 
-// sides tells the columns of a join's inputs apart: side i has those from bound i to bound i+1.
+// sides divides the columns of a join between its inputs: side i has those from bound i to bound i+1.
 type sides [3]int
 
 func sidesOf(j *logical.Join) sides {
@@ -216,7 +216,7 @@ type keyPair struct {
 
 // key recognises a condition that can be a join key.
 func (s sides) key(cond logical.Expr) (keyPair, bool) {
-	e := intolerant(cond)
+	e := withoutTolerate(cond)
 	args, nullSafe := operandsOf("=", e), false
 	if args == nil {
 		args, nullSafe = operandsOf(notDistinct, e), true
@@ -232,8 +232,8 @@ func (s sides) key(cond logical.Expr) (keyPair, bool) {
 	return keyPair{operands, nullSafe, cond}, ok
 }
 
-// intolerant returns the condition of which e is a tolerant copy, or else e.
-func intolerant(e logical.Expr) logical.Expr {
+// withoutTolerate returns the condition of which e is a tolerant copy, or else e.
+func withoutTolerate(e logical.Expr) logical.Expr {
 	if isTolerant(e) {
 		return logical.ArgumentOf(logical.TolerateFunc, e)
 	}

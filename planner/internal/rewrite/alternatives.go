@@ -111,7 +111,7 @@ func (x *alternatives) join(_ *pairAvoidance, j *logical.Join) logical.Node {
 	if number == nil && x.repeats[1] {
 		number = logical.ShiftColumns(numbers.sides[1], width)
 	}
-	if number != nil && !onlyTests(j.Kind) {
+	if number != nil && !isExistenceJoin(j.Kind) {
 		first := &logical.Case{Else: logical.BoolLiteral(false), DataType: catalog.Boolean}
 		for i, b := range x.branches {
 			first.Whens = append(first.Whens, logical.When{Cond: widenedLeft(b, x.sides[1], width), Then: logical.Equal(number, bigint(i))})

@@ -6,8 +6,8 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// throughBarrier pushes the leakproof conditions. If all conditions of the input then are in one scan, the
-// others follow them there, and the barrier goes: a scan tests its conditions in order.
+// throughBarrier pushes the leakproof conditions. If all conditions of the input then are in one scan, it appends the
+// others there and removes the barrier. That is safe because a scan tests its conditions in order.
 func (p *pushdown) throughBarrier(n *logical.Barrier, conds []logical.Expr) (logical.Node, error) {
 	var leakproof []bool
 	if len(conds) > 0 {

@@ -9,9 +9,7 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// pruneColumns drops the columns that nothing above reads: scans read fewer,
-// projections and aggregates compute fewer, and joins and sorts are given only
-// what they or their consumers need.
+// pruneColumns removes from each node the columns that nothing above it reads.
 func pruneColumns(root logical.Node) logical.Node {
 	if w, ok := root.(*logical.With); ok {
 		return pruneCommons(w)
@@ -27,8 +25,8 @@ func pruneColumns(root logical.Node) logical.Node {
 	return trim(n, mapping, need)
 }
 
-// prune returns a node with at least the needed columns of n, in their order,
-// and where each of n's columns went, -1 for dropped ones.
+// prune returns a node with at least the needed columns of n, in order. It also returns the new ordinal of each column,
+// or -1 for a dropped one.
 func prune(n logical.Node, need []bool) (logical.Node, []int) {
 	switch n := n.(type) {
 	case *logical.Scan:
@@ -90,11 +88,11 @@ func trimmed(n logical.Node, need []bool) (logical.Node, []int) {
 	if logical.OutputWidth(out) == logical.OutputWidth(in) {
 		return out, mapping
 	}
-	return out, densely(need)
+	return out, denseMapping(need)
 }
 
-// densely numbers the kept columns, -1 for others.
-func densely(keep []bool) []int {
+// denseMapping numbers the kept columns consecutively, and maps the others to -1.
+func denseMapping(keep []bool) []int {
 	mapping := make([]int, len(keep))
 	next := 0
 	for i, k := range keep {
@@ -113,7 +111,7 @@ func pruneScan(n *logical.Scan, need []bool) (logical.Node, []int) {
 	if !anyOf(keep) && len(keep) > 0 {
 		keep[narrowestReadable(n)] = true // rows cannot be counted without a column
 	}
-	mapping := densely(keep)
+	mapping := denseMapping(keep)
 	out := &logical.Scan{Table: n.Table, Alias: n.Alias, Files: n.Files, Projection: make([]int, 0, len(n.Projection)), Filter: logical.Remap(n.Filter, mapping)}
 	for i, k := range keep {
 		if k {
@@ -152,7 +150,7 @@ func pruneProject(n *logical.Project, need []bool) (logical.Node, []int) {
 		}
 	}
 	in, moved := prune(n.Input, below)
-	mapping := densely(need)
+	mapping := denseMapping(need)
 	if !anyOf(need) {
 		return in, mapping
 	}
@@ -196,14 +194,14 @@ func pruneAggregate(n *logical.Aggregate, need []bool) (logical.Node, []int) {
 	for i, g := range n.GroupBy {
 		groups[i] = moved[g]
 	}
-	return &logical.Aggregate{Input: in, GroupBy: groups, Calls: calls, Partial: n.Partial}, densely(keep)
+	return &logical.Aggregate{Input: in, GroupBy: groups, Calls: calls, Partial: n.Partial}, denseMapping(keep)
 }
 
 func pruneJoin(n *logical.Join, need []bool) (logical.Node, []int) {
 	width := logical.OutputWidth(n.Left)
 	if (n.Kind == logical.SingleJoin || n.Kind == logical.MarkJoin) && !anyOf(need[width:]) && !logical.HasEffectNode(n.Right) { // an unused subquery
 		left, mapping := prune(n.Left, need[:width])
-		return left, slices.Concat(mapping, densely(need[width:]))
+		return left, slices.Concat(mapping, denseMapping(need[width:]))
 	}
 	keep := make([]bool, width+logical.OutputWidth(n.Right))
 	pairs := n.Kind != logical.SemiJoin && n.Kind != logical.AntiJoin && n.Kind != logical.MarkJoin
@@ -267,10 +265,10 @@ func pruneUnion(n *logical.Union, need []bool) (logical.Node, []int) {
 		in, mapping := prune(b, need)
 		branches[i] = trim(in, mapping, need)
 	}
-	return &logical.Union{Branches: branches}, densely(need)
+	return &logical.Union{Branches: branches}, denseMapping(need)
 }
 
-// pruneWindow drops the calls that nobody reads, and the window with the last.
+// pruneWindow drops unused calls, and the window itself if none is left.
 func pruneWindow(n *logical.Window, need []bool) (logical.Node, []int) {
 	width := logical.OutputWidth(n.Input)
 	below := append([]bool(nil), need[:width]...)

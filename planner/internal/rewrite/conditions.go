@@ -140,10 +140,9 @@ func sameForEquals(e logical.Expr) bool {
 	return !logical.TellsEqualsApart(e, func(x logical.Expr) bool { _, ok := x.(*logical.Column); return ok })
 }
 
-// divide splits conditions into those that move below an operator and those that stay.
-// dropsRows says that the operator removes rows. A condition that can fail must not meet
-// those rows, nor the rows that the conditions above reject. So a tolerant copy of it
-// moves, and a recheck stays.
+// divide splits conditions into those that move below an operator and those that stay. dropsRows says that the operator
+// removes rows. A condition must not raise an error for those rows, nor for rows that the conditions above reject. So
+// if it can fail, a logical.Tolerate copy moves down and a logical.Recheck stays.
 func divide(conds []logical.Expr, dropsRows bool, movable func(logical.Expr) bool) (moved, kept []logical.Expr) {
 	moved, kept = partition(conds, movable)
 	if !dropsRows && !slices.ContainsFunc(kept, func(e logical.Expr) bool { return !isRecheck(e) }) {

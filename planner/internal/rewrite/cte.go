@@ -7,22 +7,22 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// inlineAgain merges the common tables that the other rules have left with one reader or with
-// little work, and the joins that multiply rows.
+// inlineAgain inlines the common tables that the other rules have left cheap or with one reader, and those that are
+// joins which multiply rows.
 func inlineAgain(e *estimates, root logical.Node) logical.Node {
 	return inlineCommons(root, func(c *logical.Common, readers int) bool {
 		return e.inlinesFreely(c, readers) || e.on(rules.CopyJoinCTEs) && readers <= maxCopiedJoins && multipliesRows(e.estimator, c.Input)
 	})
 }
 
-// inlinesFreely reports whether merging a common table costs nothing: it is read once, or merely
-// reads a table. One with a volatile function that is read more than once stays.
+// inlinesFreely reports whether inlining a common table costs nothing: it is read once, or only reads a table. A
+// volatile one that is read more than once is never inlined.
 func (e *estimates) inlinesFreely(c *logical.Common, readers int) bool {
 	return e.on(rules.InlineCTEs) && (readers == 1 || cheap(c.Input))
 }
 
-// inlineCommons merges the common tables that merges accepts into what reads them. What nobody
-// reads is dropped. A common table that the statement wants computed on its own stays.
+// inlineCommons inlines the common tables that merges accepts, except those declared AS MATERIALIZED. It drops unused
+// ones.
 func inlineCommons(root logical.Node, merges func(c *logical.Common, readers int) bool) logical.Node {
 	w, ok := root.(*logical.With)
 	if !ok {

@@ -24,7 +24,7 @@ func pruneCommons(w *logical.With) logical.Node {
 				columns = append(columns, k)
 			}
 		}
-		moved[c.ID] = densely(need)
+		moved[c.ID] = denseMapping(need)
 		c.Input = pruneColumns(withNullability(logical.SelectColumns(c.Input, columns), logical.SelectFields(fields, columns)))
 		markRead(c.Input, read)
 		out.Commons[i] = &c
@@ -75,5 +75,5 @@ func pruneCommonScan(n *logical.CommonScan, need []bool) (logical.Node, []int) {
 			out.Columns = append(out.Columns, n.Columns[i])
 		}
 	}
-	return out, densely(keep)
+	return out, denseMapping(keep)
 }

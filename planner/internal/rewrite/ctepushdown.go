@@ -5,15 +5,15 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// throughWith pushes conditions into Main, and into a common table what each of
-// its readers asks for: a row that none of them wants need not be kept.
+// throughWith pushes conditions into Main. Into each common table it pushes the OR of its readers' filters, so that
+// rows which no reader needs are not buffered.
 func (p *pushdown) throughWith(n *logical.With, conds []logical.Expr) (logical.Node, error) {
 	main, err := p.push(n.Main, conds)
 	if err != nil {
 		return nil, err
 	}
 	out := &logical.With{Main: main}
-	wanted := make(map[logical.CommonID]*wantedRows)
+	wanted := make(map[logical.CommonID]*readerFilters)
 	collectWanted(main, nil, wanted)
 	out.Commons = make([]*logical.Common, len(n.Commons))
 	for i := len(n.Commons) - 1; i >= 0; i-- {
@@ -35,19 +35,19 @@ func (p *pushdown) throughWith(n *logical.With, conds []logical.Expr) (logical.N
 // ones.
 const maxWantedTerms = 8
 
-// wantedRows is what the scans of one common table keep of it.
-type wantedRows struct {
-	all   bool           // a scan keeps everything, or what is not simple
+// readerFilters collects the filters above the scans of one common table.
+type readerFilters struct {
+	all   bool           // some scan has no filter, or one that is not simple
 	terms []logical.Expr // one per scan
 }
 
 // collectWanted notes the filters right above the scans in a subtree; filter is
 // that above n.
-func collectWanted(n logical.Node, filter logical.Expr, into map[logical.CommonID]*wantedRows) {
+func collectWanted(n logical.Node, filter logical.Expr, into map[logical.CommonID]*readerFilters) {
 	if scan, ok := n.(*logical.CommonScan); ok {
 		w := into[scan.ID]
 		if w == nil {
-			w = &wantedRows{}
+			w = &readerFilters{}
 			into[scan.ID] = w
 		}
 		if filter == nil || logical.IsVolatile(filter) {
@@ -68,15 +68,15 @@ func collectWanted(n logical.Node, filter logical.Expr, into map[logical.CommonI
 
 // conds is the condition under which some scan keeps a row, none if there is no
 // simple one.
-func (w *wantedRows) conds(c *logical.Common) []logical.Expr {
+func (w *readerFilters) conds(c *logical.Common) []logical.Expr {
 	if w == nil || w.all || c.Keep || len(w.terms) == 0 || len(w.terms) > maxWantedTerms || logical.IsVolatileNode(c.Input) {
 		return nil
 	}
 	return []logical.Expr{logical.Tolerate(logical.Or(w.terms...))}
 }
 
-// aroundRecursive orders what is below a recursion. Conditions stay above it: a
-// row that they reject may lead to others that they do not.
+// aroundRecursive optimizes the inputs of a recursive CTE. Conditions stay above it, because a row that they reject may
+// produce rows that they accept.
 func (p *pushdown) aroundRecursive(n *logical.Recursive, conds []logical.Expr) (logical.Node, error) {
 	seed, err := p.push(n.Seed, nil)
 	if err != nil {

@@ -6,19 +6,17 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// dependencies knows which columns in a subtree determine others. Columns are
-// numbered as they come to be; a number is the same wherever the column is
-// passed on, and columns that a join makes equal share one.
+// dependencies tracks the functional dependencies in a subtree. Each column gets a number, which it keeps as it passes
+// through nodes. Columns that a join equates share a number.
 type dependencies struct {
-	same []int // of a number: a smaller one of the same values, or itself
+	same []int // union-find: for each number, a smaller equivalent one or itself
 	fds  []dependency
 }
 
 // dependency says that rows which are equal in from are equal in to.
 type dependency struct {
 	from, to []int
-	// notNull says that from is never NULL in its table: rows that an outer join
-	// fills in with NULLs then agree with no others.
+	// notNull says that from is NOT NULL in its table, so an outer join's NULL-extended rows equal no stored row.
 	notNull bool
 }
 
@@ -142,11 +140,11 @@ func (d *dependencies) join(n *logical.Join) []int {
 	return append(slices.Clip(left), right...)
 }
 
-// side numbers an input of a join, whose columns may be filled in with NULLs.
-func (d *dependencies) side(n logical.Node, filledIn bool) []int {
+// side numbers an input of a join, which may be NULL-extended.
+func (d *dependencies) side(n logical.Node, nullExtended bool) []int {
 	before := len(d.fds)
 	out := d.columns(n)
-	if filledIn {
+	if nullExtended {
 		d.fds = append(d.fds[:before], slices.DeleteFunc(d.fds[before:], func(f dependency) bool { return !f.notNull })...)
 	}
 	return out

@@ -11,11 +11,9 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// splitDistinct replaces aggregates over distinct values by two levels of plain
-// ones, which can be computed from partial states: rows are grouped by the value
-// too, then the groups are folded. It applies when all distinct calls are over
-// one column and the others have phases. A mode of that column becomes the value
-// of the largest group.
+// splitDistinct replaces DISTINCT aggregates by two levels of plain ones, which have partial states. The lower level
+// also groups by the value, and the upper level aggregates those groups. It applies if all DISTINCT calls read one
+// column and the other calls can be split into phases. A mode of that column becomes the value of the largest group.
 func splitDistinct(e *estimates, root logical.Node) logical.Node {
 	return logical.MapNodes(root, func(n logical.Node) logical.Node {
 		if a, ok := n.(*logical.Aggregate); ok && !listsValues(e, a) {

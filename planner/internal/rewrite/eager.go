@@ -35,7 +35,7 @@ func aggregateEagerly(e *estimates, root logical.Node) logical.Node {
 
 // withFewerKeys removes duplicates within the right input of a semi, anti or mark join.
 func withFewerKeys(e *estimates, j *logical.Join) logical.Node {
-	if !onlyTests(j.Kind) || j.Residual != nil {
+	if !isExistenceJoin(j.Kind) || j.Residual != nil {
 		return j
 	}
 	keys := &logical.Aggregate{Input: j.Right}
@@ -133,15 +133,15 @@ type joinSplit struct {
 
 // computes reports whether e may move below the join, where it also meets rows without a match.
 func (s *joinSplit) computes(e logical.Expr) bool {
-	if _, column := e.(*logical.Column); s.filled() && !column { // only a column is sure to be NULL in a filled row
+	if _, column := e.(*logical.Column); s.nullExtends() && !column { // only a column is sure to be NULL in a NULL-extended row
 		return false
 	}
 	return logical.ColumnsWithin(e, s.low, s.high) && !logical.CanFail(e)
 }
 
-// filled reports whether the join fills the side in with NULLs. Such a row has no state, so the
-// calls must skip it.
-func (s *joinSplit) filled() bool { return s.join.Kind == logical.LeftJoin && s.side == 1 }
+// nullExtends reports whether the join may extend the side with NULLs. Such a row has no state, so the calls must skip
+// it.
+func (s *joinSplit) nullExtends() bool { return s.join.Kind == logical.LeftJoin && s.side == 1 }
 
 func skipsNulls(c logical.AggCall) bool {
 	return c.Arg >= 0 && slices.Contains([]logical.AggFunc{logical.Count, logical.Sum, logical.Avg, logical.Min, logical.Max}, c.Func)
@@ -195,7 +195,7 @@ func splitAtJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join
 	}
 	var calls []logical.AggCall // over args
 	for _, call := range a.Calls {
-		if s.filled() && !skipsNulls(call) {
+		if s.nullExtends() && !skipsNulls(call) {
 			return nil
 		}
 		var sources []int

@@ -44,16 +44,16 @@ func collapseJoin(n *logical.Join) logical.Node {
 	case noRight && n.Kind == logical.AntiJoin:
 		return n.Left
 	case noRight && (n.Kind == logical.LeftJoin || n.Kind == logical.SingleJoin || n.Kind == logical.FullJoin):
-		return filledIn(n, n.Left, 0)
+		return nullExtended(n, n.Left, 0)
 	case noLeft && (n.Kind == logical.RightJoin || n.Kind == logical.FullJoin):
-		return filledIn(n, n.Right, logical.OutputWidth(n.Left))
+		return nullExtended(n, n.Right, logical.OutputWidth(n.Left))
 	}
 	return n
 }
 
-// filledIn is the output of a join of which only one side, at the given offset,
-// has rows: the other's columns are NULL.
-func filledIn(n *logical.Join, side logical.Node, offset int) logical.Node {
+// nullExtended returns the output of a join in which only one side, at the given offset, has rows. The other side's
+// columns are NULL.
+func nullExtended(n *logical.Join, side logical.Node, offset int) logical.Node {
 	fields := logical.OutputFields(n)
 	own := logical.OutputFields(side)
 	exprs, names := make([]logical.Expr, len(fields)), make([]string, len(fields))
@@ -84,6 +84,6 @@ func collapseUnion(n *logical.Union) logical.Node {
 	case 1:
 		return withNullability(branches[0], logical.OutputFields(n))
 	}
-	// A projection keeps the first branch's names and what may be NULL.
+	// A projection keeps the first branch's names and the union's nullability.
 	return withNullability(&logical.Union{Branches: branches}, logical.OutputFields(n))
 }

@@ -43,7 +43,7 @@ func (e *estimates) scanned(n logical.Node) uint64 {
 	return rows
 }
 
-// large reports whether so many rows are worth a rule that depends on estimates.
+// large reports whether a row count justifies a cost-based rule.
 func large(rows uint64) bool { return rows >= threshold.RewrittenRows.Uint() }
 
 // reduces reports whether to is smaller than from by at least a factor.

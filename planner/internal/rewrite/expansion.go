@@ -66,7 +66,7 @@ func (a *pairAvoidance) expandedFull(j *logical.Join) logical.Node {
 	}
 	return &logical.Union{Branches: []logical.Node{
 		a.join(&logical.Join{Kind: logical.LeftJoin, Left: left, Right: right, On: j.On, Residual: j.Residual}),
-		filledIn(j, a.join(unmatched), s[1]),
+		nullExtended(j, a.join(unmatched), s[1]),
 	}}
 }
 
@@ -111,7 +111,7 @@ func (a *pairAvoidance) throughDistinct(j *logical.Join, x *expansion) logical.N
 		distinct.Exprs[c] = logical.ColumnAt(logical.OutputFields(groups), values[i])
 	}
 	pairs := &logical.Join{Kind: logical.InnerJoin, Left: distinct, Right: j.Right, On: j.On, Residual: j.Residual}
-	if onlyTests(j.Kind) {
+	if isExistenceJoin(j.Kind) {
 		pairs.Kind = logical.SemiJoin
 	}
 	matches := x.join(a, pairs)
@@ -119,7 +119,7 @@ func (a *pairAvoidance) throughDistinct(j *logical.Join, x *expansion) logical.N
 		return nil
 	}
 	out := withKeys(&logical.Join{Kind: j.Kind, Left: left, Right: matches}, keys, nil)
-	if onlyTests(j.Kind) {
+	if isExistenceJoin(j.Kind) {
 		return originalColumns(j, out, out)
 	}
 	return logical.SelectColumns(out, slices.Concat(sequence(0, s[1]), sequence(logical.OutputWidth(out.Left)+s[1], s[2]-s[1])))
@@ -136,7 +136,7 @@ func identity(e logical.Expr) logical.Expr {
 // byElements is the expansion for "x = ANY (array)": a row is repeated for each distinct
 // element of its array.
 func byElements(s sides, cond logical.Expr, rest []logical.Expr) *expansion {
-	c, ok := intolerant(cond).(*logical.Call)
+	c, ok := withoutTolerate(cond).(*logical.Call)
 	if !ok || c.Func != logical.AnyFunc || raisesDeferred(c) {
 		return nil
 	}

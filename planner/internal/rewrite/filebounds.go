@@ -47,7 +47,7 @@ func isFileScan(n logical.Node) bool {
 	return ok && scan.Files != nil
 }
 
-// withCommons returns a tree with those of some commons that it reads.
+// withCommons wraps main in a With that has the common tables which it reads.
 func withCommons(main logical.Node, commons []*logical.Common) logical.Node {
 	if commons = commonsOf(main, commons); len(commons) == 0 {
 		return main
@@ -55,7 +55,7 @@ func withCommons(main logical.Node, commons []*logical.Common) logical.Node {
 	return &logical.With{Commons: commons, Main: main}
 }
 
-// commonsOf returns the commons that a tree reads, also through others, and those that run for their effect.
+// commonsOf returns the common tables that a tree reads, directly or not, and those with side effects.
 func commonsOf(n logical.Node, all []*logical.Common) (read []*logical.Common) {
 	counts := map[logical.CommonID]int{}
 	logical.CountCTERefs(n, counts)
@@ -121,7 +121,7 @@ func (p *filePruner) scalar(n logical.Node) []logical.Expr {
 	if q := p.scalars[n]; q != nil {
 		return q.params
 	}
-	// The rest of the tree may compute a common again, and must get the same rows.
+	// The rest of the tree may compute a common table again, and must get the same rows.
 	unrepeatable := func(c *logical.Common) bool {
 		budget := maxCopiedNodes
 		return !copyable(c.Input, &budget) || hasNode(c.Input, isBound)
@@ -138,7 +138,7 @@ func (p *filePruner) scalar(n logical.Node) []logical.Expr {
 	return q.params
 }
 
-// isBound reports whether a node must run in its place.
+// isBound reports whether a node cannot run apart from the rest of the tree.
 func isBound(n logical.Node) bool {
 	_, recursive := n.(*logical.WorkingScan)
 	return recursive || slices.ContainsFunc(logical.NodeExprs(n), dependsOnPlace)

@@ -12,10 +12,8 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// reduceGroupKeys groups by those columns only that determine the others, as a
-// primary key does the columns of its table and, over joins on keys, those of
-// other tables; the others are carried along as any value of the group. Keys
-// are then narrow, and equal rows are found by hashing and comparing less.
+// reduceGroupKeys removes the group keys that are functionally dependent on others, through primary keys and joins on
+// them. They are computed with ANY_VALUE instead, which makes hashing and comparing cheaper.
 func reduceGroupKeys(e *estimates, root logical.Node) logical.Node {
 	return logical.MapNodes(root, func(n logical.Node) logical.Node {
 		a, ok := n.(*logical.Aggregate)
@@ -34,7 +32,7 @@ func reducedGroup(ctx context.Context, n *logical.Aggregate) logical.Node {
 	}
 	fields := logical.OutputFields(n.Input)
 	keys := slices.Clone(n.GroupBy)
-	for _, g := range dearestFirst(n.GroupBy, fields) {
+	for _, g := range costliestFirst(n.GroupBy, fields) {
 		if ctx.Err() != nil {
 			return n
 		}
@@ -52,9 +50,9 @@ func reducedGroup(ctx context.Context, n *logical.Aggregate) logical.Node {
 	return groupedBy(n, keys, fields)
 }
 
-// dearestFirst orders group columns by what comparing them costs: those of
-// variable width, then the wider ones; of equal ones the last first.
-func dearestFirst(columns []int, fields []arrow.Field) []int {
+// costliestFirst orders group columns by the cost of comparing them: variable-width ones first, then by descending
+// width. Among equals, later columns come first.
+func costliestFirst(columns []int, fields []arrow.Field) []int {
 	out := slices.Clone(columns)
 	slices.Reverse(out)
 	slices.SortStableFunc(out, func(a, b int) int {
@@ -76,8 +74,7 @@ func carried(dt arrow.DataType) bool {
 	return false
 }
 
-// groupedBy is the aggregate with some of its group columns only, and with the
-// output that it had.
+// groupedBy returns the aggregate with fewer group keys and an unchanged output.
 func groupedBy(n *logical.Aggregate, keys []int, fields []arrow.Field) logical.Node {
 	out := &logical.Aggregate{Input: n.Input, GroupBy: keys}
 	position := make(map[int]int)

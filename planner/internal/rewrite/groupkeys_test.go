@@ -15,7 +15,7 @@ func TestGroupKeysThatOthersDetermine(t *testing.T) {
 	inner := plantest.Join(a, b, "a2", "b1")
 	outer := &logical.Join{Kind: logical.LeftJoin, Left: a, Right: b, On: inner.On}
 	shifted := plantest.Compute(w.Scan("b", "b1", "b2"), "next", plantest.TypedCall(b.Schema().Field(0).Type, "coalesce", plantest.Col(b, "b2"), plantest.Lit(1)), "b1", "b2")
-	filledIn := &logical.Join{Kind: logical.LeftJoin, Left: a, Right: shifted, On: inner.On}
+	nullExtended := &logical.Join{Kind: logical.LeftJoin, Left: a, Right: shifted, On: inner.On}
 	group := func(in logical.Node, columns ...string) logical.Node {
 		return &logical.Aggregate{Input: in, GroupBy: plantest.Ordinals(in, columns...), Calls: []logical.AggCall{plantest.CountStar()}}
 	}
@@ -30,7 +30,7 @@ func TestGroupKeysThatOthersDetermine(t *testing.T) {
 		"through another table":     {group(inner, "a1", "b2"), "Aggregate [any_value(b2), count(*)] by a1"},
 		"outer joins equate not":    {group(outer, "a2", "b1"), "Aggregate [count(*)] by a2, b1"},
 		"key of the filled-in side": {group(outer, "b1", "b2"), "Aggregate [any_value(b2), count(*)] by b1"},
-		"filled-in rows are NULL":   {group(filledIn, "b2", "next"), "Aggregate [count(*)] by b2, next"},
+		"filled-in rows are NULL":   {group(nullExtended, "b2", "next"), "Aggregate [count(*)] by b2, next"},
 		"an expression of another":  {group(shifted, "b2", "next"), "Aggregate [count(*)] by b2"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -10,9 +10,8 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// distributeConditions gives each condition to the place that decides it:
-// equalities of columns to the classes, conditions on one leaf to that leaf.
-// It returns the others, which joins and the region's top have to check.
+// distributeConditions adds equalities of columns to the equivalence classes, and gives each condition on one leaf to
+// that leaf. It returns the other conditions, which a join or a filter above the region must check.
 func (r *joinRegion) distributeConditions() []logical.Expr {
 	r.classes = newColumnClasses()
 	implies := r.switches.On(rules.ImpliedConditions)
@@ -49,7 +48,7 @@ func (r *joinRegion) distributeConditions() []logical.Expr {
 	}
 	r.equateWithinLeaves()
 	if r.switches.On(rules.SimplifyOuterJoins) {
-		r.rejectFilledKeys()
+		r.rejectNullExtendedKeys()
 	}
 	return rest
 }
@@ -147,8 +146,8 @@ func (r *joinRegion) shareConstants() {
 	}
 }
 
-// comparedWithConstant recognises "column op constant" and column IN (...),
-// the conditions that are false or NULL for equal values alike.
+// comparedWithConstant recognises "column op constant" and "column IN (...)", which have the same result for equal
+// values.
 func comparedWithConstant(e logical.Expr) (column int, ok bool) {
 	switch e := e.(type) {
 	case *logical.InList:
@@ -190,11 +189,11 @@ func (r *joinRegion) equateWithinLeaves() {
 	}
 }
 
-// rejectFilledKeys tells an outer join in a leaf that the region drops the rows whose key it
-// fills in with NULL. The outer join then becomes an inner one.
-func (r *joinRegion) rejectFilledKeys() {
+// rejectNullExtendedKeys tells an outer join within a leaf that the region drops the rows whose key is NULL-extended.
+// The outer join then becomes an inner one.
+func (r *joinRegion) rejectNullExtendedKeys() {
 	for _, g := range slices.Concat(r.classes.all()...) {
-		if c, l := r.columns[g], r.leaves[r.columns[g].leaf]; c.local < l.width && filledByJoin(l.node, c.local) {
+		if c, l := r.columns[g], r.leaves[r.columns[g].leaf]; c.local < l.width && nullExtendedByJoin(l.node, c.local) {
 			l.conds = append(l.conds, &logical.Call{Func: "is not null", Args: []logical.Expr{r.ownExpr(g)}, DataType: catalog.Boolean})
 		}
 	}

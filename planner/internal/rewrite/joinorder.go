@@ -8,7 +8,7 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// columnClasses groups global columns that the region makes equal.
+// columnClasses are the equivalence classes of the region's global columns.
 type columnClasses struct {
 	members [][]int     // by class; empty once merged into another
 	class   map[int]int // by column
@@ -77,12 +77,9 @@ func (c *component) positions(columns int) []int {
 	return at
 }
 
-// order joins the leaves. Few leaves that equalities connect are joined in the
-// cheapest order; else of all pairs of components that an equality connects, the
-// pair with the fewest joined rows comes next. Pairs that are not connected are
-// joined only when no connected pair is left, so a cross join appears only where
-// the conditions ask for one. conds are checked as soon as their columns have
-// come together.
+// order joins the leaves. A small connected group gets its cheapest tree. Otherwise the order is greedy: the connected
+// pair of components with the fewest output rows comes next. Unconnected pairs come last, so a cross join appears only
+// if the conditions leave no choice. Each of conds is checked at the first join that has all its columns.
 func (r *joinRegion) order(ctx context.Context, conds []logical.Expr) (*component, error) {
 	parts, conds := r.search(r.components(), conds)
 	if len(parts) > 1 {

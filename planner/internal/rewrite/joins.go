@@ -10,9 +10,8 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// joinRegion is a tree of inner and cross joins taken apart: its inputs
-// ("leaves") and every condition on them, over global columns, which number
-// the leaves' outputs one after another.
+// joinRegion is a flattened tree of inner and cross joins: its inputs ("leaves") and all conditions on them. The
+// conditions use global columns, which number the outputs of all leaves in one sequence.
 type joinRegion struct {
 	switches rules.Switches
 	cluster  *cluster // nil if the join order ignores exchanges
@@ -20,7 +19,7 @@ type joinRegion struct {
 	columns  []globalColumn
 	conds    []logical.Expr // over global columns
 	classes  *columnClasses
-	// rechecks raise, above all joins, the errors that conditions below have tolerated.
+	// rechecks raise, above all joins, the errors that conditions below have deferred.
 	rechecks []logical.Expr
 }
 
@@ -88,7 +87,7 @@ func (p *pushdown) throughJoins(n *logical.Join, conds []logical.Expr) (logical.
 func (r *joinRegion) collect(n logical.Node) []logical.Expr {
 	switch n := n.(type) {
 	case *logical.Join:
-		if !regional(n) {
+		if !reorderable(n) {
 			break
 		}
 		left, right := r.collect(n.Left), r.collect(n.Right)
@@ -127,9 +126,9 @@ func (r *joinRegion) collect(n logical.Node) []logical.Expr {
 	return r.addLeaf(n)
 }
 
-// regional reports whether a join is part of a region: inputs of other kinds
-// of join cannot change places freely.
-func regional(n *logical.Join) bool {
+// reorderable reports whether a join may be part of a region. The inputs of other kinds of join cannot be reordered
+// freely.
+func reorderable(n *logical.Join) bool {
 	if n.Kind != logical.InnerJoin && n.Kind != logical.CrossJoin {
 		return false
 	}
@@ -146,7 +145,7 @@ func regional(n *logical.Join) bool {
 func containsJoin(n logical.Node) bool {
 	switch n := n.(type) {
 	case *logical.Join:
-		return regional(n)
+		return reorderable(n)
 	case *logical.Filter:
 		return containsJoin(n.Input)
 	case *logical.Project:

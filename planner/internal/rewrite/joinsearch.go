@@ -17,37 +17,35 @@ func (s leafSet) single() bool            { return bits.OnesCount64(uint64(s)) =
 func (s leafSet) first() int              { return bits.TrailingZeros64(uint64(s)) }
 func (s leafSet) overlaps(t leafSet) bool { return s&t != 0 }
 
-// joinSearch finds the cheapest tree, bushy ones among them, of joins that keys
-// connect: dynamic programming over the connected sets of leaves, as in Moerkotte
-// and Neumann, "Analysis of Two Existing and One New Dynamic Programming
-// Algorithm for the Generation of Optimal Bushy Join Trees without Cross
-// Products" (VLDB 2006), there DPsub.
+// joinSearch finds the cheapest join tree, which may be bushy, by dynamic programming over the connected sets of
+// leaves. It is DPsub of Moerkotte and Neumann, "Analysis of Two Existing and One New Dynamic Programming Algorithm for
+// the Generation of Optimal Bushy Join Trees without Cross Products" (VLDB 2006).
 type joinSearch struct {
 	region *joinRegion
 	conds  []logical.Expr
-	leaves []*component // by position, the bits of the sets below
+	leaves []*component // leaf i is bit i of a leafSet
 	links  []leafSet    // positions that have members of one class, for each class
-	best   []*searched  // by set; nil if the set is not connected
-	// movement is nil if no rows move between workers. A set then has one way.
+	best   []*memoEntry // by set; nil if the set is not connected
+	// movement is nil if no rows move between workers. Each set then keeps one tree.
 	movement *movement
 }
 
-// searched is what the search knows of a set of leaves.
-type searched struct {
-	component *component // without a node and with columns that decide its size only
+// memoEntry holds the best plans for a set of leaves.
+type memoEntry struct {
+	component *component // has no node, and only the columns that affect estimates
 	weight    uint64     // as a build side
 	traits
-	// ways has the cheapest first. A dearer one may leave its rows where a later join needs them.
-	ways []way
+	// trees has the cheapest first. A costlier tree may be partitioned as a later join needs.
+	trees []joinTree
 }
 
-// way is one tree of joins over a set.
-type way struct {
+// joinTree is one tree of joins over a set.
+type joinTree struct {
 	cost   float64
 	at     distribution
 	input  uint64  // bytes that the last join reads
 	left   leafSet // 0 for a single leaf
-	inputs [2]int  // the ways of left and of the other leaves
+	inputs [2]int  // indexes into the trees of left and of the other leaves
 }
 
 // search joins those of the parts that keys connect, and returns what remains to
@@ -132,14 +130,14 @@ func (r *joinRegion) links(parts []*component) []leafSet {
 // run fills best, smaller sets before those that contain them.
 func (s *joinSearch) run() {
 	s.links = s.region.links(s.leaves)
-	s.best = make([]*searched, 1<<len(s.leaves))
+	s.best = make([]*memoEntry, 1<<len(s.leaves))
 	s.movement = newMovement(s)
-	decisive := s.decisive()
+	sizeColumns := s.sizeColumns()
 	for set := leafSet(1); int(set) < len(s.best); set++ {
 		if set.single() {
-			leaf := s.newSearched(set, s.leaves[set.first()].only(decisive))
-			if leaf.ways = make([]way, 1); s.movement != nil {
-				leaf.ways[0].at = s.movement.leaves[set.first()]
+			leaf := s.newSearched(set, s.leaves[set.first()].only(sizeColumns))
+			if leaf.trees = make([]joinTree, 1); s.movement != nil {
+				leaf.trees[0].at = s.movement.leaves[set.first()]
 			}
 			s.best[set] = leaf
 			continue
@@ -148,8 +146,8 @@ func (s *joinSearch) run() {
 	}
 }
 
-// decisive says which global columns the sizes of joins depend on.
-func (s *joinSearch) decisive() []bool {
+// sizeColumns marks the global columns that the estimates of joins depend on.
+func (s *joinSearch) sizeColumns() []bool {
 	out := make([]bool, len(s.region.columns))
 	for _, members := range s.region.classes.all() {
 		for _, g := range members {
@@ -166,7 +164,7 @@ func (s *joinSearch) decisive() []bool {
 	return out
 }
 
-// only is the component without its node and columns that are not kept.
+// only returns a copy of the component without its node, and with only the kept columns.
 func (c *component) only(keep []bool) *component {
 	out := &component{leaves: c.leaves, est: c.est}
 	out.est.Columns = nil
@@ -179,10 +177,9 @@ func (c *component) only(keep []bool) *component {
 	return out
 }
 
-// cheapest finds the best ways to join a set, nil if it is not connected. How many
-// rows a set has does not depend on the way.
-func (s *joinSearch) cheapest(set leafSet) *searched {
-	var out *searched
+// cheapest finds the best trees for a set, or nil if it is not connected. All trees of a set have the same row count.
+func (s *joinSearch) cheapest(set leafSet) *memoEntry {
+	var out *memoEntry
 	lowest := set & -set // stays on the left, so each pair comes once
 	rest := set &^ lowest
 	for part := leafSet(0); part != rest; part = (part - rest) & rest {
@@ -199,8 +196,8 @@ func (s *joinSearch) cheapest(set leafSet) *searched {
 	return out
 }
 
-func (s *joinSearch) newSearched(set leafSet, c *component) *searched {
-	out := &searched{component: c, weight: cost.HashWeight(c.est.Rows, c.est.Bytes)}
+func (s *joinSearch) newSearched(set leafSet, c *component) *memoEntry {
+	out := &memoEntry{component: c, weight: cost.HashWeight(c.est.Rows, c.est.Bytes)}
 	if s.movement != nil {
 		out.traits = s.movement.traitsOf(set)
 		out.weight = cost.HashWeight(c.est.Rows, cost.ToCount(float64(c.est.Rows)*out.width))
@@ -208,22 +205,22 @@ func (s *joinSearch) newSearched(set leafSet, c *component) *searched {
 	return out
 }
 
-// join offers out the ways to join a, which has the leaves left, with b.
-func (s *joinSearch) join(out *searched, left leafSet, a, b *searched) {
+// join offers to out each tree that joins a, whose leaves are left, with b.
+func (s *joinSearch) join(out *memoEntry, left leafSet, a, b *memoEntry) {
 	build, probe := a, b
 	if b.weight <= a.weight {
 		build, probe = b, a
 	}
 	work := joinCost(build.component.est.Rows, probe.component.est.Rows, out.component.est.Rows)
 	input := cost.SaturatingAdd(a.component.est.Bytes, b.component.est.Bytes)
-	for i := range a.ways {
-		for j := range b.ways {
-			w := way{cost: a.ways[i].cost + b.ways[j].cost + work, input: input, left: left, inputs: [2]int{i, j}}
+	for i := range a.trees {
+		for j := range b.trees {
+			w := joinTree{cost: a.trees[i].cost + b.trees[j].cost + work, input: input, left: left, inputs: [2]int{i, j}}
 			if s.movement == nil {
 				out.offer(w)
 				continue
 			}
-			built, probed := a.ways[i].at, b.ways[j].at
+			built, probed := a.trees[i].at, b.trees[j].at
 			if build == b {
 				built, probed = probed, built
 			}
@@ -237,25 +234,25 @@ func (s *joinSearch) join(out *searched, left leafSet, a, b *searched) {
 	}
 }
 
-// mostWays bounds the ways that are kept of a set.
-const mostWays = 3
+// maxTreesPerSet bounds the trees of a memoEntry.
+const maxTreesPerSet = 3
 
-// offer keeps a way if it is among the best, and the best for its distribution. Of equal
-// costs, large inputs come last: what is joined before may turn out to drop more than was expected.
-func (s *searched) offer(w way) {
-	before := func(other way) bool { return w.cost < other.cost || w.cost == other.cost && w.input > other.input }
-	if same := slices.IndexFunc(s.ways, func(other way) bool { return other.at == w.at }); same >= 0 {
-		if !before(s.ways[same]) {
+// offer keeps a tree if it is among the cheapest, and the cheapest for its distribution. At equal cost it prefers to
+// join large inputs last, because the earlier joins may drop more rows than estimated.
+func (s *memoEntry) offer(w joinTree) {
+	before := func(other joinTree) bool { return w.cost < other.cost || w.cost == other.cost && w.input > other.input }
+	if same := slices.IndexFunc(s.trees, func(other joinTree) bool { return other.at == w.at }); same >= 0 {
+		if !before(s.trees[same]) {
 			return
 		}
-		s.ways = slices.Delete(s.ways, same, same+1)
+		s.trees = slices.Delete(s.trees, same, same+1)
 	}
-	at := slices.IndexFunc(s.ways, before)
+	at := slices.IndexFunc(s.trees, before)
 	if at < 0 {
-		at = len(s.ways)
+		at = len(s.trees)
 	}
-	s.ways = slices.Insert(s.ways, at, w)
-	s.ways = s.ways[:min(len(s.ways), mostWays)]
+	s.trees = slices.Insert(s.trees, at, w)
+	s.trees = s.trees[:min(len(s.trees), maxTreesPerSet)]
 }
 
 func (s *joinSearch) linked(left, right leafSet) bool {
@@ -276,13 +273,12 @@ func (s *joinSearch) joined(a, b *component) *component {
 	}
 }
 
-// build makes the tree of one way to join a set. Inputs stay in the order of
-// their first leaves.
+// build constructs the nth tree of a set. Inputs stay in the order of their first leaves.
 func (s *joinSearch) build(set leafSet, nth int) *component {
 	if set.single() {
 		return s.leaves[set.first()]
 	}
-	w := &s.best[set].ways[nth]
+	w := &s.best[set].trees[nth]
 	a, b := s.build(w.left, w.inputs[0]), s.build(set&^w.left, w.inputs[1])
 	return s.region.join(a, b, s.region.candidate(a, b, s.conds))
 }
@@ -293,9 +289,8 @@ const (
 	buildRowCost = 2
 )
 
-// joinCost is the work of one join: the rows of its smaller input go into a hash
-// table, those of the other are looked up, and its output is written. Looking
-// rows up is cheap, for runtime filters drop most that have no match early.
+// joinCost is the work of one hash join: building on the smaller input, probing with the other, and producing the
+// output. Probing is cheap, because runtime filters drop most rows without a match early.
 func joinCost(built, probed, joined uint64) float64 {
 	return buildRowCost*float64(built) + probeRowCost*float64(probed) + float64(joined)
 }

@@ -58,7 +58,7 @@ func lateTopK(e *estimates, top *logical.Sort) logical.Node {
 	in := top.Input
 	var late []*lateSource
 	for _, s := range lateSources(top) {
-		if !s.pays(e, top) {
+		if !s.worthwhile(e, top) {
 			continue
 		}
 		if identified := withRowIDs(in, s.columns[0]); identified != nil {
@@ -245,8 +245,8 @@ func (s *lateSource) rescan() *logical.Scan {
 	return out
 }
 
-// pays reports whether the bytes that stay out of exchanges outweigh the second scan and its join.
-func (s *lateSource) pays(e *estimates, top *logical.Sort) bool {
+// worthwhile reports whether the bytes that stay out of exchanges outweigh the second scan and its join.
+func (s *lateSource) worthwhile(e *estimates, top *logical.Sort) bool {
 	var width float64
 	var saved, spent uint64
 	if workers := uint64(e.cluster.workers()); workers > 1 {
@@ -265,7 +265,7 @@ func (s *lateSource) pays(e *estimates, top *logical.Sort) bool {
 		kept := min(cost.SaturatingAdd(uint64(top.Limit), ranked.Ties(top.Keys)), ranked.Rows)
 		spent = cost.ToCount(rescannedRowBytes*float64(e.scanned(s.scan)) + float64(kept)*(width+float64(workers*cost.RowOverhead)))
 		if all := cost.ToCount(width * float64(table.Rows)); all <= threshold.BroadcastBytes.Uint() {
-			spent = cost.SaturatingAdd(spent, all) // So small an input is sent whole.
+			spent = cost.SaturatingAdd(spent, all) // An input this small is sent whole.
 		}
 	}
 	return width >= float64(threshold.LateColumnBytes.Uint()) && saved >= threshold.SharedBytes.Uint() && reduces(saved, spent, threshold.Reduction)

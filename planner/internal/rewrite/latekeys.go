@@ -6,8 +6,8 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// A join computes its keys for all rows of its inputs, and cannot defer their errors. So
-// an input with a fragile key first meets the other joins that remove its rows.
+// A join computes its keys for all rows of its inputs, and cannot defer their errors. So an input with a fragile key
+// (see logical.Fragile) first goes through the other joins, which may remove the failing rows.
 
 // computesFragile reports whether p has a fragile expression, and may be computed later.
 func computesFragile(p *logical.Project) bool {
@@ -27,13 +27,13 @@ func hasFragileKey(n logical.Node) bool {
 			return ok && c.Func == "=" && logical.HasColumns(c.Args[0]) && logical.HasColumns(c.Args[1]) && logical.Fragile(c)
 		}))
 	case *logical.Join:
-		return regional(n) && (hasFragileKey(n.Left) || hasFragileKey(n.Right))
+		return reorderable(n) && (hasFragileKey(n.Left) || hasFragileKey(n.Right))
 	}
 	return false
 }
 
-// delayFragileKeys makes one leaf of a leaf with a fragile key and those that other keys
-// link to it. It returns the new region, and out restated over that.
+// delayFragileKeys merges a leaf with a fragile key, and the leaves that other keys link to it, into one leaf. It
+// returns the new region, and out remapped to it.
 func (r *joinRegion) delayFragileKeys(out []logical.Expr) (*joinRegion, []logical.Expr) {
 	for _, c := range r.conds {
 		keys, owners, ok := r.keyOperands(c)

@@ -83,7 +83,7 @@ func lift(n logical.Node, column int) *lifted {
 	}
 	switch n := n.(type) {
 	case *logical.Join:
-		if regional(n) {
+		if reorderable(n) {
 			return liftFromJoin(n, column)
 		}
 	case *logical.Filter:

@@ -18,8 +18,8 @@ import (
 // cluster is what the optimizer knows of the workers that will run one query.
 type cluster struct {
 	workers func() int
-	// unread has the names of the stored columns that at most conditions read. Joins are ordered before
-	// columns are pruned, and names identify columns well enough for a cost.
+	// unread has the names of the stored columns that nothing but conditions reads. Joins are ordered before columns
+	// are pruned, and names identify columns well enough for a cost.
 	unread func() map[string]bool
 }
 
@@ -82,7 +82,7 @@ type distribution struct {
 // within reports whether rows that are equal in keys are on one worker.
 func (d distribution) within(keys classSet) bool { return d.hashed != 0 && d.hashed&^keys == 0 }
 
-// usefulFor forgets a hash that no join on the open classes can use.
+// usefulFor drops a hash partitioning that no join on the open classes can use.
 func (d distribution) usefulFor(open classSet) distribution {
 	if d.within(open) {
 		return d
@@ -98,7 +98,7 @@ type movement struct {
 	checked []heldColumn
 }
 
-// joinClass is a class of equal columns, which travels until all its leaves are joined.
+// joinClass is an equivalence class, which exchanges must carry until all its leaves are joined.
 type joinClass struct {
 	leaves  leafSet
 	width   float64
@@ -106,7 +106,7 @@ type joinClass struct {
 	filters bool // it has runtime filters
 }
 
-// heldColumn is a column of a leaf that travels until the leaves of a condition are joined.
+// heldColumn is a column that exchanges must carry until the leaves of a condition are joined.
 type heldColumn struct {
 	leaf, until leafSet
 	width       float64
@@ -314,9 +314,8 @@ type exchange struct {
 	out  distribution
 }
 
-// exchanges appends the ways to join a build side that lies at b with a probe side that lies at p.
-// The join yields so many rows.
-func (m *movement) exchanges(ways []exchange, build, probe *searched, b, p distribution, joined uint64) []exchange {
+// exchanges appends the strategies for joining a build side with distribution b and a probe side with distribution p.
+func (m *movement) exchanges(ways []exchange, build, probe *memoEntry, b, p distribution, joined uint64) []exchange {
 	keys := build.open & probe.open
 	if b == p && b.within(keys) {
 		return append(ways, exchange{out: p})

@@ -13,22 +13,16 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// Optimize rewrites a tree into an equivalent, cheaper one. The output schema
-// stays exactly the same: names, order, types and nullability. Statements may
-// still hold unbound parameters. A nil Metadata means that nothing is known of
-// the tables. One that is a planner.WorkerCounter makes the rules count the rows
-// that move between workers.
+// Optimize rewrites a tree into an equivalent, cheaper one. The output schema stays exactly the same: names, order,
+// types and nullability. The tree may hold unbound parameters. metadata may be nil if there are no statistics. If it is
+// a planner.WorkerCounter, the rules count the cost of exchanges.
 //
-// In order: common tables that are cheap or read once are merged into what reads
-// them; projections that can fail move up;
-// conditions are simplified; predicates move down to the scans and joins are ordered;
-// aggregates of distinct values are split;
-// totals of the same rows are merged; outer joins move above selective joins, and
-// aggregates below joins; windows over whole partitions become aggregates; joins
-// that would compare all pairs get keys or aggregated
-// inputs; limits move down and into sorts; subtrees without rows collapse; keys that others
-// determine and columns that nobody reads are dropped; wide columns are fetched after a
-// top-k; text keys are numbered; and equal subexpressions and subtrees are computed once.
+// The rules, in order: inline common tables that are cheap or read once; pull up projections that can fail; simplify
+// conditions; push down predicates and order joins; split DISTINCT aggregates; merge totals of the same rows; move
+// outer joins above selective joins, and aggregates below joins; turn whole-partition windows into aggregates; give
+// nested-loop joins keys or aggregated inputs; push down limits; collapse empty subtrees; drop dependent keys and
+// unused columns; materialize wide columns after a top-k; number text keys; and share equal subexpressions and
+// subtrees.
 func Optimize(root logical.Node, metadata logical.Metadata) (logical.Node, error) {
 	return OptimizeContext(context.Background(), root, metadata)
 }

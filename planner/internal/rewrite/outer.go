@@ -16,16 +16,16 @@ func (p *pushdown) throughJoin(n *logical.Join, conds []logical.Expr) (logical.N
 		if lifted := raisedAfter(n); lifted != nil {
 			return p.push(lifted, conds)
 		}
-		if regional(n) {
+		if reorderable(n) {
 			return p.throughJoins(n, conds)
 		}
 	case logical.RightJoin:
-		return p.push(mirrored(n), conds)
+		return p.push(commuted(n), conds)
 	}
-	if !onlyTests(n.Kind) {
+	if !isExistenceJoin(n.Kind) {
 		conds = p.normalized(conds, sidesOf(n).relates)
 	}
-	if simpler := simplerOuter(n, conds); simpler != nil && p.on(rules.SimplifyOuterJoins) {
+	if simpler := simplifyOuterJoin(n, conds); simpler != nil && p.on(rules.SimplifyOuterJoins) {
 		return p.push(simpler, conds)
 	}
 	if anti, rest := asAntiJoin(n, conds); anti != nil && p.on(rules.LeftToAntiJoin) {
@@ -34,11 +34,11 @@ func (p *pushdown) throughJoin(n *logical.Join, conds []logical.Expr) (logical.N
 	if sunk, rest := sinkScalar(n, conds); sunk != nil && p.on(rules.ScalarPushdown) {
 		return p.push(sunk, rest)
 	}
-	return p.throughOneSided(n, conds)
+	return p.throughNonInnerJoin(n, conds)
 }
 
-// asAntiJoin recognises a left join of which a condition keeps only the rows without a
-// match, by asking for a NULL in a right key. It also returns the other conditions.
+// asAntiJoin recognises a left join under an IS NULL test of a right key, which keeps only the unmatched rows. It also
+// returns the other conditions.
 func asAntiJoin(n *logical.Join, conds []logical.Expr) (logical.Node, []logical.Expr) {
 	width := logical.OutputWidth(n.Left)
 	unmatched, rest := partition(conds, func(e logical.Expr) bool {
@@ -52,12 +52,11 @@ func asAntiJoin(n *logical.Join, conds []logical.Expr) (logical.Node, []logical.
 	if n.Kind != logical.LeftJoin || len(unmatched) == 0 {
 		return nil, nil
 	}
-	return filledIn(n, &logical.Join{Kind: logical.AntiJoin, Left: n.Left, Right: n.Right, On: n.On, Residual: n.Residual}, 0), rest
+	return nullExtended(n, &logical.Join{Kind: logical.AntiJoin, Left: n.Left, Right: n.Right, On: n.On, Residual: n.Residual}, 0), rest
 }
 
-// filledByJoin reports whether a column of n comes from the side of an outer join that may
-// be filled in with NULLs.
-func filledByJoin(n logical.Node, column int) bool {
+// nullExtendedByJoin reports whether a column of n comes from the nullable side of an outer join.
+func nullExtendedByJoin(n logical.Node, column int) bool {
 	join, ok := n.(*logical.Join)
 	if !ok {
 		return false
@@ -65,11 +64,11 @@ func filledByJoin(n logical.Node, column int) bool {
 	if column >= logical.OutputWidth(join.Left) {
 		return join.Kind == logical.LeftJoin || join.Kind == logical.FullJoin
 	}
-	return join.Kind == logical.RightJoin || join.Kind == logical.FullJoin || filledByJoin(join.Left, column)
+	return join.Kind == logical.RightJoin || join.Kind == logical.FullJoin || nullExtendedByJoin(join.Left, column)
 }
 
-// mirrored is a right join as the left join of the swapped inputs.
-func mirrored(n *logical.Join) logical.Node {
+// commuted returns a right join as the left join of the swapped inputs.
+func commuted(n *logical.Join) logical.Node {
 	left, right := logical.OutputFields(n.Left), logical.OutputFields(n.Right)
 	swapped := make([]int, len(left)+len(right))
 	for i := range swapped {
@@ -86,10 +85,9 @@ func mirrored(n *logical.Join) logical.Node {
 	return logical.SelectColumns(join, swapped)
 }
 
-// simplerOuter is the join without the rows that the conditions above reject
-// anyway, nil when they reject none: a left join whose filled-in rows go becomes
-// an inner join, a full join a left, right or inner one.
-func simplerOuter(n *logical.Join, conds []logical.Expr) logical.Node {
+// simplifyOuterJoin strengthens a join whose NULL-extended rows the conditions above reject: a left join becomes inner,
+// and a full join left, right or inner. It returns nil if they reject none.
+func simplifyOuterJoin(n *logical.Join, conds []logical.Expr) logical.Node {
 	width := logical.OutputWidth(n.Left)
 	total := width + logical.OutputWidth(n.Right)
 	kind := n.Kind
@@ -118,8 +116,7 @@ func simplerOuter(n *logical.Join, conds []logical.Expr) logical.Node {
 	return withNullability(&logical.Join{Kind: kind, Left: n.Left, Right: n.Right, On: n.On, Residual: n.Residual}, logical.OutputFields(n))
 }
 
-// withNullability is a node whose columns count as nullable where the fields
-// say so.
+// withNullability returns n with its columns marked nullable where the fields are.
 func withNullability(n logical.Node, fields []arrow.Field) logical.Node {
 	exprs, names := make([]logical.Expr, len(fields)), make([]string, len(fields))
 	for i := range fields {
@@ -128,11 +125,10 @@ func withNullability(n logical.Node, fields []arrow.Field) logical.Node {
 	return logical.NewProject(n, exprs, names)
 }
 
-// throughOneSided pushes conditions into a join that keeps or fills in rows. On
-// the left side may go what reads only the left's columns, unless the join makes
-// rows without a left side; the join's own condition may restrict the right
-// side, and for a semi join the left one too.
-func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logical.Node, error) {
+// throughNonInnerJoin pushes conditions into a join that is not an inner one. A condition on left columns alone moves
+// to the left input, unless the join NULL-extends that side. The join's own condition may filter the right input, and
+// for a semi join the left one too.
+func (p *pushdown) throughNonInnerJoin(n *logical.Join, conds []logical.Expr) (logical.Node, error) {
 	width := logical.OutputWidth(n.Left)
 	total := width + logical.OutputWidth(n.Right)
 	keepsLeft := n.Kind == logical.LeftJoin || n.Kind == logical.SingleJoin || n.Kind == logical.MarkJoin
@@ -185,9 +181,8 @@ func (p *pushdown) throughOneSided(n *logical.Join, conds []logical.Expr) (logic
 	return filterBy(out, kept), nil
 }
 
-// impliedRight restates a comparison of a left key with constants over the
-// right key: only right rows that satisfy it can match a row that does. For a mark
-// join those with a NULL count as well.
+// impliedRight copies a comparison of a left key with constants to the right key, since other right rows cannot match.
+// For a mark join it also keeps the right rows with a NULL key.
 func impliedRight(n *logical.Join, e logical.Expr) []logical.Expr {
 	column, ok := comparedWithConstant(e)
 	if !ok {

@@ -82,7 +82,7 @@ func (p *pushdown) push(n logical.Node, conds []logical.Expr) (logical.Node, err
 		}
 		return p.around(n, n.Input, nil, conds)
 	case *logical.Limit:
-		if n.Limit < 0 && n.Offset == 0 { // OFFSET 0 keeps out only what can fail
+		if n.Limit < 0 && n.Offset == 0 { // OFFSET 0 blocks only conditions that can fail
 			moved, kept := partition(conds, func(e logical.Expr) bool { return !logical.IsVolatile(e) && !logical.CanFail(e) && !isTolerant(e) })
 			return p.around(n, n.Input, moved, kept)
 		}
@@ -157,8 +157,8 @@ func (p *pushdown) intoScan(n *logical.Scan, conds []logical.Expr) logical.Node 
 	return &logical.Scan{Table: n.Table, Alias: n.Alias, Files: n.Files, Projection: n.Projection, Filter: logical.And(conds...)}
 }
 
-// throughFilter dissolves a filter into conditions on its input; what is
-// volatile stays, evaluated once per row that the others let through.
+// throughFilter pushes a filter's conditions into its input. Volatile conditions stay, and run once per row that passes
+// the others.
 func (p *pushdown) throughFilter(n *logical.Filter, conds []logical.Expr) (logical.Node, error) {
 	moved, kept := divide(p.simplify(append(logical.Conjuncts(n.Predicate), conds...)), false, func(e logical.Expr) bool { return !logical.IsVolatile(e) })
 	in, err := p.push(n.Input, moved)

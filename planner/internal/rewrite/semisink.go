@@ -6,10 +6,9 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// sink moves a semi or anti join into the one input of the inner joins on its
-// left that it is about, if it is expected to drop many of its rows there: the
-// joins above then see fewer. It also moves below a fragile key. It returns nil to
-// leave the join where it is.
+// sink pushes a semi or anti join down to the one input of the inner joins on its left that it filters. It does so if
+// the join is estimated to drop many rows there, or to get below a fragile key. It returns nil to leave the join in
+// place.
 func (p *pushdown) sink(n *logical.Join, on []logical.JoinKey, residual, rightConds, leftConds []logical.Expr) (logical.Node, error) {
 	if len(residual) > 0 || len(on) == 0 || !p.on(rules.SemiJoinPushdown) {
 		return nil, nil
@@ -40,9 +39,9 @@ func (p *pushdown) sink(n *logical.Join, on []logical.JoinKey, residual, rightCo
 	return p.push(rebuild(sunk), leftConds)
 }
 
-// ownerOf finds the input below inner joins, filters and renamings that has all
-// the given output columns of n, where it has them, and what n is with another
-// node of the same output in that place. (The same node may be in others, too.)
+// ownerOf finds the input, below inner joins, filters and renamings, that has all the given output columns of n. It
+// also returns their ordinals there, and a function that rebuilds n with that input replaced. The same node may occur
+// elsewhere in the tree, and stays there.
 func ownerOf(n logical.Node, columns []int) (owner logical.Node, at []int, rebuild func(logical.Node) logical.Node) {
 	switch n := n.(type) {
 	case *logical.Filter:
@@ -83,7 +82,7 @@ func ownerOf(n logical.Node, columns []int) (owner logical.Node, at []int, rebui
 	return n, columns, func(in logical.Node) logical.Node { return in }
 }
 
-// within is ownerOf for the input of a node that around makes.
+// within is ownerOf for an input. around rebuilds that input's parent.
 func within(input logical.Node, columns []int, around func(logical.Node) logical.Node) (logical.Node, []int, func(logical.Node) logical.Node) {
 	owner, at, rebuild := ownerOf(input, columns)
 	return owner, at, func(in logical.Node) logical.Node { return around(rebuild(in)) }

@@ -9,8 +9,7 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// treeShapes finds equal subtrees: of holds a number for each one that does some
-// work, which is the same for equal ones, and trees those of a number.
+// treeShapes finds equal subtrees. of maps each nontrivial subtree to a hash, and trees maps a hash to its subtrees.
 type treeShapes struct {
 	of    map[logical.Node]uint64
 	trees map[uint64][]logical.Node
@@ -26,8 +25,8 @@ func (t *treeShapes) repeat() bool {
 	return false
 }
 
-// hasLike reports whether another subtree is equal to n.
-func (t *treeShapes) hasLike(n logical.Node) bool {
+// hasDuplicate reports whether another subtree is equal to n.
+func (t *treeShapes) hasDuplicate(n logical.Node) bool {
 	shape, ok := t.of[n]
 	if !ok {
 		return false
@@ -43,8 +42,8 @@ func (t *treeShapes) hasLike(n logical.Node) bool {
 	return false
 }
 
-// add enters a subtree and what is below it. A subtree that may have other rows
-// each time, or that is part of a recursion's round, is not shareable.
+// add records a subtree and its descendants. A subtree is not shareable if its rows may differ between runs, or if it
+// is part of a recursive step.
 func (t *treeShapes) add(n logical.Node) (hash uint64, shareable bool) {
 	mix := func(v uint64) { hash = (hash ^ v) * 0x100000001b3 }
 	hash = 0xcbf29ce484222325

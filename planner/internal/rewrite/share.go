@@ -8,8 +8,8 @@ import (
 	"skein/planner/internal/logical"
 )
 
-// shareEqual makes a common table of subtrees that are equal, the largest ones
-// that there are, where keeping their rows costs less than computing them again.
+// shareEqual turns the largest equal subtrees into common tables, where buffering their rows costs less than computing
+// them again.
 func shareEqual(ctx context.Context, s *cost.Estimator, root logical.Node) (logical.Node, error) {
 	shapes := &treeShapes{of: make(map[logical.Node]uint64), trees: make(map[uint64][]logical.Node)}
 	shapes.add(root)
@@ -36,7 +36,7 @@ func shareEqual(ctx context.Context, s *cost.Estimator, root logical.Node) (logi
 	}
 	out.Main = main
 	out.Commons = append(out.Commons, sh.flush()...)
-	if n, ok := sh.withoutSingles(out); ok {
+	if n, ok := sh.inlineSingleUse(out); ok {
 		return n, nil
 	}
 	return root, nil
@@ -52,7 +52,7 @@ type sharing struct {
 	fresh     []*logical.Common // of found, not yet placed
 }
 
-// sharedTree is a subtree that occurs again, unless that is within others.
+// sharedTree is a repeated subtree. Its other occurrences may lie within larger shared subtrees.
 type sharedTree struct {
 	node   logical.Node
 	common *logical.Common
@@ -66,23 +66,23 @@ func (s *sharing) flush() []*logical.Common {
 	return out
 }
 
-// replace puts scans of common tables in place of subtrees that have a like.
+// replace replaces repeated subtrees by scans of common tables.
 func (s *sharing) replace(n logical.Node) (logical.Node, error) {
 	if err := s.ctx.Err(); err != nil {
 		return nil, err
 	}
-	if s.shapes.hasLike(n) {
+	if s.shapes.hasDuplicate(n) {
 		for _, f := range s.found {
 			if sameNode(f.node, n) {
 				f.uses++
 				return f.common.Scan(), nil
 			}
 		}
-		pays, err := s.pays(n)
+		worthwhile, err := s.worthwhile(n)
 		if err != nil {
 			return nil, err
 		}
-		if pays {
+		if worthwhile {
 			return s.share(n)
 		}
 	}
@@ -120,9 +120,9 @@ func (s *sharing) replaceBelow(n logical.Node) (logical.Node, error) {
 	return logical.WithInputs(n, built), nil
 }
 
-// pays reports whether keeping a subtree's rows beats computing them twice:
-// what it reads is not little, and at least twice what it yields.
-func (s *sharing) pays(n logical.Node) (bool, error) {
+// worthwhile reports whether buffering a subtree's rows beats computing them twice. Its input must be large, and at
+// least twice its output.
+func (s *sharing) worthwhile(n logical.Node) (bool, error) {
 	est, err := s.estimator.Estimate(n)
 	if err != nil {
 		return false, err
@@ -154,9 +154,9 @@ func (s *sharing) read(n logical.Node, all bool) (uint64, error) {
 	return total, nil
 }
 
-// withoutSingles puts subtrees that turned out to be read once back in their
-// place. It reports whether any is left.
-func (s *sharing) withoutSingles(w *logical.With) (logical.Node, bool) {
+// inlineSingleUse inlines the shared subtrees that turned out to be read once. It reports whether any shared subtree is
+// left.
+func (s *sharing) inlineSingleUse(w *logical.With) (logical.Node, bool) {
 	single := make(map[logical.CommonID]logical.Node)
 	shared := false
 	for _, f := range s.found {

@@ -261,7 +261,7 @@ func (p *surrogatePass) encode(a *logical.Aggregate) coded {
 	}
 	rows := p.sizes.rows(a.Input)
 	for _, s := range sources {
-		if !large(rows) || !s.pays(p.sizes, rows) {
+		if !large(rows) || !s.worthwhile(p.sizes, rows) {
 			continue
 		}
 		if out.columns == nil {
@@ -281,9 +281,9 @@ func (p *surrogatePass) encode(a *logical.Aggregate) coded {
 	return out
 }
 
-// pays reports whether numbering the table costs less than grouping so many rows by its text. One
+// worthwhile reports whether numbering the table costs less than grouping so many rows by its text. One
 // column with few values has a stored dictionary, whose codes serve as well.
-func (s *textSource) pays(e *estimates, rows uint64) bool {
+func (s *textSource) worthwhile(e *estimates, rows uint64) bool {
 	table := e.of(s.table)
 	return e.err == nil && reduces(rows, table.Rows, threshold.SurrogateReduction) && reduces(rows, e.scanned(s.table), threshold.Reduction) &&
 		(len(s.columns) > 1 || table.KnownGroups(s.columns) > threshold.PoolEntries.Uint())
@@ -309,8 +309,8 @@ func textSources(a *logical.Aggregate, fields []arrow.Field) (sources []*textSou
 	return sources
 }
 
-// joinedTable follows a column down to an input of a join that only reads a table. It returns nil if
-// the column is computed on the way, or may be filled in with NULL.
+// joinedTable follows a column down to an input of a join that only reads a table. It returns nil if the column is
+// computed or NULL-extended on the way.
 func joinedTable(n logical.Node, column int) (table logical.Node, at int, path []int) {
 	for {
 		input := 0

@@ -27,5 +27,5 @@ func pruneUnnest(n *logical.Unnest, need []bool) (logical.Node, []int) {
 	}
 	below := keep[:len(keep)-1]
 	in, mapping := prune(n.Input, below)
-	return n.Over(trim(in, mapping, below)), densely(keep)
+	return n.Over(trim(in, mapping, below)), denseMapping(keep)
 }

@@ -8,29 +8,28 @@ import (
 	"skein/planner/internal/physical"
 )
 
-// building is a fragment under construction.
-type building struct {
+// fragmentBuilder is a fragment under construction.
+type fragmentBuilder struct {
 	physical.Fragment
-	// tablets are those that the fragment scans, nodes the workers known to
-	// host all of them (nil: not known).
+	// tablets are the tablets that the fragment scans. nodes are the workers that host them all, or nil if unknown.
 	tablets  []catalog.TabletID
 	nodes    []catalog.NodeID
 	scanned  uint64 // stored rows that it reads
 	incoming []*edge
-	pinned   bool // to the coordinator: it needs the session
-	fused    bool // into another fragment: not part of the plan
+	pinned   bool // must run on the coordinator, because it needs the session
+	fused    bool // merged into another fragment, and so not part of the plan
 }
 
-func (b *building) onCoordinator() bool { return b.Assignment == physical.Coordinator }
+func (b *fragmentBuilder) onCoordinator() bool { return b.Assignment == physical.Coordinator }
 
-func (b *building) push(ops ...physical.Operator) {
-	b.settle()
+func (b *fragmentBuilder) push(ops ...physical.Operator) {
+	b.recordEstimate()
 	b.Operators = append(b.Operators, ops...)
 }
 
 // insert adds operators with their estimated rows, at the end or in front.
-func (b *building) insert(ops []physical.Operator, rows []uint64, front bool) {
-	b.settle()
+func (b *fragmentBuilder) insert(ops []physical.Operator, rows []uint64, front bool) {
+	b.recordEstimate()
 	if front {
 		b.Operators, b.OperatorRows = slices.Concat(ops, b.Operators), slices.Concat(rows, b.OperatorRows)
 	} else {
@@ -38,8 +37,8 @@ func (b *building) insert(ops []physical.Operator, rows []uint64, front bool) {
 	}
 }
 
-// restrict notes that only some workers can run the fragment. nil says nothing.
-func (b *building) restrict(nodes []catalog.NodeID) {
+// restrict limits the workers that can run the fragment to nodes. nil adds no restriction.
+func (b *fragmentBuilder) restrict(nodes []catalog.NodeID) {
 	if b.nodes == nil {
 		b.nodes = nodes
 	} else if nodes != nil {
@@ -47,35 +46,34 @@ func (b *building) restrict(nodes []catalog.NodeID) {
 	}
 }
 
-// settle notes the fragment's estimate as that of the operators pushed last: by
-// the time of the next push it accounts for them.
-func (b *building) settle() {
+// recordEstimate assigns the fragment's row estimate to the operators pushed last. The next push calls it, because only
+// then does the estimate account for those operators.
+func (b *fragmentBuilder) recordEstimate() {
 	for len(b.OperatorRows) < len(b.Operators) {
 		b.OperatorRows = append(b.OperatorRows, b.EstimatedRows)
 	}
 }
 
 // output is the rows that the operator pushed last is expected to put out.
-func (b *building) output() uint64 {
-	b.settle()
+func (b *fragmentBuilder) output() uint64 {
+	b.recordEstimate()
 	if n := len(b.OperatorRows); n > 0 {
 		return b.OperatorRows[n-1]
 	}
 	return b.EstimatedRows
 }
 
-// expects notes the rows that the operator pushed last puts out, where that is
-// not the fragment's estimate.
-func (b *building) expects(rows uint64) {
-	b.settle()
+// setOutputRows records a row estimate for the last operator that differs from the fragment's.
+func (b *fragmentBuilder) setOutputRows(rows uint64) {
+	b.recordEstimate()
 	if n := len(b.OperatorRows); n > 0 {
 		b.OperatorRows[n-1] = rows
 	}
 }
 
 // fuse appends the operators of another fragment to b's, and takes over its exchanges.
-func (b *building) fuse(from *building) {
-	from.settle()
+func (b *fragmentBuilder) fuse(from *fragmentBuilder) {
+	from.recordEstimate()
 	b.insert(from.Operators, from.OperatorRows, false)
 	other := from.Assignment
 	if len(b.tablets) == 0 || from.scanned > b.scanned { // b could run anywhere, or from's worker has more rows in its cache
@@ -93,9 +91,9 @@ func (b *building) fuse(from *building) {
 	b.incoming = append(b.incoming, from.incoming...)
 }
 
-// relocate moves a fragment from the coordinator to a worker, with
-// those on the coordinator that it reads from: a worker pulls from workers only.
-func (b *building) relocate(to physical.Assignment) {
+// relocate moves a fragment from the coordinator to a worker. Its producers on the coordinator move too, because a
+// worker can only pull from workers.
+func (b *fragmentBuilder) relocate(to physical.Assignment) {
 	b.Assignment = to
 	for _, e := range b.incoming {
 		if e.producer.onCoordinator() {
@@ -106,10 +104,10 @@ func (b *building) relocate(to physical.Assignment) {
 
 // movable reports whether a fragment on the coordinator could run elsewhere.
 // Recursions, and scans of tables that only the coordinator has, cannot.
-func (b *building) movable() bool { return b.allMovable(make(map[*building]bool)) }
+func (b *fragmentBuilder) movable() bool { return b.allMovable(make(map[*fragmentBuilder]bool)) }
 
 // allMovable checks a fragment and its producers, each of them once.
-func (b *building) allMovable(seen map[*building]bool) bool {
+func (b *fragmentBuilder) allMovable(seen map[*fragmentBuilder]bool) bool {
 	seen[b] = true
 	if b.pinned {
 		return false
@@ -132,13 +130,13 @@ func (b *building) allMovable(seen map[*building]bool) bool {
 	return true
 }
 
-// feeder is the place of a worker fragment that sends rows to b.
-func (b *building) feeder() (physical.Assignment, bool) {
+// workerInput returns the assignment of a worker fragment that sends rows to b.
+func (b *fragmentBuilder) workerInput() (physical.Assignment, bool) {
 	for _, e := range b.incoming {
 		if !e.producer.onCoordinator() {
 			return e.producer.Assignment, true
 		}
-		if at, ok := e.producer.feeder(); ok {
+		if at, ok := e.producer.workerInput(); ok {
 			return at, true
 		}
 	}

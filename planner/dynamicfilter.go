@@ -26,28 +26,27 @@ func HasKeySets(dt arrow.DataType) bool {
 	return false
 }
 
-// keySearch finds the exchanges whose rows are looked up in a join's stored side
-// that is small and soon there: what produces them had better know the keys first,
-// and drop the others where it reads them. To be wrong costs time only, for every
-// consumer says what it looks for, be it anything.
-type keySearch struct {
+// dynamicFilterSearch finds the exchanges that feed a join whose build side is small and ready early. Their producers
+// should wait for the join's keys, and drop other rows in their scans. A wrong choice costs only time, because every
+// consumer sends a filter, even one that accepts all rows.
+type dynamicFilterSearch struct {
 	plan     *physical.Plan
 	metadata logical.Metadata
 	least    uint64 // Options.AwaitingRows
 	deep     bool   // filters also reach exchanges through build sides and other exchanges
-	done     map[keyPlace]bool
+	done     map[filterTarget]bool
 	outgoing [][]*physical.Exchange // by producer
 	streams  [][]*stream            // by fragment; nil until they are needed
 }
 
-// keyPlace is a column of an exchange that the keys of a join reach, in all fragments of a stage.
-type keyPlace struct {
+// filterTarget is a column of an exchange that a join's dynamic filter reaches, in all fragments of a stage.
+type filterTarget struct {
 	producer     physical.FragmentID // of the exchange's first source
 	join, column int                 // the join's place in its program
 }
 
-// soughtKeys is the build side of a join that keeps few of the rows that it looks up.
-type soughtKeys struct {
+// filterSource is the build side of a selective join.
+type filterSource struct {
 	fragment     *physical.Fragment
 	join, stored *stream
 }
@@ -57,7 +56,7 @@ func (p *distributor) awaitKeys(plan *physical.Plan) {
 	if p.options.AwaitingRows == 0 || !p.on(rules.AwaitJoinKeys) {
 		return
 	}
-	s := &keySearch{plan: plan, metadata: p.metadata, least: p.options.AwaitingRows, deep: p.cluster != nil, done: map[keyPlace]bool{}}
+	s := &dynamicFilterSearch{plan: plan, metadata: p.metadata, least: p.options.AwaitingRows, deep: p.cluster != nil, done: map[filterTarget]bool{}}
 	s.streams = make([][]*stream, len(plan.Fragments))
 	s.outgoing = make([][]*physical.Exchange, len(plan.Fragments))
 	for _, x := range plan.Exchanges {
@@ -83,7 +82,7 @@ func joinsReceived(ops []physical.Operator) bool {
 	return receives && joins
 }
 
-func (s *keySearch) streamsOf(id physical.FragmentID) []*stream {
+func (s *dynamicFilterSearch) streamsOf(id physical.FragmentID) []*stream {
 	if s.streams[id] == nil {
 		s.streams[id] = streamsOf(s.plan.Fragments[id])
 	}
@@ -91,7 +90,7 @@ func (s *keySearch) streamsOf(id physical.FragmentID) []*stream {
 }
 
 // fragment follows the keys of each join in a fragment to the exchanges.
-func (s *keySearch) fragment(f *physical.Fragment) {
+func (s *dynamicFilterSearch) fragment(f *physical.Fragment) {
 	for _, join := range s.streamsOf(f.ID) {
 		op, ok := join.op.(*physical.HashJoin)
 		if !ok || !op.Kind.DropsUnmatched(op.Build) {
@@ -109,18 +108,18 @@ func (s *keySearch) fragment(f *physical.Fragment) {
 					by = threshold.Reduction // The wait costs nothing, and each dropped row would have crossed the network.
 				}
 				if selective(join.rows, stored.rows, probe.rows, by) {
-					s.mark(soughtKeys{f, join, stored}, received, column, built)
+					s.mark(filterSource{f, join, stored}, received, column, built)
 				}
 			})
 		}
 	}
 }
 
-func (s *keySearch) producerOf(source *physical.ExchangeSource) *physical.Fragment {
+func (s *dynamicFilterSearch) producerOf(source *physical.ExchangeSource) *physical.Fragment {
 	return s.plan.Fragments[s.plan.Exchanges[source.Exchange].Producer]
 }
 
-// selective reports whether a join keeps few of the rows that it looks up: one in by, or fewer.
+// selective reports whether a join keeps at most one in by of its probe rows.
 func selective(kept, stored, probed uint64, by threshold.Size) bool {
 	return cost.SaturatingMul(max(kept, stored), by.Uint()) <= probed
 }
@@ -128,9 +127,9 @@ func selective(kept, stored, probed uint64, by threshold.Size) bool {
 // mark has the producers of an input wait for keys, where that is worth it. It then follows the keys
 // to the inputs of those producers. An indirect input is not simply the join's probe side, so its size
 // is compared with the number of keys.
-func (s *keySearch) mark(keys soughtKeys, received *stream, column int, indirect bool) {
+func (s *dynamicFilterSearch) mark(keys filterSource, received *stream, column int, indirect bool) {
 	first := s.plan.Exchanges[received.sources[0].Exchange]
-	place := keyPlace{first.Producer, keys.join.at, column}
+	place := filterTarget{first.Producer, keys.join.at, column}
 	if s.done[place] || !HasKeySets(catalog.PhysicalType(received.sources[0].Schema.Field(column).Type)) ||
 		indirect && !(s.deep && selective(0, keys.stored.rows, received.rows, threshold.AwaitedSelectivity)) {
 		return
@@ -153,7 +152,7 @@ func (s *keySearch) mark(keys soughtKeys, received *stream, column int, indirect
 
 // worthWaiting reports whether the producers of some sources have much to send, and would not be
 // done before the keys are known.
-func (s *keySearch) worthWaiting(keys soughtKeys, sources []*physical.ExchangeSource) bool {
+func (s *dynamicFilterSearch) worthWaiting(keys filterSource, sources []*physical.ExchangeSource) bool {
 	sending, seen, streaming := uint64(0), map[physical.FragmentID]bool{}, true
 	for _, source := range sources {
 		producer := s.producerOf(source)
@@ -186,9 +185,8 @@ func onlyStreams(f *physical.Fragment) bool {
 	})
 }
 
-// below is the work of a fragment and of those that it reads from, without what has
-// been seen.
-func (s *keySearch) below(id physical.FragmentID, seen map[physical.FragmentID]bool) uint64 {
+// below returns the work of a fragment and of its producers, skipping fragments in seen.
+func (s *dynamicFilterSearch) below(id physical.FragmentID, seen map[physical.FragmentID]bool) uint64 {
 	if seen[id] {
 		return 0
 	}
@@ -205,7 +203,7 @@ func (s *keySearch) below(id physical.FragmentID, seen map[physical.FragmentID]b
 
 // work is the rows that operators of a fragment put out, and a share of those that
 // its scans look at.
-func (s *keySearch) work(f *physical.Fragment, from, end int) uint64 {
+func (s *dynamicFilterSearch) work(f *physical.Fragment, from, end int) uint64 {
 	sum := uint64(0)
 	for i, op := range f.Operators[from:end] {
 		if _, sink := op.(*physical.ExchangeSink); sink {
