@@ -38,7 +38,7 @@ func (c accessCatalog) Require(t *catalog.Table, wanted privilege.Set, view *cat
 	return cmp.Or(c.need(append(schema, need)...), c.checkMirror(t, wanted))
 }
 
-// checkMirror applies Scope.MayChange to a statement that writes or locks rows. T is nil for files.
+// checkMirror applies Scope.MayChange to a statement that writes or locks rows. t is nil for files.
 func (c accessCatalog) checkMirror(t *catalog.Table, wanted privilege.Set) error {
 	if t == nil || wanted&(privilege.Insert|privilege.Update|privilege.Delete|privilege.Truncate) == 0 {
 		return nil
@@ -46,7 +46,8 @@ func (c accessCatalog) checkMirror(t *catalog.Table, wanted privilege.Set) error
 	return c.in.MayChange(c.snapshot(), t)
 }
 
-// RequireColumns is Require for the columns with some ordinals, or for any one column.
+// RequireColumns is like Require for the columns with the given ordinals. Without ordinals, a privilege on any column
+// suffices.
 func (c accessCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, view *catalog.Table, ordinals []int) error {
 	if c.in.Role == privilege.System && view == nil {
 		return c.checkMirror(t, wanted)
@@ -60,7 +61,7 @@ func (c accessCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, vi
 		}
 	}
 	need.Columns = access.WithColumns("", t, ordinals)
-	if !c.sources.bound { // One need has all columns, so that a ticket stays short.
+	if !c.sources.bound { // All columns of a table share one Need, so that a Flight ticket stays short.
 		at := slices.IndexFunc(c.sources.needs, func(old privilege.Need) bool { old.Columns = need.Columns; return old == need })
 		if at < 0 {
 			at, c.sources.needs = len(c.sources.needs), append(c.sources.needs, need)
@@ -68,7 +69,7 @@ func (c accessCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, vi
 		c.sources.needs[at].Columns = access.WithColumns(c.sources.needs[at].Columns, t, ordinals)
 	}
 	meta := c.snapshot().Meta
-	if !need.Past { // The past is that of the committed tables.
+	if !need.Past { // A historical read ignores the transaction's uncommitted definitions.
 		meta = c.in.Catalog(c.snapshot())
 	}
 	return cmp.Or(meta.CheckNeeds([]privilege.Need{need}), c.checkMirror(t, wanted))
@@ -89,7 +90,7 @@ func (c accessCatalog) Denials(ctx context.Context, q bind.PrivilegeQuestion) ([
 	})
 }
 
-// asOwner gives a state the role of bind.AsOwner, if the context has one.
+// asOwner returns state with the role of bind.AsOwner, if the context has one.
 func asOwner(ctx context.Context, state system.State) system.State {
 	if owner, ok := bind.OwnerIn(ctx); ok {
 		state.User, state.Role = owner, owner

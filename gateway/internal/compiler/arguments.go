@@ -30,7 +30,7 @@ import (
 // maxSingleTrials bounds the parameters whose types are tried one at a time.
 const maxSingleTrials = 32
 
-// retyping asks for a parameter to have the type of its argument.
+// retyping is a request to give a parameter the type of its argument.
 type retyping struct {
 	index int
 	own   arrow.DataType
@@ -50,8 +50,8 @@ func isTypeError(err error) bool {
 	return false
 }
 
-// NeedsArguments reports whether a text that failed to compile with err may be valid
-// once its arguments are known. "SELECT ? + ?" needs their types, and AS OF SYSTEM TIME ? a value.
+// NeedsArguments reports whether a text that failed to compile with err may be valid once its arguments are known. For
+// example, "SELECT ? + ?" needs their types, and "AS OF SYSTEM TIME ?" needs a value.
 func (c *Compiler) NeedsArguments(ctx context.Context, tx *txn.Transaction, text string, err error) bool {
 	typeError := isTypeError(err)
 	if !typeError && sqlstate.CodeOf(err) != sqlstate.UndefinedColumn {
@@ -79,7 +79,7 @@ func (c *Compiler) CompileFor(ctx context.Context, tx *txn.Transaction, in *sess
 	}
 	return c.variant(in, text, variantKey("all", all), func(version uint64) (*Statement, error) {
 		st, err := c.bindWith(ctx, tx, in, text, version, make([]arrow.DataType, len(args.Columns)), all)
-		if err != nil || st.ReadsPast() { // Only such a statement keeps values, because no cache has it.
+		if err != nil || st.ReadsPast() { // A time travel statement may hold argument values, because it is never cached.
 			in = withFirstSet(in, args, caster)
 			st, err = c.bindWith(ctx, tx, in, text, version, make([]arrow.DataType, len(args.Columns)), all)
 		}
@@ -190,7 +190,7 @@ func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Cast
 			if wider := caster.WiderType(a, implied, st.Scope.Zone); wider != nil {
 				wanted = append(wanted, retyping{index: i, own: wider})
 			}
-		case own.ID() == arrow.NULL || own.ID() == arrow.STRING: // These take any type, as their literals do.
+		case own.ID() == arrow.NULL || own.ID() == arrow.STRING: // NULL and text arguments convert to any type, as their literals do.
 		case use == 0 && to.ID() == arrow.STRING, st.isDeclared(i), arrow.TypeEqual(own, to):
 		case use == bind.ParamAssigned && isNumber(own) && isNumber(to): // The cast rounds.
 		case isNumber(own) && bind.IsDigitsText(to):
@@ -222,8 +222,8 @@ func isNumber(dt arrow.DataType) bool {
 	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID())
 }
 
-// computesAlike reports whether a value that both types hold gives the same results in
-// the implied type as in its own.
+// computesAlike reports whether a value that fits both types gives the same results in the implied type as in its own
+// type.
 func computesAlike(own, implied arrow.DataType, use bind.ParamUse) bool {
 	switch from, to := own.ID(), implied.ID(); {
 	case use&bind.ParamOverloaded != 0:
@@ -263,7 +263,7 @@ func (c *Compiler) retype(ctx context.Context, tx *txn.Transaction, st *Statemen
 		}
 	}
 	if len(optional) > maxSingleTrials {
-		// Arguments that the text takes as strings are the usual obstacles.
+		// The usual cause of the failure is a parameter for which the statement implies a string.
 		optional = slices.DeleteFunc(optional, func(r retyping) bool { return st.Params()[r.index].ID() == arrow.STRING })
 		if len(optional) > maxSingleTrials {
 			return nil, err
@@ -305,7 +305,7 @@ func (c *Compiler) bindWith(ctx context.Context, tx *txn.Transaction, in *sessio
 	return c.bind(ctx, stmtstate.None, tx, in, text, version, declared)
 }
 
-// variantKey names the variant that results from another one by retypings.
+// variantKey returns the cache key of the variant that results from applying retypings to the variant from.
 func variantKey(from string, wanted []retyping) string {
 	var key strings.Builder
 	key.WriteString(from + "/")

@@ -27,8 +27,8 @@ type EndedError struct {
 
 func (e *EndedError) Error() string { return "its changes end at " + catalog.TimeText(e.Last) }
 
-// Changes resolves a name at both ends of an interval. It fails unless the rows of the start and
-// the changes add up to the rows of the end.
+// Changes resolves a name at both ends of an interval. It fails unless applying the changes to the rows at the start
+// yields the rows at the end.
 func (c historyCatalog) Changes(ctx context.Context, schema, name string, after, upTo time.Time) (*catalog.Table, error) {
 	if after.IsZero() || upTo.IsZero() { // The statement is only described.
 		t, err := c.TableAt(ctx, schema, name, upTo)
@@ -40,7 +40,8 @@ func (c historyCatalog) Changes(ctx context.Context, schema, name string, after,
 	if after.After(upTo) {
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "changes() starts at %s, which is after its end %s", catalog.TimeText(after), catalog.TimeText(upTo))
 	}
-	// A reader goes on from the end, and would never learn of a replacement that this call has missed.
+	// The client continues from the end, and would never notice a replacement of the table that this call missed. So no
+	// catalog change may commit at or below the end from now on.
 	client, end := c.compiler.cluster, hlc.TimestampOf(upTo.Add(time.Microsecond))-1
 	client.Clock.Observe(end)
 	if err := client.Lease.CloseCatalog(ctx, c.sources.statement, end); err != nil {
@@ -69,7 +70,7 @@ func (c historyCatalog) Changes(ctx context.Context, schema, name string, after,
 
 const copyAgain = "Copy the table again with AS OF SYSTEM TIME, and read the changes from that time on."
 
-// nameLost is the error about a table that does not have its name at the end of an interval.
+// nameLost returns the error for a table that no longer has its name at the end of an interval.
 func nameLost(meta *metastore.MetaSnapshot, t *catalog.Table, end uint64) error {
 	if r, ok := meta.RetiredByID(t.ID); ok && r.At <= end {
 		cause, hint := string(r.Cause), copyAgain
@@ -89,7 +90,7 @@ func nameLost(meta *metastore.MetaSnapshot, t *catalog.Table, end uint64) error 
 		WithHint("Read the changes up to now, under the name %s.", now.QualifiedName())
 }
 
-// checkColumns refuses an interval in which a column's name has got other values without a write.
+// checkColumns refuses an interval in which the values under a column name changed without a write.
 func checkColumns(meta *metastore.MetaSnapshot, first, last *catalog.Table) error {
 	before, ok := columnsAt(meta, first)
 	after, ok2 := columnsAt(meta, last)
@@ -114,7 +115,7 @@ func checkColumns(meta *metastore.MetaSnapshot, first, last *catalog.Table) erro
 	return nil
 }
 
-// columnsAt returns the columns of a table of the past with their ids, and with the enum labels of then.
+// columnsAt returns the columns of a historical table with their ids, and with the enum labels of that time.
 func columnsAt(meta *metastore.MetaSnapshot, past *catalog.Table) ([]catalog.Column, bool) {
 	stored, ok := meta.Stored(past.ID)
 	if !ok {

@@ -35,8 +35,8 @@ type Config struct {
 	CacheBytes  int64                    // approximate size limit of the plan cache
 }
 
-// Compiler parses, binds and optimizes statements, and caches the results.
-// It is safe for concurrent use. The tx of its methods is as for sessionctx.Manager.Transaction.
+// Compiler parses, binds and optimizes statements, and caches the results. It is safe for concurrent use. The parameter
+// tx of its methods has the same meaning as in sessionctx.Manager.Transaction.
 type Compiler struct {
 	// Searcher must be set before the first statement is compiled.
 	Searcher Searcher
@@ -118,7 +118,7 @@ func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Tran
 	if err != nil {
 		return nil, withoutPassword(text, err)
 	}
-	if in.PostgreSQL && len(statements) != 1 { // The protocol runs them one by one.
+	if in.PostgreSQL && len(statements) != 1 { // The PostgreSQL server runs the statements one by one.
 		return &Statement{Script: split(text, statements), Bound: &sql.BoundStatement{}, Scope: in}, nil
 	}
 	switch len(statements) {
@@ -134,7 +134,7 @@ func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Tran
 		state = c.withClock(ctx, state, tx)
 		reads.statement = state
 		bound, err = sql.BindIn(state.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
-		if reads.setConfig && reads.settings { // A setting may have become a constant before set_config was met.
+		if reads.setConfig && reads.settings { // A setting may have been folded to a constant before the binder reached set_config.
 			bound, err = sql.BindIn(state.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
 		}
 		if err != nil {
@@ -145,7 +145,7 @@ func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Tran
 		}
 		return checkWayBack(ctx, &binding{c, in, &sources{text: text, tx: tx, statement: state, lakes: reads.lakes, postgres: in.PostgreSQL}}, statements[0], declared)
 	}
-	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetDiscardStmt() != nil { // They must be able to lift any timeout.
+	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetDiscardStmt() != nil { // SET and DISCARD run without the timeout, so that they can always lift it.
 		err = bind(ctx, state)
 	} else {
 		err = c.Planning(ctx, state, tx, cluster.NewID(), listed(statements[0], text), bind)
@@ -165,7 +165,7 @@ func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Tran
 		}
 		d.Result = arrow.NewSchema(fields, new(d.Result.Metadata()))
 	}
-	if statements[0].Tree.GetVariableSetStmt() != nil { // MySQL has SET PASSWORD.
+	if statements[0].Tree.GetVariableSetStmt() != nil { // The text may hold a password, as in MySQL's SET PASSWORD.
 		text = listed(statements[0], text)
 	}
 	st := &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}
@@ -193,8 +193,8 @@ func (c *Compiler) Rebind(ctx context.Context, state stmtstate.State, tx *txn.Tr
 	return c.BindAgain(ctx, state, tx, st)
 }
 
-// BindAgain compiles a statement with the current metadata. It fails if the result types have
-// changed, or if the parameters cannot keep theirs.
+// BindAgain compiles a statement with the current metadata. It fails if the result types have changed, or if the
+// parameters cannot keep their types.
 func (c *Compiler) BindAgain(ctx context.Context, state stmtstate.State, tx *txn.Transaction, st *Statement) (*Statement, error) {
 	fresh, err := c.variant(st.Scope, st.Text, st.variant, func(version uint64) (*Statement, error) {
 		return c.bind(ctx, state, tx, st.Scope, st.Text, version, st.declared)
@@ -212,7 +212,7 @@ func (c *Compiler) BindAgain(ctx context.Context, state stmtstate.State, tx *txn
 		}
 	}
 	if !fresh.Schema().Equal(st.Schema()) || !fresh.ParameterSchema().Equal(st.ParameterSchema()) || fresh.Prepared() != st.Prepared() {
-		return nil, c.ResultChanged(ctx, tx, fresh, "a table of the statement was changed: run or prepare it again")
+		return nil, c.ResultChanged(ctx, tx, fresh, "A table of the statement has changed. Run or prepare the statement again.")
 	}
 	return fresh, nil
 }

@@ -45,15 +45,16 @@ func declaredKey(declared []arrow.DataType) string {
 	return key.String()
 }
 
-// CompilePart compiles a part of a statement that has all of its parameters.
+// CompilePart compiles a part of a statement, such as the query of DECLARE, with the statement's scope and parameter
+// types.
 func (c *Compiler) CompilePart(ctx context.Context, state stmtstate.State, tx *txn.Transaction, of *Statement, text string) (*Statement, error) {
 	return c.variant(of.Scope, text, of.variant, func(version uint64) (*Statement, error) {
 		return c.bind(ctx, state, tx, of.Scope, text, version, of.declared)
 	})
 }
 
-// Memo returns what build makes of a statement, and keeps that with the statement. All callers must ask
-// for one type.
+// Memo returns the result of build for a statement, and caches it in the statement. All callers must use the same type
+// T.
 func Memo[T any](st *Statement, build func(*Statement) *T) *T {
 	kept, ok := st.memo.Load().(*T)
 	if !ok {

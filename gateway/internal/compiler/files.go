@@ -32,7 +32,8 @@ func (c *binding) redactsFiles() bool {
 	return c.in.Access(c.snapshot()).Files(privilege.Select) != nil
 }
 
-// redact returns one redacted copy for each set, because the planner recognizes equal scans by its address.
+// redact returns the same redacted copy each time for a set, because the planner recognizes equal scans by the address
+// of their set.
 func (s *sources) redact(set *planner.FileSet) *planner.FileSet {
 	if s.bound {
 		return planner.RedactFiles(set)

@@ -10,10 +10,8 @@ import (
 
 type lakes fileCatalog
 
-// Lakes implements bind.LakeCatalog.
 func (c fileCatalog) Lakes() bind.Lakes { return lakes(c) }
 
-// LakeHistory implements bind.Lakes.
 func (c lakes) LakeHistory(ctx context.Context, format, path, list string) ([]catalog.Column, [][]any, error) {
 	c.sources.files = true
 	columns, rows, err := c.compiler.files.LakeHistory(ctx, c.sources.lakes, format, path, list)
@@ -23,5 +21,4 @@ func (c lakes) LakeHistory(ctx context.Context, format, path, list string) ([]ca
 	return columns, rows, err
 }
 
-// StoresLakeSources implements bind.Lakes.
 func (lakes) StoresLakeSources() bool { return true }

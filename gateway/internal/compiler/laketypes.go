@@ -20,16 +20,16 @@ import (
 const (
 	// lakeTimeout bounds how long a listing waits for the metadata of lake tables.
 	lakeTimeout = 3 * time.Second
-	// lakePause is how long listings then do without the views that have not answered. A tool sends
-	// many of them, and a store that is down must not delay each.
+	// lakePause is how long later listings skip a view that has timed out. A tool sends many listings, and an
+	// unreachable object store must not delay each of them.
 	lakePause = time.Minute
-	// concurrentViews hides the latency of a store.
+	// concurrentViews is how many views are bound at once, to hide the latency of an object store.
 	concurrentViews = 16
 )
 
-// WithLakeTypes returns relations with the present column types of the views that read Delta or
-// Iceberg tables, whose writers may change a type. A view that cannot be read keeps its recorded
-// types. So does one whose tables are slow, with a notice.
+// WithLakeTypes returns relations with the current column types of the views that read Delta or Iceberg tables, whose
+// writers may change a type. A view that cannot be read keeps its recorded types. A view that times out keeps them too,
+// and causes a notice.
 func (c *Compiler) WithLakeTypes(ctx context.Context, state stmtstate.State, in *sessionctx.Scope, relations []*catalog.Table) []*catalog.Table {
 	meta := in.Catalog(c.cluster.Current())
 	readsLake := lakeReaders(meta.Views, meta.Objects)

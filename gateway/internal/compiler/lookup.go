@@ -28,7 +28,6 @@ func (c relationCatalog) Table(ctx context.Context, schema, name string) (*catal
 	return t, err
 }
 
-// ForFlight implements bind.PostgresCatalog.
 func (c sessionCatalog) ForFlight() bind.Catalog {
 	in := *c.in
 	in.PostgreSQL = false
@@ -58,9 +57,8 @@ func (c relationCatalog) TableNames(_ context.Context, schema string) []string {
 	return slices.Compact(names)
 }
 
-// lookup finds a table that a session sees. One that is not there may have been
-// made through another gateway a moment ago, so the meta group is asked before
-// the answer is no.
+// lookup finds a table that a session sees. A missing table may have just been created through another gateway, so
+// lookup refreshes the metadata before it reports an error.
 func (c *Compiler) lookup(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
 	if t, ok := in.Find(c.cluster.Current(), schema, name); ok {
 		return t, nil

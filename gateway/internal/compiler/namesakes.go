@@ -47,7 +47,7 @@ func (c historyCatalog) requireNamesakes(meta *metastore.MetaSnapshot, past *cat
 		}
 		if dropped && t.Kind() == catalog.KindView && !a.Owns(t.ACL) {
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for the history of table %s", past.QualifiedName()).
-				WithDetail("The view %s has taken its name, and may show less.", t.QualifiedName()).WithHint("The table's owner can copy its rows with CREATE TABLE AS.")
+				WithDetail("The view %s has taken its name, and may hide some of its data.", t.QualifiedName()).WithHint("The table's owner can copy its rows with CREATE TABLE AS.")
 		}
 		needs = append(needs, need, privilege.Need{Object: privilege.Object{Kind: privilege.Schema, Name: t.Schema}, Privileges: privilege.Usage, Role: c.in.Role})
 	}

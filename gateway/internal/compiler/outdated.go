@@ -16,9 +16,9 @@ import (
 	"skein/sqlstate"
 )
 
-// bindFailure returns the error of a statement that does not bind. If it binds to the definitions of its
-// transaction's snapshot, a concurrent change is at fault, and the error is 40001. A dropped table
-// keeps its 42P01, by which clients test whether a table exists.
+// bindFailure returns the error of a statement that does not bind. If the statement binds to the definitions of its
+// transaction's snapshot, a concurrent change is the cause, and the error is 40001. A dropped table keeps its 42P01,
+// which clients use to test whether a table exists.
 func (c *Compiler) bindFailure(ctx context.Context, state stmtstate.State, tx *txn.Transaction, in *sessionctx.Scope, s *sql.Statement, declared []arrow.DataType, cause error) error {
 	t, _ := c.sessions.Transaction(ctx, tx) // The call has reported an ended session already.
 	_, then := t.FixedSnapshot()
@@ -26,7 +26,7 @@ func (c *Compiler) bindFailure(ctx context.Context, state stmtstate.State, tx *t
 		return cause
 	}
 	meta, now := *then, c.cluster.Current().Meta
-	meta.Hidden = now.Hidden // It has the tables that the transaction has created since.
+	meta.Hidden = now.Hidden // Hidden has the tables that the transaction has created since its snapshot.
 	if sqlstate.CodeOf(cause) == sqlstate.UndefinedTable {
 		dropped := func(t *catalog.Table) bool { return now.Relation(t.ID) == nil }
 		meta.Tables, meta.Views = slices.DeleteFunc(slices.Clone(meta.Tables), dropped), slices.DeleteFunc(slices.Clone(meta.Views), dropped)
@@ -38,14 +38,15 @@ func (c *Compiler) bindFailure(ctx context.Context, state stmtstate.State, tx *t
 	return t.Outdated(cause)
 }
 
-// blamesStatement reports whether an error says that a statement does not fit the definitions. A revoked privilege counts at once.
+// blamesStatement reports whether an error says that a statement does not fit the definitions. A missing privilege does
+// not count, because a revocation takes effect at once.
 func blamesStatement(err error) bool {
 	code := sqlstate.CodeOf(err)
 	return code != sqlstate.InsufficientPrivilege && slices.Contains([]sqlstate.Code{"0A", "22", "3F", "42"}, code[:2])
 }
 
-// ResultChanged returns the error of a statement that has other result or parameter types now than its client
-// was told. That is 40001 if one of its relations has changed after the transaction's snapshot.
+// ResultChanged returns the error for a statement whose result or parameter types differ from those that its client
+// received. The code is 40001 if one of its relations changed after the transaction's snapshot.
 func (c *Compiler) ResultChanged(ctx context.Context, tx *txn.Transaction, now *Statement, hint string) error {
 	cause := sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").WithHint("%s", hint)
 	t, _ := c.sessions.Transaction(ctx, tx) // The call has reported an ended session already.

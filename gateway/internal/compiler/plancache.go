@@ -18,34 +18,32 @@ import (
 	"skein/sql"
 )
 
-// Bounds of what a gateway keeps of statements.
+// The limits of a gateway's plan cache.
 const (
 	maxStatements = 4096
-	// maxTemplates is larger: a statement has one for each set of tablets that its
-	// parameters may lead to.
+	// maxTemplates bounds the cached plans. A statement has one for each set of tablets that its parameters can select.
 	maxTemplates = 8192
-	// maxCachedText is the largest statement that is kept.
+	// maxCachedText is the length of the longest statement that is cached.
 	maxCachedText = 16 << 10
 	// treeFactor estimates the memory of a bound statement from its text.
 	treeFactor    = 32
 	statementBase = 4 << 10
 	// constantFactor estimates the memory of a plan's constants from the text.
 	constantFactor = 4
-	// growth is by what factor the rows of a table, or the workers, may change before
-	// plans are made anew.
+	// growth is the factor by which the row count of a table, or the number of workers, may change before a query is
+	// optimized again.
 	growth = 2
-	// fewRows is a size below which growth changes no plan.
+	// fewRows is the row count below which growth does not cause a new plan.
 	fewRows = 1000
 )
 
-// planCache keeps bound statements by their text, and distributed plans by
-// statement and tablets, both with their parameters open. What it holds is good
-// for one metadata version. It is safe for concurrent use.
+// planCache caches bound statements by their text, and distributed plans by statement and tablets. Both still contain
+// their parameters. An entry is valid for one metadata version. The cache is safe for concurrent use.
 type planCache struct {
 	statements *lru.Cache[statementKey, *Statement]
 	templates  *lru.Cache[templateKey, *coordinator.Template]
 
-	hits, misses, custom atomic.Uint64 // of executions that asked for a template
+	hits, misses, custom atomic.Uint64 // counts of the executions that looked for a template
 }
 
 func newPlanCache(bytes int64) *planCache {
@@ -55,17 +53,16 @@ func newPlanCache(bytes int64) *planCache {
 	}
 }
 
-// templateKey names a template: the plan of a statement over certain tablets.
+// templateKey identifies a template, which is the plan of a statement for a certain set of tablets.
 type templateKey struct {
 	open    *openPlan
 	tablets string
 }
 
-// statementKey names a statement: what names in it mean, its text, and its parameter types.
+// statementKey identifies a statement by the scope of its names, its text, and its parameter types.
 type statementKey struct{ scope, text, variant string }
 
-// statement returns the kept statement of a text in a scope, if it was bound
-// against that metadata version.
+// statement returns the cached statement for a text in a scope, if it was bound against the given metadata version.
 func (c *planCache) statement(in *sessionctx.Scope, text, variant string, version uint64) (*Statement, bool) {
 	st, ok := c.statements.Get(statementKey{in.Key, text, variant})
 	if !ok || st.version != version {
@@ -74,32 +71,32 @@ func (c *planCache) statement(in *sessionctx.Scope, text, variant string, versio
 	return st, true
 }
 
-// keep stores a bound statement. Those that define tables are run once, and those that
-// read files, settings or the past must read them again.
+// keep caches a bound statement. It skips DDL, which runs only once, and statements that read files, settings or
+// history, which must be bound for each execution.
 func (c *planCache) keep(st *Statement) {
 	if st.Cacheable && !st.reads.unversioned() && len(st.Text) <= maxCachedText {
 		c.statements.Put(statementKey{st.Scope.Key, st.Text, st.variant}, st, statementBase+treeFactor*int64(len(st.Text))+int64(len(st.variant)))
 	}
 }
 
-// openPlan is a query's tree, optimized with its parameters open.
+// openPlan is a query's tree, optimized without the values of its parameters.
 type openPlan struct {
 	root    planner.Node
-	steers  bool // parameters decide what the best plan is
+	steers  bool // the best plan depends on the values of the parameters
 	sizes   []tableSize
-	workers int // for which it was optimized
-	// fresh is the newest snapshot whose sizes were near enough to sizes.
+	workers int // the number of workers for which it was optimized
+	// fresh is the newest snapshot whose table sizes were found to be close enough to sizes.
 	fresh atomic.Pointer[cluster.Snapshot]
 }
 
-// tableSize is the number of rows that a table was thought to have.
+// tableSize is the estimated row count of a table at the time of optimization.
 type tableSize struct {
 	table catalog.TableID
 	rows  uint64
 }
 
-// open returns the tree of a query, optimized anew when tables or the cluster have
-// grown or shrunk much since it was.
+// open returns the optimized tree of a query. It optimizes the query again if a table or the cluster has grown or
+// shrunk a lot.
 func (c *Compiler) open(ctx context.Context, state stmtstate.State, st *Statement, q *sql.Query, snap *cluster.Snapshot) (*openPlan, error) {
 	if o := st.opened.Load(); o != nil && o.stillGood(snap) {
 		return o, nil

@@ -16,8 +16,8 @@ import (
 	"skein/sqlstate"
 )
 
-// RebindReaders binds the views, policies and functions again that use a column whose type differs in an altered
-// table, also through views. Materialized views and functions keep the types of their results.
+// RebindReaders rebinds the views, policies and functions that use a column whose type has changed in an altered table,
+// directly or through views. Materialized views and functions keep the types of their results.
 func (c *Compiler) RebindReaders(ctx context.Context, state stmtstate.State, tx *txn.Transaction, altered *catalog.Table) (rebound []metastore.Rebound, _ error) {
 	scope, err := c.sessions.Scope(ctx, state, tx)
 	if err != nil {
@@ -65,7 +65,7 @@ func withFormerKey(committed *metastore.MetaSnapshot, t *catalog.Table) *catalog
 	return t
 }
 
-// reader is a stored query of a relation or a function.
+// reader is the stored query of a view, a policy or a function.
 type reader struct {
 	metastore.Rebound
 	relation *catalog.Table
@@ -134,8 +134,8 @@ func (r *reader) explain(altered *catalog.Table, err error) error {
 		WithHint("Change or drop %s in Skein.", name)
 }
 
-// alteredCatalog has the new definition of one table. Its queries do not run, so it checks only the privilege
-// on files, which binding reads.
+// alteredCatalog is a bindCatalog with the new definition of one table. The queries that are bound with it do not run,
+// so it checks no privileges except the one on files, because binding itself reads files.
 type alteredCatalog struct {
 	*bindCatalog
 	altered *catalog.Table

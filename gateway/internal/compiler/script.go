@@ -34,8 +34,8 @@ type Script struct {
 	firstCommit int
 }
 
-// unknownResult stands in for the result of a script with SchemaUnknown. Only JDBC gets
-// to see it, because that driver takes a schema without columns for that of an update.
+// unknownResult is the placeholder for the result of a script with SchemaUnknown. Only JDBC receives it, because that
+// driver treats a schema without columns as that of an update.
 var unknownResult = arrow.NewSchema([]arrow.Field{{Name: "?column?", Type: catalog.Text, Nullable: true}}, nil)
 
 // script compiles a request with several statements. It runs none of them.
@@ -57,7 +57,7 @@ func (c *Compiler) script(ctx context.Context, state stmtstate.State, tx *txn.Tr
 		st.Result, s.SchemaUnknown = unknownResult, true
 	default:
 		final, err := c.CompileIn(ctx, state, tx, in, s.Statement(last))
-		if err != nil && slices.ContainsFunc(statements[:last], callsSetConfig) { // That may set the search path or the role.
+		if err != nil && slices.ContainsFunc(statements[:last], callsSetConfig) { // set_config may change the search path or the role.
 			st.Result, s.SchemaUnknown = unknownResult, true
 			break
 		}
@@ -99,7 +99,7 @@ func firstCommit(statements []*sql.Statement) int {
 	return len(statements)
 }
 
-// mayDefine reports whether a statement can change what later statements mean.
+// mayDefine reports whether a statement can change how later statements are bound.
 func mayDefine(s *sql.Statement) bool {
 	t := s.Tree
 	return !returnsRows(s) && t.GetInsertStmt() == nil && t.GetUpdateStmt() == nil && t.GetDeleteStmt() == nil && t.GetMergeStmt() == nil ||
@@ -135,7 +135,7 @@ func (s *Script) Len() int { return len(s.spans) }
 // Statement returns the text of statement i, counted from 0.
 func (s *Script) Statement(i int) string { return s.text[s.spans[i][0]:s.spans[i][1]] }
 
-// Refused describes an error that was found in statement i before any has run.
+// Refused describes an error that was found in statement i before any statement has run.
 func (s *Script) Refused(i int, err error) error { return s.locate(i, err, "no statement has run") }
 
 // Failed describes the error of statement i after the earlier ones have run. Tx is the caller's
@@ -158,7 +158,7 @@ func (s *Script) Failed(ctx context.Context, tx *txn.Transaction, i int, err err
 	err = retry.Cause(ctx, err)
 	// Clients repeat a request after 57P03, which would repeat its committed part.
 	if sqlstate.CodeOf(err) == sqlstate.CannotConnectNow && i > s.firstCommit && (s.controls || tx == nil) {
-		cause, _ := errors.AsType[*sqlstate.Error](err) // It has given the code.
+		cause, _ := errors.AsType[*sqlstate.Error](err) // The code above came from such an error.
 		err = sqlstate.New(sqlstate.UnknownTxnOutcome, "the request was cut short: %s", cause.Message).
 			WithHint("Earlier statements may have committed. Check which, before you repeat the request.")
 	}

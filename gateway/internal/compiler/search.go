@@ -38,6 +38,6 @@ func (c historyCatalog) Search(ctx context.Context, query planner.Node, emit fun
 	})
 }
 
-// Snapshot returns the timestamp at which a query reads outside a transaction, or 0 for that of its
-// execution. A query reads the rows that have decided its columns.
+// Snapshot returns the timestamp at which a query must read outside a transaction, or 0 for the time of its execution.
+// A query whose columns were derived from rows, as in PIVOT, must read those same rows.
 func (st *Statement) Snapshot() uint64 { return st.reads.searchedAt }

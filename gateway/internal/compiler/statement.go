@@ -66,38 +66,39 @@ type Statement struct {
 	Scope *sessionctx.Scope
 	// Script is set for a request with several statements. Text and Bound are then empty.
 	Script *Script
-	// OneRowOnly, unless nil, is the error of an execution that changes several rows. It needs a transaction to undo them.
+	// OneRowOnly, unless nil, is the error for an execution that changes more than one row. The statement then needs a
+	// transaction, to undo the changes.
 	OneRowOnly error
 	reads      sources
 
 	declared []arrow.DataType // parameter types taken from arguments; nil entries are implied
-	variant  string           // tells such statements of one text apart in the plan cache
+	variant  string           // distinguishes statements with the same text and different declared types in the plan cache
 
-	opened atomic.Pointer[openPlan]                 // of a query
+	opened atomic.Pointer[openPlan]                 // the optimized tree of a query
 	result atomic.Pointer[coordinator.ResultSchema] // encoded when first asked for
 	memo   atomic.Value                             // see Memo
 }
 
-// sources records what the binder has resolved.
+// sources records what a statement was found to depend on while it was bound.
 type sources struct {
 	files     bool
-	notices   []string // of the inspection of the files
+	notices   []string // from the binder and from the inspection of files
 	settings  bool
-	custom    bool                        // it reads a custom setting
-	setConfig bool                        // it calls set_config
+	custom    bool                        // the statement reads a custom setting
+	setConfig bool                        // the statement calls set_config
 	prepared  string                      // the text of the PREPARE that an EXECUTE names
-	directory bool                        // of objects, which must be current in each execution
-	status    []*flightproto.WorkerStatus // that sizes were taken from
+	directory bool                        // the statement holds a list of objects, which must be current in each execution
+	status    []*flightproto.WorkerStatus // the status from which table sizes were taken
 	backup    bool
-	postgres  bool // the client is one of PostgreSQL
+	postgres  bool // the client uses PostgreSQL's protocol
 	volatile  []volatileRead
 	past      pastReads
-	// searchedAt is when the binder has first read rows, or 0. Outside a transaction, it is their snapshot.
+	// searchedAt is when the binder first ran a query, or 0. Outside a transaction, it is that query's snapshot.
 	searchedAt uint64
-	text       string // under which it reads them
+	text       string // the text under which that query is listed
 	needs      []privilege.Need
 	relations  []resolution
-	former     *cluster.Snapshot // replaces the present metadata, unless nil; it has only Meta
+	former     *cluster.Snapshot // replaces the current metadata, unless nil; only its Meta is set
 	// These three belong to the call that binds. They are cleared afterwards, because the statement outlives the call.
 	tx        *txn.Transaction
 	statement stmtstate.State
@@ -120,7 +121,7 @@ func (st *Statement) ReadsFiles() bool { return st.reads.files }
 // ReadsForBackup reports whether the statement reads stored rows, as a backup does.
 func (st *Statement) ReadsForBackup() bool { return st.reads.backup }
 
-// Notices returns what the binder and the inspection of the statement's files have guessed.
+// Notices returns the notices from binding the statement and from inspecting its files.
 func (st *Statement) Notices() []string { return st.reads.notices }
 
 // EncodedSchema returns the result schema in its wire encodings, with the statement's notices.
@@ -242,7 +243,7 @@ func withPostgresKeys(md arrow.Metadata, bound arrow.Field, from planner.Origin)
 	if oid, ok := bound.Metadata.GetValue(pgtypes.TypeKey); ok {
 		keys, values = append(keys, pgtypes.TypeKey), append(values, oid)
 	}
-	if t := from.Table; t != nil && !t.System && t.AsOf == 0 { // The columns of the past may have had other numbers.
+	if t := from.Table; t != nil && !t.System && t.AsOf == 0 { // Historical columns may have had other numbers.
 		keys = append(keys, pgtypes.TableKey, pgtypes.ColumnKey)
 		values = append(values, fmt.Sprint(pgtypes.ObjectOID(uint64(t.ID))), fmt.Sprint(from.Column+1))
 	}

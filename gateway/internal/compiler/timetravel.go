@@ -24,8 +24,8 @@ import (
 
 // pastReads records how a statement has used AS OF SYSTEM TIME.
 type pastReads struct {
-	now        time.Time // from which its times count; zero if it has none
-	parameters []int     // the ordinals of those in its times, or in the target of ON CONFLICT
+	now        time.Time // the time that relative times count from; zero if the statement has none
+	parameters []int     // the ordinals of the parameters in its times, or in the target of ON CONFLICT
 	// changes is the table of its last call of changes(), or nil.
 	changes *catalog.Table
 	guarded []guardedRead
@@ -51,13 +51,14 @@ func (c historyCatalog) Argument(ordinal int) *planner.Literal {
 	return c.in.Arguments[ordinal-1]
 }
 
-// withTimes binds a statement again if its binding needs the values of parameters. All sets must agree on those.
+// withTimes binds a statement again if its binding needs the values of parameters. Those values must be equal in all
+// parameter sets.
 func (c *Compiler) withTimes(ctx context.Context, tx *txn.Transaction, st *Statement, sets [][]*planner.Literal) (*Statement, error) {
 	if len(st.reads.past.parameters) == 0 || len(sets) == 0 {
 		return st, nil
 	}
 	for _, ordinal := range st.reads.past.parameters {
-		if ordinal > len(sets[0]) { // It belongs to a function that is being defined.
+		if ordinal > len(sets[0]) { // The parameter belongs to a function that is being defined.
 			continue
 		}
 		if slices.ContainsFunc(sets, func(set []*planner.Literal) bool { return !reflect.DeepEqual(set[ordinal-1], sets[0][ordinal-1]) }) {
@@ -75,13 +76,13 @@ func withFirstSet(in *sessionctx.Scope, args *arrowconv.Arguments, caster *arrow
 		types[i] = a.Type
 	}
 	sets, err := caster.Literals(args, types, in.Zone)
-	if err != nil || len(sets) == 0 { // Apply reports it.
+	if err != nil || len(sets) == 0 { // Apply reports the error.
 		return in
 	}
 	return in.WithArguments(sets[0])
 }
 
-// TableAt resolves a name among the committed definitions of a time, and checks today's privileges.
+// TableAt resolves a name among the definitions that were committed at a time, and checks the current privileges.
 func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when time.Time) (*catalog.Table, error) {
 	client := c.compiler.cluster
 	// A time includes all commits of its microsecond. Later reads and commits must lie above it.
@@ -107,7 +108,7 @@ func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when t
 		t, err := c.tableIn(ctx, snap, schema, name, at)
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 			missing = sqlstate.New(sqlstate.UndefinedTable, "table %q did not exist at %s, or its history is gone", written, catalog.TimeText(hlc.TimeOf(at))).
-				WithHint("skein.table_history lists what can be read.")
+				WithHint("The table skein.table_history lists the history that can be read.")
 			continue
 		}
 		if err != nil {
@@ -128,8 +129,8 @@ func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when t
 	return nil, cmp.Or(access.Schema(schema, privilege.Usage), missing)
 }
 
-// tableIn is TableAt for one schema. A table that has been renamed since is found by both names,
-// unless a forgotten table may have had the later one.
+// tableIn is TableAt for one schema. A table that has since been renamed is found under both names, unless the later
+// name may have belonged to a table whose history has been discarded.
 func (c historyCatalog) tableIn(ctx context.Context, snap *cluster.Snapshot, schema, name string, at uint64) (*catalog.Table, error) {
 	now := hlc.TimestampOf(c.Now())
 	present, exists := c.in.Find(snap, schema, name)
@@ -158,7 +159,7 @@ func (c historyCatalog) tableIn(ctx context.Context, snap *cluster.Snapshot, sch
 }
 
 func noHistory(t *catalog.Table) error {
-	kind, hint := string(t.Kind()), "Only lasting tables and materialized views have one."
+	kind, hint := string(t.Kind()), "Only permanent tables and materialized views have a history."
 	switch {
 	case t.System && catalog.ReservedSchema(t.Schema) && t.Temporary == nil:
 		kind = "system table"
@@ -172,7 +173,7 @@ func noHistory(t *catalog.Table) error {
 	return sqlstate.New(sqlstate.WrongObjectType, "%s %q has no history", kind, cluster.DisplayName(t.Schema, t.Name)).WithHint("%s", hint)
 }
 
-// formerName returns the definition that a table, or one whose place it has taken, had at a timestamp.
+// formerName returns the definition that a table, or a table that it has replaced, had at a timestamp.
 func formerName(meta *metastore.MetaSnapshot, t *catalog.Table, at, now uint64) (catalog.FormerDefinition, bool) {
 	candidates := []*catalog.Table{t}
 	for _, r := range meta.Retired {
@@ -203,7 +204,7 @@ func newestTimestamp(snap *cluster.Snapshot, schema, name string, now uint64) ui
 	return cmp.Or(newest, now)
 }
 
-// Withheld returns the ordinals of the columns of a table of the past that the session may not read.
+// Withheld returns the ordinals of the columns of a historical table that the session may not read.
 func (c historyCatalog) Withheld(past *catalog.Table) (ordinals []int, err error) {
 	meta := c.compiler.cluster.Current().Meta
 	readable, err := meta.PastColumns(meta.AccessOf(c.in.Role), past.ID)
@@ -215,14 +216,14 @@ func (c historyCatalog) Withheld(past *catalog.Table) (ordinals []int, err error
 	return ordinals, err
 }
 
-// requirePast checks today's SELECT privilege on a table of the past, and records it with the statement.
+// requirePast checks the current SELECT privilege on a historical table, and records it with the statement.
 func (c historyCatalog) requirePast(meta *metastore.MetaSnapshot, t *catalog.Table, named string) error {
 	if c.in.Role == privilege.System {
 		return nil
 	}
 	needs := []privilege.Need{{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Privileges: privilege.Select, Role: c.in.Role, Past: true}}
 	needs[0].OnColumns = len(t.ACL.ColumnGrants()) > 0 // The binder then checks each column that is read.
-	// A former name must not open a table that has moved to a closed schema.
+	// A former name must not give access to a table that has moved to a schema that the role may not use.
 	schemas, lineage := []string{named}, meta.Lineage(t)
 	if stored, ok := meta.Stored(t.ID); ok {
 		schemas = append(schemas, stored.Schema)

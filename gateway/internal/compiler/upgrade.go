@@ -23,7 +23,8 @@ func (c *binding) checkStoredForms(s *sql.Statement) error {
 	return checkValueRules(s, c.compiler.cluster.Current().Meta.Compatibility)
 }
 
-// checkWayBack refuses a statement that stores a query which the last release cannot bind, while a node may go back to that release.
+// checkWayBack refuses a statement that stores a query which the previous release cannot bind, as long as a node may be
+// rolled back to that release.
 func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []arrow.DataType) error {
 	t := s.Tree
 	stores := t.GetViewStmt() != nil || t.GetCreateFunctionStmt() != nil || t.GetCreatePolicyStmt() != nil || t.GetAlterPolicyStmt() != nil ||
