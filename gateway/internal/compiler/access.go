@@ -4,13 +4,18 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"skein/catalog"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
+	"skein/gateway/internal/txn"
 	"skein/gateway/system"
+	"skein/internal/metastore"
 	"skein/internal/metastore/access"
 	"skein/internal/privilege"
 	"skein/sql/bind"
+	"skein/sqlstate"
 )
 
 // Require checks a privilege, and records it with the statement.
@@ -98,8 +103,6 @@ func asOwner(ctx context.Context, state system.State) system.State {
 	return state
 }
 
-func (c infoCatalog) RoleNames() []bind.ObjectText { return system.RoleNames(c.state()) }
-
 // Needs returns the privileges that the statement was bound under.
 func (st *Statement) Needs() []privilege.Need { return st.reads.needs }
 
@@ -115,4 +118,72 @@ func (c *Compiler) Recheck(ctx context.Context, state stmtstate.State, st *State
 		return cmp.Or(st.Scope.Catalog(snap).CheckNeeds(st.Needs()), st.checkNewNamesakes(snap.Meta))
 	}
 	return nil
+}
+
+// MayLosePolicies reports whether the statement can drop policies that it does not name.
+func (st *Statement) MayLosePolicies() bool {
+	if st.Command == "DROP OWNED" {
+		return true
+	}
+	drops := strings.HasPrefix(st.Command, "DROP ") && st.Command != "DROP POLICY" || strings.HasPrefix(st.Command, "ALTER ") && st.Command != "ALTER POLICY"
+	return drops && strings.Contains(strings.ToLower(st.Text), "cascade")
+}
+
+// WarnsOfAccess reports whether the statement's execution can add a notice about privileges or policies.
+func (st *Statement) WarnsOfAccess() bool { return st.reads.warnsOfAccess }
+
+func warnsOfAccess(c *binding, st *Statement) bool {
+	switch b := st.Bound.Statement.(type) {
+	case *bind.ChangeAccess:
+		if b.Change.Action != privilege.DropOwned {
+			return b.Change.Revoke && b.Change.Action != privilege.OnSettings || len(b.Change.Columns) > 0
+		}
+	case *bind.AlterTable:
+		if slices.ContainsFunc(b.Actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetRowSecurity && a.On }) {
+			return true
+		}
+	}
+	return st.MayLosePolicies() && slices.ContainsFunc(c.in.Catalog(c.snapshot()).Tables, func(t *catalog.Table) bool { return t.RowSecurity != nil })
+}
+
+// Policies finds the policies of a table, and records them with the statement.
+func (c accessCatalog) Policies(t, view *catalog.Table) (*catalog.Table, []catalog.Policy, error) {
+	if c.in.Role == privilege.System && view == nil {
+		return nil, nil, nil
+	}
+	if t.Mirror != "" && t.AsOf == 0 && view == nil && c.in.MayChange(c.snapshot(), t) == nil { // A forced policy would make the mirror skip rows.
+		return nil, nil, nil
+	}
+	need := privilege.Need{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Role: c.in.Role, Past: t.AsOf != 0}
+	if view != nil {
+		need.View = uint64(view.ID)
+	}
+	snap := c.snapshot()
+	found, err := metastore.PoliciesFor(c.in.Catalog(snap), need)
+	if need.Past && sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // The transaction has dropped the table.
+		found, err = metastore.PoliciesFor(snap.Meta, need)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if need.Name = found.Digest(); !c.sources.bound && !slices.Contains(c.sources.needs, need) {
+		c.sources.needs = append(c.sources.needs, need)
+	}
+	return found.Table, found.Policies, nil
+}
+
+// PolicyDigests returns a digest for each table that policies restrict in the statement. Different policies have
+// different digests.
+func (st *Statement) PolicyDigests() (digests []string) {
+	for _, n := range st.Needs() {
+		if metastore.HidesRows(n) {
+			digests = append(digests, n.Name)
+		}
+	}
+	return digests
+}
+
+// IngestCheck binds the policies for the rows that an ingest adds to a table. The result is nil if all rows pass.
+func (c *Compiler) IngestCheck(ctx context.Context, state stmtstate.State, tx *txn.Transaction, in *sessionctx.Scope, t *catalog.Table) (*bind.RowCheck, error) {
+	return bind.IngestCheck(state.Context(ctx), in.Session, c.catalog(in, &sources{tx: tx, statement: state}), t)
 }

@@ -6,7 +6,9 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/internal/base/notice"
+	"skein/internal/files/icebergrest"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/bind"
@@ -45,4 +47,45 @@ func (s *sources) redact(set *planner.FileSet) *planner.FileSet {
 		s.redacted[set] = planner.RedactFiles(set)
 	}
 	return s.redacted[set]
+}
+
+type lakes fileCatalog
+
+func (c fileCatalog) Lakes() bind.Lakes { return lakes(c) }
+
+func (c lakes) LakeHistory(ctx context.Context, format, path, list string) ([]catalog.Column, [][]any, error) {
+	c.sources.files = true
+	columns, rows, err := c.compiler.files.LakeHistory(ctx, c.sources.lakes, format, path, list)
+	if c.redactsFiles() {
+		err = planner.WithoutFileContents(err)
+	}
+	return columns, rows, err
+}
+
+func (lakes) StoresLakeSources() bool { return true }
+
+func (c lakes) CatalogNames() (names []string, readable bool) {
+	c.sources.files = true // The statement is bound again for each execution.
+	// The check uses new sources, so that it is not recorded as a privilege that the statement needs.
+	return c.compiler.catalogs.Names(), accessCatalog{&binding{c.compiler, c.in, new(sources)}}.Require(nil, privilege.Select, nil) == nil
+}
+
+func anyName(string) bool { return true }
+
+func (c lakes) Namespaces(ctx context.Context, catalog string) (rows [][]any, _ error) {
+	found, err := c.compiler.catalogs.List(ctx, catalog, icebergrest.Filter{Namespace: anyName})
+	for _, n := range found {
+		rows = append(rows, []any{n.Name})
+	}
+	return rows, err
+}
+
+func (c lakes) NamespaceTables(ctx context.Context, catalog, namespace string) (rows [][]any, _ error) {
+	found, err := c.compiler.catalogs.List(ctx, catalog, icebergrest.Filter{Only: namespace, Namespace: anyName, Table: anyName})
+	for _, n := range found {
+		for _, t := range n.Tables {
+			rows = append(rows, []any{n.Name, t.Name})
+		}
+	}
+	return rows, err
 }

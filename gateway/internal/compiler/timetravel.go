@@ -237,3 +237,20 @@ func (c historyCatalog) requirePast(meta *metastore.MetaSnapshot, t *catalog.Tab
 	c.sources.needs = append(c.sources.needs, needs...)
 	return meta.CheckNeeds(needs)
 }
+
+// NoteBackup implements bind.BackupCatalog.
+func (c historyCatalog) NoteBackup() { c.sources.backup = true }
+
+func (c historyCatalog) WithSnapshotLabels(ctx context.Context, t *catalog.Table) (*catalog.Table, error) {
+	in, err := c.compiler.sessions.Transaction(ctx, c.sources.tx)
+	if len(catalog.EnumsOf(t.Columns)) == 0 {
+		return t, err
+	}
+	c.sources.settings = true // The plan is valid for one transaction, so it must not be cached.
+	if in == nil {
+		return t, err
+	}
+	then := *t
+	then.Columns = in.Snapshot.Catalog().ColumnsWithEnums(t.Columns)
+	return &then, nil
+}

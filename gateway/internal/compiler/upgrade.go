@@ -2,6 +2,7 @@ package compiler
 
 import (
 	"context"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -40,4 +41,18 @@ func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []
 	}
 	return sqlstate.New(sqlstate.ObjectNotInState, "a definition that release 0.4 cannot read is not available while the cluster's upgrade is not finalized").
 		WithDetail("That release would fail with: %v", err).WithHint("Run skein admin upgrade finalize.")
+}
+
+func (c upgradeCatalog) Compatibility() compat.Cluster {
+	return c.compiler.cluster.Current().Meta.Compatibility
+}
+
+// checkValueRules refuses a definition whose comment asks for PostgreSQL's value rules, until the upgrade is finalized.
+// Gateways of the previous release would ignore the comment, and no session can have those rules before then.
+func checkValueRules(s *sql.Statement, cluster compat.Cluster) error {
+	if !strings.Contains(s.Text[s.Start:s.End], "value_rules=postgresql") || cluster.Open(compat.PostgresValues) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "a definition with PostgreSQL's value rules is not available while the cluster's upgrade is not finalized").
+		WithHint("Run skein admin upgrade finalize.")
 }

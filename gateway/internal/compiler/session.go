@@ -6,9 +6,44 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/gateway/session"
+	"skein/internal/base/notice"
 	"skein/sql"
 	"skein/sql/bind"
 )
+
+func (c sessionCatalog) ForFlight() bind.Catalog {
+	in := *c.in
+	in.PostgreSQL = false
+	return c.compiler.catalog(&in, c.sources)
+}
+
+// Notice adds a notice of the binder to the statement.
+func (c sessionCatalog) Notice(text string) {
+	if !c.sources.bound {
+		c.sources.notices = new(notice.List).Add(append(c.sources.notices, text)...)
+	}
+}
+
+func (c sessionCatalog) WithSearchPath(path []string) bind.Catalog {
+	return c.compiler.catalog(c.in.WithSearchPath(path), c.sources)
+}
+
+func (c sessionCatalog) NoteSetConfig() { c.sources.setConfig = true }
+
+func (c sessionCatalog) SetsConfig() bool { return c.sources.setConfig }
+
+func (sessionCatalog) IsCustomSetting(name string) bool { return session.IsCustom(name) }
+
+func (c sessionCatalog) Setting(ctx context.Context, name string) (string, error) {
+	c.sources.settings, c.sources.custom = true, c.sources.custom || session.IsCustom(name)
+	settings, err := c.compiler.sessions.Settings(ctx, c.sources.tx)
+	if err != nil {
+		return "", err
+	}
+	one, err := settings.Show(name)
+	return one.Value, err
+}
 
 // Prepared keeps the statement that is being bound out of the plan cache, as a setting does.
 func (c sessionCatalog) Prepared(ctx context.Context, name string) (*bind.Prepare, error) {

@@ -7,26 +7,20 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/sessionctx"
-	"skein/gateway/session"
 	"skein/gateway/system"
+	"skein/internal/exec/scalar/objectfn"
+	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
-func (c relationCatalog) Relation(id catalog.TableID) *catalog.Table {
-	t := c.in.Catalog(c.snapshot()).Relation(id)
-	c.resolved("", "", t)
-	return t
+func (c infoCatalog) FunctionOID(o *catalog.Object) int64 {
+	state := c.state()
+	return state.FunctionOID(o)
 }
 
-func (c relationCatalog) ReferencesTo(id catalog.TableID) []catalog.Reference {
-	return c.in.Catalog(c.snapshot()).ReferencesTo(id)
-}
-
-func (c relationCatalog) IndexElsewhere(t *catalog.Table, name string) bool {
-	return slices.ContainsFunc(c.in.Catalog(c.snapshot()).Tables, func(other *catalog.Table) bool {
-		return other.Schema == t.Schema && other.Name != t.Name && other.IndexNamed(name) >= 0
-	})
+func (c infoCatalog) FunctionTexts(describer string) []bind.ObjectText {
+	return system.FunctionTexts(c.describedState(), describer)
 }
 
 func (c infoCatalog) RelationOID(ctx context.Context, schema, name string) (int64, error) {
@@ -44,22 +38,6 @@ func (c infoCatalog) SchemaOID(name string) (int64, error) {
 	}
 	state := c.state()
 	return state.SchemaOID(name), nil
-}
-
-func (c sessionCatalog) NoteSetConfig() { c.sources.setConfig = true }
-
-func (c sessionCatalog) SetsConfig() bool { return c.sources.setConfig }
-
-func (sessionCatalog) IsCustomSetting(name string) bool { return session.IsCustom(name) }
-
-func (c sessionCatalog) Setting(ctx context.Context, name string) (string, error) {
-	c.sources.settings, c.sources.custom = true, c.sources.custom || session.IsCustom(name)
-	settings, err := c.compiler.sessions.Settings(ctx, c.sources.tx)
-	if err != nil {
-		return "", err
-	}
-	one, err := settings.Show(name)
-	return one.Value, err
 }
 
 func (c infoCatalog) Comments() []bind.ObjectText { return system.Comments(c.describedState()) }
@@ -109,3 +87,43 @@ func (c *binding) describedState() system.State {
 	state.Meta = c.in.Definitions(state.Meta)
 	return state
 }
+
+// Directory refreshes the metadata first, so that it includes objects that other gateways have just created or dropped.
+func (c infoCatalog) Directory(ctx context.Context, class objectfn.Class) (objectfn.Directory, error) {
+	if !c.sources.directory {
+		if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
+			return objectfn.Directory{}, err
+		}
+		if !c.sources.bound {
+			c.sources.directory = true
+		}
+	}
+	switch class { // A dump names functions and types through these two classes.
+	case objectfn.Signature:
+		return system.Signatures(c.describedState(), c.in.Schemas(""))
+	case objectfn.Type:
+		return system.Directory(c.describedState(), class, c.in.Schemas(""))
+	}
+	return system.Directory(c.state(), class, c.in.Schemas(""))
+}
+
+// Sizes polls the workers once for each statement.
+func (c infoCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
+	state := asOwner(ctx, c.state())
+	if state.Status = c.sources.status; state.Status == nil {
+		state.Status = c.compiler.cluster.Monitor.Polled(ctx).Status()
+	}
+	if !c.sources.bound {
+		c.sources.status = state.Status
+	}
+	return system.Sizes(state)
+}
+
+func (c infoCatalog) EnumNames() []catalog.EnumName {
+	return system.EnumNames(c.state(), func(o *catalog.Object) bool {
+		found, _ := c.ObjectsNamed(privilege.Type, "", o.Name) // The lookup can fail only if it names a schema.
+		return len(found) > 0 && found[0].ID == o.ID
+	})
+}
+
+func (c infoCatalog) RoleNames() []bind.ObjectText { return system.RoleNames(c.state()) }

@@ -10,9 +10,8 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
-	"skein/internal/base/notice"
+	"skein/internal/metastore"
 	"skein/internal/privilege"
-	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -26,22 +25,6 @@ func (c relationCatalog) Table(ctx context.Context, schema, name string) (*catal
 	t, err := c.compiler.lookup(ctx, c.in, schema, name)
 	c.resolved(schema, name, t)
 	return t, err
-}
-
-func (c sessionCatalog) ForFlight() bind.Catalog {
-	in := *c.in
-	in.PostgreSQL = false
-	return c.compiler.catalog(&in, c.sources)
-}
-
-// NoteBackup implements bind.BackupCatalog.
-func (c historyCatalog) NoteBackup() { c.sources.backup = true }
-
-// Notice adds a notice of the binder to the statement.
-func (c sessionCatalog) Notice(text string) {
-	if !c.sources.bound {
-		c.sources.notices = new(notice.List).Add(append(c.sources.notices, text)...)
-	}
 }
 
 func (c relationCatalog) TableNames(_ context.Context, schema string) []string {
@@ -106,4 +89,85 @@ func (c *Compiler) LookupRelation(ctx context.Context, in *sessionctx.Scope, sch
 // UndefinedTable returns the error for a table that does not exist.
 func UndefinedTable(schema, name string) error {
 	return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", cluster.DisplayName(schema, name))
+}
+
+// Sequence reads fresh metadata, because a definition is derived from its result.
+func (c relationCatalog) Sequence(ctx context.Context, schema, name string) (*catalog.Sequence, error) {
+	if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
+		return nil, err
+	}
+	q, err := c.compiler.LookupSequence(ctx, c.in, schema, name)
+	if err != nil {
+		return nil, err
+	}
+	return &q.Sequence, nil
+}
+
+// LookupSequence finds a sequence that a session sees.
+func (c *Compiler) LookupSequence(ctx context.Context, in *sessionctx.Scope, schema, name string) (*metastore.SequenceState, error) {
+	t, err := c.lookup(ctx, in, schema, name)
+	if err != nil {
+		return nil, err
+	}
+	q := in.Catalog(c.cluster.Current()).SequenceNamed(t.Schema, t.Name)
+	if q == nil {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not a sequence", t.QualifiedName())
+	}
+	return q, nil
+}
+
+// LookupAny finds a relation of any kind that a session sees.
+func (c *Compiler) LookupAny(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
+	return c.lookup(ctx, in, schema, name)
+}
+
+func (c *binding) ObjectsNamed(kind privilege.Kind, schema, name string) (found []*catalog.Object, _ error) {
+	meta := c.in.Catalog(c.snapshot())
+	for _, in := range c.in.Schemas(schema) {
+		for _, o := range meta.Objects {
+			if o.Name != name || o.Schema != in || o.Kind() != kind || slices.ContainsFunc(found, o.SameSignature) {
+				continue
+			}
+			if err := meta.AccessOf(c.in.Role).Schema(in, privilege.Usage); err == nil {
+				found = append(found, o)
+			} else if schema != "" {
+				return nil, err
+			}
+		}
+	}
+	return found, nil
+}
+
+func (c relationCatalog) Object(id catalog.ObjectID) *catalog.Object {
+	return c.in.Catalog(c.snapshot()).Object(id)
+}
+
+func (c relationCatalog) RequireObject(o *catalog.Object, wanted privilege.Set, view *catalog.Table) error {
+	if !c.sources.bound && !slices.Contains(c.sources.relations, resolution{object: o}) {
+		c.sources.relations = append(c.sources.relations, resolution{object: o})
+	}
+	if c.in.Role == privilege.System && view == nil || wanted == 0 {
+		return nil
+	}
+	need := privilege.Need{Object: privilege.Object{Kind: o.Kind(), ID: uint64(o.ID)}, Privileges: wanted, Role: c.in.Role}
+	if view != nil {
+		need.View = uint64(view.ID)
+	}
+	return c.need(need)
+}
+
+func (c relationCatalog) Relation(id catalog.TableID) *catalog.Table {
+	t := c.in.Catalog(c.snapshot()).Relation(id)
+	c.resolved("", "", t)
+	return t
+}
+
+func (c relationCatalog) ReferencesTo(id catalog.TableID) []catalog.Reference {
+	return c.in.Catalog(c.snapshot()).ReferencesTo(id)
+}
+
+func (c relationCatalog) IndexElsewhere(t *catalog.Table, name string) bool {
+	return slices.ContainsFunc(c.in.Catalog(c.snapshot()).Tables, func(other *catalog.Table) bool {
+		return other.Schema == t.Schema && other.Name != t.Name && other.IndexNamed(name) >= 0
+	})
 }
