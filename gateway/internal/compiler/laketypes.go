@@ -20,9 +20,9 @@ import (
 const (
 	// lakeTimeout bounds how long a listing waits for the metadata of lake tables.
 	lakeTimeout = 3 * time.Second
-	// lakePause is how long later listings skip a view that has timed out. A tool sends many listings, and an
+	// lakeBackoff is how long later listings skip a view that has timed out. A tool sends many listings, and an
 	// unreachable object store must not delay each of them.
-	lakePause = time.Minute
+	lakeBackoff = time.Minute
 	// concurrentViews is how many views are bound at once, to hide the latency of an object store.
 	concurrentViews = 16
 )
@@ -46,7 +46,7 @@ func (c *Compiler) WithLakeTypes(ctx context.Context, state stmtstate.State, in 
 			continue
 		}
 		group.Go(func() error {
-			if since, slow := c.files.SlowViews.Load(v.ID); !slow || time.Since(since.(time.Time)) > lakePause {
+			if since, slow := c.files.SlowViews.Load(v.ID); !slow || time.Since(since.(time.Time)) > lakeBackoff {
 				c.files.SlowViews.Delete(v.ID)
 				if current := c.withPresentTypes(limited, state, in, v); current != nil {
 					relations[i] = current

@@ -75,7 +75,7 @@ func matchColumns(a metastore.Access, past, stored, namesake *catalog.Table, wit
 }
 
 // withholds reports whether a namesake hides the column with an ordinal from the role.
-func (p *pastReads) withholds(past *catalog.Table, ordinal int) bool {
+func (p *historicalReads) withholds(past *catalog.Table, ordinal int) bool {
 	return slices.ContainsFunc(p.guarded, func(r guardedRead) bool {
 		return r.Table == past.ID && slices.Contains(r.withheld, past.ColumnID(ordinal))
 	})

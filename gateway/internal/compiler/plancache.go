@@ -81,10 +81,10 @@ func (c *planCache) keep(st *Statement) {
 
 // openPlan is a query's tree, optimized without the values of its parameters.
 type openPlan struct {
-	root    planner.Node
-	steers  bool // the best plan depends on the values of the parameters
-	sizes   []tableSize
-	workers int // the number of workers for which it was optimized
+	root           planner.Node
+	valueDependent bool // the best plan depends on the values of the parameters
+	sizes          []tableSize
+	workers        int // the number of workers for which it was optimized
 	// fresh is the newest snapshot whose table sizes were found to be close enough to sizes.
 	fresh atomic.Pointer[cluster.Snapshot]
 }
@@ -105,7 +105,7 @@ func (c *Compiler) open(ctx context.Context, state stmtstate.State, st *Statemen
 	if err != nil {
 		return nil, fmt.Errorf("optimizing the plan: %w", err)
 	}
-	o := &openPlan{root: root, steers: planner.ParamsSteer(root), workers: snap.WorkerCount()}
+	o := &openPlan{root: root, valueDependent: planner.ParamsSteer(root), workers: snap.WorkerCount()}
 	for _, t := range coordinator.ScannedTables(root, nil) {
 		o.sizes = append(o.sizes, tableSize{t.ID, snap.Stats[t.ID].Rows})
 	}
@@ -143,7 +143,7 @@ func (c *Compiler) Plan(ctx context.Context, state stmtstate.State, st *Statemen
 	if err != nil {
 		return nil, err
 	}
-	if open.steers {
+	if open.valueDependent {
 		return c.customJob(ctx, state, st, set)
 	}
 	j := &coordinator.Job{Root: open.root, Args: set}

@@ -11,8 +11,8 @@ import (
 	"skein/planner"
 )
 
-// Searcher runs f as a query with a text, under the limits of the caller's session. It passes on the query's state, the
-// transaction to read in, which is tx or else the session's, and an id for the query.
+// Searcher runs f as a query, listed under text and subject to the limits of the caller's session. It passes f the
+// query's state, the transaction to read in, which is tx or else the session's, and an id for the query.
 type Searcher func(ctx context.Context, state stmtstate.State, tx *txn.Transaction, text string, f func(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string) error) error
 
 // Search runs a query whose rows decide the columns of the statement. The binder has checked the privileges.

@@ -92,7 +92,7 @@ type sources struct {
 	backup    bool
 	postgres  bool // the client uses PostgreSQL's protocol
 	volatile  []volatileRead
-	past      pastReads
+	past      historicalReads
 	// searchedAt is when the binder first ran a query, or 0. Outside a transaction, it is that query's snapshot.
 	searchedAt uint64
 	text       string // the text under which that query is listed

@@ -22,8 +22,8 @@ import (
 	"skein/sqlstate"
 )
 
-// pastReads records how a statement has used AS OF SYSTEM TIME.
-type pastReads struct {
+// historicalReads records how a statement has used AS OF SYSTEM TIME.
+type historicalReads struct {
 	now        time.Time // the time that relative times count from; zero if the statement has none
 	parameters []int     // the ordinals of the parameters in its times, or in the target of ON CONFLICT
 	// changes is the table of its last call of changes(), or nil.
