@@ -2,6 +2,7 @@ package infobind
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -171,4 +172,21 @@ func (b *Binder) unlessDenied(q bindenv.PrivilegeQuestion, denials [][2]any, arg
 		DataType: catalog.Boolean, Whens: []planner.When{{Cond: b.build.Combine("and", valid, location), Then: answer}}, Else: &planner.Literal{DataType: catalog.Boolean},
 	}
 	return shared.Around(b.At(known, location)), b.operands.Step(len(denials))
+}
+
+const rowSecurityActive = "row_security_active"
+
+// rowSecurityCall binds row_security_active, which takes the name or the oid of a table.
+func (b *Binder) rowSecurityCall(f *pgquery.FuncCall) (planner.Expr, error) {
+	oids := "-1" // The list must not be empty.
+	if b.env.Access.Privileges != nil {
+		restricted, err := b.env.Access.Privileges.Denials(b.ctx, bindenv.PrivilegeQuestion{RowSecurity: true})
+		if err != nil {
+			return nil, b.WithLocation(err, f.Location)
+		}
+		for _, denial := range restricted {
+			oids += fmt.Sprint(", ", denial[1])
+		}
+	}
+	return b.formulaCall(rowSecurityActive, formula{1, always("$1::regclass::oid::bigint IN (" + oids + ")")}, f)
 }
