@@ -44,7 +44,7 @@ type Ledger struct {
 
 	mu      sync.Mutex
 	held    Cost
-	waiting list.List // of *waiter, the first come first
+	waiting list.List // of *waiter, in arrival order
 	denied  map[string]uint64
 }
 
@@ -83,7 +83,7 @@ func (l *Limits) queryFragments() int {
 
 type waiter struct {
 	cost     Cost
-	admitted chan struct{} // closed with the reservation made
+	admitted chan struct{} // closed once the reservation is made
 }
 
 // Names of limits, as settings and metrics spell them.
@@ -108,10 +108,10 @@ type Permit struct {
 	Waited time.Duration
 }
 
-// Reserve admits a plan, waiting if necessary. A plan that needs no worker never
-// waits. Neither does a plan within an admitted statement, which could deadlock.
-// An error is ctx's, or has SQLSTATE 53400 and names the limit. It has no estimate
-// of bytes, which would count the rows that policies hide.
+// Reserve admits a plan, waiting if necessary. A plan that needs no worker never waits. With within set, the plan
+// belongs to a statement that is already admitted, and does not wait either, because that could deadlock. The error is
+// ctx's, or has SQLSTATE 53400 and names the limit. It omits the estimated bytes, which would reveal the number of rows
+// that policies hide.
 func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, error) {
 	if err := l.check(n); err != nil {
 		return nil, err
@@ -137,7 +137,7 @@ func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, err
 	return l.await(ctx, w, place)
 }
 
-// check refuses plans that are never admitted.
+// check refuses a plan that exceeds the limits of a single plan.
 func (l *Ledger) check(n Cost) error {
 	var limit, needs string
 	switch {
@@ -155,7 +155,7 @@ func (l *Ledger) check(n Cost) error {
 		WithHint("Restrict the query to fewer tablets or rows, or raise %s.", limit)
 }
 
-// await waits for a place in the queue to come up.
+// await waits until a queued plan is admitted, its wait times out, or ctx ends.
 func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Permit, error) {
 	began := time.Now()
 	timer := time.NewTimer(l.limits.Wait)
@@ -171,12 +171,12 @@ func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Pe
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	select {
-	case <-w.admitted: // at the last moment
+	case <-w.admitted: // admitted just as the wait ended
 		return &Permit{ledger: l, cost: w.cost, Waited: time.Since(began)}, nil
 	default:
 	}
 	l.waiting.Remove(place)
-	l.admit() // this one may have held up others
+	l.admit() // The removed waiter may have blocked those behind it.
 	if !late {
 		return nil, context.Cause(ctx)
 	}
@@ -196,7 +196,7 @@ func (l *Ledger) take(n Cost) {
 	l.held.Bytes += n.Bytes
 }
 
-// admit lets those at the head of the queue in that fit.
+// admit admits plans from the head of the queue for as long as they fit.
 func (l *Ledger) admit() {
 	for first := l.waiting.Front(); first != nil; first = l.waiting.Front() {
 		w := first.Value.(*waiter)
@@ -209,7 +209,7 @@ func (l *Ledger) admit() {
 	}
 }
 
-// Pause returns the reservation until Resume. P may be nil. One goroutine calls the methods of a Permit.
+// Pause frees the reservation until Resume. p may be nil. A Permit is not safe for concurrent use.
 func (p *Permit) Pause() {
 	if p != nil {
 		p.Release()
@@ -217,7 +217,7 @@ func (p *Permit) Pause() {
 	}
 }
 
-// Resume takes back the reservation that Pause has returned. It waits and fails as Reserve does. P may be nil.
+// Resume reserves the cost again after Pause. It waits and fails as Reserve does. p may be nil.
 func (p *Permit) Resume(ctx context.Context) error {
 	if p == nil || !p.paused {
 		return nil
@@ -229,7 +229,7 @@ func (p *Permit) Resume(ctx context.Context) error {
 	return err
 }
 
-// Release returns the reservation. Call it exactly once.
+// Release frees the reservation. Call it exactly once.
 func (p *Permit) Release() {
 	if p.paused {
 		return

@@ -10,20 +10,20 @@ import (
 	"skein/sqlstate"
 )
 
-// Slots counts the running statements of each user, and holds back those beyond the user's
-// max_concurrent_queries in arrival order. It is safe for concurrent use.
+// Slots counts the running statements of each user. Statements beyond the user's max_concurrent_queries wait in arrival
+// order. It is safe for concurrent use.
 type Slots struct {
 	queue int           // bounds the waiting statements of one user
 	wait  time.Duration // bounds the wait of one statement
 
 	mu    sync.Mutex
-	users map[string]*userSlots // of those who run or wait
+	users map[string]*userSlots // users with a running or waiting statement
 }
 
 type userSlots struct {
-	limit   session.Limit // as the latest statement knew it
+	limit   session.Limit // from the user's most recent statement
 	running int64
-	waiting []chan struct{} // each is closed with its slot taken
+	waiting []chan struct{} // each is closed once its slot is acquired
 }
 
 // newSlots returns empty Slots, whose queues have the bounds of a Ledger's.
@@ -61,7 +61,7 @@ func (s *Slots) Take(ctx context.Context, user string, limit session.Limit) erro
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := slices.Index(u.waiting, turn)
-	if at < 0 { // admitted at the last moment
+	if at < 0 { // admitted just as the wait ended
 		return nil
 	}
 	u.waiting = slices.Delete(u.waiting, at, at+1)
@@ -76,7 +76,7 @@ func exceeded(user string, limit session.Limit) *sqlstate.Error {
 		WithHint("Retry when one has ended, or read or close its result. A superuser can change the limit with ALTER ROLE.")
 }
 
-// Add counts a statement without waiting. It lets work outlast the slot that it began with. Call Release.
+// Add counts a statement without waiting, for work that outlives its statement's slot. Call Release afterwards.
 func (s *Slots) Add(user string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,7 +94,7 @@ func (s *Slots) Release(user string) {
 	}
 }
 
-// latestLimit returns the limit that the user's latest statement knew, or old if none runs.
+// latestLimit returns the limit from the user's most recent statement, or old if the user runs none.
 func (s *Slots) latestLimit(user string, old session.Limit) session.Limit {
 	s.mu.Lock()
 	defer s.mu.Unlock()

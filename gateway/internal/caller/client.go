@@ -9,7 +9,7 @@ type Client interface {
 	Token(ctx context.Context) (Token, bool)
 	// SetToken gives the client a token for its next requests.
 	SetToken(ctx context.Context, token Token)
-	// DropToken makes the client forget its token.
+	// DropToken tells the client to discard its token.
 	DropToken()
 	// LosesTokens reports whether a client that sent no token would not return a new one either.
 	LosesTokens(ctx context.Context) bool
@@ -24,7 +24,7 @@ func With(ctx context.Context, c Client) context.Context {
 	return context.WithValue(ctx, clientKey{}, c)
 }
 
-// Of returns the client of a request. The gateway's own work has one that keeps no token.
+// Of returns the client of a request. For the gateway's background work, it returns a Client without a token.
 func Of(ctx context.Context) Client {
 	if c, ok := ctx.Value(clientKey{}).(Client); ok {
 		return c

@@ -5,15 +5,15 @@ import (
 	"sync"
 )
 
-// Lease ties what a client leaves in the gateway to the life of the client's process. Only the clients of
-// an embedded server have one. It is safe for concurrent use, and a nil Lease holds nothing.
+// Lease releases a client's sessions, transactions and queries when the client's process ends. Only the clients of an
+// embedded server have a Lease. It is safe for concurrent use, and a nil Lease holds nothing.
 type Lease struct {
 	mu    sync.Mutex
 	held  map[any]func()
 	ended bool
 }
 
-// Hold has End call release, once for each key. After End it calls release at once.
+// Hold registers release under a key, for End to call. After End, Hold calls release at once.
 func (l *Lease) Hold(key any, release func()) {
 	if l == nil {
 		return
@@ -56,7 +56,7 @@ func (l *Lease) End() {
 // Local describes a client on the gateway's machine. It is zero for all others.
 type Local struct {
 	Lease *Lease
-	// Directory is the client's current directory, or "" if it has told none.
+	// Directory is the client's current directory, or "" if the client did not send it.
 	Directory string
 }
 

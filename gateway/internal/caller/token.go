@@ -6,17 +6,14 @@ import (
 	"net/http"
 )
 
-// CookieName is the cookie that holds a session's token, by the name that Flight
-// SQL's clients and servers use.
+// CookieName is the cookie that holds a session's token. Flight SQL's clients and servers use this name.
 const CookieName = "arrow_flight_session_id"
 
-// Token is what a client knows its session by. The gateway offers one to every
-// client that has none, before there is anything to keep, since only a client
-// that comes back with it can have a session.
+// Token identifies a client's session. The gateway offers a token to every client that has none, before any session
+// exists, because only a client that sends its token back can have a session.
 type Token struct {
 	ID string // 32 hexadecimal digits
-	// Kept says that there was something to keep, so that not finding the session
-	// means that the client has lost it.
+	// Kept says that the session had state worth keeping. If the session is then missing, the client must get an error.
 	Kept bool
 	// InTransaction says that the session had a transaction. It implies Kept.
 	InTransaction bool
@@ -29,20 +26,19 @@ const (
 	idDigits        = 32
 )
 
-// NewToken is a token to offer.
+// NewToken returns a random token that has no session yet.
 func NewToken() Token {
 	var b [idDigits / 2]byte
 	rand.Read(b[:]) // never fails: it aborts the process when the system has no randomness
 	return Token{ID: hex.EncodeToString(b[:])}
 }
 
-// ParseCookies finds the token in the values of Cookie headers; false when there
-// is none or it is not one of ours.
+// ParseCookies finds the token in the values of Cookie headers. It returns false if they have no valid token.
 func ParseCookies(headers []string) (Token, bool) {
 	for _, header := range headers {
 		cookies, err := http.ParseCookie(header)
 		if err != nil {
-			continue // another server's cookie is no business of ours
+			continue // The header may belong to another server.
 		}
 		for _, c := range cookies {
 			if c.Name != CookieName {
@@ -84,8 +80,7 @@ func (t Token) SetCookie() string {
 	return (&http.Cookie{Name: CookieName, Value: t.String(), Path: "/", HttpOnly: true}).String()
 }
 
-// DropCookie is the value of a Set-Cookie header that has a client forget its
-// token.
+// DropCookie is the value of a Set-Cookie header that deletes the client's token.
 func DropCookie() string {
 	return (&http.Cookie{Name: CookieName, Value: "", Path: "/", MaxAge: -1}).String()
 }

@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// maxAnalyzed bounds the queries of one statement that EXPLAIN ANALYZE shows:
-	// an upsert looks keys up with one query after another.
+	// maxAnalyzed bounds the queries that EXPLAIN ANALYZE shows. An upsert may run many queries to look up keys.
 	maxAnalyzed = 16
 	// reportTimeout bounds waiting for one worker's report.
 	reportTimeout = 10 * time.Second
@@ -34,7 +33,7 @@ type Analysis struct {
 	WritePath string
 }
 
-// add keeps a query that came to its end.
+// add records a finished query.
 func (a *Analysis) add(r *QueryProfile) {
 	if len(a.Queries) == maxAnalyzed {
 		a.Omitted++
@@ -43,8 +42,7 @@ func (a *Analysis) add(r *QueryProfile) {
 	a.Queries = append(a.Queries, r)
 }
 
-// Reset discards the measurements before a retry. It does nothing on a nil
-// Analysis.
+// Reset discards the measurements before a retry. It does nothing on a nil Analysis.
 func (a *Analysis) Reset() {
 	if a != nil {
 		a.Queries, a.Omitted = nil, 0
@@ -91,9 +89,8 @@ func (r *run) profile(f *planner.Fragment) *exec.Profile {
 	return p
 }
 
-// collect gathers what all fragments did once the root, now closed, came to its
-// end. Workers that do not answer are named in the result: the statement itself
-// has succeeded.
+// collect gathers the measurements of all fragments after the root has finished and is closed. A worker that does not
+// respond is listed in Unreported, and does not fail the statement.
 func (r *run) collect(ctx context.Context, root planner.Node, rows uint64, began time.Time) *QueryProfile {
 	out := &QueryProfile{
 		Root: root, Plan: r.plan, Addresses: r.placed.address, Rows: rows, Started: began, time: time.Since(began),
@@ -143,9 +140,8 @@ func (r *run) fetchReport(ctx context.Context, addr string) ([]planner.FragmentS
 	return fragments, nil
 }
 
-// Explain distributes a tree without running it. The returned function names the
-// worker that would run a fragment.
-// Target is nil unless workers write the rows.
+// Explain distributes a tree without running it. The returned function names the worker that would run a fragment.
+// target is nil unless workers write the rows.
 func (c *Coordinator) Explain(ctx context.Context, state stmtstate.State, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (*planner.Plan, func(planner.FragmentID) string, error) {
 	plan, err := c.distribute(ctx, state, root, target, snap)
 	if err != nil {

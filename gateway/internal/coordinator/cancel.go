@@ -16,7 +16,7 @@ import (
 	"skein/sqlstate"
 )
 
-// cancelTimeout bounds one attempt to tell a worker that a query is over.
+// cancelTimeout bounds one cancel request to a worker.
 const cancelTimeout = 5 * time.Second
 
 // Cancel cancels a statement on any gateway and reports whether it was running.
@@ -28,9 +28,8 @@ func (c *Coordinator) Cancel(ctx context.Context, id string) (bool, error) {
 	return c.CancelRemote(ctx, id)
 }
 
-// CancelRemote cancels another gateway's statement through the workers that run
-// its fragments. It reports whether any worker knew the statement. If none did and
-// one was unreachable, it returns an error.
+// CancelRemote cancels another gateway's statement through the workers that run its fragments. It reports whether any
+// worker had such a fragment. If none had and one was unreachable, it returns an error.
 func (c *Coordinator) CancelRemote(ctx context.Context, id string) (bool, error) {
 	if !cluster.IsID(id) {
 		return false, nil
@@ -71,15 +70,14 @@ func (c *Coordinator) CancelRemote(ctx context.Context, id string) (bool, error)
 	return false, nil
 }
 
-// cancelAt tells a worker that a query is over, and again where that is lost on its
-// way: fragments that nobody has pulled would stay until their lease runs out. A
-// gateway that closes does not wait to try again.
+// cancelAt cancels a query on a worker. It retries if the request may have been lost, because unread fragments would
+// otherwise stay until their lease expires. It stops retrying when the gateway closes.
 func (c *Coordinator) cancelAt(q startedQuery) {
 	attempts := 0
 	err := retry.Keeping.Do(c.life, retry.Delay(retry.BaseDelay), func(retry.Attempt) (bool, error) {
 		attempts++
 		err := c.tryCancel(q)
-		return err != nil && unheard(err) && c.cluster.Current().Meta.NodeAt(q.addr) != 0, err
+		return err != nil && maybeUndelivered(err) && c.cluster.Current().Meta.NodeAt(q.addr) != 0, err
 	})
 	if err != nil && !errors.Is(err, context.Canceled) {
 		c.log.LogAttrs(c.life, slog.LevelDebug, "cancel did not reach the worker", slog.Int("attempts", attempts),
@@ -98,8 +96,7 @@ func (c *Coordinator) tryCancel(q startedQuery) error {
 	return err
 }
 
-// unheard reports whether a worker may not have heard what it was asked, rather than
-// refused it.
-func unheard(err error) bool {
+// maybeUndelivered reports whether a request may not have reached a worker, as opposed to being refused.
+func maybeUndelivered(err error) bool {
 	return flightproto.ReasonOf(err) == flightproto.Unavailable || errors.Is(err, context.DeadlineExceeded)
 }

@@ -36,7 +36,7 @@ type Config struct {
 	Registry *Registry         // lists the running statements
 	Planner  planner.Options   // for distributing plans
 	Logger   *slog.Logger      // must not be nil
-	// SystemTables returns the reader of the system tables at a snapshot, as a transaction or nil sees them.
+	// SystemTables returns the reader of the system tables for a statement. The transaction may be nil.
 	SystemTables func(stmtstate.State, *txn.Transaction, *cluster.Snapshot) exec.TableReader
 	// AdmissionWait receives the seconds that each queued plan has waited.
 	AdmissionWait prometheus.Observer
@@ -44,7 +44,7 @@ type Config struct {
 	Budget      *exec.Budget // memory of all fragments on the gateway
 	QueryMemory int64        // bytes of Budget that one query may use
 	SpillDir    string       // where the gateway's fragments spill
-	Files       *store.Store // where they write files
+	Files       *store.Store // where the gateway's fragments write files
 
 	StartTimeout  time.Duration // bounds starting fragments on one worker
 	FragmentLease time.Duration // how long workers keep fragments that nobody pulls
@@ -66,12 +66,12 @@ type Coordinator struct {
 
 // New returns a Coordinator. Its background tasks stop retrying when life ends.
 func New(life context.Context, cfg Config) *Coordinator {
-	cfg.FirstRowsWait = cmp.Or(cfg.FirstRowsWait, defaultStartTimeout)
+	cfg.FirstRowsWait = cmp.Or(cfg.FirstRowsWait, defaultFirstRowsWait)
 	return &Coordinator{cfg: cfg, cluster: cfg.Cluster, log: cfg.Logger, life: life}
 }
 
-// Run executes a job in a transaction, or in none if tx is nil, and sends its rows to a sink. It retries after a lost worker
-// or stale metadata, but only while the sink has received no rows.
+// Run executes a job and sends its rows to a sink. tx may be nil. Run retries after a worker failure or stale metadata,
+// but only while the sink has received no rows.
 func (c *Coordinator) Run(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink) error {
 	return retry.Usual.Do(ctx, c.cluster.Pause(state, tx), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil && retry.IsStale(a.Cause) && c.altered(j.Root) {
@@ -88,7 +88,7 @@ func (c *Coordinator) Run(ctx context.Context, state stmtstate.State, tx *txn.Tr
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return false, retry.Cause(ctx, err)
-		case !emitted && !to.Retried && lacksHistory(j.Root, err): // A follower may have less of it than its leader.
+		case !emitted && !to.Retried && lacksHistory(j.Root, err): // A follower may retain less history than its leader.
 			to.Retried = true
 			return true, retry.AtOnce
 		case emitted && flightproto.ReasonOf(err) == flightproto.Unavailable:
@@ -96,7 +96,7 @@ func (c *Coordinator) Run(ctx context.Context, state stmtstate.State, tx *txn.Tr
 		case emitted || a.Last || !retry.IsTransient(err):
 			return false, c.cluster.ReportHistoryGone(ctx, err, ScannedTables(j.Root, nil))
 		case flightproto.ReasonOf(err) == flightproto.UnknownPlan:
-			return true, retry.AtOnce // the next attempt sends it along
+			return true, retry.AtOnce // The next attempt includes the plan.
 		}
 		to.Retried = true
 		if c.altered(j.Root) || errors.Is(err, ErrRedefined) {
@@ -116,11 +116,10 @@ func readsPast(root planner.Node) bool {
 	return slices.ContainsFunc(ScannedTables(root, nil), func(t *catalog.Table) bool { return t.AsOf != 0 })
 }
 
-// altered reports whether a table of a plan is known to have changed since the
-// plan was bound.
+// altered reports whether the cached metadata shows that a table has changed since the plan was bound.
 func (c *Coordinator) altered(root planner.Node) bool {
 	if scan, ok := root.(*planner.Scan); ok && scan.Files == nil {
-		if scan.Table.AsOf != 0 { // No change outdates it, and each attempt finds its tablets anew.
+		if scan.Table.AsOf != 0 { // A historical read never becomes stale, and each attempt looks up its tablets again.
 			return false
 		}
 		now, known := c.cluster.Current().Meta.Table(scan.Table.ID)
@@ -129,8 +128,8 @@ func (c *Coordinator) altered(root planner.Node) bool {
 	return slices.ContainsFunc(root.Inputs(), c.altered)
 }
 
-// template is the plan that a job is run with: its own, unless metadata has
-// moved on since that was made. leadersOnly keeps optional work from followers.
+// template returns the plan to run a job with: the job's own, or a new one if the metadata has changed. With
+// leadersOnly, the plan gives followers no optional work.
 func (c *Coordinator) template(ctx context.Context, state stmtstate.State, j *Job, snap *cluster.Snapshot, public *arrow.Schema, leadersOnly bool) (*Template, error) {
 	if t := j.Template; t != nil && t.plan.MetadataVersion == snap.Version() {
 		return c.currentTemplate(ctx, state, j, snap, leadersOnly)
@@ -147,8 +146,7 @@ func (c *Coordinator) template(ctx context.Context, state stmtstate.State, j *Jo
 	return c.newTemplate(ctx, state, j.Root, j.Binder(), snap, public)
 }
 
-// attempt runs one distributed plan from start to end, once it is admitted and
-// for as long as its workers are heard of.
+// attempt waits for admission, and then runs one distributed plan. It fails if a worker becomes unreachable.
 func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink) error {
 	j, to, err := c.runSubqueries(ctx, state, tx, id, j, to)
 	if err != nil {
@@ -164,8 +162,8 @@ func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *tx
 		view.Uncommitted = append([]*pb.Uncommitted{to.Validation}, to.Others...)
 	}
 	snap := c.cluster.Current()
-	// A follower may lack a transaction's own rows, and may be why the last attempt has failed.
-	// It may also lack history, and a write has no second attempt.
+	// The plan avoids followers in three cases. A follower may lack the transaction's uncommitted rows. It may have
+	// caused the last attempt to fail. It may lack the history that a write reads, and a write is not retried.
 	writesPast := (j.target != nil || j.files != nil) && readsPast(j.Root)
 	t, err := c.template(ctx, state, j, snap, to.Schema, len(view.Uncommitted) > 0 || to.Retried || writesPast)
 	if err != nil {
@@ -192,7 +190,7 @@ func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *tx
 	defer c.cluster.Lease.BeginPlan()()
 	defer c.cluster.Monitor.HoldLease(placed.workers, cancel)()
 	r := &run{owner: c, state: state, tx: tx, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: view.Snapshot, uncommitted: view.Uncommitted, analysis: to.Analysis, abandon: cancel, job: j}
-	r.resend, r.listens, r.priority = to.resend, awaitsNotices(ctx, t.plan, to), priority
+	r.resend, r.wantsNotices, r.priority = to.resend, awaitsNotices(ctx, t.plan, to), priority
 	if limits := state.Settings.UserLimits(); limits.Memory.Value > 0 || limits.Spill.Value > 0 {
 		r.spill = limits.Spill.Value
 		r.budget = r.newBudget(ctx)
@@ -214,16 +212,14 @@ func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *tx
 	return err
 }
 
-// NeedsRebind reports whether a query failed because its tables have changed since
-// it was bound.
+// NeedsRebind reports whether a query failed because its tables have changed since it was bound.
 func (c *Coordinator) NeedsRebind(err error, root planner.Node) bool {
 	reason := flightproto.ReasonOf(err)
 	return reason == flightproto.StaleMetadata || retry.TableGone(err) || (reason == flightproto.TabletSplit && c.altered(root))
 }
 
-// admit reserves what a plan needs for the statement of ctx. The caller calls the
-// function returned when the plan has ended. A query that validates does not queue, because admitted
-// ones may wait for its transaction.
+// admit reserves the cost of a plan. The caller calls release when the plan has ended. A query that validates a commit
+// bypasses the queue, because admitted queries may be waiting for that commit.
 func (c *Coordinator) admit(ctx context.Context, state stmtstate.State, n admission.Cost, validates bool) (release func(), err error) {
 	plans := state.Plans
 	p, err := c.cfg.Ledger.Reserve(ctx, n, validates || plans != nil && plans.Admitted.Load() > 0)
@@ -254,7 +250,7 @@ func (c *Coordinator) MemoryLimit(state stmtstate.State) int64 {
 	return c.cfg.QueryMemory
 }
 
-// NewBudget returns a budget with that limit.
+// NewBudget returns a budget whose limit is MemoryLimit.
 func (c *Coordinator) NewBudget(state stmtstate.State) *exec.Budget {
 	return exec.NewBudget("query", c.MemoryLimit(state), c.cfg.Budget)
 }

@@ -31,7 +31,7 @@ type Direct struct {
 // Started reports whether workers have the query. A nil *Direct has not started.
 func (d *Direct) Started() bool { return d != nil && d.Endpoints != nil }
 
-// OnEnd has f called once, when the workers hold nothing of the query any more or the gateway closes.
+// OnEnd arranges one call of f, when the workers have no fragments of the query left or the gateway closes.
 func (d *Direct) OnEnd(f func(Delivery)) { d.update(func() { d.onEnd = f }) }
 
 func (d *Direct) end(outcome Delivery) { d.update(func() { d.outcome = &outcome }) }

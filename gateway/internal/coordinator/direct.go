@@ -23,12 +23,10 @@ import (
 )
 
 const (
-	// directScheme is how clients reach workers: those that speak TLS do so to nodes
-	// only, and have no direct endpoints.
+	// directScheme is how clients reach workers. Workers that use TLS accept only nodes, and have no direct endpoints.
 	directScheme = "grpc+tcp://"
-	// directPace is the first and longest wait between two looks at whether clients
-	// have fetched what workers hold for them.
-	directPace, directSlowest = 50 * time.Millisecond, time.Second
+	// These are the first and the longest interval at which the gateway polls workers for unfetched fragments.
+	directPollMin, directPollMax = 50 * time.Millisecond, time.Second
 )
 
 // directRun is a query whose rows clients fetch from the workers themselves.
@@ -42,8 +40,8 @@ type directRun struct {
 	delivered     map[string]workerDelivery // by worker
 }
 
-// direct reports whether the rows of a plan may come from the workers themselves:
-// the coordinator only gathers, from several fragments, what scans yield row by row.
+// direct reports whether clients can fetch the rows of a plan from the workers. That requires a root that only gathers
+// from several fragments, each of which only scans, filters and projects.
 func (t *Template) direct() bool {
 	if !t.forwards || len(gathering(t.plan)) < 2 {
 		return false
@@ -68,8 +66,7 @@ func (t *Template) direct() bool {
 	return true
 }
 
-// PrepareDirect reports whether clients can fetch a job's rows from the workers.
-// If so, it stores the plan in the job.
+// PrepareDirect reports whether clients can fetch a job's rows from the workers. If so, it stores the plan in the job.
 func (c *Coordinator) PrepareDirect(ctx context.Context, state stmtstate.State, j *Job, schema *ResultSchema) (bool, error) {
 	snap, public := c.cluster.Current(), schema.Stream.Schema()
 	t, err := c.template(ctx, state, j, snap, public, false)
@@ -93,9 +90,8 @@ func (c *Coordinator) PrepareDirect(ctx context.Context, state stmtstate.State, 
 	return true, nil
 }
 
-// Sink returns a sink that leaves the rows on the workers and stores their
-// endpoints. It stores none if the plan has changed since PrepareDirect and no
-// longer qualifies.
+// Sink returns a sink that leaves the rows on the workers and stores their endpoints. It stores none if the plan has
+// changed since PrepareDirect and does not qualify any more.
 func (d *Direct) Sink(schema *ResultSchema, settings *session.Settings) Sink {
 	return Sink{Schema: schema.Stream.Schema(), direct: func(ctx context.Context, r *run, t *Template) (err error) {
 		if t.direct() {
@@ -105,9 +101,8 @@ func (d *Direct) Sink(schema *ResultSchema, settings *session.Settings) Sink {
 	}}
 }
 
-// startDirect registers the fragments of a plan with their workers, all at one
-// snapshot that they pin until the tickets expire, and returns what pulls them. Its
-// reservation lasts for as long as workers hold something.
+// startDirect registers the fragments of a plan with their workers, and returns the endpoints. The workers pin one
+// snapshot until the tickets expire. The plan stays admitted for as long as any worker has one of its fragments.
 func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema, settings *session.Settings, end func(Delivery)) ([]*flight.FlightEndpoint, error) {
 	c := r.owner
 	q := &directRun{id: r.id, workers: r.placed.workers, authorization: r.authorization, began: time.Now(), settings: settings}
@@ -140,8 +135,7 @@ func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema
 	return endpoints, nil
 }
 
-// encodeDirect makes the start requests by worker, and the endpoints, of which each
-// has one fragment.
+// encodeDirect returns the start requests by worker address, and one endpoint for each fragment.
 func (r *run) encodeDirect(ctx context.Context, schema *ResultSchema, expires time.Time) (map[string]*pb.StartRequest, []*flight.FlightEndpoint, error) {
 	requests := make(map[string]*pb.StartRequest)
 	var endpoints []*flight.FlightEndpoint
@@ -176,8 +170,7 @@ func (r *run) encodeDirect(ctx context.Context, schema *ResultSchema, expires ti
 	return requests, endpoints, nil
 }
 
-// ParseDirectTicket decodes the ticket of a direct endpoint. It returns nil for
-// any other ticket.
+// ParseDirectTicket decodes the ticket of a direct endpoint. It returns nil for any other ticket.
 func ParseDirectTicket(t *flight.Ticket) *pb.Ticket {
 	ticket := &pb.Ticket{}
 	if flightproto.Decode(t.GetTicket(), ticket, flightproto.MaxTicketBytes) != nil || !ticket.GetClient() {
@@ -228,7 +221,7 @@ func (c *Coordinator) RenewDirect(ctx context.Context, e *flight.FlightEndpoint,
 	}, nil
 }
 
-// workerAt is the address of the worker that a client says an endpoint is at.
+// workerAt returns the address of the worker that the locations of an endpoint name.
 func (c *Coordinator) workerAt(locations []*flight.Location) (string, error) {
 	for _, l := range locations {
 		for _, n := range c.cluster.Current().Meta.InUse() {
@@ -241,15 +234,14 @@ func (c *Coordinator) workerAt(locations []*flight.Location) (string, error) {
 		WithHint("Send it as it came in the FlightInfo, with its location.")
 }
 
-// awaitFetches waits until the workers hold nothing of a query, which they drop unless
-// it is fetched or renewed before the tickets expire, or the gateway closes. What takes longer
-// than the statement may is cancelled, and awaitFetches returns that cause.
+// awaitFetches waits until the workers have no fragments of a query left, or the gateway closes. A worker drops a
+// fragment when it is fetched or its ticket expires. At the statement timeout, the query is cancelled with that cause.
 func (c *Coordinator) awaitFetches(q *directRun) (cause error) {
 	answered := make(map[string]time.Time, len(q.workers))
 	for _, addr := range q.workers {
 		answered[addr] = time.Now()
 	}
-	for pace, ended := directPace, false; c.holds(q, answered); pace = min(2*pace, directSlowest) {
+	for pace, ended := directPollMin, false; c.pollWorkers(q, answered); pace = min(2*pace, directPollMax) {
 		retry.Sleep(c.life, retry.Jitter(pace))
 		if c.life.Err() != nil {
 			return cause
@@ -261,9 +253,9 @@ func (c *Coordinator) awaitFetches(q *directRun) (cause error) {
 	return cause
 }
 
-// holds reports whether a worker may have fragments of a query. One that has not
-// answered for as long as they are kept unasked for has lost them, and is forgotten.
-func (c *Coordinator) holds(q *directRun, answered map[string]time.Time) bool {
+// pollWorkers reports whether any worker may still have fragments of a query. A worker that has not responded for
+// DirectLife is not polled again, because its fragments have expired.
+func (c *Coordinator) pollWorkers(q *directRun, answered map[string]time.Time) bool {
 	var mu sync.Mutex
 	var asked sync.WaitGroup
 	held := false
@@ -289,7 +281,7 @@ func (c *Coordinator) holds(q *directRun, answered map[string]time.Time) bool {
 	return held
 }
 
-// progressAt asks a worker what it holds and has delivered of a query.
+// progressAt asks a worker for the remaining fragments and the delivered rows of a query.
 func (c *Coordinator) progressAt(q *directRun, addr string) (*pb.ScanProgress, error) {
 	ctx, cancel := context.WithTimeout(c.life, progressTimeout)
 	defer cancel()
@@ -300,8 +292,7 @@ func (c *Coordinator) progressAt(q *directRun, addr string) (*pb.ScanProgress, e
 	return conn.FullProgress(ctx, q.id, q.authorization)
 }
 
-// endDirect has the workers end a query for a reason, and reports whether all of them
-// have heard of it.
+// endDirect cancels a query on its workers, and reports whether all of them acknowledged that.
 func (c *Coordinator) endDirect(q *directRun, reason string) bool {
 	var missed atomic.Bool
 	var told sync.WaitGroup

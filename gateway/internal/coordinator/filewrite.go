@@ -14,8 +14,8 @@ import (
 	"skein/planner"
 )
 
-// WriteFiles runs a query whose rows go to files. The sink receives rows of
-// planner.FileWriteSchema. WriteFiles never retries, because the sink may have some.
+// WriteFiles runs a query whose rows go to files. The sink receives rows of planner.FileWriteSchema. WriteFiles never
+// retries, because the sink may already have received rows.
 func (c *Coordinator) WriteFiles(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, root planner.Node, target *planner.FileWrite, to Sink) error {
 	to.resend = true
 	err := c.attempt(ctx, state, tx, id, &Job{Root: root, files: target}, to)

@@ -13,8 +13,7 @@ import (
 	"skein/planner"
 )
 
-// sameTypes reports whether columns have the same types as those of the client's
-// schema.
+// sameTypes reports whether columns have the same types as those of the client's schema.
 func sameTypes(columns, public *arrow.Schema) bool {
 	if columns.NumFields() != public.NumFields() {
 		return false
@@ -27,21 +26,20 @@ func sameTypes(columns, public *arrow.Schema) bool {
 	return true
 }
 
-// passOn runs a root fragment that only gathers. Workers are read at the same time;
-// emit is called by one goroutine at a time.
-func (r *run) passOn(ctx context.Context, emit func(*flightproto.Message) error) error {
+// forward runs a root fragment that only gathers. It reads the workers concurrently, and serializes the calls of emit.
+func (r *run) forward(ctx context.Context, emit func(*flightproto.Message) error) error {
 	list := gathering(r.plan)
 	if len(list) == 1 {
-		return r.passOnOne(ctx, list[0].(*planner.ExchangeSource), nil, emit)
+		return r.forwardExchange(ctx, list[0].(*planner.ExchangeSource), nil, emit)
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	var turn sync.Mutex
-	line := newStartingLine(len(list), r.owner.cfg.FirstRowsWait)
-	defer line.timer.Stop()
+	barrier := newStartBarrier(len(list), r.owner.cfg.FirstRowsWait)
+	defer barrier.timer.Stop()
 	for _, op := range list {
 		source := op.(*planner.ExchangeSource)
 		group.Go(func() error {
-			return r.passOnOne(ctx, source, line, func(m *flightproto.Message) error {
+			return r.forwardExchange(ctx, source, barrier, func(m *flightproto.Message) error {
 				turn.Lock()
 				defer turn.Unlock()
 				return emit(m)
@@ -51,31 +49,29 @@ func (r *run) passOn(ctx context.Context, emit func(*flightproto.Message) error)
 	return group.Wait()
 }
 
-// defaultStartTimeout is for how long the first rows wait for other producers.
-const defaultStartTimeout = 250 * time.Millisecond
+// defaultFirstRowsWait is the default of Config.FirstRowsWait.
+const defaultFirstRowsWait = 250 * time.Millisecond
 
-// startingLine holds the first rows back until all producers have begun, or for some
-// time. A tablet that turns out to be split, or a worker that is gone, is
-// mostly noticed by then, and the query can run again: no row is with the client.
-type startingLine struct {
+// startBarrier delays the first rows until all producers have begun, or until a timeout. A split tablet or a failed
+// worker is usually detected by then, and the query can still be retried, because the client has no rows yet.
+type startBarrier struct {
 	missing atomic.Int32
 	opening sync.Once
 	open    chan struct{}
 	timer   *time.Timer
 }
 
-func newStartingLine(producers int, timeout time.Duration) *startingLine {
-	l := &startingLine{open: make(chan struct{})}
+func newStartBarrier(producers int, timeout time.Duration) *startBarrier {
+	l := &startBarrier{open: make(chan struct{})}
 	l.missing.Store(int32(producers))
 	l.timer = time.AfterFunc(timeout, l.start)
 	return l
 }
 
-func (l *startingLine) start() { l.opening.Do(func() { close(l.open) }) }
+func (l *startBarrier) start() { l.opening.Do(func() { close(l.open) }) }
 
-// await notes that a producer has begun and waits until its rows may pass. There
-// is nothing to wait for at a nil line.
-func (l *startingLine) await(ctx context.Context) error {
+// await records that a producer has begun, and waits until the barrier opens. A nil barrier is always open.
+func (l *startBarrier) await(ctx context.Context) error {
 	if l == nil {
 		return nil
 	}
@@ -97,7 +93,7 @@ type messages interface {
 	Close()
 }
 
-// open pulls what a producer sends.
+// open opens the stream of a producer.
 func (r *run) open(ctx context.Context, conn *flightproto.Conn, from *producer) (messages, error) {
 	schema := r.streams[from.exchange.ID]
 	if r.brief && from.ticket.GetStart() != nil {
@@ -106,18 +102,18 @@ func (r *run) open(ctx context.Context, conn *flightproto.Conn, from *producer) 
 	return conn.Forward(ctx, from.ticket, schema)
 }
 
-func (r *run) passOnOne(ctx context.Context, source *planner.ExchangeSource, line *startingLine, emit func(*flightproto.Message) error) error {
+func (r *run) forwardExchange(ctx context.Context, source *planner.ExchangeSource, barrier *startBarrier, emit func(*flightproto.Message) error) error {
 	from := r.producer(r.plan.Exchanges[source.Exchange])
 	from.divisible = true
 	for {
-		began, err := r.passOnFrom(ctx, from, line, emit)
+		began, err := r.forwardStream(ctx, from, barrier, emit)
 		switch {
 		case err == nil && len(from.rest) > 0:
-			line, err = nil, r.proceed(ctx, from)
+			barrier, err = nil, r.startRemainder(ctx, from)
 		case err == nil || began:
 			return err
 		default:
-			err = r.again(ctx, from, err)
+			err = r.restartProducer(ctx, from, err)
 		}
 		if err != nil {
 			return err
@@ -125,27 +121,26 @@ func (r *run) passOnOne(ctx context.Context, source *planner.ExchangeSource, lin
 	}
 }
 
-// passOnFrom passes on what a producer sends and reports whether that was
-// anything, if only the end.
-func (r *run) passOnFrom(ctx context.Context, from *producer, line *startingLine, emit func(*flightproto.Message) error) (began bool, err error) {
+// forwardStream forwards the messages of a producer. It reports whether a message or the end of the stream arrived.
+func (r *run) forwardStream(ctx context.Context, from *producer, barrier *startBarrier, emit func(*flightproto.Message) error) (began bool, err error) {
 	conn, err := r.cluster.Workers().Conn(from.addr)
 	if err != nil {
 		return false, err
 	}
 	stream, err := r.open(ctx, conn, from)
 	if err != nil {
-		return false, r.unpulled(from, err)
+		return false, r.pullFailed(from, err)
 	}
 	defer stream.Close()
 	for {
 		m, err := stream.Next()
 		if err != nil {
-			r.lost(from.addr, err)
+			r.reportError(from.addr, err)
 			return began, err
 		}
 		if !began {
 			began = true
-			if err := line.await(ctx); err != nil {
+			if err := barrier.await(ctx); err != nil {
 				if m != nil {
 					m.Release()
 				}

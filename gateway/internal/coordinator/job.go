@@ -10,13 +10,11 @@ import (
 	"skein/sqlstate"
 )
 
-// Job is a query that is ready to run. It is either a template with parameter
-// values or a tree without parameters.
+// Job is a query that is ready to run: a template with parameter values, or a tree without parameters.
 type Job struct {
 	// Root is the optimized tree.
 	Root planner.Node
-	// Template is the distributed plan. If it is nil or stale, Root is distributed
-	// again.
+	// Template is the distributed plan. If it is nil or stale, Root is distributed again.
 	Template *Template
 	// Values are the values of the template's parameters, by ordinal.
 	Values []*planner.Literal
@@ -24,11 +22,11 @@ type Job struct {
 	Args []*planner.Literal
 	// Results has the intermediate results that Root scans. It may be nil.
 	Results *Results
-	// Needs go into the tickets of direct endpoints.
+	// Needs are the privileges that the tickets of direct endpoints require.
 	Needs []privilege.Need
 	// Background lets all other queries use the processors first.
 	Background bool
-	// ForChange says that the rows serve a change of a table. Workers then cache no large source.
+	// ForChange says that the query feeds a write to a table. Workers then do not cache a large source.
 	ForChange bool
 
 	// target and write are set if workers stage the rows.
@@ -59,8 +57,8 @@ func ScannedTables(n planner.Node, list []*catalog.Table) []*catalog.Table {
 	return list
 }
 
-// tooLarge is the error of a query that does not fit into a message to a worker. Only a
-// parameter makes one that long, as a rule, for texts of statements are bounded.
+// tooLarge returns the error of a query that does not fit into a message to a worker. It names the longest parameter,
+// which is the usual cause, because the length of a statement's text is limited.
 func (j *Job) tooLarge(size *flightproto.SizeError) error {
 	if j.target != nil {
 		return ErrWriteTooLarge

@@ -11,14 +11,14 @@ import (
 	"skein/planner"
 )
 
-// describe returns what the planner distributes a tree from, and the layout in it.
+// describe returns the planner's input for distributing a tree, and the cluster layout in that input.
 func (c *Coordinator) describe(root planner.Node, bind planner.Binder, snap *cluster.Snapshot) (planner.Description, *cluster.Layout) {
 	layout := c.cluster.Workers().Layout(snap)
 	return planner.Description{Root: root, Options: c.cfg.Planner, Bind: bind, Cluster: layout}, layout
 }
 
-// withinLimits calls distribute. If admission would refuse the plan, it tries one in which only the
-// workers with a tablet's leader take part, which may have fewer fragments.
+// withinLimits calls distribute. If admission would refuse the plan, it tries again with only the workers that lead a
+// tablet, which may need fewer fragments.
 func (c *Coordinator) withinLimits(state stmtstate.State, distribute func(stmtstate.State) (*planner.Plan, error)) (*planner.Plan, error) {
 	plan, err := distribute(state)
 	if err == nil && !c.cfg.Ledger.Allows(admission.CostOf(plan)) && state.Rules.On(rules.WorkerFragments) {
@@ -44,7 +44,7 @@ func readsOneTablet(plan *planner.Plan) bool {
 	return len(plan.Fragments) <= 2 && len(plan.Fragments[0].Tablets()) <= 1
 }
 
-// Writers returns the most fragments that write to a table with so many tablets.
+// Writers returns the maximum number of fragments that write to a table with the given number of tablets.
 func (c *Coordinator) Writers(state stmtstate.State, tablets int) int {
 	if !state.Rules.On(rules.WorkerFragments) {
 		return tablets
@@ -52,8 +52,8 @@ func (c *Coordinator) Writers(state stmtstate.State, tablets int) int {
 	return min(tablets, len(c.cluster.Current().Meta.Nodes))
 }
 
-// currentTemplate returns a job's cached template. If leaders, live workers or sizes have changed since that
-// was planned, it returns a successor, which later jobs find too.
+// currentTemplate returns a job's cached template. If leaders, live workers or table sizes have changed since it was
+// planned, currentTemplate plans a replacement, and caches that for later jobs.
 func (c *Coordinator) currentTemplate(ctx context.Context, state stmtstate.State, j *Job, snap *cluster.Snapshot, leadersOnly bool) (*Template, error) {
 	t := j.Template
 	slot, switches := &t.successor, t.switches
@@ -66,7 +66,7 @@ func (c *Coordinator) currentTemplate(ctx context.Context, state stmtstate.State
 	down := c.cluster.Workers().AnyDown()
 	if t.switches == switches && (t.layout == nil || t.checked.Load() == snap && !down || t.layout.Holds(snap)) {
 		if down {
-			snap = nil // The mark expires without a new snapshot.
+			snap = nil // Check again next time, because a worker's mark as down expires without a new snapshot.
 		}
 		t.checked.Store(snap)
 		return t, nil

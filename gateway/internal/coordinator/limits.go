@@ -26,8 +26,8 @@ func TimedOut(settings *session.Settings) *sqlstate.Error {
 	return sqlstate.New(sqlstate.QueryCanceled, "the statement ran longer than the statement timeout of %s", settings.Timeout)
 }
 
-// NameLimit rewords the error of a statement that has run into a limit of its user. Workers
-// know the values, but not the roles that they come from.
+// NameLimit rewords the error of a statement that exceeded a limit of its user, so that it names the limit. Workers
+// receive only the value of a limit, not the role that sets it.
 func NameLimit(limits *session.Limits, err error) error {
 	if err == nil {
 		return nil

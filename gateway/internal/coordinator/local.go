@@ -28,7 +28,7 @@ func (r *run) buildIn(ctx context.Context, f *planner.Fragment, env *exec.Env) (
 	return exec.Build(ctx, operators, env)
 }
 
-// env is what a coordinator fragment runs with.
+// env returns the environment of a coordinator fragment.
 func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 	env := &exec.Env{
 		Tables:      r.job.Results.reader(r.owner.cfg.SystemTables(r.state, r.tx, r.snap)),
@@ -54,8 +54,7 @@ func (r *run) newBudget(ctx context.Context) *exec.Budget {
 	return mem.LimitSpill(exec.NewBudget("query", r.owner.MemoryLimit(r.state), r.owner.cfg.Budget).Until(ctx), r.spill)
 }
 
-// shared is one end of a coordinator fragment with several consumers, which is
-// built once.
+// shared returns one output of a coordinator fragment that has several consumers. The fragment is built only once.
 func (r *run) shared(ctx context.Context, x *planner.Exchange) (exec.Operator, error) {
 	f := r.plan.Fragments[x.Producer]
 	outgoing := r.plan.ExchangesFrom(f.ID)
@@ -78,8 +77,7 @@ func (r *run) shared(ctx context.Context, x *planner.Exchange) (exec.Operator, e
 	return spool.Outputs()[at], nil
 }
 
-// closeSpools closes the ends that nobody opened; the others are closed by what
-// read them.
+// closeSpools closes the outputs that no consumer opened. Consumers close their own.
 func (r *run) closeSpools() {
 	for id, s := range r.spools {
 		if err := s.Close(); err != nil {

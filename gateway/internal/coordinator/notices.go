@@ -10,8 +10,8 @@ import (
 	"skein/planner"
 )
 
-// awaitsNotices reports whether workers may find notices that can still reach the client.
-// That takes a scan of text files, in a statement that answers after it has run, for a role that may read them.
+// awaitsNotices reports whether workers may produce notices that can still reach the client. That requires a scan of
+// text files, a role that may read them, and a statement that responds only after it has finished.
 func awaitsNotices(ctx context.Context, plan *planner.Plan, to Sink) bool {
 	if notice.From(ctx) == nil || to.Analysis != nil || to.Message != nil || to.direct != nil {
 		return false

@@ -6,9 +6,9 @@ import (
 	"skein/gateway/internal/stmtstate"
 )
 
-// park gives up the places of the statement of ctx while it waits for its client: its plan's permit, its user's
-// slot, and its place among the running statements. It stays listed. The statement calls resume before it
-// goes on, and may call it again after a refusal. It may also end without.
+// park frees a statement's resources while it waits for its client: the plan's permit, the user's slot, and its count
+// against the registry's limit. The statement stays listed. It must call resume before it continues, but not before it
+// ends. If resume fails, it may be called again.
 func (c *Coordinator) park(ctx context.Context, state stmtstate.State) (resume func() error) {
 	if !state.Running() {
 		return func() error { return nil }
@@ -42,8 +42,8 @@ func (q *Registry) setParked(id string, parked bool) {
 	}
 }
 
-// Go runs a statement that outlives its call, in the background. Its context has the values of ctx, and
-// ends with cancel or with the gateway.
+// Go runs a statement in the background, where it outlives its call. Its context has the values of ctx, and ends when
+// cancel is called or the gateway closes.
 func (c *Coordinator) Go(ctx context.Context, f func(context.Context, context.CancelCauseFunc)) context.CancelCauseFunc {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(c.life, func() { cancel(nil) })

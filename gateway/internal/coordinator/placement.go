@@ -12,29 +12,27 @@ import (
 	"skein/sqlstate"
 )
 
-// placement is which worker runs what of a plan, as of one snapshot.
+// placement assigns the fragments of a plan to workers, as of one metadata snapshot.
 type placement struct {
 	snap    *cluster.Snapshot
 	address []string          // per fragment: the worker's address, "" on the coordinator
 	starts  map[string]*start // by worker
-	workers []string          // with starts
-	// single is the one exchange that the coordinator pulls of the one worker that
-	// there is; nil for other plans. Its ticket takes the start along.
+	workers []string          // the keys of starts
+	// single is the result of singleExchange. Its ticket can carry the start request.
 	single *planner.Exchange
 }
 
-// start is what a worker is told of a plan.
+// start is one worker's part of a plan.
 type start struct {
 	fragments []*pb.Fragment
 	exchanges []*pb.Exchange
-	// program and digest are what the worker keeps; nil where it keeps nothing.
+	// program and digest are set instead if the worker caches the plan.
 	program []byte
 	digest  flightproto.Digest
-	known   atomic.Bool // the worker has kept it
+	cached  atomic.Bool // the worker has the program in its cache
 }
 
-// place assigns fragments to live replicas. While nothing has changed it returns
-// the placement made before.
+// place assigns fragments to live replicas. It reuses the last placement if nothing has changed.
 func (t *Template) place(w *cluster.Workers, snap *cluster.Snapshot) (*placement, error) {
 	last := t.placed.Load()
 	if last != nil && last.snap == snap && !last.anyDown(w) {
@@ -89,7 +87,7 @@ func (t *Template) prepare(p *placement) error {
 		}
 	}
 	p.single = singleExchange(t.plan, p)
-	if !t.kept {
+	if !t.cached {
 		return nil
 	}
 	for _, s := range p.starts {
@@ -122,8 +120,8 @@ func (p *placement) addExchange(x *planner.Exchange, producer *planner.Fragment)
 	return nil
 }
 
-// singleExchange finds the exchange whose ticket can take the start along: all
-// fragments are on one worker and the coordinator pulls just this one.
+// singleExchange returns the only exchange that the coordinator pulls, if all worker fragments run on one worker.
+// Otherwise it returns nil.
 func singleExchange(plan *planner.Plan, p *placement) *planner.Exchange {
 	if len(p.starts) != 1 {
 		return nil

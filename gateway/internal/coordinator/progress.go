@@ -9,14 +9,13 @@ import (
 )
 
 const (
-	// progressTimeout bounds asking the workers how far a query is.
+	// progressTimeout bounds the requests for a query's progress.
 	progressTimeout = time.Second
-	// almostDone is the most progress that is told of a query that runs.
-	almostDone = 0.99
+	// maxProgress is the highest progress that is reported for a running query.
+	maxProgress = 0.99
 )
 
-// Progress returns the fraction of its scans that a statement has completed. It
-// returns nil if that is unknown.
+// Progress returns the fraction of its scans that a statement has completed, or nil if that is unknown.
 func (c *Coordinator) Progress(ctx context.Context, id string) *float64 {
 	r := c.cfg.Registry.attempt(id)
 	if r == nil {
@@ -53,6 +52,6 @@ func (c *Coordinator) Progress(ctx context.Context, id string) *float64 {
 	if sum.Blocks > 0 {
 		part *= float64(sum.Done) / float64(sum.Blocks)
 	}
-	part = min(part, almostDone) // it is not over yet
+	part = min(part, maxProgress)
 	return &part
 }

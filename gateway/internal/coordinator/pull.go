@@ -14,15 +14,15 @@ import (
 	"skein/planner"
 )
 
-// ticket is what pulls an exchange.
+// ticket returns the ticket that pulls an exchange.
 func (r *run) ticket(x *planner.Exchange) *pb.Ticket {
 	t := &pb.Ticket{
 		QueryId: r.id, Fragment: uint32(x.Producer), Exchange: uint32(x.ID),
 		MetadataVersion:  r.plan.MetadataVersion,
 		TabletGeneration: r.snap.Generation(r.plan.Fragments[x.Producer].Assignment.Tablet),
 	}
-	if x == r.placed.single && r.riding != nil {
-		t.Start = r.riding
+	if x == r.placed.single && r.inlineStart != nil {
+		t.Start = r.inlineStart
 	} else {
 		t.Authorization = r.authorization
 	}
@@ -31,14 +31,14 @@ func (r *run) ticket(x *planner.Exchange) *pb.Ticket {
 
 // ended notes that an exchange was read to its end.
 func (r *run) ended(addr string, clock uint64) {
-	if r.riding != nil {
-		r.placed.starts[addr].known.Store(r.riding.PlanDigest != nil)
+	if r.inlineStart != nil {
+		r.placed.starts[addr].cached.Store(r.inlineStart.PlanDigest != nil)
 	}
 	r.cluster.Clock.Observe(clock)
 }
 
-// OpenExchange pulls an exchange from the worker that produces it. A producer
-// that is a coordinator fragment too is built in place.
+// OpenExchange pulls an exchange from the worker that produces it. If the producer is another coordinator fragment,
+// OpenExchange builds it locally.
 func (r *run) OpenExchange(ctx context.Context, source *planner.ExchangeSource) (exec.Operator, error) {
 	x := r.plan.Exchanges[source.Exchange]
 	addr := r.placed.address[x.Producer]
@@ -58,18 +58,18 @@ func (r *run) OpenExchange(ctx context.Context, source *planner.ExchangeSource) 
 	return w, nil
 }
 
-// joinKeyWait bounds telling a producer which keys are looked for.
+// joinKeyWait bounds sending the join keys to a producer.
 const joinKeyWait = 5 * time.Second
 
 // keyedStream is a watchedStream whose producer waits for the keys of a join.
 type keyedStream struct {
 	*watchedStream
-	told bool
+	announced bool
 }
 
-// Close tells the producer that nothing is looked for, if it has not been told what is.
+// Close sends an empty set of keys if none were sent, so that the producer stops waiting.
 func (k *keyedStream) Close() error {
-	if !k.told && k.life.Err() == nil {
+	if !k.announced && k.life.Err() == nil {
 		k.Announce(k.life, exec.NoKeys(k.schema))
 	}
 	return k.watchedStream.Close()
@@ -77,33 +77,32 @@ func (k *keyedStream) Close() error {
 
 // Announce implements exec.KeyAwaiter.
 func (k *keyedStream) Announce(ctx context.Context, keys []exec.KeySet) {
-	k.told = true
+	k.announced = true
 	if err := k.TellKeysWithin(ctx, keys, joinKeyWait); err != nil {
 		k.run.owner.log.Debug("telling keys failed", "query_id", k.run.id, "exchange", k.from.exchange.ID, "err", err)
 	}
 }
 
-// watchedStream tells the worker list when its stream breaks, and the clock when
-// it ends. As long as it has brought nothing, a stream that breaks has its
-// producer started again.
+// watchedStream is the stream of an exchange. It reports a failure to the list of workers, and observes the worker's
+// clock at the end. If the stream fails before its first batch, the producer is restarted.
 type watchedStream struct {
 	*flightproto.Stream
 	run     *run
 	from    *producer
 	schema  *arrow.Schema
 	life    context.Context // of the stream
-	began   bool            // something came
-	drained bool            // the end came
+	began   bool            // a batch or the end has arrived
+	drained bool            // the end has arrived
 }
 
-// pull opens the stream of the producer, started again if need be.
+// pull opens the stream of the producer, and restarts the producer if that fails.
 func (w *watchedStream) pull(ctx context.Context) error {
 	for {
 		err := w.open()
 		if err == nil {
 			return nil
 		}
-		if err = w.run.again(ctx, w.from, err); err != nil {
+		if err = w.run.restartProducer(ctx, w.from, err); err != nil {
 			return err
 		}
 	}
@@ -116,15 +115,15 @@ func (w *watchedStream) open() error {
 	}
 	stream, err := conn.FetchExchange(w.life, w.from.ticket, w.from.exchange)
 	if err != nil {
-		return w.run.unpulled(w.from, err)
+		return w.run.pullFailed(w.from, err)
 	}
 	w.Stream = stream
 	return nil
 }
 
-// unpulled is the error of not getting a producer's rows.
-func (r *run) unpulled(p *producer, err error) error {
-	r.lost(p.addr, err)
+// pullFailed reports a failure to open a producer's stream, and returns the error with its context.
+func (r *run) pullFailed(p *producer, err error) error {
+	r.reportError(p.addr, err)
 	return fmt.Errorf("pulling exchange %d from worker %s: %w", p.exchange.ID, p.addr, err)
 }
 
@@ -143,11 +142,11 @@ func (w *watchedStream) Next(ctx context.Context) (*columnar.Batch, error) {
 			w.began = true
 			return b, nil
 		}
-		w.run.lost(w.from.addr, err)
+		w.run.reportError(w.from.addr, err)
 		if w.began {
 			return nil, err
 		}
-		if err = w.run.again(ctx, w.from, err); err != nil {
+		if err = w.run.restartProducer(ctx, w.from, err); err != nil {
 			return nil, err
 		}
 		if err = w.Stream.Close(); err == nil {
@@ -162,7 +161,7 @@ func (w *watchedStream) Next(ctx context.Context) (*columnar.Batch, error) {
 func (w *watchedStream) Refill(ctx context.Context, rows int) error {
 	err := w.Stream.Refill(ctx, rows)
 	if err != nil {
-		w.run.lost(w.from.addr, err)
+		w.run.reportError(w.from.addr, err)
 	}
 	return err
 }

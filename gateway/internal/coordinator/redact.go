@@ -8,8 +8,8 @@ import (
 	"skein/planner"
 )
 
-// execute starts the fragments and passes the root's rows on. If the role may not read the files of the query,
-// the error does not quote them. That of the sink stays, because it concerns rows of the result.
+// execute starts the fragments and sends the root's rows to the sink. If the role may not read the files of the query,
+// the error is redacted. An error of the sink is not, because it concerns only rows of the result.
 func (r *run) execute(ctx context.Context, t *Template, j *Job, to Sink) error {
 	var refused error
 	if batch := to.Batch; batch != nil {

@@ -11,8 +11,7 @@ import (
 	"skein/sqlstate"
 )
 
-// Registry holds the running statements by id, so that they can be listed and
-// cancelled. It is safe for concurrent use.
+// Registry holds the running statements by id, for listing and cancelling. It is safe for concurrent use.
 type Registry struct {
 	// History has the statements that have ended.
 	History History
@@ -20,7 +19,7 @@ type Registry struct {
 
 	mu      sync.Mutex
 	running map[string]*RunningStatement
-	parked  map[string]bool // those of running that wait for their clients, and do not count
+	parked  map[string]bool // running statements that wait for their clients, and do not count against limit
 }
 
 // RunningStatement is an entry of the Registry.
@@ -76,8 +75,7 @@ func (q *Registry) remove(id string) {
 	delete(q.parked, id)
 }
 
-// statementContext derives a context that ends on cancel or after the statement
-// timeout. The caller calls release when it is done.
+// statementContext derives a context that ends on cancel or at the statement timeout. The caller must call release.
 func statementContext(parent context.Context, settings *session.Settings) (ctx context.Context, cancel context.CancelCauseFunc, release func()) {
 	ctx, cancel = context.WithCancelCause(parent)
 	stop := func() {}
@@ -90,8 +88,7 @@ func statementContext(parent context.Context, settings *session.Settings) (ctx c
 	}
 }
 
-// TextFor returns the SQL text if who is the statement's user or a superuser, and
-// a placeholder otherwise.
+// TextFor returns the SQL text if who is the statement's user or a superuser, and a placeholder otherwise.
 func (r *RunningStatement) TextFor(who auth.Identity) string {
 	if who.Superuser || r.account == who.Account() {
 		return r.text
@@ -113,8 +110,7 @@ func (q *Registry) Cancel(id string) bool {
 	return ok
 }
 
-// CancelAs is Cancel on behalf of a user. Only superusers may cancel the
-// statements of other users (SQLSTATE 42501).
+// CancelAs is Cancel on behalf of a user. Only superusers may cancel other users' statements (SQLSTATE 42501).
 func (q *Registry) CancelAs(who auth.Identity, id string) (bool, error) {
 	q.mu.Lock()
 	r, ok := q.running[id]
@@ -155,9 +151,8 @@ func (q *Registry) List() []RunningStatement {
 	return out
 }
 
-// listPlanningAfter is how long a statement is bound or planned before it is listed
-// among the running ones. Most statements are planned sooner and are listed only
-// once, under the id that they execute with.
+// listPlanningAfter is how long a statement is bound or planned before it is listed as running. Most statements are
+// planned sooner and are listed only once, under the id that they execute with.
 const listPlanningAfter = 250 * time.Millisecond
 
 // Planning runs f, which binds or plans a statement, under the statement timeout.

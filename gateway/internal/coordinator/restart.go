@@ -14,17 +14,16 @@ import (
 	"skein/sqlstate"
 )
 
-// producer is where the fragment runs that an exchange comes from, and what
-// pulls it.
+// producer is the location and the ticket of the fragment that feeds an exchange.
 type producer struct {
 	exchange *planner.Exchange
 	addr     string
 	ticket   *pb.Ticket
 	restarts int
-	// ranges are what the restarted fragment reads, if it scans only a part of its planned ranges.
-	// rest are those that another restart must read afterwards.
+	// ranges are the tablet ranges that the restarted fragment reads, if it scans only a part of those that were
+	// planned. rest are the ranges that a further restart must read afterwards.
 	ranges, rest []planner.TabletRange
-	// divisible says that the consumer pulls the rest too.
+	// divisible says that the consumer can pull the parts one after the other.
 	divisible bool
 }
 
@@ -32,30 +31,28 @@ func (r *run) producer(x *planner.Exchange) *producer {
 	return &producer{exchange: x, addr: r.placed.address[x.Producer], ticket: r.ticket(x)}
 }
 
-// restarted are the fragments of a run that were started a second time. They
-// are queries of their own to their workers: the first start may still be
-// registered where it was.
+// restarted tracks the restarted fragments of a run. Each gets a query id of its own, because its first start may still
+// be registered on the worker.
 type restarted struct {
 	mu       sync.Mutex
-	over     bool // the run is: what is started now would be left behind
+	closed   bool // the run has ended, so nothing would cancel a further restart
 	list     []startedQuery
-	releases []func() // of their leases
+	releases []func() // release the leases on the workers
 }
 
-// startedQuery is what a worker knows fragments by.
+// startedQuery identifies a query on one worker.
 type startedQuery struct {
 	addr, id      string
 	authorization []byte
 }
 
-// again starts a fragment that failed before it sent anything once more, on
-// another replica if there is one, and makes p the way to pull it. Other
-// fragments go on, and so does the client, who may have rows of theirs. An error
-// is the failure that stays.
-func (r *run) again(ctx context.Context, p *producer, failure error) error {
-	for r.movable(p.exchange) && ctx.Err() == nil && p.restarts < retry.MaxRestarts && mayMove(failure) {
+// restartProducer restarts a fragment that failed before it sent anything, on another replica if possible, and points p
+// at it. The other fragments continue, because the client may already have their rows. The error is the last failure,
+// if the fragment cannot be restarted.
+func (r *run) restartProducer(ctx context.Context, p *producer, failure error) error {
+	for r.movable(p.exchange) && ctx.Err() == nil && p.restarts < retry.MaxRestarts && isRestartable(failure) {
 		p.restarts++
-		if err := r.awaitPlace(ctx, p.restarts, failure); err != nil {
+		if err := r.awaitRestart(ctx, p.restarts, failure); err != nil {
 			return err
 		}
 		r.owner.log.Info("a fragment failed before it sent anything, it is started again", "query_id", r.id,
@@ -67,18 +64,17 @@ func (r *run) again(ctx context.Context, p *producer, failure error) error {
 	return failure
 }
 
-// awaitPlace waits a little until the fragment may do better. A worker that was
-// just lost is known to be down, which is all there is to know the first time.
-func (r *run) awaitPlace(ctx context.Context, attempt int, failure error) error {
+// awaitRestart backs off before a restart. The first restart needs no refresh of the metadata unless that is stale,
+// because the failed worker is already marked as down.
+func (r *run) awaitRestart(ctx context.Context, attempt int, failure error) error {
 	if attempt > 1 || retry.IsStale(failure) {
 		return r.cluster.Pause(r.state, r.tx)(ctx, attempt, failure)
 	}
 	return retry.Delay(retry.BaseDelay)(ctx, 0, failure)
 }
 
-// mayMove reports whether a fragment that failed so may do better elsewhere, with
-// its plan as it is.
-func mayMove(err error) bool {
+// isRestartable reports whether a fragment that failed with err may succeed elsewhere with the same plan.
+func isRestartable(err error) bool {
 	switch flightproto.ReasonOf(err) {
 	case flightproto.Unavailable, flightproto.TabletMoved, flightproto.NotStarted:
 		return true
@@ -86,12 +82,11 @@ func mayMove(err error) bool {
 	return false
 }
 
-// movable reports whether the fragment behind an exchange depends on nothing but
-// its tablets, and nobody but the coordinator on it. The whole query is no
-// smaller where its ticket starts it, and what is measured is reported by the
-// workers that were asked first.
+// movable reports whether an exchange's producer can be restarted alone: it reads only its own tablets, and only the
+// coordinator consumes it. A query with an inline start is retried as a whole, which costs no more. An analyzed query
+// is too, because its measurements are fetched from the original workers.
 func (r *run) movable(x *planner.Exchange) bool {
-	if r.riding != nil || r.analysis != nil || r.placed.address[x.Consumer] != "" || len(r.plan.ExchangesFrom(x.Producer)) != 1 {
+	if r.inlineStart != nil || r.analysis != nil || r.placed.address[x.Consumer] != "" || len(r.plan.ExchangesFrom(x.Producer)) != 1 {
 		return false
 	}
 	return !slices.ContainsFunc(r.plan.Fragments[x.Producer].Operators, func(op planner.Operator) bool {
@@ -101,8 +96,7 @@ func (r *run) movable(x *planner.Exchange) bool {
 	})
 }
 
-// restart starts a producer's fragment where its tablet is now, at the snapshot
-// of the query.
+// restart starts a producer's fragment at the tablet's current location, with the snapshot of the query.
 func (r *run) restart(ctx context.Context, p *producer) error {
 	snap := r.cluster.Current()
 	f := r.plan.Fragments[p.exchange.Producer]
@@ -118,7 +112,7 @@ func (r *run) restart(ctx context.Context, p *producer) error {
 	if err != nil {
 		return err
 	}
-	q, err := r.adopt(ctx, addr)
+	q, err := r.registerRestart(ctx, addr)
 	if err != nil {
 		return err
 	}
@@ -147,8 +141,8 @@ func rowByRow(f *planner.Fragment) bool {
 	})
 }
 
-// divide returns a copy of a rowByRow fragment for those of its unread ranges that one worker hosts.
-// No other worker may have replicas of all tablets that the failed one led.
+// divide returns a copy of a rowByRow fragment that reads those unread ranges which one worker hosts. This is needed
+// because there may be no single worker with replicas of all tablets that the failed worker led.
 func (p *producer) divide(f *planner.Fragment, workers *cluster.Workers, snap *cluster.Snapshot) *planner.Fragment {
 	scan, unread := f.Operators[0].(*planner.TabletScan), slices.Concat(p.ranges, p.rest)
 	if len(unread) == 0 {
@@ -169,11 +163,11 @@ func (p *producer) divide(f *planner.Fragment, workers *cluster.Workers, snap *c
 	return &part
 }
 
-// proceed starts the rest of a divided fragment, after the last part has been read.
-func (r *run) proceed(ctx context.Context, p *producer) error {
+// startRemainder starts the next part of a divided fragment, after the previous part has been read.
+func (r *run) startRemainder(ctx context.Context, p *producer) error {
 	p.ranges, p.restarts = nil, 0
 	if err := r.restart(ctx, p); err != nil {
-		return r.again(ctx, p, err)
+		return r.restartProducer(ctx, p, err)
 	}
 	return nil
 }
@@ -192,7 +186,7 @@ func (r *run) encodeAlone(f *planner.Fragment, x *planner.Exchange, generation u
 		return nil, nil, fmt.Errorf("encoding fragment %d: %w", f.ID, err)
 	}
 	alone := *x
-	alone.AwaitsKeys = false // they may have been told already
+	alone.AwaitsKeys = false // The keys may already have been sent to the first start.
 	exchange, err := flightproto.EncodeExchange(&alone, "")
 	if err != nil {
 		return nil, nil, fmt.Errorf("encoding exchange %d: %w", x.ID, err)
@@ -200,12 +194,12 @@ func (r *run) encodeAlone(f *planner.Fragment, x *planner.Exchange, generation u
 	return []*pb.Fragment{fragment}, []*pb.Exchange{exchange}, nil
 }
 
-// adopt gives a restarted fragment its id at a worker and has the run look after
-// it: it is cancelled and its worker's lease is held as for the others.
-func (r *run) adopt(ctx context.Context, addr string) (startedQuery, error) {
+// registerRestart gives a restarted fragment its query id on a worker. The run then holds a lease on that worker, and
+// cancels the fragment at the end, as for the original fragments.
+func (r *run) registerRestart(ctx context.Context, addr string) (startedQuery, error) {
 	r.restarts.mu.Lock()
 	defer r.restarts.mu.Unlock()
-	if r.restarts.over {
+	if r.restarts.closed {
 		return startedQuery{}, sqlstate.New(sqlstate.QueryCanceled, "the query is over")
 	}
 	q := startedQuery{addr: addr, id: fmt.Sprintf("%s+%d", r.id, len(r.restarts.list)+1)}
@@ -218,11 +212,11 @@ func (r *run) adopt(ctx context.Context, addr string) (startedQuery, error) {
 	return q, nil
 }
 
-// disown ends what adopt began and returns what was started.
-func (s *restarted) disown() []startedQuery {
+// close releases the leases, refuses further restarts, and returns the restarted fragments.
+func (s *restarted) close() []startedQuery {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.over = true
+	s.closed = true
 	for _, release := range s.releases {
 		release()
 	}
@@ -230,7 +224,7 @@ func (s *restarted) disown() []startedQuery {
 	return s.list
 }
 
-// any reports whether something was started again.
+// any reports whether a fragment was restarted.
 func (s *restarted) any() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -23,7 +23,7 @@ type Results struct {
 	logs map[catalog.TableID]*spill.Log
 }
 
-// NewResults returns empty Results for the statement of ctx. The caller closes them.
+// NewResults returns empty Results under the limits of a statement. The caller closes them.
 func (c *Coordinator) NewResults(state stmtstate.State) *Results {
 	budget := mem.LimitSpill(exec.NewBudget("query", c.MemoryLimit(state), c.cfg.Budget), state.Settings.UserLimits().Spill.Value)
 	env := &exec.Env{Budget: budget, SpillDir: c.cfg.SpillDir, MaxSpill: c.cfg.Planner.MaxSpill}
@@ -45,7 +45,7 @@ func (r *Results) Close() (err error) {
 	return err
 }
 
-// reader returns a reader of the results and of the tables of others. R may be nil.
+// reader returns a reader of the results, which passes scans of other tables to others. r may be nil.
 func (r *Results) reader(others exec.TableReader) exec.TableReader {
 	if r == nil {
 		return others

@@ -26,32 +26,32 @@ import (
 // run is one attempt of one query.
 type run struct {
 	state         stmtstate.State
-	tx            *txn.Transaction // that the query reads in, or nil
+	tx            *txn.Transaction // nil outside a transaction
 	owner         *Coordinator
 	cluster       *cluster.Client
 	id            string // of the attempt
 	snap          *cluster.Snapshot
 	plan          *planner.Plan
 	placed        *placement
-	streams       []*flightproto.StreamSchema        // of the exchanges, where they are forwarded
+	streams       []*flightproto.StreamSchema        // schemas of the exchanges, if their batches are forwarded
 	values        []*pb.Literal                      // of the plan's parameters
-	bind          planner.Binder                     // of those in coordinator fragments; nil for none
+	bind          planner.Binder                     // binds the parameters of coordinator fragments; nil if they have none
 	at            uint64                             // snapshot that all tablets are read at
 	uncommitted   []*pb.Uncommitted                  // writes of the transaction that the query sees
 	resend        bool                               // see Sink
 	authorization []byte                             // envelope for the workers
-	brief         bool                               // see template
-	riding        *pb.StartRequest                   // set where a ticket takes the place of the start action
+	brief         bool                               // see Template
+	inlineStart   *pb.StartRequest                   // the start request, if a ticket carries it
 	spools        map[planner.FragmentID]*exec.Spool // of coordinator fragments with several consumers
-	complete      atomic.Bool                        // every row was read: nothing is left to cancel
+	complete      atomic.Bool                        // every row was read
 	drained       atomic.Int32                       // exchanges that the root has read to their end
 	claimed       sync.Map                           // addresses of the workers that have no unclaimed exchange left
-	reported      atomic.Bool                        // reports have ended the query on the workers
+	reported      atomic.Bool                        // fetching the reports or notices has ended the query on the workers
 	finishing     sync.Once
 	analysis      *Analysis
-	listens       bool         // the workers are asked for their notices at the end
-	spill         int64        // that the user may have in spill files on each node; 0 leaves it to the node
-	budget        *exec.Budget // that the coordinator fragments share if the user has ceilings; else nil
+	wantsNotices  bool         // the workers are asked for their notices at the end
+	spill         int64        // the user's limit of spilled bytes on each node; 0 for the node's own
+	budget        *exec.Budget // shared by the coordinator fragments if the user has limits; else nil
 	profiles      profiles     // of an analyzed query
 	priority      cpusched.Priority
 	job           *Job
@@ -68,13 +68,12 @@ func (r *run) sign(ctx context.Context, id string) ([]byte, error) {
 	return r.cluster.Signer.SignFor(ctx, id, data)
 }
 
-// stream starts the fragments and passes the root's rows on.
+// stream starts the fragments and sends the root's rows to the sink.
 func (r *run) stream(ctx context.Context, t *Template, j *Job, to Sink) error {
 	began := time.Now()
 	r.owner.cfg.Registry.setAttempt(r.state.ID, r)
 	defer r.finish()
-	// Whatever holds this up, a client that does not read say, workers are told of a
-	// cancel at once.
+	// Workers must receive a cancellation at once, even if this goroutine is blocked by a client that does not read.
 	r.owner.cfg.Background.Add(1)
 	stop := context.AfterFunc(ctx, func() {
 		defer r.owner.cfg.Background.Done()
@@ -89,7 +88,7 @@ func (r *run) stream(ctx context.Context, t *Template, j *Job, to Sink) error {
 		return err
 	}
 	if to.Message != nil && t.forwards {
-		err := r.passOn(ctx, to.Message)
+		err := r.forward(ctx, to.Message)
 		r.complete.Store(err == nil)
 		return err
 	}
@@ -107,13 +106,13 @@ func (r *run) stream(ctx context.Context, t *Template, j *Job, to Sink) error {
 		return err
 	}
 	r.complete.Store(true)
-	if to.Analysis == nil && !r.listens {
+	if to.Analysis == nil && !r.wantsNotices {
 		return nil
 	}
 	if err := op.Close(); err != nil {
 		return fmt.Errorf("closing the root fragment: %w", err)
 	}
-	if r.listens {
+	if r.wantsNotices {
 		r.collectNotices(ctx)
 	} else {
 		to.Analysis.add(r.collect(ctx, j.Root, rows, began))
@@ -121,7 +120,7 @@ func (r *run) stream(ctx context.Context, t *Template, j *Job, to Sink) error {
 	return nil
 }
 
-// emitAll passes an operator's rows on and counts them.
+// emitAll sends an operator's rows to emit and counts them.
 func emitAll(ctx context.Context, op exec.Operator, emit BatchFunc) (rows uint64, err error) {
 	for {
 		b, err := op.Next(ctx)
@@ -138,13 +137,13 @@ func emitAll(ctx context.Context, op exec.Operator, emit BatchFunc) (rows uint64
 	}
 }
 
-// start registers the fragments with their workers, all workers at once.
+// start registers the fragments with all their workers concurrently.
 func (r *run) start(ctx context.Context) error {
-	// A query that is analyzed is started for sure, for it will be asked about.
-	if r.analysis == nil && !r.listens {
-		r.riding = r.rides()
+	// A query whose measurements or notices are fetched afterwards needs an explicit start.
+	if r.analysis == nil && !r.wantsNotices {
+		r.inlineStart = r.inlineStartRequest()
 	}
-	if r.riding != nil {
+	if r.inlineStart != nil {
 		return nil
 	}
 	group, ctx := errgroup.WithContext(ctx)
@@ -153,15 +152,14 @@ func (r *run) start(ctx context.Context) error {
 			if err := r.startAt(ctx, addr, r.request(s)); err != nil {
 				return err
 			}
-			s.known.Store(s.program != nil)
+			s.cached.Store(s.program != nil)
 			return nil
 		})
 	}
 	return group.Wait()
 }
 
-// startAt registers fragments with a worker. Nothing is computed by that, so a
-// worker that does not answer soon is as good as lost.
+// startAt registers fragments with a worker. That computes nothing, so a worker that is slow counts as unavailable.
 func (r *run) startAt(ctx context.Context, addr string, request *pb.StartRequest) error {
 	conn, err := r.cluster.Workers().Conn(addr)
 	if err != nil {
@@ -174,38 +172,37 @@ func (r *run) startAt(ctx context.Context, addr string, request *pb.StartRequest
 	if size := (*flightproto.SizeError)(nil); errors.As(err, &size) && size.Limit == flightproto.MaxMessageBytes {
 		return r.job.tooLarge(size)
 	}
-	// The worker, which knows the deadline, may end the call just before it is over here.
+	// The deadline is sent to the worker, which may end the call just before it expires here.
 	if err != nil && ctx.Err() == nil && (bounded.Err() != nil || time.Until(deadline) < r.owner.cfg.StartTimeout/10) {
 		err = flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure,
 			"worker %s has not taken fragments within %s", addr, r.owner.cfg.StartTimeout).
 			WithHint("Look after the worker and the network to it."))
 	}
 	if err != nil {
-		r.lost(addr, err)
+		r.reportError(addr, err)
 		return fmt.Errorf("starting fragments on worker %s: %w", addr, err)
 	}
 	r.cluster.Clock.Observe(resp.GetClock())
 	return nil
 }
 
-// request is what starts the fragments of one worker.
+// request returns the start request for one worker.
 func (r *run) request(s *start) *pb.StartRequest {
 	req := r.newRequest(r.id, r.authorization, r.plan.MetadataVersion)
-	req.Write, req.Measure = r.job.write, req.Measure || r.listens
+	req.Write, req.Measure = r.job.write, req.Measure || r.wantsNotices
 	req.ForChange = r.job.ForChange
 	if s.program == nil {
 		req.Fragments, req.Exchanges = s.fragments, s.exchanges
 		return req
 	}
 	req.PlanDigest, req.Parameters = s.digest[:], r.values
-	if r.resend || !s.known.Load() {
+	if r.resend || !s.cached.Load() {
 		req.Plan = s.program
 	}
 	return req
 }
 
-// newRequest is what all requests of a run have in common, whatever they start: the
-// run's fragments are known to workers by an id and pinned to a metadata version.
+// newRequest returns a start request with the fields that all requests of a run share, and without fragments.
 func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.StartRequest {
 	return &pb.StartRequest{
 		QueryId: id, Authorization: authorization, MetadataVersion: version, Snapshot: r.at, Uncommitted: r.uncommitted,
@@ -215,20 +212,20 @@ func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.St
 	}
 }
 
-// lost notes what an error says of a worker.
-func (r *run) lost(addr string, err error) {
+// reportError records what an error reveals about the state of a worker.
+func (r *run) reportError(addr string, err error) {
 	r.cluster.Workers().ReportError(addr, err)
 	switch s := r.placed.starts[addr]; flightproto.ReasonOf(err) {
-	case flightproto.UnknownPlan, flightproto.NotStarted: // it may have been restarted
+	case flightproto.UnknownPlan, flightproto.NotStarted: // The worker may have restarted and lost its plan cache.
 		if s != nil {
-			s.known.Store(false)
+			s.cached.Store(false)
 		}
 	}
 }
 
-// rides is the start request where it needs no round trip of its own but goes
-// with the ticket for an exchange. Keys that the exchange awaits could come first.
-func (r *run) rides() *pb.StartRequest {
+// inlineStartRequest returns the start request if it can travel in the ticket of an exchange, which saves a round trip,
+// or else nil. An exchange that awaits join keys does not qualify, because the keys could arrive before the start.
+func (r *run) inlineStartRequest() *pb.StartRequest {
 	if r.placed.single == nil || r.placed.single.AwaitsKeys {
 		return nil
 	}
@@ -240,9 +237,8 @@ func (r *run) rides() *pb.StartRequest {
 	return nil
 }
 
-// finish tells the workers, once, that a query is over when fragments may be left
-// there. It does not hold up the client: the server owns the goroutine and
-// waits for it on Close.
+// finish cancels the query, once, on the workers that may still have fragments. It does so in the background, so that
+// the client does not wait. The server waits for those goroutines on Close.
 func (r *run) finish() {
 	if r.complete.Load() && (r.reported.Load() || r.readsAll()) && !r.restarts.any() {
 		return
@@ -254,15 +250,14 @@ func (r *run) finish() {
 			}
 			r.owner.cfg.Background.Go(func() { r.owner.cancelAt(startedQuery{addr, r.id, r.authorization}) })
 		}
-		for _, q := range r.restarts.disown() {
+		for _, q := range r.restarts.close() {
 			r.owner.cfg.Background.Go(func() { r.owner.cancelAt(q) })
 		}
 	})
 }
 
-// readsAll reports whether a root that came to its end has pulled every fragment
-// to its end, so that none is left registered: limits and joins may stop
-// early, and fragments between workers are not the root's to read.
+// readsAll reports whether a finished root has read every fragment to its end, so that none is still registered. Limits
+// and joins may stop early, and the root does not read fragments that feed other workers.
 func (r *run) readsAll() bool {
 	if int(r.drained.Load()) == len(r.plan.Exchanges) {
 		return true

@@ -18,27 +18,26 @@ type BatchFunc func(*columnar.Batch) error
 type Sink struct {
 	// Snapshot is the read timestamp. With 0, each attempt takes a new one.
 	Snapshot uint64
-	// Validation, if not nil, names the uncommitted rows that the query reads. The query does not queue.
+	// Validation, if not nil, names the uncommitted rows that the query reads. The query bypasses the admission queue.
 	Validation *pb.Uncommitted
-	// Others name those of further tablets, if Validation is for one tablet.
+	// Others name the uncommitted rows of further tablets, if Validation is for one tablet.
 	Others []*pb.Uncommitted
 	// CheckAt, if not 0, replaces the snapshot of the transaction.
 	CheckAt uint64
-	// Verify, if not nil, fails unless the query was bound to the catalog of a read timestamp.
+	// Verify, if not nil, fails unless the query was bound to the definitions that were current at a read timestamp.
 	Verify func(at uint64) error
 	// Schema is the schema that Message expects.
 	Schema *arrow.Schema
 	// Batch receives decoded batches.
 	Batch BatchFunc
-	// Message may be nil. It receives the workers' encoded batches if the gateway need
-	// not process them.
+	// Message, if not nil, receives the workers' encoded batches when the gateway need not process them.
 	Message func(*flightproto.Message) error
 	// Analysis receives measurements. It may be nil.
 	Analysis *Analysis
-	// direct, if not nil, runs an attempt in place of all that.
+	// direct, if not nil, starts direct endpoints instead of running the attempt.
 	direct func(context.Context, *run, *Template) error
-	// resend has the plan sent along also to workers that are thought to know it: in
-	// a changing cluster one after the other may turn out not to.
+	// resend includes the plan even for workers that should have cached it. Otherwise each retry could fail on yet
+	// another worker that has lost its cache.
 	resend bool
 	// Retried says that an earlier attempt has failed. Followers then get no optional work.
 	Retried bool
@@ -64,8 +63,7 @@ func (to Sink) TrackOutput(begun *bool) Sink {
 type ResultSchema struct {
 	// Info is for a FlightInfo. It includes column metadata.
 	Info []byte
-	// Stream starts a stream. It omits the metadata, which would outweigh a small
-	// result.
+	// Stream starts a stream. It omits the metadata, which would be larger than a small result.
 	Stream *flightproto.StreamSchema
 	// Ingested, if not nil, has the types that the client gets instead of those of Stream.
 	Ingested *arrow.Schema

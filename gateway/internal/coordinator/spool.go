@@ -23,14 +23,14 @@ const (
 	spoolDisk   = 512 << 20 // bytes on disk, before compression
 	// parkAfter is how long a query keeps its admission while it waits for the reader.
 	parkAfter = 100 * time.Millisecond
-	// overflowAfter is how long the reader may stay away before the query's rows go to disk.
+	// overflowAfter is how long the reader may be idle before the query's rows spill to disk.
 	overflowAfter = time.Second
 )
 
-// Spool is a queue of batches between a query and a reader that may stall. A query that waits for its reader is
-// parked. If the reader stays away, the query runs on into a file, so that it ends and frees its memory.
+// Spool is a queue of batches between a query and a reader that may stall. A query that waits for its reader is parked.
+// If the reader stays idle, the rows spill to a file, so that the query can finish and free its memory.
 //
-// One goroutine calls Put and then End. Another calls Next. Any may call Close, and one must.
+// One goroutine calls Put and then End. Another calls Next. Any goroutine may call Close, and one must.
 type Spool struct {
 	owner  *Coordinator
 	schema *arrow.Schema
@@ -44,13 +44,13 @@ type Spool struct {
 	reserved int64
 	log      *spill.Log // nil if the gateway cannot spill
 	reader   spill.LogCursor
-	written  int64 // to log
-	inLog    int   // unread batches
+	written  int64 // bytes in log
+	inLog    int   // unread batches in log
 	lastRead time.Time
 	starved  bool // the reader waits for a batch
 	ended    bool
 	closed   bool
-	err      error // follows the queue
+	err      error // returned after the last batch
 }
 
 // spooled is a batch in memory, or else in the log.
@@ -75,16 +75,16 @@ func signal(c chan<- struct{}) {
 
 var errSpoolClosed = sqlstate.New(sqlstate.QueryCanceled, "the result was closed")
 
-// Put appends a batch, which nobody may modify afterwards. Ctx is that of the running statement.
+// Put appends a batch, which must not be modified afterwards. ctx and state are those of the running statement.
 func (s *Spool) Put(ctx context.Context, state stmtstate.State, b *columnar.Batch) error {
 	var resume func() error
 	for {
-		stored, away, err := s.store(state, b)
-		if resume == nil && away >= parkAfter && !s.whole { // After a stored batch, this lets waiting statements go first.
+		stored, idle, err := s.store(state, b)
+		if resume == nil && idle >= parkAfter && !s.whole { // After a stored batch, this lets waiting statements go first.
 			resume = s.owner.park(ctx, state)
 		}
 		if err == nil && !stored {
-			err = s.awaitReader(ctx, away)
+			err = s.awaitReader(ctx, idle)
 		}
 		switch {
 		case err != nil:
@@ -97,13 +97,13 @@ func (s *Spool) Put(ctx context.Context, state stmtstate.State, b *columnar.Batc
 	}
 }
 
-// awaitReader returns when the reader has come, or has been away until the next of its deadlines.
-func (s *Spool) awaitReader(ctx context.Context, away time.Duration) error {
+// awaitReader waits until the reader takes a batch, or has been idle for parkAfter or overflowAfter.
+func (s *Spool) awaitReader(ctx context.Context, idle time.Duration) error {
 	var deadline <-chan time.Time
-	if away < parkAfter {
-		deadline = time.After(parkAfter - away)
-	} else if away < overflowAfter {
-		deadline = time.After(overflowAfter - away)
+	if idle < parkAfter {
+		deadline = time.After(parkAfter - idle)
+	} else if idle < overflowAfter {
+		deadline = time.After(overflowAfter - idle)
 	}
 	select {
 	case <-s.taken:
@@ -113,7 +113,7 @@ func (s *Spool) awaitReader(ctx context.Context, away time.Duration) error {
 	return context.Cause(ctx)
 }
 
-// readmit resumes a parked query. A refusal counts only when the reader needs more rows.
+// readmit resumes a parked query. If admission refuses, it retries, and fails only once the reader needs more rows.
 func (s *Spool) readmit(ctx context.Context, resume func() error) error {
 	for {
 		s.mu.Lock()
@@ -128,8 +128,8 @@ func (s *Spool) readmit(ctx context.Context, resume func() error) error {
 	}
 }
 
-// store appends a batch if there is room. It also returns for how long the reader has been away.
-func (s *Spool) store(state stmtstate.State, b *columnar.Batch) (stored bool, away time.Duration, err error) {
+// store appends a batch if there is room. It also returns how long the reader has been idle.
+func (s *Spool) store(state stmtstate.State, b *columnar.Batch) (stored bool, idle time.Duration, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -139,7 +139,7 @@ func (s *Spool) store(state stmtstate.State, b *columnar.Batch) (stored bool, aw
 		s.open(state)
 	}
 	if !s.starved {
-		away = time.Since(s.lastRead)
+		idle = time.Since(s.lastRead)
 	}
 	item, size := spooled{batch: b}, batchutil.VectorBytes(b.Cols)
 	switch flat := flatBytes(b); {
@@ -150,25 +150,25 @@ func (s *Spool) store(state stmtstate.State, b *columnar.Batch) (stored bool, aw
 			return false, 0, err
 		}
 		item.reserved = size
-	case s.whole || s.log != nil && len(s.queue) > 0 && away >= overflowAfter && s.written+flat <= spoolDisk:
+	case s.whole || s.log != nil && len(s.queue) > 0 && idle >= overflowAfter && s.written+flat <= spoolDisk:
 		if err := s.log.Append(b); err != nil && s.whole {
 			return false, 0, err
 		} else if err != nil { // The query waits instead, and the log takes nothing until it is reset.
 			s.written = spoolDisk
-			return false, away, nil
+			return false, idle, nil
 		}
 		item = spooled{entry: s.log.Entry(s.log.Len() - 1)}
 		s.written += flat
 		s.inLog++
 	case len(s.queue) > 0: // An empty queue takes a batch even if the gateway has no memory left.
-		return false, away, nil
+		return false, idle, nil
 	}
 	s.queue, s.reserved = append(s.queue, item), s.reserved+item.reserved
 	signal(s.added)
-	return true, away, nil
+	return true, idle, nil
 }
 
-// open takes the limits of the statement of ctx.
+// open creates the memory account and the spill log, under the limits of a statement.
 func (s *Spool) open(state stmtstate.State) {
 	cfg := &s.owner.cfg
 	budget := mem.LimitSpill(s.owner.NewBudget(state), state.Settings.UserLimits().Spill.Value)
@@ -213,7 +213,7 @@ func (s *Spool) InMemory() (batches []*columnar.Batch, all bool) {
 	return batches, true
 }
 
-// Evict moves the batches that are in memory to disk, as far as they fit. It follows End.
+// Evict moves the batches that are in memory to disk, as far as they fit. Call it only after End.
 func (s *Spool) Evict() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

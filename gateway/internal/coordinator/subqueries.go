@@ -36,7 +36,7 @@ func (c *Coordinator) runSubqueries(ctx context.Context, state stmtstate.State, 
 		if failure != nil {
 			return nil, false
 		}
-		if pinned.Snapshot == 0 { // A transaction has its own.
+		if pinned.Snapshot == 0 { // A transaction ignores this, and uses its own snapshot.
 			pinned.Snapshot = c.cluster.Clock.Now()
 		}
 		into, fields, bytes := pinned, query.Schema().Fields(), 0

@@ -16,39 +16,35 @@ import (
 	"skein/planner"
 )
 
-// Template is a reusable distributed plan with unbound parameters. It remembers
-// its last placement. It is safe for concurrent use.
+// Template is a reusable distributed plan with unbound parameters. It caches its last placement. It is safe for
+// concurrent use.
 type Template struct {
 	plan *planner.Plan
-	// forwards says that the root fragment only gathers what workers send, of the
-	// very types that the client is to get.
+	// forwards is the result of canForward.
 	forwards bool
-	// brief says that what is forwarded is a few rows, made row by row of a table.
+	// brief says that the forwarded result is a few rows of a plain scan. See the function brief.
 	brief bool
-	// streams are the encoded schemas of the exchanges, for those that are
-	// forwarded.
+	// streams are the encoded schemas of the exchanges, if forwards is set.
 	streams []*flightproto.StreamSchema
-	// open says that the plan holds parameters, openHere that coordinator fragments
-	// do.
+	// open says that the plan has parameters, and openHere that its coordinator fragments have some.
 	open, openHere bool
-	// kept says that workers keep what they are sent of the plan.
-	kept   bool
+	// cached says that workers cache their parts of the plan.
+	cached bool
 	cost   admission.Cost // of each execution
 	placed atomic.Pointer[placement]
 
-	// What the plan was made with. layout is nil if each tablet has its own fragments.
+	// These are the inputs of the planning. layout is nil if each tablet has its own fragments.
 	public   *arrow.Schema
 	switches rules.Switches
 	layout   *cluster.Layout
-	checked  atomic.Pointer[cluster.Snapshot] // the last one for which the layout held
-	// successor replaces a cached template whose layout no longer holds. forLeaders does so in
-	// an attempt that avoids followers.
+	checked  atomic.Pointer[cluster.Snapshot] // the last snapshot for which the layout was valid
+	// successor replaces a cached template whose layout is stale. forLeaders replaces it in an attempt that avoids
+	// followers.
 	successor, forLeaders atomic.Pointer[Template]
 }
 
-// Prepare distributes a job's tree and places its fragments. Public is the schema
-// that the client receives. Jobs with other values may reuse the template if they
-// read the same tablets.
+// Prepare distributes a job's tree and places its fragments. public is the schema that the client receives. Jobs with
+// other values may reuse the template if they read the same tablets.
 func (c *Coordinator) Prepare(ctx context.Context, state stmtstate.State, j *Job, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
 	t, err := c.newTemplate(ctx, state, j.Root, j.Binder(), snap, public)
 	if err != nil {
@@ -60,8 +56,7 @@ func (c *Coordinator) Prepare(ctx context.Context, state stmtstate.State, j *Job
 	return t, nil
 }
 
-// newTemplate distributes a tree. Bind is nil for one without parameters, public
-// the schema of its client, nil for none.
+// newTemplate distributes a tree. bind is nil if it has no parameters. public is the client's schema, or nil.
 func (c *Coordinator) newTemplate(ctx context.Context, state stmtstate.State, root planner.Node, bind planner.Binder, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
 	d, layout := c.describe(root, bind, snap)
 	plan, err := c.withinLimits(state, func(state stmtstate.State) (*planner.Plan, error) {
@@ -70,7 +65,7 @@ func (c *Coordinator) newTemplate(ctx context.Context, state stmtstate.State, ro
 	if err != nil {
 		return nil, err
 	}
-	t := &Template{plan: plan, cost: admission.CostOf(plan), forwards: public != nil && passesOn(plan, public), kept: bind != nil}
+	t := &Template{plan: plan, cost: admission.CostOf(plan), forwards: public != nil && canForward(plan, public), cached: bind != nil}
 	t.public, t.switches, t.layout = public, state.Rules, layout
 	if t.forwards {
 		for _, op := range gathering(plan) {
@@ -100,8 +95,8 @@ func (t *Template) parameters(j *Job) ([]*pb.Literal, error) {
 	return flightproto.EncodeParameters(j.Values)
 }
 
-// templateBase is what a template takes beside its programs, and programFactor
-// how much more memory a plan takes than its encoding.
+// templateBase is a template's memory without its programs. programFactor is the ratio of a plan's memory to its
+// encoding.
 const (
 	templateBase  = 8 << 10
 	programFactor = 8
@@ -118,8 +113,8 @@ func (t *Template) Bytes() int64 {
 	return total
 }
 
-// brief reports whether the workers' part of a plan is expected to yield few rows
-// and does nothing that goes on without sending rows or looking at its context.
+// brief reports whether the worker fragments of a plan are expected to return few rows, and have no operator that can
+// run for long without sending rows or checking for cancellation.
 func brief(plan *planner.Plan) bool {
 	for _, f := range plan.Fragments {
 		if f.Assignment == planner.Coordinator {
@@ -150,10 +145,9 @@ func gathering(plan *planner.Plan) []planner.Operator {
 	return ops
 }
 
-// passesOn reports whether the root fragment only gathers what workers send, of
-// the very types that the client is to get: workers then send those, and batches
-// need not be decoded on the way.
-func passesOn(plan *planner.Plan, public *arrow.Schema) bool {
+// canForward reports whether the root fragment only gathers batches from workers, and those already have the types that
+// the client expects. The gateway then forwards the batches without decoding them.
+func canForward(plan *planner.Plan, public *arrow.Schema) bool {
 	for _, op := range gathering(plan) {
 		source, ok := op.(*planner.ExchangeSource)
 		if !ok || plan.Fragments[plan.Exchanges[source.Exchange].Producer].Assignment == planner.Coordinator ||

@@ -10,7 +10,7 @@ import (
 	"skein/sqlstate"
 )
 
-// ErrRedefined is in the chain of an error that only a new binding of the statement avoids.
+// ErrRedefined is wrapped by the error of a statement that must be bound again before a retry.
 var ErrRedefined = errors.New("was changed while the statement was planned")
 
 // Redefined returns the error of a Sink.Verify whose statement must be bound again.
@@ -19,7 +19,7 @@ func Redefined(relation *catalog.Table) error {
 		WithHint("Run the statement again."))
 }
 
-// verifier returns the check that the catalog and the rows of a query are of one timestamp.
+// verifier returns the check that a query's definitions and rows are as of the same timestamp.
 func (c *Coordinator) verifier(ctx context.Context, state stmtstate.State, to Sink) func(at uint64) error {
 	return func(at uint64) error {
 		if to.Verify == nil {

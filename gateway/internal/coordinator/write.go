@@ -17,14 +17,14 @@ import (
 // into a message. The gateway can still run the query and write its rows.
 var ErrWriteTooLarge = errors.New("the plan of the write is too large for the workers")
 
-// EstimateWrite describes the query of a write to a table with so many tablets.
+// EstimateWrite estimates the query of a write to a table with the given number of tablets.
 func (c *Coordinator) EstimateWrite(ctx context.Context, state stmtstate.State, root planner.Node, tablets int) (planner.WriteEstimate, error) {
 	snap := c.cluster.Current()
 	d, _ := c.describe(root, nil, snap)
 	return planner.EstimateWrite(state.Context(ctx), d, tablets, snap, snap)
 }
 
-// AllowsFragments reports whether one plan may have so many worker fragments.
+// AllowsFragments reports whether one plan may have n worker fragments.
 func (c *Coordinator) AllowsFragments(n int) bool {
 	return c.cfg.Ledger.Allows(admission.Cost{Fragments: n})
 }
@@ -37,7 +37,7 @@ func (c *Coordinator) Write(ctx context.Context, state stmtstate.State, tx *txn.
 	return retry.Cause(ctx, c.cluster.ReportHistoryGone(ctx, err, ScannedTables(root, nil)))
 }
 
-// distribute plans a tree without parameters. Target is nil unless workers write its rows.
+// distribute plans a tree without parameters. target is nil unless workers write its rows.
 func (c *Coordinator) distribute(ctx context.Context, state stmtstate.State, root planner.Node, target *planner.WriteTarget, snap *cluster.Snapshot) (*planner.Plan, error) {
 	d, _ := c.describe(root, nil, snap)
 	return c.withinLimits(state, func(state stmtstate.State) (*planner.Plan, error) {

@@ -63,8 +63,8 @@ func (e *Engine) Connect(ctx context.Context, id auth.Identity, host string) (_ 
 	return c, nil
 }
 
-// loginCheck returns the check that each call of a connection must pass. The identity of a connection
-// never changes, so without it a superuser who is demoted or dropped would stay one.
+// loginCheck returns the check that each call of a connection must pass. The identity of a connection never changes, so
+// without the check a superuser who is demoted or dropped would keep all privileges.
 func (e *Engine) loginCheck(ctx context.Context, id auth.Identity, host string) (context.Context, func() error) {
 	if !e.authenticate {
 		return ctx, func() error { return nil }
@@ -109,9 +109,9 @@ func (c *Conn) Cancel() {
 	}
 }
 
-// Close cancels the running calls and waits until they are done. It then ends the session, and frees the
-// connection's place. The session's transaction is rolled back, and its temporary tables are dropped, in
-// the background. Close may be called again.
+// Close cancels the running calls and waits for them. It then ends the session, and stops counting the connection
+// against its user's limit. The session's transaction is rolled back, and its temporary tables are dropped, in the
+// background. Close is idempotent.
 func (c *Conn) Close() error {
 	c.mu.Lock()
 	c.closed = true

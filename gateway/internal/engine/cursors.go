@@ -14,7 +14,7 @@ func (e *Engine) Stream(ctx context.Context, q *statement.Query, limit int64, em
 	return e.executor.Stream(ctx, q, limit, emit)
 }
 
-// NewPortal gives the caller's session a cursor for a protocol's portal. One without a name is not listed.
+// NewPortal creates a cursor for a protocol's portal in the caller's session. An unnamed portal is not listed.
 func (e *Engine) NewPortal(ctx context.Context, name string, st *compiler.Statement, portal any) (*statement.Cursor, error) {
 	return e.executor.NewCursor(ctx, nil, session.CursorInfo{Name: name, Text: st.Text}, st, portal)
 }
@@ -29,7 +29,7 @@ func (e *Engine) Cursor(ctx context.Context, name string) (*statement.Cursor, er
 	return e.executor.Cursor(ctx, name)
 }
 
-// Resume returns the query that fetches so many rows from a started cursor.
+// Resume returns the query that fetches count rows from a started cursor.
 func (e *Engine) Resume(ctx context.Context, c *statement.Cursor, count int64) (*statement.Query, error) {
 	return e.executor.Resume(ctx, c, count)
 }

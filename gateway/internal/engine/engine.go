@@ -51,8 +51,8 @@ func New(cfg Config) *Engine {
 	}
 }
 
-// Report takes the error that ends a call, and returns the one that the client is to get. It records
-// refused statements, denials and faults of the server. It returns nil for nil.
+// Report takes the error that ends a call, and returns the error to send to the client. It records refused statements,
+// permission denials and faults of the server. It returns nil for nil.
 func (e *Engine) Report(ctx context.Context, err error) error {
 	err = retry.Cause(ctx, err)
 	e.executor.LogFault(ctx, err)

@@ -31,7 +31,7 @@ func ResultSchema(st *compiler.Statement) (*coordinator.ResultSchema, error) {
 
 // Result is the outcome of Execute.
 type Result struct {
-	// Statement is the one that was executed. Of a script, it is the last.
+	// Statement is the statement that was executed. For a script, it is the last one.
 	Statement *compiler.Statement
 	// Query gives the rows to Fetch. If Statement.IsQuery is set, it has yet to run. The receiver must close it.
 	Query *statement.Query
@@ -46,12 +46,12 @@ type Result struct {
 // Notices returns the notices of the statement, and those of a script's earlier statements.
 func (r Result) Notices() []string { return notice.Of(r.Query.Schema.Stream.Schema()) }
 
-// Execute plans a query, and runs any other statement once for each parameter set. Of a script, it runs
-// all statements but a final query, so that fetching again repeats no other statement.
+// Execute plans a query, and runs any other statement once for each parameter set. For a script, it runs all statements
+// except a final query, so that a repeated fetch repeats no other statement.
 //
-// It passes the result to reply. Drain waits for a script, or a write with a result, until reply returns.
-// Reserve, unless nil, is called before a statement runs whose result reply is to get. It lets the protocol
-// refuse the statement before its commit, if there is no room for the result.
+// It passes the result to reply. Drain waits for a script, or a write with a result, until reply returns. reserve,
+// unless nil, is called before the statement whose result goes to reply. It lets the protocol refuse the statement
+// before its commit, if there is no room for the result.
 func (e *Engine) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal,
 	reserve func(context.Context) error, reply func(context.Context, Result) error,
 ) error {
@@ -81,7 +81,7 @@ func (e *Engine) Execute(ctx context.Context, tx *txn.Transaction, st *compiler.
 			return err
 		}
 	}
-	warning, rollsBack := e.foresee(ctx, tx, st)
+	warning, rollsBack := e.predictOutcome(ctx, tx, st)
 	done, err := e.executor.Update(ctx, tx, st, args)
 	if err != nil {
 		return err
@@ -110,8 +110,8 @@ func (e *Engine) executeScript(ctx context.Context, tx *txn.Transaction, script 
 	return e.executor.QueryFailed(ctx, tx, q, reply(ctx, Result{Statement: last, Query: q}))
 }
 
-// Complete runs a planned query to its end, and passes reply a query that has the rows. Reply must close that.
-// A protocol whose clients may not fetch a result calls it for a statement with HasEffect. Drain waits until reply returns.
+// Complete runs a planned query to its end, and passes reply a query with the buffered rows, which reply must close. A
+// protocol calls it for a statement with HasEffect if the client might never fetch. Drain waits until reply returns.
 func (e *Engine) Complete(ctx context.Context, tx *txn.Transaction, q *statement.Query, reply func(*statement.Query) error) error {
 	ctx, done, err := e.executor.Admit(ctx, tx)
 	if err != nil {
@@ -139,8 +139,8 @@ func (e *Engine) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.Sta
 	return e.executor.Plan(ctx, tx, st, args)
 }
 
-// PlanScript is Plan for a script of queries. It runs all but the last. Check gets each statement
-// before any runs, and must refuse those that are no queries.
+// PlanScript is Plan for a script of queries. It runs all but the last. check is called for each statement before any
+// runs, and must refuse a statement that is not a query.
 func (e *Engine) PlanScript(ctx context.Context, script *compiler.Script, check func(*compiler.Statement) error) (*statement.Query, error) {
 	for i := range script.Len() {
 		st, err := e.compiler.Compile(ctx, stmtstate.None, nil, script.Statement(i))

@@ -31,7 +31,7 @@ func (e *Engine) ConnectPostgres(ctx context.Context, id auth.Identity, host str
 	return c, nil
 }
 
-// ReportedSettings returns the names and values that a PostgreSQL client is to be told, in a fixed order.
+// ReportedSettings returns the names and values for PostgreSQL's ParameterStatus messages, in a fixed order.
 func (e *Engine) ReportedSettings(ctx context.Context) ([][2]string, error) {
 	settings, err := e.sessions.Settings(ctx, nil)
 	if err != nil {
@@ -40,7 +40,7 @@ func (e *Engine) ReportedSettings(ctx context.Context) ([][2]string, error) {
 	return settings.Reported(), nil
 }
 
-// BeginImplicit begins an implicit transaction block, which EndImplicit ends unless a statement has. It does
+// BeginImplicit begins an implicit transaction block. EndImplicit ends it, unless a statement already has. It does
 // nothing inside a transaction, or if the session does not follow PostgreSQL's rules for transactions.
 func (e *Engine) BeginImplicit(ctx context.Context) error {
 	in, err := e.sessions.Session(ctx)
@@ -54,8 +54,8 @@ func (e *Engine) BeginImplicit(ctx context.Context) error {
 	return err
 }
 
-// CheckLeading checks a statement that others follow in one request. It refuses a SET LOCAL that would
-// not reach them, in a session that has no implicit blocks.
+// CheckLeading checks a statement that is not the last of its request. In a session without implicit blocks, it refuses
+// SET LOCAL, which would not affect the later statements.
 func (e *Engine) CheckLeading(ctx context.Context, st *compiler.Statement) error {
 	return e.executor.CheckLeading(ctx, nil, st)
 }
@@ -70,15 +70,15 @@ func (e *Engine) EndImplicit(ctx context.Context) error {
 	return e.executor.EndImplicit(ctx, t)
 }
 
-// Fail tells the session's transaction of an error that its client gets. Under PostgreSQL's rules, the
+// Fail records in the session's transaction that the client receives an error. Under PostgreSQL's rules, the
 // transaction then refuses statements until a rollback.
 func (e *Engine) Fail(ctx context.Context, err error) {
-	t, _ := e.sessions.Transaction(ctx, nil) // A session that has ended has none.
+	t, _ := e.sessions.Transaction(ctx, nil) // An ended session has no transaction.
 	t.StatementFailed(err)
 }
 
-// foresee returns what a statement that is about to run adds to its Result.
-func (e *Engine) foresee(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) (warning *sqlstate.Error, rollsBack bool) {
+// predictOutcome returns Result.Warning and Result.RolledBack for a statement that is about to run.
+func (e *Engine) predictOutcome(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) (warning *sqlstate.Error, rollsBack bool) {
 	control, _ := st.Bound.Statement.(*bind.Transaction)
 	set, _ := st.Bound.Statement.(*bind.Set)
 	if control == nil && (set == nil || !set.Local) {

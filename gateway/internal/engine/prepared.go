@@ -26,14 +26,14 @@ type Definition struct {
 	Result, Parameters uint64
 }
 
-// Prepared is a prepared statement. Its text is compiled again when the metadata changes, so a plan
-// never outlives its tables. One that has only a Definition is ready for use on any gateway. It belongs
-// to no session, and needs no closing. After Prepare it is safe for concurrent use.
+// Prepared is a prepared statement. Its text is compiled again when the metadata changes, so a plan never outlives its
+// tables. A Prepared with only its Definition set is ready for use on any gateway. It belongs to no session, and needs
+// no closing. After Prepare it is safe for concurrent use.
 type Prepared struct {
 	Definition
 
 	mu     sync.Mutex
-	stmt   *compiler.Statement // nil until it is compiled, and if it is untyped
+	stmt   *compiler.Statement // nil before it is compiled, and always if it is untyped
 	caster arrowconv.Caster
 }
 
@@ -86,7 +86,7 @@ func (p *Prepared) describe(stmt *compiler.Statement) {
 	p.stmt, p.Result, p.Parameters = stmt, Fingerprint(stmt.Schema()), Fingerprint(stmt.ParameterSchema())
 }
 
-// Describe returns the statement whose result the arguments would give. They may be empty.
+// Describe returns the statement that would run with the arguments, which may be empty.
 func (e *Engine) Describe(ctx context.Context, tx *txn.Transaction, p *Prepared, args arrowconv.Arguments, driver Driver) (stmt *compiler.Statement, err error) {
 	p.mu.Lock()
 	stmt = p.stmt
@@ -116,7 +116,7 @@ func (e *Engine) Bind(ctx context.Context, tx *txn.Transaction, p *Prepared, arg
 		if stmt, err = e.compiler.CompileIn(ctx, stmtstate.None, tx, in, p.Text); err != nil {
 			return nil, nil, err
 		}
-		// The columns of files and of the past may change, for drivers that take the schema from each execution.
+		// The columns of files and of historical reads may change, if the driver takes the schema from each execution.
 		follows := (stmt.ReadsFiles() || stmt.ReadsPast()) && !driver.NeedsSchemas(ctx)
 		if !follows && Fingerprint(stmt.Schema()) != p.Result || Fingerprint(stmt.ParameterSchema()) != p.Parameters {
 			return nil, nil, e.compiler.ResultChanged(ctx, tx, stmt, "the setting numeric_rules, or a table or file of the statement, was changed: prepare it again")
@@ -136,8 +136,8 @@ func (e *Engine) Bind(ctx context.Context, tx *txn.Transaction, p *Prepared, arg
 
 // Values are one set of parameters that arrives with its statement's text.
 type Values interface {
-	// Literals returns the values for parameters of the given types, with nil for each that needs a cast.
-	// It fails if their number differs.
+	// Literals returns the values for parameters of the given types, with nil for each value that needs a cast. It
+	// fails if the numbers of values and types differ.
 	Literals(types []arrow.DataType) ([]*planner.Literal, error)
 	// Arguments returns the values for a cast to the given types, which are nil if they are not known.
 	Arguments(types []arrow.DataType) (*arrowconv.Arguments, error)

@@ -30,9 +30,9 @@ func (e *Engine) Status(ctx context.Context) (Status, error) {
 	return Active, nil
 }
 
-// Begin begins a transaction and returns its handle. If the client has a session token, the transaction
-// also takes the session's calls that name none. After the statement COMMIT or ROLLBACK, the handle
-// passes to a new transaction. Only Commit and Rollback end its use.
+// Begin begins a transaction and returns its handle. If the client has a session token, the session's calls without a
+// handle run in the transaction too. After the statement COMMIT or ROLLBACK, the handle passes to a new transaction.
+// Only the methods Commit and Rollback invalidate the handle.
 func (e *Engine) Begin(ctx context.Context) (handle string, err error) {
 	t, err := e.begin(ctx)
 	if err != nil {
@@ -42,7 +42,7 @@ func (e *Engine) Begin(ctx context.Context) (handle string, err error) {
 	return t.ID(), nil
 }
 
-// begin leaves it to the first statement to report a lost session. ADBC falls back to autocommit if
+// begin does not report a lost session, but makes the first statement do so, because ADBC falls back to autocommit if
 // it cannot begin a transaction.
 func (e *Engine) begin(ctx context.Context) (*txn.Transaction, error) {
 	if e.sessions.ClientID(ctx) == "" {
@@ -50,7 +50,7 @@ func (e *Engine) begin(ctx context.Context) (*txn.Transaction, error) {
 	}
 	previous, lost := e.sessions.Transaction(ctx, nil)
 	if lost != nil {
-		previous, _ = e.sessions.Transaction(ctx, nil) // The loss is reported once.
+		previous, _ = e.sessions.Transaction(ctx, nil) // Only the first lookup reports the loss.
 	}
 	if previous != nil && previous.Aborted() {
 		previous.Rollback()
@@ -119,8 +119,8 @@ func (e *Engine) Transaction(ctx context.Context, handle string) (*txn.Transacti
 	return t, nil
 }
 
-// PreparedIn is Transaction for the handle that a statement was prepared under. Once that transaction
-// has ended, the statement follows the client's session, because ADBC reuses it in the next transaction.
+// PreparedIn is Transaction for the handle that a statement was prepared under. Once that transaction has ended, the
+// statement runs in the session's current transaction, because ADBC reuses prepared statements across transactions.
 func (e *Engine) PreparedIn(ctx context.Context, handle string) (*txn.Transaction, error) {
 	t, err := e.Transaction(ctx, handle)
 	if err == nil || sqlstate.CodeOf(err) != sqlstate.NoActiveTransaction {

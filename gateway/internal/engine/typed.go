@@ -53,7 +53,7 @@ func (e *Engine) CheckTransaction(ctx context.Context) error {
 	return cmp.Or(err, t.Refusal())
 }
 
-// BindTyped returns the variant of a statement of CompileTyped that suits the values, and its parameter sets.
+// BindTyped returns the variant of CompileTyped's statement that matches the values, and its parameter sets.
 func (e *Engine) BindTyped(ctx context.Context, t *Typed, st *compiler.Statement, values Values) (*compiler.Statement, [][]*planner.Literal, error) {
 	if len(st.Params()) == 0 {
 		return st, nil, nil
@@ -83,7 +83,7 @@ func (e *Engine) BindTyped(ctx context.Context, t *Typed, st *compiler.Statement
 	return e.compiler.Apply(ctx, nil, st, args, &t.caster)
 }
 
-// shapedByValue reports whether a declared type leaves the digits or the dimensions to each value.
+// shapedByValue reports whether each value of a declared type has its own precision or dimensions.
 func shapedByValue(dt arrow.DataType) bool {
 	return dt != nil && (arrow.IsDecimal(dt.ID()) || dt.ID() == arrow.LIST)
 }

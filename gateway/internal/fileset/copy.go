@@ -44,7 +44,7 @@ func inspectForCopy(ctx context.Context, files []source.File, o *options, listed
 			return nil, sqlstate.New(sqlstate.BadCopyFormat, "%s: the header must have the columns %s, in this order", files[max(at, 0)].Name(), nameList(names))
 		}
 	case positional && sqlstate.CodeOf(err) == sqlstate.UndefinedColumn:
-		// Positions are not trusted if the header has one of the table's names elsewhere.
+		// Columns are not matched by position if the header has one of the table's column names at another position.
 		if known, err := with("ignore_unknown", "true"); err != nil || misplaced(known, names) < 0 {
 			return with("names", nameList(names))
 		}

@@ -9,7 +9,7 @@ import (
 	"skein/internal/files/reader"
 )
 
-// maxKeyDigits is the length up to which all digits fit a BIGINT.
+// maxKeyDigits is the greatest number of digits that always fits a BIGINT.
 const maxKeyDigits = 18
 
 // markedSchema returns the schema of a dataset for the binder. A text column that comes only

@@ -84,7 +84,7 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 			return nil, err
 		}
 	}
-	// PostgreSQL and DuckDB say that quotes are doubled by making the quote its own escape.
+	// PostgreSQL and DuckDB express doubled quotes by setting the escape character to the quote.
 	if o.value("escape") == cmp.Or(o.value("quote"), `"`) {
 		return o, o.Set("escape", "none")
 	}
@@ -120,7 +120,7 @@ func (o *options) add(name string, values []string) error {
 	return nil
 }
 
-// nameList spells names for the option "names".
+// nameList formats names as the value of the option "names".
 func nameList(names []string) string {
 	quoted := make([]string, len(names))
 	for i, name := range names {

@@ -40,14 +40,14 @@ type Resolver struct {
 	Formats map[string]lake.Opener
 	// Compatibility returns the cluster's version. It must be set before the first use.
 	Compatibility func() compat.Cluster
-	// SlowViews has, by the id of a view, the time at which its lake tables did not answer a listing in time.
+	// SlowViews maps the id of a view to the time at which reading its lake tables for a listing last timed out.
 	SlowViews sync.Map
 
 	store   *store.Store
 	memory  int64
 	cache   *lru.Cache[[sha256.Size]byte, *inspection]
-	loading turns // by the cache's keys
-	// metadata has what the scans and snapshots of tables share.
+	loading keyedMutex // by the cache's keys
+	// metadata caches the metadata files that several scans and snapshots of a table share.
 	metadata *lake.Cache
 }
 
@@ -134,8 +134,8 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 	return set, schema, nil
 }
 
-// shareVersions gives entries the versions by which workers notice that a file was replaced after
-// its inspection. The members of an archive are adjacent.
+// shareVersions sets the versions by which workers detect that a file was replaced after its inspection. The members of
+// an archive are adjacent in entries, and share one version.
 func (r *Resolver) shareVersions(ctx context.Context, entries []store.Entry) (err error) {
 	for i, e := range entries {
 		if i > 0 && e.URL == entries[i-1].URL {
@@ -152,7 +152,7 @@ func (r *Resolver) storeOf(ctx context.Context) *store.Store {
 	return r.store.From(caller.LocalOf(ctx).Directory)
 }
 
-// cacheKey covers all that an inspection depends on.
+// cacheKey hashes everything that an inspection depends on.
 func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q %q %t %t %q\n", r.Function, r.Paths, r.Format, r.Options, r.Listed, r.PostgreSQL, r.Zone)

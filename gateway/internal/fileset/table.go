@@ -24,7 +24,7 @@ const (
 	scannedFileBytes = 2048
 	// maxScanned bounds the files of a scan on a gateway with much memory.
 	maxScanned = 1_000_000
-	// maxMeasured is the most files of a table whose statistics are read to order joins.
+	// maxMeasured is the largest number of files for which a table's statistics are read to order joins.
 	maxMeasured = 20_000
 	// columnBytes is the assumed memory of a column's description.
 	columnBytes = 512
@@ -86,7 +86,7 @@ func (t *lakeTable) measure(ctx context.Context) (*planner.FileSet, error) {
 	found, err := t.resolver.once(ctx, sha256.Sum256(t.key[:]), nil, func() (*inspection, int, error) {
 		set := t.set
 		set.Measure = nil
-		// A limit of the whole table need not concern the scan, which keeps the first estimate.
+		// The whole table may exceed a limit that the filtered scan does not. The first estimate then stays.
 		if stats, err := t.Stats(ctx); err == nil {
 			set.Stats = stats
 		} else if sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
@@ -130,15 +130,15 @@ func (t *lakeTable) selectFiles(ctx context.Context, projection []int, filter pl
 	return found.set, err
 }
 
-// once returns the cached inspection of a key and a filter, or builds it. Statements that need
-// the same one take turns, so that its memory is needed once.
+// once returns the cached inspection of a key and a filter, or builds it. Concurrent calls with the same key run one at
+// a time, so that the inspection is built, and needs its memory, only once.
 func (r *Resolver) once(ctx context.Context, key [sha256.Size]byte, filter planner.Expr, build func() (_ *inspection, bytes int, _ error)) (inspection, error) {
-	done, err := r.loading.enter(ctx, key)
+	done, err := r.loading.lock(ctx, key)
 	if err != nil {
 		return inspection{}, err
 	}
 	defer done()
-	if known, ok := r.cache.Get(key); ok && planner.EqualExpr(known.filter, filter) { // Different filters can print alike.
+	if known, ok := r.cache.Get(key); ok && planner.EqualExpr(known.filter, filter) { // Different filters can have the same text.
 		return *known, nil
 	}
 	built, bytes, err := build()
@@ -149,11 +149,11 @@ func (r *Resolver) once(ctx context.Context, key [sha256.Size]byte, filter plann
 	return *built, nil
 }
 
-// turns admits one caller per key at a time. The zero value is ready for use.
-type turns struct{ busy sync.Map }
+// keyedMutex is a mutex for each key. The zero value is ready for use.
+type keyedMutex struct{ busy sync.Map }
 
-// enter waits for the caller's turn, which lasts until it calls done.
-func (t *turns) enter(ctx context.Context, key any) (done func(), _ error) {
+// lock acquires the mutex of a key. The caller calls done to release it.
+func (t *keyedMutex) lock(ctx context.Context, key any) (done func(), _ error) {
 	mine := make(chan struct{})
 	for {
 		other, taken := t.busy.LoadOrStore(key, mine)

@@ -32,7 +32,7 @@ func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Se
 	t := TransactionOf(tx, s)
 	switch name {
 	case "role", session.AuthorizationSetting:
-		if c.Values == nil && m.SettingsOf(ctx, t, s).Role == "" { // Pools reset the role all the time.
+		if c.Values == nil && m.SettingsOf(ctx, t, s).Role == "" { // Connection pools reset the role constantly, which is not worth an audit record.
 			break
 		}
 		fallthrough
@@ -50,7 +50,7 @@ func (m *Manager) Change(ctx context.Context, tx *txn.Transaction, s *session.Se
 	} else if err = changed.Set(name, c.Values...); err == nil && name == "role" && changed.Role != "" {
 		err = m.CheckRole(ctx, changed.Role)
 	}
-	if err == nil && name == session.AuthorizationSetting { // It can only stay, and so just ends SET ROLE.
+	if err == nil && name == session.AuthorizationSetting { // The session's user cannot change, so this only ends SET ROLE.
 		name, err = "role", changed.Set("role", "none")
 	}
 	if err == nil {
@@ -97,7 +97,7 @@ func (m *Manager) ResetAll(ctx context.Context, tx *txn.Transaction, s *session.
 	return err
 }
 
-// keep gives a change to the transaction if that can undo it, and otherwise to the session. T may be nil.
+// keep stores a change in the transaction if a rollback must undo it, and otherwise in the session. t may be nil.
 func (m *Manager) keep(ctx context.Context, t *txn.Transaction, s *session.Session, c txn.Setting) error {
 	switch {
 	case t != nil && (c.Local || t.FollowsPostgreSQL()):
@@ -110,7 +110,7 @@ func (m *Manager) keep(ctx context.Context, t *txn.Transaction, s *session.Sessi
 	return m.Apply(ctx, s, c)
 }
 
-// Apply makes changes last in a session.
+// Apply makes changes permanent in a session.
 func (m *Manager) Apply(ctx context.Context, s *session.Session, changes ...txn.Setting) error {
 	if len(changes) == 0 {
 		return nil

@@ -20,13 +20,13 @@ type userKey struct {
 	postgres  bool
 }
 
-// Defaults returns the settings that RESET restores in a session, which may be nil, with the caller's limits.
-// They are those of the user who has logged in, whatever role the session has set.
+// Defaults returns the settings that RESET restores in a session, with the caller's limits. They are those of the user
+// who has logged in, regardless of SET ROLE. The session may be nil.
 func (m *Manager) Defaults(ctx context.Context, s *session.Session) *session.Settings {
 	return s.Defaults(m.userDefaults(ctx, s.PostgreSQL()))
 }
 
-// StartPostgreSQL makes the caller's new session that of a PostgreSQL client with startup parameters.
+// StartPostgreSQL marks the caller's new session as a PostgreSQL client's, and applies its startup parameters.
 func (m *Manager) StartPostgreSQL(ctx context.Context, s *session.Session, parameters [][2]string) error {
 	user := m.userDefaults(ctx, true)
 	for _, p := range parameters {
@@ -52,7 +52,7 @@ func (m *Manager) StartPostgreSQL(ctx context.Context, s *session.Session, param
 	return err
 }
 
-// userDefaults lays the defaults of the caller's role over those of a protocol.
+// userDefaults returns the defaults of a protocol, overridden by those of the caller's role.
 func (m *Manager) userDefaults(ctx context.Context, postgres bool) *session.Settings {
 	base := m.store.Defaults()
 	if postgres {
@@ -76,8 +76,8 @@ func (m *Manager) userDefaults(ctx context.Context, postgres bool) *session.Sett
 	return found.(*session.Settings)
 }
 
-// OwnSettings returns what a session has set, over today's defaults of its user. The session may be nil.
-// The result lacks the changes of SET LOCAL, and may exceed the user's ceilings.
+// OwnSettings returns the user's current defaults, overridden by what the session has set. The session may be nil. The
+// result lacks the changes of SET LOCAL, and may exceed the user's limits.
 func (m *Manager) OwnSettings(ctx context.Context, s *session.Session) *session.Settings {
 	if s == nil {
 		return m.Defaults(ctx, nil)

@@ -20,7 +20,7 @@ func FixesCatalog(t *txn.Transaction, settings *session.Settings) bool {
 	return preview == nil
 }
 
-// fixedBy returns the scope with the definitions of a transaction's snapshot, if that FixesCatalog.
+// fixedBy returns the scope with the definitions of the transaction's snapshot, if FixesCatalog is true.
 func (c *Scope) fixedBy(t *txn.Transaction, settings *session.Settings) *Scope {
 	if !FixesCatalog(t, settings) {
 		return c
@@ -34,7 +34,7 @@ func (c *Scope) fixedBy(t *txn.Transaction, settings *session.Settings) *Scope {
 	return &out
 }
 
-// Definitions returns the metadata that functions such as pg_get_indexdef describe: that of the catalog's tables.
+// Definitions returns the metadata for functions such as pg_get_indexdef, which must agree with the system catalogs.
 func (c *Scope) Definitions(present *metastore.MetaSnapshot) *metastore.MetaSnapshot {
 	return cmp.Or(c.fixed, present)
 }

@@ -20,12 +20,11 @@ import (
 type Config struct {
 	Cluster *cluster.Client // reaches the meta group
 	Logger  *slog.Logger    // must not be nil
-	// AuditLogger receives the changes of a session's role; nil is Logger.
+	// AuditLogger records the changes of a session's role. It defaults to Logger.
 	AuditLogger *slog.Logger
 	// Transactions starts the transactions of sessions.
 	Transactions *txn.Manager
-	// Store configures the session store. Its Ended function runs before the
-	// session's temporary tables are dropped.
+	// Store configures the session store. Its Ended function runs before the session's temporary tables are dropped.
 	Store session.Config
 }
 
@@ -35,7 +34,7 @@ type Manager struct {
 	store   *session.Manager
 	txns    *txn.Manager
 	idle    time.Duration // after which an unused session ends
-	keeper  *keeper
+	cleaner *cleaner
 	audit   *slog.Logger
 	// plainScope is the scope of calls without a session.
 	plainScope       *Scope
@@ -47,12 +46,12 @@ type Manager struct {
 func New(cfg Config) *Manager {
 	m := &Manager{
 		cluster: cfg.Cluster, txns: cfg.Transactions, idle: cfg.Store.Idle, audit: cmp.Or(cfg.AuditLogger, cfg.Logger),
-		keeper: newKeeper(cfg.Cluster, cfg.Logger), plainScope: plainScope(),
+		cleaner: newCleaner(cfg.Cluster, cfg.Logger), plainScope: plainScope(),
 	}
 	ended := cfg.Store.Ended
 	cfg.Store.Ended = func(s *session.Session) {
 		ended(s)
-		m.keeper.ended(s)
+		m.cleaner.scheduleDrop(s)
 	}
 	m.store = session.NewManager(cfg.Store)
 	m.postgresDefaults = m.store.Defaults().ForPostgreSQL()
@@ -60,10 +59,10 @@ func New(cfg Config) *Manager {
 }
 
 // Run ends idle sessions and maintains temporary tables until ctx ends.
-func (m *Manager) Run(ctx context.Context) { m.keeper.run(ctx, m.store, m.idle) }
+func (m *Manager) Run(ctx context.Context) { m.cleaner.run(ctx, m.store, m.idle) }
 
 // Close drops the temporary tables of all sessions. Call it after Run has returned.
-func (m *Manager) Close(ctx context.Context) { m.keeper.close(ctx) }
+func (m *Manager) Close(ctx context.Context) { m.cleaner.close(ctx) }
 
 // Count returns the number of open sessions.
 func (m *Manager) Count() int { return m.store.Count() }
@@ -71,15 +70,14 @@ func (m *Manager) Count() int { return m.store.Count() }
 // Begin keeps a session from expiring until end is called.
 func (m *Manager) Begin(s *session.Session) (end func()) { return m.store.Begin(s) }
 
-// Session returns the call's session, or nil if it has none. If the session has
-// expired, the first call fails, so that no statement silently runs with default
-// settings. After that the token stands for a new session.
+// Session returns the call's session, or nil if it has none. If the session has expired, the first call fails, so that
+// no statement silently runs with default settings. Later calls may start a new session with the same token.
 func (m *Manager) Session(ctx context.Context) (*session.Session, error) {
 	token, ok := incomingToken(ctx)
 	if !ok {
 		return nil, nil
 	}
-	found := m.remindKept(ctx, token)
+	found := m.findSession(ctx, token)
 	if found == nil && token.InTransaction {
 		return nil, m.replaceLostTransaction(ctx, token)
 	}
@@ -90,8 +88,8 @@ func (m *Manager) Session(ctx context.Context) (*session.Session, error) {
 		WithHint("its settings and temporary tables are gone; the next statement begins a new session; a proxy must send all calls of a connection to one gateway")
 }
 
-// Require returns the call's session, or creates one. It fails if the client sent
-// no token. Why names the operation in that error.
+// Require returns the call's session, or creates one. If the client sent no token, it fails, and names why in the
+// error.
 func (m *Manager) Require(ctx context.Context, why string) (*session.Session, error) {
 	found, err := m.Session(ctx)
 	if err != nil || (found != nil && found.Kept()) {
@@ -105,7 +103,7 @@ func (m *Manager) Require(ctx context.Context, why string) (*session.Session, er
 	return m.keepSession(ctx, token)
 }
 
-// open finds or creates the session of a token. The end of the caller's lease ends it.
+// open finds or creates the session of a token. The session is closed when the caller's lease ends.
 func (m *Manager) open(ctx context.Context, token session.Token) (*session.Session, error) {
 	opened, err := m.store.Open(token, m.cluster.Signer.Caller(ctx).Account())
 	if lease := caller.LocalOf(ctx).Lease; err == nil && lease != nil {
@@ -114,8 +112,7 @@ func (m *Manager) open(ctx context.Context, token session.Token) (*session.Sessi
 	return opened, err
 }
 
-// keepSession opens the session of a token and tells the client that there is
-// something to lose now.
+// keepSession opens the session of a token and marks it as kept, so that its loss is reported to the client.
 func (m *Manager) keepSession(ctx context.Context, token session.Token) (*session.Session, error) {
 	opened, err := m.open(ctx, token)
 	if err != nil {
@@ -123,21 +120,20 @@ func (m *Manager) keepSession(ctx context.Context, token session.Token) (*sessio
 	}
 	opened.Keep()
 	if !token.Kept {
-		m.tellKept(ctx, token)
+		m.sendKeptToken(ctx, token)
 	}
 	return opened, nil
 }
 
-// tellKept gives a client its token as one that stands for something.
-func (m *Manager) tellKept(ctx context.Context, token session.Token) {
+// sendKeptToken sends the client its token with Kept set.
+func (m *Manager) sendKeptToken(ctx context.Context, token session.Token) {
 	token.Kept = true
 	sendToken(ctx, token)
 }
 
-// remindKept finds the session of a token, and corrects the token if it is out of date.
-// Arrow's Go client misses the headers of an update, because it does not read that
-// stream to its end.
-func (m *Manager) remindKept(ctx context.Context, token session.Token) *session.Session {
+// findSession finds the session of a token, and sends a new token if the client's is out of date. Arrow's Go client
+// misses the headers of an update, because it does not read that stream to its end.
+func (m *Manager) findSession(ctx context.Context, token session.Token) *session.Session {
 	found := m.store.Find(token, m.cluster.Signer.Caller(ctx).Account())
 	if found != nil && found.Kept() && tokenOf(found) != token {
 		m.SendState(ctx, found)
@@ -155,7 +151,7 @@ func (m *Manager) Settings(ctx context.Context, tx *txn.Transaction) (*session.S
 	return m.Shown(ctx, found, m.SettingsOf(ctx, tx, found)), nil
 }
 
-// Shown returns a copy of a session's settings with the values that the cluster and the login decide.
+// Shown returns a copy of a session's settings for display, with the values that come from the cluster and the login.
 func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Settings) *session.Settings {
 	settings := *of
 	settings.NumericRules, settings.Declared = m.numericRules(of).String(), s.Declared()
@@ -172,7 +168,7 @@ func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Set
 
 // numericRules returns the rules of a session, or else those of the cluster.
 func (m *Manager) numericRules(s *session.Settings) catalog.NumericRules {
-	rules, _ := catalog.ParseNumericRules(cmp.Or(s.NumericRules, m.cluster.Current().Meta.Setting(catalog.NumericRulesSetting))) // checked when set
+	rules, _ := catalog.ParseNumericRules(cmp.Or(s.NumericRules, m.cluster.Current().Meta.Setting(catalog.NumericRulesSetting))) // The value was validated when it was set.
 	return rules
 }
 
@@ -218,9 +214,8 @@ func (m *Manager) End(ctx context.Context) error {
 	}
 	caller.LocalOf(ctx).Lease.Forget(found)
 	if m.store.Close(found) {
-		// Its client knows. Arrow's Go client may still come with this token once
-		// more: of streams not read to the end it takes the headers when it collects
-		// garbage.
+		// The client closed the session itself, so suppress the error about a lost session. Arrow's Go client may send
+		// this token again, because it processes the headers of unfinished streams during garbage collection.
 		m.store.Lost(session.Token{ID: found.ID})
 	}
 	caller.Of(ctx).DropToken()

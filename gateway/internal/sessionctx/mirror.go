@@ -24,8 +24,8 @@ func (m *Manager) checkMirrorGate(ctx context.Context, setting string) error {
 		WithHint("Run skein admin upgrade finalize.")
 }
 
-// MayChange fails if the table's mirror, or the session's, rules out a change of its rows or columns.
-// Anybody can claim to be a mirror, so the role must own the table too.
+// MayChange fails if the mirror of the table or of the session forbids a change of the table's rows or columns. Any
+// session can claim to be a mirror, so the role must own the table too.
 func (c *Scope) MayChange(snap *cluster.Snapshot, t *catalog.Table) error {
 	if err := t.CheckMirror(c.Mirror); err != nil {
 		return err

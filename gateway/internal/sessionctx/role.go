@@ -11,8 +11,8 @@ import (
 	"skein/sqlstate"
 )
 
-// loginRole returns the role of the user who makes the call. A superuser whom the metadata does
-// not know as one, such as the anonymous user, acts as the system role.
+// loginRole returns the role of the user who makes the call. A superuser who is not marked as one in the metadata, such
+// as the anonymous user, acts as the system role.
 func (m *Manager) loginRole(ctx context.Context) string {
 	who := m.cluster.Signer.Caller(ctx)
 	if u, _ := m.cluster.Current().Meta.User(who.User); who.Superuser && !u.Superuser {
@@ -33,8 +33,8 @@ func (m *Manager) CheckRole(ctx context.Context, role string) error {
 	return meta.AccessOf(m.loginRole(ctx)).Member(role)
 }
 
-// as makes the scope that of the role which the session has set. A user who may no longer set
-// that role keeps only the privileges of PUBLIC, so that RESET ROLE still runs.
+// as switches the scope to the role of SET ROLE. A user who has lost the membership in that role keeps only the
+// privileges of PUBLIC, so that RESET ROLE still runs.
 func (m *Manager) as(ctx context.Context, c *Scope, role string) *Scope {
 	if role == "" {
 		return c

@@ -26,11 +26,10 @@ import (
 // AnonymousUser is the user of unauthenticated calls.
 const AnonymousUser = "anonymous"
 
-// Scope is a session's context for binding: user, time zone, search path and
-// temporary tables. It is immutable.
+// Scope is a session's context for binding: user, time zone, search path and temporary tables. It is immutable.
 type Scope struct {
 	sql.Session
-	// Role is the role whose privileges apply. Needs are the conditions of that.
+	// Role is the role whose privileges apply. Needs has the membership that SET ROLE requires, if any.
 	Role  string
 	Needs []privilege.Need
 	// ArrowTypes and NarrowOffsets are the session's settings.
@@ -39,10 +38,10 @@ type Scope struct {
 	Mirror string
 	// Rules are the switches under which the statement is planned.
 	Rules rules.Switches
-	// path are the schemas, all of which exist, where names without one are looked for. It may have
-	// TempSchema. The schemas of temporary and system tables precede it, unless it has them.
+	// path is the search path, without the schemas that do not exist. It may contain TempSchema. The schemas of
+	// temporary and system tables are searched first, unless path lists them.
 	path []string
-	temp *catalog.Temporary // the session's own; nil if it has no temporary tables
+	temp *catalog.Temporary // marks the session's temporary tables; nil if it has none
 	// preview has the uncommitted changes of the catalog, or is nil.
 	preview *metastore.Preview
 	// fixed is the metadata of the transaction's snapshot, or nil. See FixesCatalog.
@@ -53,10 +52,10 @@ type Scope struct {
 	Key string
 }
 
-// plainScope is that of clients without a session and a name.
+// plainScope returns the scope of an anonymous client without a session.
 func plainScope() *Scope { return &Scope{path: []string{catalog.DefaultSchema}} }
 
-// of makes the scope a user's, whose name a text may ask for.
+// of sets the user and the role. Both are part of the key, because a statement can refer to them, as with current_user.
 func (c *Scope) of(user, role string) *Scope {
 	if c.User, c.Role = user, role; user != "" || role != privilege.System {
 		c.Key = user + "\x02" + role + "\x02" + c.Key
@@ -156,17 +155,17 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 			out.path = append(out.path, name)
 		}
 	}
-	// Without a schema that exists, the first one's absence is what the user is told.
+	// If no schema of the path exists, CREATE reports the first one as missing.
 	out.CreateIn = cmp.Or(append(slices.Clone(out.path), settings.SearchPath...)...)
 	if out.CreateIn == "" {
 		out.CreateIn = NoSchema
 	}
-	if temporary || found != nil && out.CreateIn == TempSchema { // current_schema has its name before it has a table.
+	if temporary || found != nil && out.CreateIn == TempSchema { // current_schema must return the temporary schema even before it has a table.
 		out.temp = m.temporaryOf(found)
 	}
 	out.Key = out.cacheKey()
 	out = m.as(ctx, out.of(user, role), settings.Role).with(preview, changes)
-	if out.PostgreSQL && len(out.path) > 1 { // The key has the role and the path, which decide this.
+	if out.PostgreSQL && len(out.path) > 1 { // This needs no part in the key, which already has the role and the path.
 		access := meta.AccessOf(out.Role)
 		usable := func(name string) bool { return name == TempSchema || access.Schema(name, privilege.Usage) == nil }
 		out.CreateIn = out.path[max(slices.IndexFunc(out.path, usable), 0)]
@@ -174,8 +173,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	return out
 }
 
-// NoSchema is the schema of new tables when the search path is empty. No schema
-// has this name.
+// NoSchema is the schema of new tables when the search path is empty. No schema has this name.
 const NoSchema = "pg_none"
 
 func (c *Scope) cacheKey() string {
@@ -220,8 +218,7 @@ func (c *Scope) cacheKey() string {
 	return key
 }
 
-// Schemas returns the schemas to search for a name with the given qualifier, which
-// may be empty.
+// Schemas returns the schemas to search for a name with the given qualifier, which may be empty.
 func (c *Scope) Schemas(schema string) []string {
 	switch schema {
 	case "":

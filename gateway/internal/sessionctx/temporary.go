@@ -14,16 +14,15 @@ import (
 )
 
 const (
-	// keepEvery is how often sessions are looked after at least: idle ones end, and
-	// the lease on temporary tables is renewed.
-	keepEvery = 15 * time.Second
-	// leaseReserve is how much of a lease must be left for a table to be made.
+	// cleanupInterval is the longest interval at which idle sessions are ended and the lease is renewed.
+	cleanupInterval = 15 * time.Second
+	// leaseReserve is how much of the lease must remain for a temporary table to be created.
 	leaseReserve = metastore.GatewayLeaseLife * 3 / 4
 )
 
-// keeper ends idle sessions, drops the temporary tables of those that have ended
-// and keeps the gateway's lease on the others. Run it until the gateway closes.
-type keeper struct {
+// cleaner ends idle sessions, and drops the temporary tables of ended sessions. It also renews the gateway's lease in
+// the meta group, which drops all temporary tables of the gateway when that lease expires.
+type cleaner struct {
 	cluster *cluster.Client
 	log     *slog.Logger
 	id      string // of this gateway, as the owner of temporary tables
@@ -34,13 +33,13 @@ type keeper struct {
 	ending map[string]bool // names of sessions whose tables are to be dropped
 }
 
-func newKeeper(client *cluster.Client, log *slog.Logger) *keeper {
-	return &keeper{cluster: client, log: log, id: cluster.NewID(), wake: make(chan struct{}, 1), ending: make(map[string]bool)}
+func newCleaner(client *cluster.Client, log *slog.Logger) *cleaner {
+	return &cleaner{cluster: client, log: log, id: cluster.NewID(), wake: make(chan struct{}, 1), ending: make(map[string]bool)}
 }
 
 // run works until ctx ends.
-func (k *keeper) run(ctx context.Context, store *session.Manager, idle time.Duration) {
-	ticker := time.NewTicker(max(min(keepEvery, idle/4), time.Millisecond))
+func (k *cleaner) run(ctx context.Context, store *session.Manager, idle time.Duration) {
+	ticker := time.NewTicker(max(min(cleanupInterval, idle/4), time.Millisecond))
 	defer ticker.Stop()
 	for {
 		select {
@@ -49,7 +48,7 @@ func (k *keeper) run(ctx context.Context, store *session.Manager, idle time.Dura
 		case <-ticker.C:
 			store.Sweep()
 			if store.HoldsTables() {
-				if err := k.hold(ctx); err != nil && ctx.Err() == nil {
+				if err := k.ensureLease(ctx); err != nil && ctx.Err() == nil {
 					k.log.Warn("the lease on the sessions' temporary tables could not be renewed", "err", err)
 				}
 			}
@@ -59,8 +58,8 @@ func (k *keeper) run(ctx context.Context, store *session.Manager, idle time.Dura
 	}
 }
 
-// ended has the tables of a session dropped, soon and until that has worked.
-func (k *keeper) ended(s *session.Session) {
+// scheduleDrop makes run drop the temporary tables of an ended session, with retries until that succeeds.
+func (k *cleaner) scheduleDrop(s *session.Session) {
 	if !s.Temporary() {
 		return
 	}
@@ -73,9 +72,8 @@ func (k *keeper) ended(s *session.Session) {
 	}
 }
 
-// drop drops the tables of sessions that have ended. What fails is tried again
-// with the next round.
-func (k *keeper) drop(ctx context.Context) {
+// drop drops the tables of ended sessions. After a failure, the next round retries.
+func (k *cleaner) drop(ctx context.Context) {
 	k.mu.Lock()
 	var names []string
 	for name := range k.ending {
@@ -94,7 +92,7 @@ func (k *keeper) drop(ctx context.Context) {
 }
 
 // end drops the tables of one session, or of all with an empty name.
-func (k *keeper) end(ctx context.Context, name string) error {
+func (k *cleaner) end(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
 	defer cancel()
 	var reply metastore.TableReply
@@ -102,7 +100,7 @@ func (k *keeper) end(ctx context.Context, name string) error {
 }
 
 // close drops the tables of all sessions.
-func (k *keeper) close(ctx context.Context) {
+func (k *cleaner) close(ctx context.Context) {
 	k.mu.Lock()
 	leased := !k.until.IsZero()
 	k.mu.Unlock()
@@ -114,8 +112,7 @@ func (k *keeper) close(ctx context.Context) {
 	}
 }
 
-// lease renews the lease.
-func (k *keeper) lease(ctx context.Context) error {
+func (k *cleaner) renewLease(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
 	defer cancel()
 	until := time.Now().Add(metastore.GatewayLeaseLife)
@@ -132,31 +129,31 @@ func (k *keeper) lease(ctx context.Context) error {
 	return nil
 }
 
-// hold makes sure that the lease lasts long enough for a table to be made.
-func (k *keeper) hold(ctx context.Context) error {
+// ensureLease renews the lease unless more than leaseReserve remains.
+func (k *cleaner) ensureLease(ctx context.Context) error {
 	k.mu.Lock()
 	enough := time.Until(k.until) > leaseReserve
 	k.mu.Unlock()
 	if enough {
 		return nil
 	}
-	return k.lease(ctx)
+	return k.renewLease(ctx)
 }
 
-// temporaryOf is what marks a session's tables.
+// temporaryOf returns the owner mark of a session's temporary tables.
 func (m *Manager) temporaryOf(s *session.Session) *catalog.Temporary {
-	return &catalog.Temporary{Gateway: m.keeper.id, Session: s.Name}
+	return &catalog.Temporary{Gateway: m.cleaner.id, Session: s.Name}
 }
 
-// temporary makes ready for a temporary table of the call's session.
+// temporary prepares the call's session for a new temporary table, and returns the session and its owner mark.
 func (m *Manager) temporary(ctx context.Context) (*session.Session, *catalog.Temporary, error) {
 	opened, err := m.Require(ctx, "a temporary table")
 	if err != nil {
 		return nil, nil, err
 	}
-	// A call that made its session did not begin in it. It ends with ctx.
+	// If this call has just created the session, nothing marks it as in use yet. Do so until ctx ends.
 	context.AfterFunc(ctx, m.store.Begin(opened))
-	if err := m.keeper.hold(ctx); err != nil {
+	if err := m.cleaner.ensureLease(ctx); err != nil {
 		return nil, nil, err
 	}
 	opened.KeepTemporary()
@@ -168,20 +165,20 @@ func (m *Manager) DropTemporary(ctx context.Context, s *session.Session) error {
 	if !s.Temporary() {
 		return nil
 	}
-	if err := m.keeper.end(ctx, s.Name); err != nil {
+	if err := m.cleaner.end(ctx, s.Name); err != nil {
 		return err
 	}
 	_, err := m.cluster.Fresh(ctx)
 	return err
 }
 
-// CheckOwner fails if a session ended while its temporary table was being created.
-// It then schedules the table's removal. Owner may be nil.
+// CheckOwner fails if a session ended while its temporary table was being created. It then schedules the table's
+// removal. owner may be nil.
 func (m *Manager) CheckOwner(owner *session.Session) error {
 	if owner == nil || !owner.Closed() {
 		return nil
 	}
-	m.keeper.ended(owner)
+	m.cleaner.scheduleDrop(owner)
 	return sqlstate.New(sqlstate.SessionExpired, "the session ended while the table was made")
 }
 
@@ -198,8 +195,7 @@ func (m *Manager) AssignOwner(ctx context.Context, t *catalog.Table, temporary b
 	return owner, err
 }
 
-// TemporaryOwner returns the owner mark of the caller's temporary tables, or nil
-// if the caller has none.
+// TemporaryOwner returns the owner mark of the caller's temporary tables, or nil if the caller has none.
 func (m *Manager) TemporaryOwner(ctx context.Context) *catalog.Temporary {
 	if token, ok := incomingToken(ctx); ok {
 		if found := m.store.Find(token, m.cluster.Signer.Caller(ctx).Account()); found != nil && found.Temporary() {

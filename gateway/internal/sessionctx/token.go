@@ -29,7 +29,7 @@ func (m *Manager) OfferToken(ctx context.Context) {
 // RefreshToken resends the token if the client's copy is out of date.
 func (m *Manager) RefreshToken(ctx context.Context) {
 	if token, ok := incomingToken(ctx); ok {
-		m.remindKept(ctx, token)
+		m.findSession(ctx, token)
 	}
 }
 

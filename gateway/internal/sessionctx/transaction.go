@@ -9,8 +9,8 @@ import (
 	"skein/sqlstate"
 )
 
-// Transaction returns tx, or else the transaction of the call's session, or nil. Tx is the transaction that
-// the call names or that its statement runs in, or nil. The other methods of Manager take it likewise.
+// Transaction returns tx, or else the transaction of the call's session, or nil. tx is the transaction that the call
+// names or that its statement runs in, or nil. The other methods of Manager treat their tx in the same way.
 func (m *Manager) Transaction(ctx context.Context, tx *txn.Transaction) (*txn.Transaction, error) {
 	found, err := m.Session(ctx)
 	return TransactionOf(tx, found), err
@@ -26,7 +26,7 @@ func TransactionOf(tx *txn.Transaction, s *session.Session) *txn.Transaction {
 
 // Catalog returns metadata as the call sees it, with the changes of its transaction.
 func (m *Manager) Catalog(ctx context.Context, tx *txn.Transaction, meta *metastore.MetaSnapshot) *metastore.MetaSnapshot {
-	t, _ := m.Transaction(ctx, tx) // The call has reported an ended session already.
+	t, _ := m.Transaction(ctx, tx) // An earlier lookup has reported an ended session.
 	preview, _ := t.Preview()
 	return preview.Apply(meta)
 }
@@ -48,8 +48,8 @@ func tokenOf(kept *session.Session) session.Token {
 	return session.Token{ID: kept.ID, Kept: true, InTransaction: kept.Transaction() != nil}
 }
 
-// replaceLostTransaction opens a session with an aborted transaction, so that the client's next
-// statements do not commit by themselves. It returns the error that tells the client.
+// replaceLostTransaction opens a session with an aborted transaction, so that the client's next statements do not
+// autocommit. It returns the error for the client.
 func (m *Manager) replaceLostTransaction(ctx context.Context, token session.Token) error {
 	s, err := m.keepSession(ctx, token)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"skein/internal/privilege"
 )
 
-// accessNotices explains why a REVOKE, or a grant on columns, does not restrict a grantee. The change is in meta, or else pending.
+// accessNotices explains why a REVOKE, or a grant on columns, does not restrict a grantee. The change is already part
+// of meta or of pending.
 func accessNotices(meta *metastore.MetaSnapshot, pending pendingAccess, c *privilege.Change) (notices []string) {
 	if c.Revoke && c.Option || !c.Revoke && len(c.Columns) == 0 {
 		return nil
@@ -117,7 +118,7 @@ func (g grantee) source(k privilege.Kind, acl *privilege.ACL, held privilege.Set
 	}
 }
 
-// through says that the grantee has something from a role.
+// through returns the clause of a notice that says how the grantee inherits from a role.
 func (g grantee) through(role string) string {
 	switch {
 	case g.actor.Superuser:
@@ -146,18 +147,18 @@ func predefinedPrivileges(role string, k privilege.Kind) privilege.Set {
 // securedObject is something with grants.
 type securedObject struct {
 	privilege.Object
-	schema string // that holds it, if any
-	name   string // with its kind
+	schema string // that contains the object, if any
+	name   string // such as "sequence s"
 	acl    *privilege.ACL
 	table  *catalog.Table // nil unless it is a table or a view
 }
 
-// isAmong reports whether an object of a privilege.Change stands for o.
+// isAmong reports whether an object of a privilege.Change refers to o, directly or through its schema.
 func (o securedObject) isAmong(named privilege.Object) bool {
 	return named == o.Object || o.ID != 0 && named == privilege.Object{Kind: o.Kind, Name: o.schema}
 }
 
-// securedObjects returns what an object of a privilege.Change stands for.
+// securedObjects returns the objects that an object of a privilege.Change refers to.
 func securedObjects(meta *metastore.MetaSnapshot, named privilege.Object) (list []securedObject) {
 	add := func(id uint64, schema string, acl *privilege.ACL, t *catalog.Table, name func() string) {
 		if o := (securedObject{Object: privilege.Object{Kind: named.Kind, ID: id}, schema: schema, acl: acl, table: t}); o.isAmong(named) {

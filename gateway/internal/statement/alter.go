@@ -35,8 +35,8 @@ func alterTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.A
 	})
 }
 
-// alteredTable returns the latest version of the table, or nil if IF EXISTS finds none. The
-// caller must own it.
+// alteredTable returns the latest version of the table, or nil if IF EXISTS finds none. It checks the caller's
+// ownership.
 func alteredTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.AlterTable) (*catalog.Table, error) {
 	if _, err := e.cluster.Fresh(ctx); err != nil {
 		return nil, err
@@ -81,17 +81,17 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 		return e.txns.Implicit(ctx, e.state, false, func(ctx context.Context, tx *txn.Transaction) error { return alterInTransaction(ctx, e, tx, plan, t) })
 	}
 	if !failsWriters(plan, t) || t.Kind() == catalog.KindView {
-		return alterAlone(ctx, e, b, plan, t)
+		return alterOutsideTransaction(ctx, e, b, plan, t)
 	}
 	x := txn.Exclusion{Named: []*catalog.Table{t}, Related: plan.Parents}
-	if plan.Method == bind.ByRewrite || plan.Cascade { // The children lose their locks on its keys, or their foreign keys.
+	if plan.Method == bind.ByRewrite || plan.Cascade { // Writers of child tables would lose their key locks or their foreign keys.
 		x.Related = slices.Concat(x.Related, e.ddl.Children(nil, t.ID))
 	}
-	return e.ddl.Exclusively(ctx, e.state, nil, x, func() error { return alterAlone(ctx, e, b, plan, t) })
+	return e.ddl.Exclusively(ctx, e.state, nil, x, func() error { return alterOutsideTransaction(ctx, e, b, plan, t) })
 }
 
-// alterAlone applies a plan for table t outside a transaction.
-func alterAlone(ctx context.Context, e *Executor, b *bind.AlterTable, plan *bind.AlterPlan, t *catalog.Table) error {
+// alterOutsideTransaction applies a plan to table t under autocommit.
+func alterOutsideTransaction(ctx context.Context, e *Executor, b *bind.AlterTable, plan *bind.AlterPlan, t *catalog.Table) error {
 	request := alterRequest(plan, t)
 	if plan.Method < bind.ByValidation {
 		return e.ddl.AlterTable(ctx, request)
@@ -110,12 +110,12 @@ func alterAlone(ctx context.Context, e *Executor, b *bind.AlterTable, plan *bind
 	})
 }
 
-// failsWriters reports whether earlier writes to a table cannot commit after a plan.
+// failsWriters reports whether a plan prevents open transactions from committing their writes to the table.
 func failsWriters(plan *bind.AlterPlan, t *catalog.Table) bool {
 	renames := func(a bind.AlterAction) bool { return a.Kind == bind.RenameTable || a.Kind == bind.SetSchema }
 	before := *t
 	before.Columns = slices.Clone(t.Columns)
-	before.AssignColumnIDs() // as the plan has
+	before.AssignColumnIDs() // The plan's table has ids too.
 	return plan.Method >= bind.ByValidation || slices.ContainsFunc(plan.Actions, renames) || !txn.SameRules(&before, plan.Table)
 }
 

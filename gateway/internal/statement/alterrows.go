@@ -30,9 +30,9 @@ func prepareRows(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bi
 			return 0, err
 		}
 		if tx != nil {
-			sequence.ShowChanges(ctx, tx) // The copy may have brought a sequence.
+			sequence.ShowChanges(ctx, tx) // Creating the copy may have created a sequence.
 		}
-		if err = rewriteRows(ctx, tx, e, plan, locked, target); err != nil && locked.Lock == nil { // Otherwise it goes with the lock.
+		if err = rewriteRows(ctx, tx, e, plan, locked, target); err != nil && locked.Lock == nil { // Releasing a lock drops the copy.
 			e.ddl.DiscardTable(target)
 		}
 		return target.ID, err
@@ -79,7 +79,7 @@ func rewriteRows(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bi
 	if err != nil {
 		return err
 	}
-	// A transaction checks the foreign keys once the copy is its own.
+	// A transaction checks the foreign keys later, after the copy has replaced the table in its view of the catalog.
 	if _, err = e.dml.Fill(ctx, e.state, tx, dml.Request{ID: cluster.NewID()}, target, rows); err != nil || len(plan.ForeignKeys) == 0 || tx != nil {
 		return e.sessions.Redact(ctx, tx, err, constraint.Written{Table: plan.Table})
 	}

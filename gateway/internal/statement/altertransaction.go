@@ -31,7 +31,7 @@ func alterInTransaction(ctx context.Context, e *Executor, tx *txn.Transaction, p
 	case slices.ContainsFunc(plan.Actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetReplicas }):
 		return ddl.NotInTransaction()
 	case slices.ContainsFunc(plan.Table.Columns, func(c catalog.Column) bool { return c.Sequence != nil && c.Sequence.ID == 0 }):
-		plan.Method = bind.ByRewrite // The copy brings the new sequence, which later statements may draw from.
+		plan.Method = bind.ByRewrite // Creating the copy creates the new sequence, so that later statements can use it.
 	}
 	return tx.Write(ctx, e.state, func(ctx context.Context) error { // A failed attempt releases its locks.
 		if err := lockForAlter(ctx, e, tx, plan, t); err != nil {
@@ -75,8 +75,8 @@ func alterInTransaction(ctx context.Context, e *Executor, tx *txn.Transaction, p
 	})
 }
 
-// lockForAlter locks a table and its new parents. Other writers do not see the copy of a rewrite,
-// so that also locks the tables with which it shares foreign keys. CASCADE locks the children.
+// lockForAlter locks a table and its new parents. Other writers do not see the copy of a rewrite, so a rewrite also
+// locks all tables that share a foreign key with the table. CASCADE locks the children.
 func lockForAlter(ctx context.Context, e *Executor, tx *txn.Transaction, plan *bind.AlterPlan, t *catalog.Table) error {
 	x := txn.Exclusion{Named: []*catalog.Table{t}, Related: slices.Clone(plan.Parents)}
 	if plan.Method == bind.ByRewrite || plan.Cascade {
@@ -90,7 +90,7 @@ func lockForAlter(ctx context.Context, e *Executor, tx *txn.Transaction, plan *b
 	return e.ddl.Exclusively(ctx, e.state, tx, x, func() error { return nil })
 }
 
-// addForeignKeys gives a table that the transaction has just created its foreign keys.
+// addForeignKeys adds foreign keys to a table that the transaction has just created.
 func addForeignKeys(ctx context.Context, e *Executor, tx *txn.Transaction, t *catalog.Table, keys []catalog.ForeignKey) error {
 	plan := &bind.AlterPlan{Method: bind.ByDefinition, Table: new(*t)}
 	plan.Table.ForeignKeys = keys

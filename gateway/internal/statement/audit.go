@@ -26,8 +26,8 @@ func sessionAttrs(ctx context.Context, tx *txn.Transaction, e *Executor) (attrs 
 	return attrs
 }
 
-// parameterValues returns what follows the text of a CALL with parameters. Its text alone does not say
-// which setting it changes. The parameters of other statements are users' data.
+// parameterValues formats the parameters of a CALL for the audit log, because its text alone does not say which setting
+// it changes. The parameters of other statements are users' data, and are not logged.
 func parameterValues(event audit.Event, sets [][]*planner.Literal) string {
 	if event != audit.Call {
 		return ""

@@ -13,8 +13,7 @@ func init() {
 	register(handler[*bind.Call]{kind: "call", event: audit.Call, update: callProcedure})
 }
 
-// callProcedure runs a procedure once per parameter set and counts what it
-// affected.
+// callProcedure runs a procedure once per parameter set and counts what it affected.
 func callProcedure(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	var done dml.Result
 	for _, set := range r.Sets {
@@ -31,8 +30,8 @@ func callProcedure(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	return done, nil
 }
 
-// call runs a procedure. Every user may cancel queries, and those who may take a backup may record
-// it. Other procedures need a superuser.
+// call runs a procedure. Every user may cancel queries, and a role that may take a backup may also record one. Other
+// procedures need a superuser.
 func (e *Executor) call(ctx context.Context, tx *txn.Transaction, call *bind.Call) (_ int64, err error) {
 	switch what := "call " + string(call.Procedure); call.Procedure {
 	case bind.CancelQuery:

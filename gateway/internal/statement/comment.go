@@ -38,7 +38,7 @@ func setComment(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.C
 	return e.ddl.Define(ctx, tx, metastore.CatalogChange{Comment: &request})
 }
 
-// mayComment checks that the caller owns the object. The meta group reports one that is gone.
+// mayComment checks that the caller owns the object. If the object is gone, the meta group reports that later.
 func mayComment(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Comment) error {
 	if b.Schema != "" {
 		return e.ownSchema(ctx, tx, b.Schema)

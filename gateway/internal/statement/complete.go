@@ -8,12 +8,12 @@ import (
 	"skein/gateway/internal/stmtstate"
 )
 
-// Complete runs a query to its end, and returns a query that has its rows. Fetching those repeats no effect.
-// Rows beyond the first MiB wait on disk.
+// Complete runs a query to its end, and returns a query with the buffered rows. Fetching those repeats no side effect.
+// Rows beyond the first MiB spill to disk.
 func (e *Executor) Complete(ctx context.Context, q *Query) (*Query, error) {
 	spool := e.coordinator.NewSpool(q.stmt.Schema(), true)
 	done := &Query{ID: q.ID, Text: q.Text, script: q.script, source: spooledRows{spool}}
-	q.script, q.unsent = nil, true // The caller tells what has become of a script.
+	q.script, q.unsent = nil, true // The caller adds the outcome of a script to an error.
 	if err := e.Fetch(ctx, q.ID, q, &storingWriter{to: done, spool: spool}); err != nil {
 		done.Close()
 		return nil, err
@@ -43,7 +43,8 @@ func (w *storingWriter) Close() error {
 	return nil
 }
 
-// InMemory returns the rows of a statement that has run. It reports false if some are on disk. A fetch then uses them up.
+// InMemory returns the rows of a statement that has run. It reports false if some are on disk. A fetch then consumes
+// them.
 func (q *Query) InMemory() ([]*columnar.Batch, bool) {
 	if rows, ok := q.source.(bufferedSource); ok {
 		return rows.InMemory()
@@ -51,7 +52,7 @@ func (q *Query) InMemory() ([]*columnar.Batch, bool) {
 	return nil, true
 }
 
-// Evict moves the rows of Complete to disk, because their client may never come.
+// Evict moves the rows of Complete to disk, because their client may never fetch them.
 func (q *Query) Evict() {
 	if rows, ok := q.source.(spooledRows); ok {
 		rows.Evict()

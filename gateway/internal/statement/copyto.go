@@ -22,8 +22,8 @@ func init() {
 	register(handler[*bind.CopyTo]{kind: "copy", update: copyTo})
 }
 
-// copyTo runs COPY TO. No file is visible before the query has ended, so the statement can
-// start again after a lost worker or a changed table, however far it has got.
+// copyTo runs COPY TO. No file is visible before the query has ended, so the statement can be retried at any point
+// after a worker failure or a change of a table.
 func copyTo(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	if len(r.Sets) > 1 {
 		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY TO with several parameter sets is not supported")
@@ -106,7 +106,7 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 		return 0, e.cluster.ReportDropped(ctx, err, coordinator.ScannedTables(root, nil)...)
 	}
 	rows, err := job.Commit(ctx)
-	if open, _ := e.sessions.Transaction(ctx, tx); err == nil && toTable && open != nil && !open.IsImplicit() { // checkWritable has met any error.
+	if open, _ := e.sessions.Transaction(ctx, tx); err == nil && toTable && open != nil && !open.IsImplicit() { // checkWritable has already returned any error of this lookup.
 		notice.From(ctx).Add("the Iceberg table has its new snapshot already, and ROLLBACK does not remove it")
 	}
 	return rows, err

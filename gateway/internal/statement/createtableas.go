@@ -39,16 +39,17 @@ func createTableAs(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	if replacesItsSource(e, tx, r) == nil {
 		return createAndFill(ctx, tx, e, r)
 	}
-	if r.Analysis != nil { // It cannot be bound again under the lock.
+	if r.Analysis != nil { // An analyzed statement cannot be bound again under the lock.
 		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "EXPLAIN ANALYZE of a statement that replaces a table by a query of it is not supported").
 			WithHint("Analyze the query alone, or create a table of another name.")
 	}
-	// A row that another session writes after the query's snapshot would be dropped with the old table.
+	// Lock the table first. A row that another session wrote after the query's snapshot would be dropped with the old
+	// table.
 	var done dml.Result
 	locked := func(ctx context.Context, tx *txn.Transaction) error {
 		return untilLocked(ctx, tx, e, func() (bool, error) {
 			if _, _, err := tableDefinition(ctx, tx, e, r.Statement.Bound.Statement.(*bind.CreateTableAs).Create); err != nil {
-				return false, err // Who may not replace the table must not hold up its writers.
+				return false, err // A role that may not replace the table must not block its writers.
 			}
 			return false, e.ddl.Exclusively(ctx, e.state, tx, txn.Exclusion{Named: replacesItsSource(e, tx, r)}, func() (err error) {
 				if r.Statement, err = e.compiler.BindUnderLocks(ctx, e.state, tx, r.Statement); err == nil {
@@ -83,7 +84,7 @@ func replacesItsSource(e *Executor, tx *txn.Transaction, r dml.Request) []*catal
 	return []*catalog.Table{old}
 }
 
-// createAndFill starts again if a table of the query changes.
+// createAndFill creates and fills the table, and retries if a table of the query changes.
 func createAndFill(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	var rows int64
 	id := r.ID
@@ -150,8 +151,8 @@ func refreshing(ctx context.Context, meta *metastore.MetaSnapshot, t *catalog.Ta
 	return ctx
 }
 
-// checkReadsWhole refuses to make t from some rows of the table that it replaces. The rows that
-// policies hide from the role would be lost.
+// checkReadsWhole refuses to replace a table by a query of itself if row-level security restricts the role. The rows
+// that the policies hide would be lost.
 func checkReadsWhole(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table, b *bind.CreateTableAs) error {
 	old, ok := e.txns.Catalog(tx).TableNamed(t.Schema, t.Name)
 	named := func(read *catalog.Table) bool { return read.Schema == t.Schema && read.Name == t.Name }
@@ -174,7 +175,7 @@ func createHidden(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err != nil {
 		return err
 	}
-	if !b.Replace { // publishing checks the name too, but only after the query has run
+	if !b.Replace { // Publishing checks the name too, but only after the query has run.
 		snap, err := e.cluster.Fresh(ctx)
 		if err != nil {
 			return err
@@ -184,7 +185,8 @@ func createHidden(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 				WithHint("Use CREATE OR REPLACE TABLE to replace it.")
 		}
 	}
-	// The meta group does not know the keys of a draft, so references to one are added afterwards.
+	// The meta group cannot see the keys of a table with uncommitted changes, so foreign keys to it are added
+	// afterwards.
 	keys := definition.ForeignKeys
 	later := tx != nil && slices.ContainsFunc(keys, func(k catalog.ForeignKey) bool {
 		parent, ok := e.txns.Catalog(tx).Table(k.Parent)
@@ -197,7 +199,7 @@ func createHidden(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err != nil {
 		return err
 	}
-	if err := fill(t); err != nil || b.DropOnCommit && tx == nil { // The statement is the table's transaction.
+	if err := fill(t); err != nil || b.DropOnCommit && tx == nil { // Under autocommit, ON COMMIT DROP drops the table at once.
 		e.ddl.DiscardTable(t)
 		return err
 	}

@@ -21,8 +21,8 @@ import (
 	"skein/sqlstate"
 )
 
-// Cursor is a cursor of DECLARE, or a portal of a protocol. Its query runs in the background, ahead of the
-// fetches. It ends with Close, and with its transaction or savepoint. It is safe for concurrent use.
+// Cursor is a cursor of DECLARE, or a portal of a protocol. Its query runs in the background, ahead of the fetches. It
+// ends on Close, or when its transaction ends or its savepoint is rolled back. It is safe for concurrent use.
 type Cursor struct {
 	// Portal is the protocol's state, or nil for a cursor of DECLARE.
 	Portal any
@@ -35,20 +35,20 @@ type Cursor struct {
 	stmt   *compiler.Statement
 	in     *txn.Cursor        // nil outside a transaction
 	spool  *coordinator.Spool // nil until it is started
-	list   *selectList        // that the spool's rows lack, or nil
+	list   *selectList        // still to be applied to the spool's rows, or nil
 	cancel context.CancelCauseFunc
 	closed bool
 	failed bool // a fetch has failed, so the position is unknown
 
 	// reading guards the fields below.
-	reading  sync.Mutex
-	rest     *columnar.Batch // the unread rows of a batch, or nil
-	position int64           // counts the rows that were passed
-	atEnd    bool
-	told     int // counts the notices that were passed on
+	reading     sync.Mutex
+	rest        *columnar.Batch // the unread rows of a batch, or nil
+	position    int64           // the number of rows that were fetched or skipped
+	atEnd       bool
+	noticesSent int // the number of notices that the client has received
 }
 
-// NewCursor gives the caller's session a cursor that has yet to be started. One without a name is not listed.
+// NewCursor creates a cursor in the caller's session, without starting it. An unnamed cursor is not listed.
 func (e *Executor) NewCursor(ctx context.Context, tx *txn.Transaction, info session.CursorInfo, st *compiler.Statement, portal any) (*Cursor, error) {
 	s, err := e.sessions.Require(ctx, "DECLARE")
 	if err != nil {
@@ -68,10 +68,10 @@ func (e *Executor) NewCursor(ctx context.Context, tx *txn.Transaction, info sess
 	return c, nil
 }
 
-// join makes a cursor end with the caller's transaction, unless it has one already.
+// join ties a cursor to the caller's transaction, unless the cursor already belongs to one.
 func (e *Executor) join(ctx context.Context, tx *txn.Transaction, c *Cursor) error {
 	t, err := e.sessions.Transaction(ctx, tx)
-	if t == nil || t.Aborted() || c.joined() != nil { // A portal of ROLLBACK is bound in an aborted one.
+	if t == nil || t.Aborted() || c.joined() != nil { // A portal for ROLLBACK is bound in an aborted transaction.
 		return err
 	}
 	in, err := t.Cursors.Add(ctx, e.state, c.info.Hold, c.Close)
@@ -104,7 +104,7 @@ func (c *Cursor) Closed() bool {
 	return c.closed
 }
 
-// Close implements session.Cursor. C may be nil.
+// Close implements session.Cursor. c may be nil.
 func (c *Cursor) Close() {
 	if c == nil {
 		return
@@ -114,7 +114,7 @@ func (c *Cursor) Close() {
 	c.closed = true
 	c.mu.Unlock()
 	if spool != nil {
-		cancel(errEnough)
+		cancel(errNoMoreRows)
 		spool.Close()
 	}
 	in.Remove()
@@ -126,17 +126,17 @@ func (c *Cursor) fail() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.failed = true; c.spool != nil {
-		c.cancel(errEnough)
+		c.cancel(errNoMoreRows)
 		c.spool.Close()
 	}
 }
 
-// StartCursor runs q, which is the result of st, for a cursor. It takes ownership of q. It returns when the query has
-// its first rows, because until then a retry may give it another snapshot. A cursor WITH HOLD waits for all rows.
-// Other cursors leave a data exception to the fetch that reaches it.
+// StartCursor runs q, the query of st, for a cursor, and takes ownership of q. It returns when the query has its first
+// rows, because until then a retry may change its snapshot. A cursor WITH HOLD waits for all rows. For other cursors, a
+// data exception is returned by the fetch that reaches it.
 //
-// No effect may happen in the background, at some time during later statements. So the fetches evaluate a
-// select list that has effects, and a query that has them elsewhere runs to its end here.
+// Side effects must not happen in the background, during later statements. So a select list with side effects is
+// evaluated by each fetch, and a query with side effects elsewhere runs to its end here.
 func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Cursor, st *compiler.Statement, q *Query) error {
 	settings, err := e.sessions.Settings(ctx, tx)
 	if err == nil {
@@ -154,7 +154,7 @@ func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Curs
 		schema, whole = q.list.input, false
 	}
 	w := &cursorWriter{spool: e.coordinator.NewSpool(schema, whole), whole: whole, timeout: settings.Timeout, ready: make(chan error, 1)}
-	q.ahead, q.unsent, q.cursorIn = true, true, c.joined()
+	q.fillsCursor, q.unsent, q.cursorIn = true, true, c.joined()
 	cancel := e.coordinator.Go(notice.With(ctx, &c.notices), func(ctx context.Context, cancel context.CancelCauseFunc) {
 		defer q.Close()
 		if w.timeout > 0 {
@@ -162,7 +162,7 @@ func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Curs
 			defer w.watch.Stop()
 		}
 		err := e.guarded(func() error { return e.Fetch(ctx, q.ID, q, &batchWriter{executor: e, to: w}) })
-		if errors.Is(context.Cause(ctx), errEnough) { // A fetch under way must not take the rows for complete.
+		if errors.Is(context.Cause(ctx), errNoMoreRows) { // A concurrent fetch must not mistake the rows so far for the whole result.
 			err = sqlstate.New(sqlstate.InvalidCursorState, "cursor %q was closed", c.info.Name)
 		}
 		w.spool.End(err)
@@ -177,7 +177,7 @@ func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Curs
 	}
 	if q.in == nil {
 		err = w.wait(ctx)
-	} else { // The transaction is not idle meanwhile.
+	} else { // The transaction does not count as idle during the wait.
 		err = q.in.Run(ctx, settings.IdleInTransaction, w.wait)
 	}
 	if err != nil && (c.info.Hold || sqlstate.CodeOf(err)[:2] != "22") {
@@ -187,10 +187,10 @@ func (e *Executor) StartCursor(ctx context.Context, tx *txn.Transaction, c *Curs
 	return nil
 }
 
-// cursorWriter is the keeper of a cursor's query.
+// cursorWriter is the batchReceiver of a cursor's query.
 type cursorWriter struct {
 	spool     *coordinator.Spool
-	whole     bool // the cursor starts when the query has ended
+	whole     bool // StartCursor waits for the whole result
 	statement context.Context
 	state     stmtstate.State
 	ready     chan error
@@ -221,7 +221,7 @@ func (w *cursorWriter) begin(ctx context.Context, state stmtstate.State, _ *arro
 	}
 }
 
-func (w *cursorWriter) keep(b *columnar.Batch) error {
+func (w *cursorWriter) receive(b *columnar.Batch) error {
 	if w.watch != nil && w.watch.Stop() {
 		defer w.watch.Reset(w.timeout)
 	}
@@ -238,7 +238,7 @@ func (f *cursorFetch) send(ctx context.Context, _ *txn.Transaction, e *Executor,
 	return e.advance(ctx, f, to.Batch)
 }
 
-// Resume returns the query that fetches so many rows from a started cursor.
+// Resume returns the query that fetches count rows from a started cursor.
 func (e *Executor) Resume(ctx context.Context, c *Cursor, count int64) (*Query, error) {
 	st := c.Statement()
 	in, err := e.sessions.Transaction(ctx, nil)
@@ -248,7 +248,7 @@ func (e *Executor) Resume(ctx context.Context, c *Cursor, count int64) (*Query, 
 	}, err
 }
 
-// advance moves a cursor, and passes the rows that count to emit.
+// advance moves a cursor, and sends the rows that it does not skip to emit.
 func (e *Executor) advance(ctx context.Context, f *cursorFetch, emit coordinator.BatchFunc) error {
 	c := f.cursor
 	c.reading.Lock()
@@ -259,7 +259,7 @@ func (e *Executor) advance(ctx context.Context, f *cursorFetch, emit coordinator
 	if !usable {
 		return sqlstate.New(sqlstate.ObjectNotInState, "portal %q cannot be run", c.info.Name).WithHint("It has failed, was closed, or has no rows.")
 	}
-	if !c.info.Hold { // That one has read its tables to the end.
+	if !c.info.Hold { // A cursor WITH HOLD has already read all its rows.
 		if err := e.compiler.Recheck(ctx, e.state, st); err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
 			return err
 		}
@@ -280,8 +280,8 @@ func (e *Executor) advance(ctx context.Context, f *cursorFetch, emit coordinator
 		c.fail()
 	}
 	all := c.notices.All()
-	notice.From(ctx).Add(all[c.told:]...)
-	c.told = len(all)
+	notice.From(ctx).Add(all[c.noticesSent:]...)
+	c.noticesSent = len(all)
 	return err
 }
 
@@ -309,7 +309,7 @@ func (c *Cursor) onRow() bool {
 	return c.position > 0 && !c.atEnd
 }
 
-// pass passes on up to n rows.
+// pass sends up to n rows to emit.
 func (c *Cursor) pass(ctx context.Context, spool *coordinator.Spool, n int64, emit coordinator.BatchFunc) (err error) {
 	for n > 0 && !c.atEnd {
 		b := c.rest

@@ -13,7 +13,7 @@ import (
 	"skein/sqlstate"
 )
 
-// cursorKind is that of DECLARE, MOVE and CLOSE. The cursor's query is a statement of its own.
+// cursorKind is the kind of DECLARE, MOVE and CLOSE. The cursor's query is a statement of its own.
 const cursorKind = "cursor"
 
 func init() {
@@ -55,7 +55,7 @@ func declareCursor(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	return none, err
 }
 
-// queryOf plans a query. It runs one that locks rows, and returns its result.
+// queryOf plans a query. A query that locks rows runs at once instead, and queryOf returns its result.
 func (e *Executor) queryOf(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, sets [][]*planner.Literal) (*Query, error) {
 	if st.IsQuery {
 		return e.Plan(ctx, tx, st, sets)

@@ -29,10 +29,9 @@ type handler[S bind.Statement] struct {
 	// superuser, if set, reserves the statement for superusers. It completes the
 	// error message "user x may not ...".
 	superuser string
-	// transactional says that a transaction can undo a statement of kind "ddl". Others of that
-	// kind are refused inside one.
+	// transactional says that a rollback can undo a statement of kind "ddl". Other DDL is refused in a transaction.
 	transactional bool
-	// anyKind is transactional for a statement on schemas, sequences or roles, which not every transaction takes.
+	// anyKind is like transactional, but only for the transactions that ddl.Executor.CheckAllKinds accepts.
 	anyKind bool
 	// describe returns the result schema and other compile-time properties. Without
 	// it the statement has no result set and is not cached.
@@ -63,8 +62,7 @@ type entry interface {
 // handlers is the dispatch table. Only init functions write to it.
 var handlers = map[reflect.Type]entry{}
 
-// register adds the handler of S to the dispatch table. It panics if S has one
-// already or if the handler is incomplete.
+// register adds the handler of S to the dispatch table. It panics if S has one already or the handler is incomplete.
 func register[S bind.Statement](h handler[S]) {
 	t, ways := reflect.TypeFor[S](), 0
 	for _, set := range []bool{h.exec != nil, h.update != nil, h.plan != nil} {
@@ -148,7 +146,7 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 	case tx != nil && h.kind == "ddl" && !h.transactional:
 		return dml.Result{}, ddl.NotInTransaction()
 	case tx == nil:
-		in, _ := e.sessions.Session(ctx) // The call has reported an ended session already.
+		in, _ := e.sessions.Session(ctx) // An earlier lookup has reported an ended session.
 		if e.sessions.OwnSettings(ctx, in).DefaultReadOnly {
 			return dml.Result{}, readOnlySession()
 		}
@@ -174,14 +172,14 @@ func readOnlySession() error {
 	return txn.ReadOnlyError().WithHint("The setting default_transaction_read_only is on.")
 }
 
-// confirmBinding waits for the meta group's quorum, which even a write that changes no row needs.
-// It binds a statement again that was bound without the quorum.
+// confirmBinding waits for the meta group's quorum, which even a write that changes no row needs. If the statement was
+// bound without a quorum and the metadata has changed, it binds the statement again.
 func (e *Executor) confirmBinding(ctx context.Context, tx *txn.Transaction, r *dml.Request) (err error) {
 	unconfirmed := e.cluster.Lease.Unconfirmed()
 	if err := e.cluster.Lease.Confirm(ctx, e.state); err != nil || !unconfirmed || e.compiler.IsCurrent(r.Statement, r.Statement.Scope) {
 		return err
 	}
-	if r.Analysis != nil { // It is bound with its parameters.
+	if r.Analysis != nil { // An analyzed statement has its parameters substituted, and cannot be bound again.
 		return sqlstate.New(sqlstate.SerializationFailure, "the metadata changed while EXPLAIN ANALYZE waited for the meta group").
 			WithHint("Nothing was stored. Run the statement again.")
 	}

@@ -57,8 +57,7 @@ func init() {
 	})
 }
 
-// describeDML describes a statement that changes the rows of a table. Returning
-// may be nil.
+// describeDML describes a statement that changes the rows of a table. returning may be nil.
 func describeDML(target *catalog.Table, returning *bind.Returning) compiler.Description {
 	d := compiler.Description{Target: target, Cacheable: true}
 	if returning != nil {
@@ -68,8 +67,8 @@ func describeDML(target *catalog.Table, returning *bind.Returning) compiler.Desc
 	return d
 }
 
-// returningOrigins are those of a RETURNING clause, whose first columns are the
-// table's; what stands behind them belongs to other tables of the statement.
+// returningOrigins returns the source columns of a RETURNING clause. Its input begins with the columns of table t.
+// Later input columns belong to other tables of the statement, and get no origin.
 func returningOrigins(r *bind.Returning, t *catalog.Table) []planner.Origin {
 	from := make([]planner.Origin, len(r.Exprs))
 	for i, e := range r.Exprs {

@@ -11,15 +11,15 @@ import (
 	"skein/sql/bind"
 )
 
-// columnDrops returns the statements by which DROP ... CASCADE drops the columns of its types, and the
-// parts of tables that call its functions.
+// columnDrops returns the statements that DROP TYPE or DROP FUNCTION with CASCADE implies. They drop the columns that
+// have the types, and the indexes, checks, generated columns and defaults that call the functions.
 func columnDrops(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropObjects) (statements []string, _ error) {
 	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil || !b.Cascade {
 		return nil, err
 	}
 	for _, t := range e.txns.Catalog(tx).Tables {
-		if !in.Visible(t) { // The meta group reports another session's table.
+		if !in.Visible(t) { // The meta group refuses the drop if another session's table depends on the object.
 			continue
 		}
 		var actions []string

@@ -35,7 +35,7 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 	now := e.cluster.Current().Meta
 	if tx != nil {
 		e.cluster.Clock.Observe(now.Timestamp)
-		// The metadata is read again after the snapshot. No sequence is then behind a row.
+		// Read the metadata again after the snapshot, so that no sequence lags behind the values in the rows.
 		before, at := tx.Snapshot.Catalog(), tx.Snapshot.At()
 		if err := cmp.Or(e.cluster.Lease.ConfirmAt(ctx, e.state, at), e.cluster.Refresh(ctx, false)); err != nil {
 			return nil, err
@@ -44,26 +44,26 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 		same := func(a, b *catalog.Table) bool { return a.ID == b.ID && a.Version == b.Version }
 		sameObject := func(a, b *catalog.Object) bool { return a.ID == b.ID && a.Revision == b.Revision }
 		if before.Timestamp > at || !slices.EqualFunc(before.Objects, now.Objects, sameObject) ||
-			!slices.EqualFunc(lasting(before.Tables), lasting(now.Tables), same) || !slices.EqualFunc(lasting(before.Views), lasting(now.Views), same) {
+			!slices.EqualFunc(permanent(before.Tables), permanent(now.Tables), same) || !slices.EqualFunc(permanent(before.Views), permanent(now.Views), same) {
 			return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was defined while the snapshot was taken").WithHint("Roll back, and run the transaction again.")
 		}
 	}
 	dump := &metastore.MetaSnapshot{
-		Version: now.Version, ClusterID: now.ClusterID, Tables: lasting(now.Tables), Views: lasting(now.Views), Schemas: now.Schemas,
+		Version: now.Version, ClusterID: now.ClusterID, Tables: permanent(now.Tables), Views: permanent(now.Views), Schemas: now.Schemas,
 		Comments: now.Comments, Settings: now.Settings, Users: now.Users, Policy: now.Policy, Nodes: now.InUse(), Objects: now.Objects,
 		Sequences: slices.DeleteFunc(slices.Clone(now.Sequences), func(q *metastore.SequenceState) bool {
 			return q.Temporary != nil || q.OwnerTable != 0 && !slices.ContainsFunc(now.Tables, func(t *catalog.Table) bool { return t.ID == q.OwnerTable })
 		}),
 	}
 	return dump, e.check(ctx, tx, func(a metastore.Access) error {
-		for i, t := range dump.Tables { // The backup of a table fails if this removes anything from it.
+		for i, t := range dump.Tables { // The backup of a table fails if this removes any of its split keys.
 			dump.Tables[i] = new(*a.WithoutHiddenSplits(t))
-			dump.Tables[i].Mirror = "" // A mirror takes its tables again after a restore.
+			dump.Tables[i].Mirror = "" // After a restore, a mirror must claim its tables again.
 		}
 		return nil
 	})
 }
 
-func lasting(relations []*catalog.Table) []*catalog.Table {
+func permanent(relations []*catalog.Table) []*catalog.Table {
 	return slices.DeleteFunc(slices.Clone(relations), func(t *catalog.Table) bool { return t.Temporary != nil })
 }

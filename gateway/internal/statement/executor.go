@@ -30,16 +30,16 @@ type Config struct {
 	Compiler     *compiler.Compiler       // plans queries and resolves table names
 	Coordinator  *coordinator.Coordinator // runs queries
 	Registry     *coordinator.Registry    // lists the running statements
-	History      *queryhistory.Recorder   // stores the ended ones
+	History      *queryhistory.Recorder   // stores the finished statements
 	Transactions *txn.Manager             // begins transactions
 	DDL          *ddl.Executor            // changes table definitions
 	DML          *dml.Executor            // changes rows
 	Procedures   *procedure.Executor      // runs CALL
 	Auth         *auth.Authenticator      // hashes passwords
 	Files        *store.Store             // receives the files of COPY TO
-	Catalogs     *icebergrest.Catalogs    // receive its commits; nil for none
+	Catalogs     *icebergrest.Catalogs    // receive the commits of COPY TO; may be nil
 	Metrics      Metrics                  // counts statements and rows
-	SlowAfter    time.Duration            // from which a statement is logged as slow; 0 is never
+	SlowAfter    time.Duration            // the duration from which a statement is logged as slow; 0 is never
 	Logger       *slog.Logger             // must not be nil
 	AuditLogger  *slog.Logger             // must not be nil
 }
@@ -101,8 +101,8 @@ func withState(e *Executor, state stmtstate.State) *Executor {
 	return &own
 }
 
-// Update runs a statement for its effect, under track. It refuses a query that has none. It adds
-// the statement's notices to those of ctx.
+// Update runs a statement for its effect, and refuses a query without side effects. It adds the statement's notices to
+// those of ctx.
 func (e *Executor) Update(ctx context.Context, tx *txn.Transaction, st *compiler.Statement, args [][]*planner.Literal) (dml.Result, error) {
 	if st.Script != nil {
 		return e.updateScript(ctx, tx, st.Script)
@@ -113,7 +113,7 @@ func (e *Executor) Update(ctx context.Context, tx *txn.Transaction, st *compiler
 	return e.update(ctx, tx, dml.Request{Statement: st, Sets: st.ParameterSets(args)})
 }
 
-// update is Update for one statement. It gives the request its id.
+// update is Update for one statement. It assigns the id of the request.
 func (e *Executor) update(ctx context.Context, tx *txn.Transaction, r dml.Request) (dml.Result, error) {
 	st := r.Statement
 	h, err := handlerOf(st.Bound.Statement)
@@ -125,7 +125,7 @@ func (e *Executor) update(ctx context.Context, tx *txn.Transaction, r dml.Reques
 	r.ID = cluster.NewID()
 	err = e.track(ctx, tx, tracking{prepared: st.Prepared()}, r.ID, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
 		done, err = h.runUpdate(ctx, tx, e, r)
-		if err == nil && st.OneRowOnly != nil && done.Rows > int64(len(r.Sets)) && tx.FollowsPostgreSQL() { // The error aborts it.
+		if err == nil && st.OneRowOnly != nil && done.Rows > int64(len(r.Sets)) && tx.FollowsPostgreSQL() { // The error aborts the transaction, which undoes the rows.
 			done.Returning.Close()
 			done, err = dml.Result{}, st.OneRowOnly
 		}

@@ -29,7 +29,7 @@ func describeExplain(b *bind.Explain) (compiler.Description, error) {
 	return compiler.Description{Result: planSchema, Target: inner.Target, HasEffect: inner.HasEffect || !inner.IsQuery}, err
 }
 
-// planExplain draws a plan at once. EXPLAIN ANALYZE waits until its result is fetched.
+// planExplain renders a plan at once. EXPLAIN ANALYZE runs only when its result is fetched.
 func planExplain(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, _ *bind.Explain, set []*planner.Literal) error {
 	bound, err := q.stmt.Substitute(e.state, set)
 	if err != nil {
@@ -54,7 +54,7 @@ func planExplain(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query
 	return err
 }
 
-// explainPlan plans a statement and draws the plan.
+// explainPlan plans a statement and renders the plan.
 func explainPlan(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bind.Explain) ([]string, error) {
 	out, node, err := explained(stmt)
 	if err != nil {
@@ -73,12 +73,12 @@ func explainPlan(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bi
 	return out.lines(stmt)
 }
 
-// addPlan plans and draws one query of the statement.
+// addPlan plans and renders one query of the statement.
 func (x *explanation) addPlan(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bind.Explain, node planner.Node) (err error) {
 	var target *planner.WriteTarget
 	var root planner.Node
 	snap, writes := e.cluster.Current(), stmt.Statement
-	if stmt.NoStatistics { // They also choose the path of written rows.
+	if stmt.NoStatistics { // The write path is omitted too, because it depends on the statistics.
 		snap, writes = snap.WithoutStatistics(), nil
 	}
 	switch b := writes.(type) {
@@ -99,11 +99,11 @@ func (x *explanation) addPlan(ctx context.Context, tx *txn.Transaction, e *Execu
 	if err != nil {
 		return err
 	}
-	x.Plans = append(x.Plans, drawPlan(stmt, root, plan, planner.ExplainOptions{Costs: stmt.Costs, Worker: worker}))
+	x.Plans = append(x.Plans, renderPlan(stmt, root, plan, planner.ExplainOptions{Costs: stmt.Costs, Worker: worker}))
 	return nil
 }
 
-// addSteps draws the plan of each step of a data-modifying WITH.
+// addSteps renders the plan of each step of a data-modifying WITH.
 func (x *explanation) addSteps(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bind.Explain, steps []bind.Step) error {
 	for i, step := range steps {
 		about, node, err := explained(&bind.Explain{Statement: step.Statement})
@@ -130,8 +130,7 @@ func explained(stmt *bind.Explain) (*explanation, planner.Node, error) {
 	return h.explanation(stmt.Statement)
 }
 
-// explainAnalyze runs a statement, throws its rows away and draws what it did. One
-// that changes rows changes them.
+// explainAnalyze runs a statement, discards its rows and renders the measurements. A write takes effect.
 func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id, text string, stmt *bind.Explain) ([]string, error) {
 	out, node, err := explained(stmt)
 	if err != nil {
@@ -151,7 +150,7 @@ func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id, t
 		return nil, err
 	}
 	for _, r := range a.Queries {
-		out.Plans = append(out.Plans, drawRun(stmt, r))
+		out.Plans = append(out.Plans, renderRun(stmt, r))
 	}
 	out.MorePlans, out.WritePath = a.Omitted, a.WritePath
 	out.ExecutionTime = millis(time.Since(began) - planning)

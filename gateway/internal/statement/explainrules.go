@@ -12,7 +12,7 @@ import (
 	"skein/sql/bind"
 )
 
-// explainRules names the rules without which the statement of an EXPLAIN has another plan, or none.
+// explainRules lists the rules whose absence changes the plan of an EXPLAIN's statement, or makes planning fail.
 func explainRules(ctx context.Context, tx *txn.Transaction, e *Executor, st *compiler.Statement, set []*planner.Literal) ([]string, error) {
 	now := time.Now()
 	draw := func(e *Executor, st *compiler.Statement) ([]string, error) {

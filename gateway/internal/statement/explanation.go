@@ -12,11 +12,10 @@ import (
 	"skein/sql/bind"
 )
 
-// explanation is what EXPLAIN shows. Its fields are those of the JSON form; the
-// text form has the same.
+// explanation is the output of EXPLAIN. Its fields are those of the JSON form, and the text form shows the same.
 type explanation struct {
 	Statement     string           `json:"statement"`
-	Table         string           `json:"table,omitempty"`      // that is changed
+	Table         string           `json:"table,omitempty"`      // the target of a write
 	WritePath     string           `json:"write_path,omitempty"` // of inserted or updated rows
 	QueryID       string           `json:"query_id,omitempty"`
 	Plans         []*explainedPlan `json:"plans"`
@@ -36,7 +35,7 @@ type explainedPlan struct {
 	Rows   *uint64  `json:"rows,omitempty"`
 }
 
-func drawPlan(stmt *bind.Explain, root planner.Node, plan *planner.Plan, o planner.ExplainOptions) *explainedPlan {
+func renderPlan(stmt *bind.Explain, root planner.Node, plan *planner.Plan, o planner.ExplainOptions) *explainedPlan {
 	p := &explainedPlan{Lite: splitLines(planner.ExplainLite(root)), Explained: planner.ExplainStages(plan, o)}
 	if stmt.Verbose {
 		p.Detail = splitLines(planner.Explain(plan))
@@ -44,8 +43,8 @@ func drawPlan(stmt *bind.Explain, root planner.Node, plan *planner.Plan, o plann
 	return p
 }
 
-func drawRun(stmt *bind.Explain, r *coordinator.QueryProfile) *explainedPlan {
-	p := drawPlan(stmt, r.Root, r.Plan, planner.ExplainOptions{
+func renderRun(stmt *bind.Explain, r *coordinator.QueryProfile) *explainedPlan {
+	p := renderPlan(stmt, r.Root, r.Plan, planner.ExplainOptions{
 		Costs: stmt.Costs, Verbose: stmt.Verbose, Timing: stmt.Timing, Measured: r.Stats,
 		Worker: func(id planner.FragmentID) string { return r.Addresses[id] },
 	})
@@ -54,7 +53,7 @@ func drawRun(stmt *bind.Explain, r *coordinator.QueryProfile) *explainedPlan {
 	return p
 }
 
-// lines is the explanation as the lines of its result.
+// lines renders the explanation as the rows of the result.
 func (x *explanation) lines(stmt *bind.Explain) ([]string, error) {
 	if !stmt.Summary {
 		x.PlanningTime, x.ExecutionTime = nil, nil

@@ -13,9 +13,9 @@ import (
 	"skein/gateway/internal/stmtstate"
 )
 
-// ResultWriter takes the result of a query. A query that fails calls no further method.
+// ResultWriter receives the result of a query. After the query fails, no further method is called.
 type ResultWriter interface {
-	// Begin precedes the first rows, or the Close of an empty result. Ctx ends with the statement.
+	// Begin precedes the first rows, or the Close of an empty result. ctx and state are those of the statement.
 	Begin(ctx context.Context, state stmtstate.State, schema *coordinator.ResultSchema) error
 	// Write must not keep the batch, because operators reuse their buffers.
 	Write(*columnar.Batch) error
@@ -37,7 +37,7 @@ func (e *Executor) Fetch(ctx context.Context, id string, q *Query, to ResultWrit
 		return e.stream(ctx, out)
 	}
 	err := e.trackQuery(ctx, id, q, &out.rows, func(ctx context.Context, e *Executor) error {
-		if err := e.stream(ctx, out); !errors.Is(retry.Cause(ctx, err), errEnough) {
+		if err := e.stream(ctx, out); !errors.Is(retry.Cause(ctx, err), errNoMoreRows) {
 			return err
 		}
 		return nil
@@ -50,7 +50,7 @@ func (e *Executor) Fetch(ctx context.Context, id string, q *Query, to ResultWrit
 
 func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 	out.waived = e.cluster.Lease.Waived()
-	tx := out.query.in // A query that is planned anew stays in it.
+	tx := out.query.in // A replanned query stays in the same transaction.
 	q, err := e.stillPermitted(ctx, tx, out.query)
 	if err != nil {
 		return err
@@ -66,7 +66,7 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 		return out.to.Write(b)
 	}
 	sink := coordinator.Sink{Batch: send}
-	// Rows that the gateway converts to their ingested types, or that lack their select list, cannot be forwarded.
+	// Rows cannot be forwarded if the gateway must convert them to their ingested types, or apply a select list.
 	if to, ok := out.to.(Forwarder); ok && q.Schema.Ingested == nil && q.list == nil {
 		sink.Schema, sink.Message = q.Schema.Forwarded(), func(m *flightproto.Message) error {
 			out.rows += m.Rows
@@ -96,7 +96,7 @@ type resultStream struct {
 	to      ResultWriter
 	query   *Query
 	cluster *cluster.Client
-	waived  uint64 // the cluster's count before the query ran
+	waived  uint64 // Lease.Waived before the query ran
 	rows    int64
 	begun   bool
 }

@@ -13,8 +13,8 @@ import (
 	"skein/sqlstate"
 )
 
-// findOrphans fails if stored rows violate one of the plan's foreign keys. The Rows of conversion
-// give them the plan's columns.
+// findOrphans fails if stored rows violate one of the plan's foreign keys. conversion.Rows converts the stored rows to
+// the plan's columns.
 func findOrphans(ctx context.Context, tx *txn.Transaction, e *Executor, plan, conversion *bind.AlterPlan, stored *catalog.Table) error {
 	for _, key := range plan.ForeignKeys {
 		r := catalog.Reference{Key: key, Child: plan.Table, Parent: plan.Table}

@@ -16,7 +16,7 @@ func init() {
 	register(handler[*bind.LockTables]{kind: "lock_table", exec: lockTables})
 }
 
-// lockTables runs LOCK TABLE. It takes the write locks of the tables. Unlike a migration, it preempts no writer.
+// lockTables runs LOCK TABLE. It takes the write locks of the tables. Unlike DDL, it preempts no writer.
 func lockTables(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.LockTables) error {
 	if tx == nil {
 		return outsideTransaction("LOCK TABLE")
@@ -61,7 +61,7 @@ func lockTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bind.
 	if !keys || len(children) == 0 {
 		return e.ddl.Exclusively(ctx, e.state, tx, x, func() error { return nil })
 	}
-	// The writers of the children end first. One that has a key may yet write to the table, and the other way round.
+	// Wait for the writers of the table and its children together. A writer of either may go on to write to the other.
 	_, reopen, err := e.txns.AwaitWriters(ctx, e.state, tx, txn.Exclusion{Named: x.Named, Related: children, NoPreempt: true})
 	if err != nil {
 		return err
@@ -70,8 +70,8 @@ func lockTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bind.
 	return e.ddl.Exclusively(ctx, e.state, tx, x, func() error { return tx.Locks.LockReferenced(ctx, t.ID) })
 }
 
-// untilLocked repeats an attempt to change tables while that asks for it. Each attempt looks its names
-// up again. One that has found a table locked is repeated any number of times, so that statements queue.
+// untilLocked retries an attempt to change tables while the attempt returns again. Each attempt resolves its names
+// anew. An attempt that finds a table locked is retried without limit, so that statements queue for the lock.
 func untilLocked(ctx context.Context, tx *txn.Transaction, e *Executor, attempt func() (again bool, err error)) error {
 	pause := e.txns.Pause(e.state, tx)
 	return alterRetries.Do(ctx, pause, func(retry.Attempt) (bool, error) {

@@ -32,14 +32,14 @@ const (
 	historyText = 16 << 10
 )
 
-// ended counts a statement and logs it: at level debug, one that took long as
-// a warning. The keys are what operators search for; they stay as they are.
+// ended updates the metrics for a finished statement and logs it: as a warning if it was slow, and else at level debug.
+// Operators search for the log keys, so they must not change.
 func (e *Executor) ended(ctx context.Context, monitoring bool, s coordinator.EndedStatement, err error) {
 	if s.Code = "00000"; err != nil {
 		s.Code, s.Error = sqlstate.CodeOf(err), clipped(err.Error(), loggedText)
 	}
 	if err != nil || !monitoring {
-		e.remember(ctx, s)
+		e.addToHistory(ctx, s)
 	}
 	kind, took, code := s.Kind, s.Took, s.Code
 	if !monitoring {
@@ -65,8 +65,8 @@ func (e *Executor) ended(ctx context.Context, monitoring bool, s coordinator.End
 	e.log.LogAttrs(ctx, level, message, attrs...)
 }
 
-// remember adds a statement of the caller to the stored history and to this gateway's recent statements.
-func (e *Executor) remember(ctx context.Context, s coordinator.EndedStatement) {
+// addToHistory adds a statement of the caller to the stored history and to this gateway's recent statements.
+func (e *Executor) addToHistory(ctx context.Context, s coordinator.EndedStatement) {
 	who := e.cluster.Signer.Caller(ctx)
 	s.User, s.UserID = who.User, who.UserID
 	e.history.Record(s)
@@ -76,7 +76,7 @@ func (e *Executor) remember(ctx context.Context, s coordinator.EndedStatement) {
 
 var clipped = queryhistory.Clip
 
-// serverFault reports whether an error is not the client's doing.
+// serverFault reports whether the server, and not the client, has caused an error.
 func serverFault(err error) bool {
 	switch sqlstate.CodeOf(err) {
 	case sqlstate.InternalError, sqlstate.DataCorrupted, sqlstate.IOError, sqlstate.DiskFull:
@@ -96,7 +96,7 @@ func (e *Executor) LogFault(ctx context.Context, err error) {
 		if id = f.ID; id == "" {
 			id = cluster.NewID()
 			e.metrics.Activity.Add(time.Now(), time.Since(f.Began), true)
-			e.remember(ctx, coordinator.EndedStatement{
+			e.addToHistory(ctx, coordinator.EndedStatement{
 				ID: id, Kind: "refused", Text: f.Text,
 				Started: f.Began, Took: time.Since(f.Began), Code: code, Error: clipped(f.Recorded(), loggedText),
 			})

@@ -11,7 +11,7 @@ import (
 	"skein/internal/metastore/access"
 )
 
-// noteLostPolicies names the policies that a statement has dropped from tables that remain.
+// noteLostPolicies adds a notice for each policy that a statement has dropped from a table that still exists.
 func noteLostPolicies(ctx context.Context, before, after *metastore.MetaSnapshot) {
 	for _, was := range before.Tables {
 		if len(was.RowSecurity.OrEmpty().Policies) == 0 {
@@ -35,12 +35,12 @@ func hasPolicy(t *catalog.Table, name string) bool {
 	return slices.ContainsFunc(t.RowSecurity.OrEmpty().Policies, func(p catalog.Policy) bool { return p.Name == name })
 }
 
-// noteMissingRules tells what a table that has come back lacks of the row-level security and the revocations of the tables
-// that have replaced it, or taken its name. Before is the metadata in which it was dropped.
+// noteMissingRules adds notices about an undropped table whose row-level security or grants are weaker than those of
+// the tables that replaced it or took its name. before is the metadata from before the UNDROP.
 func noteMissingRules(ctx context.Context, before *metastore.MetaSnapshot, dropped metastore.RetiredTable, back *catalog.Table) {
 	read := metastore.PastRead{Table: dropped.Table.ID, Schema: dropped.Table.Schema, Name: dropped.Table.Name, At: dropped.At - 1}
 	own := back.RowSecurity.OrEmpty()
-	// The zero Access owns nothing, so every namesake counts.
+	// The zero Access owns nothing, so every table of that name counts.
 	for _, later := range append(metastore.Namesakes(before, metastore.Access{}, read), before.Newest(dropped)) {
 		if later.ID == dropped.Table.ID {
 			continue

@@ -11,7 +11,7 @@ import (
 	"skein/sqlstate"
 )
 
-// mayAlterMirrored refuses the actions that the table's mirror, or the session's, rules out.
+// mayAlterMirrored refuses the actions that the mirror of the table or of the session forbids.
 func mayAlterMirrored(e *Executor, in *sessionctx.Scope, t *catalog.Table, actions []bind.AlterAction) (err error) {
 	for _, a := range actions {
 		marks := a.Kind == bind.SetMirror && a.NewName != ""
@@ -19,7 +19,7 @@ func mayAlterMirrored(e *Executor, in *sessionctx.Scope, t *catalog.Table, actio
 			err = in.MayChange(e.cluster.Current(), t)
 		}
 		if err == nil && marks {
-			err = mayMark(in, t, a.NewName)
+			err = mayAssignMirror(in, t, a.NewName)
 		}
 		if err != nil {
 			return err
@@ -28,8 +28,8 @@ func mayAlterMirrored(e *Executor, in *sessionctx.Scope, t *catalog.Table, actio
 	return nil
 }
 
-// mayMark lets only a mirror's session give it a table.
-func mayMark(in *sessionctx.Scope, t *catalog.Table, id string) error {
+// mayAssignMirror allows only a mirror's own session to assign a table to that mirror.
+func mayAssignMirror(in *sessionctx.Scope, t *catalog.Table, id string) error {
 	if id == "" || id == in.Mirror {
 		return nil
 	}
@@ -37,13 +37,13 @@ func mayMark(in *sessionctx.Scope, t *catalog.Table, id string) error {
 		WithHint("skein mirror sets this option itself, after SET %s = %s.", catalog.MirrorSetting, sqllex.QuoteString(id))
 }
 
-// assignMirror checks the mirror of a new table. A replacement keeps that of the former table.
+// assignMirror checks the mirror of a new table. A table that replaces another inherits its mirror.
 func assignMirror(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table, replace bool) error {
 	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}
-	if err := mayMark(in, t, t.Mirror); err != nil || !replace {
+	if err := mayAssignMirror(in, t, t.Mirror); err != nil || !replace {
 		return err
 	}
 	old, ok := e.txns.Catalog(tx).TableNamed(t.Schema, t.Name)
@@ -54,8 +54,8 @@ func assignMirror(ctx context.Context, tx *txn.Transaction, e *Executor, t *cata
 	return in.MayChange(e.cluster.Current(), old)
 }
 
-// relabelingMirror returns the session's mirror, unless the role does not own one of that mirror's
-// tables with a column of a type.
+// relabelingMirror returns the session's mirror. It returns "" if a mirrored table has a column of the enum type id,
+// and the session may not change that table.
 func relabelingMirror(e *Executor, in *sessionctx.Scope, id catalog.ObjectID) string {
 	snap := e.cluster.Current()
 	for _, t := range in.Catalog(snap).Tables {
@@ -68,7 +68,7 @@ func relabelingMirror(e *Executor, in *sessionctx.Scope, id catalog.ObjectID) st
 	return in.Mirror
 }
 
-// rebindsReaders reports whether the views and policies of a table follow the types of a plan.
+// rebindsReaders reports whether the views and policies on a table must be bound again to the plan's column types.
 func rebindsReaders(plan *bind.AlterPlan) bool {
 	return plan.Table.Mirror != "" && plan.Method == bind.ByRewrite
 }

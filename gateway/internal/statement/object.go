@@ -28,7 +28,7 @@ func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	err = e.check(ctx, tx, func(a metastore.Access) error {
 		o := &request.Object
 		o.ACL = privilege.OwnedBy(a.Name)
-		if old := e.txns.Catalog(tx).Object(o.ID); old != nil { // The meta group reports one that is gone.
+		if old := e.txns.Catalog(tx).Object(o.ID); old != nil { // If the object is gone, the meta group reports that.
 			if err := a.OwnObject(old); err != nil || old.Schema == o.Schema && old.Name == o.Name {
 				return err
 			}

@@ -22,8 +22,8 @@ func requireRowSecurity(e *Executor) error {
 	return metastore.RowSecurityNotFinalized()
 }
 
-// maySecure checks the actions that change row-level security. As with GRANT, pg_all_access does not stand in
-// for the owner, because its members are subject to the policies.
+// maySecure checks the actions that change row-level security. As with GRANT, pg_all_access does not replace ownership,
+// because its members are subject to the policies.
 func maySecure(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table, actions []bind.AlterAction) error {
 	if !slices.ContainsFunc(actions, func(a bind.AlterAction) bool { return alterKinds[a.Kind].OnSecurity() }) {
 		return nil
@@ -39,7 +39,7 @@ func maySecure(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog
 	})
 }
 
-// noteOpenAccess warns who has enabled row-level security while every role can get around it.
+// noteOpenAccess adds a notice if a statement enables row-level security while every role can bypass it.
 func noteOpenAccess(ctx context.Context, tx *txn.Transaction, e *Executor, actions []bind.AlterAction) {
 	enables := slices.ContainsFunc(actions, func(a bind.AlterAction) bool { return a.Kind == bind.SetRowSecurity && a.On })
 	if enables && e.txns.Catalog(tx).AccessOf(privilege.Nobody).Is(privilege.AllAccess) {

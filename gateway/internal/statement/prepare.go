@@ -62,8 +62,8 @@ func discardState(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	return cmp.Or(err, s.Deallocate(""), e.sessions.ResetAll(ctx, tx, s))
 }
 
-// discardTemporary drops the temporary objects of a session. In a transaction, which pools have when they send
-// several statements at once, it drops them as DROP does.
+// discardTemporary drops the temporary objects of a session. In a transaction it drops them as DROP does. That case
+// arises when a connection pool sends several statements in one request.
 func discardTemporary(ctx context.Context, tx *txn.Transaction, e *Executor, s *session.Session) error {
 	owner := e.sessions.TemporaryOwner(ctx)
 	if tx == nil || owner == nil {

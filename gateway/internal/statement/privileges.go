@@ -13,7 +13,7 @@ import (
 
 // requireSuperuser fails with SQLSTATE 42501 unless the caller's role is a superuser.
 func (e *Executor) requireSuperuser(ctx context.Context, tx *txn.Transaction, what string) error {
-	// An operator must not wait for the workers that a procedure is to repair.
+	// An operator must not have to wait for the very workers that a procedure is meant to repair.
 	access, err := e.sessions.CachedAccess(ctx, tx)
 	if err != nil || access.Superuser {
 		return err
@@ -21,7 +21,7 @@ func (e *Executor) requireSuperuser(ctx context.Context, tx *txn.Transaction, wh
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "user %q may not %s", access.Name, what).WithHint("A superuser may.")
 }
 
-// check runs a check of what the caller's role may do.
+// check calls f with the privileges of the caller's role.
 func (e *Executor) check(ctx context.Context, tx *txn.Transaction, f func(metastore.Access) error) error {
 	access, err := e.sessions.Access(ctx, e.state, tx)
 	if err != nil {
@@ -30,15 +30,15 @@ func (e *Executor) check(ctx context.Context, tx *txn.Transaction, f func(metast
 	return f(access)
 }
 
-// claim checks that the caller may create a relation, and makes the caller's role its owner.
-func (e *Executor) claim(ctx context.Context, tx *txn.Transaction, t *catalog.Table, replace bool) error {
+// authorizeCreate checks that the caller may create a relation, and makes the caller's role its owner.
+func (e *Executor) authorizeCreate(ctx context.Context, tx *txn.Transaction, t *catalog.Table, replace bool) error {
 	return e.check(ctx, tx, func(a metastore.Access) error {
 		t.ACL = privilege.OwnedBy(a.Name)
 		return a.Create(t, replace)
 	})
 }
 
-// mayAlter checks that the caller owns a relation, and may create what the actions rename it to.
+// mayAlter checks that the caller owns a relation, and has CREATE on the schema of its new name, if it gets one.
 func (e *Executor) mayAlter(ctx context.Context, tx *txn.Transaction, t *catalog.Table, actions ...bind.AlterAction) error {
 	return e.check(ctx, tx, func(a metastore.Access) error {
 		err := a.OwnTable(t)

@@ -30,31 +30,32 @@ type Query struct {
 	Text string
 	// Schema is the public schema of the result.
 	Schema *coordinator.ResultSchema
-	// Registered is called, unless nil, when the query is listed and may have yet to wait for its turn.
+	// Registered, unless nil, is called once the query is listed, before it waits for admission.
 	Registered func()
-	// Repeated says that the gateway runs it all the time. The history of statements keeps it only if it fails.
+	// Repeated says that the gateway runs the query frequently. The history of statements keeps it only if it fails.
 	Repeated bool
 	// source produces the rows. It is nil if the statement has no parameter set.
 	source resultSource
-	// ahead says that the query fills a cursor. CursorIn is that cursor in its transaction, or nil.
-	ahead    bool
-	cursorIn *txn.Cursor
-	// unsent says that its rows go to a cursor or to Complete. They count as sent when they are fetched from there.
+	// fillsCursor says that the query runs for a cursor. cursorIn is that cursor's entry in its transaction, or nil.
+	fillsCursor bool
+	cursorIn    *txn.Cursor
+	// unsent says that the rows go to a cursor or to Complete. They count as sent only when they are fetched from
+	// there.
 	unsent bool
-	// list, unless nil, is the select list that jobs lack.
+	// list, unless nil, is the select list that was removed from the jobs.
 	list *selectList
-	// stmt and args are what jobs were planned from, for planning again.
+	// stmt and args are kept for replanning.
 	stmt *compiler.Statement
 	args [][]*planner.Literal
 	// notices are those in Schema.
 	notices []string
 	// in is the transaction that the query was planned in, or nil.
 	in *txn.Transaction
-	// script is the request that the query ends, or nil.
+	// script is the script whose last statement this is, or nil.
 	script *compiler.Script
 	// direct is set while the query is started for direct endpoints.
 	direct *coordinator.Direct
-	// kept says that the endpoint was renewed: fetching does not use it up.
+	// kept says that the endpoint was renewed, so a fetch does not consume it.
 	kept atomic.Bool
 }
 
@@ -132,8 +133,8 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 	return e.Plan(ctx, tx, st, args)
 }
 
-// stillPermitted checks the privileges of a query again, because its ticket may be older than a
-// REVOKE. If a relation has been replaced since, or other policies apply, it returns the query planned anew.
+// stillPermitted checks the privileges of a query again, because its ticket may be older than a REVOKE. If a relation
+// has been replaced since, or other policies apply, it returns a replanned query.
 func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Query) (*Query, error) {
 	if _, fetch := q.source.(*cursorFetch); q.stmt == nil || fetch {
 		return q, nil
@@ -154,7 +155,7 @@ func (e *Executor) stillPermitted(ctx context.Context, tx *txn.Transaction, q *Q
 	return again, nil
 }
 
-// planAgain plans a statement in the place of q's.
+// planAgain plans stmt as a replacement for q, with the arguments of q.
 func planAgain(ctx context.Context, e *Executor, tx *txn.Transaction, stmt *compiler.Statement, q *Query) (*Query, error) {
 	again, err := e.Plan(ctx, tx, stmt, q.args)
 	if err != nil {
@@ -163,11 +164,11 @@ func planAgain(ctx context.Context, e *Executor, tx *txn.Transaction, stmt *comp
 	return again, deferAgain(ctx, e, again, q.list)
 }
 
-// replans bounds how often a query is planned anew for one execution.
+// replans bounds how often a query is replanned in one execution.
 var replans = retry.Policy{Attempts: 9, Doublings: 3}
 
-// runJobs runs the plans of a query one after the other. When the first one
-// finds, before it has any rows, that a table was altered, all are planned anew.
+// runJobs runs the plans of a query in order. If the first plan fails on an altered table before it has returned any
+// rows, all are replanned.
 func (e *Executor) runJobs(ctx context.Context, tx *txn.Transaction, q *Query, to coordinator.Sink) error {
 	asked, begun := q.ID, false
 	to = to.TrackOutput(&begun)

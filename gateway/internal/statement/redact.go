@@ -8,7 +8,7 @@ import (
 	"skein/sql/bind"
 )
 
-// writtenBy returns the tables whose constraints a statement can violate. Target is that of its
+// writtenBy returns the tables whose constraints a statement can violate. target comes from the statement's
 // description, and may be nil.
 func writtenBy(statement bind.Statement, target *catalog.Table) (list []constraint.Written) {
 	switch b := statement.(type) {
@@ -39,7 +39,7 @@ func writtenBy(statement bind.Statement, target *catalog.Table) (list []constrai
 	return list
 }
 
-// supplied omits the generated ones from the columns that a statement names. They show other columns.
+// supplied removes the generated columns from those that a statement names, because their values reveal other columns.
 func supplied(t *catalog.Table, named []int) []int {
 	return slices.DeleteFunc(slices.Clone(named), func(at int) bool { return t.Columns[at].Generated != "" })
 }

@@ -28,8 +28,8 @@ func init() {
 	register(handler[*bind.RestoreTables]{kind: "ddl", transactional: true, update: restoreTables})
 }
 
-// restoreTables runs RESTORE TABLE as a transaction that rewrites each table from its past. A rewrite
-// deletes no rows, so it starts no referential action, and the former copy stays as history.
+// restoreTables runs RESTORE TABLE as a transaction that rewrites each table from a historical read. A rewrite deletes
+// no rows, so it triggers no referential action, and the replaced copy stays as history.
 func restoreTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	bound, err := r.Statement.Substitute(e.state, r.Sets[0])
 	if err != nil {
@@ -59,18 +59,18 @@ func restoreTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 type restoration struct {
 	*Executor
 	tx         *txn.Transaction
-	successors map[catalog.TableID]catalog.TableID // of the tables that are restored already
+	successors map[catalog.TableID]catalog.TableID // the new ids of the tables that are already restored
 	violated   map[catalog.TableID][]string        // the former constraints that earlier attempts have failed on
 	notices    []string
 }
 
-// formerConstraint is the violation of a constraint that only a former definition has. Nobody can drop
-// such a constraint, so the next attempt leaves it out.
+// formerConstraint is the violation of a constraint that only the historical definition has. The user cannot drop such
+// a constraint, so the next attempt omits it.
 type formerConstraint struct{ error }
 
 func (e formerConstraint) Unwrap() error { return e.error }
 
-// noteViolation marks an error that names a check or an index of the restored table that today's lacks.
+// noteViolation returns a formerConstraint if err names a check or an index that restored has and now lacks.
 func (r *restoration) noteViolation(now, restored *catalog.Table, err error) error {
 	cause, ok := errors.AsType[*sqlstate.Error](err)
 	if !ok || cause.Code != sqlstate.UniqueViolation && cause.Code != sqlstate.CheckViolation {
@@ -123,7 +123,7 @@ func (r *restoration) run(ctx context.Context, tables []bind.RestoredTable) erro
 	return nil
 }
 
-// rewrite replaces one table by a copy of its past.
+// rewrite replaces one table by a copy of its historical rows.
 func (r *restoration) rewrite(ctx context.Context, target bind.RestoredTable) error {
 	if _, err := r.cluster.Fresh(ctx); err != nil {
 		return err
@@ -209,7 +209,7 @@ func (r *restoration) plan(ctx context.Context, t, past *catalog.Table) (*bind.A
 	})
 }
 
-// cannotRestore words the errors of a rewrite that a constraint or a view of today prevents.
+// cannotRestore rewords the error of a rewrite that a current constraint or view prevents.
 func cannotRestore(t *catalog.Table, err error) error {
 	cause, ok := errors.AsType[*sqlstate.Error](err)
 	if !ok {
@@ -228,8 +228,8 @@ func cannotRestore(t *catalog.Table, err error) error {
 	return &told
 }
 
-// checkReferences fails if a foreign key from or to a restored table is broken. It skips those that it has
-// checked with other tables. The rewrite has locked both sides.
+// checkReferences fails if a foreign key from or to a restored table is violated. It skips the keys to and from the
+// tables in checked. The rewrite has locked both sides.
 func (r *restoration) checkReferences(ctx context.Context, t *catalog.Table, checked []*catalog.Table) error {
 	meta := r.catalog()
 	children := slices.DeleteFunc(meta.ReferencesTo(t.ID), func(ref catalog.Reference) bool { return ref.Child.ID == t.ID })
@@ -255,8 +255,8 @@ func (r *restoration) checkReferences(ctx context.Context, t *catalog.Table, che
 	return nil
 }
 
-// advanceSequences moves the sequences of a restored table beyond its rows, and beyond the values that
-// the sequences of a replaced table have given out. A failure of the statement leaves a gap.
+// advanceSequences moves the sequences of a restored table beyond the values in its rows, and beyond those that the
+// sequences of a replaced table have issued. If the statement fails later, that leaves a gap.
 func (r *restoration) advanceSequences(ctx context.Context, t, past *catalog.Table) error {
 	former, _ := r.cluster.Current().Meta.RetiredByID(past.ID)
 	for at, c := range t.Columns {
@@ -281,8 +281,8 @@ func (r *restoration) advanceSequences(ctx context.Context, t, past *catalog.Tab
 	return nil
 }
 
-// lastValue returns the greatest value of an integer column, or with descending the least. It returns
-// none for a column without values.
+// lastValue returns the maximum of an integer column, or with descending the minimum. The result is empty if the column
+// has no values.
 func (r *restoration) lastValue(ctx context.Context, t *catalog.Table, at int, descending bool) (values []int64, err error) {
 	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: []int{at}}
 	wide := constraint.Project(constraint.WithoutNulls(scan, []int{0}), nil, constraint.Cast(planner.ColumnOf(scan.Schema(), 0), catalog.BigInt))

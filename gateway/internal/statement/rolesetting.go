@@ -20,7 +20,7 @@ func init() {
 	})
 }
 
-// setForRole runs ALTER ROLE ... SET and RESET. The meta group checks who may.
+// setForRole runs ALTER ROLE ... SET and RESET. The meta group checks the caller's privileges.
 func setForRole(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.SetForRole) error {
 	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {

@@ -46,7 +46,7 @@ func createSchema(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 func dropSchemas(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropSchema) error {
 	var requests []metastore.DropSchema
 	for _, name := range b.Names {
-		if !e.txns.Catalog(tx).HasSchema(name) { // it may be new
+		if !e.txns.Catalog(tx).HasSchema(name) { // Another gateway may have just created it.
 			if _, err := e.cluster.Fresh(ctx); err != nil {
 				return err
 			}
@@ -57,7 +57,7 @@ func dropSchemas(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 				return err
 			}
 			request := metastore.DropSchema{Name: name, Cascade: b.Cascade}
-			if id := meta.SchemaID(name); tx != nil && id == e.cluster.Current().Meta.SchemaID(name) { // The transaction's own has no lasting id.
+			if id := meta.SchemaID(name); tx != nil && id == e.cluster.Current().Meta.SchemaID(name) { // A schema that the transaction has created has no final id yet.
 				request.ID = id
 			}
 			requests = append(requests, request)
@@ -70,7 +70,7 @@ func dropSchemas(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 			tables := slices.DeleteFunc(slices.Clone(e.txns.Catalog(tx).Tables), func(t *catalog.Table) bool { return t.Schema != request.Name || !b.Cascade })
 			return false, e.ddl.ExclusivelyToDrop(ctx, e.state, tx, tables, true, func() error { return e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSchema: &request}) })
 		})
-		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName { // somebody was quicker
+		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName { // A concurrent statement has dropped it.
 			continue
 		}
 		if err != nil {

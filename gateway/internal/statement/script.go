@@ -21,8 +21,8 @@ func (e *Executor) Admit(ctx context.Context, tx *txn.Transaction) (_ context.Co
 	return e.txns.Admit(ctx, open)
 }
 
-// RunLeading runs all statements of a script but the last, which it returns compiled.
-// If one fails, a transaction that the script has begun is rolled back.
+// RunLeading runs all statements of a script but the last, which it returns compiled. If a statement fails, a
+// transaction that the script has begun is rolled back.
 func (e *Executor) RunLeading(ctx context.Context, tx *txn.Transaction, s *compiler.Script) (_ *compiler.Statement, err error) {
 	before, err := e.sessions.Transaction(ctx, tx)
 	if err != nil {
@@ -92,8 +92,7 @@ func discardRows(ctx context.Context, e *Executor, tx *txn.Transaction, st *comp
 	return e.Fetch(ctx, q.ID, q, ipcstream.Discard())
 }
 
-// LastFailed adds to the error of a script's last statement what has become of the earlier
-// ones. It returns nil for nil.
+// LastFailed adds the outcome of a script's earlier statements to the error of its last. It returns nil for nil.
 func (e *Executor) LastFailed(ctx context.Context, tx *txn.Transaction, s *compiler.Script, err error) error {
 	if err == nil {
 		return nil
@@ -110,8 +109,7 @@ func (e *Executor) QueryFailed(ctx context.Context, tx *txn.Transaction, q *Quer
 	return e.LastFailed(ctx, tx, q.script, err)
 }
 
-// CheckLeading refuses a SET LOCAL that the later statements of its script would not see, because
-// each of them commits by itself.
+// CheckLeading refuses SET LOCAL in a script under autocommit, where the later statements would not see it.
 func (e *Executor) CheckLeading(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) error {
 	if set, ok := st.Bound.Statement.(*bind.Set); !ok || !set.Local {
 		return nil

@@ -11,7 +11,7 @@ import (
 // Search is the compiler.Searcher. The query is listed while it runs, but has no entry in the history.
 func (e *Executor) Search(ctx context.Context, state stmtstate.State, tx *txn.Transaction, text string, f func(context.Context, stmtstate.State, *txn.Transaction, string) error) error {
 	id := cluster.NewID()
-	if state.Running() { // A running statement is bound again.
+	if state.Running() { // The query belongs to a running statement that is being bound again.
 		return f(ctx, state, tx, id)
 	}
 	in, err := e.sessions.Session(ctx)

@@ -15,15 +15,15 @@ import (
 	"skein/sqlstate"
 )
 
-// selectList is the select list of a cursor's query, if that has effects. The query runs ahead without it.
-// Each fetch evaluates it for the rows that it passes, so a row that is never fetched has no effect.
+// selectList is the select list of a cursor's query, if it has side effects. The query runs ahead without the list.
+// Each fetch evaluates the list for its own rows, so a row that is never fetched has no side effect.
 type selectList struct {
 	input       *arrow.Schema // of the rows that the query gives
 	projections [][]*exec.Evaluator
 }
 
-// splitEffects divides a plan into the projections at its top that have all its effects, from the lowest up,
-// and the rest. It returns nil if another operator has an effect.
+// splitEffects splits a plan into the projections at its top that contain all side effects, lowest first, and the rest.
+// It returns nil if another operator has a side effect.
 func splitEffects(root planner.Node) (list []*planner.Project, rest planner.Node) {
 	with, _ := root.(*planner.With)
 	if rest = root; with != nil {
@@ -39,7 +39,7 @@ func splitEffects(root planner.Node) (list []*planner.Project, rest planner.Node
 	if list == nil {
 		return nil, nil
 	}
-	// The constant keeps the rows of a list that reads no column.
+	// The constant column preserves the row count if the list reads no column.
 	read := &planner.Project{Input: rest, Exprs: []planner.Expr{planner.BoolLiteral(true)}, Names: []string{"row"}}
 	lowest, moved := &planner.Project{Input: read, Names: list[0].Names}, map[int]int{}
 	for _, e := range list[0].Exprs {
@@ -60,8 +60,7 @@ func splitEffects(root planner.Node) (list []*planner.Project, rest planner.Node
 	return list, rest
 }
 
-// deferSelectList takes the select list out of a planned query, and sets q.list. It leaves the query
-// as it is unless that list has all its effects.
+// deferSelectList moves the select list of a planned query into q.list, if that list contains all side effects.
 func deferSelectList(ctx context.Context, e *Executor, q *Query) error {
 	if _, query := q.stmt.Bound.Statement.(*bind.Query); !query || len(q.jobs()) != 1 {
 		return nil
@@ -93,7 +92,7 @@ func deferSelectList(ctx context.Context, e *Executor, q *Query) error {
 	return nil
 }
 
-// deferAgain lets a query that was planned anew give the rows that the list of its predecessor reads. That may be nil.
+// deferAgain makes a replanned query produce the rows that the original query's list reads. list may be nil.
 func deferAgain(ctx context.Context, e *Executor, again *Query, list *selectList) error {
 	if list == nil {
 		return nil

@@ -50,8 +50,7 @@ func defineSequence(ctx context.Context, tx *txn.Transaction, e *Executor, b *bi
 	return e.sessions.CheckOwner(owner)
 }
 
-// mayDefineSequence checks that the role owns the sequence and the table that it belongs to, and
-// may create what has a new name.
+// mayDefineSequence checks that the role owns the sequence and its owning table, and may create it under a new name.
 func mayDefineSequence(a metastore.Access, meta *metastore.MetaSnapshot, q *catalog.Sequence) error {
 	if t, ok := meta.Table(q.OwnerTable); ok {
 		if err := a.OwnTable(t); err != nil {
@@ -88,8 +87,8 @@ func dropSequences(ctx context.Context, tx *txn.Transaction, e *Executor, b *bin
 	})
 }
 
-// tablesDrawingFrom returns the tables whose defaults name one of some sequences. A change of such a
-// sequence changes their definitions, which would fail their open writers.
+// tablesDrawingFrom returns the tables whose defaults name any of the sequences. A change of such a sequence changes
+// the tables' definitions, which would fail their open writers.
 func tablesDrawingFrom(meta *metastore.MetaSnapshot, sequences ...catalog.SequenceID) (ids []catalog.TableID) {
 	for _, id := range sequences {
 		q := meta.SequenceByID(id)

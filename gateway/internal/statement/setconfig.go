@@ -20,9 +20,9 @@ type statementSettings struct {
 
 	mu       sync.Mutex
 	settings *session.Settings // as the statement sees them
-	shown    bool              // settings is the statement's own result of Shown
-	before   *session.Settings // of the session, before the first lasting change; or nil
-	// batchReads and writes have names in lower case. The name "" stands for all, once there are too many.
+	shown    bool              // settings is already the statement's private copy, from Shown
+	before   *session.Settings // the session's settings before the first non-local change, or nil
+	// The keys of batchReads and writes are lower-case names. Beyond maxBatchReads, the key "" stands for all names.
 	batchReads map[string]bool
 	writes     map[string]int
 }
@@ -30,7 +30,8 @@ type statementSettings struct {
 // maxBatchReads bounds statementSettings.batchReads.
 const maxBatchReads = 2000
 
-// checkOrder fails if rows pass a value on through a setting. Each expression runs for a whole batch, so they would not see it.
+// checkOrder fails if one row may set a value for the next row to read. Each expression runs for a whole batch at once,
+// so the next row would not see the value.
 func (s *statementSettings) checkOrder(name string) error {
 	if s.writes[name] > 1 && (s.batchReads[name] || s.batchReads[""]) {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "changing and reading the setting %q in each of several rows is not supported", name).
@@ -110,7 +111,7 @@ func (s *statementSettings) SetConfig(ctx context.Context, name string, text *st
 	return one.Value, cmp.Or(err, s.checkOrder(key))
 }
 
-// Mark implements sessionfn.Repeater. An attempt that starts from the same values sets the same ones.
+// Mark implements sessionfn.Repeater. A retry that starts from the same values sets the same values again.
 func (s *statementSettings) Mark() (rewind func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,14 +123,14 @@ func (s *statementSettings) Mark() (rewind func()) {
 	}
 }
 
-// undo takes back the changes of a statement that has failed. A transaction that follows PostgreSQL's rules does so itself.
+// undo reverts the changes of a failed statement. Under PostgreSQL's rules, the transaction's rollback does that.
 func (s *statementSettings) undo(ctx context.Context, t *txn.Transaction) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.before == nil || t.FollowsPostgreSQL() {
 		return
 	}
-	if in, _ := s.sessions.Session(ctx); in != nil { // One that has ended needs no settings.
+	if in, _ := s.sessions.Session(ctx); in != nil { // An ended session needs no settings.
 		_ = in.Change(func(to *session.Settings) error { *to = *s.before; return nil })
 	}
 }

@@ -54,7 +54,7 @@ func setSetting(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.S
 		what = "RESET"
 	}
 	opened, err := e.sessions.Session(ctx)
-	if err == nil && (tx == nil || b.Reset || b.Name != session.IsolationSetting) { // A transaction without a session has a level too.
+	if err == nil && (tx == nil || b.Reset || b.Name != session.IsolationSetting) { // The isolation level can be set in a transaction without a session.
 		opened, err = e.sessions.Require(ctx, what)
 	}
 	if err != nil {

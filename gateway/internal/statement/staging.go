@@ -20,7 +20,7 @@ import (
 	"skein/sqlstate"
 )
 
-// stage runs the procedures by which a restore puts back a relation, function or type. The caller is a superuser.
+// stage runs the procedures by which a restore recreates a relation, function or type. The caller is a superuser.
 func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Call) error {
 	if tx != nil {
 		return ddl.NotInTransaction()
@@ -52,9 +52,8 @@ func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Ca
 	})
 }
 
-// stageTable creates a table that takes any row with the right types and a new primary key. It keeps
-// the column ids, by which constraints and views refer to columns. It keeps no history, so a
-// failed restore frees its space at once.
+// stageTable creates a table without constraints other than its primary key. It keeps the column ids, by which
+// constraints and views refer to columns. It keeps no history, so a failed restore frees its space at once.
 func (e *Executor) stageTable(ctx context.Context, tx *txn.Transaction, r staging.Request) error {
 	snap, err := e.cluster.Fresh(ctx)
 	if err != nil {
@@ -75,7 +74,7 @@ func (e *Executor) stageTable(ctx context.Context, tx *txn.Transaction, r stagin
 	for i, from := range t.Tablets {
 		t.Tablets[i] = catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh}
 	}
-	if err := e.claim(ctx, tx, inheritLayout(t, stored), false); err != nil {
+	if err := e.authorizeCreate(ctx, tx, inheritLayout(t, stored), false); err != nil {
 		return err
 	}
 	_, err = e.ddl.CreateTable(ctx, e.state, tx, t, false)
@@ -98,7 +97,7 @@ func (e *Executor) stageDefinition(ctx context.Context, tx *txn.Transaction, r s
 			return err
 		}
 		v := &catalog.Table{Schema: t.Schema, Name: t.Name, Columns: t.Columns, NextColumnID: t.NextColumnID, View: t.View}
-		if err := e.claim(ctx, tx, v, false); err != nil {
+		if err := e.authorizeCreate(ctx, tx, v, false); err != nil {
 			return err
 		}
 		return e.ddl.CreateView(ctx, tx, v, false)
@@ -136,7 +135,7 @@ func (e *Executor) stageObject(ctx context.Context, tx *txn.Transaction, r stagi
 	if err != nil {
 		return err
 	}
-	if f := r.Object.Function; f != nil { // Its references are those of a view.
+	if f := r.Object.Function; f != nil { // Its references are mapped like those of a view.
 		if len(f.Results) == 0 {
 			return sqlstate.New(sqlstate.InvalidFunction, "%s has no result", r.Object)
 		}
@@ -161,7 +160,7 @@ func stagePolicy(ctx context.Context, e *Executor, r staging.Request) error {
 	if !ok {
 		return sqlstate.New(sqlstate.UndefinedTable, "staged table %q does not exist", r.PolicyOf.Name).WithHint("Run only one restore of a backup at a time.")
 	}
-	p := r.Policy.MapConditions(func(v *catalog.View) *catalog.View { // Its references are those of a view.
+	p := r.Policy.MapConditions(func(v *catalog.View) *catalog.View { // Its references are mapped like those of a view.
 		r.Table = &catalog.Table{Name: r.Policy.Name, View: v}
 		current, missing := withCurrentIDs(snap.Meta, r)
 		if missing != nil {

@@ -41,7 +41,7 @@ func withCurrentEnums(meta *metastore.MetaSnapshot, r staging.Request) (*catalog
 	return t, nil
 }
 
-// nameCurrentEnums gives the enum columns that a query uses the present names of their types.
+// nameCurrentEnums updates the type names that a stored query records for the enum columns that it uses.
 func nameCurrentEnums(meta *metastore.MetaSnapshot, source *catalog.ViewSource) {
 	t := meta.Relation(source.Table)
 	if t == nil {

@@ -18,39 +18,39 @@ import (
 	"skein/sqlstate"
 )
 
-// smallResult is up to how many bytes Stream keeps a result until its query has ended.
+// smallResult is the size up to which Stream buffers a result until its query has ended.
 const smallResult = 64 << 10
 
-// errEnough ends a query whose client needs no more rows. The query counts as successful.
-var errEnough = sqlstate.New(sqlstate.QueryCanceled, "the cursor was closed")
+// errNoMoreRows ends a query whose client needs no more rows. The query counts as successful.
+var errNoMoreRows = sqlstate.New(sqlstate.QueryCanceled, "the cursor was closed")
 
-// Stream is Fetch for a client that may stall, and closes the query. Emit may block without holding up other
-// statements. It may run on another goroutine, but not after Stream has returned. Stream returns the number of rows.
-// A limit other than 0 stops the query after so many.
+// Stream is Fetch for a client that may stall, and closes the query. emit may block without holding up other
+// statements. It may run on another goroutine, but not after Stream has returned. Stream returns the number of rows. A
+// limit other than 0 stops the query after that many rows.
 func (e *Executor) Stream(ctx context.Context, q *Query, limit int64, emit coordinator.BatchFunc) (int64, error) {
 	s := &streamer{executor: e, caller: ctx, in: q.in, emit: emit, limit: limit}
 	defer s.close()
 	err := e.Fetch(ctx, q.ID, q, &batchWriter{executor: e, to: s})
-	if q.Close(); errors.Is(err, errEnough) {
+	if q.Close(); errors.Is(err, errNoMoreRows) {
 		err = nil
 	}
 	err = cmp.Or(s.finish(err), err)
 	if fetch, ok := q.source.(*cursorFetch); ok && err != nil {
-		fetch.cursor.fail() // It has moved past rows that the client may lack.
+		fetch.cursor.fail() // The cursor has moved past rows that the client may not have received.
 	}
 	return s.rows, err
 }
 
-// keeper takes the result of a query in batches that it may keep.
-type keeper interface {
+// batchReceiver receives the result of a query in batches that it may retain.
+type batchReceiver interface {
 	begin(ctx context.Context, state stmtstate.State, schema *arrow.Schema)
-	keep(*columnar.Batch) error
+	receive(*columnar.Batch) error
 }
 
-// batchWriter is the Forwarder for a keeper.
+// batchWriter is the Forwarder that decodes or copies batches for a batchReceiver.
 type batchWriter struct {
 	executor *Executor
-	to       keeper
+	to       batchReceiver
 	schema   *flightproto.StreamSchema
 	decoder  *ipcstream.Decoder // nil before the first message
 }
@@ -61,7 +61,7 @@ func (w *batchWriter) Begin(ctx context.Context, state stmtstate.State, schema *
 	return nil
 }
 
-func (w *batchWriter) Write(b *columnar.Batch) error { return w.to.keep(b.Clone()) }
+func (w *batchWriter) Write(b *columnar.Batch) error { return w.to.receive(b.Clone()) }
 
 func (w *batchWriter) Forward(m *flightproto.Message) error {
 	if w.decoder == nil {
@@ -72,13 +72,13 @@ func (w *batchWriter) Forward(m *flightproto.Message) error {
 		if err != nil || b.Rows() == 0 {
 			return err
 		}
-		return w.to.keep(b)
+		return w.to.receive(b)
 	})
 }
 
 func (w *batchWriter) Close() error { return nil }
 
-// streamer is the keeper of Stream. A small result needs neither a spool nor a goroutine.
+// streamer is the batchReceiver of Stream. A small result needs neither a spool nor a goroutine.
 type streamer struct {
 	executor *Executor
 	caller   context.Context
@@ -93,19 +93,19 @@ type streamer struct {
 	first     []*columnar.Batch
 	bytes     int64 // of first
 	spool     *coordinator.Spool
-	sent      chan error // has the outcome of send, and is closed then
+	sent      chan error // receives the result of send, and is then closed
 }
 
 func (s *streamer) begin(ctx context.Context, state stmtstate.State, schema *arrow.Schema) {
 	s.statement, s.state, s.schema = ctx, state, schema
 }
 
-func (s *streamer) keep(b *columnar.Batch) error {
+func (s *streamer) receive(b *columnar.Batch) error {
 	if left := s.limit - s.rows; s.limit > 0 && int64(b.Rows()) > left {
 		if left == 0 {
-			return errEnough
+			return errNoMoreRows
 		}
-		return cmp.Or[error](s.keep(batchutil.SliceRows(b, 0, int(left))), errEnough)
+		return cmp.Or[error](s.receive(batchutil.SliceRows(b, 0, int(left))), errNoMoreRows)
 	}
 	s.rows += int64(b.Rows())
 	if s.spool == nil {
@@ -143,7 +143,7 @@ func (s *streamer) send() error {
 	return nil
 }
 
-// finish sends the rows that are left when the query has ended with an error or nil.
+// finish sends the remaining rows after the query has ended with err, which may be nil.
 func (s *streamer) finish(err error) error {
 	switch {
 	case s.spool != nil:

@@ -21,7 +21,7 @@ func init() {
 
 // createTable runs CREATE TABLE.
 func createTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.CreateTable) error {
-	// createHidden checks the name first, so IF NOT EXISTS locks no parent in vain.
+	// createHidden checks the name first, so IF NOT EXISTS does not lock parents needlessly.
 	if b.Replace || b.DropOnCommit || tx != nil || len(b.Table.ForeignKeys) > 0 {
 		create := func(ctx context.Context) error {
 			return createHidden(ctx, tx, e, b, func(*catalog.Table) error { return nil })
@@ -51,8 +51,7 @@ func createTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	return err
 }
 
-// tableDefinition returns a new table as the meta group takes it, and the session that
-// owns it if it is temporary.
+// tableDefinition returns a new table in the form that the meta group needs, and its session if it is temporary.
 func tableDefinition(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.CreateTable) (*catalog.Table, *session.Session, error) {
 	definition := *b.Table
 	tablets, err := tabletBounds(b)
@@ -62,7 +61,7 @@ func tableDefinition(ctx context.Context, tx *txn.Transaction, e *Executor, b *b
 	definition.Tablets, definition.Replicas = tablets, b.Replicas
 	owner, err := e.sessions.AssignOwner(ctx, &definition, b.Temporary)
 	if err == nil {
-		err = e.claim(ctx, tx, &definition, b.Replace)
+		err = e.authorizeCreate(ctx, tx, &definition, b.Replace)
 	}
 	if err == nil {
 		err = assignMirror(ctx, tx, e, &definition, b.Replace)
@@ -70,7 +69,7 @@ func tableDefinition(ctx context.Context, tx *txn.Transaction, e *Executor, b *b
 	return &definition, owner, err
 }
 
-// tabletBounds cuts a new table into tablets.
+// tabletBounds divides a new table into tablets.
 func tabletBounds(b *bind.CreateTable) ([]catalog.Tablet, error) {
 	tablets := make([]catalog.Tablet, max(1, b.Tablets))
 	switch b.Table.Partitioning.Kind {
@@ -95,8 +94,8 @@ func tabletBounds(b *bind.CreateTable) ([]catalog.Tablet, error) {
 	return tablets, nil
 }
 
-// inheritLayout marks the tablets that a new table takes from one that has spread, and returns the table.
-// They are not declared, so the new table goes on spreading. Version 1 precedes every plan.
+// inheritLayout marks the tablets of a new table as added automatically, if those of its source were, and returns the
+// table. It therefore keeps spreading like its source. Layout version 1 is older than every plan.
 func inheritLayout(t, source *catalog.Table) *catalog.Table {
 	if source.Layout != 0 && len(t.Tablets) > 1 {
 		t.Layout = 1
@@ -149,7 +148,7 @@ func dropFound(ctx context.Context, tx *txn.Transaction, e *Executor, tables []*
 	}
 	for _, t := range tables {
 		err := e.ddl.DropTable(ctx, t.ID)
-		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // somebody was quicker
+		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // A concurrent statement has dropped it.
 			if request.IfExists {
 				continue
 			}

@@ -64,24 +64,24 @@ func (e *Executor) endOnDelivery(ctx context.Context, direct *coordinator.Direct
 	})
 }
 
-// tracking is how a query differs from other statements.
+// tracking has the options of track. Most of them apply only to queries.
 type tracking struct {
-	// autocommit says that it was planned outside a transaction.
+	// autocommit says that the query was planned outside a transaction.
 	autocommit bool
-	// monitoring says that it reads only system tables, or is Repeated. Such queries run so often that
-	// they would push all else out of the history.
+	// monitoring says that the query reads only system tables, or is Repeated. Such queries run so often that they
+	// would evict all others from the history.
 	monitoring bool
-	// planned says that its rows are there already, as those of SHOW are.
+	// planned says that the query runs no plan, as with SHOW, and so needs no slot.
 	planned bool
-	// registered is called, unless nil, once it can be listed and cancelled.
+	// registered, unless nil, is called once the statement can be listed and cancelled.
 	registered func()
-	// prepared is the text of the PREPARE that it executes, or "".
+	// prepared is the text of the PREPARE that the statement executes, or "".
 	prepared string
-	// direct, unless nil, goes on at the workers after the call has returned.
+	// direct, unless nil, is a query that continues on the workers after the call has returned.
 	direct *coordinator.Direct
-	// ahead says that it fills a cursor, which has its own timeouts. Cursor is that cursor in its transaction, or nil.
-	ahead  bool
-	cursor *txn.Cursor
+	// fillsCursor and cursor are as in Query. A cursor's query has its own timeouts.
+	fillsCursor bool
+	cursor      *txn.Cursor
 }
 
 // trackQuery is track for a query. It runs in the transaction that it was planned in, or in none.
@@ -89,7 +89,7 @@ func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *in
 	_, analyzes := q.source.(analyzedStatements)
 	_, fetches := q.source.(*cursorFetch)
 	how := tracking{autocommit: q.in == nil, planned: q.jobs() == nil && !analyzes, registered: q.Registered, direct: q.direct}
-	how.ahead, how.cursor, how.monitoring = q.ahead, q.cursorIn, q.Repeated && fetches
+	how.fillsCursor, how.cursor, how.monitoring = q.fillsCursor, q.cursorIn, q.Repeated && fetches
 	if q.stmt != nil {
 		how.prepared = q.stmt.Prepared()
 	}
@@ -100,15 +100,14 @@ func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *in
 	return e.track(ctx, q.in, how, id, "query", q.Text, rows, func(ctx context.Context, _ *txn.Transaction, e *Executor) error { return f(ctx, e) })
 }
 
-// inSession runs f as one registered statement of a session, nil for none, and in tx
-// or else the session's transaction.
+// inSession runs f as one registered statement of a session, which may be nil, in tx or else the session's transaction.
 func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *session.Session, how tracking, id, kind, text string, f body) error {
 	settings := e.sessions.SettingsOf(ctx, tx, in)
-	if (kind == setKind || how.ahead) && settings.Timeout > 0 { // SET must be able to lift any timeout.
+	if (kind == setKind || how.fillsCursor) && settings.Timeout > 0 { // SET must be able to lift any timeout.
 		settings = new(*settings)
 		settings.Timeout = 0
 	}
-	if in != nil && !how.ahead {
+	if in != nil && !how.fillsCursor {
 		defer e.sessions.Begin(in)()
 	}
 	who := e.cluster.Signer.Caller(ctx)
@@ -156,7 +155,7 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 		err = f(ctx, nil, e)
 	case how.cursor != nil:
 		err = how.cursor.Run(func() error { return f(ctx, t, e) })
-	case kind == transactionKind: // It also runs in an aborted one.
+	case kind == transactionKind: // It must also run in an aborted transaction.
 		err = f(ctx, t, e)
 	default:
 		err = t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return f(ctx, t, e) })

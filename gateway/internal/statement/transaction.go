@@ -38,7 +38,7 @@ func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transac
 	if err != nil {
 		return nil, err
 	}
-	// A refused transaction exists, and is aborted. Without one, the client's next statements would commit one by one.
+	// A refused transaction is created and then aborted. Without it, the client's next statements would autocommit.
 	defer e.txns.RefuseIfStopping(ctx, t)
 	settings := e.sessions.OwnSettings(ctx, in)
 	if err := cmp.Or(t.SetIsolation(ctx, settings.DefaultIsolation), t.SetReadOnly(settings.DefaultReadOnly)); err != nil {
@@ -56,7 +56,7 @@ func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transac
 	return t, nil
 }
 
-// EndImplicit ends an implicit block. Its commit is subject to the statement timeout, but is no statement of the history.
+// EndImplicit ends an implicit block. Its commit is subject to the statement timeout, but is not added to the history.
 func (e *Executor) EndImplicit(ctx context.Context, t *txn.Transaction) error {
 	defer t.Rollback() // The commit may be refused before it begins.
 	if told, cause := t.Failure(); told && cause != nil {
@@ -145,18 +145,18 @@ func chainTransaction(ctx context.Context, e *Executor, t *txn.Transaction, acti
 	if err := endTransaction(ctx, e, t, action); err != nil {
 		return err
 	}
-	// A transaction with a handle has a successor already.
+	// If t had a handle, endTransaction has already begun the next transaction.
 	return controlTransaction(ctx, sessionctx.TransactionOf(nil, in), e, &bind.Transaction{
 		Action: bind.Begin, Isolation: cmp.Or(settings.Isolation, settings.DefaultIsolation), ReadOnly: new(settings.IsReadOnly()),
 	})
 }
 
-// endTransaction runs COMMIT or ROLLBACK. A driver that has a handle believes that it is still
-// in a transaction, so the handle passes to a new one.
+// endTransaction runs COMMIT or ROLLBACK. A driver that has a handle assumes that it is still in a transaction, so the
+// handle passes to a new transaction.
 //
-// Under PostgreSQL's rules, COMMIT rolls a failed transaction back. It fails only if the client has yet to learn the cause.
+// Under PostgreSQL's rules, COMMIT rolls a failed transaction back. It fails only if the client has not seen the cause.
 func endTransaction(ctx context.Context, e *Executor, t *txn.Transaction, action bind.TransactionAction) (err error) {
-	in, _ := e.sessions.Session(ctx) // The call has reported an ended session already.
+	in, _ := e.sessions.Session(ctx) // An earlier lookup has reported an ended session.
 	if in != nil && in.Transaction() != t {
 		in = nil
 	}

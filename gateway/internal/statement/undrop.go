@@ -20,7 +20,7 @@ func init() {
 	register(handler[*bind.UndropTable]{kind: "ddl", exec: undropTable})
 }
 
-// undropTable runs UNDROP TABLE. One command of the meta group brings the table back with its foreign keys.
+// undropTable runs UNDROP TABLE. One command of the meta group restores the table with its foreign keys.
 func undropTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.UndropTable) error {
 	snap, err := e.cluster.Fresh(ctx)
 	if err != nil {
@@ -57,8 +57,8 @@ func undropTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	return nil
 }
 
-// retiredNamed returns the retired tables that last had a name, in the first schema of the search
-// path that has any. The newest is first. Those of other owners count only if the caller owns none.
+// retiredNamed returns the dropped or replaced tables that last had a name, newest first, from the first schema of the
+// search path that has any. Tables of other owners count only if the caller owns none.
 func retiredNamed(in *sessionctx.Scope, snap *cluster.Snapshot, name bind.TableName) (found []metastore.RetiredTable, err error) {
 	access := in.Access(snap)
 	var foreign []metastore.RetiredTable
@@ -86,7 +86,7 @@ func retiredNamed(in *sessionctx.Scope, snap *cluster.Snapshot, name bind.TableN
 	return found, nil
 }
 
-// latestDropped returns the table that UNDROP of a name brings back.
+// latestDropped returns the table that UNDROP of a name restores.
 func latestDropped(e *Executor, in *sessionctx.Scope, snap *cluster.Snapshot, name bind.TableName) (metastore.RetiredTable, error) {
 	named, err := retiredNamed(in, snap, name)
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	"skein/sqlstate"
 )
 
-// undropWithKeys commits an UNDROP together with its foreign keys. The meta group answers with the keys
-// until a request has checked them all while their other tables were locked.
+// undropWithKeys commits an UNDROP together with its foreign keys. The meta group refuses the command, and lists the
+// keys, until a request states that all of them were checked while their other tables were locked.
 func undropWithKeys(ctx context.Context, tx *txn.Transaction, e *Executor, access metastore.Access, request metastore.UndropTable) (reply metastore.TableReply, err error) {
 	var keys []metastore.ChildKey
 	commit := func(ctx context.Context, checked *metastore.CheckedKeys) error {
@@ -57,7 +57,7 @@ func undropWithKeys(ctx context.Context, tx *txn.Transaction, e *Executor, acces
 			sent = true
 			return commit(ctx, checked)
 		})
-		// A table that was dropped or rewritten meanwhile cannot be locked or read. The next answer has other keys.
+		// A table that was dropped or rewritten meanwhile cannot be locked or read. Ask for the current keys.
 		if !sent && sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
 			err = commit(ctx, &metastore.CheckedKeys{})
 		}
@@ -75,7 +75,7 @@ var (
 	errOrphan      = errors.New("a row has no parent")
 )
 
-// mayAddKey says why a role may not join a retired table and another one by a foreign key, or returns "".
+// mayAddKey returns why a role may not add a foreign key between a dropped table and another table, or "".
 func mayAddKey(access metastore.Access, meta *metastore.MetaSnapshot, retired catalog.TableID, k metastore.ChildKey) (refusal string) {
 	other := meta.Relation(k.Other(retired))
 	switch {
@@ -90,7 +90,7 @@ func mayAddKey(access metastore.Access, meta *metastore.MetaSnapshot, retired ca
 	return ""
 }
 
-// checkKeys refuses the keys that the rows of a retired table and of the locked tables violate.
+// checkKeys sets the Refusal of each key that the rows of the dropped table and of the locked tables violate.
 func checkKeys(ctx context.Context, tx *txn.Transaction, e *Executor, id catalog.TableID, checked *metastore.CheckedKeys) error {
 	meta := e.cluster.Current().Meta
 	retired, ok := meta.RetiredByID(id)

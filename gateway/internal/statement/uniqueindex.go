@@ -17,8 +17,8 @@ import (
 	"skein/sqlstate"
 )
 
-// addUniqueOnline adds the one index of plan.Unique. Writers wait only until all of them enforce
-// it. The stored rows are checked afterwards, and the index is dropped again if that fails.
+// addUniqueOnline adds the only index of plan.Unique. Writers are blocked only until the index is defined, and enforce
+// it from then on. The stored rows are checked afterwards, and the index is dropped again if that fails.
 func addUniqueOnline(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bind.AlterPlan, t *catalog.Table, request metastore.AlterTable) error {
 	name, d := plan.Unique[0].Name, request.Definition
 	d.Indexes = slices.Clone(d.Indexes)
@@ -34,7 +34,7 @@ func addUniqueOnline(ctx context.Context, tx *txn.Transaction, e *Executor, plan
 		rows := &bind.AlterPlan{Table: now, Unique: now.Indexes[at : at+1]}
 		return findDuplicates(ctx, tx, e, rows, now)
 	})
-	if failure != nil { // Dropping the index would fail the writers that have begun since. It goes ahead if the wait fails.
+	if failure != nil { // Dropping the index would fail the open writers, so wait for them. Drop it even if the wait fails.
 		if _, reopen, err := e.txns.AwaitWriters(ctx, e.state, tx, txn.Exclusion{Related: []catalog.TableID{t.ID}}); err == nil {
 			defer reopen()
 		}
@@ -57,8 +57,8 @@ func addUniqueOnline(ctx context.Context, tx *txn.Transaction, e *Executor, plan
 	return failure
 }
 
-// withIndex calls f with the latest version of a table and the place of its index, and again
-// after a concurrent change.
+// withIndex calls f with the latest version of a table and the position of its index. It retries after a concurrent
+// change.
 func withIndex(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table, name string, f func(now *catalog.Table, at int) error) error {
 	return alterRetries.Do(ctx, e.cluster.Pause(e.state, tx), func(retry.Attempt) (bool, error) {
 		snap, err := e.cluster.Fresh(ctx)
@@ -74,8 +74,7 @@ func withIndex(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog
 	})
 }
 
-// findDuplicates fails if stored rows violate one of the plan's new unique indexes, or make the
-// expression of a new index fail.
+// findDuplicates fails if stored rows violate a new unique index of the plan, or make a new index's expression fail.
 func findDuplicates(ctx context.Context, tx *txn.Transaction, e *Executor, plan *bind.AlterPlan, stored *catalog.Table) error {
 	for _, x := range plan.Unique {
 		rows, err := plan.Rows(e.state.Context(ctx), stored, plan.Table)

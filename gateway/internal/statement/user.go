@@ -105,7 +105,7 @@ func createUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.C
 	return changeAccess(ctx, tx, e, b.InRoles)
 }
 
-// alterUser runs ALTER USER. Everybody may change the own password.
+// alterUser runs ALTER USER. All users may change their own password.
 func alterUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.AlterUser) error {
 	own := e.cluster.Signer.Caller(ctx).User
 	request := metastore.PutUser{Name: b.Name, Superuser: b.Superuser, NoLogin: b.NoLogin, ConnectionLimit: b.ConnectionLimit}
@@ -157,7 +157,7 @@ func dropUsers(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Dr
 	}
 	for _, name := range names {
 		err := e.ddl.Define(ctx, tx, metastore.CatalogChange{DropUser: &metastore.DropUser{Name: name}})
-		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedObject { // somebody was quicker
+		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedObject { // A concurrent statement has dropped it.
 			continue
 		}
 		if err != nil {
@@ -167,8 +167,7 @@ func dropUsers(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Dr
 	return nil
 }
 
-// passwordHash is what is kept of a password, which may be a hash already; "" is
-// none.
+// passwordHash returns the stored form of a password, which may already be a hash. The empty password means none.
 func passwordHash(ctx context.Context, e *Executor, password bind.Password) (string, error) {
 	if password == "" {
 		return "", nil

@@ -21,7 +21,7 @@ func init() {
 
 // vacuum runs VACUUM and ANALYZE. In a transaction, ANALYZE measures the committed rows, and a rollback keeps its statistics.
 func vacuum(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Vacuum) error {
-	if tx != nil && (b.Compact || !tx.FollowsPostgreSQL()) { // Released Flight clients answer this error by committing first.
+	if tx != nil && (b.Compact || !tx.FollowsPostgreSQL()) { // Released Flight clients react to this error by committing and retrying.
 		return ddl.NotInTransaction()
 	}
 	snap, err := e.cluster.Fresh(ctx)
@@ -74,8 +74,8 @@ func droppedTables(in *sessionctx.Scope, snap *cluster.Snapshot, names []bind.Mi
 	return tables, nil
 }
 
-// endHistory forgets the former definitions of tables, and the caller's retired tables that share a
-// name or a lineage with them. With all, it forgets every retired table of the caller.
+// endHistory discards the historical definitions of tables, and the caller's dropped or replaced tables that share a
+// name or a lineage with them. With all, it discards every such table of the caller.
 func endHistory(ctx context.Context, e *Executor, meta *metastore.MetaSnapshot, access metastore.Access, tables []*catalog.Table, all bool) error {
 	request := metastore.EndHistory{Until: map[catalog.TableID]uint64{}}
 	names, lineages := map[string]bool{}, map[catalog.TableID]bool{}

@@ -21,7 +21,7 @@ func createView(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.C
 	}
 	owner, err := e.sessions.AssignOwner(ctx, &view, b.Temporary)
 	if err == nil {
-		err = e.claim(ctx, tx, &view, b.Replace)
+		err = e.authorizeCreate(ctx, tx, &view, b.Replace)
 	}
 	if err != nil {
 		return err

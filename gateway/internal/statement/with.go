@@ -26,7 +26,7 @@ func init() {
 func describeWith(b *bind.ModifyingWith) (compiler.Description, error) {
 	d, err := Describe(b.Steps[b.Main].Statement)
 	if d.Target == nil {
-		d.Origins = nil // they could name the result of a step
+		d.Origins = nil // The origins could name the result of a step, which is no table.
 	}
 	for _, step := range b.Steps {
 		target, _ := step.Target()
