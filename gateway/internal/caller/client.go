@@ -38,4 +38,4 @@ func (nobody) Token(context.Context) (Token, bool) { return Token{}, false }
 func (nobody) SetToken(context.Context, Token)     {}
 func (nobody) DropToken()                          {}
 func (nobody) LosesTokens(context.Context) bool    { return true }
-func (nobody) TokenHint() string                   { return "run it from a client" }
+func (nobody) TokenHint() string                   { return "Run the statement from a client." }

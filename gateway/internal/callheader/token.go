@@ -43,9 +43,9 @@ func (r *Reply) LosesTokens(ctx context.Context) bool { return IsADBC(ctx) }
 // TokenHint implements caller.Client.
 func (r *Reply) TokenHint() string {
 	if _, usable := r.Session(); !usable {
-		return "the client's authorization header is not Skein's, so turn cookies on (ADBC: adbc.flight.sql.rpc.with_cookie_middleware=true)"
+		return "The client's authorization header is not Skein's, so turn cookies on (ADBC: adbc.flight.sql.rpc.with_cookie_middleware=true)."
 	}
-	return "make the client return the cookie or the authorization header of a response; if it does and this was its first call, repeat the call"
+	return "Make the client return the cookie or the authorization header of a response. If it does and this was its first call, repeat the call."
 }
 
 // IsADBC reports whether the call comes from the ADBC driver.

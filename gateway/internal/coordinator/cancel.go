@@ -64,7 +64,7 @@ func (c *Coordinator) CancelRemote(ctx context.Context, id string) (bool, error)
 		return false, err
 	}
 	if err != nil {
-		return false, sqlstate.New(sqlstate.ConnectionFailure, "whether statement %s runs is not known: %w", id, err).
+		return false, sqlstate.New(sqlstate.ConnectionFailure, "cannot determine whether statement %s is running: %w", id, err).
 			WithHint("Cancel it through the gateway that runs it, or retry.")
 	}
 	return false, nil

@@ -188,7 +188,7 @@ func (c *Coordinator) RenewDirect(ctx context.Context, e *flight.FlightEndpoint,
 		return nil, err
 	}
 	if who := c.cluster.Signer.Caller(ctx); who.User != claims.User {
-		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the endpoint is another user's").WithHint("Its user may renew it.")
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the endpoint belongs to another user").WithHint("Only that user may renew it.")
 	}
 	if err := c.cluster.Lease.CheckNeeds(ctx, claims.Needs); err != nil {
 		return nil, err

@@ -55,7 +55,7 @@ func (q *Registry) Start(ctx context.Context, id string, who auth.Identity, text
 	defer q.mu.Unlock()
 	if len(q.running)-len(q.parked) >= q.limit {
 		return nil, nil, sqlstate.New(sqlstate.TooManyRequests, "%d statements are already running on this gateway", q.limit).
-			WithHint("retry when some have ended")
+			WithHint("Retry when some of them have ended.")
 	}
 	if _, ok := q.running[id]; ok {
 		return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "query %s is already running", id)
@@ -116,8 +116,8 @@ func (q *Registry) CancelAs(who auth.Identity, id string) (bool, error) {
 	r, ok := q.running[id]
 	q.mu.Unlock()
 	if ok && !who.Superuser && r.account != who.Account() {
-		return false, sqlstate.New(sqlstate.InsufficientPrivilege, "statement %s is another user's", id).
-			WithHint("Its user may cancel it, and a superuser.")
+		return false, sqlstate.New(sqlstate.InsufficientPrivilege, "statement %s belongs to another user", id).
+			WithHint("Only that user or a superuser may cancel it.")
 	}
 	return q.Cancel(id), nil
 }

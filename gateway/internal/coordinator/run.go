@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
 
+	"skein/columnar"
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -175,8 +176,8 @@ func (r *run) startAt(ctx context.Context, addr string, request *pb.StartRequest
 	// The deadline is sent to the worker, which may end the call just before it expires here.
 	if err != nil && ctx.Err() == nil && (bounded.Err() != nil || time.Until(deadline) < r.owner.cfg.StartTimeout/10) {
 		err = flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure,
-			"worker %s has not taken fragments within %s", addr, r.owner.cfg.StartTimeout).
-			WithHint("Look after the worker and the network to it."))
+			"worker %s did not accept the fragments of the query within %s", addr, r.owner.cfg.StartTimeout).
+			WithHint("Check the worker and the network connection to it."))
 	}
 	if err != nil {
 		r.reportError(addr, err)
@@ -275,4 +276,21 @@ func (r *run) readsAll() bool {
 		}
 	}
 	return true
+}
+
+// execute starts the fragments and sends the root's rows to the sink. If the role may not read the files of the query,
+// the error is redacted. An error of the sink is not, because it concerns only rows of the result.
+func (r *run) execute(ctx context.Context, t *Template, j *Job, to Sink) error {
+	var refused error
+	if batch := to.Batch; batch != nil {
+		to.Batch = func(b *columnar.Batch) error {
+			refused = batch(b)
+			return refused
+		}
+	}
+	err := r.stream(ctx, t, j, to)
+	if err == nil || errors.Is(err, refused) || !j.redacted && !planner.ReadsRedactedFiles(j.Root) {
+		return err
+	}
+	return planner.WithoutFileContents(err)
 }

@@ -135,4 +135,4 @@ func (h *heldToken) SetToken(_ context.Context, token caller.Token) { h.token.St
 
 func (h *heldToken) DropToken()                       { h.token.Store(nil) }
 func (h *heldToken) LosesTokens(context.Context) bool { return false }
-func (h *heldToken) TokenHint() string                { return "connect again" }
+func (h *heldToken) TokenHint() string                { return "Connect again." }

@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 
+	"skein/catalog"
 	"skein/gateway/auth"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
@@ -11,6 +12,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/statement"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 )
@@ -74,4 +76,13 @@ func (e *Engine) Draining() bool { return e.txns.Draining() }
 // DumpCatalog returns the definitions, users and settings for a backup.
 func (e *Engine) DumpCatalog(ctx context.Context) (*metastore.MetaSnapshot, error) {
 	return e.executor.DumpCatalog(ctx)
+}
+
+// WithLakeTypes is compiler.Compiler.WithLakeTypes in the caller's scope.
+func (e *Engine) WithLakeTypes(ctx context.Context, relations []*catalog.Table) ([]*catalog.Table, error) {
+	in, err := e.sessions.CachedScope(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	return e.compiler.WithLakeTypes(ctx, stmtstate.None, in, relations), nil
 }

@@ -119,7 +119,7 @@ func (e *Engine) Bind(ctx context.Context, tx *txn.Transaction, p *Prepared, arg
 		// The columns of files and of historical reads may change, if the driver takes the schema from each execution.
 		follows := (stmt.ReadsFiles() || stmt.ReadsPast()) && !driver.NeedsSchemas(ctx)
 		if !follows && Fingerprint(stmt.Schema()) != p.Result || Fingerprint(stmt.ParameterSchema()) != p.Parameters {
-			return nil, nil, e.compiler.ResultChanged(ctx, tx, stmt, "the setting numeric_rules, or a table or file of the statement, was changed: prepare it again")
+			return nil, nil, e.compiler.ResultChanged(ctx, tx, stmt, "The setting numeric_rules, or a table or file of the statement, has changed. Prepare the statement again.")
 		}
 		p.stmt = stmt
 	}

@@ -85,7 +85,7 @@ func (m *Manager) Session(ctx context.Context) (*session.Session, error) {
 		return found, nil
 	}
 	return nil, sqlstate.New(sqlstate.SessionExpired, "the session has ended: it was closed, idle for longer than %s, or of another gateway", m.idle).
-		WithHint("its settings and temporary tables are gone; the next statement begins a new session; a proxy must send all calls of a connection to one gateway")
+		WithHint("Its settings and temporary tables are gone, and the next statement begins a new session. A proxy must send all calls of a connection to one gateway.")
 }
 
 // Require returns the call's session, or creates one. If the client sent no token, it fails, and names why in the

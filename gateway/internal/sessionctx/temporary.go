@@ -179,7 +179,7 @@ func (m *Manager) CheckOwner(owner *session.Session) error {
 		return nil
 	}
 	m.cleaner.scheduleDrop(owner)
-	return sqlstate.New(sqlstate.SessionExpired, "the session ended while the table was made")
+	return sqlstate.New(sqlstate.SessionExpired, "the session ended while its temporary table was being created")
 }
 
 // AssignOwner makes the caller's session the owner of a new temporary table and

@@ -5,7 +5,6 @@ import (
 
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/dml"
-	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -14,9 +13,7 @@ func init() {
 	register(handler[*bind.CopyIn]{
 		kind:     "insert",
 		describe: func(b *bind.CopyIn) (compiler.Description, error) { return describeDML(b.Table, nil), nil },
-		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.CopyIn(ctx, e.state, tx, r)
-		},
+		update:   byDML((*dml.Executor).CopyIn),
 	})
 }
 

@@ -40,7 +40,7 @@ type handler[S bind.Statement] struct {
 	// exec runs a statement that has neither parameters nor a row count.
 	exec func(context.Context, *txn.Transaction, *Executor, S) error
 	// update runs a statement with all its parameter sets and counts the rows.
-	update func(context.Context, *txn.Transaction, *Executor, dml.Request) (dml.Result, error)
+	update updateFunc
 	// plan adds the work for one parameter set to a query. That work runs when the
 	// client fetches the result.
 	plan func(context.Context, *txn.Transaction, *Executor, *Query, S, []*planner.Literal) error
@@ -49,6 +49,8 @@ type handler[S bind.Statement] struct {
 	// EXPLAIN refuses the statement.
 	explain func(S) (command string, source planner.Node)
 }
+
+type updateFunc func(context.Context, *txn.Transaction, *Executor, dml.Request) (dml.Result, error)
 
 // entry is a handler of any statement type.
 type entry interface {
@@ -82,7 +84,7 @@ func register[S bind.Statement](h handler[S]) {
 func handlerOf(b bind.Statement) (entry, error) {
 	h, ok := handlers[reflect.TypeOf(b)]
 	if !ok {
-		return nil, sqlstate.New(sqlstate.InternalError, "no way to run a %T", b)
+		return nil, sqlstate.New(sqlstate.InternalError, "statement type %T has no handler", b)
 	}
 	return h, nil
 }
@@ -198,7 +200,7 @@ func (h *handler[S]) run(ctx context.Context, tx *txn.Transaction, e *Executor, 
 		return h.update(ctx, tx, e, r)
 	}
 	return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "a query was sent as an update").
-		WithHint("execute it as a query to get its rows")
+		WithHint("Execute it as a query to get its rows.")
 }
 
 func (h *handler[S]) planQuery(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, set []*planner.Literal) error {

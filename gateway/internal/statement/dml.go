@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql/bind"
@@ -16,25 +17,19 @@ func init() {
 		kind:     "insert",
 		describe: func(b *bind.Insert) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
 		explain:  func(b *bind.Insert) (string, planner.Node) { return "INSERT", b.Source },
-		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Insert(ctx, e.state, tx, r)
-		},
+		update:   byDML((*dml.Executor).Insert),
 	})
 	register(handler[*bind.Update]{
 		kind:     "update",
 		describe: func(b *bind.Update) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
 		explain:  func(b *bind.Update) (string, planner.Node) { return "UPDATE", b.Source },
-		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Update(ctx, e.state, tx, r)
-		},
+		update:   byDML((*dml.Executor).Update),
 	})
 	register(handler[*bind.Delete]{
 		kind:     "delete",
 		describe: func(b *bind.Delete) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
 		explain:  func(b *bind.Delete) (string, planner.Node) { return "DELETE", b.Source },
-		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Delete(ctx, e.state, tx, r)
-		},
+		update:   byDML((*dml.Executor).Delete),
 	})
 	register(handler[*bind.LockRows]{
 		kind: "lock",
@@ -43,18 +38,21 @@ func init() {
 			return compiler.Description{Result: b.Schema, Origins: origins, Target: b.Table, Cacheable: true}, nil
 		},
 		explain: func(b *bind.LockRows) (string, planner.Node) { return b.Command(), b.Source },
-		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Lock(ctx, e.state, tx, r)
-		},
+		update:  byDML((*dml.Executor).Lock),
 	})
 	register(handler[*bind.Merge]{
 		kind:     "merge",
 		describe: func(b *bind.Merge) (compiler.Description, error) { return describeDML(b.Table, b.Returning), nil },
 		explain:  func(b *bind.Merge) (string, planner.Node) { return "MERGE", b.Source },
-		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.Merge(ctx, e.state, tx, r)
-		},
+		update:   byDML((*dml.Executor).Merge),
 	})
+}
+
+// byDML returns the update of a handler that a method of dml.Executor implements.
+func byDML(run func(*dml.Executor, context.Context, stmtstate.State, *txn.Transaction, dml.Request) (dml.Result, error)) updateFunc {
+	return func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
+		return run(e.dml, ctx, e.state, tx, r)
+	}
 }
 
 // describeDML describes a statement that changes the rows of a table. returning may be nil.

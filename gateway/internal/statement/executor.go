@@ -73,24 +73,11 @@ type Executor struct {
 // New returns an Executor.
 func New(cfg Config) *Executor {
 	return &Executor{
-		cluster:     cfg.Cluster,
-		sessions:    cfg.Sessions,
-		compiler:    cfg.Compiler,
-		coordinator: cfg.Coordinator,
-		queries:     cfg.Registry,
-		history:     cfg.History,
-		txns:        cfg.Transactions,
-		ddl:         cfg.DDL,
-		dml:         cfg.DML,
-		sequences:   sequence.New(cfg.Cluster, cfg.Sessions, cfg.Compiler),
-		procedures:  cfg.Procedures,
-		auth:        cfg.Auth,
-		files:       cfg.Files,
-		catalogs:    cfg.Catalogs,
-		metrics:     cfg.Metrics,
-		slowAfter:   cfg.SlowAfter,
-		log:         cfg.Logger,
-		audit:       cfg.AuditLogger,
+		cluster: cfg.Cluster, sessions: cfg.Sessions, compiler: cfg.Compiler, coordinator: cfg.Coordinator,
+		queries: cfg.Registry, history: cfg.History, txns: cfg.Transactions, ddl: cfg.DDL, dml: cfg.DML,
+		sequences: sequence.New(cfg.Cluster, cfg.Sessions, cfg.Compiler), procedures: cfg.Procedures,
+		auth: cfg.Auth, files: cfg.Files, catalogs: cfg.Catalogs,
+		metrics: cfg.Metrics, slowAfter: cfg.SlowAfter, log: cfg.Logger, audit: cfg.AuditLogger,
 	}
 }
 

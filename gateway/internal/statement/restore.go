@@ -218,7 +218,7 @@ func cannotRestore(t *catalog.Table, err error) error {
 	told := *cause
 	switch cause.Code {
 	case sqlstate.UniqueViolation, sqlstate.CheckViolation, sqlstate.UndefinedFunction, sqlstate.DatatypeMismatch:
-		told.Hint = "The table of then does not fit this constraint. Drop the constraint, or copy the rows with CREATE TABLE AS."
+		told.Hint = "The table at that time does not satisfy this constraint. Drop the constraint, or copy the rows with CREATE TABLE AS."
 	case sqlstate.DependentObjects, sqlstate.FeatureNotSupported:
 		told.Hint = "The table did not have that column, type or key then. Drop what depends on it first."
 	default:

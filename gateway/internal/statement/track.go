@@ -176,3 +176,18 @@ func startState(state stmtstate.State, id string, settings *session.Settings) st
 
 // uncountedKinds are exempt from max_concurrent_queries. A user at that limit must be able to commit and to cancel.
 var uncountedKinds = []string{setKind, transactionKind, cursorKind, "call"}
+
+// Search is the compiler.Searcher. The query is listed while it runs, but has no entry in the history.
+func (e *Executor) Search(ctx context.Context, state stmtstate.State, tx *txn.Transaction, text string, f func(context.Context, stmtstate.State, *txn.Transaction, string) error) error {
+	id := cluster.NewID()
+	if state.Running() { // The query belongs to a running statement that is being bound again.
+		return f(ctx, state, tx, id)
+	}
+	in, err := e.sessions.Session(ctx)
+	if err != nil {
+		return err
+	}
+	return withState(e, state).inSession(ctx, tx, in, tracking{}, id, "query", text, func(ctx context.Context, tx *txn.Transaction, e *Executor) error {
+		return f(ctx, e.state, tx, id)
+	})
+}

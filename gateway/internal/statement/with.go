@@ -2,11 +2,9 @@ package statement
 
 import (
 	"cmp"
-	"context"
 
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/dml"
-	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -15,9 +13,7 @@ func init() {
 	register(handler[*bind.ModifyingWith]{
 		kind: "with", describe: describeWith,
 		explain: func(*bind.ModifyingWith) (string, planner.Node) { return "WITH", nil }, // each step has a plan
-		update: func(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
-			return e.dml.With(ctx, e.state, tx, r)
-		},
+		update:  byDML((*dml.Executor).With),
 	})
 }
 
