@@ -120,15 +120,10 @@ func (m *Manager) keepSession(ctx context.Context, token session.Token) (*sessio
 	}
 	opened.Keep()
 	if !token.Kept {
-		m.sendKeptToken(ctx, token)
+		token.Kept = true
+		sendToken(ctx, token)
 	}
 	return opened, nil
-}
-
-// sendKeptToken sends the client its token with Kept set.
-func (m *Manager) sendKeptToken(ctx context.Context, token session.Token) {
-	token.Kept = true
-	sendToken(ctx, token)
 }
 
 // findSession finds the session of a token, and sends a new token if the client's is out of date. Arrow's Go client
