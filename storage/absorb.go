@@ -12,7 +12,7 @@ import (
 
 func (a *applier) absorb(c command.Absorb) (command.Result, error) {
 	tx := a.st.transaction(c.Txn)
-	if tx.prepared || len(tx.segments) > 0 { // a repetition
+	if tx.prepared || len(tx.segments) > 0 { // a duplicate command
 		return command.Result{Outcome: tx.outcome()}, nil
 	}
 	segments, err := a.st.segmentsOf(c.Subtransactions)
@@ -24,7 +24,7 @@ func (a *applier) absorb(c command.Absorb) (command.Result, error) {
 	}
 	for _, sub := range c.Subtransactions {
 		if absorbed := a.st.txns[sub.Txn]; absorbed != nil && absorbed != tx {
-			if err := a.forget(absorbed, false); err != nil {
+			if err := a.removeTxn(absorbed, false); err != nil {
 				return command.Result{}, err
 			}
 		}
@@ -44,8 +44,8 @@ func errStagedRowsLost() *sqlstate.Error {
 		WithHint("Run the transaction again.")
 }
 
-// segmentsOf returns copies of the segments of subtransactions, numbered in order. The error
-// is ErrNotStaged if the tablet has yet to apply one of them, or has forgotten it.
+// segmentsOf returns copies of the subtransactions' segments, numbered in order. It returns ErrNotStaged if the replica
+// does not have them all, and error 40001 if a subtransaction was aborted or has a stale patch.
 func (st *tabletState) segmentsOf(subs []command.Subtransaction) (all []*stagedSegment, err error) {
 	for _, sub := range subs {
 		if _, finished := st.finished[sub.Txn]; finished {
@@ -75,11 +75,11 @@ func firstUncommitted(segmentID uint64) uint64 {
 	return rowid.Uncommitted | segmentID*segment.MaxRows
 }
 
-// sortDoomed sets the rows that the transaction deletes and locks, from its lists. It
-// returns the transaction's own rows that the lists name.
-func (t *transaction) sortDoomed() (own rowid.Set) {
-	e := t.decided()
-	if e.rows = t.doomed(); e.rows.IsEmpty() || e.rows.Maximum() < rowid.Locked {
+// classifyDeletes divides the staged delete lists into the committed rows to delete and the rows to lock, and stores
+// both in the effect. It returns the listed rows that the transaction itself inserted.
+func (t *transaction) classifyDeletes() (own rowid.Set) {
+	e := t.ensureEffect()
+	if e.rows = t.deleteSet(); e.rows.IsEmpty() || e.rows.Maximum() < rowid.Locked {
 		return own
 	}
 	flagged := e.rows.Iterator()
@@ -94,7 +94,7 @@ func (t *transaction) sortDoomed() (own rowid.Set) {
 	return own
 }
 
-// markDead notes the holes of patches, and own rows, as rows that nobody gets to see.
+// markDead records which staged rows never become visible: the holes of patches, and the rows in own.
 func (t *transaction) markDead(own rowid.Set) {
 	for _, s := range t.segments {
 		dead := slices.Clone(s.holes())

@@ -41,11 +41,11 @@ func (a *applier) adopt(c command.Adopt) (command.Result, error) {
 		return command.Result{}, err
 	}
 	a.st.counters.closed = max(a.st.counters.closed, c.Closed)
-	a.grown = true
+	a.committedRows = true
 	return a.finish(c.Txn, command.Result{Outcome: command.Committed, Timestamp: max(a.st.counters.lastTS, 1)})
 }
 
-// orAbort aborts a transaction for a reason, unless there is an error.
+// orAbort returns err if it is set. Otherwise it aborts the transaction with why.
 func (a *applier) orAbort(txn string, why *sqlstate.Error, err error) (command.Result, error) {
 	if err != nil {
 		return command.Result{}, err
@@ -53,7 +53,7 @@ func (a *applier) orAbort(txn string, why *sqlstate.Error, err error) (command.R
 	return a.abort(txn, why)
 }
 
-// checkAdopt finds what does not fit together before anything is changed.
+// checkAdopt validates an Adopt before any committed state changes.
 func (a *applier) checkAdopt(c command.Adopt, segments []*stagedSegment) *sqlstate.Error {
 	bad := func(format string, args ...any) *sqlstate.Error {
 		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s cannot adopt rows: %w", c.Txn, fmt.Errorf(format, args...))
@@ -86,7 +86,7 @@ func (a *applier) checkAdopt(c command.Adopt, segments []*stagedSegment) *sqlsta
 	return nil
 }
 
-// adoptRows lands the segment and marks rows.
+// adoptRows appends the adopted segment, if any, and applies the tombstones of rows adopted earlier.
 func (a *applier) adoptRows(c command.Adopt, segments []*stagedSegment) error {
 	latest := uint64(0)
 	for _, s := range segments {
@@ -99,11 +99,11 @@ func (a *applier) adoptRows(c command.Adopt, segments []*stagedSegment) error {
 			marks[i] = manifest.Tombstone{Row: uint32(x.Row), TS: x.Time}
 			latest = max(latest, x.Time)
 		}
-		if err := a.landRuns(s, runs, manifest.NewDeleteBitmap(s.meta.Rows, marks)); err != nil {
+		if err := a.appendAdopted(s, runs, manifest.NewDeleteBitmap(s.meta.Rows, marks)); err != nil {
 			return err
 		}
 	}
-	for len(c.Marks) > 0 { // those of one time together
+	for len(c.Marks) > 0 { // one group per timestamp
 		n := 1
 		for n < len(c.Marks) && c.Marks[n].Time == c.Marks[0].Time {
 			n++
@@ -113,7 +113,7 @@ func (a *applier) adoptRows(c command.Adopt, segments []*stagedSegment) error {
 			rows[i] = c.Marks[i].Row
 		}
 		latest = max(latest, c.Marks[0].Time)
-		if err := a.mark(rows, c.Marks[0].Time); err != nil {
+		if err := a.addTombstones(rows, c.Marks[0].Time); err != nil {
 			return err
 		}
 		c.Marks = c.Marks[n:]
@@ -122,8 +122,8 @@ func (a *applier) adoptRows(c command.Adopt, segments []*stagedSegment) error {
 	return nil
 }
 
-// landRuns appends a segment with the times and marks of its rows.
-func (a *applier) landRuns(s *stagedSegment, runs []manifest.CommitRun, deletes *manifest.DeleteBitmap) error {
+// appendAdopted appends a segment whose rows keep their original commit timestamps and tombstones.
+func (a *applier) appendAdopted(s *stagedSegment, runs []manifest.CommitRun, deletes *manifest.DeleteBitmap) error {
 	st := a.st
 	ref := manifest.NewEntry(s.id, s.meta, st.counters.nextRow, runs)
 	ref.Deletes = deletes
@@ -137,7 +137,7 @@ func (a *applier) landRuns(s *stagedSegment, runs []manifest.CommitRun, deletes 
 	}
 	st.counters.nextRow += uint64(s.meta.Rows)
 	st.rows += uint64(ref.LiveRows())
-	// As in landSegment, readers hold shorter slices of the same array.
+	// As in appendSegment, an append does not disturb readers.
 	st.manifest = append(st.manifest, ref)
 	st.keys = st.keys.Add(ref)
 	return nil

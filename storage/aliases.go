@@ -72,8 +72,7 @@ type (
 	Resolve     = command.Resolve
 )
 
-// Hold takes a read lease or advances the closed timestamp. Bounds keep a commit
-// timestamp above both.
+// Hold takes a read lease or advances the closed timestamp. Bounds keep a commit timestamp above both.
 type (
 	Bounds = command.Bounds
 	Hold   = command.Hold

@@ -17,30 +17,35 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// applier applies commands in one atomic batch. It changes the tablet's state in
-// memory as it goes. Readers see none of that before the batch is committed. If
-// the batch fails, the tablet stops.
+// applier applies commands in one atomic batch, and updates the in-memory state as it goes. Readers use the last
+// published view, so they see nothing before the batch commits. The state has no undo, so a failed batch stops the
+// tablet.
 type applier struct {
 	t     *Tablet
 	st    *tabletState
 	index uint64
 	batch *kv.Batch
-	dead  []deadSegment
-	// grown says that rows were committed, so compaction may have work.
-	grown bool
-	// owned says that the manifest is this applier's own copy: its elements may
-	// be replaced.
-	owned bool
-	// stamp is that of the outcome which the current command may cause.
+	dead  []obsoleteSegment
+	// committedRows is set if a transaction committed, so compaction may have work.
+	committedRows bool
+	// manifestCloned is set once no reader shares the manifest's array, so its elements may be replaced.
+	manifestCloned bool
+	// stamp is stored with any outcome that the current command records.
 	stamp uint64
-	// forgot says that tabletState.forgotten has risen.
-	forgot bool
+	// evictedRaised is set if tabletState.evictedStamp has risen and must be stored.
+	evictedRaised bool
 }
 
-// Apply applies the commands of the log entries up to index, in order, and
-// returns one result per command. The effect and the index become visible and
-// survive a crash together, whatever their size. An error comes from the disk,
-// never from a command: the replica must stop.
+// Apply applies the commands of the log entries up to index, in order, and returns one result per command. A rejected
+// command has its reason in Result.Err. An error is local to this replica, which must stop.
+//
+// The effects and the applied index are written in one atomic batch, without a sync. After a crash, the store therefore
+// holds exactly the effects of the entries up to Applied, and Raft replays the rest. This relies on Raft calling
+// Store.Sync before it truncates the log. If the index were written separately, a replay could skip an entry or apply
+// one twice.
+//
+// The order is: commit the batch, publish the view, and mark unreferenced segments obsolete. A reader thus never sees a
+// segment whose parts are not yet written, or already deleted.
 func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Result, error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
@@ -49,7 +54,7 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 	}
 	if bytes := RowBytes(commands); bytes > 0 {
 		if err := t.store.db.AdmitRows(bytes); err != nil {
-			return nil, err // nothing was changed: the tablet itself is fine
+			return nil, err // nothing has changed, so the tablet is not marked as failed
 		}
 	}
 	a := &applier{t: t, st: t.state, index: index, batch: t.store.db.NewAtomicBatch()}
@@ -68,18 +73,18 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 	}
 	t.store.opts.fault(kv.FaultApplied)
 	t.publish()
-	t.views.bury(a.st.deadData(a.dead))
-	if a.grown {
+	t.views.markObsolete(a.st.obsoleteData(a.dead))
+	if a.committedRows {
 		t.expiry.wrote()
 	}
-	if a.grown || len(a.dead) > 0 {
-		t.store.kick(t.id)
+	if a.committedRows || len(a.dead) > 0 {
+		t.store.scheduleCompaction(t.id)
 	}
 	return results, nil
 }
 
-// RowBytes is the size of the rows that commands add. Commands without rows must apply on a
-// full disk: reads need them, and they end transactions and free space.
+// RowBytes returns the size of the rows that the commands add. Commands without rows must apply even on a full disk,
+// because reads depend on them, and because they end transactions and free space.
 func RowBytes(commands []command.Command) (bytes int64) {
 	for _, c := range commands {
 		switch c := c.(type) {
@@ -100,8 +105,8 @@ func (a *applier) flush(applied uint64) error {
 	if err := a.set([]byte{keyApplied}, a.st.counters.encode()); err != nil {
 		return err
 	}
-	if a.forgot {
-		if err := a.set([]byte{keyForgotten}, wire.BigEndian64(a.st.forgotten)); err != nil {
+	if a.evictedRaised {
+		if err := a.set([]byte{keyEvictedStamp}, wire.BigEndian64(a.st.evictedStamp)); err != nil {
 			return err
 		}
 	}
@@ -129,9 +134,9 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 	if res, known := a.st.resultOf(txn); known && forgotten {
 		return a.forgottenResult(c), nil
 	} else if known {
-		return repeated(c, res), nil
+		return duplicateResult(c, res), nil
 	}
-	if res, refused := a.refused(c); refused {
+	if res, refused := a.rejectIfSealed(c); refused {
 		return res, nil
 	}
 	if forgotten {
@@ -147,7 +152,7 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		return a.commit(c)
 	case command.Abort:
 		res, err := a.finish(c.Txn, abortedResult(c.Txn))
-		return repeated(c, res), err
+		return duplicateResult(c, res), err
 	case command.Resolve:
 		return a.resolve(c)
 	case command.StageDelete:
@@ -178,9 +183,9 @@ func abortedResult(txn string) command.Result {
 		"transaction %s was aborted", txn).WithHint("run the transaction again")}
 }
 
-// repeated is the answer to a command of a finished transaction. Whoever wants
-// a transaction aborted is told why only if it is not.
-func repeated(c command.Command, res command.Result) command.Result {
+// duplicateResult adapts a finished transaction's outcome to a later command. An Abort or Resolve of an aborted
+// transaction succeeds without an error. An Abort of a committed transaction fails.
+func duplicateResult(c command.Command, res command.Result) command.Result {
 	_, aborts := c.(command.Abort)
 	_, asks := c.(command.Resolve)
 	switch {
@@ -192,7 +197,7 @@ func repeated(c command.Command, res command.Result) command.Result {
 	return res
 }
 
-// refuse answers a step that makes no sense, leaving the transaction alone.
+// refuse rejects a command that violates the protocol, without changing the transaction's outcome.
 func refuse(o command.Outcome, format string, args ...any) command.Result {
 	return command.Result{Outcome: o, Err: sqlstate.New(sqlstate.ProtocolViolation, format, args...)}
 }
@@ -274,15 +279,15 @@ func checkStage(c command.Stage, tx *transaction) *sqlstate.Error {
 func (a *applier) newStaged(tx *transaction, seq, parts uint32, mode command.ConflictMode) *stagedSegment {
 	s := &stagedSegment{
 		id: a.st.counters.nextSegment, seq: seq, parts: parts, mode: mode,
-		got: make([]byte, (parts+7)/8), index: a.index,
+		received: make([]byte, (parts+7)/8), index: a.index,
 	}
 	a.st.counters.nextSegment++
 	tx.segments[seq] = s
 	return s
 }
 
-// addPart stores one part. Parts that do not belong to the table are the
-// sender's fault, not the store's.
+// addPart stores one part of a segment. The first result reports invalid input, which aborts only the transaction. The
+// second reports a failure of the store.
 func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate.Error, error) {
 	if part == 0 {
 		meta, err := segment.DecodeMeta(data)
@@ -303,7 +308,7 @@ func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate
 		}
 		s.meta = meta
 	}
-	s.got[part>>3] |= 1 << (part & 7)
+	s.received[part>>3] |= 1 << (part & 7)
 	s.bytes += uint64(len(data))
 	return nil, a.set(chunks.PartKey(s.id, int(part)), data)
 }
@@ -323,18 +328,22 @@ func (a *applier) prepare(c command.Prepare) (command.Result, error) {
 	if why != nil {
 		return a.abort(c.Txn, why)
 	}
-	tx.prepared, tx.primary, tx.floor, tx.promised = true, c.Primary, max(c.Floor, a.st.counters.commitFloor(c.Bounds)), c.Segments
-	err = tx.decidedRecords(func(number uint32, value func() []byte) error { return a.set(decidedKey(c.Txn, number), value()) })
+	tx.prepared, tx.primary, tx.floor, tx.preparedSegments = true, c.Primary, max(c.Floor, a.st.counters.commitFloor(c.Bounds)), c.Segments
+	err = tx.effectRecords(func(number uint32, value func() []byte) error { return a.set(effectKey(c.Txn, number), value()) })
 	if err != nil {
 		return command.Result{}, err
 	}
 	return command.Result{Outcome: command.Prepared}, a.set(preparedKey(c.Txn), tx.encode())
 }
 
-// check decides what a transaction will do, or reports why it cannot commit:
-// something staged is missing, rows are gone, or keys are taken.
-func (a *applier) check(tx *transaction, promised, lists uint32) (*sqlstate.Error, error) {
-	segments, why := tx.inOrder(promised)
+// check computes a transaction's effect, or reports why it cannot commit: staged data is missing, a row to delete is
+// already deleted or locked, or a key conflicts.
+//
+// Staging writes data but reserves nothing, so all conflicts are detected here, once: at the Prepare, or at a one-phase
+// Commit. A prepared transaction must be able to commit, because its primary may already have. Its effect is therefore
+// stored, its Commit does not check again, and every later check treats its keys and rows as locked.
+func (a *applier) check(tx *transaction, expected, lists uint32) (*sqlstate.Error, error) {
+	segments, why := tx.inOrder(expected)
 	if why != nil {
 		return why, nil
 	}
@@ -343,8 +352,8 @@ func (a *applier) check(tx *transaction, promised, lists uint32) (*sqlstate.Erro
 			"transaction %s was to have %d lists of rows to delete, %d are staged", tx.id, lists, tx.lists()), nil
 	}
 	tx.effect = nil
-	e := tx.decided()
-	tx.markDead(tx.sortDoomed())
+	e := tx.ensureEffect()
+	tx.markDead(tx.classifyDeletes())
 	if why := a.checkDeletes(tx); why != nil {
 		return why, nil
 	}
@@ -360,14 +369,15 @@ func (a *applier) check(tx *transaction, promised, lists uint32) (*sqlstate.Erro
 	return nil, nil
 }
 
-// inOrder returns the segments by number after checking that they are whole.
-func (t *transaction) inOrder(promised uint32) ([]*stagedSegment, *sqlstate.Error) {
-	if int(promised) != len(t.segments) {
+// inOrder returns the staged segments by sequence number. It fails unless exactly the expected number are complete and
+// none is a stale patch.
+func (t *transaction) inOrder(expected uint32) ([]*stagedSegment, *sqlstate.Error) {
+	if int(expected) != len(t.segments) {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation,
-			"transaction %s was to have %d segments, %d are staged", t.id, promised, len(t.segments))
+			"transaction %s was to have %d segments, %d are staged", t.id, expected, len(t.segments))
 	}
 	out := make([]*stagedSegment, 0, len(t.segments))
-	for seq := range promised {
+	for seq := range expected {
 		s := t.segments[seq]
 		if s == nil || !s.complete() {
 			return nil, sqlstate.New(sqlstate.ProtocolViolation, "segment %d of transaction %s is not staged whole", seq, t.id)
@@ -392,12 +402,12 @@ func (a *applier) commit(c command.Commit) (command.Result, error) {
 	}
 	if tx.prepared {
 		switch least := max(tx.floor, tx.snapshot()); {
-		case segments != tx.promised || len(c.InlineDelete) > 0:
-			return refuse(command.Prepared, "transaction %s prepared %d segments, not %d", c.Txn, tx.promised, segments), nil
+		case segments != tx.preparedSegments || len(c.InlineDelete) > 0:
+			return refuse(command.Prepared, "transaction %s prepared %d segments, not %d", c.Txn, tx.preparedSegments, segments), nil
 		case c.Timestamp <= least:
 			return refuse(command.Prepared, "transaction %s was to commit above %d, not at %d", c.Txn, least, c.Timestamp), nil
 		}
-		return a.decide(tx, c)
+		return a.commitPrepared(tx, c)
 	}
 	if len(c.Participants) > 0 { // The Prepare was never applied, or it was aborted.
 		return a.finish(c.Txn, abortedResult(c.Txn))
@@ -413,10 +423,10 @@ func (a *applier) commit(c command.Commit) (command.Result, error) {
 	if why != nil {
 		return a.abort(c.Txn, why)
 	}
-	return a.land(tx, c.Timestamp)
+	return a.commitAt(tx, c.Timestamp)
 }
 
-// checkUnprepared stages what the command carries and does what Prepare does.
+// checkUnprepared stages the inline data of a one-phase Commit, and runs the checks of a Prepare.
 func (a *applier) checkUnprepared(tx *transaction, c command.Commit, segments uint32) (*sqlstate.Error, error) {
 	if len(c.Inline) > 0 {
 		if tx.segments[c.Segments] != nil || segments > rowid.MaxSegments {
@@ -436,7 +446,7 @@ func (a *applier) checkUnprepared(tx *transaction, c command.Commit, segments ui
 		lists++
 	}
 	if c.Timestamp <= tx.snapshot() {
-		// Whoever has read between the two would see rows vanish.
+		// Otherwise rows would vanish from a snapshot that has already been read.
 		return sqlstate.New(sqlstate.SerializationFailure,
 			"transaction %s was to commit above its snapshot %d, not at %d", c.Txn, tx.snapshot(), c.Timestamp).
 			WithHint("run the transaction again"), nil
@@ -449,35 +459,35 @@ func (a *applier) resolve(c command.Resolve) (command.Result, error) {
 		return command.Result{Outcome: command.Prepared}, nil
 	}
 	res, err := a.finish(c.Txn, abortedResult(c.Txn))
-	return repeated(c, res), err
+	return duplicateResult(c, res), err
 }
 
-// finish records the outcome of a transaction and forgets the rest of it.
+// finish records a transaction's outcome and removes its staging records.
 func (a *applier) finish(txn string, res command.Result) (command.Result, error) {
 	return res, a.finishWith(command.FinishedTxn{Txn: txn, Result: res, Stamp: a.stamp})
 }
 
 func (a *applier) finishWith(f command.FinishedTxn) error {
 	if tx := a.st.txns[f.Txn]; tx != nil {
-		if err := a.forget(tx, f.Result.Outcome == command.Aborted); err != nil {
+		if err := a.removeTxn(tx, f.Result.Outcome == command.Aborted); err != nil {
 			return err
 		}
 	}
-	return a.remember(f)
+	return a.recordOutcome(f)
 }
 
-func (a *applier) forget(tx *transaction, dropData bool) error {
+func (a *applier) removeTxn(tx *transaction, dropData bool) error {
 	delete(a.st.txns, tx.id)
 	if tx.prepared {
 		if err := a.delete(preparedKey(tx.id)); err != nil {
 			return err
 		}
-		err := tx.decidedRecords(func(number uint32, _ func() []byte) error { return a.delete(decidedKey(tx.id, number)) })
+		err := tx.effectRecords(func(number uint32, _ func() []byte) error { return a.delete(effectKey(tx.id, number)) })
 		if err != nil {
 			return err
 		}
 	}
-	// The order of writes is the log's, not the map's.
+	// Sort, so that the order of writes does not depend on map iteration.
 	for _, seq := range slices.Sorted(maps.Keys(tx.deletes)) {
 		if tx.deletes[seq].saved {
 			if err := a.delete(stagedDeleteKey(tx.id, seq)); err != nil {
@@ -493,9 +503,9 @@ func (a *applier) forget(tx *transaction, dropData bool) error {
 			}
 		}
 		if dropData && s.meta != nil {
-			a.dead = append(a.dead, deadSegmentOf(s.id, s.meta))
+			a.dead = append(a.dead, obsoleteSegmentOf(s.id, s.meta))
 		} else if dropData {
-			a.dead = append(a.dead, deadSegment{id: s.id, parts: int(s.parts)})
+			a.dead = append(a.dead, obsoleteSegment{id: s.id, parts: int(s.parts)})
 		}
 	}
 	return nil

@@ -15,8 +15,8 @@ import (
 // Compaction moves deleted rows into history segments, merges these, and removes them as
 // they expire. Rows keep their ids and times.
 
-// pastRow is a deleted row on its way into a history segment.
-type pastRow struct {
+// historyRow is a deleted row that a merge moves to a history segment.
+type historyRow struct {
 	source, at         int32 // the segment within the merge's run, and the position there
 	id                 uint64
 	committed, deleted uint64
@@ -28,10 +28,10 @@ type archived struct {
 	segment *segment.Segment
 }
 
-// encodePast encodes a merge's past rows as history segments. decoded has the columns of each source.
-func encodePast(table *catalog.Table, m *merge, decoded [][]*columnar.Vector, yield func()) (out []archived, err error) {
-	slices.SortFunc(m.past, func(a, b pastRow) int { return cmp.Compare(a.id, b.id) })
-	for rows := range slices.Chunk(m.past, segment.MaxRows) {
+// encodeHistory encodes a merge's history rows as history segments. decoded holds the columns of each input segment.
+func encodeHistory(table *catalog.Table, m *merge, decoded [][]*columnar.Vector, yield func()) (out []archived, err error) {
+	slices.SortFunc(m.historyRows, func(a, b historyRow) int { return cmp.Compare(a.id, b.id) })
+	for rows := range slices.Chunk(m.historyRows, segment.MaxRows) {
 		var (
 			batches []*columnar.Batch
 			times   []manifest.CommitRun
@@ -67,7 +67,7 @@ func (a *applier) changeHistory(removed []*manifest.HistorySegment, added []*man
 		if err := a.delete(historyKey(h.ID)); err != nil {
 			return history{}, err
 		}
-		a.dead = append(a.dead, deadSegment{id: h.ID, parts: h.Meta.Parts, meta: h.Meta, history: true})
+		a.dead = append(a.dead, obsoleteSegment{id: h.ID, parts: h.Meta.Parts, meta: h.Meta, history: true})
 	}
 	segments := make([]*manifest.HistorySegment, len(added))
 	for i, entry := range added {
@@ -79,7 +79,7 @@ func (a *applier) changeHistory(removed []*manifest.HistorySegment, added []*man
 	return a.st.history.with(removed, segments), nil
 }
 
-// deadRows bounds the rows of one removeDead, during which the log waits.
+// deadRows limits the rows that one removeDead handles, because it blocks Apply.
 const deadRows = 4 * segment.MaxRows
 
 // dead reports whether a whole segment can leave the manifest.
@@ -103,11 +103,11 @@ func (c *compactor) removeDead(v *view, cut *cutoffs) (found bool, err error) {
 			next.keys, rows = next.keys.Remove(s), rows+max(s.Meta.Rows, segment.BlockRows/8)
 			if s.AllDeleted(cut.expired) {
 				next.horizon = max(next.horizon, newMerge([]*manifest.Entry{s}, cut.moved, cut.expired).horizon)
-				a.dead = append(a.dead, deadSegmentOf(s.ID, s.Meta))
+				a.dead = append(a.dead, obsoleteSegmentOf(s.ID, s.Meta))
 			} else {
 				kept = append(kept, s)
 			}
-			if err := errors.Join(a.delete(manifestKey(s.FirstRow)), deleteMarkRecords(a.batch, a.st.space, s.ID, s.Deletes)); err != nil {
+			if err := errors.Join(a.delete(manifestKey(s.FirstRow)), deleteTombstoneRecords(a.batch, a.st.space, s.ID, s.Deletes)); err != nil {
 				return err
 			}
 		}

@@ -30,19 +30,16 @@ type CheckReport struct {
 	// Orphans are keys that nothing refers to: what was being written or
 	// deleted when the node stopped. The next start removes them.
 	Orphans int
-	// Interrupted says that the store was not closed: its next start completes
-	// what was under way, and GoesBack that it drops what was not durable first.
-	// The report is of what remains.
+	// Interrupted is set if the store was not closed, so its next start runs recovery. GoesBack is set if that recovery
+	// rolls back to the checkpoint. The report describes the state after recovery.
 	Interrupted, GoesBack bool
-	// Problems are the damages, each with what it concerns.
+	// Problems describes each corruption and where it was found.
 	Problems []string
 }
 
-// Check reads all that a stopped node's store holds, however it was stopped,
-// and verifies it: the checksums of Badger's files, every record, that manifests
-// are whole and in order, and the checksum of every chunk of every segment. It
-// changes nothing. An error means that the store could not be read at all, with
-// code 55006 when a node uses it; damage is in the report.
+// Check verifies the store of a stopped or crashed node, without changing it. It checks Badger's files, every record,
+// the order and completeness of the manifests, and the checksum of every chunk. Corruption is listed in the report. An
+// error means that the store could not be read at all, and has code 55006 if a node is using it.
 func Check(dir string) (*CheckReport, error) {
 	report, err := inspect(dir, (*checker).verify)
 	if err != nil {
@@ -188,8 +185,7 @@ func (c *checker) tablet(sp *kv.Space) error {
 	return c.orphans(st)
 }
 
-// chunks verifies the checksum of every chunk of a segment and decodes what
-// can be without knowing column types.
+// chunks verifies the checksum of each chunk of a segment, and decodes those that need no column types.
 func (c *checker) chunks(st *tabletState, id catalog.TabletID, segmentID uint64, m *segment.Meta) {
 	r := chunks.NewReader(chunkStore{c.store}, &catalog.Table{}, st.space, 0, c.read)
 	check := func(ref segment.ChunkRef, what string, use func([]byte) error) {
@@ -213,7 +209,7 @@ func (c *checker) chunks(st *tabletState, id catalog.TabletID, segmentID uint64,
 	}
 }
 
-// orphans counts the parts and marks of segments that are no more.
+// orphans counts the parts and tombstone records of segments that no longer exist.
 func (c *checker) orphans(st *tabletState) error {
 	live := st.liveKeys()
 	for _, kind := range []byte{keyPart, keyDeletes, keyHistoryRows} {

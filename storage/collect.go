@@ -15,38 +15,38 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// deadData is what no reader of a view numbered seq or later needs.
-type deadData struct {
+// obsoleteData is stored data that no view numbered seq or later references.
+type obsoleteData struct {
 	seq      uint64
 	space    *kv.Space
 	instance uint64
 	holders  *patch.Holders
-	segments []deadSegment
-	whole    bool // all of the space
+	segments []obsoleteSegment
+	whole    bool // the entire key space is obsolete
 }
 
-func (st *tabletState) deadData(segments []deadSegment) deadData {
-	return deadData{space: st.space, instance: st.instance, holders: st.holders, segments: segments}
+func (st *tabletState) obsoleteData(segments []obsoleteSegment) obsoleteData {
+	return obsoleteData{space: st.space, instance: st.instance, holders: st.holders, segments: segments}
 }
 
-type deadSegment struct {
+type obsoleteSegment struct {
 	id      uint64
 	parts   int
-	meta    *segment.Meta          // nil if nobody has read the segment
-	deletes *manifest.DeleteBitmap // whose records go with it
+	meta    *segment.Meta          // nil if the metadata was never decoded
+	deletes *manifest.DeleteBitmap // its records are deleted with the segment
 	history bool                   // it is a history segment
 }
 
-func deadSegmentOf(id uint64, meta *segment.Meta) deadSegment {
-	return deadSegment{id: id, parts: meta.Parts, meta: meta}
+func obsoleteSegmentOf(id uint64, meta *segment.Meta) obsoleteSegment {
+	return obsoleteSegment{id: id, parts: meta.Parts, meta: meta}
 }
 
-// collect deletes dead data that no snapshot needs any more. The caller holds c.mu.
+// collect deletes the obsolete data that no pinned view references. The caller holds c.mu.
 func (c *compactor) collect() error {
 	t := c.tablet
 	for _, d := range t.views.takeUnneeded() {
 		t.store.opts.fault(kv.FaultCollect)
-		if err := c.deleteDead(d); err != nil {
+		if err := c.deleteObsolete(d); err != nil {
 			return fmt.Errorf("deleting dead data of tablet %d: %w", t.id, err)
 		}
 		t.store.opts.fault(kv.FaultCollected)
@@ -54,7 +54,7 @@ func (c *compactor) collect() error {
 	return nil
 }
 
-func (c *compactor) deleteDead(d deadData) error {
+func (c *compactor) deleteObsolete(d obsoleteData) error {
 	if d.whole {
 		c.tablet.store.cache.DropInstance(d.instance)
 		return d.space.Clear()
@@ -74,7 +74,7 @@ func (c *compactor) deleteDead(d deadData) error {
 				return disk.WrapError(err, "deleting segment %d", s.id)
 			}
 		}
-		if err := deleteMarkRecords(batch, d.space, s.id, s.deletes); err != nil {
+		if err := deleteTombstoneRecords(batch, d.space, s.id, s.deletes); err != nil {
 			return err
 		}
 		if s.history {
@@ -87,11 +87,11 @@ func (c *compactor) deleteDead(d deadData) error {
 	return disk.WrapError(batch.Commit(), "deleting segments")
 }
 
-// uncache evicts dead segments from the cache, except for the chunks that a segment of the manifest shares.
-func (c *compactor) uncache(d deadData) {
+// uncache evicts obsolete segments from the cache, except for chunks that a segment in the manifest shares.
+func (c *compactor) uncache(d obsoleteData) {
 	t := c.tablet
 	segments, shared := t.views.current().manifest, map[cache.Key]bool{}
-	derived := slices.ContainsFunc(d.segments, func(s deadSegment) bool { return s.meta != nil && s.meta.Shared != nil })
+	derived := slices.ContainsFunc(d.segments, func(s obsoleteSegment) bool { return s.meta != nil && s.meta.Shared != nil })
 	for _, s := range segments {
 		for at := 0; (derived || s.Meta.Shared != nil) && at < len(s.Meta.Columns); at++ {
 			shared[chunks.ColumnKey(d.instance, s.ID, s.Meta, at)] = true
@@ -107,7 +107,7 @@ func (c *compactor) uncache(d deadData) {
 	}
 }
 
-func deleteMarkRecords(batch *kv.Batch, sp *kv.Space, id uint64, deletes *manifest.DeleteBitmap) error {
+func deleteTombstoneRecords(batch *kv.Batch, sp *kv.Space, id uint64, deletes *manifest.DeleteBitmap) error {
 	if deletes == nil {
 		return nil
 	}
@@ -122,8 +122,8 @@ func deleteMarkRecords(batch *kv.Batch, sp *kv.Space, id uint64, deletes *manife
 	return nil
 }
 
-// deleteOrphans deletes parts that nothing refers to: what aborted transactions
-// staged and compaction replaced before the last stop. Runs before readers.
+// deleteOrphans deletes unreferenced segment data. The list of obsolete data is only in memory, so a restart would
+// otherwise leak that space. It must run before the tablet has readers.
 func (st *tabletState) deleteOrphans(db *kv.DB) error {
 	live := st.liveKeys()
 	for _, kind := range []byte{keyPart, keyDeletes, keyHistoryRows, keyIndexPage} {
@@ -138,8 +138,8 @@ func (st *tabletState) deleteOrphans(db *kv.DB) error {
 	return nil
 }
 
-// liveKeys returns a function that reports whether a key that begins with its kind and a segment's id is
-// still needed. The state must have its metadata.
+// liveKeys returns a predicate that reports whether a key is still referenced. The key must begin with its kind and a
+// segment id. The segments' metadata must be loaded.
 func (st *tabletState) liveKeys() func(key []byte) bool {
 	segments, parts := map[uint64]bool{}, map[segment.PartID]bool{}
 	st.eachLivePart(func(holder uint64, p segment.PartID, _ bool) { segments[holder], parts[p] = true, true })

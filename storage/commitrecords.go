@@ -27,19 +27,21 @@ func (t *Tablet) CommitRecords() []CommitRecord {
 	return records
 }
 
-// CommitRecordCount is the number of CommitRecords. It does not wait.
+// CommitRecordCount returns the number of commit records, without waiting for Apply.
 func (t *Tablet) CommitRecordCount() int { return t.views.current().commits }
 
-// decide commits a prepared transaction, and keeps a record if it has other participants.
-func (a *applier) decide(tx *transaction, c command.Commit) (command.Result, error) {
-	res, err := a.land(tx, c.Timestamp)
+// commitPrepared commits a prepared transaction. On the primary it also stores a commit record, in the same batch. The
+// record is exempt from eviction until a Release, so a participant that resolves the transaction late cannot be told
+// that it aborted.
+func (a *applier) commitPrepared(tx *transaction, c command.Commit) (command.Result, error) {
+	res, err := a.commitAt(tx, c.Timestamp)
 	if err != nil || len(c.Participants) == 0 {
 		return res, err
 	}
-	return res, a.keepRecord(CommitRecord{Txn: c.Txn, Result: res, Participants: c.Participants})
+	return res, a.saveCommitRecord(CommitRecord{Txn: c.Txn, Result: res, Participants: c.Participants})
 }
 
-func (a *applier) keepRecord(record CommitRecord) error {
+func (a *applier) saveCommitRecord(record CommitRecord) error {
 	a.st.commits[record.Txn] = record
 	return a.set(commitRecordKey(record.Txn), record.Encode())
 }

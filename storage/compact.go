@@ -14,35 +14,31 @@ import (
 	"skein/storage/internal/manifest"
 )
 
-// Compaction merges adjacent small segments, in RowID order, so that inserts of
-// a few rows do not leave scans with a segment each, and takes deleted rows
-// out: into history segments, or for good if they have expired. It is local to a
-// replica: the ids, times and keys of the rows that remain stay what they are.
+// Compaction merges adjacent small segments, so that small inserts do not leave one segment each. It also removes
+// deleted rows, which move to history segments unless they have expired. Compaction is local to a replica, so it must
+// preserve the ids and values of the remaining rows, and what every read at or above the horizon sees.
 //
-// Segments are merged when there are enough of a size class and together at
-// least twice the largest, so a row is rewritten a logarithmic number of times.
-// A tablet that nobody has written to for a while is tidied up further: scans
-// are fastest where segments are large and have no marks.
+// Segments are merged when a size class has enough of them and their total is at least twice the largest, so a row is
+// rewritten a logarithmic number of times. An idle tablet is compacted further, because scans are fastest over large
+// segments without tombstones.
 
-// turnBytes of merged segments end a tablet's turn.
+// turnBytes is how much compaction writes for one tablet before it moves on to the next.
 const turnBytes = 8 << 20
 
-// compactor does the work on one tablet that the log does not ask for: merges, the expiry of
-// history, index builds and the deletion of dead data. It changes the tablet's segments only
-// through Tablet.switchSegments.
+// compactor runs a tablet's background work: merges, history expiry, index builds and the deletion of obsolete data. It
+// changes the set of segments only through Tablet.switchSegments.
 type compactor struct {
 	tablet *Tablet
-	// mu lets one goroutine at a time merge segments or delete dead ones. It is taken before
-	// Tablet.applyMu. compact, vacuumTurn and freeReplaced take it, and the other methods need it.
+	// mu serializes merges and the deletion of obsolete segments, so its holder may read a view without pinning it. It
+	// is acquired before Tablet.applyMu. compact, vacuumTurn and freeReplaced acquire it, and the other methods require
+	// it.
 	mu      sync.Mutex
 	indexes hashindex.Builder // builds need mu
 
-	compacting atomic.Bool // the last turn has left work
+	compacting atomic.Bool // the last turn left work undone
 }
 
-// compact takes one turn of merges and deletes what no reader needs any more. It
-// reports whether there was nothing to merge. It reads segments of a view that it
-// does not pin, so one at a time does either.
+// compact runs one turn of merges and index builds, and deletes obsolete data. It reports whether no work is left.
 func (c *compactor) compact(stop <-chan struct{}) (done bool, err error) {
 	t := c.tablet
 	c.mu.Lock()
@@ -58,7 +54,7 @@ func (c *compactor) compact(stop <-chan struct{}) (done bool, err error) {
 		return false, fmt.Errorf("weighing deleted rows of tablet %d: %w", t.id, err)
 	}
 	if done, err = c.compactOnce(stop, &cut, false); err != nil {
-		// What has expired is freed also when there is no room for a merge.
+		// Free expired data even if there is no room for a merge.
 		return false, errors.Join(fmt.Errorf("compacting tablet %d: %w", t.id, err), c.collect())
 	}
 	indexed, err := c.buildIndexes(stop)
@@ -90,15 +86,15 @@ func (c *compactor) buildIndexes(stop <-chan struct{}) (done bool, err error) {
 // reports whether there were none. With force set, any garbage is worth a rewrite.
 func (c *compactor) compactOnce(stop <-chan struct{}, cut *cutoffs, force bool) (done bool, err error) {
 	t := c.tablet
-	// These two come first because they need no room. Under steady deletes they find work in
-	// every turn, so they do not end it.
+	// These two steps come first because they need no free space. Under steady deletes they always find work, so they
+	// must not end the turn.
 	expired, err := c.expireHistory(t.views.current(), cut)
 	if err != nil {
 		return false, err
 	}
 	dead, err := c.removeDead(t.views.current(), cut)
 	v := t.views.current()
-	if err != nil || slices.ContainsFunc(v.manifest, cut.dead) { // A merge would copy those that are left.
+	if err != nil || slices.ContainsFunc(v.manifest, cut.dead) { // A merge would copy the remaining fully deleted segments.
 		return false, err
 	}
 	defaults := t.store.defaultsOf(cut.table)
@@ -129,11 +125,15 @@ type segmentSet struct {
 	horizon  uint64
 }
 
-// errNoSwitch says that a change has written nothing, for example because the log has outdated it.
+// errNoSwitch cancels a switchSegments whose change has written nothing, for example because a log entry made it stale.
 var errNoSwitch = errors.New("the segments stay as they are")
 
-// switchSegments commits a local change and publishes it, unless a Raft snapshot has replaced
-// the state of a view. change writes the records and edits next.
+// switchSegments atomically commits and publishes a local change to the set of segments. change writes the records and
+// edits next. It is not called if a Raft snapshot has replaced the state since v.
+//
+// Callers encode new segments without applyMu, so log entries may have changed the manifest since v: change must work
+// from the applier's state, or it would lose their deletes. A change that discards history must raise next.horizon. The
+// horizon is written in the same batch, so a read either is exact or fails, also after a crash.
 func (t *Tablet) switchSegments(v *view, change func(a *applier, next *segmentSet) error) error {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
@@ -161,6 +161,6 @@ func (t *Tablet) switchSegments(v *view, change func(a *applier, next *segmentSe
 	st.manifest, st.keys, st.history, st.horizon = next.manifest, next.keys, next.history, next.horizon
 	t.publish()
 	t.store.opts.fault(kv.FaultSwitched)
-	t.views.bury(st.deadData(a.dead))
+	t.views.markObsolete(st.obsoleteData(a.dead))
 	return nil
 }

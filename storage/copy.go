@@ -18,27 +18,27 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// Copy follows a tablet and describes its rows as Adopts of one or more others,
-// which take its place. The first round is of all rows, each further one of what
-// the log has changed since: new rows, new marks and outcomes of transactions.
-// Rows get new RowIDs, in the order of the old ones. The rows of history segments
-// come first, as deleted rows, which the targets' compaction moves out again.
+// Copy copies a tablet into the targets of a split or merge, as a sequence of Adopt commands. The first round copies
+// all rows. Each later round copies the rows, tombstones and transaction outcomes that were added since. Rows get new
+// RowIDs in their old order. The rows of history segments come first, as deleted rows, which the targets' compaction
+// moves out again.
 //
-// A round reads what is pinned, so writers and compaction go on next to it.
-// A Copy is for one goroutine. Release it.
+// A round reads a pinned view, so writes and compaction continue. The Copy predicts the RowIDs in the targets, to
+// address later tombstones, so each target must apply every step once and in order. Outcomes are copied so that a
+// retried commit stays idempotent on a target. A Copy is not safe for concurrent use, and must be released.
 type Copy struct {
 	source   *Tablet
 	splitter *catalog.Splitter
 	next     []uint64
 	since    uint64
-	// A keyless split deals runs of run rows to the targets in turn, the deleted ones separately.
-	// A split at a position deals firstRun rows to the first target, and run rows to the second.
-	run, dealt, dealtDead uint64
-	firstRun              uint64
+	// A keyless split assigns rows round-robin, run rows at a time, and counts deleted rows separately. A split at a
+	// position assigns firstRun rows to the first target, and run rows to the second.
+	run, assigned, assignedDeleted uint64
+	firstRun                       uint64
 
-	cut     cutoffs // of the current round
-	horizon uint64  // that the targets need
-	told    uint64  // the horizon that they have
+	cut         cutoffs // of the current round
+	horizon     uint64  // that the targets need
+	sentHorizon uint64  // the horizon last sent to the targets
 
 	pin      *copyPin
 	segments []*copiedSegment
@@ -46,8 +46,7 @@ type Copy struct {
 	emit     func(CopyStep) error
 }
 
-// CopyStep is one step of a copy, for the target with an index. The Adopt has no
-// Txn yet, and neither Inline nor Segments for its Segment, nil for none.
+// CopyStep is one Adopt for one target. The caller sets its Txn, and its Inline or Segments if Segment is not nil.
 type CopyStep struct {
 	Target  int
 	Segment *segment.Segment
@@ -56,12 +55,12 @@ type CopyStep struct {
 
 // CopyRound is what a round of a Copy has found.
 type CopyRound struct {
-	Applied uint64 // log index that the targets are as of now
+	Applied uint64 // the source's log index that the targets now reflect
 	Rows    uint64 // copied
 	Marks   uint64
 }
 
-// copyPin is a pinned view with the log's numbers as of it.
+// copyPin is a pinned view with the counters that belong to it.
 type copyPin struct {
 	view      *view
 	nextRow   uint64
@@ -70,16 +69,16 @@ type copyPin struct {
 	commits   map[string]CommitRecord
 }
 
-// What becomes of a row of a copiedSegment, besides the index of its target.
+// Special values in copiedSegment.route, which otherwise holds the index of a row's target.
 const (
-	copyDead = 0x80 // set when it is marked there
-	copyNone = 0xff // it has not been copied
+	copyDead = 0x80 // flag: the row is deleted in its target
+	copyNone = 0xff // the row was not copied
 )
 
-// copiedSegment is where the rows of a segment went, or of its end.
+// copiedSegment records the targets of a segment's rows, from one RowID on.
 type copiedSegment struct {
 	ref   *manifest.Entry
-	from  uint64  // RowID of the first row that was new; those before are in another one
+	from  uint64  // RowID of the first row covered; another copiedSegment covers earlier rows
 	route []uint8 // by row
 	// first is the RowID of the first row in each target, and counts how many rows
 	// went there before each copyBlock rows.
@@ -105,10 +104,9 @@ type copyTarget struct {
 // copyBytes bounds the decoded rows that all targets of a Copy gather together.
 const copyBytes = 64 << 20
 
-// NewCopy follows the tablet for targets whose next RowIDs are next: one for each
-// part of the splitter, or one without. The slice is shared by the copies of several tablets
-// into one target, whose rounds must not overlap. Readers of the targets below
-// since will be refused, so the history up to there is not copied. See HistoryStart.
+// NewCopy returns a Copy of the tablet. next holds the next RowID of each target: one per part of the splitter, or one
+// if the splitter is nil. The copies of a merge share that slice, so their rounds must not overlap. History up to since
+// is not copied, and the targets will refuse reads below it. See HistoryStart.
 func (t *Tablet) NewCopy(splitter *catalog.Splitter, next []uint64, since uint64) *Copy {
 	c := &Copy{source: t, splitter: splitter, next: next, since: since, horizon: since}
 	c.run = max((t.Rows()+uint64(len(next))-1)/uint64(len(next)), 1)
@@ -122,7 +120,7 @@ func (t *Tablet) NewCopy(splitter *catalog.Splitter, next []uint64, since uint64
 	return c
 }
 
-// Release lets go of what is pinned.
+// Release unpins the view of the last round.
 func (c *Copy) Release() {
 	if c.pin != nil {
 		c.source.unpin(c.pin.view)
@@ -130,7 +128,7 @@ func (c *Copy) Release() {
 	}
 }
 
-// Round passes what is new, in order, to emit.
+// Round calls emit, in order, with the changes since the previous round.
 func (c *Copy) Round(ctx context.Context, emit func(CopyStep) error) (CopyRound, error) {
 	now, outcomes, err := c.take()
 	if err != nil {
@@ -160,7 +158,7 @@ func (c *Copy) Round(ctx context.Context, emit func(CopyStep) error) (CopyRound,
 				return err
 			}
 		}
-		return c.settle(now, outcomes)
+		return c.emitOutcomes(now, outcomes)
 	}()
 	if err != nil {
 		c.source.unpin(now.view)
@@ -190,7 +188,7 @@ func (c *Copy) take() (*copyPin, []command.FinishedTxn, error) {
 		outcomes = append(outcomes, command.FinishedTxn{Txn: id, Result: st.finished[id].Result, Stamp: st.finished[id].stamp})
 	}
 	return &copyPin{
-		view: t.views.pin(), nextRow: st.counters.nextRow, finished: st.counters.finished, forgotten: st.forgotten, commits: maps.Clone(st.commits),
+		view: t.views.pin(), nextRow: st.counters.nextRow, finished: st.counters.finished, forgotten: st.evictedStamp, commits: maps.Clone(st.commits),
 	}, outcomes, nil
 }
 
@@ -199,8 +197,8 @@ func (c *Copy) errBehind() error {
 		WithHint("Split or merge it again.")
 }
 
-// newHistory goes through the history segments that the last round did not see. It copies the
-// rows whose ids start at from, and marks the others.
+// newHistory processes the history segments that are new since the last round. It copies the rows with ids of at least
+// from, and collects tombstones for the others.
 func (c *Copy) newHistory(ctx context.Context, v *view, from uint64, marks *copyMarks, done *CopyRound) error {
 	seen := map[uint64]bool{}
 	if c.pin != nil && c.pin.view.instance == v.instance {
@@ -218,7 +216,7 @@ func (c *Copy) newHistory(ctx context.Context, v *view, from uint64, marks *copy
 			return err
 		}
 		if seg.FirstRow < from {
-			c.markDeleted(marks, seg, from)
+			c.collectTombstones(marks, seg, from)
 		}
 		if _, err := c.copySegment(ctx, v, seg, from, done); err != nil {
 			return err
@@ -264,7 +262,7 @@ func (c *Copy) copySegment(ctx context.Context, v *view, seg *manifest.Entry, fr
 	first := sort.Search(seg.Meta.Rows, func(row int) bool { return seg.RowID(row) >= from })
 	done := &copiedSegment{ref: seg, from: seg.RowID(first), route: make([]uint8, seg.Meta.Rows)}
 	done.first, done.counts = make([]uint64, len(c.targets)), make([][]uint32, len(c.targets))
-	died := c.deaths(seg)
+	died := c.deleteTimes(seg)
 	wanted := uint64(0)
 	for row := range done.route {
 		if row < first || died[row] <= c.since || died[row] == math.MaxUint64 {
@@ -276,7 +274,7 @@ func (c *Copy) copySegment(ctx context.Context, v *view, seg *manifest.Entry, fr
 	if wanted == 0 {
 		return done, nil
 	}
-	round.Rows, c.horizon = round.Rows+wanted, max(c.horizon, c.cut.lost(seg))
+	round.Rows, c.horizon = round.Rows+wanted, max(c.horizon, c.cut.horizonAfterRewrite(seg))
 	present, ordinals := presentColumns(table, []*manifest.Entry{seg})
 	cols, err := c.source.store.reader(table, v).DecodeColumns(seg.ID, seg.Meta, ordinals)
 	if err != nil {
@@ -295,12 +293,12 @@ func (c *Copy) copySegment(ctx context.Context, v *view, seg *manifest.Entry, fr
 	return done, nil
 }
 
-// rowAlive is the time of death of a row that lives.
+// rowAlive is the delete timestamp of a live row.
 const rowAlive = math.MaxUint64 - 1
 
-// deaths lists when the rows of a segment died: rowAlive for those that live and
-// MaxUint64 for those that nobody ever saw.
-func (c *Copy) deaths(seg *manifest.Entry) []uint64 {
+// deleteTimes returns each row's delete timestamp: rowAlive for a live row, and MaxUint64 for a row that was never
+// visible.
+func (c *Copy) deleteTimes(seg *manifest.Entry) []uint64 {
 	died := make([]uint64, seg.Meta.Rows)
 	for row := range died {
 		died[row] = rowAlive
@@ -321,19 +319,19 @@ func (c *Copy) deaths(seg *manifest.Entry) []uint64 {
 	return died
 }
 
-// divide routes the rows that are copied.
+// divide assigns each copied row to a target.
 func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columnar.Vector, died []uint64) error {
 	if len(c.splitter.Columns) == 0 {
 		for row, route := range done.route {
-			dealt := &c.dealt
+			assigned := &c.assigned
 			if died[row] != rowAlive {
-				dealt = &c.dealtDead
+				assigned = &c.assignedDeleted
 			}
 			if route != copyNone {
-				if at := *dealt % (c.firstRun + c.run*uint64(len(c.targets)-1)); at >= c.firstRun {
+				if at := *assigned % (c.firstRun + c.run*uint64(len(c.targets)-1)); at >= c.firstRun {
 					done.route[row] = uint8(1 + (at-c.firstRun)/c.run)
 				}
-				*dealt++
+				*assigned++
 			}
 		}
 		return nil
@@ -359,7 +357,7 @@ func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columna
 	return nil
 }
 
-// gather adds a segment's rows for one target to what goes there next.
+// gather buffers a segment's rows for one target.
 func (c *Copy) gather(target *copyTarget, done *copiedSegment, table *catalog.Table, cols []*columnar.Vector, died []uint64) error {
 	sel := make([]int32, 0, len(done.route))
 	counts := make([]uint32, 0, len(done.route)/copyBlock+1)
@@ -406,8 +404,8 @@ func (c *Copy) gather(target *copyTarget, done *copiedSegment, table *catalog.Ta
 	return nil
 }
 
-// describe appends the times and marks of rows, in a target's order, and returns
-// of how many.
+// describe appends the commit timestamps and tombstones of rows in the target's order. It returns how many rows it
+// covered.
 func (c *Copy) describe(target *copyTarget, done *copiedSegment, sel []int32, died []uint64) int {
 	if target.rows == 0 {
 		target.first = c.next[target.index]
@@ -452,15 +450,15 @@ type copyMarks struct {
 	byTarget [][]command.RowTime
 }
 
-// mark notes when a row died, unless its target knows that or lacks the row.
+// mark queues a row's tombstone, unless the target already has the tombstone or lacks the row.
 func (c *Copy) mark(marks *copyMarks, id, ts uint64) {
-	if target, row, ok := c.bury(marks.copied, id); ok {
+	if target, row, ok := c.markDeleted(marks.copied, id); ok {
 		marks.byTarget[target] = append(marks.byTarget[target], command.RowTime{Row: row, Time: max(ts, c.since)})
 	}
 }
 
-// markDeleted marks the deleted rows of a segment whose ids lie below from.
-func (c *Copy) markDeleted(marks *copyMarks, seg *manifest.Entry, from uint64) {
+// collectTombstones queues the tombstones of a segment's rows with ids below from.
+func (c *Copy) collectTombstones(marks *copyMarks, seg *manifest.Entry, from uint64) {
 	ids := seg.AppendRowIDs(nil, 0, seg.Meta.Rows)
 	for row, ts := range seg.DeleteTimes() {
 		if id := uint64(ids[row]); ts != 0 && id < from {
@@ -469,8 +467,8 @@ func (c *Copy) markDeleted(marks *copyMarks, seg *manifest.Entry, from uint64) {
 	}
 }
 
-// newMarks finds the rows copied before that have died since: they are marked,
-// or compaction has left them out.
+// newMarks finds the previously copied rows that have since been deleted. Such a row has a tombstone, or compaction has
+// removed it.
 func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, marks *copyMarks, done *CopyRound) error {
 	same := make(map[uint64]*manifest.Entry)
 	if before.instance == now.instance {
@@ -491,9 +489,9 @@ func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, mar
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
 		}
-		c.markDeleted(marks, seg, from)
+		c.collectTombstones(marks, seg, from)
 	}
-	c.leftOut(before, now, kept, marks)
+	c.markCompacted(before, now, kept, marks)
 	for target, list := range marks.byTarget {
 		slices.SortFunc(list, func(a, b command.RowTime) int { return cmpUint(a.Row, b.Row) })
 		done.Marks += uint64(len(list))
@@ -516,9 +514,9 @@ func cmpUint(a, b uint64) int {
 	return 0
 }
 
-// leftOut marks the rows of segments that were replaced which are not in the manifest
-// any more. Those in history segments have their marks, so these died by the horizon.
-func (c *Copy) leftOut(before, now *view, kept map[uint64]bool, marks *copyMarks) {
+// markCompacted queues tombstones for the rows that compaction has removed from the manifest. Rows that moved to
+// history segments were handled before, so the rest were deleted at or before the horizon.
+func (c *Copy) markCompacted(before, now *view, kept map[uint64]bool, marks *copyMarks) {
 	for _, seg := range before.manifest {
 		if kept[seg.ID] {
 			continue
@@ -536,9 +534,9 @@ func (c *Copy) leftOut(before, now *view, kept map[uint64]bool, marks *copyMarks
 	}
 }
 
-// bury finds where a row went and notes its death there. It answers false for
-// rows that are nowhere, or dead there already.
-func (c *Copy) bury(copied []*copiedSegment, id uint64) (target int, row uint64, ok bool) {
+// markDeleted looks up the target of a row, and flags the row as deleted there. It returns false if the row was not
+// copied or is already flagged.
+func (c *Copy) markDeleted(copied []*copiedSegment, id uint64) (target int, row uint64, ok bool) {
 	i := sort.Search(len(copied), func(i int) bool { return copied[i].from > id }) - 1
 	if i < 0 {
 		return 0, 0, false
@@ -559,8 +557,8 @@ func (c *Copy) bury(copied []*copiedSegment, id uint64) (target int, row uint64,
 	return int(route), row, true
 }
 
-// settle emits the outcomes of transactions, the new commit records and the horizon to all targets.
-func (c *Copy) settle(now *copyPin, outcomes []command.FinishedTxn) error {
+// emitOutcomes sends the transaction outcomes, the new commit records and the horizon to all targets.
+func (c *Copy) emitOutcomes(now *copyPin, outcomes []command.FinishedTxn) error {
 	var adopts []command.Adopt
 	for chunk := range slices.Chunk(outcomes, batchsize.CopiedOutcomes) {
 		adopts = append(adopts, command.Adopt{Finished: chunk})
@@ -576,10 +574,10 @@ func (c *Copy) settle(now *copyPin, outcomes []command.FinishedTxn) error {
 		last, record := &adopts[len(adopts)-1], now.commits[txn]
 		last.Records, room = append(last.Records, record), room-len(record.Participants)
 	}
-	if len(adopts) == 0 && (c.pin == nil || c.told != c.horizon) {
+	if len(adopts) == 0 && (c.pin == nil || c.sentHorizon != c.horizon) {
 		adopts = append(adopts, command.Adopt{})
 	}
-	c.told = c.horizon
+	c.sentHorizon = c.horizon
 	for i := range c.targets {
 		for _, adopt := range adopts {
 			adopt.Horizon, adopt.Forgotten = c.horizon, now.forgotten

@@ -7,14 +7,14 @@ import (
 	"skein/storage/internal/manifest"
 )
 
-// counters is the 'a' record: where the log stands and the numbers it gives out.
+// counters is the 'a' record: the applied index, the id counters, and the other scalar state of a tablet.
 type counters struct {
 	applied     uint64
 	nextSegment uint64
 	nextRow     uint64
 	finished    uint64 // number of the next finished transaction
 	table       catalog.TableID
-	lastTS      uint64 // greatest of a commit
+	lastTS      uint64 // greatest commit timestamp
 	fence       uint64 // least write epoch that may commit
 	hasHistory  bool   // history segments were written
 	holdCounters

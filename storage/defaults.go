@@ -5,8 +5,7 @@ import (
 	"skein/columnar"
 )
 
-// columnDefaults are what the columns of a table read as in rows that are older
-// than the columns, asked for once.
+// columnDefaults caches the value that each column has in rows written before the column was added.
 type columnDefaults struct {
 	store  *Store
 	table  *catalog.Table
@@ -20,8 +19,8 @@ func (s *Store) defaultsOf(table *catalog.Table) *columnDefaults {
 	return &columnDefaults{store: s, table: table, asked: make([]bool, n), failed: make([]bool, n), values: make([]*columnar.Vector, n)}
 }
 
-// known reports whether a column's default can be had; a failure is logged, and
-// leaves segments as they are.
+// known reports whether a column's default is available. A failure is logged, and prevents merges that need the
+// default.
 func (d *columnDefaults) known(c int) bool {
 	if d.asked[c] || d.table.Columns[c].MissingValue() == "" {
 		return !d.failed[c]

@@ -9,11 +9,11 @@ import (
 	"skein/storage/internal/manifest"
 )
 
-// manyPages is how many changed pages of delete marks are written as a record
-// each; more of one segment are written as one record of all of them.
+// manyPages is the most changed tombstone pages of a segment that get one record each. Above it, all pages share one
+// record.
 const manyPages = 8
 
-// stageDelete keeps a list of rows to delete.
+// stageDelete stages a list of rows to delete.
 func (a *applier) stageDelete(c command.StageDelete) (command.Result, error) {
 	tx := a.st.txns[c.Txn]
 	if tx != nil && tx.deletes[c.Seq] != nil {
@@ -34,10 +34,10 @@ func (a *applier) stageDelete(c command.StageDelete) (command.Result, error) {
 			return a.abort(c.Txn, why)
 		}
 	}
-	return command.Result{Outcome: command.Staged}, a.keepDelete(a.st.transaction(c.Txn), c.Seq, d)
+	return command.Result{Outcome: command.Staged}, a.saveDelete(a.st.transaction(c.Txn), c.Seq, d)
 }
 
-func (a *applier) keepDelete(tx *transaction, seq uint32, d *stagedDelete) error {
+func (a *applier) saveDelete(tx *transaction, seq uint32, d *stagedDelete) error {
 	d.saved = true
 	tx.deletes[seq] = d
 	return a.set(stagedDeleteKey(tx.id, seq), d.encode())
@@ -53,7 +53,7 @@ func (a *applier) truncate(c command.Truncate) (command.Result, error) {
 		return refuse(command.Prepared, "transaction %s is prepared: it cannot truncate", c.Txn), nil
 	}
 	if !tx.truncates() {
-		if err := a.keepDelete(tx, truncateSeq, &stagedDelete{index: a.index}); err != nil {
+		if err := a.saveDelete(tx, truncateSeq, &stagedDelete{index: a.index}); err != nil {
 			return command.Result{}, err
 		}
 	}
@@ -65,8 +65,8 @@ func (a *applier) truncate(c command.Truncate) (command.Result, error) {
 	})
 }
 
-// checkDeletes reports that rows which the transaction deletes are gone, or
-// held by another transaction.
+// checkDeletes reports a write conflict: a row that the transaction deletes or locks is already deleted, or a prepared
+// transaction holds it. A row that compaction removed counts as deleted, so all replicas reach the same result.
 func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 	e := tx.effect
 	e.deleted = e.rows.GetCardinality()
@@ -81,7 +81,7 @@ func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 	if e.deleted > 0 && e.rows.Maximum() >= a.st.counters.nextRow {
 		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s deletes row %d, which never was", tx.id, e.rows.Maximum())
 	}
-	if anyGone(a.st.manifest, &e.rows) || anyGone(a.st.manifest, &e.locked) {
+	if anyDeleted(a.st.manifest, &e.rows) || anyDeleted(a.st.manifest, &e.locked) {
 		return a.concurrentDelete()
 	}
 	if tx.truncates() {
@@ -90,8 +90,8 @@ func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 	return nil
 }
 
-// anyGone reports whether one of the rows is deleted.
-func anyGone(entries []*manifest.Entry, set *rowid.Set) bool {
+// anyDeleted reports whether one of the rows is deleted.
+func anyDeleted(entries []*manifest.Entry, set *rowid.Set) bool {
 	gone := false
 	missing, rest := manifest.LocateDense(entries, set, func(i int, rows manifest.Rows) {
 		gone = gone || entries[i].Dropped != 0 || entries[i].Deletes.HasAny(rows)
@@ -120,17 +120,17 @@ func (a *applier) concurrentDelete() *sqlstate.Error {
 		WithHint("run the transaction again")
 }
 
-// own makes the elements of the manifest replaceable: readers hold the array
-// that was published.
-func (a *applier) own() {
-	if !a.owned {
+// cloneManifest copies the manifest's array before its first change, because readers share the published one.
+func (a *applier) cloneManifest() {
+	if !a.manifestCloned {
 		a.st.manifest = append(make([]*manifest.Entry, 0, len(a.st.manifest)+16), a.st.manifest...)
-		a.owned = true
+		a.manifestCloned = true
 	}
 }
 
-// land makes a checked transaction's effect visible at ts and finishes it.
-func (a *applier) land(tx *transaction, ts uint64) (command.Result, error) {
+// commitAt applies a checked transaction's deletes and inserts at ts, and records the outcome. Rows get their RowIDs
+// here, in log order, so the ids are the same on all replicas.
+func (a *applier) commitAt(tx *transaction, ts uint64) (command.Result, error) {
 	st, e := a.st, tx.effect
 	if tx.truncates() {
 		if err := a.dropAll(ts); err != nil {
@@ -140,14 +140,14 @@ func (a *applier) land(tx *transaction, ts uint64) (command.Result, error) {
 	var err error
 	_, rest := manifest.LocateDense(st.manifest, &e.rows, func(i int, rows manifest.Rows) {
 		if err == nil {
-			err = a.markDense(i, rows, ts)
+			err = a.deleteDense(i, rows, ts)
 		}
 	})
 	if err != nil {
 		return command.Result{}, err
 	}
 	for ids := range rowid.Chunks(rest, command.MaxDeleteRows) {
-		if err := a.mark(ids, ts); err != nil {
+		if err := a.addTombstones(ids, ts); err != nil {
 			return command.Result{}, err
 		}
 	}
@@ -156,28 +156,28 @@ func (a *applier) land(tx *transaction, ts uint64) (command.Result, error) {
 		return command.Result{}, why
 	}
 	for _, s := range segments {
-		if err := a.landSegment(s, e.dead[s.seq], ts); err != nil {
+		if err := a.appendSegment(s, e.dead[s.seq], ts); err != nil {
 			return command.Result{}, err
 		}
 	}
 	st.counters.lastTS = max(st.counters.lastTS, ts)
-	if st.counters.sealed != 0 { // it was known before: no reader has seen the time above the seal
+	if st.counters.sealed != 0 { // The transaction began before the seal, and no read above the seal was served.
 		st.counters.sealed = max(st.counters.sealed, ts)
 	}
-	a.grown = true
+	a.committedRows = true
 	return a.finish(tx.id, command.Result{
 		Outcome: command.Committed, Timestamp: ts, Rows: e.inserted + e.replaces,
 		Inserted: e.inserted, Replaced: e.replaces, Ignored: e.ignored, Deleted: e.deleted,
 	})
 }
 
-func (a *applier) landSegment(s *stagedSegment, dead manifest.Rows, ts uint64) error {
+func (a *applier) appendSegment(s *stagedSegment, dead manifest.Rows, ts uint64) error {
 	st := a.st
 	ref := manifest.NewEntry(s.id, s.meta, st.counters.nextRow, []manifest.CommitRun{{Row: 0, TS: ts}})
 	if len(dead) > 0 {
 		var pages []int
 		ref.Deletes, pages = ref.Deletes.WithAll(s.meta.Rows, dead, ts)
-		if err := a.saveMarks(ref, pages); err != nil {
+		if err := a.saveTombstones(ref, pages); err != nil {
 			return err
 		}
 	}
@@ -195,7 +195,7 @@ func (a *applier) landSegment(s *stagedSegment, dead manifest.Rows, ts uint64) e
 
 // dropAll hides all rows from readers at ts and later.
 func (a *applier) dropAll(ts uint64) error {
-	a.own()
+	a.cloneManifest()
 	for i, seg := range a.st.manifest {
 		if seg.Dropped != 0 && seg.Dropped <= ts {
 			continue
@@ -211,12 +211,12 @@ func (a *applier) dropAll(ts uint64) error {
 	return nil
 }
 
-// mark deletes rows at ts.
-func (a *applier) mark(rows []uint64, ts uint64) (err error) {
+// addTombstones deletes rows at ts.
+func (a *applier) addTombstones(rows []uint64, ts uint64) (err error) {
 	if len(rows) == 0 {
 		return nil
 	}
-	a.own()
+	a.cloneManifest()
 	manifest.Locate(a.st.manifest, rows, func(i int, rows []uint32) {
 		seg := a.st.manifest[i]
 		if err != nil || seg.Dropped != 0 {
@@ -227,19 +227,18 @@ func (a *applier) mark(rows []uint64, ts uint64) (err error) {
 		ref.Deletes, pages = seg.Deletes.With(seg.Meta.Rows, rows, ts)
 		a.st.manifest[i] = &ref
 		a.st.rows -= uint64(seg.LiveRows() - ref.LiveRows())
-		err = a.saveMarks(&ref, pages)
+		err = a.saveTombstones(&ref, pages)
 	})
 	return err
 }
 
-// markDense deletes many rows of a segment at ts. If no row remains, it hides the whole segment and
-// writes no marks.
-func (a *applier) markDense(segment int, rows manifest.Rows, ts uint64) error {
+// deleteDense deletes many rows of a segment at ts. If no row remains, it sets Dropped instead of writing tombstones.
+func (a *applier) deleteDense(segment int, rows manifest.Rows, ts uint64) error {
 	seg := a.st.manifest[segment]
 	if seg.Dropped != 0 {
 		return nil
 	}
-	a.own()
+	a.cloneManifest()
 	ref := *seg
 	a.st.manifest[segment] = &ref
 	// A prepared transaction may commit below the timestamp of another delete, whose rows must stay until then.
@@ -251,12 +250,12 @@ func (a *applier) markDense(segment int, rows manifest.Rows, ts uint64) error {
 	var pages []int
 	ref.Deletes, pages = seg.Deletes.WithAll(seg.Meta.Rows, rows, ts)
 	a.st.rows -= uint64(seg.LiveRows() - ref.LiveRows())
-	return a.saveMarks(&ref, pages)
+	return a.saveTombstones(&ref, pages)
 }
 
-// saveMarks writes the pages of a segment's marks that changed. Records count
-// against the size of a transaction, so many pages share one.
-func (a *applier) saveMarks(ref *manifest.Entry, pages []int) error {
+// saveTombstones writes the changed pages of a delete bitmap. Each record counts against Badger's transaction size, so
+// many pages share one record.
+func (a *applier) saveTombstones(ref *manifest.Entry, pages []int) error {
 	if len(pages) > manyPages {
 		return a.set(deletesKey(ref.ID), ref.Deletes.Encode())
 	}

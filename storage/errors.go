@@ -44,7 +44,7 @@ func (e *TooOldError) Error() string {
 		e.Tablet, read.UTC().Format(layout), oldest.UTC().Format(layout))
 }
 
-// logicalBits is the number of a timestamp's lower bits that count. The others are microseconds.
+// logicalBits is the width of a timestamp's logical counter. The higher bits are microseconds.
 const logicalBits = 12
 
 func tooOld(id catalog.TabletID, ts, oldest uint64) error {

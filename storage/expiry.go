@@ -9,30 +9,30 @@ import (
 	"skein/storage/internal/manifest"
 )
 
-// idleShare: after one part in so many of Options.QuietAfter without writes, deleted
-// rows move to history segments without waiting for Options.DeletedHistory.
+// After Options.QuietAfter/idleShare without writes, deleted rows move to history segments without waiting for
+// Options.DeletedHistory.
 const idleShare = 6
 
-// cutoffs are what a tablet may forget at one moment.
+// cutoffs are the garbage collection thresholds of a tablet at one moment.
 type cutoffs struct {
 	// moved is the timestamp up to which deleted rows leave the manifest's segments.
 	moved uint64
-	// expired is the one up to which they are discarded. It is not above moved.
+	// expired is the timestamp up to which deleted rows are discarded. It is at most moved.
 	expired uint64
-	// times is the one up to which commit timestamps may be rounded up.
+	// times is the timestamp up to which commit timestamps may be rounded up.
 	times uint64
-	// short says that lack of space, and not age, has set expired.
+	// short is set if disk pressure, rather than age, determined expired.
 	short bool
-	// retired says that no current read gains from a rewrite.
+	// retired is set for a retired table, which has no current reads that a rewrite would speed up.
 	retired bool
 	// table has the table's columns, followed by the dropped ones that must stay.
 	table *catalog.Table
-	// columns is the least timestamp at which no other column is read.
+	// columns is the oldest timestamp at which reads need only the columns of table.
 	columns uint64
 }
 
-// lost returns the least timestamp that can be read once segments have only the columns that must stay.
-func (c *cutoffs) lost(segments ...*manifest.Entry) uint64 {
+// horizonAfterRewrite returns the oldest readable timestamp once the segments have lost their expired columns.
+func (c *cutoffs) horizonAfterRewrite(segments ...*manifest.Entry) uint64 {
 	for _, s := range segments {
 		for i := range s.Meta.Columns {
 			if c.table.ColumnByID(s.Meta.Columns[i].ID) < 0 {
@@ -43,13 +43,13 @@ func (c *cutoffs) lost(segments ...*manifest.Entry) uint64 {
 	return 0
 }
 
-// expiry decides how much of its past one tablet may forget. Rows expire by their table's
-// retention, by VACUUM, or for lack of space. It is safe for concurrent use.
+// expiry decides how much history a tablet may discard. Rows expire by their table's retention, by VACUUM, or under
+// disk pressure. It is safe for concurrent use.
 type expiry struct {
 	store    *Store
 	written  atomic.Int64  // when, in nanoseconds, rows were last committed or the tablet was opened
 	vacuumed atomic.Uint64 // see Tablet.ForgetHistory
-	shed     atomic.Uint64 // the timestamp up to which the history has given way for lack of space
+	shed     atomic.Uint64 // history up to this timestamp was discarded under disk pressure
 }
 
 // cutoffs returns false while the retention of the tablet's table is unknown.
@@ -60,8 +60,8 @@ func (e *expiry) cutoffs(table *catalog.Table) (c cutoffs, known bool) {
 	if !known {
 		return c, false
 	}
-	before := func(d time.Duration) uint64 { return e.store.spared(timestampOf(now.Add(-d))) }
-	vacuumed, aged := e.store.spared(e.vacuumed.Load()), before(max(r.Period, opts.DeletedHistory))
+	before := func(d time.Duration) uint64 { return e.store.capToRetained(timestampOf(now.Add(-d))) }
+	vacuumed, aged := e.store.capToRetained(e.vacuumed.Load()), before(max(r.Period, opts.DeletedHistory))
 	c.moved = max(before(opts.DeletedHistory), vacuumed)
 	c.expired = min(c.moved, max(aged, vacuumed, e.shed.Load()))
 	c.short = c.expired > max(aged, vacuumed)
@@ -69,7 +69,7 @@ func (e *expiry) cutoffs(table *catalog.Table) (c cutoffs, known bool) {
 	if c.retired = r.Retired != 0; c.retired {
 		c.moved = c.expired
 	} else if c.expired < c.moved && e.idleFor(opts.QuietAfter/idleShare) {
-		c.moved = before(0) // The rows get there anyway, and scans gain at once.
+		c.moved = before(0) // The rows would move to history segments anyway, and moving them now speeds up scans.
 	}
 	c.columns = r.Defined
 	for _, d := range r.Columns {

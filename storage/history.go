@@ -47,7 +47,7 @@ func (h *history) load(key, value []byte) error {
 	return err
 }
 
-// readEntry reads the ids and times of a history segment's rows, past the cache.
+// readEntry reads the ids and timestamps of a history segment's rows, bypassing the cache.
 func readEntry(r *chunks.Reader, h *manifest.HistorySegment) (entry *manifest.Entry, err error) {
 	err = r.Value(historyRowsKey(h.ID), func(value []byte) (err error) {
 		entry, err = manifest.DecodeWhole(h.Meta, value)
@@ -59,16 +59,16 @@ func readEntry(r *chunks.Reader, h *manifest.HistorySegment) (entry *manifest.En
 	return entry, nil
 }
 
-// loadPast gives a snapshot the history segments with a row that was deleted after its timestamp,
-// and committed at or before another.
-func (s *Snapshot) loadPast(committed uint64) (err error) {
-	s.past, err = s.readPast(s.ts, committed)
+// loadHistory adds the history segments that have a row deleted after the snapshot's timestamp, and a row committed at
+// or before committed.
+func (s *Snapshot) loadHistory(committed uint64) (err error) {
+	s.history, err = s.readHistory(s.ts, committed)
 	return err
 }
 
-// readPast returns the history segments with a row that was deleted after one timestamp, and
-// committed at or before another.
-func (s *Snapshot) readPast(deleted, committed uint64) (past []*manifest.Entry, _ error) {
+// readHistory returns the history segments that have a row deleted after deleted, and a row committed at or before
+// committed.
+func (s *Snapshot) readHistory(deleted, committed uint64) (past []*manifest.Entry, _ error) {
 	v, store := s.view, s.tablet.store
 	if deleted >= v.history.end {
 		return nil, nil

@@ -2,9 +2,9 @@ package storage
 
 import "skein/storage/internal/command"
 
-// holdCounters are what Holds have promised. They are replicated.
+// holdCounters are the read lease and the closed timestamp that Hold commands have set. They are replicated.
 type holdCounters struct {
-	holder uint64 // session
+	holder uint64 // the session that holds the lease
 	until  uint64
 	closed uint64
 }
@@ -26,7 +26,7 @@ func (h *holdCounters) hold(c command.Hold) {
 	h.closed = max(h.closed, c.Closed)
 }
 
-// floor is what a timestamp with some bounds must exceed.
+// floor returns the timestamp that a command with the bounds b must exceed.
 func (h *holdCounters) floor(b command.Bounds) uint64 {
 	floor := max(h.closed, b.After)
 	if b.Session != h.holder {
@@ -35,7 +35,7 @@ func (h *holdCounters) floor(b command.Bounds) uint64 {
 	return floor
 }
 
-// commitFloor is what the timestamp of a commit with some bounds must exceed.
+// commitFloor is floor for a commit. An ordered commit must also follow the last commit.
 func (c *counters) commitFloor(b command.Bounds) uint64 {
 	if b.Ordered {
 		return max(c.floor(b), c.lastTS)
@@ -43,8 +43,8 @@ func (c *counters) commitFloor(b command.Bounds) uint64 {
 	return c.floor(b)
 }
 
-// Promised returns the greatest timestamp at or below which nothing commits any
-// more that could be missing here: to anybody, and to a session.
+// Promised returns the closed timestamp for any reader, and for the given session, whose read lease may extend further.
+// Only transactions that are already prepared can commit at or below them, apart from the session's own.
 func (t *Tablet) Promised(session uint64) (closed, own uint64) {
 	h := &t.views.current().hold
 	if session == h.holder {

@@ -34,14 +34,14 @@ const (
 	keyApplied      = 'a'
 	keyDeletes      = 'd'
 	keyFinished     = 'f'
-	keyForgotten    = 'g'
+	keyEvictedStamp = 'g'
 	keyHorizon      = 'h'
 	keyIndexPage    = hashindex.PageTag
 	keyManifest     = 'm'
 	keyHistory      = 'o'
 	keyHistoryRows  = 'r'
 	keyPart         = kv.PartTag
-	keyDecided      = 'w'
+	keyEffect       = 'w'
 	keyPrepared     = 'x'
 	keyStaged       = 'y'
 	keyStagedDelete = 'z'
@@ -73,12 +73,12 @@ func stagedDeleteKey(txn string, seq uint32) []byte {
 	return binary.BigEndian.AppendUint32(append(k, 0), seq)
 }
 
-func decidedKey(txn string, number uint32) []byte {
-	k := append([]byte{keyDecided}, txn...)
+func effectKey(txn string, number uint32) []byte {
+	k := append([]byte{keyEffect}, txn...)
 	return binary.BigEndian.AppendUint32(append(k, 0), number)
 }
 
-// txnAndNumber splits the keys of the two above and of stagedKey.
+// txnAndNumber parses the key of a 'w', 'y' or 'z' record.
 func txnAndNumber(key []byte) (txn string, number uint32, err error) {
 	if len(key) < 6 {
 		return "", 0, fmt.Errorf("key of %d bytes with a transaction and a number", len(key))

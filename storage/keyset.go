@@ -21,7 +21,7 @@ type keySet struct {
 
 	patched bool          // a new segment that has come as a patch
 	seq     uint32        // of a new segment
-	dead    manifest.Rows // of a new segment: rows that nobody will see
+	dead    manifest.Rows // of a new segment: rows that never become visible
 }
 
 // repeated lists the rows of keys that occur more than once in the set, each
@@ -68,7 +68,7 @@ func (s *keySet) each(o *keySet, visit func(key []byte, row, other int) bool) er
 		return err
 	}
 	from, to := o.sorted.Span(lo.Min, lo.Max)
-	if 2*(to-from) > last-first { // s keeps its hashes, so it is the cheaper side of two that are alike.
+	if 2*(to-from) > last-first { // s caches its hashes, so probing from s is cheaper if the sizes are similar.
 		return s.probe(o, first, last, visit)
 	}
 	return o.probe(s, from, to, func(key []byte, row, other int) bool { return visit(key, other, row) })

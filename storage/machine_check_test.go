@@ -165,7 +165,7 @@ func (mc *machine) checkAt(rt *rapid.T, ts uint64) {
 		}
 		mc.summarize(rt, s, all[0])
 		mc.checkChanges(rt, s)
-		mc.archived += min(len(s.past), 1)
+		mc.archived += min(len(s.history), 1)
 		s.Release()
 	}
 }

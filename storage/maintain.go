@@ -15,9 +15,9 @@ const (
 	reclaimPause = time.Second
 )
 
-// kick asks the maintenance goroutine to look at a tablet; a full queue means
-// it will look at all of them soon anyway.
-func (s *Store) kick(id catalog.TabletID) {
+// scheduleCompaction queues a tablet for the maintenance goroutine. It does nothing if the queue is full, because that
+// goroutine also visits all tablets periodically.
+func (s *Store) scheduleCompaction(id catalog.TabletID) {
 	select {
 	case s.work <- id:
 	default:
@@ -77,11 +77,11 @@ func (s *Store) maintain() {
 	}
 }
 
-// yield lets queries use the processor first. The caller may hold a compactor's mu, which
-// neither they nor the log need, and no other lock. It does not yield while the volume is short of space.
+// yield gives the processor to waiting queries, except under disk pressure. The caller may hold no lock but a
+// compactor's mu, which neither queries nor Apply need.
 func (s *Store) yield() {
 	if !s.pressure.short.Load() {
-		s.upkeep.Yield(s.stop)
+		s.background.Yield(s.stop)
 	}
 }
 

@@ -14,15 +14,15 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// merge is the work of making one segment of a run, and history segments of its deleted rows.
+// merge rewrites a run of adjacent segments as one segment, and moves their deleted rows to history segments.
 type merge struct {
-	run     []*manifest.Entry
-	group   []*manifest.HistorySegment // those of run, if it is not of the manifest
-	keep    [][]int32                  // the rows that remain, by segment; nil for all
-	rows    int
-	past    []pastRow
-	horizon uint64 // readers below it miss what was left out
-	times   uint64 // see cutoffs
+	run         []*manifest.Entry
+	group       []*manifest.HistorySegment // set if run consists of history segments
+	keep        [][]int32                  // the rows that remain, by segment; nil for all
+	rows        int
+	historyRows []historyRow
+	horizon     uint64 // reads below it would miss discarded rows
+	times       uint64 // see cutoffs
 
 	segment  *segment.Segment // nil when no rows remain
 	id       uint64           // of segment
@@ -30,7 +30,8 @@ type merge struct {
 	bytes    int // of all new segments
 }
 
-// newMerge takes the rows out that were deleted up to moved, and discards those up to expired.
+// newMerge plans a merge. Rows deleted at or before moved leave the segment, and those deleted at or before expired are
+// discarded.
 func newMerge(run []*manifest.Entry, moved, expired uint64) *merge {
 	m := &merge{run: run, keep: make([][]int32, len(run))}
 	for i, s := range run {
@@ -38,7 +39,7 @@ func newMerge(run []*manifest.Entry, moved, expired uint64) *merge {
 		case s.Dropped != 0 && s.Dropped <= expired:
 			m.keep[i] = []int32{}
 			m.horizon = max(m.horizon, s.Dropped)
-		case s.Dropped == 0 && s.Deletes.CountAt(moved, 0, s.Meta.Rows) == 0 && !stillborn(s):
+		case s.Dropped == 0 && s.Deletes.CountAt(moved, 0, s.Meta.Rows) == 0 && !mayHaveInvisibleRows(s):
 			m.rows += s.Meta.Rows
 		default:
 			m.keep[i] = m.remaining(i, moved, expired)
@@ -48,11 +49,13 @@ func newMerge(run []*manifest.Entry, moved, expired uint64) *merge {
 	return m
 }
 
-// stillborn reports whether rows may have been deleted as they were inserted,
-// so that nobody ever saw them.
-func stillborn(s *manifest.Entry) bool { return s.Deletes != nil && s.Deletes.MinTS <= s.MaxTS }
+// mayHaveInvisibleRows reports whether a row may have been deleted at its own commit timestamp, so that no read sees
+// it.
+func mayHaveInvisibleRows(s *manifest.Entry) bool {
+	return s.Deletes != nil && s.Deletes.MinTS <= s.MaxTS
+}
 
-// remaining lists the rows of a segment that stay in it, and notes those that become history.
+// remaining returns the rows of a segment that stay, and adds those that move to history segments to m.historyRows.
 func (m *merge) remaining(source int, moved, expired uint64) []int32 {
 	s := m.run[source]
 	keep, run := make([]int32, 0, s.Meta.Rows), 0
@@ -62,23 +65,23 @@ func (m *merge) remaining(source int, moved, expired uint64) []int32 {
 			run++
 		}
 		switch committed := s.Commits[run].TS; {
-		case deleted == committed: // never seen
+		case deleted == committed: // never visible
 		case deleted == 0 || deleted > moved:
 			keep = append(keep, int32(row))
 		case deleted <= expired:
 			m.horizon = max(m.horizon, deleted)
 		default:
-			m.past = append(m.past, pastRow{int32(source), int32(row), uint64(ids[row]), committed, deleted})
+			m.historyRows = append(m.historyRows, historyRow{int32(source), int32(row), uint64(ids[row]), committed, deleted})
 		}
 	}
 	return keep
 }
 
-// rewrite encodes the segments of a merge and puts them in the place of its run.
+// rewrite encodes the output of a merge and replaces the merge's input with it.
 func (c *compactor) rewrite(v *view, cut *cutoffs, m *merge, defaults *columnDefaults) error {
 	t := c.tablet
 	m.times = cut.times
-	if m.rows+len(m.past) > 0 {
+	if m.rows+len(m.historyRows) > 0 {
 		if err := c.encodeMerged(v, cut.table, m, defaults); errors.Is(err, errMergeTooLarge) {
 			return nil
 		} else if err != nil {
@@ -87,7 +90,7 @@ func (c *compactor) rewrite(v *view, cut *cutoffs, m *merge, defaults *columnDef
 		if err := t.store.db.AdmitRewrite(int64(m.bytes)); err != nil {
 			return err
 		}
-		m.horizon = max(m.horizon, cut.lost(m.run...))
+		m.horizon = max(m.horizon, cut.horizonAfterRewrite(m.run...))
 	}
 	t.store.opts.fault(kv.FaultMerged)
 	var unstored error
@@ -121,16 +124,16 @@ func (m *merge) locate(entries []*manifest.Entry) (at int, current bool) {
 		func(now, then *manifest.Entry) bool { return now.ID == then.ID && now.Dropped == then.Dropped })
 }
 
-// storeParts numbers the new segments of a merge and writes their parts ahead of the applier's
-// batch. Nothing refers to them yet, so a full disk leaves the tablet intact.
+// storeParts assigns ids to a merge's new segments, and writes their parts before the applier's batch. Nothing
+// references the parts yet, so a full disk or a crash leaves only orphans.
 func (a *applier) storeParts(m *merge) (err error) {
 	batch := a.t.store.db.NewBulkBatch()
 	defer batch.Discard()
-	var stored []deadSegment
+	var stored []obsoleteSegment
 	store := func(s *segment.Segment) (id uint64) {
 		a.st.local++
 		id = localSegment | a.st.local
-		stored = append(stored, deadSegment{id: id, parts: len(s.Parts())})
+		stored = append(stored, obsoleteSegment{id: id, parts: len(s.Parts())})
 		for p, part := range s.Parts() {
 			if err == nil {
 				err = batch.Set(a.st.space.Key(chunks.PartKey(id, p)), part)
@@ -148,7 +151,7 @@ func (a *applier) storeParts(m *merge) (err error) {
 		err = batch.Commit()
 	}
 	if err != nil {
-		a.t.views.bury(a.st.deadData(stored))
+		a.t.views.markObsolete(a.st.obsoleteData(stored))
 	}
 	return disk.WrapError(err, "writing tablet %d", a.t.id)
 }
@@ -157,21 +160,21 @@ func (a *applier) storeParts(m *merge) (err error) {
 // are recorded, so the next pick chooses a shorter run.
 var errMergeTooLarge = errors.New("the segments are too large to merge")
 
-// encodeMerged encodes the rows that remain as one segment, and those that become history as
-// others. It reads past the cache, as nobody will ask for these chunks again.
+// encodeMerged encodes the remaining rows as one segment, and the moved rows as history segments. It bypasses the
+// cache, because the input chunks are about to become obsolete.
 func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaults *columnDefaults) (err error) {
 	t := c.tablet
 	r := t.store.reader(table, v).WithDefaults(func(column int) *columnar.Vector { return defaults.values[column] })
 	present, ordinals := presentColumns(table, m.run)
-	hasPast, decoded := make([]bool, len(m.run)), make([][]*columnar.Vector, len(m.run))
-	for _, row := range m.past {
-		hasPast[row.source] = true
+	hasHistory, decoded := make([]bool, len(m.run)), make([][]*columnar.Vector, len(m.run))
+	for _, row := range m.historyRows {
+		hasHistory[row.source] = true
 	}
 	var batches []*columnar.Batch
 	var total int64
 	for i, seg := range m.run {
 		remains := m.keep[i] == nil || len(m.keep[i]) > 0
-		if !remains && !hasPast[i] {
+		if !remains && !hasHistory[i] {
 			continue
 		}
 		t.store.yield()
@@ -190,7 +193,7 @@ func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaul
 			batches = append(batches, &columnar.Batch{Len: seg.Meta.Rows, Cols: decoded[i], Sel: m.keep[i]})
 		}
 	}
-	if m.archived, err = encodePast(present, m, decoded, t.store.yield); err != nil {
+	if m.archived, err = encodeHistory(present, m, decoded, t.store.yield); err != nil {
 		return err
 	}
 	for _, past := range m.archived {
@@ -205,8 +208,8 @@ func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaul
 	return err
 }
 
-// presentColumns returns the table less the columns that no segment of a run
-// has, and the ordinals of the others.
+// presentColumns returns the table reduced to the columns that some segment of the run has, and their original
+// ordinals.
 func presentColumns(table *catalog.Table, run []*manifest.Entry) (*catalog.Table, []int) {
 	present := *table
 	present.Columns, present.PrimaryKey = nil, make([]int, len(table.PrimaryKey))
@@ -227,8 +230,8 @@ func presentColumns(table *catalog.Table, run []*manifest.Entry) (*catalog.Table
 	return &present, ordinals
 }
 
-// replace switches the manifest from a run of segments to the merged one. Marks
-// that were made meanwhile move along.
+// replace substitutes the merged segment for its inputs in the manifest. It reads the current entries, so tombstones
+// that were added during the merge are carried over.
 func (a *applier) replace(m *merge, at int, next *segmentSet) error {
 	st := a.st
 	run := st.manifest[at : at+len(m.run)]
@@ -236,7 +239,7 @@ func (a *applier) replace(m *merge, at int, next *segmentSet) error {
 		if err := a.delete(manifestKey(s.FirstRow)); err != nil {
 			return err
 		}
-		a.dead = append(a.dead, deadSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
+		a.dead = append(a.dead, obsoleteSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
 		next.keys = next.keys.Remove(s)
 	}
 	var merged []*manifest.Entry
@@ -251,11 +254,11 @@ func (a *applier) replace(m *merge, at int, next *segmentSet) error {
 	return nil
 }
 
-// writeMerged writes the records of the merged segment. It returns the
-// latest row time that was forgotten on the way.
+// writeMerged writes the records of the merged segment. It also returns the horizon that coalescing old commit
+// timestamps requires.
 func (a *applier) writeMerged(m *merge, run []*manifest.Entry) (*manifest.Entry, uint64, error) {
 	times, ids, marks := m.rowDetails(run)
-	runs, forgotten := shorten(times, m.times)
+	runs, forgotten := coalesceRuns(times, m.times)
 	ref := manifest.NewEntry(m.id, segment.MetaOf(m.segment), ids[0].ID, runs)
 	if len(ids) > 1 {
 		ref.RowIDs = manifest.NewRowIDs(ids)
@@ -269,8 +272,8 @@ func (a *applier) writeMerged(m *merge, run []*manifest.Entry) (*manifest.Entry,
 	return ref, forgotten, a.set(manifestKey(ref.FirstRow), ref.Encode())
 }
 
-// rowDetails lists the times, ids and marks of the rows that remain, numbered
-// as in the merged segment.
+// rowDetails returns the commit timestamps, ids and tombstones of the remaining rows, by their positions in the merged
+// segment.
 func (m *merge) rowDetails(run []*manifest.Entry) (times []manifest.CommitRun, ids []manifest.IDRun, marks []manifest.Tombstone) {
 	base := uint32(0)
 	for i, s := range run {
@@ -298,8 +301,8 @@ func (m *merge) rowDetails(run []*manifest.Entry) (times []manifest.CommitRun, i
 	return times, ids, marks
 }
 
-// appendDetails appends the runs of times and ids of a segment's rows, or of
-// those in keep if it is not nil, which become rows from base on.
+// appendDetails appends the commit runs and id runs of a segment's rows, or only of keep if it is not nil. The rows are
+// renumbered from base.
 func appendDetails(times []manifest.CommitRun, ids []manifest.IDRun, s *manifest.Entry, keep []int32, base uint32) ([]manifest.CommitRun, []manifest.IDRun) {
 	if keep == nil {
 		for _, r := range s.Commits {

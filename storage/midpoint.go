@@ -11,13 +11,11 @@ import (
 	"skein/sqlstate"
 )
 
-// midpointKeys is about how many keys of a tablet are looked at for the one in
-// the middle.
+// midpointKeys is the approximate number of keys that Midpoint samples.
 const midpointKeys = 1 << 16
 
-// Midpoint finds where a tablet of a table is to be divided so that both halves
-// get about as many rows: the bucket, or an existing key, from which on the upper
-// half begins. SQLSTATE 0A000 says that it cannot be divided.
+// Midpoint finds a split point that divides a tablet's rows about evenly: the first bucket or key of the upper half. It
+// returns error 0A000 if the tablet cannot be split.
 func (t *Tablet) Midpoint(ctx context.Context, table *catalog.Table, tablet *catalog.Tablet) (*catalog.Splitter, error) {
 	at := &catalog.Splitter{Columns: table.PartitionIDs(), Buckets: table.Partitioning.Buckets}
 	switch {
@@ -108,7 +106,7 @@ func (m *midpoint) key(ctx context.Context, tablet *catalog.Tablet) (*catalog.Sp
 		return nil, fmt.Errorf("looking for the middle of tablet %d: %w", m.tablet.id, err)
 	}
 	slices.SortFunc(keys, bytes.Compare)
-	// The middle one, or the nearest that leaves keys below itself.
+	// Use the median, or the next key that has a smaller key before it.
 	for i := len(keys) / 2; i < len(keys); i++ {
 		if bytes.Compare(keys[i], keys[0]) > 0 {
 			m.at.Key = keys[i]

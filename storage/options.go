@@ -27,22 +27,20 @@ type Options struct {
 	// DeletedHistory is how long deleted rows are kept at least, for running readers,
 	// default one minute, at most History.
 	DeletedHistory time.Duration
-	// HistoryMinFree is the percentage of the volume that must be free. Below it the
-	// oldest history gives way. With 0 it never does, and with 100 always.
+	// HistoryMinFree is the percentage of the volume that must stay free. Below it, history is discarded early: never
+	// with 0, and always with 100.
 	HistoryMinFree int
 	// CompactAfter is how many adjacent small segments are merged, default 8.
 	CompactAfter int
-	// QuietAfter is how long after the last write a tablet's segments are made as
-	// large and as free of deleted rows as they can be, default 30 seconds.
+	// QuietAfter is how long a tablet must be without writes before it is compacted fully, default 30 seconds.
 	QuietAfter time.Duration
 	// ReserveBytes of the volume must stay free, default 128 MiB: the database
 	// writes through memory maps, which a full volume turns into crashes.
 	// Negative turns the check off.
 	ReserveBytes int64
-	// DefaultOf returns, as a constant vector of the physical type, what a
-	// column with a default reads as in rows that are older than the column; nil
-	// is NULL. Without it compaction leaves segments with and without such a
-	// column apart.
+	// DefaultOf returns the value of a column in rows written before the column was added, as a constant vector of the
+	// physical type, or nil for NULL. Without DefaultOf, compaction does not merge segments with such a column and
+	// segments without it.
 	DefaultOf func(table *catalog.Table, column int) (*columnar.Vector, error)
 	// ComputedKeys returns the keys of a table's partial and expression indexes. Without it they get no pages.
 	ComputedKeys func(table *catalog.Table) ([]ComputedKey, error)
@@ -50,10 +48,10 @@ type Options struct {
 	Scheduler *cpusched.Scheduler
 	// Now is the wall clock, default time.Now. It serves History only.
 	Now func() time.Time
-	// Boot names the run of the machine, default what its kernel says. What was
-	// written in another one, and not synced, is taken for lost.
+	// Boot returns the machine's boot id, by default the kernel's. Unsynced writes from another boot are considered
+	// lost.
 	Boot func() string
-	// Fault is called where a crash would be most inconvenient, for tests.
+	// Fault is called at each fault injection point, for tests.
 	Fault func(kv.FaultPoint)
 	// Volume replaces the measurement of the volume's free and total bytes, for tests.
 	Volume func() (free, total int64)
@@ -100,7 +98,7 @@ func (o *Options) database() kv.Options {
 	return kv.Options{Dir: o.Dir, Logger: o.Logger, ReserveBytes: o.ReserveBytes, Fault: o.Fault, Tune: o.tune, Memory: o.Memory, Volume: o.Volume}
 }
 
-// fault tells a test that a place is reached.
+// fault calls the fault injection hook, if there is one.
 func (o *Options) fault(p kv.FaultPoint) {
 	if o.Fault != nil {
 		o.Fault(p)

@@ -14,11 +14,16 @@ import (
 // [command.Commit.Since].
 const Forgotten = command.Forgotten
 
-// outcome is an entry of a tablet's history of finished transactions.
+// outcome is an entry in a tablet's bounded list of finished transactions.
+//
+// The list makes commands idempotent. A proposer that times out retries, so the log may hold a command twice, and the
+// duplicate must return the first result instead of committing again. Eviction follows log order, so all replicas evict
+// alike. The greatest evicted stamp is a watermark: a command whose Since is at or below it may be a duplicate, and
+// fails instead of running.
 type outcome struct {
 	command.Result
 	stamp  uint64 // see [command.FinishedTxn.Stamp]
-	number uint64 // of its record
+	number uint64 // in the key of its record
 }
 
 // resultOf returns the outcome of a transaction, if the tablet knows it.
@@ -47,7 +52,7 @@ func (t *Tablet) MayHaveForgotten(txn string, since uint64) bool {
 	return t.state.mayHaveForgotten(txn, since)
 }
 
-// timesOf returns the Since of a step, and the stamp of an outcome that the step causes.
+// timesOf returns a command's Since, and the stamp to store with an outcome that the command records.
 func timesOf(c command.Command) (since, stamp uint64) {
 	switch c := c.(type) {
 	case command.Prepare:
@@ -62,11 +67,11 @@ func timesOf(c command.Command) (since, stamp uint64) {
 	return 0, 0
 }
 
-// mayHaveForgotten reports whether a transaction may have had an outcome that was evicted.
-// A prepared transaction had none, because its Prepare has passed this test. A remembered
-// abort proves nothing: a step that came after the eviction may have caused it.
+// mayHaveForgotten reports whether a transaction's outcome may have been evicted. A prepared transaction is safe,
+// because its Prepare passed this test. A recorded abort proves nothing, because a command that arrived after the
+// eviction may have caused it.
 func (st *tabletState) mayHaveForgotten(txn string, since uint64) bool {
-	if since == 0 || since > st.forgotten {
+	if since == 0 || since > st.evictedStamp {
 		return false
 	}
 	res, _ := st.resultOf(txn)
@@ -74,7 +79,7 @@ func (st *tabletState) mayHaveForgotten(txn string, since uint64) bool {
 	return res.Outcome != command.Committed && (tx == nil || !tx.prepared)
 }
 
-// forgottenResult answers a step for which mayHaveForgotten holds.
+// forgottenResult returns the result of a command for which mayHaveForgotten is true.
 func (a *applier) forgottenResult(c command.Command) command.Result {
 	txn := command.TxnOf(c)
 	if _, prepares := c.(command.Prepare); prepares {
@@ -87,8 +92,8 @@ func (a *applier) forgottenResult(c command.Command) command.Result {
 		WithHint("Check whether the changes are there before you repeat them.")}
 }
 
-// remember appends an outcome to the history, and evicts the oldest one above the bound.
-func (a *applier) remember(f command.FinishedTxn) error {
+// recordOutcome appends an outcome to the list, and evicts the oldest if the list is full.
+func (a *applier) recordOutcome(f command.FinishedTxn) error {
 	st := a.st
 	if err := a.putOutcome(f, st.counters.finished); err != nil {
 		return err
@@ -101,7 +106,7 @@ func (a *applier) remember(f command.FinishedTxn) error {
 	oldest := st.finished[st.order[0]]
 	delete(st.finished, st.order[0])
 	st.order = st.order[1:]
-	a.raiseForgotten(oldest.stamp)
+	a.raiseEvictedStamp(oldest.stamp)
 	return a.delete(finishedKey(oldest.number))
 }
 
@@ -110,23 +115,23 @@ func (a *applier) putOutcome(f command.FinishedTxn, number uint64) error {
 	return a.set(finishedKey(number), command.EncodeFinished(f))
 }
 
-// raiseForgotten notes that outcomes up to a stamp may be missing. flush stores that.
-func (a *applier) raiseForgotten(stamp uint64) {
-	if stamp > a.st.forgotten {
-		a.st.forgotten, a.forgot = stamp, true
+// raiseEvictedStamp records that outcomes up to a stamp may be missing. flush stores the watermark.
+func (a *applier) raiseEvictedStamp(stamp uint64) {
+	if stamp > a.st.evictedStamp {
+		a.st.evictedStamp, a.evictedRaised = stamp, true
 	}
 }
 
-// adoptOutcomes takes over the history and the commit records of a split or merged tablet.
+// adoptOutcomes copies the outcomes and commit records from the source of a split or merge.
 func (a *applier) adoptOutcomes(c command.Adopt) error {
-	a.raiseForgotten(c.Forgotten)
+	a.raiseEvictedStamp(c.Forgotten)
 	for _, f := range c.Finished {
 		var err error
 		switch known, ok := a.st.finished[f.Txn]; {
 		case !ok:
 			err = a.finishWith(f)
 		case f.Stamp != 0 && f.Result.Outcome == command.Committed && known.Outcome == command.Aborted:
-			// The other tablet of a merge was asked about a transaction in which it had no part.
+			// The commit wins: the merge's other source recorded an abort for a transaction that it took no part in.
 			f.Stamp = max(f.Stamp, known.stamp)
 			err = a.putOutcome(f, known.number)
 		}
@@ -135,7 +140,7 @@ func (a *applier) adoptOutcomes(c command.Adopt) error {
 		}
 	}
 	for _, record := range c.Records {
-		if err := a.keepRecord(record); err != nil {
+		if err := a.saveCommitRecord(record); err != nil {
 			return err
 		}
 	}
@@ -155,8 +160,8 @@ func (st *tabletState) loadFinished(key, value []byte) error {
 	return nil
 }
 
-func (st *tabletState) loadForgotten(_, value []byte) error {
+func (st *tabletState) loadEvictedStamp(_, value []byte) error {
 	r := wire.NewReader(value)
-	st.forgotten = r.BigEndian64()
+	st.evictedStamp = r.BigEndian64()
 	return r.Done()
 }

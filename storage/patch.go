@@ -44,7 +44,7 @@ func StagesPatch(encoded []byte) bool { return command.StagesPatch(encoded) }
 // applyPatch replaces a patch whose parts are all here by the segment that it stands for.
 func (a *applier) applyPatch(s *stagedSegment) error {
 	st := a.st
-	if s.stale = anyGone(st.manifest, &s.patch.Sources); s.stale {
+	if s.stale = anyDeleted(st.manifest, &s.patch.Sources); s.stale {
 		return nil
 	}
 	r := chunks.NewReader(chunkStore{a.t.store}, s.patch.Table(), st.space, st.instance, a.read)
@@ -53,7 +53,7 @@ func (a *applier) applyPatch(s *stagedSegment) error {
 		return err
 	}
 	meta := segment.MetaOf(whole)
-	if meta.Shared == nil { // The entry's size has not announced these bytes.
+	if meta.Shared == nil { // Apply has admitted only the size of the log entry, not of these bytes.
 		if err := a.t.store.db.AdmitRows(int64(whole.Bytes())); err != nil {
 			return err
 		}
@@ -61,8 +61,8 @@ func (a *applier) applyPatch(s *stagedSegment) error {
 	for _, p := range meta.Shared {
 		st.holders.Add(p.PartID)
 	}
-	a.dead = append(a.dead, deadSegmentOf(s.id, s.meta))
-	s.id, s.meta, s.parts, s.got = st.counters.nextSegment, meta, uint32(meta.Parts), columnar.NewBitmap(meta.Parts)
+	a.dead = append(a.dead, obsoleteSegmentOf(s.id, s.meta))
+	s.id, s.meta, s.parts, s.received = st.counters.nextSegment, meta, uint32(meta.Parts), columnar.NewBitmap(meta.Parts)
 	st.counters.nextSegment++
 	for p, part := range whole.Parts() {
 		if err := a.set(chunks.PartKey(s.id, p), part); err != nil {
@@ -72,7 +72,8 @@ func (a *applier) applyPatch(s *stagedSegment) error {
 	return nil
 }
 
-// checkSources refuses patches unless the transaction deletes each of their sources, for one patch alone.
+// checkSources verifies that the transaction deletes every source row of its patches, and that no two patches share a
+// source.
 func (t *transaction) checkSources(segments []*stagedSegment) *sqlstate.Error {
 	var all rowid.Set
 	var count uint64

@@ -18,37 +18,37 @@ const (
 	settleTime = 15 * time.Second
 )
 
-// Shortage returns how many bytes a volume lacks of the free share below which history gives
-// way, or 0. As in df, the size is the used bytes plus the available ones.
+// Shortage returns how many bytes must be freed to reach Options.HistoryMinFree, or 0. As in df, size is the used bytes
+// plus the available bytes.
 func (s *Store) Shortage(available, size uint64) uint64 {
 	wanted := size / 100 * uint64(s.opts.HistoryMinFree)
 	return wanted - min(wanted, available)
 }
 
-// pressure is how far history has given way for lack of space.
+// pressure tracks the history that was discarded for lack of disk space.
 type pressure struct {
-	// short says that history was given up whose space may not be back yet.
+	// short is set while the space of discarded history may not be reclaimed yet.
 	short atomic.Bool
-	// promised is the size of the history that was given up and whose space may not be back yet.
-	// It counts as free until settled. Only the maintenance goroutine uses these two.
-	promised uint64
-	settled  time.Time
+	// pendingBytes is the size of that history. It counts as free until settled, so that no more is discarded than
+	// necessary. Only the maintenance goroutine uses these two fields.
+	pendingBytes uint64
+	settled      time.Time
 }
 
-// relieve gives up as much history as the volume lacks: that of the shortest retention first, and of
-// one retention the oldest. It reports whether compaction has work because of that.
+// relieve discards enough history to cover the volume's shortage: shortest retention first, and then oldest first. It
+// reports whether that created work for compaction.
 func (s *Store) relieve(available, size uint64, compacting bool) bool {
 	p, now := &s.pressure, s.opts.Now()
-	defer func() { p.short.Store(p.promised > 0) }()
+	defer func() { p.short.Store(p.pendingBytes > 0) }()
 	if !now.Before(p.settled) && (!compacting && !s.db.Collecting() || now.Sub(p.settled) >= settleTime) {
-		p.promised = 0
+		p.pendingBytes = 0
 	}
 	shortage := s.Shortage(available, size)
-	if shortage <= p.promised {
+	if shortage <= p.pendingBytes {
 		return false
 	}
-	limit := s.spared(timestampOf(now.Add(-s.opts.DeletedHistory)))
-	last, bytes := lastToGo(s.historyPieces(), limit, shortage-p.promised)
+	limit := s.capToRetained(timestampOf(now.Add(-s.opts.DeletedHistory)))
+	last, bytes := lastToDiscard(s.historyPieces(), limit, shortage-p.pendingBytes)
 	for _, t := range s.openTablets() {
 		if r, known := s.retentionOf(t.Table()); known && r.Period < last.period {
 			raise(&t.expiry.shed, limit)
@@ -59,12 +59,12 @@ func (s *Store) relieve(available, size uint64, compacting bool) bool {
 	if bytes == 0 {
 		return false
 	}
-	if p.promised == 0 {
+	if p.pendingBytes == 0 {
 		p.settled = now.Add(settleTime)
 		s.log.Warn("the volume is short of space: the oldest history gives way", "free_bytes", available, "history_bytes", bytes,
 			"oldest", time.UnixMicro(int64(last.deleted>>logicalBits)).UTC(), "retention", last.period)
 	}
-	p.promised += bytes
+	p.pendingBytes += bytes
 	return true
 }
 
@@ -73,13 +73,13 @@ type historyPiece struct {
 	period         time.Duration // the retention of its table
 	deleted, bytes uint64
 	retired        bool // It belongs to a retired table.
-	shed           bool // It was given up already.
+	shed           bool // It is already discarded.
 }
 
-// lastToGo returns the retention and the timestamp up to which history must go to free the wanted bytes,
-// and the bytes that this frees. What was deleted after limit stays for running readers. It can go soon,
-// so longer retentions do not give way in its place.
-func lastToGo(pieces []historyPiece, limit, wanted uint64) (last historyPiece, bytes uint64) {
+// lastToDiscard returns the retention and timestamp up to which history must be discarded to free the wanted bytes, and
+// the bytes that this frees. Rows deleted after limit stay for running readers. They can be discarded soon, so no
+// history with a longer retention is discarded in their place.
+func lastToDiscard(pieces []historyPiece, limit, wanted uint64) (last historyPiece, bytes uint64) {
 	soon, period := uint64(0), time.Duration(0)
 	for _, piece := range pieces {
 		if piece.period > period && bytes+soon >= wanted {
@@ -101,8 +101,8 @@ func lastToGo(pieces []historyPiece, limit, wanted uint64) (last historyPiece, b
 	return historyPiece{period: period, deleted: limit}, bytes
 }
 
-// RowHistory returns, by retention, the bytes of deleted rows and dropped columns that the store can
-// give up by itself when space is short. Retired tables do not count.
+// RowHistory returns, by retention, the bytes of deleted rows and dropped columns that the store can discard under disk
+// pressure. It excludes retired tables.
 func (s *Store) RowHistory() map[time.Duration]uint64 {
 	bytes := map[time.Duration]uint64{}
 	for _, piece := range s.historyPieces() {
@@ -113,9 +113,9 @@ func (s *Store) RowHistory() map[time.Duration]uint64 {
 	return bytes
 }
 
-// historyPieces lists the history that no open transaction needs, in the order in which it gives way.
+// historyPieces lists the history that no open transaction needs, in the order in which it is discarded.
 func (s *Store) historyPieces() (pieces []historyPiece) {
-	needed := s.spared(math.MaxUint64)
+	needed := s.capToRetained(math.MaxUint64)
 	for _, t := range s.openTablets() {
 		r, known := s.retentionOf(t.Table())
 		if !known {

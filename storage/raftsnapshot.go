@@ -25,7 +25,7 @@ type TabletSnapshot struct {
 	release sync.Once
 }
 
-// PrepareSnapshot pins the current state.
+// PrepareSnapshot pins the current state. It holds applyMu, so that no partly written batch is included.
 func (t *Tablet) PrepareSnapshot() (*TabletSnapshot, error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
@@ -41,7 +41,7 @@ func (t *Tablet) PrepareSnapshot() (*TabletSnapshot, error) {
 // Applied is the log index of the pinned state.
 func (s *TabletSnapshot) Applied() uint64 { return s.applied }
 
-// Release lets go of the pinned state; repeating it is fine.
+// Release unpins the state. It is idempotent.
 func (s *TabletSnapshot) Release() { s.release.Do(s.txn.Discard) }
 
 // SaveSnapshot writes a pinned state; see TabletSnapshot.Save.
@@ -49,12 +49,11 @@ func (t *Tablet) SaveSnapshot(s *TabletSnapshot, w io.Writer, stop <-chan struct
 	return s.Save(w, stop)
 }
 
-// Save writes the pinned state until it is through or stop is closed. The
-// stream is framed and checksummed. What is pinned is compared with its own
-// checksums before: damage is an error with SQLSTATE XX001.
+// Save writes the pinned state as a checksummed stream, and fails if stop is closed. It verifies the stored checksums
+// first, and reports corruption as error XX001.
 func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 	fail := func(err error) error { return fmt.Errorf("saving a snapshot of tablet %d: %w", s.tablet.id, err) }
-	// Damage must not spread: what is wrong here is an error here, not there.
+	// Verify on the sender, so that corruption does not spread to other replicas.
 	st, err := readState(s.txn, s.space)
 	if err == nil {
 		err = st.loadMetas(s.txn, s.tablet.id, func(*segment.Meta) error { return nil })
@@ -88,9 +87,10 @@ func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 	return nil
 }
 
-// InstallSnapshot replaces the tablet by the state that Save wrote. The stream
-// is written next to the live data, verified whole, and made durable before and
-// after the switch; on an error the tablet is as it was.
+// InstallSnapshot replaces the tablet's state with a stream from Save. The stream is written to the next epoch of the
+// key space, verified and synced. One more synced write then switches epochs, so a crash leaves either the old state or
+// the new. Open snapshots keep reading the old epoch. An error before the switch leaves the tablet unchanged, and an
+// error in the switch stops it.
 func (t *Tablet) InstallSnapshot(r io.Reader, stop <-chan struct{}) error {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
@@ -100,7 +100,7 @@ func (t *Tablet) InstallSnapshot(r io.Reader, stop <-chan struct{}) error {
 	old := t.state
 	st, err := t.receive(r, stop)
 	if err != nil {
-		// What was written is not current; free it now rather than at the next open.
+		// Free the partly written epoch now rather than at the next open.
 		if _, cleanup := old.space.NextEpoch(); cleanup != nil && !errors.Is(cleanup, badger.ErrDBClosed) {
 			t.store.log.Warn("deleting a rejected snapshot failed", "tablet", uint64(t.id), "error", cleanup)
 		}
@@ -112,8 +112,8 @@ func (t *Tablet) InstallSnapshot(r io.Reader, stop <-chan struct{}) error {
 	t.store.opts.fault(kv.FaultInstalled)
 	t.state = st
 	t.publish()
-	t.views.bury(deadData{space: old.space, instance: old.instance, whole: true})
-	t.store.kick(t.id)
+	t.views.markObsolete(obsoleteData{space: old.space, instance: old.instance, whole: true})
+	t.store.scheduleCompaction(t.id)
 	return nil
 }
 
@@ -127,7 +127,7 @@ func (t *Tablet) receive(r io.Reader, stop <-chan struct{}) (*tabletState, error
 	if err != nil {
 		return nil, err
 	}
-	if horizon := t.state.horizon; horizon > st.horizon { // It never falls, although the sender had more.
+	if horizon := t.state.horizon; horizon > st.horizon { // The horizon never falls, even if the sender has older history.
 		batch := t.store.db.NewBulkBatch()
 		defer batch.Discard()
 		if err := batch.Set(next.Key([]byte{keyHorizon}), wire.BigEndian64(horizon)); err != nil {

@@ -7,21 +7,21 @@ import (
 	"skein/catalog"
 )
 
-// Retention says how much of a table's past its tablets keep.
+// Retention says how much history a table's tablets keep.
 type Retention struct {
 	// Period is how long deleted rows and commit timestamps stay. Options.DeletedHistory
 	// and Options.History apply where they are longer.
 	Period time.Duration
-	// Columns are the dropped columns that reads of the past may still ask for.
+	// Columns are the dropped columns that historical reads may still request.
 	Columns []catalog.DroppedColumn
-	// Defined is a timestamp by which all other dropped columns were gone.
+	// Defined is a timestamp by which all other dropped columns had been dropped.
 	Defined uint64
 	// Retired is the timestamp at which the whole table became history, or 0.
 	Retired uint64
 }
 
-// SetRetention tells the store where to look up a table's retention. Call it before tablets are
-// opened: until then tables have none. A table is not compacted while the answer is false.
+// SetRetention sets the function that looks up a table's retention. Call it before opening tablets, because the default
+// is no retention. A table is not compacted while the function returns false.
 func (s *Store) SetRetention(of func(*catalog.Table) (Retention, bool)) { s.retention.Store(&of) }
 
 func (s *Store) retentionOf(table *catalog.Table) (Retention, bool) {
@@ -50,16 +50,16 @@ func (t *Tablet) HistoryStart() uint64 {
 	return c.expired
 }
 
-// ForgetHistory lets compaction discard the rows that were deleted at or before a timestamp,
-// whatever the retention. What RetainHistory asks for stays.
+// ForgetHistory lets compaction discard the rows deleted at or before ts, regardless of the retention. RetainHistory
+// takes precedence.
 func (t *Tablet) ForgetHistory(ts uint64) { raise(&t.expiry.vacuumed, ts) }
 
 // RetainHistory keeps what readers at a timestamp and later need, beyond any retention. It
 // replaces the previous request. Neither 0 nor a future time keeps anything.
 func (s *Store) RetainHistory(ts uint64) { s.retained.Store(ts) }
 
-// spared lowers a timestamp to the retained one.
-func (s *Store) spared(ts uint64) uint64 {
+// capToRetained returns the lesser of ts and the timestamp of RetainHistory, if one is set.
+func (s *Store) capToRetained(ts uint64) uint64 {
 	if retained := s.retained.Load(); retained != 0 {
 		return min(retained, ts)
 	}
@@ -68,7 +68,7 @@ func (s *Store) spared(ts uint64) uint64 {
 
 func timestampOf(t time.Time) uint64 { return uint64(max(t.UnixMicro(), 0)) << logicalBits }
 
-// raise stores a value unless a greater one is there.
+// raise atomically sets v to the maximum of v and to.
 func raise(v *atomic.Uint64, to uint64) {
 	for old := v.Load(); old < to && !v.CompareAndSwap(old, to); {
 		old = v.Load()

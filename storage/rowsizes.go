@@ -39,11 +39,11 @@ func flatRange(v *columnar.Vector, from, to int) (size int64) {
 	return size
 }
 
-// weighedChunkBytes is the size from which a column's rows are weighed one by one.
+// weighedChunkBytes is the chunk size from which the sizes of a column's rows are measured individually.
 const weighedChunkBytes = 64 << 10
 
-// weighDeleted updates the segments whose deleted rows may have become heavy. The
-// caller holds c.mu.
+// weighDeleted updates Meta.Garbage for the segments whose deleted rows may hold a large share of the bytes. The caller
+// holds c.mu.
 func (c *compactor) weighDeleted(stop <-chan struct{}, old uint64) error {
 	t := c.tablet
 	v, table := t.views.current(), t.Table()

@@ -6,13 +6,13 @@ import (
 	"skein/storage/internal/manifest"
 )
 
-// longRuns of row times are shortened by themselves when they are old.
+// longRuns is the number of commit runs from which trimRuns considers a segment.
 const longRuns = 64
 
-// shorten joins neighbours with equal times, and those at or below old into one
-// with the latest of their times: readers at that time and later see the same.
-// It returns that latest time, 0 if no times were forgotten.
-func shorten(runs []manifest.CommitRun, old uint64) (out []manifest.CommitRun, horizon uint64) {
+// coalesceRuns merges adjacent runs with equal timestamps. It also merges adjacent runs at or below old, under the
+// latest of their timestamps. Reads from that timestamp on are unaffected. It returns that timestamp, or 0 if no
+// precision was lost.
+func coalesceRuns(runs []manifest.CommitRun, old uint64) (out []manifest.CommitRun, horizon uint64) {
 	for _, r := range runs {
 		if n := len(out); n > 0 {
 			last := &out[n-1]
@@ -30,14 +30,13 @@ func shorten(runs []manifest.CommitRun, old uint64) (out []manifest.CommitRun, h
 	return out, horizon
 }
 
-// worthTrimming reports whether there are many row times of which about half
-// are old: rows come nearly in the order of their times.
+// worthTrimming reports whether a segment has many commit runs, about half of them old. It assumes that runs are
+// roughly in timestamp order.
 func worthTrimming(s *manifest.Entry, old uint64) bool {
 	return len(s.Commits) > longRuns && s.Commits[len(s.Commits)/2].TS <= old
 }
 
-// trimRuns rewrites the manifest records of segments with many row times that
-// nobody needs any more.
+// trimRuns coalesces the old commit runs of segments that have many, and rewrites their manifest records.
 func (c *compactor) trimRuns(old uint64) error {
 	v := c.tablet.views.current()
 	if !slices.ContainsFunc(v.manifest, func(s *manifest.Entry) bool { return worthTrimming(s, old) }) {
@@ -50,7 +49,7 @@ func (c *compactor) trimRuns(old uint64) error {
 			if !worthTrimming(s, old) {
 				continue
 			}
-			runs, horizon := shorten(s.Commits, old)
+			runs, horizon := coalesceRuns(s.Commits, old)
 			if len(runs) > len(s.Commits)/2 {
 				continue
 			}

@@ -47,7 +47,7 @@ func (s *Snapshot) ScanChanges(after uint64, opts ScanOptions) ([]ChangeScanner,
 	if err != nil {
 		return nil, err
 	}
-	past, err := s.readPast(after, s.ts)
+	past, err := s.readHistory(after, s.ts)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (s scanSource) Segments() []*manifest.Entry { return s.segments() }
 
 func (s scanSource) Tablet() catalog.TabletID { return s.tablet.id }
 
-func (s scanSource) Past() []*manifest.Entry { return s.past }
+func (s scanSource) Past() []*manifest.Entry { return s.history }
 
 func (s scanSource) Hold(bytes int64) { s.hold(bytes) }
 

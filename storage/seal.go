@@ -9,17 +9,21 @@ import (
 	"skein/storage/internal/command"
 )
 
-// beginSeq is the number of the list of no rows that stands for a Begin.
+// beginSeq is the sequence number of the empty delete list that records a Begin.
 const beginSeq = math.MaxUint32 - 1
 
-// sealCounters are what Seals have done. They are replicated.
+// sealCounters are the replicated state of Seal commands.
+//
+// Sealing is the cutover of a split or merge. A sealed tablet rejects new transactions and reads above the seal, and
+// its open transactions may still finish. Once they have, its rows are final, and a last round of Copy completes the
+// targets. The seal is not below any commit or leased read, and the targets commit only above it. Otherwise a target
+// could commit into a snapshot that this tablet has already served.
 type sealCounters struct {
 	sealJob, sealNumber uint64 // of the last Seal
 	sealed              uint64 // its timestamp, 0 while the tablet is open
 }
 
-// SealedError says that a tablet cannot be read at a timestamp, since others
-// hold its rows or are about to.
+// SealedError reports a read above the seal of a tablet that is being split or merged.
 type SealedError struct {
 	Tablet catalog.TabletID
 	Sealed uint64 // readers up to this timestamp are served
@@ -35,7 +39,7 @@ type SealState struct {
 	Sealed      bool
 	Job, Number uint64 // of the last Seal, 0 for none
 	Timestamp   uint64
-	// Unfinished is how many transactions are not over.
+	// Unfinished is the number of staged or prepared transactions.
 	Unfinished int
 }
 
@@ -52,7 +56,7 @@ func (a *applier) begin(c command.Begin) (command.Result, error) {
 	if tx.prepared || tx.deletes[beginSeq] != nil {
 		return command.Result{Outcome: tx.outcome()}, nil
 	}
-	return command.Result{Outcome: command.Staged}, a.keepDelete(tx, beginSeq, &stagedDelete{index: a.index})
+	return command.Result{Outcome: command.Staged}, a.saveDelete(tx, beginSeq, &stagedDelete{index: a.index})
 }
 
 func (a *applier) seal(c command.Seal) command.Result {
@@ -68,14 +72,14 @@ func (a *applier) seal(c command.Seal) command.Result {
 	case s.sealed == 0:
 		h := &a.st.counters.holdCounters
 		s.sealed = max(c.Timestamp, c.After, h.closed, h.until, a.st.counters.lastTS)
-		// Nothing of others' reads is lost when the lease is: it ends below.
+		// The read lease ends at or below the seal, so closing all of its range is safe.
 		h.closed = max(h.closed, h.until)
 	}
 	return command.Result{Outcome: command.Sealed, Timestamp: s.sealed, Rows: uint64(len(a.st.txns))}
 }
 
-// refused answers a command of a transaction that a sealed tablet does not know.
-func (a *applier) refused(c command.Command) (command.Result, bool) {
+// rejectIfSealed rejects a command that would start a transaction on a sealed tablet.
+func (a *applier) rejectIfSealed(c command.Command) (command.Result, bool) {
 	id := command.TxnOf(c)
 	if a.st.counters.sealed == 0 || id == "" || a.st.txns[id] != nil {
 		return command.Result{}, false

@@ -13,15 +13,15 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// sketches is the union of the sketches of segments. Sketches cannot be
-// subtracted, so those of replaced segments stay in until it is built anew.
+// sketches is the union of the segments' sketches. A sketch cannot be subtracted, so replaced segments count until the
+// union is rebuilt.
 type sketches struct {
 	mu       sync.Mutex
 	instance uint64
 	seen     map[uint64]bool
 	rows     uint64                 // of the segments seen
 	columns  map[int]*columnSketch  // by column id
-	summary  map[int]sketchedColumn // of columns; not changed but replaced, nil until asked for
+	summary  map[int]sketchedColumn // copy-on-write summary of columns; computed lazily
 	// live describes the live rows of the segments that Analyze has read.
 	live     map[uint64]*segment.Meta
 	analyses atomic.Uint64 // counts the calls of Analyze
@@ -33,16 +33,15 @@ type columnSketch struct {
 	frequent []segment.FrequentValue // the most frequent first
 }
 
-// leastFrequent is the share of a tablet's rows that have a frequent value.
+// leastFrequent is the least share of a tablet's rows that makes a value frequent.
 const leastFrequent = 0.01
 
-// rememberedFrequent is how many values of a column are added up over segments.
-// It leaves room for those that are frequent in later ones.
+// rememberedFrequent is how many values per column are counted across segments. The surplus leaves room for values that
+// become frequent later.
 const rememberedFrequent = 4 * segment.MaxMostCommon
 
-// Small segments have no sketches. Their rows are read if they are more than one part in
-// smallShare of the tablet's, as in a table with few rows per tablet. Compaction soon merges
-// them, so one call reads at most smallReads.
+// Small segments have no sketches. Their rows are read instead if they exceed 1/smallShare of the tablet's rows.
+// Compaction soon merges them, so one call reads at most smallReads segments.
 const (
 	smallShare = 8
 	smallReads = 4
@@ -111,7 +110,7 @@ func smallBudget(segments []*manifest.Entry) int {
 	return smallReads
 }
 
-// stale reports whether more has been replaced than is left, or all that was seen.
+// stale reports whether most or all of the sketched rows are in segments that have been replaced.
 func (k *sketches) stale(segments []*manifest.Entry) bool {
 	rows, replaced := uint64(0), len(k.seen) > 0
 	for _, seg := range segments {
@@ -120,7 +119,7 @@ func (k *sketches) stale(segments []*manifest.Entry) bool {
 	return replaced || k.rows > 2*rows || len(k.seen) > 2*len(segments)+64
 }
 
-// add reads the sketches of a segment, of which old ones have none.
+// add merges in the sketches of a segment. Segments in old formats have none.
 func (k *sketches) add(r *chunks.Reader, seg *manifest.Entry) error {
 	if seg.Meta.Sketches.Size == 0 {
 		return nil
@@ -153,8 +152,8 @@ func (k *sketches) merge(id int, s *hll.Sketch, frequent []segment.FrequentValue
 	c.frequent = segment.MergeMostCommon(c.frequent, frequent, rememberedFrequent)
 }
 
-// frequentOf scales the frequent values to the rows there are. Those of segments
-// without a list count as different.
+// frequentOf scales the counts of the frequent values to a number of rows. Values in segments without a list count as
+// distinct.
 func (c sketchedColumn) frequentOf(rows uint64) []segment.FrequentValue {
 	var out []segment.FrequentValue
 	for _, f := range c.frequent {

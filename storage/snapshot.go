@@ -14,17 +14,19 @@ type Snapshot struct {
 	tablet  *Tablet
 	ts      uint64
 	view    *view
-	past    []*manifest.Entry // the history segments that it needs
+	history []*manifest.Entry // the history segments that it needs
 	list    sync.Once
 	listed  []*manifest.Entry // see segments
 	release sync.Once
 	held    atomic.Int64 // bytes of decoded chunks that scans hold and the cache does not keep
 }
 
-// Snapshot pins the state at a timestamp. It returns an *InDoubtError when
-// prepared transactions could yet commit at or below it, a *SealedError when
-// other tablets hold what may have been committed by then, and error 40001, which
-// wraps a *TooOldError, when the history of that time is gone.
+// Snapshot pins the state at a timestamp. It returns an *InDoubtError if a prepared transaction could still commit at
+// or below ts, and a *SealedError if ts is above the tablet's seal. If ts is below the horizon, it returns error 40001,
+// which wraps a *TooOldError.
+//
+// The caller must ensure that no later log entry commits at or below ts, other than those of prepared transactions. The
+// tablet does not track reads; see command.Hold.
 func (t *Tablet) Snapshot(ts uint64) (*Snapshot, error) {
 	if err := t.failure(); err != nil {
 		return nil, err
@@ -33,7 +35,7 @@ func (t *Tablet) Snapshot(ts uint64) (*Snapshot, error) {
 	s := &Snapshot{tablet: t, ts: ts, view: v}
 	err := v.readable(t.id, ts)
 	if err == nil {
-		err = s.loadPast(ts)
+		err = s.loadHistory(ts)
 	}
 	if err != nil {
 		s.Release()
@@ -42,11 +44,11 @@ func (t *Tablet) Snapshot(ts uint64) (*Snapshot, error) {
 	return s, nil
 }
 
-// segments lists those with at least one visible row. It is made
-// when it is first needed: a look-up by key does without.
+// segments returns the segments that may have a visible row. The list is built lazily, because point lookups do not
+// need it.
 func (s *Snapshot) segments() []*manifest.Entry {
 	s.list.Do(func() {
-		for _, list := range [...][]*manifest.Entry{s.past, s.view.manifest} {
+		for _, list := range [...][]*manifest.Entry{s.history, s.view.manifest} {
 			for _, seg := range list {
 				if seg.MinTS <= s.ts && !seg.AllDeleted(s.ts) {
 					s.listed = append(s.listed, seg)
@@ -76,8 +78,7 @@ func (v *view) readable(id catalog.TabletID, ts uint64) error {
 	return nil
 }
 
-// Release lets go of the data; scanners of the snapshot must be done. Repeating
-// it is fine.
+// Release unpins the data. The snapshot's scanners must not be used afterwards. Release is idempotent.
 func (s *Snapshot) Release() {
 	s.release.Do(func() {
 		t := s.tablet
@@ -86,7 +87,7 @@ func (s *Snapshot) Release() {
 	})
 }
 
-// hold counts what scans hold against the cache's budget.
+// hold charges n bytes that scans hold to the cache's budget.
 func (s *Snapshot) hold(n int64) {
 	if n != 0 {
 		s.held.Add(n)
@@ -94,14 +95,13 @@ func (s *Snapshot) hold(n int64) {
 	}
 }
 
-// Timestamp is what the snapshot was taken at.
+// Timestamp returns the snapshot's read timestamp.
 func (s *Snapshot) Timestamp() uint64 { return s.ts }
 
 // LastCommit is the greatest timestamp of a commit that the tablet had applied.
 func (s *Snapshot) LastCommit() uint64 { return s.view.lastTS }
 
-// Err says why the tablet has stopped and the snapshot's data may be gone, nil
-// while it has not.
+// Err returns why the tablet has stopped, or nil. The data of a stopped tablet may be deleted despite the pin.
 func (s *Snapshot) Err() error { return s.tablet.failure() }
 
 // Applied is the log index that the snapshot reflects.

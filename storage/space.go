@@ -6,7 +6,7 @@ import "skein/storage/internal/kv"
 type Space struct {
 	// Free is what the process may still write. Total is the used bytes plus Free, as in df.
 	Free, Total int64
-	// Reserve is the part of Free that rows must leave; see Options.ReserveBytes.
+	// Reserve is the part of Free that rows may not use; see Options.ReserveBytes.
 	Reserve int64
 }
 
@@ -30,9 +30,8 @@ func (s *Store) Stalled() error { return s.db.Stalled() }
 // MayOverdraw reports whether the node's reserve lets Apply take so many bytes of rows while CheckSpace fails.
 func (s *Store) MayOverdraw(bytes int64) bool { return s.db.MayOverdraw(bytes) }
 
-// CheckSpace returns error 53100 when less than the reserve is free on the
-// store's volume. Ask before accepting rows: Apply asks, too, but its error
-// stops the replica.
+// CheckSpace returns error 53100 if less than the reserve is free. Call it before proposing rows: Apply also checks,
+// but its error stops the replica.
 func (s *Store) CheckSpace() error { return s.CheckSpaceFor(0) }
 
 // CheckSpaceFor is CheckSpace for bytes more than the reserve.

@@ -16,26 +16,28 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// tabletState is what the log and compaction change.
+// tabletState is the mutable state of a replica, guarded by Tablet.applyMu. The rows, transactions and outcomes follow
+// from the log, and are the same on all replicas. The division into segments, the history and the horizon are local,
+// and must not affect a command's result.
 type tabletState struct {
-	space     *kv.Space
-	instance  uint64 // of the cache keys
-	counters  counters
-	manifest  []*manifest.Entry // ascending FirstRow; appended to, never changed in place
-	keys      *manifest.KeyTree // of the manifest's segments
-	history   history
-	txns      map[string]*transaction
-	finished  map[string]outcome
-	order     []string // finished transactions, oldest first
-	forgotten uint64   // greatest stamp of an evicted outcome
-	commits   map[string]CommitRecord
-	horizon   uint64 // readers below it cannot be served
-	local     uint64 // last number of a local segment
-	rows      uint64
-	holders   *patch.Holders // of the space's parts
+	space        *kv.Space
+	instance     uint64 // distinguishes this state's keys in the cache
+	counters     counters
+	manifest     []*manifest.Entry // by ascending FirstRow; published elements are never changed
+	keys         *manifest.KeyTree // of the manifest's segments
+	history      history
+	txns         map[string]*transaction
+	finished     map[string]outcome
+	order        []string // finished transactions, oldest first
+	evictedStamp uint64   // greatest stamp of an evicted outcome
+	commits      map[string]CommitRecord
+	horizon      uint64 // the oldest readable timestamp
+	local        uint64 // the last id given to a segment by compaction
+	rows         uint64
+	holders      *patch.Holders // of the space's parts
 }
 
-// transaction returns the unfinished transaction of an id, made if missing.
+// transaction returns the unfinished transaction with an id, and creates it if necessary.
 func (st *tabletState) transaction(id string) *transaction {
 	tx := st.txns[id]
 	if tx == nil {
@@ -65,8 +67,7 @@ func (t *Tablet) load(sp *kv.Space) (*tabletState, error) {
 	return st, nil
 }
 
-// readState reads the records of a tablet's space; segments have no metadata
-// yet.
+// readState reads a tablet's records. It does not load the segments' metadata.
 func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
 	st := &tabletState{space: sp, holders: new(patch.Holders), txns: make(map[string]*transaction), finished: make(map[string]outcome), commits: make(map[string]CommitRecord)}
 	steps := []struct {
@@ -75,14 +76,14 @@ func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
 	}{
 		{keyApplied, func(_, v []byte) (err error) { st.counters, err = decodeCounters(v); return err }},
 		{keyFinished, st.loadFinished},
-		{keyForgotten, st.loadForgotten},
+		{keyEvictedStamp, st.loadEvictedStamp},
 		{keyCommitRecord, st.loadCommitRecord},
 		{keyHorizon, st.loadHorizon},
 		{keyManifest, st.loadManifest},
 		{keyHistory, st.history.load},
 		{keyStaged, st.loadStaged},
 		{keyStagedDelete, st.loadStagedDelete},
-		{keyDecided, st.loadDecided},
+		{keyEffect, st.loadEffect},
 		{keyPrepared, st.loadPrepared},
 	}
 	for _, step := range steps {
@@ -93,7 +94,7 @@ func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
 	return st, nil
 }
 
-// loadSegments completes the state by the segments' metadata and delete marks.
+// loadSegments loads the segments' metadata and tombstones, and rebuilds the state that derives from them.
 func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match func(*segment.Meta) error) error {
 	if err := st.loadMetas(txn, id, match); err != nil {
 		return err
@@ -104,7 +105,7 @@ func (st *tabletState) loadSegments(txn *badger.Txn, id catalog.TabletID, match 
 	}
 	for _, tx := range st.txns {
 		if tx.prepared {
-			tx.sortDoomed()
+			tx.classifyDeletes()
 			tx.effect.rows.Or(&tx.effect.replaced)
 		}
 	}
@@ -160,16 +161,16 @@ func (st *tabletState) loadStagedDelete(key, value []byte) error {
 	return nil
 }
 
-func (st *tabletState) loadDecided(key, value []byte) error {
+func (st *tabletState) loadEffect(key, value []byte) error {
 	id, number, err := txnAndNumber(key)
 	if err != nil {
 		return err
 	}
-	return st.transaction(id).loadDecided(number, value)
+	return st.transaction(id).loadEffect(number, value)
 }
 
-// loadDeletes reads the delete marks of the committed segments, whose metadata
-// is there. Those of segments that compaction replaced are left alone.
+// loadDeletes reads the tombstones of the manifest's segments, whose metadata must be loaded. It ignores those of
+// obsolete segments.
 func (st *tabletState) loadDeletes(txn *badger.Txn) error {
 	pages := make(map[uint64]manifest.DeletePages)
 	err := st.space.Scan(txn, []byte{keyDeletes}, func(key, value []byte) error {

@@ -81,8 +81,7 @@ type ColumnStats struct {
 	Frequent []segment.FrequentValue
 }
 
-// Stats gathers the statistics from segment metadata and sketches; of segments
-// that it has not seen before the sketches are read.
+// Stats computes statistics from segment metadata and sketches. It reads the sketches of new segments from disk.
 func (s *Snapshot) Stats() Stats {
 	table := s.tablet.Table()
 	out := Stats{Rows: s.Rows(), Segments: len(s.segments()), Columns: make([]ColumnStats, len(table.Columns))}

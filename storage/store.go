@@ -35,18 +35,16 @@ type Store struct {
 	tablets map[catalog.TabletID]*Tablet
 	records map[uint64]*Records
 
-	instances atomic.Uint64 // numbers tablet states for cache keys
-	work      chan catalog.TabletID
-	upkeep    *cpusched.Task // of compaction and index builds
-	stop      chan struct{}
-	done      sync.WaitGroup
+	instances  atomic.Uint64 // numbers tablet states for cache keys
+	work       chan catalog.TabletID
+	background *cpusched.Task // of compaction and index builds
+	stop       chan struct{}
+	done       sync.WaitGroup
 }
 
-// Open opens or creates the store in opts.Dir, after it has verified the files
-// that Badger trusts. Commits are not synced: they outlive the process, but
-// after a failure of the machine the store is as of the last Sync, and so are
-// the applied indexes that it reports. A directory that is damaged is refused
-// with error XX001, one that is in use with 55006.
+// Open verifies the files in opts.Dir, and opens or creates the store. Commits are not synced. They survive a process
+// crash, but a machine failure rolls the store and its applied indexes back to the last Sync. Open fails with XX001 for
+// a corrupt directory, and with 55006 for one that is in use.
 func Open(opts Options) (*Store, error) {
 	opts = opts.withDefaults()
 	if opts.Dir == "" && opts.Memory == nil {
@@ -58,20 +56,20 @@ func Open(opts Options) (*Store, error) {
 	}
 	s := &Store{
 		db: db, opts: opts, log: opts.Logger,
-		cache:   cache.New(opts.CacheBytes),
-		tablets: make(map[catalog.TabletID]*Tablet),
-		records: make(map[uint64]*Records),
-		work:    make(chan catalog.TabletID, 256),
-		upkeep:  opts.Scheduler.NewTask(cpusched.Priority{Background: true}),
-		stop:    make(chan struct{}),
+		cache:      cache.New(opts.CacheBytes),
+		tablets:    make(map[catalog.TabletID]*Tablet),
+		records:    make(map[uint64]*Records),
+		work:       make(chan catalog.TabletID, 256),
+		background: opts.Scheduler.NewTask(cpusched.Priority{Background: true}),
+		stop:       make(chan struct{}),
 	}
 	s.done.Go(s.maintain)
 	s.done.Go(db.NewCollector(s.stop).Run)
 	return s, nil
 }
 
-// Sync makes everything applied so far durable. Once it has failed it always
-// fails: the operating system may have dropped what it could not write.
+// Sync makes everything applied so far durable. After one failure it always fails, because the operating system may
+// have dropped the unwritten pages.
 func (s *Store) Sync() error { return s.db.Sync() }
 
 // CollectGarbage frees the value log's unused space now. It waits for that, unless ctx ends.
@@ -98,8 +96,8 @@ func (s *Store) Close() error {
 	return disk.WrapError(s.db.Close(), "closing the store in %s", s.opts.Dir)
 }
 
-// OpenTablet opens or creates this worker's replica of a tablet. Opening an
-// open tablet returns it again, with the description given now.
+// OpenTablet opens or creates this worker's replica of a tablet. If the replica is already open, OpenTablet calls
+// SetTable and returns it.
 func (s *Store) OpenTablet(table *catalog.Table, id catalog.TabletID) (*Tablet, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -114,7 +112,7 @@ func (s *Store) OpenTablet(table *catalog.Table, id catalog.TabletID) (*Tablet, 
 		return nil, fmt.Errorf("opening tablet %d of %s: %w", id, table.QualifiedName(), err)
 	}
 	s.tablets[id] = t
-	s.kick(id)
+	s.scheduleCompaction(id)
 	return t, nil
 }
 
@@ -135,8 +133,8 @@ func (s *Store) DropTablet(ctx context.Context, id catalog.TabletID) error {
 	return s.db.DropSpace(ctx, kv.TabletSpace, uint64(id))
 }
 
-// Records returns the group with the given id, empty if it never existed. If it
-// cannot be opened every method but Applied returns the reason.
+// Records returns the record group with an id, which is empty if it is new. If the group cannot be opened, every method
+// but Applied returns that error.
 func (s *Store) Records(id uint64) *Records {
 	s.mu.Lock()
 	defer s.mu.Unlock()

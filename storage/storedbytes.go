@@ -11,11 +11,11 @@ import (
 // storedBytes is the size of each segment of a view. A shared chunk counts only for the newest segment
 // that has it, because the older ones expire without freeing it.
 type storedBytes struct {
-	lent map[uint64]int // by segment id
+	shared map[uint64]int // by segment id: the bytes that count for a newer segment
 }
 
 func (b storedBytes) of(id uint64, m *segment.Meta) uint64 {
-	return uint64(m.HeaderBytes + m.ChunkBytes - b.lent[id])
+	return uint64(m.HeaderBytes + m.ChunkBytes - b.shared[id])
 }
 
 // deleted is the deleted rows' share of a committed segment.
@@ -41,12 +41,12 @@ func (v *view) storedBytes() (b storedBytes) {
 		all = append(all, &manifest.Entry{ID: h.ID, Meta: h.Meta, MinTS: h.MinTS})
 	}
 	slices.SortFunc(all, func(x, y *manifest.Entry) int { return cmp.Compare(y.MinTS, x.MinTS) })
-	b.lent = map[uint64]int{}
+	b.shared = map[uint64]int{}
 	counted := map[segment.ChunkID]bool{}
 	for _, s := range all {
 		s.Meta.EachChunk(s.ID, func(chunk segment.ChunkID, bytes int) {
 			if counted[chunk] {
-				b.lent[s.ID] += bytes
+				b.shared[s.ID] += bytes
 			} else if s.Meta.Shared != nil && bytes > 0 {
 				counted[chunk] = true
 			}

@@ -21,8 +21,7 @@ type Tablet struct {
 	id    catalog.TabletID
 	table atomic.Pointer[catalog.Table]
 
-	// applyMu orders everything that changes the tablet: Apply, compaction's
-	// switch and InstallSnapshot. It guards state, not views.
+	// applyMu guards state, and serializes Apply, switchSegments and InstallSnapshot. It does not guard views.
 	applyMu sync.Mutex
 	state   *tabletState
 
@@ -37,10 +36,10 @@ type Tablet struct {
 // InDoubt is a transaction that is prepared and undecided.
 type InDoubt struct {
 	Txn      string
-	Primary  catalog.TabletID // decides it
-	Segments uint32           // to commit with
-	Floor    uint64           // its commit timestamp will be above, 0 if unknown
-	Deletes  uint32           // lists of rows to delete, to commit with
+	Primary  catalog.TabletID // the tablet whose log decides the outcome
+	Segments uint32           // the value for Commit.Segments
+	Floor    uint64           // the commit timestamp will exceed it; 0 if unknown
+	Deletes  uint32           // the value for Commit.Deletes
 }
 
 // StagedTxn is a transaction that has staged data and is not prepared.
@@ -49,7 +48,7 @@ type StagedTxn struct {
 	Segments int
 	Deletes  int // lists of rows to delete, a Truncate included
 	Bytes    uint64
-	Index    uint64 // about the log index of its first command; may differ a little between replicas
+	Index    uint64 // approximate log index of its first command; may differ between replicas
 }
 
 func newTablet(s *Store, table *catalog.Table, id catalog.TabletID) (*Tablet, error) {
@@ -74,7 +73,7 @@ func newTablet(s *Store, table *catalog.Table, id catalog.TabletID) (*Tablet, er
 // ID is the tablet's id.
 func (t *Tablet) ID() catalog.TabletID { return t.id }
 
-// Table is the description the tablet was opened with, or was given since.
+// Table returns the descriptor from OpenTablet or the last SetTable.
 func (t *Tablet) Table() *catalog.Table { return t.table.Load() }
 
 // SetTable switches to another version of the table: columns may have been
@@ -95,7 +94,7 @@ func (t *Tablet) SetTable(table *catalog.Table) error {
 		return fmt.Errorf("tablet %d of %s cannot take the columns of %s", t.id, old.QualifiedName(), table.QualifiedName())
 	}
 	if t.table.Store(table); table.Version != old.Version && len(table.Indexes)+len(old.Indexes) > 0 {
-		t.store.kick(t.id)
+		t.store.scheduleCompaction(t.id)
 	}
 	return nil
 }
@@ -106,7 +105,7 @@ func (t *Tablet) Applied() uint64 { return t.views.current().applied }
 // Rows is how many rows are committed and not deleted, at whatever timestamp.
 func (t *Tablet) Rows() uint64 { return t.views.current().rows }
 
-// Bytes is about how much its segments take, encoded. History segments do not count.
+// Bytes estimates the encoded size of the manifest's segments, without history segments.
 func (t *Tablet) Bytes() uint64 {
 	n := uint64(0)
 	for _, s := range t.views.current().manifest {
@@ -115,7 +114,7 @@ func (t *Tablet) Bytes() uint64 {
 	return n
 }
 
-// LastTimestamp is the greatest timestamp of a commit that is here, 0 for none.
+// LastTimestamp returns the greatest applied commit timestamp, or 0.
 func (t *Tablet) LastTimestamp() uint64 { return t.views.current().lastTS }
 
 // InDoubt lists the transactions that are prepared and undecided, ordered by id.
@@ -146,7 +145,7 @@ func (t *Tablet) Staged() []StagedTxn {
 	return out
 }
 
-// fail stops the tablet: memory and disk may disagree from here on.
+// fail stops the tablet, because its memory and disk may no longer agree. The first error is kept.
 func (t *Tablet) fail(err error) error {
 	t.broken.CompareAndSwap(nil, &err)
 	return err
@@ -167,7 +166,8 @@ func (t *Tablet) close() {
 	t.store.cache.DropInstance(t.state.instance)
 }
 
-// publish lets readers see the state. The caller holds applyMu or is alone.
+// publish makes the current state visible to new readers. The caller holds applyMu, unless the tablet is not shared
+// yet.
 func (t *Tablet) publish() {
 	st := t.state
 	v := &view{
@@ -177,7 +177,7 @@ func (t *Tablet) publish() {
 	}
 	for _, tx := range st.txns {
 		if tx.prepared {
-			v.prepared = append(v.prepared, InDoubt{tx.id, tx.primary, tx.promised, tx.floor, tx.lists()})
+			v.prepared = append(v.prepared, InDoubt{tx.id, tx.primary, tx.preparedSegments, tx.floor, tx.lists()})
 		}
 	}
 	slices.SortFunc(v.prepared, func(a, b InDoubt) int { return strings.Compare(a.Txn, b.Txn) })

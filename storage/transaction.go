@@ -17,36 +17,35 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// Versions of the records of unfinished transactions; the first knew no
-// deletes.
+// Versions of the records of unfinished transactions. Version 1 has no deletes.
 const (
 	firstStagedVersion = 1
 	stagedVersion      = 2
-	// patchVersion is that of a staged segment that has come as a patch.
+	// patchVersion is used for a segment that was staged as a patch.
 	patchVersion = 3
-	// setVersion is that of rows to delete that have come as a set.
+	// setVersion is used for a delete list that was staged as a set.
 	setVersion = 3
 )
 
 // stagedSegment is a segment of an unfinished transaction.
 type stagedSegment struct {
-	id    uint64
-	seq   uint32
-	parts uint32
-	got   []byte // bitmap of the parts that are here
-	bytes uint64 // of those
-	index uint64 // about the log index of the first: that of the group of entries it came in
-	mode  command.ConflictMode
-	meta  *segment.Meta // nil until part 0 is here
-	saved bool          // has a 'y' record
+	id       uint64
+	seq      uint32
+	parts    uint32
+	received []byte // bitmap of the received parts
+	bytes    uint64 // size of the received parts
+	index    uint64 // last log index of the Apply that received the first part
+	mode     command.ConflictMode
+	meta     *segment.Meta // nil until part 0 is received
+	saved    bool          // has a 'y' record
 
-	// patch is set if the segment has come as one. When its last part is here, the fields above become
-	// those of the whole segment, unless the patch is stale.
+	// patch is set if the segment was staged as a patch. After the last part arrives, the fields above describe the
+	// resulting segment, unless the patch is stale.
 	patch *patch.Patch
 	stale bool
 }
 
-func (s *stagedSegment) has(part uint32) bool { return s.got[part>>3]&(1<<(part&7)) != 0 }
+func (s *stagedSegment) has(part uint32) bool { return s.received[part>>3]&(1<<(part&7)) != 0 }
 
 func (s *stagedSegment) complete() bool {
 	for p := range s.parts {
@@ -61,7 +60,7 @@ func (s *stagedSegment) encode() []byte {
 	b := append([]byte{stagedVersion}, wire.BigEndian64(s.id)...)
 	b = binary.BigEndian.AppendUint32(b, s.parts)
 	b = append(append(b, wire.BigEndian64(s.bytes)...), wire.BigEndian64(s.index)...)
-	if b = append(append(b, byte(s.mode)), s.got...); s.patch == nil {
+	if b = append(append(b, byte(s.mode)), s.received...); s.patch == nil {
 		return b
 	}
 	b = append(b, 0)
@@ -86,7 +85,7 @@ func decodeStaged(seq uint32, value []byte) (*stagedSegment, error) {
 	if version > firstStagedVersion {
 		s.mode = command.ConflictMode(r.Byte())
 	}
-	s.got = append(s.got, r.Take(uint64(s.parts+7)/8)...)
+	s.received = append(s.received, r.Take(uint64(s.parts+7)/8)...)
 	if version == patchVersion {
 		var err error
 		s.stale = r.Byte() == 1
@@ -100,13 +99,13 @@ func decodeStaged(seq uint32, value []byte) (*stagedSegment, error) {
 // stagedDelete is a list of rows that an unfinished transaction deletes.
 type stagedDelete struct {
 	snapshot uint64
-	index    uint64 // as of a stagedSegment
+	index    uint64 // see stagedSegment.index
 	rows     rowid.Set
-	asSet    bool // they have come as a set, so the record may have one
+	asSet    bool // staged as a set, so the record may use setVersion
 	saved    bool // has a 'z' record
 }
 
-// truncateSeq is the number of the list that stands for all rows.
+// truncateSeq is the sequence number of the delete list that records a Truncate.
 const truncateSeq = math.MaxUint32
 
 func (d *stagedDelete) encode() []byte {
@@ -138,34 +137,34 @@ func decodeStagedDelete(value []byte) (*stagedDelete, error) {
 
 // effect is what a checked transaction does besides adding its segments.
 type effect struct {
-	rows   rowid.Set // it deletes; all of them exist
-	locked rowid.Set // that nobody else may delete
-	// dead has, by segment, rows of its own that nobody gets to see. No set is empty, and none is changed.
+	rows   rowid.Set // the committed rows to delete, all of which exist
+	locked rowid.Set // the rows that no other transaction may delete
+	// dead holds, by segment, the staged rows that never become visible. The sets are immutable and not empty.
 	dead     map[uint32]manifest.Rows
-	replaced rowid.Set // those of rows that make room for a key
+	replaced rowid.Set // the subset of rows that OnConflictReplace deletes
 	inserted uint64
 	replaces uint64 // incoming rows whose key existed
 	ignored  uint64
-	deleted  uint64 // rows named by the transaction
+	deleted  uint64 // rows that the transaction deletes explicitly
 }
 
-// Numbers of 'w' records: chunks of replaced rows from 0 on, and the dead rows
-// of a segment.
+// A prepared transaction's effect is stored in numbered 'w' records. Chunks of replaced rows count from 0, and a
+// segment's dead rows have the number effectDead|seq.
 const (
-	decidedDead  = 1 << 31
-	decidedChunk = 1 << 18 // row ids
+	effectDead  = 1 << 31
+	effectChunk = 1 << 18 // row ids per record
 )
 
 // transaction is an unfinished transaction.
 type transaction struct {
-	id       string
-	prepared bool
-	primary  catalog.TabletID
-	floor    uint64
-	promised uint32 // segments, when prepared
-	segments map[uint32]*stagedSegment
-	deletes  map[uint32]*stagedDelete
-	effect   *effect // set by the check, kept while prepared
+	id               string
+	prepared         bool
+	primary          catalog.TabletID
+	floor            uint64
+	preparedSegments uint32 // the number of segments at the Prepare
+	segments         map[uint32]*stagedSegment
+	deletes          map[uint32]*stagedDelete
+	effect           *effect // set by the check, kept while prepared
 }
 
 func newTransaction(id string) *transaction {
@@ -194,7 +193,7 @@ func (t *transaction) lists() uint32 {
 	return n
 }
 
-// snapshot is the latest that the rows to delete were read at.
+// snapshot returns the latest timestamp at which the rows to delete were read.
 func (t *transaction) snapshot() uint64 {
 	var ts uint64
 	for _, d := range t.deletes {
@@ -203,8 +202,8 @@ func (t *transaction) snapshot() uint64 {
 	return ts
 }
 
-// doomed are the rows of all lists.
-func (t *transaction) doomed() (rows rowid.Set) {
+// deleteSet returns the union of the delete lists.
+func (t *transaction) deleteSet() (rows rowid.Set) {
 	for _, seq := range slices.Sorted(maps.Keys(t.deletes)) {
 		rows.Or(&t.deletes[seq].rows)
 	}
@@ -215,7 +214,7 @@ func (t *transaction) doomed() (rows rowid.Set) {
 func (t *transaction) encode() []byte {
 	b := append([]byte{stagedVersion}, wire.BigEndian64(uint64(t.primary))...)
 	b = append(b, wire.BigEndian64(t.floor)...)
-	b = binary.BigEndian.AppendUint32(b, t.promised)
+	b = binary.BigEndian.AppendUint32(b, t.preparedSegments)
 	e := t.effect
 	for _, n := range []uint64{e.inserted, e.replaces, e.ignored, e.deleted} {
 		b = binary.AppendUvarint(b, n)
@@ -232,39 +231,39 @@ func (t *transaction) decode(value []byte) error {
 	t.prepared = true
 	t.primary, t.floor = catalog.TabletID(r.BigEndian64()), r.BigEndian64()
 	if b := r.Take(4); b != nil {
-		t.promised = binary.BigEndian.Uint32(b)
+		t.preparedSegments = binary.BigEndian.Uint32(b)
 	}
-	e := t.decided()
+	e := t.ensureEffect()
 	if version > firstStagedVersion {
 		e.inserted, e.replaces, e.ignored, e.deleted = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint()
 	}
 	return r.Done()
 }
 
-// decided returns the effect, made if missing.
-func (t *transaction) decided() *effect {
+// ensureEffect returns the effect, and creates it if necessary.
+func (t *transaction) ensureEffect() *effect {
 	if t.effect == nil {
 		t.effect = &effect{dead: make(map[uint32]manifest.Rows)}
 	}
 	return t.effect
 }
 
-// decidedRecords lists the 'w' records of a checked transaction. value works only during the call of visit.
-func (t *transaction) decidedRecords(visit func(number uint32, value func() []byte) error) error {
+// effectRecords calls visit for each 'w' record of a checked transaction. value is valid only during that call.
+func (t *transaction) effectRecords(visit func(number uint32, value func() []byte) error) error {
 	n := uint32(0)
-	for chunk := range rowid.Chunks(&t.effect.replaced, decidedChunk) {
+	for chunk := range rowid.Chunks(&t.effect.replaced, effectChunk) {
 		if err := visit(n, func() []byte { return command.AppendRowIDs([]byte{stagedVersion}, chunk) }); err != nil {
 			return err
 		}
 		n++
 	}
 	var scratch []uint64
-	for seq := range t.promised {
+	for seq := range t.preparedSegments {
 		dead := t.effect.dead[seq]
 		if len(dead) == 0 {
 			continue
 		}
-		err := visit(decidedDead|seq, func() []byte {
+		err := visit(effectDead|seq, func() []byte {
 			list := slices.Grow(scratch[:0], dead.Count())
 			for row := range dead.All() {
 				list = append(list, uint64(row))
@@ -279,15 +278,15 @@ func (t *transaction) decidedRecords(visit func(number uint32, value func() []by
 	return nil
 }
 
-// loadDecided reverses decidedRecords for one record.
-func (t *transaction) loadDecided(number uint32, value []byte) error {
+// loadEffect reverses decidedRecords for one record.
+func (t *transaction) loadEffect(number uint32, value []byte) error {
 	r := wire.NewReader(value)
 	if v := r.Byte(); v != stagedVersion {
 		return fmt.Errorf("decided rows version %d, this release reads %d", v, stagedVersion)
 	}
 	rows := command.ReadRowIDs(r)
-	e := t.decided()
-	if number&decidedDead == 0 {
+	e := t.ensureEffect()
+	if number&effectDead == 0 {
 		e.replaced.AddMany(rows)
 		return r.Done()
 	}
@@ -298,6 +297,6 @@ func (t *transaction) loadDecided(number uint32, value []byte) error {
 		}
 		dead.Add(int(row))
 	}
-	e.dead[number&^decidedDead] = dead
+	e.dead[number&^effectDead] = dead
 	return r.Done()
 }

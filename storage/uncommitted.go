@@ -39,8 +39,8 @@ func (t *Tablet) SnapshotWith(ts uint64, own *Uncommitted) (*Snapshot, error) {
 	return s, nil
 }
 
-// overlay puts a transaction's writes into the snapshot, at the earliest timestamp.
-// The pin protects the staged segments too, because it is older than their removal.
+// overlay adds a transaction's own writes to the snapshot, at minTimestamp. The snapshot's pin also protects the staged
+// segments, because they can only become obsolete after it was taken.
 func (s *Snapshot) overlay(own *Uncommitted) error {
 	t, v := s.tablet, *s.view
 	v.manifest = slices.Clone(v.manifest)
@@ -56,9 +56,9 @@ func (s *Snapshot) overlay(own *Uncommitted) error {
 		}
 		added := make([]*manifest.Entry, len(segments))
 		for i, s := range segments {
-			added[i] = manifest.NewEntry(s.id, s.meta, firstUncommitted(s.id), []manifest.CommitRun{{TS: always}})
+			added[i] = manifest.NewEntry(s.id, s.meta, firstUncommitted(s.id), []manifest.CommitRun{{TS: minTimestamp}})
 			if holes := s.holes(); len(holes) > 0 {
-				added[i].Deletes, _ = added[i].Deletes.WithAll(s.meta.Rows, holes, always)
+				added[i].Deletes, _ = added[i].Deletes.WithAll(s.meta.Rows, holes, minTimestamp)
 			}
 		}
 		v.add(added)
@@ -69,18 +69,19 @@ func (s *Snapshot) overlay(own *Uncommitted) error {
 }
 
 // AnyDeleted reports whether one of the committed rows has been deleted by now.
-func (t *Tablet) AnyDeleted(rows *rowid.Set) bool { return anyGone(t.views.current().manifest, rows) }
+func (t *Tablet) AnyDeleted(rows *rowid.Set) bool {
+	return anyDeleted(t.views.current().manifest, rows)
+}
 
-// FindKeys calls found for each encoded primary key that a row has, until that returns false.
-// It sees the rows of a timestamp, or with 0 the latest, and the writes of own. Unlike a
-// Snapshot it ignores prepared transactions.
+// FindKeys calls found for each of the encoded primary keys that exists, until found returns false. It reads at ts, or
+// the latest rows if ts is 0, and includes the writes of own. Unlike Snapshot, it ignores prepared transactions.
 func (t *Tablet) FindKeys(ts uint64, own *Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error {
 	if err := t.failure(); err != nil {
 		return err
 	}
 	s := &Snapshot{tablet: t, ts: cmp.Or(ts, math.MaxUint64), view: t.views.pin()}
 	defer s.Release()
-	if err := cmp.Or(s.loadPast(s.ts), s.overlay(own)); err != nil {
+	if err := cmp.Or(s.loadHistory(s.ts), s.overlay(own)); err != nil {
 		return err
 	}
 	database := t.store.db.NewReader()
@@ -89,8 +90,8 @@ func (t *Tablet) FindKeys(ts uint64, own *Uncommitted, keys [][]byte, found func
 	return scan.FindKeys(scanSource{s}, reader, keys, found)
 }
 
-// CheckKeys reports what a commit would now say against the primary keys that the last
-// subtransaction has staged. It changes nothing.
+// CheckKeys returns the key conflict that the last subtransaction's rows would cause if they committed now. It changes
+// nothing.
 func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
@@ -106,7 +107,7 @@ func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 		tx.segments[s.seq] = s
 	}
 	tx.deletes[0] = &stagedDelete{rows: own.Deleted}
-	tx.markDead(tx.sortDoomed())
+	tx.markDead(tx.classifyDeletes())
 	a := &applier{t: t, st: t.state, batch: t.store.db.NewAtomicBatch()}
 	defer a.batch.Discard()
 	last := len(segments) - int(own.Subtransactions[len(own.Subtransactions)-1].Segments)
@@ -128,8 +129,8 @@ func (t *Tablet) StagedUnder(prefix string) (subs []Subtransaction) {
 	return subs
 }
 
-// always is a timestamp below that of any snapshot.
-const always = 1
+// minTimestamp is below the timestamp of any snapshot.
+const minTimestamp = 1
 
 // add puts uncommitted segments into a private copy of a view.
 func (v *view) add(entries []*manifest.Entry) {
@@ -144,9 +145,9 @@ func (s *Snapshot) hide(deleted *rowid.Set) {
 	missing, rest := manifest.LocateDense(s.view.manifest, deleted, func(i int, rows manifest.Rows) {
 		entry := *s.view.manifest[i]
 		if entry.Deletes.HasAny(rows) {
-			entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, slices.Collect(rows.All()), always)
+			entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, slices.Collect(rows.All()), minTimestamp)
 		} else {
-			entry.Deletes, _ = entry.Deletes.WithAll(entry.Meta.Rows, rows, always)
+			entry.Deletes, _ = entry.Deletes.WithAll(entry.Meta.Rows, rows, minTimestamp)
 		}
 		s.view.manifest[i] = &entry
 	})
@@ -157,17 +158,18 @@ func (s *Snapshot) hide(deleted *rowid.Set) {
 		if hideRows(s.view.manifest, ids) == 0 {
 			continue
 		}
-		for i := range s.past { // Their ranges of ids overlap.
-			hideRows(s.past[i:i+1], ids)
+		for i := range s.history { // Their ranges of ids overlap.
+			hideRows(s.history[i:i+1], ids)
 		}
 	}
 }
 
-// hideRows replaces the entries that have one of the rows. It returns how many rows none has.
+// hideRows replaces each entry that has some of the rows by a copy in which they are deleted. It returns the number of
+// rows not found.
 func hideRows(entries []*manifest.Entry, ids []uint64) (missing int) {
 	return manifest.Locate(entries, ids, func(i int, rows []uint32) {
 		entry := *entries[i]
-		entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, rows, always)
+		entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, rows, minTimestamp)
 		entries[i] = &entry
 	})
 }

@@ -12,14 +12,12 @@ import (
 	"skein/storage/internal/manifest"
 )
 
-// keyCheck compares the keys of a transaction's segments with committed rows,
-// with each other, and with prepared transactions, and decides what the
-// conflict modes of the segments make of equal keys.
+// keyCheck compares the keys of a transaction's segments with committed rows, with each other, and with prepared
+// transactions. It resolves equal keys by each segment's conflict mode.
 //
-// Which key is reported must not depend on how rows are cut into segments: it
-// is the smallest one that conflicts in the first of the new segments that has
-// a conflict, and prepared transactions, whose keys may yet become free, count
-// only when nothing else conflicts.
+// The reported key is part of the command's result, so it must not depend on how a replica has compacted its rows. It
+// is the smallest conflicting key of the first new segment that has a conflict. A conflict with a prepared transaction
+// may yet disappear, so it is reported only if there is no other.
 type keyCheck struct {
 	a    *applier
 	tx   *transaction
@@ -33,8 +31,8 @@ type keyCheck struct {
 	waits []byte
 }
 
-// checkKeys decides the effect of a transaction's segments, or reports why it
-// cannot commit. The keys of its checked segments are known to be free.
+// checkKeys computes the effect of segments, or reports a key conflict. The segments in checked are known to have no
+// conflict.
 func (a *applier) checkKeys(tx *transaction, checked, segments []*stagedSegment) (*sqlstate.Error, error) {
 	c := &keyCheck{a: a, tx: tx, e: tx.effect}
 	for _, other := range a.st.txns {
@@ -88,7 +86,7 @@ func (c *keyCheck) add(s *stagedSegment) *keySet {
 	return set
 }
 
-// smaller returns the smaller of two keys, of which an empty one is above all.
+// smaller returns the smaller of two keys. An empty key counts as the greatest.
 func smaller(a, b []byte) []byte {
 	if len(a) > 0 && (len(b) == 0 || bytes.Compare(a, b) <= 0) {
 		return a
@@ -96,7 +94,7 @@ func smaller(a, b []byte) []byte {
 	return b
 }
 
-// strict returns the smallest key of the set that exists, empty for none.
+// strict returns the smallest key of the set that already exists, or an empty key.
 func (c *keyCheck) strict(set *keySet) (best []byte, err error) {
 	best = set.meta.Key.Duplicate
 	c.e.inserted += uint64(set.meta.Rows)
@@ -254,9 +252,8 @@ func (c *keyCheck) state(seg *manifest.Entry, row int) rowState {
 	return rowLives
 }
 
-// committed passes the pairs of rows of the set and of committed segments that
-// have equal keys to visit, which ends a segment by returning false. Deleted
-// rows are among them.
+// committed calls visit for each pair of a row in the set and a committed row, deleted or not, with equal keys. If
+// visit returns false, the rest of that segment is skipped.
 func (c *keyCheck) committed(set *keySet, visit func(seg *manifest.Entry, key []byte, row, other int) bool) error {
 	if c.tx.truncates() {
 		return nil
@@ -285,11 +282,10 @@ func (c *keyCheck) committed(set *keySet, visit func(seg *manifest.Entry, key []
 	})
 }
 
-// fewKeys of a segment are looked up one by one.
+// fewKeys is the size up to which a segment's keys are looked up individually.
 const fewKeys = 64
 
-// overlapping passes the committed segments with rows that live and keys from
-// lo to hi to visit.
+// overlapping calls visit for each committed segment that has live rows and whose key range intersects [lo, hi].
 func (c *keyCheck) overlapping(lo, hi []byte, visit func(*manifest.Entry) error) (err error) {
 	st := c.a.st
 	st.keys.Overlapping(lo, hi, func(first uint64) bool {

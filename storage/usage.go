@@ -8,7 +8,7 @@ type Usage struct {
 	DiskBytes, FreeBytes uint64
 	// LiveBytes estimates the encoded size of the rows that are not deleted.
 	LiveBytes uint64
-	// HistoryBytes is that of the history segments.
+	// HistoryBytes is the encoded size of the history segments.
 	HistoryBytes uint64
 	// Compacting is the number of tablets whose last turn of compaction has left work.
 	Compacting int

@@ -21,19 +21,19 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.loadPast(math.MaxUint64); err != nil {
+	if err := s.loadHistory(math.MaxUint64); err != nil {
 		s.Release()
 		return nil, err
 	}
 	v := s.view
-	for _, list := range [...][]*manifest.Entry{s.past, v.manifest} {
+	for _, list := range [...][]*manifest.Entry{s.history, v.manifest} {
 		for i, seg := range list {
 			if seg.MaxTS > ts {
 				entry := *seg
 				if rows := neverSeen(seg); len(rows) > 0 {
-					entry.Deletes = entry.Deletes.Backdated(seg.Meta.Rows, rows, always)
+					entry.Deletes = entry.Deletes.Backdated(seg.Meta.Rows, rows, minTimestamp)
 				}
-				entry.Commits, entry.MinTS, entry.MaxTS = []manifest.CommitRun{{TS: always}}, always, always
+				entry.Commits, entry.MinTS, entry.MaxTS = []manifest.CommitRun{{TS: minTimestamp}}, minTimestamp, minTimestamp
 				list[i] = &entry
 			}
 		}
@@ -53,7 +53,7 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 
 // neverSeen returns the rows of a segment that were deleted as they were inserted, such as the holes of a patch.
 func neverSeen(s *manifest.Entry) (rows []uint32) {
-	if !stillborn(s) {
+	if !mayHaveInvisibleRows(s) {
 		return nil
 	}
 	s.Deletes.Each(func(d manifest.Tombstone) {
@@ -107,9 +107,9 @@ func (t *Tablet) privateSnapshot(ts uint64) (*Snapshot, error) {
 // appendEntries appends the segments of a prepared transaction, with a flag in their row ids.
 func (tx *transaction) appendEntries(entries []*manifest.Entry, flag uint64) []*manifest.Entry {
 	for _, staged := range tx.segments {
-		entry := manifest.NewEntry(staged.id, staged.meta, firstUncommitted(staged.id)&^rowid.Uncommitted|flag, []manifest.CommitRun{{TS: always}})
+		entry := manifest.NewEntry(staged.id, staged.meta, firstUncommitted(staged.id)&^rowid.Uncommitted|flag, []manifest.CommitRun{{TS: minTimestamp}})
 		if dead := tx.effect.dead[staged.seq]; len(dead) > 0 {
-			entry.Deletes, _ = entry.Deletes.WithAll(staged.meta.Rows, dead, always)
+			entry.Deletes, _ = entry.Deletes.WithAll(staged.meta.Rows, dead, minTimestamp)
 		}
 		entries = append(entries, entry)
 	}

@@ -13,11 +13,10 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// Verify reads all that the tablet holds from disk, past the cache, and compares
-// it with its checksums: records, metadata, columns, key indexes and sketches.
-// pace is called with the bytes that were read since the last call; it may wait,
-// and its error ends the work. An error with SQLSTATE XX001 names the tablet,
-// the segment and the column that is damaged. Readers and writers go on.
+// Verify reads the tablet's records, metadata, columns, key indexes and sketches from disk, bypassing the cache, and
+// verifies their checksums. Reads and writes continue meanwhile. pace receives the bytes read since its last call. It
+// may block, and its error ends the verification. Corruption is error XX001, which names the tablet, segment and
+// column.
 func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
 	if err := t.failure(); err != nil {
 		return err
@@ -61,7 +60,7 @@ func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, byte
 	return nil
 }
 
-// verifyFailed prefers the reason of a tablet that was closed meanwhile.
+// verifyFailed returns the tablet's own error instead of err if the tablet was closed meanwhile.
 func (t *Tablet) verifyFailed(err error) error {
 	if stopped := t.failure(); stopped != nil {
 		return stopped

@@ -23,21 +23,25 @@ type view struct {
 	lastTS   uint64
 	hold     holdCounters
 	seal     sealCounters
-	// unfinished is how many transactions are not over.
+	// unfinished is the number of staged or prepared transactions.
 	unfinished int
 	commits    int // number of commit records
 }
 
-// views has a tablet's current view, the pins of its readers, and the data that waits for them.
-// Data is handed out for deletion only when no pinned view has it. The zero value is ready
-// for publish.
+// views holds a tablet's current view, its readers' pins, and the obsolete data that awaits deletion. The zero value is
+// ready for publish.
+//
+// Data is deleted only when no pinned view references it. Views are numbered, and obsolete data carries the number of a
+// view that no longer has it, so it can go once all lower numbers are unpinned. This relies on publish preceding
+// markObsolete, and on pin reading the view and counting the pin under one lock. Otherwise a reader could pin a view
+// whose segments are already being deleted.
 type views struct {
 	// mu guards pins and dead, and the storing of latest, so that a reader's pin and the view it
 	// pins agree. No other lock is taken under it.
 	mu     sync.Mutex
 	latest atomic.Pointer[view]
 	pins   map[uint64]int // open snapshots by view.seq
-	dead   []deadData
+	dead   []obsoleteData
 }
 
 // current returns the view without a pin. Its segments may be deleted at any time, unless the
@@ -65,7 +69,7 @@ func (s *views) pin() *view {
 	return v
 }
 
-// unpin ends one pin, and reports whether data waits for its deletion.
+// unpin releases one pin, and reports whether obsolete data awaits deletion.
 func (s *views) unpin(v *view) (waiting bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,9 +89,8 @@ func (s *views) pinned() (n int) {
 	return n
 }
 
-// bury marks data as unneeded by the current view and later ones. The caller has
-// published a view without it.
-func (s *views) bury(d deadData) {
+// markObsolete queues data for deletion. The caller must already have published a view without it.
+func (s *views) markObsolete(d obsoleteData) {
 	if len(d.segments) == 0 && !d.whole {
 		return
 	}
@@ -97,15 +100,15 @@ func (s *views) bury(d deadData) {
 	s.dead = append(s.dead, d)
 }
 
-// takeUnneeded returns, and forgets, the dead data that no pinned view has.
-func (s *views) takeUnneeded() (free []deadData) {
+// takeUnneeded removes and returns the obsolete data that no pinned view references.
+func (s *views) takeUnneeded() (free []obsoleteData) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	oldest := ^uint64(0)
 	for seq := range s.pins {
 		oldest = min(oldest, seq)
 	}
-	var keep []deadData
+	var keep []obsoleteData
 	for _, d := range s.dead {
 		if d.seq <= oldest {
 			free = append(free, d)
@@ -117,10 +120,10 @@ func (s *views) takeUnneeded() (free []deadData) {
 	return free
 }
 
-// unpin lets go of a view of views.pin, and has the store delete what waited for that.
+// unpin releases a view from views.pin, and schedules the deletion of any obsolete data.
 func (t *Tablet) unpin(v *view) {
 	if t.views.unpin(v) {
-		t.store.kick(t.id)
+		t.store.scheduleCompaction(t.id)
 	}
 }
 

@@ -7,8 +7,8 @@ func TestDeadDataWaitsOnlyForEarlierPins(t *testing.T) {
 	s.publish(&view{})
 	first, again := s.pin(), s.pin()
 	s.publish(&view{})
-	s.bury(deadData{}) // nothing
-	s.bury(deadData{segments: []deadSegment{{id: 7}}})
+	s.markObsolete(obsoleteData{}) // nothing
+	s.markObsolete(obsoleteData{segments: []obsoleteSegment{{id: 7}}})
 	later := s.pin()
 	if later != s.current() || later.seq <= first.seq || s.pinned() != 3 {
 		t.Fatalf("views %d and %d, %d pins", first.seq, later.seq, s.pinned())

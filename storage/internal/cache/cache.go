@@ -195,9 +195,8 @@ func (c *Cache) fill(s *cacheShard, e *cacheEntry, load func() (any, int64, erro
 	e.value, e.size, e.err = load()
 }
 
-// shrink evicts until the budget holds, first from the shard that grew by the
-// entry keep, which stays: it is about to be used. What large scans left goes
-// before anything else.
+// shrink evicts entries until the cache is within its budget. It evicts the chunks of large scans first, and begins
+// with shard s. It spares keep, which is about to be used.
 func (c *Cache) shrink(s *cacheShard, keep *cacheEntry) {
 	for _, largeOnly := range []bool{true, false} {
 		for i := -1; i < cacheShards && c.used.Load() > c.budget; i++ {

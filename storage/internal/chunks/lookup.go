@@ -14,8 +14,7 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// keyLookup finds a key in a segment by reading single values where the
-// database holds them: nothing is decoded but what is compared.
+// keyLookup finds a key in a segment by reading single values in place. It decodes only the values that it compares.
 type keyLookup struct {
 	r       *Reader
 	seg     uint64
@@ -69,8 +68,8 @@ func WorthDecoding(meta *segment.Meta, probes int) bool {
 	return probes*rowsPerProbe > meta.Rows && meta.Rows > 1
 }
 
-// RowsOfKeys is KeyRows for many keys in ascending order, for which it fetches the chunks once. It passes
-// the index of each probe with each of its rows to visit, until that returns false.
+// RowsOfKeys is KeyRows for many ascending keys, and fetches the chunks once. It calls visit with a probe's index and
+// each matching row, until visit returns false.
 func (r *Reader) RowsOfKeys(id uint64, meta *segment.Meta, probes []segment.KeyProbe, visit func(probe, row int) bool) error {
 	_, cached := r.store.Cache().Peek(r.cacheKey(id, cache.SortedKeys))
 	if cached && len(probes) > 1 || WorthDecoding(meta, len(probes)) {
@@ -142,8 +141,8 @@ func (r *Reader) rowsOfSortedKeys(id uint64, meta *segment.Meta, probes []segmen
 	return nil
 }
 
-// open prepares the key columns from one on and calls use; calls nest, as the
-// bytes are valid only so long.
+// open prepares the key columns from k on, and calls use. It recurses because a chunk's bytes are valid only within its
+// callback.
 func (l *keyLookup) open(k int, use func() error) error {
 	if k == len(l.columns) {
 		return use()
@@ -163,7 +162,7 @@ func (l *keyLookup) open(k int, use func() error) error {
 	return l.r.named(l.seg, fmt.Sprintf("column %q", l.r.table.Columns[col].Name), err)
 }
 
-// named is Failed for errors that do not name yet what is damaged; nil stays nil.
+// named is Failed for an error that does not yet name the corrupt chunk. A nil error stays nil.
 func (r *Reader) named(id uint64, what string, err error) error {
 	if err == nil || sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
 		return err
@@ -188,7 +187,7 @@ func (c *keyColumn) init(l *keyLookup, col, at int, chunk *encoding.Buffer) erro
 	return err
 }
 
-// AppendKey appends the key of a row's value.
+// appendKey appends the key encoding of a row's value.
 func (c *keyColumn) appendKey(dst []byte, row int) ([]byte, error) {
 	if c.window == nil {
 		return c.view.AppendKey(dst, row)
@@ -215,7 +214,7 @@ func (l *keyLookup) at(i int, key []byte) (row, order int, err error) {
 		if l.buf, err = l.columns[k].appendKey(l.buf, row); err != nil {
 			return 0, 0, err
 		}
-		// Keys are prefix-free, so what has differed so far decides.
+		// Keys are prefix-free, so the first column that differs decides the order.
 		part := l.buf[from:]
 		rest := key[min(from, len(key)):]
 		if c := bytes.Compare(part, rest[:min(len(part), len(rest))]); c != 0 {

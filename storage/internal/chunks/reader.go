@@ -75,7 +75,7 @@ func (r *Reader) cacheKey(id uint64, column int32) cache.Key {
 	return cache.Key{Instance: r.instance, Segment: id, Column: column}
 }
 
-// ColumnKey is the cache's key of a segment's column with an index. Segments that share the chunk have the same.
+// ColumnKey returns the cache key of a segment's column. Segments that share a chunk get the same key.
 func ColumnKey(instance, id uint64, meta *segment.Meta, at int) cache.Key {
 	c := &meta.Columns[at]
 	owner, _ := meta.Locate(id, int(c.Chunk.Part))
@@ -150,8 +150,7 @@ func (r *Reader) DecodeColumn(id uint64, meta *segment.Meta, col int) (v *column
 	return v, nil
 }
 
-// DecodeColumns is decodeColumn for several. A small segment is looked up once
-// for all of them.
+// DecodeColumns is DecodeColumn for several columns. It fetches a small segment only once.
 func (r *Reader) DecodeColumns(id uint64, meta *segment.Meta, ordinals []int) ([]*columnar.Vector, error) {
 	cols := make([]*columnar.Vector, len(ordinals))
 	if meta.Parts > 1 {
@@ -230,7 +229,7 @@ func (r *Reader) dictionary(k cache.Key, dt arrow.DataType, chunk *encoding.Buff
 	return v.(*columnar.Vector), nil
 }
 
-// missing is a column of a segment that is older than the column.
+// missing returns the values of a column in a segment that was written before the column was added.
 func (r *Reader) missing(col, rows int) (*columnar.Vector, error) {
 	c := &r.table.Columns[col]
 	dt := catalog.PhysicalType(c.Type)
@@ -300,8 +299,7 @@ func (r *Reader) Failed(id uint64, what string, err error) error {
 	return disk.Corrupted(tablet, id, what, err)
 }
 
-// withBytes passes the bytes of a chunk as the database holds them to use. They
-// are checked the first time, which verified remembers.
+// withBytes calls use with a chunk's stored bytes. It verifies their checksum unless verified is set, and then sets it.
 func (r *Reader) withBytes(id uint64, meta *segment.Meta, c segment.ChunkRef, verified *atomic.Bool, use func(*encoding.Buffer) error) error {
 	return r.pieces(id, meta, c, int(c.Part), &encoding.Buffer{}, func(chunk *encoding.Buffer) error {
 		if !verified.Load() {
@@ -339,8 +337,8 @@ func (r *Reader) pieces(id uint64, meta *segment.Meta, c segment.ChunkRef, part 
 	})
 }
 
-// WithChunk passes the bytes of a chunk, checked, to use, which must not keep
-// them: they lie in the database's memory unless the chunk spans parts.
+// WithChunk calls use with a chunk's verified bytes. use must not retain them, because they may point into Badger's
+// memory.
 func (r *Reader) WithChunk(id uint64, meta *segment.Meta, c segment.ChunkRef, use func([]byte) error) error {
 	return r.pieces(id, meta, c, int(c.Part), &encoding.Buffer{}, func(chunk *encoding.Buffer) error {
 		if chunk.Checksum() != c.Checksum {

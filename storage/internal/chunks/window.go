@@ -18,7 +18,7 @@ type frameWindow struct {
 	err     error
 }
 
-// AppendKey appends the key of a row; after an error it appends nothing.
+// appendKey appends the key of a row. After an error it appends nothing.
 func (w *frameWindow) appendKey(dst []byte, row int) []byte {
 	if w.err != nil {
 		return dst

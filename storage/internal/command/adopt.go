@@ -6,14 +6,12 @@ import (
 	"skein/internal/base/wire"
 )
 
-// Adopt takes rows, marks and outcomes over from another tablet. It checks no
-// keys: the rows come of tablets that have, and nobody reads or writes the
-// tablet before all has been adopted. A Copy makes Adopts; they must be applied
-// in its order, each once, which their transaction ids see to.
+// Adopt imports rows, tombstones and outcomes from the source of a split or merge. It checks no keys, because the
+// source has checked them and the target is not used before the copy is complete. A Copy produces the Adopts, which
+// must be applied in its order. Their transaction ids make them idempotent.
 type Adopt struct {
 	Txn string
-	// Inline, or the segment that the transaction has staged if Segments is 1, is
-	// the only part of a segment of rows.
+	// The rows are one segment: either Inline, or the transaction's staged segment if Segments is 1.
 	Segments uint32
 	Inline   []byte
 	// First is the RowID that the segment's first row gets. It must be the next
@@ -23,7 +21,7 @@ type Adopt struct {
 	// numbers count from the segment's first row.
 	Times []RowTime
 	Dead  []RowTime
-	// Marks are rows adopted before, by RowID, that have been deleted.
+	// Marks are the tombstones of rows that were adopted earlier, by RowID.
 	Marks []RowTime
 	// Finished are outcomes of transactions, the oldest first.
 	Finished []FinishedTxn
@@ -31,12 +29,11 @@ type Adopt struct {
 	Forgotten uint64
 	// Records are commit records that wait for their release.
 	Records []CommitRecord
-	// Horizon is the least timestamp that the rows can be read at, and Closed one
-	// at or below which nothing is ever committed.
+	// Horizon is the oldest timestamp at which the rows can be read. Closed is a closed timestamp for the target.
 	Horizon, Closed uint64
 }
 
-// RowTime is a row and when something happened to it.
+// RowTime is a row with its commit or delete timestamp.
 type RowTime struct{ Row, Time uint64 }
 
 // FinishedTxn is a transaction and its outcome.

@@ -13,13 +13,12 @@ import (
 	"skein/internal/rowid"
 )
 
-// Command is one replicated step of a transaction on one tablet: Begin, Stage,
-// StageDelete, Truncate, Absorb, Prepare, Commit, Abort, Resolve or Adopt. Txn is an id
-// the coordinator made up, unique for ever; repeating a step returns the first
-// answer. Hold, Seal, Fence and Release belong to no transaction.
+// Command is an entry of a tablet's Raft log. Begin, Stage, StageDelete, Truncate, Absorb, Prepare, Commit, Abort,
+// Resolve and Adopt are steps of a transaction. Their Txn is a unique id that the coordinator chose, and they are
+// idempotent. Hold, Seal, Fence and Release belong to no transaction.
 //
-// A transaction first deletes what its StageDeletes and its Truncate name, then
-// inserts its segments in the order of their numbers, all at one timestamp.
+// A transaction first applies its Truncate and StageDeletes, and then inserts its segments by sequence number, all at
+// one timestamp.
 type Command interface {
 	kind() commandKind
 	txn() string
@@ -54,7 +53,7 @@ type Stage struct {
 	Part  uint32 // of Parts
 	Parts uint32
 	Data  []byte // Segment.Parts()[Part]
-	// OnConflict is of the whole segment: all its parts must say the same.
+	// OnConflict applies to the whole segment, and must be the same in all its parts.
 	OnConflict ConflictMode
 	// Patch, unless it is empty, says that the segment has only the changed columns of rows that the
 	// transaction deletes, and describes those rows. All parts must have the same. See package patch.
@@ -76,11 +75,9 @@ type StageDelete struct {
 	Set []byte
 }
 
-// Truncate deletes all rows, as the first thing that the transaction does. With
-// a Timestamp it also is the commit, of all that the transaction has staged;
-// without one a Prepare or Commit follows. It aborts with error 40001 while
-// another transaction is prepared on the tablet, and prepared it makes others
-// abort.
+// Truncate deletes all rows, before the transaction's other writes. With a Timestamp, it also commits everything that
+// the transaction has staged. Otherwise a Prepare or Commit follows. It aborts with error 40001 if another transaction
+// is prepared on the tablet. While it is prepared itself, other transactions abort.
 type Truncate struct {
 	Txn       string
 	Timestamp uint64
@@ -106,8 +103,8 @@ type Prepare struct {
 	Since uint64
 }
 
-// Commit makes the rows visible to readers at Timestamp and later. Of a
-// transaction that is not prepared it first does what Prepare does.
+// Commit makes the rows visible to reads at Timestamp and later. For an unprepared transaction it is a one-phase
+// commit, which first runs the checks of Prepare.
 type Commit struct {
 	Txn       string
 	Segments  uint32 // staged, Inline not counted
@@ -115,7 +112,7 @@ type Commit struct {
 	// Inline, when not empty, is the only part of one more segment, the last
 	// of the transaction.
 	Inline []byte
-	// OnConflict is of the inline segment.
+	// OnConflict applies to the inline segment.
 	OnConflict ConflictMode
 	// Deletes is how many StageDelete lists are staged, InlineDelete not
 	// counted. It is not looked at when the transaction is prepared.

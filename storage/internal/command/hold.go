@@ -2,10 +2,9 @@ package command
 
 import "encoding/binary"
 
-// Bounds say from where a timestamp may be taken. Whoever proposes a command
-// fills them in; the tablet moves the timestamp up where they ask for it.
+// Bounds constrain a command's timestamp. The proposer sets them, and the tablet raises the timestamp as necessary.
 type Bounds struct {
-	// Session names the proposer's reads, 0 for none. See Hold.
+	// Session identifies the proposer as a holder of the read lease, or is 0. See Hold.
 	Session uint64
 	// After is a timestamp that the command's must exceed: the greatest at which
 	// the proposer has served a read.
@@ -22,15 +21,13 @@ func (b Bounds) append(dst []byte) []byte {
 	return binary.AppendUvarint(binary.LittleEndian.AppendUint64(dst, b.Session), b.After)
 }
 
-// Hold promises to a session of reads that no command of others commits at or
-// below Until, and to everybody that no command at all commits at or below
-// Closed. The promise of an earlier session is not broken by a new one: Closed
-// rises to what that was promised. An Until of 0 leaves the holder alone. With
-// Release the holder, which has read nothing above Until and is not to come back,
-// gives the rest of its promise up.
+// Hold grants a read lease and advances the closed timestamp. No other session commits at or below Until, and no
+// session at all commits at or below Closed. A new holder closes the previous holder's whole range, so reads served
+// under that lease stay valid. An Until of 0 does not change the holder. With Release, the holder shortens its lease to
+// Until. It must not have read above Until, and must not use the session again.
 //
-// A transaction that is prepared is not bound: readers above its floor wait for
-// its outcome. Its floor is bound.
+// A prepared transaction is exempt, because reads above its floor wait for its outcome. The limits apply to its floor
+// instead.
 type Hold struct {
 	Session uint64
 	Until   uint64

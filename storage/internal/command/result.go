@@ -11,9 +11,9 @@ import (
 // Outcome is where a transaction stands after a command.
 type Outcome byte
 
-// The outcomes. Aborted and Committed are final. Sealed says that the tablet
-// knows nothing of the transaction and takes on no others. Forgotten says that the
-// transaction may have committed earlier, and will not commit from now on.
+// The outcomes. Aborted and Committed are final. Sealed means that the tablet has no record of the transaction and
+// accepts no new ones. Forgotten means that the transaction may have committed earlier, and will not commit from now
+// on.
 const (
 	Staged    Outcome = 1
 	Prepared  Outcome = 2
@@ -61,7 +61,7 @@ type Result struct {
 const (
 	firstResultVersion = 1
 	resultVersion      = 2
-	// stampedVersion is that of a stored outcome with a Stamp.
+	// stampedVersion is the version of a stored outcome that has a Stamp.
 	stampedVersion = 3
 )
 

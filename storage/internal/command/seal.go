@@ -6,27 +6,22 @@ import (
 	"skein/internal/base/wire"
 )
 
-// Begin makes a transaction known to the tablet before it stages anything. A
-// tablet that is to be split or merged lets those finish that it knows, and
-// refuses others: whoever cannot repeat its rows begins before it sends them.
+// Begin registers a transaction before it stages anything. A sealed tablet lets only registered transactions finish, so
+// a writer that cannot resend its rows begins first.
 type Begin struct{ Txn string }
 
-// Seal ends a tablet's life as one that is written to: other tablets take its
-// rows over. From then on it refuses transactions that it does not know, with
-// the outcome Sealed, and once those that it knows are over nothing in it ever
-// changes. Readers above the timestamp of the seal are refused, for the tablets
-// that follow commit above it.
+// Seal stops new writes to a tablet for the cutover of a split or merge. The tablet then rejects new transactions with
+// the outcome Sealed, and its rows are final once the open transactions finish. It also rejects reads above the seal's
+// timestamp, because its successors commit there.
 //
-// The answer has the outcome Sealed, the timestamp of the seal, and as its Rows
-// the number of transactions that are not over.
+// The result has the outcome Sealed, the seal's timestamp, and the number of open transactions in Rows.
 type Seal struct {
-	// Job and Number give Seals an order; one that comes before another that was
-	// applied is refused with 40001, so that a late repetition does no harm.
+	// Job and Number order the Seals. One that is older than the last applied is refused with 40001, so a delayed
+	// duplicate is harmless.
 	Job, Number uint64
-	// Timestamp is the least that the seal has. It gets one above all that has
-	// been read or committed.
+	// Timestamp is a lower bound. The tablet raises it to cover every read and commit.
 	Timestamp uint64
-	// Release opens the tablet again, which is as if it had not been sealed.
+	// Release unseals the tablet.
 	Release bool
 	Bounds
 }

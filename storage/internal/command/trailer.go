@@ -7,8 +7,8 @@ import (
 	"skein/internal/base/wire"
 )
 
-// Command version 7 is version 6 followed by a trailer. The trailer has the fields that
-// keep a tablet from taking a forgotten outcome for an abort, and the Patch of a Stage.
+// Command version 7 is version 6 followed by a trailer. The trailer holds the Patch of a Stage, and the fields that
+// keep a tablet from mistaking an evicted outcome for an abort.
 
 // needsVersion7 reports whether a command uses the trailer, or exists only in that version.
 func needsVersion7(c Command) bool {

@@ -9,9 +9,9 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// PickHistory returns a group of history segments that is to become one, or nil. Rows that
-// were deleted at or before expired are left out. A segment is rewritten for their sake
-// when they are half of it. If space is short, one of its manifest.Shares is enough.
+// PickHistory returns a group of history segments to merge, or nil. The merge discards rows deleted at or before
+// expired. A segment is rewritten for that reason alone when half its rows have expired, or under disk pressure one of
+// its manifest.Shares.
 func (p Policy) PickHistory(segments []*manifest.HistorySegment, expired uint64, short bool) []*manifest.HistorySegment {
 	worth := manifest.Shares / 2
 	if short {

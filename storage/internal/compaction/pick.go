@@ -13,10 +13,9 @@ import (
 const (
 	sizeClassRatio  = 8
 	maxMergedInputs = 4096
-	// DeadShare: one row in so many deleted has a segment rewritten.
+	// A segment is rewritten once 1/DeadShare of its rows are deleted.
 	DeadShare = 10
-	// tidyShare: a quiet tablet's segment is rewritten to make it larger by
-	// one part in so many.
+	// In an idle tablet, a segment is rewritten if a merge enlarges it by 1/tidyShare.
 	tidyShare = 8
 	// tidyDeadShare is DeadShare in a quiet tablet.
 	tidyDeadShare = 1024
@@ -100,10 +99,9 @@ func (p *picker) droppable(s *manifest.Entry) int {
 	return s.Deletes.CountAt(p.Horizon, 0, s.Meta.Rows)
 }
 
-// pick returns disjoint runs of adjacent segments to merge each, or of one to
-// rewrite, or nil. It looks at all segments, so it returns all runs of a kind,
-// and smallest ones go before those of which rows can be left out: else the
-// more had piled up, the dearer each merge would be.
+// pick returns disjoint runs of adjacent segments to merge or rewrite, or nil. It visits every segment, so it returns
+// all runs of one kind at once. Small segments take priority over deleted rows, because each merge would otherwise cost
+// more as they pile up.
 func (p *picker) pick() [][]*manifest.Entry {
 	rows := make([]int, len(p.manifest)) // that remain
 	p.before = make([]int64, len(p.manifest)+1)
@@ -135,8 +133,7 @@ func (p *picker) pick() [][]*manifest.Entry {
 	return nil
 }
 
-// heavyRuns returns the segments, of those not taken, that are worth rewriting
-// for what can be left out, together with neighbours of the kind.
+// heavyRuns returns runs of adjacent segments that are not yet taken and have enough garbage for a rewrite.
 func (p *picker) heavyRuns(rows []int, taken []bool) (runs [][]*manifest.Entry) {
 	heavy := func(i int) bool { return !taken[i] && p.heavy(p.manifest[i], rows[i]) }
 	for i := 0; i < len(p.manifest); {
@@ -208,7 +205,7 @@ func (p *picker) heavy(s *manifest.Entry, remain int) bool {
 		(s.Dropped == 0 && (p.droppedBytes(s.Meta)+int(s.Meta.Garbage.Bytes))*DeadShare > s.Meta.ChunkBytes)
 }
 
-// mergeable reports whether two segments can become one. A dropped segment goes by itself.
+// mergeable reports whether two segments can be merged. A dropped segment is removed separately.
 func (p *picker) mergeable(a, b *manifest.Entry) bool {
 	return a.Dropped == 0 && b.Dropped == 0 && p.compatible(a.Meta, b.Meta)
 }

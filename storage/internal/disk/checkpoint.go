@@ -34,18 +34,16 @@ type Checkpoint struct {
 	First    uint64 `json:"first"` // header of the manifest's first record; changes when Badger rewrites the file
 }
 
-// lost reports whether the files of a store that was not closed may lack some
-// of what was written after the mark.
+// lost reports whether a store that was not closed may have lost writes after the checkpoint.
 func (m *Checkpoint) lost(torn bool, boot string) bool { return torn || boot == "" || m.Boot != boot }
 
 const (
-	markName   = "SYNCED"
-	markFormat = 1
+	checkpointName   = "SYNCED"
+	checkpointFormat = 1
 )
 
-// markJSON is the file: a format's version, the mark and a CRC-32C, in
-// hexadecimal, of the mark's own JSON.
-type markJSON struct {
+// checkpointJSON is the content of the checkpoint file. Checksum is the CRC-32C of Mark, in hexadecimal.
+type checkpointJSON struct {
 	Format   int             `json:"format"`
 	Mark     json.RawMessage `json:"mark"`
 	Checksum string          `json:"checksum"`
@@ -53,31 +51,31 @@ type markJSON struct {
 
 // readCheckpoint returns a store's checkpoint, or nil if it has none.
 func readCheckpoint(dir string) (*Checkpoint, error) {
-	b, err := os.ReadFile(filepath.Join(dir, markName))
+	b, err := os.ReadFile(filepath.Join(dir, checkpointName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	var file markJSON
+	var file checkpointJSON
 	if err := json.Unmarshal(b, &file); err != nil {
-		return nil, damagedFile(dir, markName, err)
+		return nil, damagedFile(dir, checkpointName, err)
 	}
-	if file.Format != markFormat {
-		return nil, damagedFile(dir, markName, fmt.Errorf("format %d, this release reads %d", file.Format, markFormat))
+	if file.Format != checkpointFormat {
+		return nil, damagedFile(dir, checkpointName, fmt.Errorf("format %d, this release reads %d", file.Format, checkpointFormat))
 	}
-	if file.Checksum != markSum(file.Mark) {
-		return nil, damagedFile(dir, markName, wire.ErrChecksum)
+	if file.Checksum != checkpointSum(file.Mark) {
+		return nil, damagedFile(dir, checkpointName, wire.ErrChecksum)
 	}
 	m := new(Checkpoint)
 	if err := json.Unmarshal(file.Mark, m); err != nil {
-		return nil, damagedFile(dir, markName, err)
+		return nil, damagedFile(dir, checkpointName, err)
 	}
 	return m, nil
 }
 
-func markSum(b []byte) string { return fmt.Sprintf("%08x", crc32.Checksum(b, wire.Castagnoli)) }
+func checkpointSum(b []byte) string { return fmt.Sprintf("%08x", crc32.Checksum(b, wire.Castagnoli)) }
 
 // WriteCheckpoint replaces the checkpoint atomically and durably.
 func WriteCheckpoint(dir string, m Checkpoint) error {
@@ -85,11 +83,11 @@ func WriteCheckpoint(dir string, m Checkpoint) error {
 	if err != nil {
 		return err
 	}
-	b, err := json.Marshal(markJSON{Format: markFormat, Mark: mark, Checksum: markSum(mark)})
+	b, err := json.Marshal(checkpointJSON{Format: checkpointFormat, Mark: mark, Checksum: checkpointSum(mark)})
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(dir, markName)
+	path := filepath.Join(dir, checkpointName)
 	if err := reserve.Write(path, reserve.Essential, int64(len(b)), func() error { return replaceFile(path, b) }); err != nil {
 		return err
 	}
@@ -108,8 +106,8 @@ func replaceFile(path string, data []byte) error {
 	return os.Rename(path+".new", path)
 }
 
-// syncPath makes a file or directory durable. It does not matter that another
-// descriptor or a memory map wrote it. A file that is gone is fine.
+// syncPath makes a file or directory durable, including writes through other descriptors and memory maps. A missing
+// file is not an error.
 func syncPath(path string) error {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -166,9 +164,8 @@ func SyncLogs(dir string, before map[string]int64) (Checkpoint, error) {
 	return Checkpoint{Logs: ends, Manifest: size, First: first}, nil
 }
 
-// growingLogs returns where the entries of the memtables' logs and of the last
-// value log end, given where they ended before, and the value logs that may
-// have grown since.
+// growingLogs returns the end offsets of the memtable logs and the last value log, scanning from the offsets in before.
+// It also returns the value logs that may have grown since.
 func growingLogs(dir string, files Files, before map[string]int64) (ends map[string]int64, grown []string, err error) {
 	ends = make(map[string]int64, len(files.MemLogs)+1)
 	scan := func(name string) error {

@@ -12,7 +12,7 @@ import (
 	"skein/sqlstate"
 )
 
-// oneLine makes a line of an error's text, and not too long a one.
+// oneLine shortens an error's text to a single line of limited length.
 type oneLine struct{ error }
 
 func (e oneLine) Error() string {
@@ -57,7 +57,7 @@ func WrapError(err error, format string, args ...any) error {
 // RebuildHint is the hint of errors that report a corrupt replica.
 const RebuildHint = "one of several replicas is rebuilt from the others; restore the only one from a backup"
 
-// damagedFile says which file of a store is damaged.
+// damagedFile returns the error for a corrupt file of a store.
 func damagedFile(dir, name string, err error) error {
 	return sqlstate.New(sqlstate.DataCorrupted, "the store in %s is damaged, file %s: %w", dir, name, oneLine{err}).
 		WithHint("restore the whole cluster from a backup, or let the other workers go on without this one")
@@ -65,13 +65,13 @@ func damagedFile(dir, name string, err error) error {
 
 func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
-// LaterRelease says that a newer release has written what the format describes.
+// LaterRelease returns the error for data that a newer release wrote. The format describes the data.
 func LaterRelease(err error, format string, args ...any) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s: %w", fmt.Sprintf(format, args...), err).
 		WithHint("start a release that is not older than the one that wrote the data directory")
 }
 
-// Corrupted says which piece of a tablet is damaged.
+// Corrupted returns the error for a corrupt part of a segment.
 func Corrupted(tablet catalog.TabletID, segment uint64, what string, err error) error {
 	if errors.Is(err, wire.ErrVersion) {
 		return LaterRelease(err, "tablet %d, segment %d, %s", tablet, segment, what)

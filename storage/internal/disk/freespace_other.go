@@ -7,7 +7,7 @@ import (
 	"math"
 )
 
-// Space is unknown here: running out is noticed by Badger alone.
+// Space cannot be measured on this platform, so only Badger's writes detect a full disk.
 func Space(string) (free uint64, total int64, err error) { return math.MaxUint64, 0, nil }
 
 // VolumeBytes is the size of dir's volume, 0 where that is unknown, as here.

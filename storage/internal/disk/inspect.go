@@ -98,7 +98,7 @@ func (c *Inspection) Mirror(target string) error {
 	return nil
 }
 
-// copyHead copies the first so many bytes of a file.
+// copyHead copies the first n bytes of a file.
 func copyHead(from, to, name string, n int64) error {
 	in, err := os.Open(filepath.Join(from, name))
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"skein/sqlstate"
 )
 
-// lockName is the file that whoever uses a store holds a lock on.
+// lockName is the lock file of a store's directory.
 const lockName = "LOCK"
 
 // Lock takes the exclusive lock on a store's directory. It creates the directory if
@@ -32,7 +32,7 @@ func Lock(dir string) (*flock.Flock, error) {
 	if !held {
 		return nil, inUse(dir)
 	}
-	// The holder's name only serves an error message, so a full disk does without it.
+	// The holder's name is only for error messages, so a full disk must not fail the lock.
 	if err := os.WriteFile(path, fmt.Appendf(nil, "process %d\n", os.Getpid()), 0o644); err != nil && !reserve.IsFull(err) {
 		return nil, errors.Join(err, lock.Unlock())
 	}

@@ -40,7 +40,7 @@ const (
 // logEnd is where the whole entries of a log file end.
 type logEnd struct {
 	offset int64
-	// torn says that something follows which is not an entry.
+	// torn is set if the bytes after the last entry are not a valid entry.
 	torn bool
 }
 
@@ -173,16 +173,14 @@ func FileNumber(name string) uint32 {
 	return uint32(n)
 }
 
-// manifestName is the file that lists the tables: a magic number, then records
-// of a length, a CRC-32C and a list of changes. Badger takes a record that ends
-// early for a write that was cut short, forgets it and deletes tables that are
-// not listed: so its length is checked here first.
+// manifestName is Badger's list of SSTables: a magic number, then records of a length, a CRC-32C and a list of changes.
+// Badger treats a short record as a torn write, drops it, and deletes the tables that are then unlisted. A corrupt
+// length would thus lose data, so checkManifest runs first.
 const manifestName = "MANIFEST"
 
 var manifestMagic = []byte("Bdgr\x00\x00\x00\x08")
 
-// checkManifest tells a MANIFEST whose last record was cut short, which is
-// fine, from one whose records were damaged.
+// checkManifest accepts a MANIFEST whose last record is torn, and rejects one with corrupt records.
 func checkManifest(path string) error {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -201,8 +199,8 @@ func checkManifest(path string) error {
 			at += 8 + int(length)
 			continue
 		}
-		// The end of the file, or a length that is wrong: in that case the
-		// record is somewhere in the rest.
+		// Either the record is torn or its length is corrupt. In the second case, a prefix of the rest matches the
+		// checksum.
 		crc := uint32(0)
 		for i := range body {
 			if crc = crc32.Update(crc, wire.Castagnoli, body[i:i+1]); crc == sum {

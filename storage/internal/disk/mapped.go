@@ -41,7 +41,7 @@ type Allocator struct {
 	dir       string
 	threshold int
 	log       *slog.Logger
-	// Urgent is set while a start waits for Badger's tables.
+	// Urgent is set while startup is blocked on writing Badger's SSTables.
 	Urgent atomic.Bool
 
 	mu          sync.Mutex
@@ -223,15 +223,15 @@ func (a *Allocator) mapFile(path string, flag int, size int64, use func(*os.File
 		if a.Urgent.Load() {
 			priority = reserve.Essential
 		}
-		a.insist(path, func() error { return create(priority, size, whole) })
+		a.retryCreate(path, func() error { return create(priority, size, whole) })
 		return nil
 	}
 	return create(reserve.Essential, size, whole)
 }
 
-// insist repeats the creation of a table until it succeeds. Badger's compaction ignores the
-// error, and deletes its input although a part of its output is missing.
-func (a *Allocator) insist(path string, create func() error) {
+// retryCreate retries the creation of an SSTable until it succeeds. Badger's compaction would ignore the error, and
+// delete its input although part of its output is missing.
+func (a *Allocator) retryCreate(path string, create func() error) {
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 10*time.Second) {
 		err := create()
 		if err == nil {
@@ -287,8 +287,8 @@ func (a *Allocator) extendManifest() error {
 	return errors.Join(err, f.Close())
 }
 
-// trimLogs cuts the logs of a store that was not closed after their last entries, as Badger is
-// about to do. Badger would first read on, and in a memory file system a read of a hole needs space.
+// trimLogs truncates the logs of a crashed store after their last entries. Badger would do so too, but reads past the
+// end first, and in a memory file system reading a hole needs space.
 func trimLogs(dir string) error {
 	files, err := List(dir)
 	if err != nil {

@@ -17,16 +17,19 @@ import (
 	"skein/storage/internal/valuelog"
 )
 
-// Recover prepares a directory for Badger. It verifies every file first, because
-// Badger panics on a corrupt table and truncates a log at the first damage. If
-// unsynced writes may be lost, it truncates the logs and calls rollBack with the
-// checkpoint's version.
+// Recover prepares a directory for Badger. It verifies every file first, because Badger panics on a corrupt table and
+// truncates a log at the first corrupt entry.
+//
+// A process crash loses no write, because the kernel still has the pages. After a reboot or a torn log, any subset of
+// the unsynced pages may be missing, and a key may point to a value that was never written. Recover then truncates the
+// logs and calls rollBack with the checkpoint's version, as it does after an interrupted atomic batch. The store is
+// marked clean only at the end, so a crash during recovery repeats the recovery.
 func Recover(dir, boot string, log *slog.Logger, rollBack func(version uint64) error) error {
-	mark, err := readCheckpoint(dir)
+	checkpoint, err := readCheckpoint(dir)
 	if err != nil {
 		return err
 	}
-	torn, err := verifyFiles(dir, mark)
+	torn, err := verifyFiles(dir, checkpoint)
 	if err != nil {
 		return err
 	}
@@ -36,17 +39,17 @@ func Recover(dir, boot string, log *slog.Logger, rollBack func(version uint64) e
 	if err := valuelog.ResetStatistics(dir); err != nil {
 		return err
 	}
-	if err := guardValues(dir, log, mark); err != nil {
+	if err := guardValues(dir, log, checkpoint); err != nil {
 		return err
 	}
-	if mark == nil || mark.Closed {
+	if checkpoint == nil || checkpoint.Closed {
 		return nil
 	}
-	lost := mark.lost(torn, boot)
+	lost := checkpoint.lost(torn, boot)
 	if lost {
-		// Trimming removes the torn end, and this start may not get through the rollback.
-		mark.Boot = ""
-		if err := WriteCheckpoint(dir, *mark); err != nil {
+		// Record the need to roll back first. Trimming removes the torn tail, which may be the only evidence.
+		checkpoint.Boot = ""
+		if err := WriteCheckpoint(dir, *checkpoint); err != nil {
 			return err
 		}
 	}
@@ -55,10 +58,10 @@ func Recover(dir, boot string, log *slog.Logger, rollBack func(version uint64) e
 	}
 	if lost {
 		log.Info("the store was not closed: going back to what is known to be durable", "directory", dir)
-		if err := cutLogs(dir, mark); err != nil {
+		if err := truncateLogs(dir, checkpoint); err != nil {
 			return err
 		}
-		if err := rollBack(mark.Version); err != nil {
+		if err := rollBack(checkpoint.Version); err != nil {
 			return fmt.Errorf("taking back writes that were not synced: %w", err)
 		}
 	}
@@ -67,13 +70,13 @@ func Recover(dir, boot string, log *slog.Logger, rollBack func(version uint64) e
 
 // verifyFiles checks the files of a store that is not open. Logs may be torn
 // where they were not durable.
-func verifyFiles(dir string, mark *Checkpoint) (torn bool, err error) {
+func verifyFiles(dir string, checkpoint *Checkpoint) (torn bool, err error) {
 	files, err := List(dir)
 	if err != nil {
 		return false, err
 	}
 	if !files.manifest {
-		if len(files.Tables)+len(files.MemLogs)+len(files.ValueLogs) > 0 || mark != nil {
+		if len(files.Tables)+len(files.MemLogs)+len(files.ValueLogs) > 0 || checkpoint != nil {
 			return false, damagedFile(dir, manifestName, errors.New("it is missing"))
 		}
 		return false, nil
@@ -87,11 +90,11 @@ func verifyFiles(dir string, mark *Checkpoint) (torn bool, err error) {
 			return false, err
 		}
 	}
-	return verifyLogs(dir, files, mark)
+	return verifyLogs(dir, files, checkpoint)
 }
 
-// dropEmpty removes logs without content, which Badger does not open: it was
-// making them when there was no more space, or deleting them.
+// dropEmpty removes empty log files, which Badger cannot open. They remain if Badger stopped while it created or
+// deleted them.
 func dropEmpty(dir string) error {
 	files, err := List(dir)
 	if err != nil {
@@ -111,12 +114,11 @@ func dropEmpty(dir string) error {
 	return nil
 }
 
-// verifyLogs checks the logs that Badger cuts at the first damage: those of the
-// memtables and the last value log. A value log that is damaged where it was
-// durable is left to the checksums of its values; see guardValues.
-func verifyLogs(dir string, files Files, mark *Checkpoint) (torn bool, err error) {
-	if mark != nil {
-		if err := verifySet(dir, files, mark); err != nil {
+// verifyLogs checks the logs that Badger truncates at the first corrupt entry: the memtable logs and the last value
+// log. Corruption in the durable part of a value log is left to the checksums of its values; see guardValues.
+func verifyLogs(dir string, files Files, checkpoint *Checkpoint) (torn bool, err error) {
+	if checkpoint != nil {
+		if err := verifySet(dir, files, checkpoint); err != nil {
 			return false, err
 		}
 	}
@@ -132,10 +134,10 @@ func verifyLogs(dir string, files Files, mark *Checkpoint) (torn bool, err error
 		if err != nil {
 			return false, err
 		}
-		if mark == nil || (end.offset == 0 && strings.HasSuffix(name, memSuffix)) {
-			continue // or it was being deleted
+		if checkpoint == nil || (end.offset == 0 && strings.HasSuffix(name, memSuffix)) {
+			continue // an empty memtable log was being deleted
 		}
-		damaged := end.damaged(mark, name)
+		damaged := end.damaged(checkpoint, name)
 		if damaged && strings.HasSuffix(name, valueSuffix) && end.offset > 0 {
 			continue
 		}
@@ -147,22 +149,21 @@ func verifyLogs(dir string, files Files, mark *Checkpoint) (torn bool, err error
 	return torn, nil
 }
 
-// damaged reports whether a log ends where it was durable.
-func (e logEnd) damaged(mark *Checkpoint, name string) bool {
-	return e.offset < mark.Logs[name] || (e.torn && mark.Closed)
+// damaged reports whether a log is invalid within the part that had been synced.
+func (e logEnd) damaged(checkpoint *Checkpoint, name string) bool {
+	return e.offset < checkpoint.Logs[name] || (e.torn && checkpoint.Closed)
 }
 
-// guardValues keeps Badger from cutting the last value log where it is damaged
-// and taking the good values behind with it: an empty file after it is the last
-// one then.
-func guardValues(dir string, log *slog.Logger, mark *Checkpoint) error {
+// guardValues keeps Badger from truncating a corrupt last value log, which would discard the valid values after the
+// corruption. Badger truncates only the last file, so guardValues adds an empty one.
+func guardValues(dir string, log *slog.Logger, checkpoint *Checkpoint) error {
 	files, err := List(dir)
-	if err != nil || mark == nil || len(files.ValueLogs) == 0 {
+	if err != nil || checkpoint == nil || len(files.ValueLogs) == 0 {
 		return err
 	}
 	name := files.ValueLogs[len(files.ValueLogs)-1]
 	end, err := scanLog(filepath.Join(dir, name), 0)
-	if err != nil || !end.damaged(mark, name) {
+	if err != nil || !end.damaged(checkpoint, name) {
 		return err
 	}
 	log.Error("a value log is damaged", "directory", dir, "file", name, "byte", end.offset)
@@ -170,7 +171,8 @@ func guardValues(dir string, log *slog.Logger, mark *Checkpoint) error {
 	return os.WriteFile(filepath.Join(dir, next), make([]byte, logHead), 0o644)
 }
 
-// verifyHeads checks what Badger needs to decrypt files, which these are not.
+// verifyHeads checks the key registry and the logs' encryption headers, which Badger reads although nothing is
+// encrypted.
 func verifyHeads(dir string, files Files) error {
 	if slices.Contains(files.others, badger.KeyRegistryFileName) {
 		_, err := badger.OpenKeyRegistry(badger.KeyRegistryOptions{Dir: dir, ReadOnly: true})
@@ -190,26 +192,26 @@ func verifyHeads(dir string, files Files) error {
 	return nil
 }
 
-// verifySet looks for what was there at the mark. Memtables' logs go whenever
-// they are flushed, so one that is missing is not noticed here: the applied
-// indexes are then lower, which the Raft log repairs if it reaches so far back.
-func verifySet(dir string, files Files, mark *Checkpoint) error {
+// verifySet checks that the manifest and the value logs of the checkpoint still exist. It cannot detect a missing
+// memtable log, because a flush deletes those too. Such a loss lowers the applied indexes, which Raft repairs if its
+// log reaches back far enough.
+func verifySet(dir string, files Files, checkpoint *Checkpoint) error {
 	size, first, err := manifestHead(dir)
 	if err != nil {
 		return err
 	}
-	if first == mark.First && size < mark.Manifest {
-		return damagedFile(dir, manifestName, fmt.Errorf("it has %d bytes, %d are missing", size, mark.Manifest-size))
+	if first == checkpoint.First && size < checkpoint.Manifest {
+		return damagedFile(dir, manifestName, fmt.Errorf("it has %d bytes, %d are missing", size, checkpoint.Manifest-size))
 	}
-	for _, name := range slices.Sorted(maps.Keys(mark.Logs)) {
-		if strings.HasSuffix(name, valueSuffix) && !slices.Contains(files.ValueLogs, name) && mark.Logs[name] > logHead {
+	for _, name := range slices.Sorted(maps.Keys(checkpoint.Logs)) {
+		if strings.HasSuffix(name, valueSuffix) && !slices.Contains(files.ValueLogs, name) && checkpoint.Logs[name] > logHead {
 			return damagedFile(dir, name, errors.New("it is missing"))
 		}
 	}
 	return nil
 }
 
-// tableFile is a table of the list.
+// tableFile is an SSTable that Badger's manifest lists.
 type tableFile struct {
 	name        string
 	compression options.CompressionType
@@ -237,8 +239,7 @@ func listTables(dir string) ([]tableFile, error) {
 	return out, nil
 }
 
-// verify reads a table as Badger does, which panics on some damages, and
-// verifies the checksums of its index and of every block.
+// verify opens an SSTable and checks the checksums of its index and blocks. It turns Badger's panics into errors.
 func (f tableFile) verify(dir string) (err error) {
 	data, err := os.ReadFile(filepath.Join(dir, f.name))
 	defer func() {
@@ -260,19 +261,19 @@ func (f tableFile) verify(dir string) (err error) {
 	return t.VerifyChecksum()
 }
 
-// cutLogs forgets what the memtables' logs hold beyond the mark. Besides later
-// versions, that is where values were moved to that are perhaps not there.
-func cutLogs(dir string, mark *Checkpoint) error {
+// truncateLogs truncates the memtable logs to their lengths at the checkpoint. Later entries may point to values that
+// never reached the disk.
+func truncateLogs(dir string, checkpoint *Checkpoint) error {
 	files, err := List(dir)
 	if err != nil {
 		return err
 	}
 	for _, name := range files.MemLogs {
 		path := filepath.Join(dir, name)
-		if end, ok := mark.Logs[name]; ok && end >= logHead {
+		if end, ok := checkpoint.Logs[name]; ok && end >= logHead {
 			err = os.Truncate(path, end)
 		} else {
-			err = os.Remove(path) // it came later
+			err = os.Remove(path) // created after the checkpoint
 		}
 		if err != nil {
 			return err

@@ -97,8 +97,8 @@ func (e *Encoder) Encode(dst []byte, v *columnar.Vector) (_ []byte, stored *colu
 	return dst, stored, nil
 }
 
-// withRoom returns dst with room for n more bytes. Its capacity at least doubles if it changes,
-// whereas append would copy a large slice for every quarter that it grows.
+// withRoom returns dst with room for n more bytes. It at least doubles the capacity when it grows, because append grows
+// a large slice by only a quarter.
 func withRoom(dst []byte, n int) []byte {
 	if len(dst)+n <= cap(dst) {
 		return dst
@@ -399,8 +399,8 @@ func decodeStruct(v *columnar.Vector, src []byte) error {
 	return nil
 }
 
-// takeChild decodes a nested chunk, which must have so many values: few bytes can
-// stand for any number of them.
+// takeChild decodes a nested chunk, which must have the given number of rows. The check bounds memory, because a few
+// bytes can encode any number of values.
 func takeChild(dt arrow.DataType, rows int, src []byte) (*columnar.Vector, []byte, error) {
 	if len(src) < 8 {
 		return nil, nil, fmt.Errorf("nested chunk header does not fit %d bytes", len(src))

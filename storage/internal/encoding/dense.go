@@ -16,7 +16,7 @@ type Subset struct {
 	mapped []int32
 }
 
-// Reset makes s the n rows, of so many, whose bits are set. It keeps the bitmap.
+// Reset sets s to the rows whose bits are set in keep: n rows out of of. It retains the bitmap.
 func (s *Subset) Reset(keep []uint64, n, of int) { s.keep, s.n, s.of, s.list = keep, n, of, s.list[:0] }
 
 // allRows has each row of a batch at its own index.

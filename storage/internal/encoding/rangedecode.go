@@ -10,7 +10,7 @@ import (
 	"skein/internal/base/coltype"
 )
 
-// fewRows: so many values at most are unpacked one by one, not by frame.
+// fewRows is the most values that are unpacked individually rather than by frame.
 const fewRows = 32
 
 // DecodeRange decodes the rows [from, to) of a chunk. It returns nil if the encoding

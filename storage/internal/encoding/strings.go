@@ -151,7 +151,7 @@ func decompressedSize(src []byte) (int, []byte, error) {
 	}
 	size := binary.LittleEndian.Uint32(src)
 	src = src[4:]
-	// Nothing is never compressed, and the library does not bear an empty output.
+	// Empty input is never compressed, and the LZ4 package cannot handle an empty output.
 	if size == 0 || uint64(size) > uint64(len(src))*maxRatio || size > 1<<31-1 {
 		return 0, nil, fmt.Errorf("%d compressed bytes claim %d", len(src), size)
 	}

@@ -153,14 +153,13 @@ func appendDecompressed(dst, src []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// textScratch is where blocks are decoded of which a few rows are wanted.
+// textScratch is a buffer for decoding a block when only a few of its rows are needed.
 type textScratch struct {
 	data    []byte
 	offsets []int32
 }
 
-// textScratches bounds nothing: blocks are of bounded size but for single
-// strings larger than that, whose memory is not kept.
+// textScratches needs no size limit: only a single large string makes a block large, and such a buffer is not pooled.
 var textScratches = sync.Pool{New: func() any { return &textScratch{} }}
 
 // textBlocksRange decodes the rows [from, to) of blocks of per rows each, which

@@ -99,7 +99,7 @@ type Builder struct {
 	bytes    atomic.Pointer[map[string]int64]
 }
 
-// stored measures the pages of one hash index.
+// stored is the number and size of the pages of one hash index.
 type stored struct {
 	count int
 	bytes int64

@@ -124,7 +124,7 @@ func (db *DB) update(write func(*badger.Txn) error) error {
 	return db.commitEntry(smallEntry, 0, db.commitMu.RLocker(), write)
 }
 
-// commitEntry commits a write of one entry, with a key and a value of at most so many bytes, under a lock.
+// commitEntry commits one entry while holding lock. key and value are upper bounds of the entry's sizes.
 func (db *DB) commitEntry(key, value int, lock sync.Locker, write func(*badger.Txn) error) error {
 	var growth disk.Growth
 	db.files.Count(&growth, key, value)

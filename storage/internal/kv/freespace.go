@@ -31,9 +31,8 @@ func Threshold(bytes, volume int64) int64 {
 	return int64(float64(bytes) * float64(volume) / smallVolume)
 }
 
-// AdmitRows decides whether committed log entries with so many bytes of rows are applied. Rows
-// that were in flight when the disk filled still are, up to the size of the reserve. A replica
-// that goes on receiving rows gets error 53100.
+// AdmitRows decides whether to apply committed log entries with the given bytes of rows. On a full disk it admits up to
+// the size of the reserve, which covers the entries in flight. Beyond that it returns error 53100.
 func (db *DB) AdmitRows(bytes int64) error {
 	err := db.CheckSpace(0)
 	switch {

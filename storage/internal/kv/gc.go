@@ -25,7 +25,7 @@ import (
 // than the copies.
 const (
 	reclaimEvery = 5 * time.Second
-	// Garbage of up to one part in garbageShare of the live bytes stays.
+	// Garbage of up to 1/garbageShare of the live bytes is tolerated.
 	garbageShare = 16
 	// A round copies roundFiles files' worth of values, plus one file in roundShare.
 	// That bounds the extra disk space that a pass needs.
@@ -276,7 +276,7 @@ func (r *Collector) endWastedFile() error {
 	})
 }
 
-// idleKey is deleted by writes that are to have no effect.
+// idleKey is the key that a no-op write deletes.
 var idleKey = headKey(0, 0)
 
 func (r *Collector) relocateAll(file uint32, values []largeValue) error {
@@ -324,7 +324,7 @@ func (r *Collector) retire(files []uint32) error {
 	}
 	db := r.db
 	db.opts.fault(FaultReclaim)
-	// The write of no effect moves the checkpoint's own reader past the version.
+	// A no-op write moves the checkpoint's pin past the version.
 	err := db.update(func(txn *badger.Txn) error {
 		r.version = txn.ReadTs()
 		return txn.Delete(idleKey)
@@ -365,7 +365,7 @@ func (r *Collector) removeObsolete() error {
 }
 
 func (db *DB) removeValueFile(file uint32) error {
-	// The open iterator defers the unlinking, which is slow, until commits go on.
+	// An open iterator defers the slow unlink until commits have resumed.
 	txn := db.badger.NewTransaction(false)
 	defer txn.Discard()
 	defer txn.NewIterator(badger.IteratorOptions{}).Close()

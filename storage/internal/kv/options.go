@@ -61,7 +61,7 @@ func badgerOptions(opts Options) badger.Options {
 	return b
 }
 
-// badgerLog passes Badger's messages on: its information is our debugging.
+// badgerLog forwards Badger's log messages, and lowers its info level to debug.
 type badgerLog struct{ log *slog.Logger }
 
 func (l badgerLog) Errorf(f string, a ...any) { l.log.Error(badgerText(f, a)) }

@@ -9,9 +9,9 @@ import (
 	"skein/storage/internal/disk"
 )
 
-// rollBack restores every key to what it was at a version: Badger has kept
-// that, and keeps it here until all is done. A crash on the way is harmless,
-// the next start does it again.
+// rollBack restores every key to its value at a version, by writing newer versions. It relies on the checkpoint's pin
+// having kept the old values, and disables compaction to keep them until it is done. It is idempotent, so the next
+// start repeats it after a crash.
 func rollBack(opts Options, files *disk.Allocator, version uint64) (err error) {
 	files.Urgent.Store(true)
 	defer files.Urgent.Store(false)

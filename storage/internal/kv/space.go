@@ -148,9 +148,9 @@ func (db *DB) DropSpace(ctx context.Context, kind SpaceKind, id uint64) error {
 	return disk.WrapError(err, "dropping %c%d", kind, id)
 }
 
-// DeleteKeys deletes the keys with a prefix. If doomed is not nil, it selects the
-// keys. The deletion is not atomic.
-func (db *DB) DeleteKeys(ctx context.Context, prefix []byte, doomed func(key []byte) bool) error {
+// DeleteKeys deletes the keys with a prefix, or only those for which match returns true if it is not nil. The deletion
+// is not atomic.
+func (db *DB) DeleteKeys(ctx context.Context, prefix []byte, match func(key []byte) bool) error {
 	txn := db.badger.NewTransaction(false)
 	defer txn.Discard()
 	opts := badger.DefaultIteratorOptions
@@ -164,7 +164,7 @@ func (db *DB) DeleteKeys(ctx context.Context, prefix []byte, doomed func(key []b
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if item := it.Item(); doomed == nil || doomed(item.Key()) {
+		if item := it.Item(); match == nil || match(item.Key()) {
 			if err := batch.Delete(item.KeyCopy(nil)); err != nil {
 				return disk.WrapError(err, "deleting data")
 			}
@@ -178,7 +178,7 @@ func (db *DB) DeleteKeys(ctx context.Context, prefix []byte, doomed func(key []b
 func (sp *Space) Scan(txn *badger.Txn, prefix []byte, read func(key, value []byte) error) error {
 	opts := badger.DefaultIteratorOptions
 	opts.Prefix = sp.Key(prefix)
-	opts.PrefetchValues = false // goroutines of Badger's would read them, which damage could end
+	opts.PrefetchValues = false // Badger prefetches in its own goroutines, where a panic on corrupt data cannot be recovered.
 	it := txn.NewIterator(opts)
 	defer it.Close()
 	for it.Rewind(); it.Valid(); it.Next() {

@@ -8,14 +8,17 @@ import (
 	"skein/storage/internal/disk"
 )
 
-// durability is what Sync keeps.
+// durability is the state of the checkpoint. Every version up to the checkpoint's is on disk, and Badger retains the
+// data to roll back to that version. Three orderings maintain this: a version is pinned before the files are synced,
+// the files are synced before the checkpoint is written, and the previous pin is released last. Without the pin, a
+// Badger compaction could drop a durable value in favour of a newer one that a power failure then loses.
 type durability struct {
 	mu     sync.Mutex
-	failed error // a sync that failed may have lost writes for good
-	// pin keeps Badger from dropping what the version of the checkpoint needs.
+	failed error // sticky, because a failed sync may have lost writes permanently
+	// pin is a read transaction at the checkpoint's version.
 	pin  *badger.Txn
 	boot string
-	ends map[string]int64 // of the log files that grow
+	ends map[string]int64 // synced lengths of the active log files
 }
 
 // Sync makes all commits durable and writes a checkpoint. After one failure it
@@ -27,8 +30,7 @@ func (db *DB) Sync() error {
 	return db.sync(false)
 }
 
-// sync makes the database durable and moves the checkpoint. Unless forced it does
-// nothing when nothing was written since.
+// sync makes the database durable and advances the checkpoint. Without force, it does nothing if there were no writes.
 func (db *DB) sync(force bool) error {
 	d := &db.durable
 	d.mu.Lock()
@@ -36,11 +38,10 @@ func (db *DB) sync(force bool) error {
 	return db.syncLocked(force, d.boot)
 }
 
-// armRollback syncs the store and writes a checkpoint that names no run of the machine.
-// If the process dies now, the next start treats that as a power failure: it rolls
-// the store back to the checkpoint, and the Raft logs replay the rest. That makes several
-// Badger transactions atomic. On success the caller must call disarmRollback.
-// Syncs wait until then, and other writes go on.
+// armRollback makes several Badger transactions atomic. It syncs the store and writes a checkpoint without a boot id,
+// so recovery treats even a process crash as a power failure and rolls back to this point. The Raft logs replay the
+// rest. On success the caller must call disarmRollback. Other writes continue meanwhile, but syncs block, because a
+// checkpoint must not include half of a batch.
 func (db *DB) armRollback() error {
 	db.durable.mu.Lock()
 	err := db.syncLocked(true, "")
@@ -82,9 +83,8 @@ func (db *DB) syncLocked(force bool, boot string) error {
 	return nil
 }
 
-// moveCheckpoint syncs the files that hold the versions up to the pin's and marks
-// that version as durable. Tables and the manifest Badger syncs itself. Values
-// go before the logs that refer to them.
+// moveCheckpoint syncs the logs and records the pin's version as durable. Value logs are synced before the memtable
+// logs that point into them. Badger syncs its SSTables and manifest itself.
 func (db *DB) moveCheckpoint(pin *badger.Txn, boot string) error {
 	db.opts.fault(FaultSyncFiles)
 	mark, err := disk.SyncLogs(db.opts.Dir, db.durable.ends)
@@ -101,8 +101,8 @@ func (db *DB) moveCheckpoint(pin *badger.Txn, boot string) error {
 	return nil
 }
 
-// openCheckpoint marks what the database holds after it was opened as durable, which
-// Recover has seen to, and pins it.
+// openCheckpoint pins the version of a newly opened database, which Recover has made durable, and writes its
+// checkpoint.
 func (db *DB) openCheckpoint(boot string) error {
 	db.opts.fault(FaultOpenMark)
 	db.durable.boot = boot
@@ -110,8 +110,8 @@ func (db *DB) openCheckpoint(boot string) error {
 	return db.moveCheckpoint(db.durable.pin, boot)
 }
 
-// closeCheckpoint follows the closing of the database. After a failed sync or a partly
-// written batch it leaves the last checkpoint for the next start.
+// closeCheckpoint records a clean shutdown, after Badger is closed. After a failed sync or a partly written batch, it
+// keeps the last checkpoint so that the next start runs recovery.
 func (db *DB) closeCheckpoint() error {
 	if db.durable.failed != nil {
 		return nil

@@ -12,9 +12,8 @@ import (
 	"skein/internal/base/wire"
 )
 
-// Badger verifies small values, which lie in its tables and logs, but not the
-// large ones of its value log. Those carry a CRC-32C of their own at the end,
-// which the entry's user byte says.
+// Badger verifies the small values in its tables and logs, but not the large values in its value log. Those end with
+// their own CRC-32C, which this flag in the entry's user byte indicates.
 const valueSummed = 1
 
 // entryOf is the entry that stores a value. It keeps the key, and the value if
@@ -38,8 +37,8 @@ func isPart(key []byte) bool {
 	return len(key) > len("dt")+16 && key[1] == byte(TabletSpace) && key[len("dt")+16] == PartTag
 }
 
-// itemValue passes an item's value to read, which must not keep it; whole asks
-// for the checksum of parts, too.
+// itemValue calls read with an item's value, which read must not retain. With whole, it also verifies the checksum of a
+// segment part.
 func itemValue(item *badger.Item, whole bool, read func([]byte) error) error {
 	return rawValue(item, func(value []byte) error {
 		if item.UserMeta()&valueSummed != 0 {
@@ -56,9 +55,8 @@ func itemValue(item *badger.Item, whole bool, read func([]byte) error) error {
 	})
 }
 
-// rawValue passes an item's value to read as it is stored. Stored values are never
-// empty. On damaged files Badger answers with nothing, panics, or meets a memory
-// fault; all of these become errors.
+// rawValue calls read with an item's stored bytes, which are never empty. On corrupt files Badger may return an empty
+// value, panic or cause a memory fault, and rawValue turns each into an error.
 func rawValue(item *badger.Item, read func([]byte) error) (err error) {
 	reading := false
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))

@@ -11,9 +11,8 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// Rows are deleted by marks next to their segment, which itself never changes.
-// Marks are immutable and kept in pages of deletePageRows rows, so that adding
-// one copies one page and readers of older views are not disturbed.
+// A segment never changes, so its deletes are stored beside it as tombstones. They are kept in immutable pages of
+// deletePageRows rows. A delete copies one page, and does not disturb readers of older views.
 
 const (
 	deletePageRows = 512
@@ -21,10 +20,10 @@ const (
 	deletesVersion = 1
 )
 
-// deletePage is the marks of deletePageRows consecutive rows.
+// deletePage holds the tombstones of deletePageRows consecutive rows.
 type deletePage struct {
 	rows  [deletePageBits]uint64 // bitmap of the deleted rows
-	times []uint64               // when, in row order; a single one is for all of them
+	times []uint64               // delete timestamps in row order, or a single one for all rows
 	minTS uint64
 	maxTS uint64
 }
@@ -74,8 +73,7 @@ func (p *deletePage) deadAt(ts uint64) [deletePageBits]uint64 {
 	return out
 }
 
-// with returns the page with further rows deleted at ts. Rows that are marked
-// already keep their time.
+// with returns a copy of the page with more rows deleted at ts. Rows that are already deleted keep their timestamps.
 func (p *deletePage) with(added [deletePageBits]uint64, ts uint64) *deletePage {
 	out := &deletePage{rows: added, minTS: ts, maxTS: ts}
 	if p != nil {
@@ -190,7 +188,7 @@ func (d *DeleteBitmap) HasAny(rows Rows) bool {
 	return false
 }
 
-// Backdated is With for a timestamp before all others. Rows that are marked already take it too.
+// Backdated is With for a timestamp before all others, which also overrides those of already deleted rows.
 func (d *DeleteBitmap) Backdated(total int, rows []uint32, ts uint64) *DeleteBitmap {
 	if d == nil || !slices.ContainsFunc(rows, func(row uint32) bool { _, dead := d.DeletedAt(int(row)); return dead }) {
 		out, _ := d.With(total, rows, ts)

@@ -49,7 +49,7 @@ func LocateDense(segments []*Entry, set *rowid.Set, visit func(segment int, rows
 	return missing, roaring64.AndNot(set, &covered)
 }
 
-// positions returns the rows whose ids lie so far above FirstRow.
+// positions converts offsets from FirstRow to positions in the segment.
 func (s *Entry) positions(offsets Rows) Rows {
 	rows := make(Rows, (s.Meta.Rows+63)/64)
 	for offset := range offsets.All() {

@@ -150,9 +150,8 @@ func Find(manifest []*Entry, first uint64) *Entry {
 	return nil
 }
 
-// Locate finds the rows with the given ascending ids and passes them, by
-// segment, to visit; the slice is reused. It returns how many were not found:
-// compaction has dropped them.
+// Locate calls visit, once per segment, with the positions of the rows that have the given ascending ids. The slice is
+// reused. It returns the number of ids that no segment has, for example because compaction removed their rows.
 func Locate(manifest []*Entry, ids []uint64, visit func(segment int, rows []uint32)) (missing int) {
 	var rows []uint32
 	for len(ids) > 0 {

@@ -13,8 +13,8 @@ import (
 // Shares is the number of equal parts into which a HistorySegment's rows are divided by age.
 const Shares = 16
 
-// HistorySegment describes a segment whose rows are all deleted. Only reads of the past need
-// it. The ids and times of its rows stay on disk until then, as an encoded Entry. It is immutable.
+// HistorySegment describes a segment whose rows are all deleted, and which only historical reads need. Its row ids and
+// timestamps stay on disk, as an encoded Entry, until such a read. It is immutable.
 type HistorySegment struct {
 	ID    uint64
 	Meta  *segment.Meta // nil in the result of DecodeHistorySegment

@@ -25,7 +25,7 @@ const (
 	VersionHistory = 6
 	// Version is the newest format.
 	Version = VersionHistory
-	// sumVersion is from when on manifest records end with a checksum.
+	// sumVersion is the first version whose manifest records end with a checksum.
 	sumVersion = 3
 )
 

@@ -82,7 +82,7 @@ func (r *RowIDs) append(dst []int64, from, to int) []int64 {
 	return dst
 }
 
-// row finds, among so many rows, the one with an id that is not below the first.
+// row returns the position of an id in a segment with the given number of rows. The id must not be below the first.
 func (r *RowIDs) row(id uint64, rows int) (row int, ok bool) {
 	if id < r.runs[0].ID {
 		w, bit := (id-r.first)/64, (id-r.first)%64

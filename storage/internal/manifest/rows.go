@@ -40,7 +40,7 @@ func (r Rows) All() iter.Seq[uint32] {
 	}
 }
 
-// page returns the words of a page of delete marks.
+// page returns the words that correspond to one page of a delete bitmap.
 func (r Rows) page(number int) (words [deletePageBits]uint64) {
 	copy(words[:], r[min(number*deletePageBits, len(r)):])
 	return words

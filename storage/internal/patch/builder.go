@@ -37,7 +37,7 @@ const (
 
 // Costs, in units of one value of a fixed size in a patch.
 const (
-	// heavyValue is that of a key, or of a value of varying size.
+	// heavyValue is the cost of a key or of a variable-size value.
 	heavyValue = 4
 	// copyFactor applies to a copied value, which is also decoded and gathered.
 	copyFactor = 4

@@ -17,9 +17,8 @@ import (
 // Record is one pair of a Records group.
 type Record struct{ Key, Value []byte }
 
-// Records is a small ordered map for a state machine whose state is not table
-// rows. Updates carry the log index they stem from. Reads and updates are safe
-// for concurrent use; updates are the caller's to order.
+// Records is a small ordered map for a state machine whose state is not table rows. Each update carries its log index.
+// Records is safe for concurrent use, but the caller must order the updates.
 type Records struct {
 	db *kv.DB
 	id uint64
@@ -94,7 +93,7 @@ func (r *Records) Applied() uint64 {
 	return r.applied
 }
 
-// usable is why the group cannot be used, if so. The caller holds mu.
+// usable returns an error if the group cannot be used. The caller holds mu.
 func (r *Records) usable() error {
 	if r.err == nil && r.db.Closed() {
 		return kv.ErrClosed
@@ -189,7 +188,7 @@ func (r *Records) PrepareSnapshot() (*RecordsSnapshot, error) {
 	return &RecordsSnapshot{txn: r.db.Badger().NewTransaction(false), space: r.space}, nil
 }
 
-// Save writes the pinned state until it is through or stop is closed.
+// Save writes the pinned state, and fails if stop is closed.
 func (s *RecordsSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 	out, err := kv.NewSnapshotWriter(w, s.space, stop)
 	if err != nil {
@@ -201,7 +200,7 @@ func (s *RecordsSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 	return out.Finish()
 }
 
-// Release lets go of the pinned state; repeating it is fine.
+// Release unpins the state. It is idempotent.
 func (s *RecordsSnapshot) Release() { s.release.Do(s.txn.Discard) }
 
 // InstallSnapshot replaces the group by what Save wrote, durably. On an error

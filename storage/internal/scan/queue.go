@@ -64,7 +64,7 @@ func (q *queue) take() *scanUnit {
 	if i := q.next.Add(1) - 1; i < int64(len(q.units)) {
 		return q.ordered[i]
 	}
-	q.next.Store(int64(len(q.units))) // keeps the counter from running away
+	q.next.Store(int64(len(q.units))) // keeps the counter from growing without bound
 	for i := len(q.units) - 1; i >= 0; i-- {
 		if u := q.ordered[i]; u.next.Load() < u.end {
 			return u
@@ -78,8 +78,7 @@ func (u *scanUnit) claim() bool {
 	return u.next.CompareAndSwap(int64(u.from/segment.BlockRows), u.end)
 }
 
-// ScanStats says how much of a snapshot a scan looks at. What it does not read
-// holds, by bounds and key indexes, no row that the predicates may be true of.
+// ScanStats counts the part of a snapshot that a scan reads. Zone maps and key indexes have pruned the rest.
 type ScanStats struct {
 	Segments, SegmentsRead int
 	Blocks, BlocksRead     int // of a few thousand rows
@@ -117,8 +116,8 @@ func (s *Scanner) ScanStats() ScanStats {
 	return stats
 }
 
-// Progress is how many blocks the whole scan reads and how many of these are
-// taken by now. It may be asked at any time, also by other goroutines, unless Continue is used.
+// Progress returns how many blocks the whole scan has started, and how many it reads in all. Any goroutine may call it
+// at any time, unless Continue is used.
 func (s *Scanner) Progress() (done, blocks int) {
 	for _, u := range s.queue.units {
 		first := int64(u.from / segment.BlockRows)
@@ -128,10 +127,9 @@ func (s *Scanner) Progress() (done, blocks int) {
 	return done, blocks
 }
 
-// Parts is in how many runs of rows the whole scan is read: a segment each, or a
-// single row where keys are looked up.
+// Parts returns the number of units in the whole scan. A unit is part of a segment, or a single row in a point lookup.
 func (s *Scanner) Parts() int { return len(s.queue.units) }
 
-// Observer returns a scanner of the same rows that is only asked for figures, and for rows to give away.
-// Any goroutine may do that, whatever the other scanners do.
+// Observer returns a scanner of the same rows that serves only for statistics and for Give. Any goroutine may use it
+// while the other scanners run.
 func (s *Scanner) Observer() *Scanner { return &Scanner{queue: s.queue, scan: s.scan} }

@@ -55,7 +55,7 @@ type scan struct {
 	after      uint64 // if not 0, the scan returns the changes after this timestamp
 	columns    []int
 	rowIDs     bool
-	large      bool // more than the cache can hold next to anything else
+	large      bool // see cache.Cache.IsLarge
 	once       bool // see ScanOptions.Once
 	snap       Snapshot
 	db         *kv.DB
@@ -75,8 +75,8 @@ func (u *scanUnit) blocks() int {
 	return n
 }
 
-// scanUnit is the wanted rows of one segment. Scanners take a block at a time,
-// so those that run out of segments help with others' last ones.
+// scanUnit is the rows to read from one segment. Scanners claim one block at a time, so an idle scanner can steal
+// blocks from a unit that another has started.
 type scanUnit struct {
 	scan     *scan
 	segment  *manifest.Entry
@@ -104,7 +104,7 @@ type decodedUnit struct {
 	unkept  int64 // bytes that the cache does not keep
 }
 
-// sparseShare: units that want fewer than one row in so many are sparse.
+// A unit that needs fewer than 1/sparseShare of its segment's rows is sparse.
 const sparseShare = 4
 
 func newScanUnit(seg *manifest.Entry, from, to int, skip []bool) *scanUnit {
@@ -114,7 +114,7 @@ func newScanUnit(seg *manifest.Entry, from, to int, skip []bool) *scanUnit {
 	return u
 }
 
-// wanted is how many rows the unit has.
+// wanted returns the number of rows in the unit.
 func (u *scanUnit) wanted() int {
 	n := u.to - u.from
 	for b, skip := range u.skip {
@@ -157,7 +157,7 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	}
 	sc.trim()
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {
-		// What found the row has most of what it is read from at hand.
+		// The lookup has already fetched most of the data that this row needs.
 		u := sc.units[0]
 		if u.row, err = sc.rowsOf(planning, u, u.from, u.to); err != nil {
 			return nil, err
@@ -215,7 +215,7 @@ func (s *Scanner) show(columns []*encoding.Column, from, to int) []*columnar.Vec
 	return s.vectors
 }
 
-// gaplessShare: a block is passed on without its invisible rows if at least one row in so many is visible.
+// A block is compacted to its visible rows if at least 1/gaplessShare of them are visible.
 const gaplessShare = 8
 
 // closeGaps replaces the vectors of the windows by their visible rows, if all columns allow it.
@@ -253,7 +253,7 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		position := s.unit.next.Add(1) - 1
 		if position >= s.unit.end {
-			s.scan.letGo(s.unit) // a scan holds no more than it is reading
+			s.scan.release(s.unit) // a scan holds no more than it is reading
 			s.unit = nil
 			continue
 		}
@@ -373,8 +373,8 @@ func (s *scan) decoded(u *scanUnit) (*decodedUnit, error) {
 	return d, nil
 }
 
-// letGo of what a unit holds.
-func (s *scan) letGo(u *scanUnit) {
+// release frees the decoded columns that a unit holds.
+func (s *scan) release(u *scanUnit) {
 	if d := u.vectors.Swap(nil); d != nil {
 		s.snap.Hold(-d.unkept)
 	}

@@ -18,13 +18,11 @@ import (
 // batches do not cross blocks.
 const BlockRows = columnar.BatchRows
 
-// blockZone bounds the values of a block by eight bytes of what encodes them in
-// keys, as a number: those after the bytes that all values of the segment start
-// with. min above max means that there is no value.
+// blockZone is the zone map of one block. Each bound is eight bytes of a value's key encoding, as a number, taken after
+// the prefix that all values of the segment share. min is above max if the block has no value.
 //
-// For wordKeys types the eight bytes are the whole value. Those of other types
-// are cut, or filled up with zeros: values in order have words in order, but
-// different values may have the same word.
+// For wordKeys types, the eight bytes are the whole value. Other values are truncated or padded with zeros, which
+// preserves their order but may make different values equal.
 type blockZone struct{ min, max uint64 }
 
 func (z blockZone) empty() bool { return z.min > z.max }
@@ -54,9 +52,8 @@ func wordAt(key []byte, from int) uint64 {
 	return binary.BigEndian.Uint64(b[:])
 }
 
-// sharedBytes is how many bytes all encoded values within the bounds start with,
-// at least. A cut maximum ends in a byte that is above that of the values, and
-// the minimum is not: the bounds differ there at the latest.
+// sharedBytes returns the length of a prefix that all encoded values within the bounds share. A truncated maximum has
+// its last byte rounded up, so the bounds differ there at the latest.
 func (z *ZoneMap) sharedBytes(dt arrow.DataType) int {
 	n := 1 // the tag
 	if wordKeys(dt) {
@@ -177,9 +174,8 @@ func readBlockNulls(r *wire.Reader, rows int) []int {
 	return nulls
 }
 
-// blockWord is the word of an encoded value as the column's block zones have
-// them, or the side of all of the segment's values that it lies on: -1 below,
-// 1 above.
+// blockWord converts an encoded value to the form of the column's block zones. If the value lacks the segment's common
+// prefix, it returns a side instead: -1 for below all values, and 1 for above.
 func (c *ColumnMeta) blockWord(dt arrow.DataType, key []byte) (word uint64, side int) {
 	shared := c.Zone.sharedBytes(catalog.PhysicalType(dt))
 	prefix := c.Zone.min[:min(shared, len(c.Zone.min))]

@@ -26,18 +26,17 @@ const (
 	// maxFrequentKey is the longest key that is listed.
 	maxFrequentKey = 256
 
-	// One row in sixteen of a segment is looked at, within these bounds. More would
-	// be felt when small segments are encoded.
+	// A sample is one row in sixteen, within these bounds. A larger sample would slow down the encoding of small
+	// segments.
 	leastSample = 256
 	mostSample  = 2048
-	// One row in sampledShare of a sample has to have a value for it to be
-	// frequent, and at least sampledLeast rows, which chance hardly brings.
+	// A value is frequent if it occurs in 1/sampledShare of the sample and at least sampledLeast times, which is
+	// unlikely by chance.
 	sampledShare = 50
 	sampledLeast = 8
 )
 
-// A sampler finds the frequent values of a segment's columns. All of them are
-// looked at in the same rows.
+// A sampler finds the frequent values of a segment's columns. It samples the same rows in each column.
 type sampler struct {
 	of     int      // rows of the segment
 	rows   []int32  // the sample, ascending
@@ -62,8 +61,7 @@ func newSampler(rows int) *sampler {
 	}
 	for i := range s.rows {
 		from, to := i*rows/n, (i+1)*rows/n
-		// Values that come back after so many rows would look like the only ones
-		// if it was always the same row of a stride.
+		// Vary the position within each stride, or periodic data would bias the sample.
 		s.rows[i] = int32(from + int(mixWord(uint64(i))%uint64(to-from)))
 	}
 	return s
@@ -79,7 +77,7 @@ func (s *sampler) appendFrequent(dst []byte, v *columnar.Vector) []byte {
 	at := len(dst)
 	dst = append(dst, 0)
 	col := []*columnar.Vector{v}
-	for _, value := range s.standing() {
+	for _, value := range s.topValues() {
 		s.key = catalog.AppendKey(s.key[:0], col, int(value.row))
 		if len(s.key) > maxFrequentKey {
 			continue
@@ -146,11 +144,9 @@ func (s *sampler) count(v *columnar.Vector) {
 	}
 }
 
-// standing returns the values to list, the most frequent first. Where there are
-// too many, those that are hardly more frequent than the ones left out are left
-// out, too: other segments would list others of them, and all would seem rarer
-// than they are.
-func (s *sampler) standing() []sampledValue {
+// topValues returns the values to list, most frequent first. If there are too many, it also omits those that are barely
+// above the cut. Other segments would list different ones, and all of them would be undercounted.
+func (s *sampler) topValues() []sampledValue {
 	slices.SortFunc(s.often, func(a, b sampledValue) int {
 		return cmp.Or(cmp.Compare(b.count, a.count), cmp.Compare(a.row, b.row))
 	})

@@ -90,7 +90,7 @@ func (f *Filter) excludes(table *catalog.Table, m *Meta) bool {
 	}
 	at := m.ColumnIndex(table.ColumnID(f.column))
 	if at < 0 {
-		return false // the column is younger: its default may be anything
+		return false // the segment predates the column, whose default may be anything
 	}
 	c := &m.Columns[at]
 	switch f.op {
@@ -121,8 +121,8 @@ func (f *Filter) excludes(table *catalog.Table, m *Meta) bool {
 	return false
 }
 
-// covers reports that every value within the bounds satisfies the filter, so
-// looking for the first and the last one that does is idle.
+// covers reports whether every value within the bounds satisfies the filter, so a search for the matching range is
+// unnecessary.
 func (f *Filter) covers(z *ZoneMap) bool {
 	hasMin, hasMax := len(z.min) > 0, len(z.max) > 0
 	switch f.op {

@@ -58,7 +58,7 @@ func (f *Filter) Narrows(column int, z *ZoneMap) bool {
 // column must be sorted. appendKey appends the encoded value of a row.
 func (f *Filter) Narrow(appendKey func(dst []byte, row int) []byte, from, to int) (int, int) {
 	var key []byte
-	// below is how many of the rows are less than, or with equal at most, want.
+	// below counts the rows less than want, or with equal those at most want.
 	below := func(want []byte, equal bool) int {
 		return from + sort.Search(to-from, func(i int) bool {
 			key = appendKey(key[:0], from+i)

@@ -195,7 +195,7 @@ func appendShared(dst []byte, parts []SharedPart) []byte {
 	return dst
 }
 
-// readShared reads the shared parts of a segment that has so many in all. The first is always its own.
+// readShared reads the list of shared parts of a segment with all parts in total. Part 0 is never shared.
 func readShared(r *wire.Reader, all int) (parts []SharedPart) {
 	for range r.Count(uint64(min(max(all-1, 0), r.Len()))) {
 		parts = append(parts, SharedPart{PartID{r.Uvarint(), r.Count(math.MaxUint16)}, r.Count(math.MaxInt32)})
