@@ -151,13 +151,13 @@ func fillStruct(v *Vector, a *array.Struct) error {
 	return nil
 }
 
-// maxElements bounds the elements of a column's lists in one batch. Few bytes can
-// stand for any number of them: NULLs, runs, and lists that share elements.
+// maxElements bounds the list elements of a column in one batch. A small input can describe any number of elements,
+// through NULLs, runs, and lists that share elements.
 const maxElements = 1 << 26
 
 func tooManyElements() error {
 	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the lists of a column of one batch have more than %d elements", maxElements).
-		WithHint("send smaller batches")
+		WithHint("Send smaller batches.")
 }
 
 // fillList copies the element positions and converts the elements they span.
@@ -188,8 +188,7 @@ func fillList(v *Vector, a array.ListLike) error {
 	return nil
 }
 
-// represent changes how the values of a natural vector are held, within one
-// family of types and without loss.
+// represent converts a vector of NaturalType to another physical type of the same family, without loss.
 func represent(v *Vector, want arrow.DataType) (*Vector, error) {
 	if v.Type.ID() == arrow.NULL {
 		return NewNull(want, v.Len), nil
@@ -451,7 +450,7 @@ func isText(data []byte, offsets []int32) bool {
 	return true
 }
 
-// invalidText says what CheckUTF8 has against a value.
+// invalidText returns the reason why CheckUTF8 rejects a value.
 func invalidText(p []byte) string {
 	if utf8.Valid(p) {
 		return "a NUL character, which text cannot have"

@@ -281,8 +281,7 @@ func fromDictionary(a *array.Dictionary) (*Vector, error) {
 	return withDictionary(a, dict, keepsCodes(dict))
 }
 
-// keepsCodes reports whether codes of a dictionary tell its values apart and can
-// be kept in place of them.
+// keepsCodes reports whether a dictionary's codes can replace its values, which requires distinct entries.
 func keepsCodes(dict *Vector) bool {
 	return coltype.LayoutOf(dict.Type) == coltype.Bytes && dict.Valid == nil && dict.Dict == nil && !dict.Const && distinct(dict)
 }
@@ -330,12 +329,12 @@ type importedDict struct {
 	keep bool
 }
 
-// FromRecord is the function of that name.
+// FromRecord is like the function FromRecord, but reuses converted dictionaries.
 func (m *Importer) FromRecord(rec arrow.RecordBatch, schema *arrow.Schema) (*Batch, error) {
 	return fromRecord(rec, schema, m.column)
 }
 
-// column is natural for a column of a record.
+// column converts column i of a record to its NaturalType.
 func (m *Importer) column(i int, arr arrow.Array) (*Vector, error) {
 	a, ok := arr.(*array.Dictionary)
 	if !ok {
@@ -364,7 +363,7 @@ func distinct(dict *Vector) bool {
 	return len(seen) == dict.Len
 }
 
-// takeRows gathers rows and clears those that the outer bitmap calls null.
+// takeRows gathers rows, and sets to NULL those that the bitmap valid marks as NULL.
 func takeRows(values *Vector, rows []int32, valid []byte) (*Vector, error) {
 	v := Gather(values, rows, nil)
 	if v.Const {

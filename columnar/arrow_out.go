@@ -10,12 +10,10 @@ import (
 	"skein/sqlstate"
 )
 
-// ToArrow makes a record batch of the selected rows. The schema's fields pair
-// with the columns by position and may be physical or public types: decimal64
-// vectors widen to decimal128 fields, dictionaries are written out unless the
-// field is a dictionary of int32 indexes. What needs no conversion shares the
-// batch's memory, so the record is valid only as long as the batch is. The
-// caller releases it. JSON fields become utf8.
+// ToArrow makes a record batch of the selected rows. The schema's fields pair with the columns by position, and may
+// have physical or public types. decimal64 vectors widen to decimal128 fields, JSON fields become utf8, and
+// dictionaries are decoded unless the field is a dictionary of int32 indexes. Columns that need no conversion share the
+// batch's memory, so the record is valid only as long as the batch is. The caller releases it.
 func ToArrow(b *Batch, schema *arrow.Schema) (arrow.RecordBatch, error) {
 	if schema.NumFields() != len(b.Cols) {
 		return nil, sqlstate.New(sqlstate.InternalError, "a batch of %d columns does not match a schema of %d fields", len(b.Cols), schema.NumFields())

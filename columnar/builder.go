@@ -66,7 +66,7 @@ func (b *Builder) Type() arrow.DataType { return b.v.Type }
 // Len is the number of values appended since the last Reset or Finish.
 func (b *Builder) Len() int { return b.v.Len }
 
-// Grow makes room for so many more values, if they have a fixed width.
+// Grow reserves room for more values, if they have a fixed width.
 func (b *Builder) Grow(values int) {
 	if size := len(b.v.Data) + values*b.width; size > cap(b.v.Data) {
 		b.v.Data = append(alloc.Uncleared[byte](size)[:0], b.v.Data...)
@@ -187,7 +187,7 @@ func (b *Builder) AppendBytes(p []byte) error {
 
 func errTooLarge() error {
 	return sqlstate.New(sqlstate.ProgramLimitExceeded, "a column of one batch exceeds 2 GiB").
-		WithHint("send smaller batches")
+		WithHint("Send smaller batches.")
 }
 
 // AppendRow appends one row of a vector of the same type. A short decimal may be in

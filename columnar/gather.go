@@ -68,7 +68,7 @@ func Gather(v *Vector, sel []int32, dst *Vector) *Vector {
 	}
 	reuse := *dst
 	if reuse.Const {
-		reuse = Vector{} // its buffers belong to somebody else
+		reuse = Vector{} // dst does not own its buffers
 	}
 	*dst = Vector{Type: v.Type, Len: len(sel)}
 	if v.Valid != nil {
@@ -136,8 +136,8 @@ func gatherFixed(dst, src []byte, width int, sel []int32) {
 	}
 }
 
-// gatherStrings panics past 2 GiB of text, as the offsets cannot tell more; a
-// batch of BatchRows rows is far below that.
+// gatherStrings panics beyond 2 GiB of text, which int32 offsets cannot address. A batch of BatchRows rows is far below
+// that.
 func gatherStrings(dst, v *Vector, sel []int32, reuse *Vector) {
 	dst.Offsets = resizeSlice(reuse.Offsets, len(sel)+1)
 	dst.Offsets[0] = 0
@@ -214,7 +214,7 @@ func (v *Vector) Slice(from, to int) *Vector {
 	return s
 }
 
-// SliceTo makes s what Slice returns.
+// SliceTo is Slice with the result stored in s.
 func (v *Vector) SliceTo(s *Vector, from, to int) {
 	*s = *v
 	s.Len = to - from
@@ -250,9 +250,8 @@ func sliceBits(bits []byte, from, n int) []byte {
 	return out
 }
 
-// Concat returns the rows of all vectors one after another in fresh memory. All
-// must have the type dt. A dictionary that all of them share is kept, others
-// are written out.
+// Concat returns the rows of all vectors, in order, in new memory. All must have the type dt. It keeps a dictionary
+// that all of them share, and decodes any other.
 func Concat(dt arrow.DataType, vectors []*Vector) (*Vector, error) {
 	if d := sharedDict(vectors); d != nil {
 		return concatCodes(dt, vectors, d), nil

@@ -9,9 +9,8 @@ import (
 	"skein/internal/base/coltype"
 )
 
-// Packing tells how integers are kept in fewer bytes: as unsigned differences from
-// Base, little-endian, in Width bytes each. The zero Packing is that of integers as
-// they are.
+// Packing describes a frame-of-reference encoding: each integer is stored as its unsigned difference from Base, in
+// Width little-endian bytes. The zero Packing means unpacked integers.
 type Packing struct {
 	Base  int64
 	Width int // 1, 2 or 4, and less than the integers' own
@@ -26,8 +25,8 @@ func Packable(dt arrow.DataType) bool {
 	return false
 }
 
-// Range is the least and the greatest of the values at sel, or of all where sel is
-// nil. Of none, low is above high.
+// Range returns the minimum and maximum of the values at sel, or of all values if sel is nil. Without values, low is
+// above high.
 func Range[T int32 | int64](values []T, sel []int32) (low, high int64) {
 	low, high = math.MaxInt64, math.MinInt64
 	if sel == nil {
@@ -57,8 +56,8 @@ func PackedWidth(low, high int64) int {
 	return 8
 }
 
-// Pack fills dst with the values at sel, or with all where sel is nil. It reports
-// whether all of them fit; what dst holds is of no use otherwise.
+// Pack fills dst with the values at sel, or with all values if sel is nil. It reports whether all of them fit. If not,
+// the content of dst is unspecified.
 func Pack[T int32 | int64](dst []byte, values []T, sel []int32, p Packing) bool {
 	switch p.Width {
 	case 1:
@@ -110,20 +109,20 @@ func unpackFrom[W uint8 | uint16 | uint32, T int32 | int64](values []T, packed [
 	}
 }
 
-// packedAs is memory as integers. They may lie at any address: amd64 and arm64 read them there.
+// packedAs reinterprets bytes as integers. They may be unaligned, which amd64 and arm64 allow.
 func packedAs[W uint16 | uint32](b []byte) []W {
 	return unsafe.Slice((*W)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/int(unsafe.Sizeof(W(0))))
 }
 
-// PackedBatch is a batch without a selection whose integers may be packed: the Data of
-// such a column is what Pack made. Only an Unpacker and who knows that may read it.
+// PackedBatch is a batch without a selection whose integer columns may be packed. The Data of such a column is the
+// output of Pack, so ordinary code must read the batch through an Unpacker.
 type PackedBatch struct {
 	Batch
 	Packed []Packing // by column; nil where none is packed
 }
 
-// Unpacker makes the rows of packed batches readable. Integers go to memory of its
-// own, the rest is shared with the batch.
+// Unpacker decodes the rows of packed batches. It unpacks integers into its own memory, and shares the other columns
+// with the batch.
 type Unpacker struct {
 	out    Batch
 	memory [][]uint64 // by column

@@ -9,16 +9,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
-// Validate checks that an array that somebody else has made is sound: its
-// buffers are as long as they must be, and offsets, indices and run ends lie
-// within what they refer to. Only then may FromArrow read it. That texts are
-// UTF-8 is for CheckUTF8 to see, where the layout allows it to be told apart.
+// Validate checks an untrusted array before FromArrow may read it: its buffers must be long enough, and its offsets,
+// indices and run ends in range. For the layouts that allow it, checking UTF-8 is left to CheckUTF8.
 func Validate(arr arrow.Array) error {
 	switch a := arr.(type) {
 	case array.ExtensionArray:
 		return Validate(a.Storage())
 	case *array.Null:
-		return nil // it has no buffers, which the library's check takes for a mistake
+		return nil // it has no buffers, which arrow-go's validation rejects
 	case *array.Dictionary:
 		if err := array.Validate(a); err != nil {
 			return err
@@ -35,7 +33,7 @@ func Validate(arr arrow.Array) error {
 		}
 		return validateOffsets(a.ValueOffsets())
 	}
-	if data, changed := spellNulls(arr.Data()); changed {
+	if data, changed := addNullBitmaps(arr.Data()); changed {
 		defer data.Release()
 		arr = array.MakeFromData(data)
 		defer arr.Release()
@@ -43,16 +41,15 @@ func Validate(arr arrow.Array) error {
 	return array.ValidateFull(arr)
 }
 
-// spellNulls gives arrays of type null within others the validity buffer that
-// the library's check wants of them and Arrow's format has none for. Data that it
-// changed is the caller's to release.
-func spellNulls(data arrow.ArrayData) (_ arrow.ArrayData, changed bool) {
+// addNullBitmaps adds a validity buffer to nested arrays of type null. The Arrow format has none for them, but
+// arrow-go's validation requires one. If the data changed, the caller releases the result.
+func addNullBitmaps(data arrow.ArrayData) (_ arrow.ArrayData, changed bool) {
 	if data.DataType().ID() == arrow.NULL {
 		return array.NewData(arrow.Null, data.Len(), []*memory.Buffer{nil}, nil, data.Len(), 0), true
 	}
 	children := slices.Clone(data.Children())
 	for i, c := range children {
-		if spelled, ok := spellNulls(c); ok {
+		if spelled, ok := addNullBitmaps(c); ok {
 			defer spelled.Release()
 			children[i], changed = spelled, true
 		}
@@ -63,8 +60,7 @@ func spellNulls(data arrow.ArrayData) (_ arrow.ArrayData, changed bool) {
 	return array.NewData(data.DataType(), data.Len(), data.Buffers(), children, data.NullN(), data.Offset()), true
 }
 
-// validateOffsets checks those between the first and the last, whose place in
-// the text buffer the basic check has looked at.
+// validateOffsets checks the inner offsets. Arrow's basic validation checks only the first and the last.
 func validateOffsets[T int32 | int64](offsets []T) error {
 	if offsets[0] < 0 {
 		return fmt.Errorf("the first text starts at byte %d", offsets[0])

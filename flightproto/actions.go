@@ -2,10 +2,9 @@ package flightproto
 
 import "skein/catalog"
 
-// Names of the actions of a worker. Bodies and results are frames around the
-// messages of skein.proto named alike, but for ActionStatus, whose body is an
-// envelope and whose result is a WorkerStatus as JSON. Each has one result, but for
-// ActionMeta, see EncodeMeta.
+// Names of a worker's actions. Their bodies and results are frames around the matching messages of skein.proto.
+// ActionStatus is an exception: its body is an envelope, and its result a WorkerStatus as JSON. Each action has one
+// result, except ActionMeta (see EncodeMeta).
 const (
 	ActionStart    = "skein.start"
 	ActionCancel   = "skein.cancel"
@@ -22,7 +21,7 @@ const (
 	ActionStatus            = "skein.status"
 )
 
-// WorkerStatus is what ActionStatus tells about a worker.
+// WorkerStatus is the result of ActionStatus.
 type WorkerStatus struct {
 	Node            catalog.NodeID `json:"node"`
 	Version         uint32         `json:"protocol_version"`
@@ -35,8 +34,8 @@ type WorkerStatus struct {
 	Tablets         []TabletStatus `json:"tablets"`      // ascending by id
 	// Build is the version of the program.
 	Build string `json:"build,omitempty"`
-	// MetaLeader leads the meta group as far as the worker knows, 0 if it knows of
-	// none; MetaApplied is the index of the group's log that it has applied.
+	// MetaLeader is the meta group's leader as this worker sees it, or 0. MetaApplied is the last index of that group's
+	// log that the worker has applied.
 	MetaLeader  catalog.NodeID `json:"meta_leader,omitempty"`
 	MetaApplied uint64         `json:"meta_applied,omitempty"`
 	// FreeBytes is the free space on the data volume, and VolumeBytes that plus the used space, or
@@ -44,7 +43,7 @@ type WorkerStatus struct {
 	FreeBytes   int64 `json:"free_bytes,omitempty"`
 	VolumeBytes int64 `json:"volume_bytes,omitempty"`
 	LowDisk     bool  `json:"low_disk,omitempty"`
-	// Seen is when each node was last heard of, in Unix milliseconds.
+	// Seen is the time of the last contact with each node, in Unix milliseconds.
 	Seen map[catalog.NodeID]int64 `json:"seen,omitempty"`
 }
 

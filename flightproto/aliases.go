@@ -175,10 +175,10 @@ func EncodeSchema(s *arrow.Schema) (*pb.Schema, error) { return plancodec.Encode
 // DecodeSchema calls [plancodec.DecodeSchema].
 func DecodeSchema(s *pb.Schema) (*arrow.Schema, error) { return plancodec.DecodeSchema(s) }
 
-// Cache keeps the values used last, within a number of entries and of bytes.
+// Cache is an LRU cache, bounded in entries and in bytes.
 type Cache[K comparable, V any] struct{ *lru.Cache[K, V] }
 
-// CacheStats tells what a Cache holds and has done.
+// CacheStats holds the size and the counters of a Cache.
 type CacheStats = lru.CacheStats
 
 // NewCache returns an empty cache of at least one entry.

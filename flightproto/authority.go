@@ -31,13 +31,13 @@ const (
 	envelopeHeader = envelopePrefix + sha256.Size
 )
 
-// Subjects of envelopes that are about no query or transaction.
+// Subjects of envelopes that do not belong to a query or transaction.
 const (
 	SubjectMeta   = "meta"
 	SubjectStatus = "status"
 )
 
-// RoleSuperuser is the role, in envelopes, of users who may end what others run.
+// RoleSuperuser is the role, in an envelope, of a user who may cancel other users' work.
 const RoleSuperuser = "superuser"
 
 // clusterKeyID names the key that is made from the cluster's secret.
@@ -46,14 +46,13 @@ const clusterKeyID = 0
 // skew is by how much the clocks of a cluster's machines may differ.
 const skew = 10 * time.Second
 
-// Claims are what an envelope vouches for.
+// Claims are the signed content of an envelope.
 type Claims struct {
 	User    string
 	Roles   []string
 	Subject string // id of a query or transaction, or one of the Subjects
 	Expires time.Time
-	// Pull is the one exchange that a client may pull with it, and that is all;
-	// empty in what nodes hold.
+	// Pull restricts a client's envelope to pulling this one exchange. It is empty in the envelopes of nodes.
 	Pull string
 	// Coverage limits the data that may be touched. Nil is no limit.
 	Coverage *Coverage
@@ -69,20 +68,20 @@ type Authority struct {
 	now     func() time.Time
 
 	mu    sync.Mutex
-	ready []*readyKey // in the order of their first use, at most maxReady
+	ready []*cachedKey // in order of first use; at most maxCachedKeys
 }
 
-// readyKey keeps the HMACs of one secret, which are quicker to reset than to make.
-type readyKey struct {
+// cachedKey pools the HMAC states of one secret, which are cheaper to reset than to create.
+type cachedKey struct {
 	secret []byte
 	hashes sync.Pool
 }
 
-// maxReady bounds them; a cluster has fewer keys at a time.
-const maxReady = 8
+// maxCachedKeys exceeds the number of keys that a cluster has at one time.
+const maxCachedKeys = 8
 
-// keyed returns what is ready for a secret.
-func (a *Authority) keyed(secret []byte) *readyKey {
+// keyed returns the cachedKey of a secret.
+func (a *Authority) keyed(secret []byte) *cachedKey {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, k := range a.ready {
@@ -90,8 +89,8 @@ func (a *Authority) keyed(secret []byte) *readyKey {
 			return k
 		}
 	}
-	k := &readyKey{secret: secret, hashes: sync.Pool{New: func() any { return hmac.New(sha256.New, secret) }}}
-	if len(a.ready) == maxReady {
+	k := &cachedKey{secret: secret, hashes: sync.Pool{New: func() any { return hmac.New(sha256.New, secret) }}}
+	if len(a.ready) == maxCachedKeys {
 		a.ready = a.ready[1:]
 	}
 	a.ready = append(a.ready, k)
@@ -99,7 +98,7 @@ func (a *Authority) keyed(secret []byte) *readyKey {
 }
 
 // mac appends the HMAC of an envelope to out.
-func (k *readyKey) mac(out, envelope []byte) []byte {
+func (k *cachedKey) mac(out, envelope []byte) []byte {
 	h := k.hashes.Get().(hash.Hash)
 	h.Reset()
 	h.Write(envelope[:envelopePrefix])
@@ -109,9 +108,8 @@ func (k *readyKey) mac(out, envelope []byte) []byte {
 	return out
 }
 
-// NewAuthority returns an authority that takes its keys from a function, the
-// newest last. Secret is what the operator gave all nodes to know each other by;
-// "" is none. Now is the wall clock.
+// NewAuthority returns an authority. keys returns the signing keys, the newest last. secret is the cluster secret by
+// which nodes authenticate each other, or "" for none. now is the wall clock.
 func NewAuthority(keys func() []catalog.SigningKey, secret string, now func() time.Time) *Authority {
 	a := &Authority{keys: keys, now: now}
 	if secret != "" {
@@ -122,8 +120,7 @@ func NewAuthority(keys func() []catalog.SigningKey, secret string, now func() ti
 	return a
 }
 
-// Closed reports whether metadata, which holds the keys, is for those only who
-// know the cluster's secret.
+// Closed reports whether reading the metadata, which holds the keys, requires the cluster secret.
 func (a *Authority) Closed() bool { return a.cluster != nil }
 
 // Sign makes an envelope with the newest key, or with the cluster's secret
@@ -140,8 +137,8 @@ func (a *Authority) Sign(c Claims) ([]byte, error) {
 	return a.sign(keys[len(keys)-1], c)
 }
 
-// SignMeta makes the envelope of a request to the meta group, which is how a
-// node gets the keys: nil where it has none and no secret.
+// SignMeta makes the envelope of a request to the meta group, by which a node gets the keys. It returns nil if the node
+// has neither a key nor a secret.
 func (a *Authority) SignMeta(user string) ([]byte, error) {
 	c := Claims{User: user, Subject: SubjectMeta, Expires: a.now().Add(time.Minute)}
 	if a.cluster != nil {
@@ -172,10 +169,9 @@ func (a *Authority) sign(key catalog.SigningKey, c Claims) ([]byte, error) {
 	return out, nil
 }
 
-// Verify checks an envelope for a subject and returns what it vouches for. Errors
-// are *UnknownKeyError, *SizeError, or have SQLSTATE 28000 where the envelope is
-// not one of this cluster and 42501 where it is one, but not for this. One that was
-// made for a client is for no subject, see VerifyTicket.
+// Verify checks an envelope for a subject and returns its claims. It fails with an *UnknownKeyError or a *SizeError,
+// with SQLSTATE 28000 if this cluster did not sign the envelope, and with 42501 if the subject differs. A client's
+// envelope matches no subject: see VerifyTicket.
 func (a *Authority) Verify(subject string, envelope []byte) (*Claims, error) {
 	return a.verify(subject, "", envelope)
 }
@@ -195,8 +191,7 @@ func (a *Authority) verify(subject, pull string, envelope []byte) (*Claims, erro
 	return c, nil
 }
 
-// Open checks that an envelope is one of this cluster and has not expired, whatever
-// it is for. Errors are those of Verify.
+// Open checks that this cluster signed an envelope and that it has not expired, for any subject. It fails like Verify.
 func (a *Authority) Open(envelope []byte) (*Claims, error) {
 	switch n := len(envelope); {
 	case n == 0:

@@ -35,9 +35,9 @@ func PhysicalSchema(s *arrow.Schema) *arrow.Schema {
 type BatchWriter struct {
 	schema   *arrow.Schema
 	payloads *payloadWriter
-	small    gathered
-	codes    bool          // texts may be sent as dictionaries
-	dicts    *dictionaries // of a stream that does so
+	small    coalescer
+	codes    bool          // text may be sent dictionary-encoded
+	dicts    *dictionaries // nil unless the stream sends dictionaries
 	packs    bool          // integers may be sent in fewer bytes
 	unpacked columnar.Unpacker
 	divert   func(arrow.RecordBatch) error // takes the records instead of payloads
@@ -45,8 +45,8 @@ type BatchWriter struct {
 	rows     int64
 }
 
-// NewBatchWriter starts a stream of batches of the given physical schema. The
-// descriptor, if not nil, rides on the first message.
+// NewBatchWriter starts a stream of batches of the given physical schema. The descriptor, if not nil, is sent with the
+// first message.
 func NewBatchWriter(to flight.DataStreamWriter, schema *arrow.Schema, descriptor *flight.FlightDescriptor) *BatchWriter {
 	encoded := NewStreamSchema(schema)
 	encoded.private = true
@@ -58,10 +58,9 @@ func NewStreamWriter(to flight.DataStreamWriter, schema *StreamSchema, descripto
 	return &BatchWriter{schema: schema.schema, payloads: newPayloadWriter(to, schema, descriptor)}
 }
 
-// SendDictionaries lets texts that come with dictionaries be sent with them: the
-// reader must be one that takes them (Ticket.dictionaries). It is called before
-// the first Write; such a stream carries no metadata, and its small batches are
-// not gathered, which would spell their texts out.
+// SendDictionaries keeps dictionary-encoded text encoded on the wire. The reader must support that
+// (Ticket.dictionaries). Call it before the first Write. Such a stream carries no metadata, and does not coalesce small
+// batches, because that would decode them.
 func (w *BatchWriter) SendDictionaries() { w.codes = true }
 
 // Divert passes each record that would be a message to f, which must not keep it. The writer then
@@ -70,21 +69,20 @@ func (w *BatchWriter) Divert(f func(arrow.RecordBatch) error) {
 	w.divert, w.payloads.schemaSent = f, true
 }
 
-// Pack lets integers be sent in fewer bytes where that saves much: the reader must be
-// one that takes them (Ticket.packed).
+// Pack enables integer packing where it saves many bytes. The reader must support that (Ticket.packed).
 func (w *BatchWriter) Pack() { w.packs, w.payloads.packs = true, true }
 
-// NewPullWriter starts the answer to a pull, which EndPull ends. It has no schema in
-// front, for the reader knows it, and its last batch waits for the end.
+// NewPullWriter starts the response to a pull, which EndPull ends. It sends no schema, because the reader has it, and
+// holds back the last batch until the end.
 func NewPullWriter(to flight.DataStreamWriter, schema *StreamSchema) *BatchWriter {
 	w := NewStreamWriter(to, schema, nil)
 	w.payloads.schemaSent, w.payloads.holds = true, true
 	return w
 }
 
-// NewLocalWriter starts the answer of a LocalPuller, which has no schema in front.
+// NewLocalWriter starts the response of a LocalPuller. It sends no schema.
 func NewLocalWriter(to flight.DataStreamWriter, schema *StreamSchema) *BatchWriter {
-	if rows, ok := to.(*keptRows); ok {
+	if rows, ok := to.(*bufferedRows); ok {
 		rows.schema = schema.schema
 	}
 	w := NewStreamWriter(to, schema, nil)
@@ -92,10 +90,9 @@ func NewLocalWriter(to flight.DataStreamWriter, schema *StreamSchema) *BatchWrit
 	return w
 }
 
-// Write sends the selected rows of a batch, in several messages when it is
-// large, and keeps no reference to it. Small batches are gathered; Close,
-// WriteMetadata and Forward send what was. Errors of the transport are returned
-// as it gave them.
+// Write sends the selected rows of a batch, in several messages if it is large, and keeps no reference to it. It
+// buffers and coalesces small batches, which Close, WriteMetadata and Forward flush. It returns transport errors
+// unchanged.
 func (w *BatchWriter) Write(b *columnar.Batch) error {
 	w.rows += int64(b.Rows())
 	if w.codes || !w.small.takes(b, w.schema) {
@@ -115,28 +112,26 @@ func (w *BatchWriter) Write(b *columnar.Batch) error {
 	return nil
 }
 
-// Gather says that the rows to come are few and come soon, so that the first ones
-// may wait for the others.
+// Gather declares that few rows will follow, and soon, so that even the first ones may be buffered.
 func (w *BatchWriter) Gather() { w.small.sent = max(w.small.sent, largeRows) }
 
-// ForClient says that the messages go to a client, which pays more for each than a node does. The
-// batches of a large result then share messages.
+// ForClient declares that the messages go to a client, for which each costs more than for a node. The batches of a
+// large result then share messages.
 func (w *BatchWriter) ForClient() { w.small.forClient = true }
 
-// flush sends the batches gathered.
+// flush sends the buffered batches.
 func (w *BatchWriter) flush() error {
 	b := w.small.take()
 	if b == nil {
 		return nil
 	}
-	w.payloads.lent = w.small.columns // they fit one message
+	w.payloads.zeroCopy = w.small.columns // they fit one message
 	err := w.write(b, nil)
-	w.small.columns, w.payloads.lent = w.payloads.lent, nil
+	w.small.columns, w.payloads.zeroCopy = w.payloads.zeroCopy, nil
 	return err
 }
 
-// WriteLast is Write for the last rows of a portion: what was gathered and these
-// rows are sent at once, and the last message carries the metadata.
+// WriteLast is Write for the last rows of a page. It flushes at once, and the last message carries the metadata.
 func (w *BatchWriter) WriteLast(b *columnar.Batch, metadata []byte) error {
 	if err := w.flush(); err != nil {
 		return err
@@ -163,7 +158,7 @@ func (w *BatchWriter) write(b *columnar.Batch, metadata []byte) error {
 	}
 	defer record.Release()
 	if !w.payloads.schema.private && !w.codes && !w.packs { // Only nodes take dictionaries and packed integers.
-		record = nullslot.Clear(record, w.payloads.lent != nil) // Gathered rows are the writer's own.
+		record = nullslot.Clear(record, w.payloads.zeroCopy != nil) // The writer owns coalesced rows, so it may clear them in place.
 		defer record.Release()
 	}
 	if len(w.payloads.ready) > 0 && recordBytes(record) > targetMessageBytes {
@@ -213,9 +208,8 @@ func (w *BatchWriter) Close() error {
 	return w.payloads.sendSchema()
 }
 
-// Trailer is the end marker of a stream that was closed: sent behind the
-// messages, it proves to Stream and Forwarder that all of them came. Messages
-// that were forwarded do not count.
+// Trailer returns the end marker of a closed stream. It follows the messages, and lets Stream and Forwarder verify that
+// all of them arrived. Forwarded messages do not count.
 func (w *BatchWriter) Trailer() metadata.MD { return w.payloads.sent.trailer() }
 
 // Rows returns the number of rows that Write was given.
@@ -226,15 +220,15 @@ func (w *BatchWriter) Rows() int64 { return w.rows }
 type BatchReader struct {
 	schema   *arrow.Schema
 	expect   expectation
-	from     *counted
+	from     *countingReader
 	reader   *flight.Reader
 	importer columnar.Importer
 	metadata []byte
 	done     bool
 
-	batch *columnar.PackedBatch // of a stream that may be packed: what came last,
-	at    int                   // how many of its rows were returned, and
-	rows  columnar.Unpacker     // those that were last
+	batch *columnar.PackedBatch // for a stream that may be packed: the last batch received
+	at    int                   // how many of its rows were returned
+	rows  columnar.Unpacker     // holds the rows returned last
 }
 
 // NewBatchReader reads batches of the given physical schema. Nothing is
@@ -244,25 +238,25 @@ func NewBatchReader(from flight.DataStreamReader, schema *arrow.Schema) *BatchRe
 	for _, f := range schema.Fields() {
 		plain = plain && columnar.Width(f.Type) > 0
 	}
-	return &BatchReader{schema: schema, from: &counted{from: from, check: arrowipc.NewDataCheck(wire.MaxMessageBytes), plain: plain}}
+	return &BatchReader{schema: schema, from: &countingReader{from: from, check: arrowipc.NewDataCheck(wire.MaxMessageBytes), plain: plain}}
 }
 
-// counted counts the messages that it passes on, unpacks those that are packed, and
-// refuses those for which Arrow's reader would allocate more than a message may have.
-type counted struct {
+// countingReader counts the messages that it passes on, and unpacks packed ones. It rejects a message for which Arrow's
+// reader would allocate more than the size limit.
+type countingReader struct {
 	from    flight.DataStreamReader
 	check   *arrowipc.DataCheck
 	came    tally
 	unpacks bool // bodies may be packed
-	plain   bool // all columns have values of one size, and Arrow's reader looks at none
-	// What the last packed batch consists of. The next one takes the memory: whoever
-	// asks for that has done with the one before.
+	plain   bool // all columns have a fixed width, so Arrow's reader does not read their values
+	// The buffers of the last packed batch. The next batch reuses them, because by then the caller is done with this
+	// one.
 	packed   []byte
 	unpacked unpacker
 }
 
 // Recv implements flight.DataStreamReader.
-func (c *counted) Recv() (*flight.FlightData, error) {
+func (c *countingReader) Recv() (*flight.FlightData, error) {
 	c.free()
 	data, err := c.from.Recv()
 	if err != nil {
@@ -280,7 +274,7 @@ func (c *counted) Recv() (*flight.FlightData, error) {
 	return data, nil
 }
 
-func (c *counted) unpack(data *flight.FlightData) error {
+func (c *countingReader) unpack(data *flight.FlightData) error {
 	command := data.FlightDescriptor.Cmd
 	size, n := binary.Uvarint(command)
 	if n != len(command) {
@@ -297,7 +291,7 @@ func (c *counted) unpack(data *flight.FlightData) error {
 }
 
 // free gives the memory of the last packed message back.
-func (c *counted) free() {
+func (c *countingReader) free() {
 	if c.packed == nil {
 		return
 	}
@@ -317,16 +311,14 @@ func (r *BatchReader) Schema() *arrow.Schema { return r.schema }
 // Metadata is the app_metadata of the newest message, nil if it had none.
 func (r *BatchReader) Metadata() []byte {
 	if r.batch != nil && r.at < r.batch.Len {
-		return nil // it is behind the rows that are left
+		return nil // the metadata applies only after the remaining rows
 	}
 	return r.metadata
 }
 
-// Next returns the next batch, nil at the end of the stream. The batch is the
-// caller's to keep, its memory is neither reused nor freed by hand, but for those of
-// streams that may be packed: they are valid until the next call. Errors of the
-// transport are returned as it gave them; a stream of another schema is a
-// sqlstate.ProtocolViolation.
+// Next returns the next batch, or nil at the end of the stream. The caller may keep the batch, unless the stream may be
+// packed: then it is valid until the next call. Transport errors are returned unchanged. A stream with another schema
+// is a sqlstate.ProtocolViolation.
 func (r *BatchReader) Next() (*columnar.Batch, error) {
 	if r.done {
 		return nil, nil
@@ -362,9 +354,8 @@ func (r *BatchReader) Next() (*columnar.Batch, error) {
 	}
 }
 
-// takePacked makes a record of a stream that may be packed the current batch. Where no
-// column has texts, integers that are not converted stay packed until their rows are
-// asked for.
+// takePacked makes a record of a possibly packed stream the current batch. If no column is text, the integers that need
+// no conversion stay packed until their rows are read.
 func (r *BatchReader) takePacked(record arrow.RecordBatch) error {
 	packed := make([]packedColumn, record.NumCols())
 	for i, column := range record.Columns() {
@@ -393,8 +384,8 @@ func (r *BatchReader) takePacked(record arrow.RecordBatch) error {
 // buffered reports whether the current batch has rows left.
 func (r *BatchReader) buffered() bool { return !r.done && r.batch != nil && r.at < r.batch.Len }
 
-// slice returns the next rows of the current batch, as many as operators like to work
-// on: what is unpacked for them is then in the processor's cache.
+// slice returns the next rows of the current batch, one operator batch at a time, so that the unpacked values stay in
+// the CPU cache.
 func (r *BatchReader) slice() *columnar.Batch {
 	from := r.at
 	r.at = min(from+columnar.BatchRows, r.batch.Len)
@@ -422,7 +413,7 @@ func (r *BatchReader) end(err error) error {
 	return err
 }
 
-// Close releases what the reader holds; the transport's stream is its owner's.
+// Close releases the reader's memory. It does not close the transport's stream.
 func (r *BatchReader) Close() {
 	r.done = true
 	r.from.free()
@@ -432,8 +423,8 @@ func (r *BatchReader) Close() {
 	}
 }
 
-// checkSchema compares types by position: names and nullability were agreed on
-// in the plan. Texts may come with dictionaries.
+// checkSchema compares only the types, by position, because the plan fixes names and nullability. Text may be
+// dictionary-encoded.
 func checkSchema(got, want *arrow.Schema) error {
 	if got.NumFields() != want.NumFields() {
 		return sqlstate.New(sqlstate.ProtocolViolation, "stream has %d columns, expected %d", got.NumFields(), want.NumFields())
@@ -449,8 +440,7 @@ func checkSchema(got, want *arrow.Schema) error {
 	return nil
 }
 
-// withContext runs a blocking step of a stream so that ctx, when it is not the
-// stream's own, ends the stream by cancel.
+// withContext runs a blocking step of a stream. If ctx is not the stream's own context, its end calls cancel.
 func withContext(ctx context.Context, cancel context.CancelFunc, step func() error) error {
 	if ctx.Done() == nil {
 		return step()

@@ -8,7 +8,7 @@ type frames struct{}
 
 // Get implements mem.BufferPool.
 func (frames) Get(length int) *[]byte {
-	if length <= 4<<10 { // which gRPC has buffers for
+	if length <= 4<<10 { // gRPC's own pool serves these sizes
 		return mem.DefaultBufferPool().Get(length)
 	}
 	return bodyPool.Get(length)

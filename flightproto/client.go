@@ -48,7 +48,7 @@ func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(newCodec()),
 		grpc.ChainStreamInterceptor(announceVersion),
-		// Goroutines that stay save growing a new stack for every call.
+		// Long-lived goroutines avoid growing a new stack for every call.
 		grpc.NumStreamWorkers(streamWorkers),
 		grpc.MaxRecvMsgSize(maxGRPCMessage),
 		grpc.MaxSendMsgSize(maxGRPCMessage),
@@ -92,11 +92,10 @@ type Conn struct {
 	liveness *liveness
 }
 
-// Dial makes a client of the worker at host:port; the connection is made when
-// first used and again whenever it is lost. Without options it is plaintext;
-// options are applied after the defaults. Calls to a worker whose
-// compatibility version is not adjacent are not sent: they fail with 57P03 and the reason Unavailable.
-// Calls to a worker that gives no sign of life for HungAfter fail with 08006 and the same reason.
+// Dial returns a client of the worker at host:port. It connects on first use, and reconnects after a loss. The
+// connection is plaintext unless opts, which follow the defaults, say otherwise. Calls to a worker of a non-adjacent
+// compatibility version are not sent, and fail with 57P03. Calls to a worker that is unresponsive for HungAfter fail
+// with 08006. Both errors have the reason Unavailable.
 func Dial(address string, opts ...grpc.DialOption) (*Conn, error) {
 	return dial(address, usualTimeout, opts)
 }
@@ -147,8 +146,8 @@ func (c *Conn) CancelStatement(ctx context.Context, statement, reason string, au
 	return int(response.GetFragments()), err
 }
 
-// StatementOf is the id of the statement that a query is part of: query ids are
-// those of statements with endings that begin with a dot, a hyphen or a plus.
+// StatementOf returns the id of a query's statement. A query id is the statement's id with a suffix that begins with a
+// dot, a hyphen or a plus.
 func StatementOf(queryID string) string {
 	if end := strings.IndexAny(queryID, ".-+"); end >= 0 {
 		return queryID[:end]
@@ -156,13 +155,13 @@ func StatementOf(queryID string) string {
 	return queryID
 }
 
-// Refill lets a fragment that waits behind a portion of its rows send more.
+// Refill asks a fragment that has paused after a page of rows to send more.
 func (c *Conn) Refill(ctx context.Context, request *pb.RefillRequest) error {
 	return c.call(ctx, ActionRefill, request, &pb.RefillResponse{})
 }
 
-// Renew keeps a fragment that nobody reads yet for another while. One that the
-// worker no longer has is an error that says why.
+// Renew extends the lease of a fragment that has no reader yet. If the worker has dropped the fragment, the error says
+// why.
 func (c *Conn) Renew(ctx context.Context, request *pb.RenewRequest) error {
 	return c.call(ctx, ActionRenew, request, &pb.RenewResponse{})
 }
@@ -179,9 +178,8 @@ func (c *Conn) Barrier(ctx context.Context, request *pb.BarrierRequest) (*pb.Bar
 	return response, c.call(ctx, ActionBarrier, request, response)
 }
 
-// Transact runs one step of a transaction on one participant. After an error of kind
-// Unavailable the step may have been taken; steps are idempotent, so the caller may
-// repeat it.
+// Transact runs one step of a transaction on one participant. After an error with the reason Unavailable, the outcome
+// is ambiguous. Steps are idempotent, so the caller may retry.
 func (c *Conn) Transact(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
 	return c.TransactIn(ctx, compat.Cluster{}, request)
 }
@@ -197,7 +195,7 @@ func (c *Conn) TransactIn(ctx context.Context, cluster compat.Cluster, request *
 		return nil, err
 	}
 	response := &pb.TransactResponse{}
-	return response, c.unheard(ctx, c.exchange(ctx, action, body, response))
+	return response, c.markUnavailable(ctx, c.exchange(ctx, action, body, response))
 }
 
 // Status asks for the state of the worker and its tablets. The authorization is
@@ -226,10 +224,10 @@ func (c *Conn) call(ctx context.Context, action string, request, response proto.
 // that the worker has sent does not count.
 func IsLost(err error) bool { return wire.IsLost(err) }
 
-// unheard gives an error that is not the worker's refusal the reason Unavailable: the
-// worker may have done what it was asked for, and its answer was lost or damaged. An
-// error that comes of the caller's own context stays.
-func (c *Conn) unheard(ctx context.Context, err error) error {
+// markUnavailable gives the reason Unavailable to an error that is not a refusal by the worker. The outcome is then
+// ambiguous: the worker may have applied the request, and its response was lost or damaged. An error caused by the
+// caller's context is unchanged.
+func (c *Conn) markUnavailable(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil || wire.IsRefusal(err) || wire.ReasonOf(err) == wire.Unavailable {
 		return err
 	}
@@ -264,7 +262,7 @@ func (c *Conn) action(ctx context.Context, action string, body []byte) ([]byte, 
 	return answer, err
 }
 
-// results runs a DoAction and hands each of its results on, until one is refused.
+// results runs a DoAction and passes each result to a callback, until that fails.
 func (c *Conn) results(ctx context.Context, action string, body []byte, take func(result []byte) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -286,7 +284,7 @@ func (c *Conn) results(ctx context.Context, action string, body []byte, take fun
 	}
 }
 
-// failed restores a worker's error; those of the transport are told where.
+// failed restores a worker's error from its status. It adds the worker's address to a transport error.
 func (c *Conn) failed(err error) error {
 	err = wire.FromStatus(err)
 	var user *sqlstate.Error
@@ -296,9 +294,8 @@ func (c *Conn) failed(err error) error {
 	return err
 }
 
-// unread is failed for an error in reading rows, which may be that of a decoder
-// that met damaged bytes.
-func (c *Conn) unread(ctx context.Context, err error) error {
+// readFailed is failed for an error while reading rows, which may come from decoding damaged bytes.
+func (c *Conn) readFailed(ctx context.Context, err error) error {
 	_, transport := status.FromError(err)
 	var user *sqlstate.Error
 	if transport || ctx.Err() != nil || errors.As(err, &user) {
@@ -307,10 +304,9 @@ func (c *Conn) unread(ctx context.Context, err error) error {
 	return wire.Malformed("worker %s sent rows that cannot be decoded: %v", c.address, err)
 }
 
-// Fetch pulls one exchange of a registered fragment, whose plan says it sends
-// schema (public or physical types). Ctx bounds the whole stream; end it with
-// Close, which cancels the fragment if rows were left. The ticket is the stream's
-// from here on.
+// Fetch pulls one exchange of a registered fragment. schema is what the plan says it sends, in public or physical
+// types. ctx bounds the whole stream. The caller must call Close, which cancels the fragment if rows are left. The
+// stream takes ownership of the ticket.
 func (c *Conn) Fetch(ctx context.Context, ticket *pb.Ticket, schema *arrow.Schema) (*Stream, error) {
 	ticket.Dictionaries, ticket.Packed = true, true
 	get, cancel, err := c.get(ctx, ticket)
@@ -357,12 +353,11 @@ type Stream struct {
 	over   bool // the end was read
 }
 
-// Schema is what comes, with physical types.
+// Schema returns the stream's schema, with physical types.
 func (s *Stream) Schema() *arrow.Schema { return s.reader.Schema() }
 
-// Next returns the next batch, nil at the end, which is one only with the end
-// marker of a stream that came whole. The batch is valid until the next call.
-// When ctx ends, so does the stream.
+// Next returns the next batch, which is valid until the next call. It returns nil at the end, but only if the end
+// marker proves that the stream is complete. The stream ends when ctx does.
 func (s *Stream) Next(ctx context.Context) (*columnar.Batch, error) {
 	if s.Buffered() {
 		return s.reader.slice(), nil
@@ -373,7 +368,7 @@ func (s *Stream) Next(ctx context.Context) (*columnar.Batch, error) {
 		return err
 	})
 	if err != nil {
-		return nil, s.conn.unread(ctx, err)
+		return nil, s.conn.readFailed(ctx, err)
 	}
 	if batch == nil && !s.over {
 		if err := s.reader.from.came.check(s.conn.address, s.get.Trailer()); err != nil {
@@ -395,8 +390,8 @@ func (s *Stream) Clock() uint64 {
 	return clockOf(s.get.Trailer())
 }
 
-// Unseen is the bound that the newest message carries, nil for none: the worker
-// then waits for a Refill, and has no rows whose sort key is below it.
+// Unseen returns the bound in the newest message, or nil. With a bound, the worker waits for a Refill, and none of its
+// unsent rows has a sort key below the bound.
 func (s *Stream) Unseen() ([]byte, error) {
 	raw := s.reader.Metadata()
 	if len(raw) == 0 || s.over {
@@ -412,7 +407,7 @@ func (s *Stream) Unseen() ([]byte, error) {
 	return unseen.GetBound(), nil
 }
 
-// EncodeUnseen is the app_metadata that tells a bound.
+// EncodeUnseen encodes a bound as app_metadata.
 func EncodeUnseen(bound []byte) ([]byte, error) {
 	return wire.Encode(&pb.Unseen{Bound: bound}, wire.MaxTicketBytes)
 }
@@ -425,8 +420,7 @@ func (s *Stream) envelope() []byte {
 	return s.ticket.GetAuthorization()
 }
 
-// Refill asks the worker, which waits behind a portion of rows, for the next
-// ones, at most so many. They come on the stream.
+// Refill asks the paused worker for at most rows more rows. They arrive on the stream.
 func (s *Stream) Refill(ctx context.Context, rows int) error {
 	return s.conn.Refill(ctx, &pb.RefillRequest{
 		Authorization: s.envelope(),
@@ -477,8 +471,8 @@ type Writer struct {
 	batches *BatchWriter
 }
 
-// Send sends the selected rows of a batch and keeps no reference to it. It
-// blocks while the worker has enough to do. After an error only Abort helps.
+// Send sends the selected rows of a batch and keeps no reference to it. It blocks under backpressure from the worker.
+// After an error, the caller must call Abort.
 func (w *Writer) Send(b *columnar.Batch) error {
 	if err := w.batches.Write(b); err != nil {
 		return w.failed(err)
@@ -486,9 +480,8 @@ func (w *Writer) Send(b *columnar.Batch) error {
 	return nil
 }
 
-// Finish ends the stream and waits until its rows are staged or, with
-// auto-commit, committed. The Writer is released in any case. After an error of kind
-// Unavailable that may have happened.
+// Finish ends the stream and waits until its rows are staged or, with auto-commit, committed. It always releases the
+// Writer. After an error with the reason Unavailable, the outcome is ambiguous.
 func (w *Writer) Finish() (*pb.WriteResult, error) {
 	defer w.cancel()
 	if err := w.batches.Close(); err != nil {
@@ -505,7 +498,7 @@ func (w *Writer) Finish() (*pb.WriteResult, error) {
 		return nil, w.failed(err)
 	}
 	result, err := w.answer()
-	return result, w.conn.unheard(w.caller, err)
+	return result, w.conn.markUnavailable(w.caller, err)
 }
 
 func (w *Writer) answer() (*pb.WriteResult, error) {
@@ -542,7 +535,7 @@ func (w *Writer) failed(err error) error {
 		if errors.Is(err, io.EOF) {
 			err = wire.Malformed("worker %s ended a write early", w.conn.address)
 		}
-		err = w.conn.unheard(w.caller, w.conn.failed(err))
+		err = w.conn.markUnavailable(w.caller, w.conn.failed(err))
 		w.cancel()
 		return err
 	}

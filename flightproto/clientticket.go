@@ -15,11 +15,9 @@ import (
 // pullOf names the one exchange that the authorization of a client's ticket is for.
 func pullOf(t *pb.Ticket) string { return fmt.Sprintf("%d/%d", t.GetFragment(), t.GetExchange()) }
 
-// ClientTicket makes the ticket with which a client pulls an exchange from the
-// worker itself, once, until the claims expire. Its authorization is for that alone:
-// with that of the query, which nodes hold, a client could start fragments of its
-// own. The subject of the claims is set to the ticket's query. Errors are those of
-// Sign and Encode.
+// ClientTicket makes the ticket with which a client pulls one exchange directly from a worker, once, until the claims
+// expire. Its authorization allows nothing else: with the query's own authorization, a client could start fragments.
+// The subject of the claims is set to the ticket's query. Errors are those of Sign and Encode.
 func (a *Authority) ClientTicket(t *pb.Ticket, c Claims) ([]byte, error) {
 	t.Client = true
 	c.Subject, c.Pull = t.GetQueryId(), pullOf(t)
@@ -30,8 +28,7 @@ func (a *Authority) ClientTicket(t *pb.Ticket, c Claims) ([]byte, error) {
 	return wire.Encode(t, wire.MaxTicketBytes)
 }
 
-// VerifyTicket checks the authorization of a ticket, a client's or a node's, and
-// returns what it vouches for. Errors are those of Verify.
+// VerifyTicket checks the authorization of a client's or a node's ticket, and returns its claims. It fails like Verify.
 func (a *Authority) VerifyTicket(t *pb.Ticket) (*Claims, error) {
 	if t.GetClient() {
 		return a.verify(t.GetQueryId(), pullOf(t), t.GetAuthorization())
@@ -39,8 +36,8 @@ func (a *Authority) VerifyTicket(t *pb.Ticket) (*Claims, error) {
 	return a.Verify(t.GetQueryId(), t.GetAuthorization())
 }
 
-// ExchangeStream is the schema of the stream that an exchange is, encoded: the one
-// that was sent along for it, as a FlightInfo has it, or its own.
+// ExchangeStream returns the encoded schema of an exchange's stream. It uses sent, which is serialized as in a
+// FlightInfo, if there is one, and otherwise the exchange's own schema.
 func ExchangeStream(x *planner.Exchange, sent []byte) (*StreamSchema, error) {
 	if len(sent) == 0 {
 		return NewExchangeSchema(x), nil

@@ -16,10 +16,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// codec is gRPC's Protocol Buffers codec with a shortcut for FlightData, which
-// carries all the rows: what is sent is not copied into the message but referred
-// to, and what comes is copied once, from the transport's buffers into memory
-// of its own. The bytes on the wire are the same.
+// codec is gRPC's protobuf codec with a fast path for FlightData, which carries all rows. A body is sent by reference,
+// and received with one copy out of the transport's buffers. The bytes on the wire are the same.
 type codec struct{ encoding.CodecV2 }
 
 func newCodec() encoding.CodecV2 { return codec{encoding.GetCodecV2(proto.Name)} }
@@ -32,10 +30,9 @@ const (
 	fieldBody       = 1000
 )
 
-// outgoing is a FlightData whose body is sent from where it lies. The transport
-// does that after SendMsg has returned, so the body must not change any more:
-// pooled memory goes back to its pool when it is sent. An outgoing is good for
-// one SendMsg. A plain FlightData is copied, for its sender may reuse it.
+// outgoing is a FlightData whose body is sent without a copy. The transport reads the body after SendMsg has returned,
+// so it must not change. Pooled memory returns to its pool once it is sent. An outgoing serves one SendMsg. A plain
+// FlightData is copied instead, because its sender may reuse it.
 type outgoing struct {
 	flight.FlightData // without a body
 	body              *[]byte
@@ -53,7 +50,7 @@ func (o *outgoing) whole() []byte {
 	return *o.body
 }
 
-// givenBody is the last buffer of a message whose sender has given up the body.
+// givenBody is the last buffer of a message whose sender has transferred ownership of the body.
 type givenBody struct{ mem.SliceBuffer }
 
 // ProtoReflect serves codecs that do not know this type.
@@ -65,9 +62,9 @@ func (o *outgoing) ProtoReflect() protoreflect.Message {
 
 // Marshal implements encoding.CodecV2.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
-	if p, ok := v.(*passing); ok {
+	if p, ok := v.(*rawMessage); ok {
 		data := p.data
-		p.data = nil // the references are the transport's now
+		p.data = nil // the transport now owns the references
 		return data, nil
 	}
 	m, ok := v.(*outgoing)
@@ -125,20 +122,20 @@ func appendField(b []byte, field protowire.Number, value []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(b, field, protowire.BytesType), value)
 }
 
-// minShared is from where on a message is worth reading field by field.
+// minShared is the smallest message that is decoded field by field.
 const minShared = 4 << 10
 
 // Unmarshal implements encoding.CodecV2.
 func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
-	if p, ok := v.(*passing); ok {
+	if p, ok := v.(*rawMessage); ok {
 		data.Ref()
 		p.data = append(mem.BufferSlice(nil), data...)
 		return nil
 	}
 	m, ok := v.(*flight.FlightData)
-	lent, pooled := v.(*lentData)
+	wrapped, pooled := v.(*pooledData)
 	if pooled {
-		m, ok = lent.FlightData, true
+		m, ok = wrapped.FlightData, true
 	}
 	if !ok || data.Len() < minShared {
 		return c.CodecV2.Unmarshal(data, v)
@@ -146,7 +143,7 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	given, _ := data[len(data)-1].(givenBody)
 	m.Reset()
 	r := data.Reader()
-	defer func() { _ = r.Close() }() // only gives the references back
+	defer func() { _ = r.Close() }() // only releases the references
 	for r.Remaining() > 0 {
 		if err := unmarshalField(r, m, pooled, given.SliceBuffer); err != nil {
 			return fmt.Errorf("decoding a FlightData: %w", err)
@@ -157,8 +154,8 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 
 var errOverrun = errors.New("a field is longer than its message")
 
-// nextField reads the head of the next field of bytes; others are passed over
-// and come back as field 0 without bytes.
+// nextField reads the tag and length of the next bytes field. It skips a field of another type, and returns it as an
+// empty field 0.
 func nextField(r *mem.Reader) (field protowire.Number, size int, err error) {
 	tag, err := binary.ReadUvarint(r)
 	if err != nil {
@@ -181,8 +178,7 @@ func nextField(r *mem.Reader) (field protowire.Number, size int, err error) {
 	return field, int(long), nil
 }
 
-// readField returns the next bytes of a message, in memory of their own at an address
-// that any value may lie at.
+// readField copies the next bytes of a message to new memory that is aligned for any value.
 func readField(r *mem.Reader, size int) ([]byte, error) {
 	if size < minShared {
 		value := make([]byte, size)
@@ -198,9 +194,9 @@ func readField(r *mem.Reader, size int) ([]byte, error) {
 	return value, err
 }
 
-// unmarshalField reads the next field into m. given is the body if the sender has given
-// it up. The body lies in pooled memory if pooled is set, or if the message is a packed
-// one, which a descriptor comes before (see counted).
+// unmarshalField reads the next field into m. given is the body, if the sender has transferred its ownership. The body
+// goes to pooled memory if pooled is set, or if the message is packed, which a preceding descriptor indicates (see
+// countingReader).
 func unmarshalField(r *mem.Reader, m *flight.FlightData, pooled bool, given []byte) error {
 	field, size, err := nextField(r)
 	if err != nil {
@@ -231,7 +227,7 @@ func unmarshalField(r *mem.Reader, m *flight.FlightData, pooled bool, given []by
 		if m.FlightDescriptor == nil {
 			m.FlightDescriptor = &flight.FlightDescriptor{}
 		}
-		return pb.UnmarshalOptions{Merge: true}.Unmarshal(value, m.FlightDescriptor) // what comes twice is one message
+		return pb.UnmarshalOptions{Merge: true}.Unmarshal(value, m.FlightDescriptor) // protobuf merges a repeated message field
 	case fieldHeader:
 		m.DataHeader = value
 	case fieldMetadata:

@@ -60,7 +60,7 @@ func TestCodecAgreesWithProtobuf(t *testing.T) {
 		sent.Free()
 		got := &flight.FlightData{AppMetadata: []byte("left over")}
 		receiver := rapid.SampledFrom(codecs).Draw(t, "receiver")
-		into := rapid.SampledFrom([]any{got, &lentData{got}}).Draw(t, "into")
+		into := rapid.SampledFrom([]any{got, &pooledData{got}}).Draw(t, "into")
 		if err := receiver.Unmarshal(pieces(raw, rapid.IntRange(1, 5000).Draw(t, "piece")), into); err != nil {
 			t.Fatal(err)
 		}

@@ -50,7 +50,7 @@ func CallerVersion(ctx context.Context) int {
 	return versionIn(metadata.ValueFromIncomingContext(ctx, versionKey))
 }
 
-// announceVersion is the server's side of the question for its version.
+// announceVersion is the server's side of the version check.
 func announceVersion(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	if info.FullMethod == versionMethod {
 		stream.SetTrailer(metadata.Pairs(versionKey, ownVersion))
@@ -58,7 +58,7 @@ func announceVersion(server any, stream grpc.ServerStream, info *grpc.StreamServ
 	return handle(server, stream)
 }
 
-// versionCheck keeps the calls of a Conn from a worker whose compatibility version is not adjacent.
+// versionCheck blocks the calls of a Conn to a worker whose compatibility version is not adjacent.
 type versionCheck struct {
 	address  string
 	conn     *liveness
@@ -130,8 +130,8 @@ func askVersion(ctx context.Context, cc grpc.ClientConnInterface) (int, error) {
 	return versionIn(values), nil
 }
 
-// Incompatible names those of the workers at some addresses that had no adjacent
-// version at the last contact. It returns nil if there are none. own names the caller.
+// Incompatible returns an error that names the workers, among addresses, whose version was not adjacent at the last
+// contact. It returns nil if there are none. own names the caller.
 func (p *Pool) Incompatible(own string, addresses []string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -146,8 +146,8 @@ func (p *Pool) Incompatible(own string, addresses []string) error {
 	return found.Err(own)
 }
 
-// Connect connects to those workers at some addresses that were not reached yet, all at once.
-// Otherwise each first call would wait for its own round trips. Calls report any failure.
+// Connect connects concurrently to the workers at addresses that were not reached yet, so that their first calls do not
+// each wait for a handshake. Those calls report any failure.
 func (p *Pool) Connect(ctx context.Context, addresses iter.Seq[string]) {
 	var probes sync.WaitGroup
 	defer probes.Wait()

@@ -16,13 +16,12 @@ import (
 // maxSentDictionary is the most values of a dictionary that is sent as one.
 const maxSentDictionary = 1 << 12
 
-// dictionaries sends the texts that come with dictionaries in the first batch as
-// Arrow dictionaries of int32 codes, which the reader's operators go on to work
-// on. Dictionaries are sent when one differs from that before.
+// dictionaries sends the text columns that are dictionary-encoded in the first batch as Arrow dictionaries of int32
+// codes, on which the reader's operators work directly. It resends a dictionary whenever it changes.
 type dictionaries struct {
 	to     *payloadWriter
 	ipc    *ipc.Writer // has sent the current dictionaries, or is about to; nil for none
-	again  bool        // ipc begins with the schema, which was sent
+	again  bool        // a new ipc writer repeats the schema, which was already sent
 	schema *arrow.Schema
 	cols   []int              // columns that go as codes
 	last   []*columnar.Vector // the dictionaries sent last: copies of their own, by cols
@@ -58,8 +57,8 @@ func sendable(v *columnar.Vector) bool {
 	return v.Dict != nil && !v.Const && v.Dict.Valid == nil && v.Dict.Dict == nil && !v.Dict.Const
 }
 
-// coded returns a batch whose texts are codes of dictionaries that stay as they
-// are, even if their owner uses the memory again.
+// coded returns the batch with its text encoded against dictionaries that stay valid even if the producer reuses its
+// memory.
 func (d *dictionaries) coded(b *columnar.Batch) (*columnar.Batch, error) {
 	out := &columnar.Batch{Len: b.Len, Sel: b.Sel, Cols: slices.Clone(b.Cols)}
 	for i, col := range d.cols {
@@ -73,8 +72,8 @@ func (d *dictionaries) coded(b *columnar.Batch) (*columnar.Batch, error) {
 		}
 		if d.last[i] == nil || !sameTexts(d.last[i], v.Dict) {
 			d.last[i] = v.Dict.Clone()
-			// The library's writer takes texts for equal that differ in final zero
-			// bytes; a new one has sent none yet.
+			// arrow-go's writer treats strings that differ only in trailing zero bytes as equal. A new writer always
+			// sends the dictionary.
 			d.ipc = nil
 		}
 		v.Dict = d.last[i]
@@ -88,7 +87,7 @@ func sameTexts(a, b *columnar.Vector) bool {
 	return a.Len == b.Len && slices.Equal(a.Offsets[:a.Len+1], b.Offsets[:b.Len+1]) && bytes.Equal(a.Data, b.Data)
 }
 
-// numbered makes texts that lie one after the other their own dictionary.
+// numbered dictionary-encodes a plain text vector, with the vector itself as the dictionary.
 func numbered(v *columnar.Vector) (*columnar.Vector, error) {
 	flat, err := v.Flatten()
 	if err != nil {

@@ -1,14 +1,9 @@
-// Package flightproto is the wire between gateway and workers: the frame that
-// wraps every message, the encoding of plan fragments and expressions, record
-// batches over Flight, errors over gRPC statuses, and the client side of a
-// worker's Flight service.
+// Package flightproto is the protocol between gateways and workers: message frames, the encoding of fragments and
+// expressions, record batches over Flight, errors over gRPC statuses, and the client of a worker's Flight service.
 //
-// Decoders fail closed: an unknown protocol version, an oversized message, a
-// wrong checksum, trailing bytes and fields that this build does not know are
-// all refused with typed errors, because a message half understood is a query
-// half executed.
+// Decoders fail closed, because a partly understood message would run a different query. They return typed errors for
+// an unknown protocol version, an oversized message, a wrong checksum, trailing bytes and unknown fields.
 //
-// It may import planner, exec, columnar, catalog and sqlstate. It must never
-// know of how fragments are executed, of the store or of Raft; packages gateway
-// and worker meet here and nowhere else.
+// The package may import planner, exec, columnar, catalog and sqlstate. It must not depend on fragment execution,
+// storage or Raft. It is the only interface between packages gateway and worker.
 package flightproto

@@ -5,10 +5,10 @@ import (
 	"skein/flightproto/internal/plancodec"
 )
 
-// EncodeDraft returns the field draft of a write to a table. It is nil unless the table is a draft.
+// EncodeDraft returns the draft field of a write: the table's definition if that is uncommitted, and otherwise nil.
 func EncodeDraft(t *catalog.Table) ([]byte, error) { return plancodec.EncodeDraft(t) }
 
-// DecodeDraft lays the field draft of a write over the stored table.
+// DecodeDraft applies the draft field of a write to the stored table's definition.
 func DecodeDraft(encoded []byte, stored *catalog.Table) (*catalog.Table, error) {
 	return plancodec.DecodeDraft(encoded, stored)
 }

@@ -28,8 +28,8 @@ type flatColumns struct {
 var idleColumns = sync.Pool{New: func() any { return new(flatColumns) }}
 
 const (
-	// leastLentBytes is the size from which a body is not copied once more.
-	leastLentBytes = 64 << 10
+	// minZeroCopyBytes is the smallest body that is sent without a further copy.
+	minZeroCopyBytes = 64 << 10
 	// pooledBytes exceeds the capacity below which gRPC does not return a buffer.
 	pooledBytes = 2 << 10
 )
@@ -132,7 +132,7 @@ func (c *flatColumn) addValidity(v *columnar.Vector, sel []int32, n int) {
 // shortText is the length up to which a string is copied without a call.
 const shortText = 16
 
-// isRun reports whether the strings of the rows lie behind each other, and all are sent.
+// isRun reports whether the selected strings are contiguous in memory.
 func isRun(v *columnar.Vector, sel []int32) bool {
 	return sel == nil && v.Valid == nil && v.Dict == nil && !v.Const
 }
@@ -182,7 +182,7 @@ func (c *flatColumn) addText(v *columnar.Vector, sel []int32, n, size int) {
 			ends[i] = end + shift
 		}
 	case sel == nil && v.Valid == nil && !v.Const:
-		spellOut(c.Data[:cap(c.Data)], at, ends, v.Dict, v.Codes[:n])
+		decodeEntries(c.Data[:cap(c.Data)], at, ends, v.Dict, v.Codes[:n])
 	default:
 		for i := range ends {
 			if row := rowAt(sel, i); !v.IsNull(row) {
@@ -202,8 +202,8 @@ func copyText(out, s []byte) int32 {
 	return int32(copy(out, s))
 }
 
-// spellOut writes the entries of codes to out from byte at on, and their ends to ends.
-func spellOut(out []byte, at int32, ends []int32, dict *columnar.Vector, codes []int32) {
+// decodeEntries writes the dictionary entry of each code to out, from byte at on, and the end offsets to ends.
+func decodeEntries(out []byte, at int32, ends []int32, dict *columnar.Vector, codes []int32) {
 	offsets, data := dict.Offsets, dict.Data
 	if len(data) < len(codes) { // so that the last entries are short copies too
 		data = append(data[:len(data):len(data)], make([]byte, shortText)...)

@@ -21,23 +21,23 @@ import (
 // holds memory of the transport until it is forwarded or released.
 type Message struct {
 	Rows int64
-	raw  *passing
+	raw  *rawMessage
 }
 
 // Release gives up a message that is not forwarded.
 func (m *Message) Release() { m.raw.free() }
 
-// passing is an encoded FlightData that is passed on as it came: the transport's
-// buffers are referred to and not copied. It is good for one SendMsg.
-type passing struct{ data mem.BufferSlice }
+// rawMessage is an encoded FlightData that is forwarded unchanged. It references the transport's buffers without
+// copying them, and serves one SendMsg.
+type rawMessage struct{ data mem.BufferSlice }
 
-func (p *passing) free() {
+func (p *rawMessage) free() {
 	p.data.Free()
 	p.data = nil
 }
 
 // ProtoReflect serves codecs that do not know this type.
-func (p *passing) ProtoReflect() protoreflect.Message {
+func (p *rawMessage) ProtoReflect() protoreflect.Message {
 	m, err := p.decoded()
 	if err != nil {
 		m = nil // an invalid message, which no codec encodes
@@ -45,17 +45,16 @@ func (p *passing) ProtoReflect() protoreflect.Message {
 	return m.ProtoReflect()
 }
 
-// parted takes the app_metadata out of a message: it returns copies of that and of
-// the rest, in memory of their own, and frees the message.
-func (p *passing) parted() (rest *passing, metadata []byte, err error) {
+// splitMetadata returns copies of the app_metadata and of the rest of the message, and frees the message.
+func (p *rawMessage) splitMetadata() (rest *rawMessage, metadata []byte, err error) {
 	r := p.data.Reader()
 	defer p.free()
-	defer func() { _ = r.Close() }() // only gives the references back
+	defer func() { _ = r.Close() }() // only releases the references
 	out := make([]byte, 0, r.Remaining())
 	for r.Remaining() > 0 {
 		field, size, err := nextField(r)
 		if err != nil {
-			return &passing{}, nil, wire.Malformed("a FlightData: %v", err)
+			return &rawMessage{}, nil, wire.Malformed("a FlightData: %v", err)
 		}
 		switch field {
 		case fieldMetadata:
@@ -71,17 +70,17 @@ func (p *passing) parted() (rest *passing, metadata []byte, err error) {
 			_, err = r.Discard(size)
 		}
 		if err != nil {
-			return &passing{}, nil, wire.Malformed("a FlightData: %v", err)
+			return &rawMessage{}, nil, wire.Malformed("a FlightData: %v", err)
 		}
 	}
-	return &passing{data: mem.BufferSlice{mem.SliceBuffer(out)}}, metadata, nil
+	return &rawMessage{data: mem.BufferSlice{mem.SliceBuffer(out)}}, metadata, nil
 }
 
 // header returns the message's DataHeader, nil for none, and the sizes of its
 // body and its metadata.
-func (p *passing) header() (header []byte, body, appMetadata int, err error) {
+func (p *rawMessage) header() (header []byte, body, appMetadata int, err error) {
 	r := p.data.Reader()
-	defer func() { _ = r.Close() }() // only gives the references back
+	defer func() { _ = r.Close() }() // only releases the references
 	for r.Remaining() > 0 {
 		field, size, err := nextField(r)
 		if err != nil {
@@ -106,8 +105,8 @@ func (p *passing) header() (header []byte, body, appMetadata int, err error) {
 	return header, body, appMetadata, nil
 }
 
-// decoded is the message for streams that have no use for its encoding.
-func (p *passing) decoded() (*flight.FlightData, error) {
+// decoded decodes the message, for streams that cannot send it encoded.
+func (p *rawMessage) decoded() (*flight.FlightData, error) {
 	m := &flight.FlightData{}
 	if err := proto.Unmarshal(p.data.Materialize(), m); err != nil {
 		return nil, wire.Malformed("a FlightData: %v", err)
@@ -135,11 +134,10 @@ func (c *Conn) Forward(ctx context.Context, ticket *pb.Ticket, schema *StreamSch
 	return &Forwarder{conn: c, cancel: cancel, get: get, schema: schema}, nil
 }
 
-// Next returns the next batch with rows, nil at the end, as Stream.Next does. It is the caller's, who
-// forwards or releases it.
+// Next returns the next batch with rows, or nil at the end, like Stream.Next. The caller must forward or release it.
 func (f *Forwarder) Next() (*Message, error) {
 	for {
-		raw := &passing{}
+		raw := &rawMessage{}
 		err := f.get.RecvMsg(raw)
 		switch {
 		case errors.Is(err, io.EOF):
@@ -162,7 +160,7 @@ func (f *Forwarder) Next() (*Message, error) {
 }
 
 // accept checks a message and returns the rows it has.
-func (f *Forwarder) accept(raw *passing) (int64, error) {
+func (f *Forwarder) accept(raw *rawMessage) (int64, error) {
 	header, body, appMetadata, err := raw.header()
 	if err != nil {
 		return 0, err
@@ -185,7 +183,7 @@ func (f *Forwarder) accept(raw *passing) (int64, error) {
 // open checks the stream's first message, its schema.
 func (f *Forwarder) open(header []byte) error {
 	if bytes.Equal(header, f.schema.header) {
-		return f.schema.expect.check(f.schema.schema) // encoded as here, as it nearly always is
+		return f.schema.expect.check(f.schema.schema) // the usual case: the same bytes as the local encoding
 	}
 	schema, err := schemaOf(header)
 	if err != nil {
@@ -214,8 +212,7 @@ func (s *single) Recv() (*flight.FlightData, error) {
 	return nil, io.EOF
 }
 
-// Forward passes a batch on whose schema has the writer's types, and takes it
-// over.
+// Forward sends an encoded batch that has the writer's types, and takes ownership of it.
 func (w *BatchWriter) Forward(m *Message) error {
 	if err := errors.Join(w.flush(), w.payloads.sendSchema()); err != nil {
 		m.Release()

@@ -114,7 +114,7 @@ func forwardOne(out *BatchWriter, rows int) error {
 		if err != nil {
 			return err
 		}
-		if err := out.Forward(&Message{Rows: n, raw: &passing{mem.BufferSlice{mem.SliceBuffer(raw)}}}); err != nil {
+		if err := out.Forward(&Message{Rows: n, raw: &rawMessage{mem.BufferSlice{mem.SliceBuffer(raw)}}}); err != nil {
 			return err
 		}
 	}

@@ -14,9 +14,8 @@ type FrequentValue struct {
 	Rows uint64
 }
 
-// FrequentValues is a list of frequent values. In JSON it is one string: gateways
-// read the status of all workers every other second, and objects would take them
-// longer than all the rest of it.
+// FrequentValues is a list of frequent values. Its JSON form is one string, because gateways poll the status of all
+// workers every two seconds, and parsing objects would dominate that cost.
 type FrequentValues []FrequentValue
 
 // MarshalText returns rows, length of the key and key of each value, in base64.

@@ -34,11 +34,11 @@ func FuzzFlightData(f *testing.F) {
 		if wrong != nil {
 			return // the others do not look into descriptors
 		}
-		header, body, metadata, err := (&passing{data}).header()
+		header, body, metadata, err := (&rawMessage{data}).header()
 		if err == nil && (!bytes.Equal(header, want.DataHeader) || body != len(want.DataBody) || metadata != len(want.AppMetadata)) {
 			t.Fatalf("the header is %x, the sizes are %d and %d in %v", header, body, metadata, want)
 		}
-		rest, apart, failure := (&passing{data}).parted()
+		rest, apart, failure := (&rawMessage{data}).splitMetadata()
 		if (failure == nil) != (err == nil) {
 			t.Fatalf("%v, but %v", err, failure)
 		}

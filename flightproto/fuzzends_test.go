@@ -156,7 +156,7 @@ func FuzzPullEnd(f *testing.F) {
 				t.Fatal(err)
 			}
 			p := &Puller{conn: &Conn{address: "w"}, query: "q", schema: schema}
-			rows, err := p.accept(&passing{mem.BufferSlice{mem.SliceBuffer(message)}})
+			rows, err := p.accept(&rawMessage{mem.BufferSlice{mem.SliceBuffer(message)}})
 			said := &pb.PullEnd{}
 			good := Decode(end, said, MaxTicketBytes) == nil && said.GetQueryId() == "q" && len(said.GetFailure()) == 0 &&
 				said.GetSchema() == schema.sum() && tally{said.GetMessages(), said.GetBytes(), said.GetHeaders()} == tally{}

@@ -12,8 +12,7 @@ import (
 	"skein/internal/base/threshold"
 )
 
-// EncodeKeys encodes what the consumer of an exchange looks for. The message shares
-// the sets' words.
+// EncodeKeys encodes the dynamic filters of an exchange's consumer. The message shares the sets' words.
 func EncodeKeys(keys []exec.KeySet) []*pb.KeySet {
 	out := make([]*pb.KeySet, len(keys))
 	for i, k := range keys {
@@ -22,8 +21,7 @@ func EncodeKeys(keys []exec.KeySet) []*pb.KeySet {
 	return out
 }
 
-// DecodeKeys reverses EncodeKeys. Whether the sets are good for an exchange is for
-// exec.KeySet.Check to say.
+// DecodeKeys reverses EncodeKeys. exec.KeySet.Check validates the sets for an exchange.
 func DecodeKeys(list []*pb.KeySet) []exec.KeySet {
 	out := make([]exec.KeySet, len(list))
 	for i, k := range list {
@@ -41,9 +39,8 @@ func TicketKeys(keys []exec.KeySet, authorization []byte) *pb.KeysRequest {
 	return nil
 }
 
-// TellKeys tells the worker, which has not begun for it waits for that, which rows
-// are looked for. It is of use before the first Next only. A set with a digest is offered
-// first, and sent only if no other consumer sends it.
+// TellKeys sends the dynamic filters to a producer that waits for them. It has an effect only before the first Next. A
+// set with a digest is offered first, and sent only if no other consumer sends it.
 func (s *Stream) TellKeys(ctx context.Context, keys []exec.KeySet) error {
 	wanted, err := s.tell(ctx, keys, nil)
 	if err != nil || len(wanted) == 0 {

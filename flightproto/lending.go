@@ -6,8 +6,8 @@ import (
 	"skein/flightproto/internal/arrowipc"
 )
 
-// lentData asks the codec for a body in pooled memory. To other codecs it is a FlightData.
-type lentData struct{ *flight.FlightData }
+// pooledData asks the codec for a body in pooled memory. Other codecs see a FlightData.
+type pooledData struct{ *flight.FlightData }
 
 // LendingReceiver receives the messages of a stream whose reader keeps no record batch.
 // The body of a record batch is valid until the next call of Recv. Other messages, such
@@ -15,22 +15,22 @@ type lentData struct{ *flight.FlightData }
 type LendingReceiver struct {
 	// Stream is a gRPC stream of FlightData.
 	Stream interface{ RecvMsg(m any) error }
-	lent   []byte
+	pooled []byte
 }
 
 // Recv implements flight.DataStreamReader.
 func (r *LendingReceiver) Recv() (*flight.FlightData, error) {
-	if r.lent != nil {
-		bodyPool.Put(new(r.lent))
-		r.lent = nil
+	if r.pooled != nil {
+		bodyPool.Put(new(r.pooled))
+		r.pooled = nil
 	}
 	m := &flight.FlightData{}
-	if err := r.Stream.RecvMsg(&lentData{m}); err != nil {
+	if err := r.Stream.RecvMsg(&pooledData{m}); err != nil {
 		return nil, err
 	}
 	// The stream's reader reports a damaged header.
 	if kind, _, err := arrowipc.ReadHeader(m.DataHeader); err == nil && kind == arrowipc.KindRecordBatch {
-		r.lent = m.DataBody
+		r.pooled = m.DataBody
 	}
 	return m, nil
 }

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// HungAfter is how long a worker may give no sign of life before its calls are given up.
-// It exceeds the election timeout, so other replicas lead by then.
+// HungAfter is how long a worker may be unresponsive before its calls fail. It exceeds the election timeout, so other
+// replicas lead by then.
 const HungAfter = 5 * time.Second
 
 const (
@@ -24,15 +24,14 @@ const (
 	probeAfter = 1250 * time.Millisecond
 )
 
-// liveness is the failure detector of one connection, through which all calls of a Conn pass.
-// A frozen machine or a cut network closes no connection, and gRPC's keepalive takes over a minute.
+// liveness is the failure detector of one connection, through which all calls of a Conn pass. A frozen machine or a
+// network partition closes no connection, and gRPC's keepalive takes over a minute.
 //
-// While a call waits for a silent worker, the detector sends ListActions. Every release answers that
-// from memory, so a call may take any time on a worker that is merely busy. A worker that stays silent
-// is hung: the calls that wait for it fail as Unavailable, and so do new ones until it answers a probe.
-// A stream that nobody waits on is kept.
+// While a call waits for an unresponsive worker, the detector probes it with ListActions. Every release answers that
+// from memory, so calls to a worker that is only busy may take any time. A worker that does not answer is hung: waiting
+// calls fail as Unavailable, and so do new ones until it answers a probe. A stream that nobody waits on stays open.
 //
-// The worker may still carry out a call that was given up, as after any lost connection.
+// As after any lost connection, the worker may still execute an aborted call.
 type liveness struct {
 	*grpc.ClientConn
 	address string
@@ -143,7 +142,7 @@ func (l *liveness) watch() {
 	}
 }
 
-// visit marks the calls that wait, and gives them up if the worker is hung. It reports whether the watch goes on.
+// visit marks the waiting calls, and aborts them if the worker is hung. It reports whether to keep watching.
 func (l *liveness) visit(silent bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -190,7 +189,7 @@ func (s *watchedStream) SendMsg(m any) error {
 	return s.explain(err)
 }
 
-// RecvMsg takes a message for a sign of life, unless it may have been in a buffer for long.
+// RecvMsg counts a message as a sign of life, unless it may have been buffered for a long time.
 func (s *watchedStream) RecvMsg(m any) error {
 	s.detector.begin(&s.receiving)
 	err := s.ClientStream.RecvMsg(m)
@@ -202,7 +201,7 @@ func (s *watchedStream) RecvMsg(m any) error {
 	return s.explain(err)
 }
 
-// explain replaces the cancellation of a call that was given up.
+// explain replaces the cancellation error of a call that the detector aborted.
 func (s *watchedStream) explain(err error) error {
 	if err != nil && s.givenUp.Load() && !errors.Is(err, io.EOF) {
 		return s.detector.errHung()

@@ -21,25 +21,21 @@ import (
 	"skein/internal/base/growstack"
 )
 
-// Local serves the Flight service of a worker to callers in the same process: a call
-// is a goroutine, and its messages go through memory, encoded as on the wire, but not
-// copied where they hold rows. To both ends it is like a network: errors are statuses,
-// contexts end with the call and have no values of the other side, and who sends waits
-// for who receives.
+// Local serves a worker's Flight service to callers in the same process. Each call is a goroutine. Messages are encoded
+// as on the wire, but rows are not copied. Both ends see the semantics of a network: errors are statuses, contexts end
+// with the call and carry no values from the other side, and a slow receiver blocks the sender.
 type Local struct {
 	service   flight.FlightServer
 	stats     stats.Handler
 	intercept grpc.StreamServerInterceptor
 }
 
-// NewLocal makes a Local whose calls are told to a handler and go through an
-// interceptor.
+// NewLocal returns a Local that reports its calls to a stats handler, and passes them through an interceptor.
 func NewLocal(service flight.FlightServer, handler stats.Handler, intercept grpc.StreamServerInterceptor) *Local {
 	return &Local{service: service, stats: handler, intercept: intercept}
 }
 
-// find returns how a method is called, nil for those that are no streams: workers
-// have none.
+// find returns the descriptor of a streaming method, or nil. Workers have no unary methods.
 func (l *Local) find(method string) *grpc.StreamDesc {
 	service := &flightgen.FlightService_ServiceDesc
 	for i := range service.Streams {
@@ -136,7 +132,7 @@ type localStream struct {
 // serve runs the handler.
 func (s *localStream) serve(call *grpc.StreamDesc) {
 	growstack.Now()
-	ctx, cancel := context.WithCancel(distant{s.caller})
+	ctx, cancel := context.WithCancel(remoteContext{s.caller})
 	defer cancel()
 	defer context.AfterFunc(s.conn.life, cancel)()
 	l, began := s.conn.to, time.Now()
@@ -151,14 +147,13 @@ func (s *localStream) serve(call *grpc.StreamDesc) {
 	close(s.over)
 }
 
-// distant is a caller's context as the other side of a network knows it: without
-// values.
-type distant struct{ context.Context }
+// remoteContext is a caller's context without its values, as a remote server would see it.
+type remoteContext struct{ context.Context }
 
-func (distant) Value(any) any { return nil }
+func (remoteContext) Value(any) any { return nil }
 
 // AfterFunc spares contexts below this one a goroutine that waits for its end.
-func (d distant) AfterFunc(f func()) func() bool { return context.AfterFunc(d.Context, f) }
+func (d remoteContext) AfterFunc(f func()) func() bool { return context.AfterFunc(d.Context, f) }
 
 // Header implements grpc.ClientStream. Workers send none.
 func (s *localStream) Header() (metadata.MD, error) { return nil, nil }
@@ -182,8 +177,7 @@ func (s *localStream) CloseSend() error {
 	return nil
 }
 
-// SendMsg implements grpc.ClientStream: a call that is over is io.EOF, and RecvMsg
-// knows why.
+// SendMsg implements grpc.ClientStream. It returns io.EOF once the call has ended, and RecvMsg returns the cause.
 func (s *localStream) SendMsg(m any) error {
 	data, err := s.conn.codec.Marshal(m)
 	if err != nil {

@@ -14,28 +14,26 @@ import (
 	"skein/flightproto/pb"
 )
 
-// LocalPuller is what a worker offers callers in its own process beside its service.
+// LocalPuller is a worker's fast path for callers in its own process.
 type LocalPuller interface {
 	// PullLocal runs the query of a ticket that starts it and sends all its batches, without
 	// a schema in front. It returns the worker's clock at the end.
 	PullLocal(ctx context.Context, ticket *pb.Ticket, to flight.DataStreamWriter) (clock uint64, err error)
 }
 
-// maxKept is how many bytes of rows a pull takes from a worker in this process
-// before the first of them is read.
-const maxKept = 256 << 10
+// maxBufferedBytes bounds the rows that a local pull buffers before the first is read.
+const maxBufferedBytes = 256 << 10
 
-// errManyRows ends a pull whose rows are more than that. It is a status, as what
-// streams fail with: it says nothing about the query.
+// errManyRows ends a pull that exceeds maxBufferedBytes. It is a gRPC status, like a transport error, because the query
+// itself has not failed.
 var errManyRows = status.Error(codes.ResourceExhausted, "the rows are too many to be kept")
 
-// pullLocal pulls from a worker in this process: the query runs on the caller's
-// goroutine, which would have nothing to do but to wait for another one. It returns
-// nil where the rows are many, which are better pulled as they are read: the query
-// begins anew then, at the same snapshot.
+// pullLocal pulls from a worker in this process. The query runs on the caller's goroutine, which would otherwise only
+// wait. It returns nil if there are too many rows to buffer. The caller then runs the query again as a stream, at the
+// same snapshot.
 func (c *Conn) pullLocal(ctx context.Context, ticket *pb.Ticket, schema *StreamSchema) *Puller {
-	rows := &keptRows{}
-	clock, err := c.local.PullLocal(distant{ctx}, ticket, rows)
+	rows := &bufferedRows{}
+	clock, err := c.local.PullLocal(remoteContext{ctx}, ticket, rows)
 	if err == nil && schema != nil && rows.schema != nil {
 		err = schema.expect.check(rows.schema)
 	}
@@ -51,25 +49,25 @@ func (c *Conn) pullLocal(ctx context.Context, ticket *pb.Ticket, schema *StreamS
 	return p
 }
 
-// keptRows are batches in the encoding in which they go to the client.
-type keptRows struct {
+// bufferedRows are batches that are already encoded for the client.
+type bufferedRows struct {
 	schema   *arrow.Schema // the producer's; NewLocalWriter sets it
 	messages []*Message
 	bytes    int
 }
 
 // Send implements flight.DataStreamWriter.
-func (r *keptRows) Send(m *flight.FlightData) error { return r.take(m, m.GetDataHeader()) }
+func (r *bufferedRows) Send(m *flight.FlightData) error { return r.take(m, m.GetDataHeader()) }
 
 // SendMsg takes over what BatchWriter sends.
-func (r *keptRows) SendMsg(m any) error {
+func (r *bufferedRows) SendMsg(m any) error {
 	if o, ok := m.(*outgoing); ok {
 		return r.take(m, o.DataHeader)
 	}
 	return wire.Malformed("a pull answers with a %T", m)
 }
 
-func (r *keptRows) take(m any, header []byte) error {
+func (r *bufferedRows) take(m any, header []byte) error {
 	_, rows, err := arrowipc.ReadHeader(header)
 	if err != nil {
 		return err
@@ -78,10 +76,10 @@ func (r *keptRows) take(m any, header []byte) error {
 	if err != nil {
 		return err
 	}
-	if r.bytes += data.Len(); r.bytes > maxKept {
+	if r.bytes += data.Len(); r.bytes > maxBufferedBytes {
 		data.Free()
 		return errManyRows
 	}
-	r.messages = append(r.messages, &Message{Rows: rows, raw: &passing{data: data}})
+	r.messages = append(r.messages, &Message{Rows: rows, raw: &rawMessage{data: data}})
 	return nil
 }

@@ -8,8 +8,8 @@ import (
 	"skein/flightproto/pb"
 )
 
-// The description of thousands of tables does not fit in one message, so the answer of
-// ActionMeta comes in as many as it takes: the body of each but the last is full.
+// The metadata of thousands of tables does not fit in one message, so the response to ActionMeta has several parts. The
+// body of each but the last is full.
 const (
 	metaPart = 8 << 20
 	// MaxMetaBytes bounds the body of an answer in all.
@@ -58,11 +58,11 @@ func (c *Conn) Meta(ctx context.Context, command string, body, authorization []b
 			return &wire.SizeError{What: "MetaResponse", Size: size, Limit: MaxMetaBytes}
 		}
 		whole.Body, whole.Clock = append(whole.Body, part.Body...), part.Clock
-		over = len(part.Body) != metaPart // former releases send all at once
+		over = len(part.Body) != metaPart // earlier releases send one part
 		return nil
 	})
 	if err == nil && !over {
 		err = wire.Malformed("worker %s did not answer %s, or not all of it", c.address, ActionMeta)
 	}
-	return whole, c.unheard(ctx, err)
+	return whole, c.markUnavailable(ctx, err)
 }

@@ -10,31 +10,28 @@ import (
 	"skein/sqlstate"
 )
 
-// Between workers, integers travel in as many bytes as their differences in a batch
-// take: most keys, decimals and dates need one to four of eight. The body of a
-// packed message is its buffers one after the other, each as a byte for its form
-// (0: as it is; else bytes per integer before and after, in hexadecimal), the length
-// it has unpacked as a varint, and, of integers, the one that all are told from in
-// eight bytes. The command of the message's descriptor, which other messages of a
-// DoGet do not have, is the length of the whole body unpacked, a varint. Only record
-// batches are packed, for readers unpack one where the one before was.
+// Between workers, integers are sent with frame-of-reference packing: most keys, decimals and dates need one to four
+// bytes instead of eight. The body of a packed message is a sequence of buffers. Each begins with a form byte (0 for
+// unpacked, else the bytes per integer before and after packing, one hexadecimal digit each), then its unpacked length
+// as a varint, and for packed integers the base in eight bytes. The message's descriptor, which other messages of a
+// DoGet lack, has the unpacked length of the whole body as a varint in its command. Only record batches are packed,
+// because readers reuse one buffer for unpacking.
 
 // Bounds of what is packed.
 const (
-	leastPackedBytes = 1 << 12 // of a body: small ones are not worth it
-	packingSample    = 64      // integers that tell whether the others are looked at
-	mostUnpacked     = 8       // times the packed bytes
+	minPackedBytes = 1 << 12 // of a body: small ones are not worth it
+	packingSample  = 64      // integers sampled to decide whether to pack a buffer
+	maxUnpackRatio = 8       // the most that unpacking may multiply a size by
 )
 
 // packer is a body that is being packed. It is an io.Writer that is given each buffer
 // in one piece.
 type packer struct {
 	body  []byte
-	tries bool // to pack integers that are not
-	// ready are columns that are packed already. Each comes as a buffer that begins
-	// where standIn does.
-	ready   []packedColumn
-	standIn *byte
+	tries bool // try to pack buffers that are not packed yet
+	// ready are columns that are already packed. Each arrives as a buffer that starts at placeholder.
+	ready       []packedColumn
+	placeholder *byte
 }
 
 // packedColumn is integers that are packed.
@@ -49,7 +46,7 @@ type packedColumn struct {
 }
 
 func (p *packer) Write(buffer []byte) (int, error) {
-	if len(p.ready) > 0 && unsafe.SliceData(buffer) == p.standIn {
+	if len(p.ready) > 0 && unsafe.SliceData(buffer) == p.placeholder {
 		next := p.ready[0]
 		p.ready = p.ready[1:]
 		p.begin(next.size, next.packing, len(buffer))
@@ -111,8 +108,7 @@ func damagedPacking() error {
 // errLong says that a record is too long for one message.
 var errLong = errors.New("the rows take several messages")
 
-// WritePacked is Write for a batch that may be packed. Its integers go on as they are
-// where the reader takes that.
+// WritePacked is Write for a batch that may be packed. It sends packed integers unchanged if the reader supports that.
 func (w *BatchWriter) WritePacked(b *columnar.PackedBatch) error {
 	if b.Packed != nil && w.codes && w.packs && w.payloads.raw != nil {
 		if err := w.writeReady(b); !errors.Is(err, errLong) {
@@ -122,15 +118,15 @@ func (w *BatchWriter) WritePacked(b *columnar.PackedBatch) error {
 	return w.Write(w.unpacked.Rows(b, 0, b.Len))
 }
 
-// standIn serves all streams. Nothing reads or writes it, so it takes no memory.
-var standIn [1 << 20]byte
+// placeholder is shared by all streams. Nothing reads or writes it, so it takes no physical memory.
+var placeholder [1 << 20]byte
 
 // writeReady sends a packed batch in one message, or returns errLong.
 func (w *BatchWriter) writeReady(b *columnar.PackedBatch) error {
-	// The library that lays a message out is given memory of the unpacked size in the
-	// place of each packed column, and never looks into it.
-	if w.payloads.standIn = standIn[:]; 8*b.Len > len(standIn) {
-		w.payloads.standIn = make([]byte, 8*b.Len)
+	// arrow-go lays out the message. For each packed column it gets a placeholder of the unpacked size, which it never
+	// reads.
+	if w.payloads.placeholder = placeholder[:]; 8*b.Len > len(placeholder) {
+		w.payloads.placeholder = make([]byte, 8*b.Len)
 	}
 	out := b.Batch
 	out.Cols = slices.Clone(b.Cols)
@@ -139,7 +135,7 @@ func (w *BatchWriter) writeReady(b *columnar.PackedBatch) error {
 			v := *b.Cols[i]
 			size := columnar.Width(v.Type)
 			w.payloads.ready = append(w.payloads.ready, packedColumn{packed: v.Data, packing: packing, size: size})
-			v.Data = w.payloads.standIn[:size*b.Len]
+			v.Data = w.payloads.placeholder[:size*b.Len]
 			out.Cols[i] = &v
 		}
 	}

@@ -28,7 +28,7 @@ type StreamSchema struct {
 	schema *arrow.Schema
 	header []byte
 	expect expectation // set for the schema of an exchange
-	// private says that only nodes read the stream. Any other has nothing under its NULLs.
+	// private says that only nodes read the stream. In any other stream, the bytes under NULLs are cleared.
 	private bool
 }
 
@@ -52,8 +52,8 @@ func NewStreamSchema(schema *arrow.Schema) *StreamSchema {
 	return &StreamSchema{schema: schema, header: bytes.Clone(meta.Bytes())}
 }
 
-// NewExchangeSchema encodes the schema of the stream that an exchange is.
-// A receiver that is given the result compares the exchange's fingerprint.
+// NewExchangeSchema encodes the schema of an exchange's stream. A receiver that is given the result checks the
+// exchange's fingerprint.
 func NewExchangeSchema(x *planner.Exchange) *StreamSchema {
 	schema := x.Schema
 	if !x.Public {
@@ -70,34 +70,32 @@ func (s *StreamSchema) Schema() *arrow.Schema { return s.schema }
 // payloadWriter sends IPC messages as FlightData. It copies a body once, into
 // pooled memory that the transport gives back.
 type payloadWriter struct {
-	to         flight.DataStreamWriter
-	raw        messageSender // the same stream; nil if it has no SendMsg
-	bodies     *bodies
-	descriptor *flight.FlightDescriptor // rides on the next message
-	schema     *StreamSchema
-	schemaSent bool
-	sent       tally
-	packs      bool           // it is worth trying to send integers in fewer bytes
-	ready      []packedColumn // of the next record
-	standIn    []byte         // in whose place they are sent
+	to          flight.DataStreamWriter
+	raw         messageSender // the same stream; nil if it has no SendMsg
+	bodies      *bodies
+	descriptor  *flight.FlightDescriptor // sent with the next message
+	schema      *StreamSchema
+	schemaSent  bool
+	sent        tally
+	packs       bool           // it is worth trying to send integers in fewer bytes
+	ready       []packedColumn // of the next record
+	placeholder []byte         // stands in for the buffers of ready
 	// gives says that the receiver is in this process and keeps the bodies.
 	gives bool
-	// lent, if not nil, holds the buffers of the next record. They may be sent from where they lie, which sets it to nil.
-	lent *flatColumns
-	// holds says that the last message with rows waits for what comes behind it.
+	// zeroCopy, if not nil, holds the buffers of the next record. Sending them without a copy sets it to nil.
+	zeroCopy *flatColumns
+	// holds says that the last message with rows is held back until the next message or the end.
 	holds bool
 	held  *outgoing
 }
 
-// bodies pools buffers of powers of two from 16 KiB to 32 MiB, which no message
-// exceeds by much. gRPC's own pools have no sizes between 32 KiB and 1 MiB,
-// where most batches are, or clear what they hand out.
+// bodies pools buffers whose sizes are powers of two from 16 KiB to 32 MiB, which covers nearly all messages. gRPC's
+// own pools either clear their buffers, or have no sizes between 32 KiB and 1 MiB, where most batches are.
 type bodies struct{ sizes [12]sync.Pool }
 
 const smallestBody = 14 // as a power of two
 
-// smallMessage is up to which size a body goes into the message: pools have nothing
-// as small.
+// smallMessage is the largest body that is copied into the message. The pools have no buffers that small.
 const smallMessage = 2 << 10
 
 // Get implements mem.BufferPool.
@@ -128,8 +126,7 @@ func newPayloadWriter(to flight.DataStreamWriter, schema *StreamSchema, descript
 	return &payloadWriter{to: to, raw: raw, bodies: &bodyPool, schema: schema, descriptor: descriptor}
 }
 
-// bodyPool is shared by all streams of the process, as gRPC's own pool is: it is
-// a cache without state that anybody could see.
+// bodyPool is shared by all streams of the process, like gRPC's own pool. It has no observable state.
 var bodyPool bodies
 
 // sendSchema sends the schema unless it was sent.
@@ -168,7 +165,7 @@ func (w *payloadWriter) send(p *ipc.Payload, metadata []byte) error {
 	if err := p.SerializeBody(&size); err != nil {
 		return err
 	}
-	if w.raw != nil && (w.packs && size >= leastPackedBytes || len(w.ready) > 0) {
+	if w.raw != nil && (w.packs && size >= minPackedBytes || len(w.ready) > 0) {
 		if kind, _, err := arrowipc.ReadHeader(message.DataHeader); err != nil {
 			return err
 		} else if kind == arrowipc.KindRecordBatch {
@@ -195,12 +192,12 @@ func (w *payloadWriter) send(p *ipc.Payload, metadata []byte) error {
 		message.pool, message.body, message.given = nil, new(bytes.Join(body, nil)), true
 		return w.raw.SendMsg(message)
 	}
-	if w.lent != nil && size >= leastLentBytes && !w.holds {
+	if w.zeroCopy != nil && size >= minZeroCopyBytes && !w.holds {
 		var body references
 		if err := p.SerializeBody(&body); err != nil {
 			return err
 		}
-		message.pieces, message.pool, w.lent = w.lent.seal(body), w.lent, nil
+		message.pieces, message.pool, w.zeroCopy = w.zeroCopy.seal(body), w.zeroCopy, nil
 		return w.raw.SendMsg(message)
 	}
 	if size <= smallMessage {
@@ -221,15 +218,15 @@ func (w *payloadWriter) send(p *ipc.Payload, metadata []byte) error {
 	return err
 }
 
-// sendPacked sends a message whose body has size bytes with the integers in it
-// packed. Where that saves little, the messages behind it go as they are.
+// sendPacked sends a message of size bytes with its integers packed. If that saves little, later messages are sent
+// unpacked.
 func (w *payloadWriter) sendPacked(p *ipc.Payload, message *outgoing, size int) error {
 	most := size + size/8
 	for _, c := range w.ready {
 		most -= len(c.packed) * (c.size/c.packing.Width - 1)
 	}
 	message.body = w.bodies.Get(most)
-	packed := packer{body: (*message.body)[:0], tries: w.packs, ready: w.ready, standIn: unsafe.SliceData(w.standIn)}
+	packed := packer{body: (*message.body)[:0], tries: w.packs, ready: w.ready, placeholder: unsafe.SliceData(w.placeholder)}
 	if err := p.SerializeBody(&packed); err != nil {
 		return err
 	}
@@ -258,8 +255,8 @@ func (c *counter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// references refers to what is written to it. A payload writes its own buffers, which stay
-// as they are until it is released.
+// references is a writer that keeps the slices written to it without copying. A payload's buffers do not change until
+// it is released.
 type references [][]byte
 
 func (s *references) Write(p []byte) (int, error) {

@@ -21,22 +21,20 @@ import (
 )
 
 const (
-	// sessionIdle is how long a gateway keeps a session that it has no use for. It
-	// is well below SessionIdle, so that workers seldom have to end one.
+	// sessionIdle is how long a gateway keeps an idle session. It is well below SessionIdle, so that workers seldom
+	// have to end one.
 	sessionIdle = 250 * time.Millisecond
 	// maxIdleSessions bounds those that a Conn keeps.
 	maxIdleSessions = 64
-	// SessionIdle is after how long a worker ends a session that nothing came on:
-	// it holds up a graceful stop for that long at most.
+	// SessionIdle is a worker's timeout for an idle session. A session delays a graceful stop by at most that long.
 	SessionIdle = time.Second
 )
 
-// Pull is Forward for a query of few rows whose ticket starts it. It costs less:
-// it takes a DoExchange that was used before, where there is one, and so saves
-// making and ending a stream. Several pulls take several sessions.
+// Pull is a cheaper Forward, for a query with few rows whose ticket starts it. It reuses an idle DoExchange stream (a
+// session) if there is one, which saves opening and closing a stream. Concurrent pulls use separate sessions.
 //
-// A remote pull carries no schema. The worker checks the fingerprint of the plan in
-// the ticket, and the pull ends with a checksum of the schema, names included.
+// A remote pull carries no schema. The worker checks the fingerprint of the plan in the ticket, and the pull ends with
+// a checksum of the schema, names included.
 func (c *Conn) Pull(ctx context.Context, ticket *pb.Ticket, schema *StreamSchema) (*Puller, error) {
 	if c.local != nil {
 		if p := c.pullLocal(ctx, ticket, schema); p != nil {
@@ -64,13 +62,13 @@ type Puller struct {
 	request *flight.FlightData
 	schema  *StreamSchema
 	session *session
-	reused  bool // the session has served before and nothing came yet
+	reused  bool // the session was used before, and has returned nothing for this pull yet
 	stop    func() bool
 	came    tally
 	clock   uint64
 	ended   bool // the end was read
 
-	// Of a worker in this process all has come when the pull begins.
+	// A worker in this process has delivered all rows when the pull begins.
 	rows    []*Message
 	failure error
 }
@@ -89,8 +87,8 @@ func (p *Puller) send() error {
 			p.stop = context.AfterFunc(p.ctx, p.session.cancel)
 			return nil
 		}
-		if errors.Is(err, io.EOF) { // Recv knows why
-			if err = p.session.stream.RecvMsg(&passing{}); err == nil {
+		if errors.Is(err, io.EOF) { // Recv returns the cause
+			if err = p.session.stream.RecvMsg(&rawMessage{}); err == nil {
 				err = wire.Malformed("worker %s answered before it was asked", p.conn.address)
 			}
 		}
@@ -112,8 +110,8 @@ func (p *Puller) failed(err error) error {
 	return p.conn.failed(err)
 }
 
-// Next returns the next batch with rows, nil at the end, which is one only if all
-// came that was sent. It is the caller's, who forwards or releases it.
+// Next returns the next batch with rows, which the caller must forward or release. It returns nil at the end, but only
+// if all rows have arrived.
 func (p *Puller) Next() (*Message, error) {
 	if p.failure != nil {
 		return nil, p.failure
@@ -124,11 +122,10 @@ func (p *Puller) Next() (*Message, error) {
 		return m, nil
 	}
 	for !p.ended {
-		raw := &passing{}
+		raw := &rawMessage{}
 		err := p.session.stream.RecvMsg(raw)
 		if errors.Is(err, io.EOF) && p.reused && p.stop() {
-			// It was idle for so long that the worker had ended it, and then it does not
-			// look at requests any more.
+			// The worker had already closed the idle session and never read the request, so a retry is safe.
 			if err := p.again(); err != nil {
 				return nil, err
 			}
@@ -155,7 +152,7 @@ func (p *Puller) again() error {
 
 // accept takes a message of the answer: rows, the end or both. It returns nil where
 // there are no rows.
-func (p *Puller) accept(raw *passing) (*Message, error) {
+func (p *Puller) accept(raw *rawMessage) (*Message, error) {
 	header, body, metadata, err := raw.header()
 	if err != nil {
 		raw.free()
@@ -171,7 +168,7 @@ func (p *Puller) accept(raw *passing) (*Message, error) {
 	}
 	if err == nil && metadata > 0 {
 		var end []byte
-		if raw, end, err = raw.parted(); err == nil {
+		if raw, end, err = raw.splitMetadata(); err == nil {
 			err = p.end(end)
 		}
 	}
@@ -182,7 +179,7 @@ func (p *Puller) accept(raw *passing) (*Message, error) {
 	return nil, err
 }
 
-// end checks what came against what was sent.
+// end verifies the received messages against the sender's end marker.
 func (p *Puller) end(encoded []byte) error {
 	end := &pb.PullEnd{}
 	if err := wire.Decode(encoded, end, wire.MaxTicketBytes); err != nil {
@@ -203,7 +200,7 @@ func (p *Puller) end(encoded []byte) error {
 	if err := proto.Unmarshal(end.GetFailure(), failure); err != nil {
 		return wire.Malformed("worker %s: the failure of a pull: %v", p.conn.address, err)
 	}
-	if failure.GetCode() == int32(codes.OK) { // which would pass for the end of all rows
+	if failure.GetCode() == int32(codes.OK) { // a status of OK would look like a successful end
 		return wire.Malformed("worker %s: a pull failed without a reason", p.conn.address)
 	}
 	return p.conn.failed(status.ErrorProto(failure))
@@ -230,8 +227,8 @@ func (p *Puller) Close() {
 	p.session = nil
 }
 
-// EndPull ends the answer to a pull: all rows were written, or err is why not. The
-// end rides on the last batch.
+// EndPull ends the response to a pull, with err if not all rows were written. The end marker is sent with the last
+// batch.
 func (w *BatchWriter) EndPull(query string, clock uint64, failure error) error {
 	if err := w.flush(); err != nil {
 		return err
@@ -293,7 +290,7 @@ func (c *Conn) newSession() (*session, error) {
 	return &session{stream: stream, cancel: cancel}, nil
 }
 
-// sessions are those of a Conn that serve no pull, the one used last at the end.
+// sessions holds the idle sessions of a Conn, the most recently used last.
 type sessions struct {
 	mu     sync.Mutex
 	idle   []*session

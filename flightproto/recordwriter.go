@@ -10,9 +10,8 @@ import (
 // RecordCodec is the call option of a stream for NewRecordWriter.
 func RecordCodec() grpc.CallOption { return grpc.ForceCodecV2(newCodec()) }
 
-// NewRecordWriter sends the same messages as flight.NewRecordWriter, but copies a record
-// once instead of twice. The descriptor rides on the schema, which Close sends if no
-// record was written.
+// NewRecordWriter sends the same messages as flight.NewRecordWriter, but copies a record once instead of twice. The
+// descriptor is sent with the schema, which Close sends if no record was written.
 func NewRecordWriter(to flight.DataStreamWriter, schema *arrow.Schema, descriptor *flight.FlightDescriptor) *ipc.Writer {
 	return ipc.NewWriterWithPayloadWriter(recordPayloads{newPayloadWriter(to, nil, descriptor)}, ipc.WithSchema(schema))
 }

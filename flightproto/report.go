@@ -46,7 +46,7 @@ func encodeOperatorStats(s *planner.OperatorStats) *pb.OperatorReport {
 	return p
 }
 
-// unsigned takes a count to the wire; clocks may make a small one negative.
+// unsigned converts a count for the wire. Clock errors may make a small one negative.
 func unsigned[T ~int | ~int64](n T) uint64 { return uint64(max(n, 0)) }
 
 // DecodeReport reverses EncodeReport. It refuses what no worker would report
@@ -126,9 +126,8 @@ func (c *Conn) Notices(ctx context.Context, queryID string, authorization []byte
 	return response.GetNotices(), err
 }
 
-// ScanProgress is how far a query's scans on a worker are: how many there are,
-// the blocks of rows that they read, and those that they have read. Fragments are
-// those that the worker holds.
+// ScanProgress is the progress of a query on one worker: its scans, their total and finished blocks of rows, and its
+// fragments.
 type ScanProgress struct{ Scans, Blocks, Done, Fragments uint64 }
 
 // Progress asks how far a running query is on the worker; a query that it does

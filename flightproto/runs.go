@@ -20,15 +20,15 @@ type Run struct {
 // sent alone, so that the worker need not copy it.
 const ShortRun = smallRows
 
-// maxRunsAhead bounds the runs that a worker knows before their rows. A sender has at most one for
-// each tablet, and one for each row that it has gathered.
+// maxRunsAhead bounds the runs that are announced before their rows arrive. A sender has at most one for each tablet,
+// and one for each buffered row.
 const maxRunsAhead = 1 << 20
 
 // RoutedBatch is a batch of an upload with the tablets of its rows.
 type RoutedBatch struct {
 	Batch *columnar.Batch
 	Runs  []Run // cover the selected rows, in their order
-	// MetadataVersion is that of metadata which has the tablets.
+	// MetadataVersion is a metadata version that includes the tablets.
 	MetadataVersion uint64
 }
 

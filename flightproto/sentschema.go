@@ -12,8 +12,8 @@ import (
 	"skein/flightproto/internal/wire"
 )
 
-// ReadSchema reads a schema as a FlightInfo has it, which is as a stream of Arrow's
-// format begins. Arrow's own reader allocates what damaged bytes say, up to 2 GiB.
+// ReadSchema decodes a schema as serialized in a FlightInfo, which is the first message of an IPC stream. Arrow's own
+// reader would allocate up to 2 GiB for damaged bytes.
 func ReadSchema(sent []byte) (*arrow.Schema, error) {
 	const mark, prefix = 0xffffffff, 8
 	if len(sent) < prefix || binary.LittleEndian.Uint32(sent) != mark {

@@ -38,7 +38,7 @@ type StatusChanges struct {
 	// Worker is complete but for its Tablets, which are only those that are new or have changed.
 	Worker  WorkerStatus  `json:"worker"`
 	Version StatusVersion `json:"version"`
-	// Whole says that the worker does not know the version of the request. Nothing of that one remains valid.
+	// Whole says that the worker does not know the requested version, so this response replaces all earlier state.
 	Whole bool `json:"whole,omitempty"`
 	// Present lists all tablets, ascending, if one has left. Otherwise it is nil.
 	Present []catalog.TabletID `json:"present,omitzero"`

@@ -19,7 +19,8 @@ const (
 	claimedTrailer = "skein-claimed" // every exchange of the query on the worker has had its consumer
 )
 
-// ClaimedTrailer tells that the query needs no cancel on this worker: its fragments end with their consumers.
+// ClaimedTrailer returns the trailer that says that the query needs no cancel on this worker, because its fragments end
+// with their consumers.
 func ClaimedTrailer() metadata.MD { return metadata.Pairs(claimedTrailer, "1") }
 
 // AllClaimed reports whether the stream has ended with ClaimedTrailer.
@@ -30,7 +31,7 @@ func ClockTrailer(clock uint64) metadata.MD {
 	return metadata.Pairs(clockTrailer, strconv.FormatUint(clock, 10))
 }
 
-// clockOf reads a trailer; 0 if it tells no clock.
+// clockOf returns the clock in a trailer, or 0.
 func clockOf(trailer metadata.MD) uint64 {
 	values := trailer.Get(clockTrailer)
 	if len(values) != 1 {
@@ -43,10 +44,9 @@ func clockOf(trailer metadata.MD) uint64 {
 	return clock
 }
 
-// tally is what both ends of a stream count of its messages, so that the end
-// marker shows when one was lost, repeated, moved or cut. The headers, which hold
-// the rows and the size of every buffer, are hashed in order; of bodies, which
-// are large and have the transport's checksums, only the sizes count.
+// tally summarizes the messages of a stream at both ends, so that the end marker reveals a lost, repeated, reordered or
+// truncated message. Headers, which hold the row counts and buffer sizes, are hashed in order. Bodies are large and
+// covered by the transport's checksums, so only their sizes count.
 type tally struct {
 	messages uint64
 	bytes    uint64 // of headers, bodies and metadata
@@ -68,8 +68,8 @@ func (t tally) String() string { return fmt.Sprintf("%d,%d,%08x", t.messages, t.
 // trailer is the end marker of a stream that was sent.
 func (t tally) trailer() metadata.MD { return metadata.Pairs(endTrailer, t.String()) }
 
-// check compares what came of a stream with its end marker. A difference is
-// the connection's fault: a sqlstate.ConnectionFailure with reason Unavailable.
+// check compares the received messages with the end marker. A difference is a sqlstate.ConnectionFailure with the
+// reason Unavailable.
 func (t tally) check(address string, trailer metadata.MD) error {
 	sent := trailer.Get(endTrailer)
 	if len(sent) == 1 && sent[0] == t.String() {

@@ -25,7 +25,7 @@ func (c *Conn) Lock(ctx context.Context, request *pb.LockRequest) (*pb.LockRespo
 	return response, c.call(ctx, ActionLock, request, response)
 }
 
-// Keep renews open transactions and releases the locks of ended ones.
+// Keep is the heartbeat of open transactions. It also releases the locks of ended ones.
 func (c *Conn) Keep(ctx context.Context, request *pb.KeepRequest) (*pb.KeepResponse, error) {
 	response := &pb.KeepResponse{}
 	return response, c.call(ctx, ActionKeep, request, response)

@@ -7,18 +7,17 @@ import (
 	"skein/columnar"
 )
 
-// unpacker is a body that is being unpacked: memory of its size, which lacks the
-// integers in later.
+// unpacker holds a partly unpacked body: memory of the full size, in which the integers listed in later are not yet
+// filled in.
 type unpacker struct {
 	body   []byte
 	memory *[]byte // of body, from bodyPool
 	later  []packedColumn
 }
 
-// unpackBody reverses packing but for the integers, which unpack does; size is that of
-// the result.
+// unpackBody decodes a packed body, except for the integers, which unpack decodes. size is the unpacked size.
 func unpackBody(packed []byte, size uint64) (unpacker, error) {
-	if size > mostUnpacked*uint64(len(packed)) {
+	if size > maxUnpackRatio*uint64(len(packed)) {
 		return unpacker{}, damagedPacking()
 	}
 	u := unpacker{memory: bodyPool.Get(int(size))}
@@ -55,8 +54,7 @@ func (u *unpacker) fill(packed []byte) error {
 	return nil
 }
 
-// postpone notes integers to unpack and returns how many bytes they take, -1 when
-// they do not fit together.
+// postpone records integers to unpack later, and returns how many bytes they take, or -1 if the sizes are inconsistent.
 func (u *unpacker) postpone(to, packed []byte, size, width int) int {
 	if size != 4 && size != 8 || width != 1 && width != 2 && width != 4 || len(to)%size != 0 || len(packed) < 8 {
 		return -1
@@ -84,9 +82,8 @@ func (u *unpacker) unpack() {
 	u.later = nil
 }
 
-// take returns the packed values of a column, whose memory and size are given, for who
-// unpacks them, and nothing where there are none. (Wide integers may be packed as twice
-// as many narrow ones.)
+// take returns the packed values of the column with the given memory and value size, and leaves unpacking them to the
+// caller. It returns the zero value if there are none. Wide integers may have been packed as twice as many narrow ones.
 func (u *unpacker) take(data []byte, size int) packedColumn {
 	for i, c := range u.later {
 		if c.size == size && unsafe.SliceData(c.to) == unsafe.SliceData(data) && len(c.to) == len(data) {

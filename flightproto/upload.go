@@ -14,9 +14,8 @@ import (
 	"skein/sqlstate"
 )
 
-// The rows of a write end with a message of their own that tells what was sent:
-// unlike the stream of an answer, that of a request has no trailers, and its end
-// alone does not prove that all of it came.
+// An upload ends with a message that holds its tally. A request stream has no trailers, and its end alone does not
+// prove that all rows arrived.
 
 // endOf is the last message of a stream of rows to a worker.
 func (t tally) endOf() (*flight.FlightData, error) {
@@ -40,9 +39,8 @@ func NewUploadReader(from flight.DataStreamReader, schema *arrow.Schema) *Upload
 	return &UploadReader{NewBatchReader(u, schema), u}
 }
 
-// Next is BatchReader.Next, but the end is one only when all rows came that the
-// Writer sent. One that lacks some is a sqlstate.ConnectionFailure with reason
-// Unavailable, and what cannot be decoded a *MalformedError.
+// Next is like BatchReader.Next, but reports the end only if all rows of the Writer have arrived. Missing rows are a
+// sqlstate.ConnectionFailure with the reason Unavailable, and undecodable data a *MalformedError.
 func (r *UploadReader) Next() (*columnar.Batch, error) {
 	b, err := r.BatchReader.Next()
 	if err == nil {
@@ -55,7 +53,7 @@ func (r *UploadReader) Next() (*columnar.Batch, error) {
 	return nil, wire.Malformed("rows of a write cannot be decoded: %v", err)
 }
 
-// upload is a stream of rows that must end with its end.
+// upload is a stream of rows that must finish with an end marker.
 type upload struct {
 	from flight.DataStreamReader
 	came tally

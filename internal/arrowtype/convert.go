@@ -14,8 +14,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
-// ErrManyValues says that an array has more different values than a dictionary's indexes can
-// count. Its halves may convert.
+// ErrManyValues says that an array has more distinct values than a dictionary's index type can address. Converting each
+// half may succeed.
 var ErrManyValues = errors.New("the values exceed the indexes of the dictionary")
 
 // Convert returns values of a SQL type in a type that Ingested has returned. It fails if a value

@@ -26,7 +26,7 @@ type difference struct {
 	Of []difference `json:"of,omitempty"`
 }
 
-// fixedTypes are the types that no SQL type is returned as, and that need no parameter from it.
+// fixedTypes are the Arrow types that are not the default for any SQL type, and take no parameter from the SQL type.
 var fixedTypes = func() map[string]arrow.DataType {
 	p, f, b := arrow.PrimitiveTypes, arrow.FixedWidthTypes, arrow.BinaryTypes
 	byName := map[string]arrow.DataType{}
@@ -39,8 +39,8 @@ var fixedTypes = func() map[string]arrow.DataType {
 	return byName
 }()
 
-// Remember returns the text by which Ingested gives a field its type back, or "" if the SQL type
-// says all. View, run-end and null types are encodings only, and are not remembered.
+// Remember returns the text from which Ingested restores a field's Arrow type, or "" if the SQL type determines it.
+// View, run-end and null types are only encodings, and are not recorded.
 func Remember(f arrow.Field) string {
 	d := differenceOf(f)
 	if d.isZero() {
@@ -127,7 +127,7 @@ func Ingested(f arrow.Field, remembered string) (arrow.Field, error) {
 	return out, nil
 }
 
-// apply gives the field the type unfit if the difference does not fit.
+// apply restores the field's Arrow type. It sets the type invalidType if the difference does not match the field.
 func (d difference) apply(f arrow.Field) arrow.Field {
 	sql := f.Type
 	var children []arrow.Field
@@ -144,7 +144,7 @@ func (d difference) apply(f arrow.Field) arrow.Field {
 	if f.Type = d.dataType(sql, children); d.Index != "" {
 		index := fixedTypes[d.Index]
 		if index == nil || !arrow.IsInteger(index.ID()) || children != nil {
-			f.Type = unfit
+			f.Type = invalidType
 			return f
 		}
 		f.Type = &arrow.DictionaryType{IndexType: index, ValueType: f.Type}
@@ -159,8 +159,8 @@ func (d difference) apply(f arrow.Field) arrow.Field {
 	return f
 }
 
-// unfit is a type that SQL refuses.
-var unfit arrow.DataType = arrow.StructOf()
+// invalidType is a type that SQL rejects.
+var invalidType arrow.DataType = arrow.StructOf()
 
 func (d difference) dataType(sql arrow.DataType, children []arrow.Field) arrow.DataType {
 	decimal, isDecimal := sql.(*arrow.Decimal128Type)
@@ -195,5 +195,5 @@ func (d difference) dataType(sql arrow.DataType, children []arrow.Field) arrow.D
 	default:
 		return sql
 	}
-	return unfit
+	return invalidType
 }

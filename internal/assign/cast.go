@@ -42,7 +42,7 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 		value = AsJSON(in, to)
 	case !casts.CanCast(from, to, true), !sameFields(from, to):
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but the data sent is of type %s",
-			column, catalog.TypeName(to), catalog.TypeName(from)).WithHint("convert it before sending it")
+			column, catalog.TypeName(to), catalog.TypeName(from)).WithHint("Convert the column before sending it.")
 	default:
 		value = sql.CastIn(zone, in, to)
 		// Parsing text loses nothing. For other types, casting back must give the value.

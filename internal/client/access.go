@@ -18,15 +18,14 @@ import (
 	"skein/flightproto"
 )
 
-// Access says how to reach a server and as whom.
+// Access holds the TLS settings and the credentials for a server.
 type Access struct {
 	// CA is a PEM file with the authorities that the server's certificate is checked
 	// with, "" for the system's. Giving one means TLS.
 	CA string
 	// Encrypt means TLS for an address without a scheme, also without CA.
 	Encrypt bool
-	// Insecure takes any certificate, and lets a password or a token go unencrypted
-	// beyond this machine.
+	// Insecure accepts any certificate, and allows sending a password or token unencrypted to another machine.
 	Insecure bool
 	User     string // "" for nobody
 	Password string
@@ -34,7 +33,7 @@ type Access struct {
 	Bearer *Bearer
 }
 
-// Gateway is where an address leads.
+// Gateway is a parsed server address.
 type Gateway struct {
 	HostPort string // in lower case
 	TLS      bool
@@ -100,7 +99,7 @@ func parseAddress(addr string, a Access) (target string, encrypted bool, err err
 	return strings.TrimSuffix(rest, "/"), encrypted, nil
 }
 
-// transport is how the bytes travel.
+// transport returns the transport credentials for a target.
 func (a Access) transport(target string, encrypted bool) (credentials.TransportCredentials, error) {
 	if encrypted {
 		c, err := a.TLS()
@@ -119,7 +118,7 @@ func (a Access) transport(target string, encrypted bool) (credentials.TransportC
 	return insecure.NewCredentials(), nil
 }
 
-// TLS is how servers are checked.
+// TLS returns the configuration that verifies servers.
 func (a Access) TLS() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: a.Insecure}
 	if a.CA == "" {

@@ -87,7 +87,7 @@ type Result struct {
 	ctx      context.Context
 }
 
-// closeTimeout is how long a server may take to forget a statement that was run.
+// closeTimeout bounds the call that closes a prepared statement.
 const closeTimeout = 5 * time.Second
 
 // Run executes one statement, whatever its kind. Rows are read as Next is
@@ -111,7 +111,7 @@ func (c *Client) run(ctx context.Context, statement string) (*Result, error) {
 	defer func() {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 		defer cancel()
-		_ = prepared.Close(closing) // the server forgets handles by itself
+		_ = prepared.Close(closing) // the server expires handles anyway
 	}()
 	schema := prepared.DatasetSchema()
 	update, told := prepared.IsUpdate()
@@ -301,11 +301,10 @@ func column[A arrow.Array](batch arrow.RecordBatch, name string) (A, bool) {
 	return a, ok
 }
 
-// UnreachableError says that no server answers, or that it went away during a
-// call.
+// UnreachableError reports that the server does not answer, or that the connection broke during a call.
 type UnreachableError struct {
 	Addr string
-	// Refused: there was nobody to connect to.
+	// Refused says that the connection was refused.
 	Refused bool
 	Err     error
 }
@@ -324,7 +323,7 @@ func (e *UnreachableError) Error() string {
 	return e.Err.Error()
 }
 
-// Unwrap returns what the connection said.
+// Unwrap returns the transport's error.
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
 // explain turns a gRPC status into the error that a person should read, with
@@ -334,8 +333,7 @@ func (c *Client) explain(err error) error {
 	if !ok {
 		return err
 	}
-	// The client library puts words of its own around a status; what the server
-	// sent is inside.
+	// arrow-go wraps the status in its own text, so restore the server's error from the status itself.
 	restored := flightproto.FromStatus(s.Err())
 	switch {
 	case s.Code() == codes.Unavailable && len(s.Details()) == 0:

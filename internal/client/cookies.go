@@ -7,11 +7,9 @@ import (
 	"google.golang.org/grpc"
 )
 
-// Cookies are the middleware that keeps a connection's session: SET and temporary
-// tables. It is the library's, which looks at the headers of a stream when that
-// ends, and not at all where it notices the end of the stream's context first: the
-// client then has no cookie, or an old one. So they are asked for with the first
-// answer.
+// Cookies returns the middleware that keeps a connection's session, with its settings and temporary tables. arrow-go's
+// cookie middleware reads a stream's headers only when the stream ends, and not at all if its context ends first. The
+// client would then have a missing or stale cookie, so a wrapper reads the headers with the first response.
 func Cookies() []flight.ClientMiddleware {
 	return []flight.ClientMiddleware{{Stream: readHeaders}, flight.NewClientCookieMiddleware()}
 }
@@ -21,22 +19,22 @@ func readHeaders(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientCo
 	if err != nil {
 		return nil, err
 	}
-	return &headedStream{ClientStream: stream}, nil
+	return &headerReadingStream{ClientStream: stream}, nil
 }
 
-// headedStream has its headers read, by the middleware below it, before its first
-// answer is returned. Like any stream it is received from by one goroutine.
-type headedStream struct {
+// headerReadingStream makes the middleware below it read the headers before the first response is returned. Only one
+// goroutine may receive from it.
+type headerReadingStream struct {
 	grpc.ClientStream
 	headed bool
 }
 
 // RecvMsg implements grpc.ClientStream.
-func (s *headedStream) RecvMsg(m any) error {
+func (s *headerReadingStream) RecvMsg(m any) error {
 	err := s.ClientStream.RecvMsg(m)
 	if !s.headed {
 		s.headed = true
-		_, _ = s.Header() // an error is RecvMsg's
+		_, _ = s.Header() // RecvMsg reports any error
 	}
 	return err
 }

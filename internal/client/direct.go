@@ -7,8 +7,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 )
 
-// fetch opens the stream of an endpoint, where it is: at the server, or at a worker
-// of its cluster that has the rows. Connections to those are kept until Close.
+// fetch opens the stream of an endpoint, at the server or at the worker that has the rows. Connections to workers stay
+// open until Close.
 func (c *Client) fetch(ctx context.Context, e *flight.FlightEndpoint) (*flight.Reader, error) {
 	if len(e.GetLocation()) == 0 {
 		return c.sql.DoGet(ctx, e.GetTicket())

@@ -123,10 +123,10 @@ func (c *Client) Ingest(ctx context.Context, table Table, mode Mode, rows array.
 	return c.IngestOnConflict(ctx, table, mode, FailOnConflict, rows)
 }
 
-// Conflict says what becomes of a row whose primary key is taken.
+// Conflict is the action for a row whose primary key already exists.
 type Conflict string
 
-// The ways to deal with a taken key, as `skein load --on-conflict` spells them.
+// The conflict actions, as `skein load --on-conflict` spells them.
 const (
 	FailOnConflict    Conflict = "error"   // nothing is stored
 	IgnoreOnConflict  Conflict = "ignore"  // the row is left out
@@ -142,7 +142,7 @@ func ParseConflict(s string) (Conflict, error) {
 	return "", fmt.Errorf("on-conflict %q is not error, ignore or replace", s)
 }
 
-// IngestOnConflict is Ingest with a choice about rows whose key is taken.
+// IngestOnConflict is Ingest with an action for rows whose key already exists.
 func (c *Client) IngestOnConflict(ctx context.Context, table Table, mode Mode, conflict Conflict, rows array.RecordReader) (int64, error) {
 	return c.ingest(ctx, table, mode, conflict, nil, rows)
 }

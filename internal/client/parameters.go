@@ -45,7 +45,7 @@ func (c *Client) bound(ctx context.Context, statement string, parameters arrow.R
 	defer func() {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 		defer cancel()
-		_ = prepared.Close(closing) // the server forgets handles by itself
+		_ = prepared.Close(closing) // the server expires handles anyway
 	}()
 	if parameters != nil {
 		prepared.SetParameters(parameters)

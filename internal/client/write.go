@@ -16,8 +16,8 @@ import (
 	"skein/sqlstate"
 )
 
-// Write is an ingest that may be repeated: whatever becomes of the attempts, its
-// rows are stored once. The server must be a Skein.
+// Write identifies an idempotent ingest: its rows are stored at most once, however often it is retried. The server must
+// be Skein.
 type Write struct {
 	ID      string `json:"id"`
 	Attempt int    `json:"attempt"`
@@ -74,28 +74,23 @@ func (c *Client) newWrite(ctx context.Context, table Table) (*Write, error) {
 	return &Write{ID: uuid.NewString(), Tablets: strings.Join(ids, ","), BeganUnixMS: time.Now().UnixMilli()}, nil
 }
 
-// Retry bounds how long a broken write is repeated.
+// Retry controls the retries of a failed write.
 type Retry struct {
-	// Elapsed is the time since the first failure after which the write is given up
-	// at the next one.
+	// Elapsed bounds the retries. Once it has passed since the first failure, the next failure is final.
 	Elapsed time.Duration
-	// Notify is told of every failure that is followed by another attempt; may be
-	// nil.
+	// Notify, if not nil, is called for each failure that is retried.
 	Notify func(error)
 	// Last is the last attempt that an earlier process has begun, nil for none.
 	Last *Write
-	// Begin is told of each attempt before it is made; may be nil. After an error
-	// it is not made.
+	// Begin, if not nil, is called before each attempt. Its error prevents the attempt.
 	Begin func(Write) error
 }
 
 // maxWriteAttempts is how often the server lets a write be repeated.
 const maxWriteAttempts = 100
 
-// IngestOnce appends rows to a table that exists, as one atomic write, and
-// repeats it while the connection or the server fails, in such a way that the
-// rows are stored once. Each attempt dials for itself and opens the rows anew.
-// It returns the rows stored.
+// IngestOnce appends rows to an existing table, atomically and exactly once. It retries while the connection or the
+// server fails. Each attempt dials and opens the rows again. It returns the number of rows stored.
 func IngestOnce(ctx context.Context, dial func() (*Client, error), table Table, conflict Conflict, retry Retry, open func() (array.RecordReader, error)) (int64, error) {
 	var write *Write
 	if retry.Last != nil {
@@ -153,8 +148,8 @@ func ingestAttempt(ctx context.Context, dial func() (*Client, error), table Tabl
 	case err == nil:
 		return n, nil
 	case sqlstate.CodeOf(err) == sqlstate.SerializationFailure:
-		// Nothing was stored, and the table may have other tablets now. Were an
-		// earlier attempt's outcome open, the server would have found it first.
+		// Nothing was stored, and the table may have other tablets now. The server would have reported an unresolved
+		// earlier attempt first.
 		*write = nil
 	default:
 		(*write).Attempt++
@@ -162,7 +157,7 @@ func ingestAttempt(ctx context.Context, dial func() (*Client, error), table Tabl
 	return 0, err
 }
 
-// MayRepeat reports whether another attempt may do better.
+// MayRepeat reports whether an error is retryable.
 func MayRepeat(err error) bool {
 	var gone *UnreachableError
 	if errors.As(err, &gone) {

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Default addresses. All listen on the loopback interface: Skein is reachable
-// from elsewhere only when told so.
+// Default addresses. All are on the loopback interface, so other machines reach Skein only if it is configured for
+// that.
 const (
 	DefaultFlight       = "127.0.0.1:8815"
 	DefaultHTTP         = "127.0.0.1:8816"
@@ -49,8 +49,7 @@ type Statements struct {
 	SessionIdle      time.Duration `koanf:"session_idle"`       // sessions that are not used end after this long, 0 for 1h
 	MaxSessions      int           `koanf:"max_sessions"`
 	AuditLog         string        `koanf:"audit_log"` // file of the audit log, "" for the process's log
-	// BroadcastThreshold is the largest input that is copied or gathered instead of
-	// divided, 0 for 8 MiB.
+	// BroadcastThreshold is the largest input that is broadcast or gathered instead of repartitioned. 0 means 8 MiB.
 	BroadcastThreshold Size `koanf:"broadcast_threshold"`
 	Admission          `koanf:",squash"`
 	// IcebergCatalogs is read by Catalogs. It has no flag, because it holds secrets.
@@ -60,7 +59,7 @@ type Statements struct {
 // minSecret is the least length of a cluster's secret.
 const minSecret = 16
 
-// Secret holds the setting by which workers and gateways know each other.
+// Secret holds the secret by which workers and gateways authenticate each other.
 type Secret struct {
 	ClusterSecret string `koanf:"cluster_secret"` // "" for none
 }
@@ -77,7 +76,7 @@ type NodeTLS struct {
 	CA        string `koanf:"node_tls_ca"` // PEM files
 	Cert      string `koanf:"node_tls_cert"`
 	Key       string `koanf:"node_tls_key"`
-	Plaintext bool   `koanf:"node_plaintext"` // beyond this machine
+	Plaintext bool   `koanf:"node_plaintext"` // allowed between machines
 }
 
 // On reports whether the traffic between nodes is encrypted.
@@ -93,8 +92,8 @@ func (n *NodeTLS) validate() error {
 	return nil
 }
 
-// CheckPlaintext refuses to send what nodes tell each other in the clear beyond
-// this machine's loopback interface, unless the settings say so.
+// CheckPlaintext refuses unencrypted traffic between nodes outside the loopback interface, unless the settings allow
+// it.
 func (n *NodeTLS) CheckPlaintext(addresses ...string) error {
 	if n.On() || n.Plaintext {
 		return nil
@@ -120,9 +119,8 @@ type Clients struct {
 	Cert      string        `koanf:"tls_cert"` // PEM files
 	Key       string        `koanf:"tls_key"`
 	Auth      string        `koanf:"auth"`       // AuthNone or AuthUsers
-	TokenLife time.Duration `koanf:"token_life"` // of what clients get for a password, 0 for 8h
-	// Insecure lets clients beyond this machine in without TLS or without asking who
-	// they are.
+	TokenLife time.Duration `koanf:"token_life"` // of the token issued for a password, 0 for 8h
+	// Insecure allows clients on other machines to connect without TLS or without authentication.
 	Insecure bool `koanf:"insecure"`
 	OIDC     OIDC `koanf:",squash"`
 }
@@ -162,7 +160,7 @@ func (c *Clients) checkListener(setting, address string) error {
 		"give tls_cert, tls_key and auth=%s, or insecure where the network is to be trusted", setting, address, AuthUsers)
 }
 
-// loopback reports whether only this machine reaches what listens at an address.
+// loopback reports whether a listen address is reachable only from this machine.
 func loopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	ip, perr := netip.ParseAddr(host)
@@ -224,8 +222,8 @@ type Worker struct {
 	NodeID  uint64   `koanf:"node_id"` // 0 for that of the data directory
 	Data    string   `koanf:"data"`
 	Members []Member `koanf:"members"` // workers at known addresses
-	// Raft and Advertise are where others reach this worker's Raft and Flight
-	// services, "" for what members or the data directory say.
+	// Raft and Advertise are the addresses at which other nodes reach this worker's Raft and Flight services. "" takes
+	// them from members or the data directory.
 	Raft        string `koanf:"raft"`
 	Advertise   string `koanf:"advertise"`
 	RaftListen  string `koanf:"raft_listen"` // where to listen for Raft, "" for where others reach it
@@ -233,13 +231,13 @@ type Worker struct {
 	InitIfEmpty bool   `koanf:"init_if_empty"`
 	// InitPrivileges founds a cluster in which PUBLIC lacks pg_all_access. It changes no existing cluster.
 	InitPrivileges bool `koanf:"init_privileges"`
-	// Fork names the cluster of its own that a copy of the data directories is to become.
+	// Fork is the name of the new, separate cluster that a copy of the data directories becomes.
 	Fork string `koanf:"fork"`
 	// MaxFragments bounds the fragments here, of all gateways' queries; 0 is the default.
 	MaxFragments int `koanf:"max_fragments"`
-	// Wall is the wall clock, nil for the system's. It is no setting: tests turn it.
+	// Wall replaces the wall clock in tests. It is not a setting.
 	Wall func() time.Time `koanf:"-"`
-	// Volume gives the data volume's free and total bytes, nil for the system's. It is no setting either.
+	// Volume replaces the data volume's free and total bytes in tests. It is not a setting.
 	Volume func() (free, total int64) `koanf:"-"`
 }
 
@@ -271,8 +269,7 @@ func ParseMember(s string) (Member, error) {
 	return Member{ID: n, Raft: strings.TrimSpace(raft), Flight: strings.TrimSpace(flight)}, nil
 }
 
-// Self is where this worker is reached as far as the settings say, and whether it
-// is among the members.
+// Self returns this worker's configured addresses, and whether it is among the members.
 func (w *Worker) Self() (Member, bool) {
 	self, listed := Member{ID: w.NodeID}, false
 	for _, m := range w.Members {
@@ -288,7 +285,7 @@ func (w *Worker) Self() (Member, bool) {
 	return self, listed
 }
 
-// reachable reports whether others may reach what listens at an address by it.
+// reachable reports whether a listen address can also serve as an advertised address.
 func reachable(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	ip, perr := netip.ParseAddr(host)

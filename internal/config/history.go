@@ -8,7 +8,7 @@ import (
 
 // History holds a worker's settings about the past versions of rows.
 type History struct {
-	// HistoryMinFree is the free share of the volume, in percent, below which history gives way.
+	// HistoryMinFree is the free share of the volume, in percent, below which history is garbage-collected early.
 	HistoryMinFree int `koanf:"history_min_free"`
 }
 

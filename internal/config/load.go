@@ -24,8 +24,7 @@ import (
 
 const envPrefix = "SKEIN_"
 
-// clientVariables are read by commands that are clients, of whose settings a process
-// that serves has none.
+// clientVariables are the environment variables of client commands. Servers have no such settings.
 var clientVariables = []string{"addr", "user", "password", "new_password", "token", "token_file", "join_token", "history", "pager", "binary"}
 
 // FileFlag is the flag, and with SKEIN_ the variable, that names the YAML file.

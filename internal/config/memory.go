@@ -18,8 +18,8 @@ import (
 	"skein/internal/base/pacer"
 )
 
-// Size is a number of bytes. Its text form is a whole number with an optional
-// unit: KiB, MiB, GiB or TiB, the i and B at will.
+// Size is a number of bytes. Its text form is a whole number with an optional unit: KiB, MiB, GiB or TiB. The i and the
+// B are optional.
 type Size int64
 
 // UnmarshalText reads the text form.
@@ -45,15 +45,13 @@ type Memory struct {
 	// GCPercent is how much the heap may grow over what is live before it is
 	// collected, as GOGC has it. Column data counts less; see package pacer.
 	GCPercent int `koanf:"gc_percent"`
-	// MemoryLimit is the anonymous memory that the process stays below; 0
-	// takes four fifths of what the machine or the container has, or less where
-	// that leaves too little for what the runtime does not count.
+	// MemoryLimit bounds the anonymous memory of the process. 0 means four fifths of the machine's or container's
+	// memory, or less if that leaves too little for memory that the Go runtime does not track.
 	MemoryLimit Size `koanf:"memory_limit"`
 	// MemoryTotal is what the container has, where no control group shows it. 0 is unknown.
 	MemoryTotal Size `koanf:"memory_total"`
-	// NodeMemory and QueryMemory bound what the operators of all queries and of
-	// one query hold: sorts, hash tables, windows; 0 derives them from the
-	// memory limit. Beyond them rows go to temporary files.
+	// NodeMemory and QueryMemory bound the memory of sorts, hash tables and windows, for all queries and for one.
+	// Operators spill beyond them. 0 derives them from the memory limit.
 	NodeMemory  Size `koanf:"node_memory"`
 	QueryMemory Size `koanf:"query_memory"`
 	// SpillLimit bounds the temporary files of one fragment; 0 derives it from the
@@ -119,17 +117,16 @@ func (m *Memory) Limit() int64 {
 	return defaultLimit(total)
 }
 
-// uncounted is the memory that stays free of the runtime's by default: pages of
-// the database's files, stacks of C, and what the heap grows beyond its limit
-// while it is collected. A container is given no more when it runs out.
-const uncounted = 400 << 20
+// untrackedBytes is the default headroom for memory outside the Go runtime's limit: pages of the database's files, C
+// stacks, and heap growth during a collection. A container that exceeds its memory gets no more.
+const untrackedBytes = 400 << 20
 
 // defaultLimit is the memory limit where there are total bytes.
 func defaultLimit(total int64) int64 {
-	return max(min(total/5*4, total-uncounted), total/2)
+	return max(min(total/5*4, total-untrackedBytes), total/2)
 }
 
-// assumedLimit stands for the memory limit where the system does not tell its memory.
+// assumedLimit is the memory limit if the system does not report its memory.
 const assumedLimit = 5 << 30
 
 // WorkerOperators is what the operators of all queries, and of one query, may hold on
@@ -169,8 +166,7 @@ func (m *Memory) heap() int64 {
 	return limit - max(limit/5, min(foreignBytes, limit/8*3))
 }
 
-// Apply sets the runtime's limits. GOGC and GOMEMLIMIT, where set, go before
-// the defaults but not before settings.
+// Apply sets the runtime's limits. GOGC and GOMEMLIMIT override the defaults, but not explicit settings.
 func (m *Memory) Apply() {
 	if os.Getenv("GOGC") == "" || m.GCPercent != defaultGCPercent {
 		pacer.Start(m.GCPercent)
@@ -197,19 +193,18 @@ func (c *Cache) Bytes(m *Memory) int64 {
 	return max(m.Limit()/8, min(minCache, cmp.Or(m.Limit(), assumedLimit)/4))
 }
 
-// physicalMemory is the machine's memory or, if less, that of a control group
-// that the process is in, such as a container; 0 where the operating system does
-// not tell.
+// physicalMemory returns the machine's memory, or the limit of the process's cgroup if that is lower. It returns 0 if
+// unknown.
 func physicalMemory() int64 {
 	total := machineMemory()
 	groups, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
-		groups = nil // no control groups: the roots are looked at all the same
+		groups = nil // no cgroups are listed: check the roots anyway
 	}
 	for _, name := range limitFiles("/sys/fs/cgroup", string(groups)) {
 		text, err := os.ReadFile(name)
 		if err != nil {
-			continue // of another version of control groups, or the root of all
+			continue // the file belongs to another cgroup version, or to the root cgroup
 		}
 		if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && n > 0 && (total == 0 || n < total) {
 			total = n
@@ -218,10 +213,9 @@ func physicalMemory() int64 {
 	return total
 }
 
-// limitFiles lists the files that may limit the memory of a process, by what
-// /proc/self/cgroup says of it: those of its groups of version 2 and 1 below
-// root and of all that they are in. A container often sees its own group as the
-// root, whatever its path.
+// limitFiles lists the files below root that may limit the memory of a process, given the content of /proc/self/cgroup.
+// They belong to its cgroups of version 1 and 2, and to all their ancestors. A container often sees its own cgroup as
+// the root, whatever its path.
 func limitFiles(root, groups string) []string {
 	one := filepath.Join(root, "memory")
 	files := []string{filepath.Join(root, "memory.max"), filepath.Join(one, "memory.limit_in_bytes")}

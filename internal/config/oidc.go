@@ -18,7 +18,7 @@ type OIDC struct {
 	ClientID           string   `koanf:"oidc_client_id"`
 	ClientSecret       string   `koanf:"oidc_client_secret"`        // "" for a public client
 	DeviceClientID     string   `koanf:"oidc_device_client_id"`     // "" for ClientID
-	DeviceClientSecret string   `koanf:"oidc_device_client_secret"` // told to everybody
+	DeviceClientSecret string   `koanf:"oidc_device_client_secret"` // published to all clients
 	AllowedClients     []string `koanf:"oidc_allowed_clients"`
 	Audience           string   `koanf:"oidc_audience"`     // "" for ClientID
 	Scopes             []string `koanf:"oidc_scopes"`       // empty for defaultScopes

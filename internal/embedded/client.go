@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// leaseTimeout bounds the attempts to get a lease from servers that stop, and leasePause is between two.
+	// leaseTimeout bounds the retries while servers are stopping, and leasePause is the delay between retries.
 	leaseTimeout = time.Minute
 	leasePause   = 10 * time.Millisecond
 )
@@ -25,10 +25,10 @@ type Lease struct {
 	Flight string // the path of the Unix socket that serves this lease's Flight calls
 	PID    int    // of the server
 
-	conn  *net.UnixConn
-	ended chan struct{}
-	cause error // set before ended is closed
-	told  bool  // the cause is the server's own
+	conn       *net.UnixConn
+	ended      chan struct{}
+	cause      error // set before ended is closed
+	fromServer bool  // the server sent the cause
 }
 
 // Open takes a lease on the server of a database, which is a directory or InMemory. It starts
@@ -90,8 +90,8 @@ func take(ctx context.Context, path string) (*Lease, error) {
 	l := &Lease{Flight: greeting.Flight, PID: greeting.PID, conn: conn, ended: make(chan struct{})}
 	go func() {
 		defer close(l.ended)
-		last, _ := readMessage(lines) // There is none but for an error.
-		if l.cause, l.told = last.err(), last.Error != ""; !l.told {
+		last, _ := readMessage(lines) // The server sends a last message only after an error.
+		if l.cause, l.fromServer = last.err(), last.Error != ""; !l.fromServer {
 			l.cause = sqlstate.New(sqlstate.ConnectionFailure, "the database's server (process %d) was killed or has crashed", l.PID).
 				WithHint("Its log is %s.", greeting.Log)
 		}
@@ -113,7 +113,7 @@ func (l *Lease) Cause() error {
 func (l *Lease) Close() error {
 	_ = l.conn.CloseWrite() // The server may have gone.
 	<-l.ended
-	if _ = l.conn.Close(); l.told {
+	if _ = l.conn.Close(); l.fromServer {
 		return l.cause
 	}
 	return nil

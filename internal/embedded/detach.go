@@ -12,12 +12,12 @@ import (
 // Starter is the client that has started this process, and waits for its one line of output.
 type Starter struct{ out *os.File }
 
-// Detach frees the process from the terminal and the descriptors that it has inherited. Only standard
-// error stays, until the Starter has its answer.
+// Detach detaches the process from its terminal, and closes the inherited descriptors. Only standard error stays open,
+// until the Starter has its answer.
 func Detach() (*Starter, error) {
-	_, _ = syscall.Setsid() // It fails if the client has done it.
+	_, _ = syscall.Setsid() // This fails if the client already made the process a session leader.
 	closeInherited()
-	// Unlike standard output, a copy does not end the process if the client has died.
+	// A write to a broken pipe kills the process on standard output, but not on a duplicate.
 	out, err := unix.FcntlInt(uintptr(syscall.Stdout), unix.F_DUPFD_CLOEXEC, syscall.Stderr+1)
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func Detach() (*Starter, error) {
 
 // closeInherited closes the descriptors that have survived exec. All that Go opens are close-on-exec.
 func closeInherited() {
-	entries, _ := os.ReadDir("/dev/fd") // Without it they stay open.
+	entries, _ := os.ReadDir("/dev/fd") // If the listing fails, the descriptors stay open.
 	for _, e := range entries {
 		fd, _ := strconv.Atoi(e.Name())
 		if flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0); fd > syscall.Stderr && err == nil && flags&unix.FD_CLOEXEC == 0 {

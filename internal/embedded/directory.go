@@ -18,13 +18,14 @@ import (
 
 // The files that a server adds to a data directory.
 const (
-	// lockFile is locked while a server has the directory, and holds its address while it takes leases.
+	// lockFile is locked while a server owns the directory. It holds the server's address while the server grants
+	// leases.
 	lockFile = "embedded.lock"
 	logFile  = "embedded.log"
 )
 
 const (
-	// claimPause is the time between two looks at a directory whose server starts or stops.
+	// claimPause is the polling interval for a directory whose server is starting or stopping.
 	claimPause = 5 * time.Millisecond
 	// claimTimeout bounds the wait for such a server, and socketTimeout that for a missing socket.
 	claimTimeout  = 5 * time.Minute
@@ -41,8 +42,8 @@ type directory struct {
 	info fs.FileInfo // of lock
 }
 
-// prepare creates a directory if needed, and returns its real path. It adds nothing to one that
-// has other files than those of a database.
+// prepare creates a directory if needed, and returns its real path. It writes nothing to a non-empty directory that is
+// not a database.
 func prepare(path string, isDatabase func(dir string) (bool, error)) (string, error) {
 	path, err := abspath.Of(path)
 	if err != nil {

@@ -143,7 +143,7 @@ func TestSocketsThatOthersCanReachAreRefused(t *testing.T) {
 	}
 	open := t.TempDir()
 	must(t, os.Chmod(open, 0o777))
-	if _, err := newScratch(open); err == nil {
+	if _, err := newTempDir(open); err == nil {
 		t.Error("a folder that anybody can change is used")
 	}
 }
@@ -174,14 +174,14 @@ func TestClaimWaitsForAServerThatHasNoAddress(t *testing.T) {
 func TestSweepDeletesOnlyWhatDeadServersLeft(t *testing.T) {
 	t.Parallel()
 	parent := t.TempDir()
-	live, err := newScratch(parent)
+	live, err := newTempDir(parent)
 	must(t, err)
 	defer func() { must(t, live.remove()) }()
-	dead, err := newScratch(parent)
+	dead, err := newTempDir(parent)
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dead.path, "rows"), nil, 0o600))
 	must(t, dead.lock.Close())
-	other, link := filepath.Join(parent, "other"), filepath.Join(parent, scratchPrefix()+"link")
+	other, link := filepath.Join(parent, "other"), filepath.Join(parent, tempDirPrefix()+"link")
 	must(t, errors.Join(os.Mkdir(other, 0o700), os.Symlink(other, link)))
 	for began := time.Now(); ; { // A child of another test has the lock between its fork and its exec.
 		sweep(parent, nil)

@@ -10,7 +10,8 @@ import (
 const (
 	// A process is idle if it has had no call for quietFor, and has used at most quietCPU in that time.
 	quietFor, quietCPU = 400 * time.Millisecond, 40 * time.Millisecond
-	// The next statement pays for a release with page faults. The pause after one therefore doubles, up to maxReleasePause.
+	// After memory is released, the next statement pays with page faults. The pause between releases therefore doubles,
+	// up to maxReleasePause.
 	maxReleasePause = time.Minute
 )
 
@@ -62,7 +63,7 @@ func cpuTime() time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// sleep reports whether ctx has lasted.
+// sleep waits for d, and reports false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -44,9 +44,9 @@ func (l *lease) end(cause error) {
 	_ = l.conn.Close()
 }
 
-// Serve hands out leases. It returns nil when the last one has ended, or if nobody has come for a first one.
-// It fails when ctx ends, or with ErrDirectoryGone. No lease is granted after it has returned. The
-// last client's connection stays open until Close, so that the client can wait for the directory.
+// Serve grants leases. It returns nil when the last lease has ended, or if no first client connects in time. It fails
+// when ctx ends, or with ErrDirectoryGone. No lease is granted after it returns. The last client's connection stays
+// open until Close, so that the client can wait for the directory's release.
 func (s *Server) Serve(ctx context.Context, log *slog.Logger, handle Handler) (err error) {
 	defer func() { err = errors.Join(err, s.dir.withdraw(), s.leases.Close()) }()
 	address := message{Lease: s.leases.path, Protocol: protocol, PID: os.Getpid(), Version: s.version}
@@ -134,7 +134,7 @@ func (s *Server) grant(conn net.Conn, handle Handler, left chan<- *lease) bool {
 		default:
 		}
 		stop()
-		_ = flight.Close() // The directory's removal takes a file that stays.
+		_ = flight.Close() // If the socket file stays, it is deleted with the directory.
 		select {
 		case left <- l:
 		case <-s.stopped:
@@ -143,8 +143,8 @@ func (s *Server) grant(conn net.Conn, handle Handler, left chan<- *lease) bool {
 	return true
 }
 
-// restoreSockets replaces what a cleaner of temporary files has deleted: the directory, and with all
-// the sockets too. It fails only if the directory's name belongs to somebody else now.
+// restoreSockets recreates what a cleaner of temporary files has deleted: the directory and, if all is set, the
+// sockets. It fails only if another owner has taken the directory's name.
 func (s *Server) restoreSockets(log *slog.Logger, all bool) error {
 	err := s.sockets.restore()
 	if errors.Is(err, errNotPrivate) {

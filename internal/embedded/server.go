@@ -28,8 +28,8 @@ type Server struct {
 	version string
 	dir     *directory
 	log     *boundedLog
-	sockets *scratch
-	memory  *scratch // nil unless the database is InMemory
+	sockets *tempDir
+	memory  *tempDir // nil unless the database is InMemory
 	leases  *socket
 	cleaner *cleaner // nil if there is no shell
 
@@ -52,7 +52,7 @@ func Claim(ctx context.Context, c Config) (_ *Server, other string, err error) {
 func (s *Server) open(ctx context.Context, c Config) (other string, err error) {
 	var temporary []string
 	if c.Data == InMemory {
-		if s.memory, err = newScratch(os.TempDir()); err != nil {
+		if s.memory, err = newTempDir(os.TempDir()); err != nil {
 			return "", sqlstate.New(sqlstate.IOError, "cannot make the temporary directory of %s: %w", InMemory, err).
 				WithHint("Set TMPDIR to a directory of your own.")
 		}
@@ -74,7 +74,7 @@ func (s *Server) open(ctx context.Context, c Config) (other string, err error) {
 		return "", err
 	}
 	temporary = append(temporary, s.sockets.path)
-	if cleaner, err := startCleaner(temporary); err == nil { // Otherwise the next sweep does its work.
+	if cleaner, err := startCleaner(temporary); err == nil { // Without a cleaner, the next server's sweep deletes the directories.
 		s.cleaner = cleaner
 	}
 	s.tasks.Go(func() {
@@ -114,7 +114,7 @@ func (s *Server) Close(cause error) error {
 	if s.log != nil {
 		errs = append(errs, s.log.close())
 	}
-	for _, temporary := range []*scratch{s.sockets, s.memory} {
+	for _, temporary := range []*tempDir{s.sockets, s.memory} {
 		if temporary != nil {
 			errs = append(errs, temporary.remove())
 		}

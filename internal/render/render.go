@@ -1,5 +1,5 @@
-// Package render prints the result of a statement. It lays out the formats for people
-// itself, and passes the formats for programs to package writer.
+// Package render prints the result of a statement. It implements the human-readable formats, and delegates the others
+// to package writer.
 package render
 
 import (

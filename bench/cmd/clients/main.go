@@ -1,5 +1,5 @@
-// Command clients compares how fast clients load: ADBC from Python against ADBC
-// from Go, the same rows into tables alike, in turns.
+// Command clients compares the ingest rates of ADBC from Python and ADBC from Go. They take turns loading the same rows
+// into identical tables.
 package main
 
 import (
@@ -24,7 +24,7 @@ import (
 	"skein/bench/internal/skeinproc"
 )
 
-// What is to be reached.
+// The targets.
 const (
 	leastShare = 0.8 // of Go's rate, from Python
 	mostTime   = 2 * time.Minute

@@ -9,16 +9,15 @@ import (
 	"skein/bench/internal/skeinproc"
 )
 
-// Bounds of how soon workers are idle when a query is cancelled.
+// Limits on how long workers stay busy after a cancellation.
 const (
 	cancelsOfEach = 20
 	mostIdle      = 100 * time.Millisecond
 	idleTimeout   = 10 * time.Second
 )
 
-// endless are queries that run for longer than they are let, each busy with
-// something else, by name. Nations make rows out of few ones, so that this is so at
-// every scale factor.
+// endless are named queries that run until they are cancelled, each in a different operator. Joins with nation multiply
+// their rows, so they are slow at every scale factor.
 var endless = [][2]string{
 	{"scan", `SELECT count(*) FROM lineitem, nation a, nation b, nation c
 		WHERE l_comment || a.n_name || b.n_name || c.n_name LIKE '%special%requests%FRANCE%PERU%'`},
@@ -30,9 +29,8 @@ var endless = [][2]string{
 		ORDER BY l_comment || a.n_comment || b.n_name, l_orderkey OFFSET 100000000`},
 }
 
-// canceled cancels queries of every kind at different moments and tells how soon
-// all workers are idle: no fragment of theirs is left, running ones included. The
-// processor time that workers use until then says more on a busy machine.
+// canceled cancels each kind of query at several moments, and reports how soon no worker has a fragment left. It also
+// reports the workers' CPU time until then, which is more reliable on a busy machine.
 func canceled(ctx context.Context, _ *options, cluster *skeinproc.Cluster, client *skeinproc.Client) error {
 	fmt.Printf("canceled     idle after ms: median    p95    max (p95 at most %d), processor ms: mean\n", mostIdle.Milliseconds())
 	var late error
@@ -56,8 +54,8 @@ func canceled(ctx context.Context, _ *options, cluster *skeinproc.Cluster, clien
 	return late
 }
 
-// cancelOne starts a query, cancels it some time after workers have begun and
-// tells how long they went on, and the processor time of that on top of used.
+// cancelOne starts a query, and cancels it after workers have run it for a while. It returns how long they kept
+// running, and adds that CPU time to used.
 func cancelOne(ctx context.Context, cluster *skeinproc.Cluster, client *skeinproc.Client, text string, after, used time.Duration) (took, total time.Duration, err error) {
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -89,8 +87,8 @@ func cancelOne(ctx context.Context, cluster *skeinproc.Cluster, client *skeinpro
 	return took, used, nil
 }
 
-// awaitFragments asks the workers until the number of fragments they have is as
-// wanted, with pauses, for asking takes them time as well.
+// awaitFragments polls the workers until they have the wanted number of fragments. It pauses between polls, which cost
+// the workers time too.
 func awaitFragments(ctx context.Context, cluster *skeinproc.Cluster, wanted func(int64) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, idleTimeout)
 	defer cancel()

@@ -14,12 +14,11 @@ import (
 	"skein/internal/testing/compare"
 )
 
-// rebalanceTime bounds how long a further worker may take to be filled.
+// rebalanceTime bounds the time to move replicas to a new worker.
 const rebalanceTime = 30 * time.Minute
 
-// rebalance starts a further worker of a cluster that holds TPC-H and measures how
-// long it takes until that has its part of the replicas, while clients ask mixed
-// queries, none of which may fail or give other rows.
+// rebalance adds a worker to a cluster that holds TPC-H, and measures the time until it has its share of the replicas.
+// Meanwhile clients run mixed queries, which must neither fail nor change their results.
 func rebalance(ctx context.Context, o *options) error {
 	return onCluster(ctx, o, o.workers, func(cluster *skeinproc.Cluster, client *skeinproc.Client) error {
 		texts, err := mixed()
@@ -62,8 +61,7 @@ func rebalance(ctx context.Context, o *options) error {
 	})
 }
 
-// fill starts the further worker and waits until it has its part, less one replica,
-// and nothing moves.
+// fill starts the new worker. It waits until that is within one replica of its share, and no move is in progress.
 func fill(ctx context.Context, o *options, cluster *skeinproc.Cluster, client *skeinproc.Client) (time.Duration, error) {
 	began := time.Now()
 	if err := cluster.StartSpare(); err != nil {
@@ -102,7 +100,7 @@ func answersTo(ctx context.Context, client *skeinproc.Client, texts []string) ([
 	return want, nil
 }
 
-// askers has clients ask as long as they should and returns the number of answers.
+// askers runs clients that query until they are told to stop, and returns the number of results.
 func askers(ctx context.Context, o *options, address string, texts []string, want []compare.Rows, going func() bool) (int64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -12,15 +12,15 @@ import (
 	"skein/internal/testing/compare"
 )
 
-// What may be left of a round when its clients are gone.
+// The resources that a round may leave behind after its clients have disconnected.
 const (
-	spareGoroutines = 30       // of all processes: what comes and goes by itself
-	spareMemory     = 64 << 20 // bytes beside one tenth
+	spareGoroutines = 30       // over all processes; allows for background goroutines
+	spareMemory     = 64 << 20 // bytes, in addition to 10 %
 	settleTime      = 30 * time.Second
 )
 
-// mixed are the queries that clients ask in turn: of keys, of few rows, of a whole
-// table, joins colocated and not, limits that stop early.
+// mixed returns the clients' queries: key lookups, small and full scans, colocated and other joins, and limits that
+// stop early.
 func mixed() ([]string, error) {
 	list := []string{
 		"SELECT * FROM orders WHERE o_orderkey = 7",
@@ -42,9 +42,8 @@ func mixed() ([]string, error) {
 	return list, nil
 }
 
-// soak lets many clients ask mixed queries, write, ingest and cancel, in two
-// rounds. No answer may be an error or differ, all that was written must be there,
-// and the second round may leave no more goroutines and memory than the first.
+// soak runs two rounds in which many clients query, write, ingest and cancel. No result may be an error or differ, no
+// write may be lost, and the second round must not leave more goroutines or memory than the first.
 func soak(ctx context.Context, o *options, cluster *skeinproc.Cluster, client *skeinproc.Client) error {
 	if o.clients == 0 {
 		return nil
@@ -85,7 +84,7 @@ func soak(ctx context.Context, o *options, cluster *skeinproc.Cluster, client *s
 	return nil
 }
 
-// crowd runs one round and tells what was done.
+// crowd runs one round and reports its totals.
 func crowd(ctx context.Context, o *options, address string, round int, texts []string, want []compare.Rows) (*totals, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -109,8 +108,8 @@ func crowd(ctx context.Context, o *options, address string, round int, texts []s
 	return done, ctx.Err()
 }
 
-// settle waits until the cluster uses no more than a bound and no less than the
-// moment before: what clients leave behind goes away by and by.
+// settle waits until the cluster's usage is within a bound and has stopped falling. The resources of disconnected
+// clients are freed gradually.
 func settle(ctx context.Context, cluster *skeinproc.Cluster, most skeinproc.Usage) (skeinproc.Usage, error) {
 	pace := time.NewTicker(time.Second)
 	defer pace.Stop()

@@ -47,7 +47,7 @@ type soaker struct {
 	done   *totals
 }
 
-// step does one thing: mostly it asks, else it writes or begins what it then cancels.
+// step runs one operation: usually a query, otherwise a write or a cancelled query.
 func (s *soaker) step(ctx context.Context) error {
 	switch k := s.random.IntN(20); {
 	case k < 12:
@@ -136,7 +136,7 @@ func (s *soaker) ingest(ctx context.Context) error {
 	return nil
 }
 
-// cancel breaks a long query off.
+// cancel starts a long query and cancels it.
 func (s *soaker) cancel(ctx context.Context) error {
 	text := endless[s.random.IntN(len(endless))][1]
 	short, cancel := context.WithTimeout(ctx, time.Duration(s.random.Int64N(int64(longestWait))))
@@ -167,7 +167,7 @@ func (s *soaker) check(ctx context.Context) error {
 	return nil
 }
 
-// soakOne is a client that works until a moment.
+// soakOne runs one client until a deadline.
 func soakOne(ctx context.Context, address string, round, i int, end time.Time, texts []string, want []compare.Rows, done *totals) (err error) {
 	client, err := skeinproc.Dial(address)
 	if err != nil {

@@ -19,14 +19,13 @@ import (
 const (
 	rowsTable = `CREATE TABLE rows (writer BIGINT, id BIGINT, v BIGINT NOT NULL, PRIMARY KEY (writer, id))
 		PARTITION BY HASH (id) WITH (tablets = %d, replicas = %d)`
-	// pace is the pause between two statements of a client: the machine is not to be busy.
+	// pace is the pause between a client's statements, which keeps the machine mostly idle.
 	pace = 5 * time.Millisecond
-	// mostWaited is after how long a statement, repeated or not, counts as failed.
+	// mostWaited is the timeout of a statement, including its retries.
 	mostWaited = time.Minute
 )
 
-// clients are those that write and read while workers are killed. Each repeats what
-// failed with an SQLSTATE that allows it.
+// clients write and read while workers are killed. Each retries the statements that fail with a retryable SQLSTATE.
 type clients struct {
 	writers []*writer
 	readers []*pulse
@@ -41,7 +40,7 @@ type pulse struct {
 	mu            sync.Mutex
 	last          time.Time
 	longest       time.Duration
-	began, served time.Time // since when it counts, and when what began later succeeded
+	began, served time.Time // the last reset, and when a statement begun after it succeeded
 }
 
 func (p *pulse) success(began time.Time) {
@@ -123,7 +122,7 @@ func startClients(ctx context.Context, o *options, address string) (*clients, er
 	return c, nil
 }
 
-// stop ends the clients after what they are at and returns their failures.
+// stop ends the clients after their current statements, and returns their failures.
 func (c *clients) stop() error {
 	c.cancel()
 	c.running.Wait()
@@ -160,8 +159,7 @@ func (c *clients) pulses() []*pulse {
 	return all
 }
 
-// served waits until each client has had a success with what it began after the
-// last reset.
+// served waits until each client has completed a statement that began after the last reset.
 func (c *clients) served(ctx context.Context) error {
 	for slices.ContainsFunc(c.pulses(), func(p *pulse) bool { return !p.isServed() }) {
 		if err := c.wait(ctx, 5*time.Millisecond); err != nil {
@@ -208,9 +206,8 @@ func stateOf(err error) string {
 // transactions that were aborted or whose outcome is not known.
 var retryable = []string{"08006", "57P03", "40001", "40003"}
 
-// persist repeats a statement until it succeeds or fails for good. An attempt may
-// take effect without having been acknowledged: again tells whether there was one
-// before.
+// persist retries a statement until it succeeds or fails permanently. An unacknowledged attempt may have taken effect,
+// so again tells the statement whether this is a retry.
 func persist(ctx context.Context, statement func(ctx context.Context, again bool) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), mostWaited)
 	defer cancel()
@@ -276,8 +273,8 @@ func (c *clients) read(ctx context.Context, client *skeinproc.Client, p *pulse) 
 	return nil
 }
 
-// check compares every row with what was acknowledged. Nothing else may be there,
-// for what was not acknowledged was repeated until it was.
+// check compares the table with the acknowledged writes. There must be no other rows, because every write was retried
+// until it was acknowledged.
 func (c *clients) check(ctx context.Context, client *skeinproc.Client) error {
 	for _, w := range c.writers {
 		rows, _, err := client.Query(ctx, fmt.Sprintf("SELECT id, v FROM rows WHERE writer = %d ORDER BY id", w.id))

@@ -1,5 +1,5 @@
-// Command failover measures for how long clients wait when the worker that leads
-// the tablets is killed, and that no acknowledged write is lost by it.
+// Command failover measures how long clients wait when the tablets' leader is killed, and checks that no acknowledged
+// write is lost.
 package main
 
 import (
@@ -16,14 +16,14 @@ import (
 	"skein/bench/internal/skeinproc"
 )
 
-// Bounds of what is measured.
+// The targets.
 const (
 	mostWait  = 3 * time.Second // in 19 of 20 kills
 	catchUp   = 2 * time.Minute
 	warmUp    = 2 * time.Second
 	tablets   = 3
 	workers   = 3
-	mostInLag = 100 // entries that a replica may be behind when it has caught up: writes go on
+	mostInLag = 100 // log entries that a caught-up replica may lag by, since writes continue
 )
 
 type options struct {
@@ -93,8 +93,8 @@ func measure(ctx context.Context, o *options, cluster *skeinproc.Cluster, client
 	return nil
 }
 
-// kills returns, for each kill, the longest time that a client had no success in
-// from then until the worker was back and had caught up.
+// kills returns, for each kill, the longest time that any client went without a success until the worker had caught up
+// again.
 func kills(ctx context.Context, o *options, cluster *skeinproc.Cluster, client *skeinproc.Client, all *clients) ([]time.Duration, error) {
 	var waits []time.Duration
 	for n := range o.kills {
@@ -132,8 +132,7 @@ func kills(ctx context.Context, o *options, cluster *skeinproc.Cluster, client *
 	return waits, nil
 }
 
-// gather has one worker lead all tablets, the one that leads the first, and returns
-// its number.
+// gather transfers the leadership of all tablets to the leader of the first, and returns its number.
 func gather(ctx context.Context, client *skeinproc.Client) (int, error) {
 	for deadline := time.Now().Add(catchUp); ; {
 		rows, _, err := client.Query(ctx, "SELECT tablet_id, coalesce(leader_node, 0) FROM skein.tablets ORDER BY tablet_id")

@@ -1,6 +1,5 @@
-// Command idle measures what thousands of tablets cost that nobody uses, just after their load and
-// minutes later. It reports the processor time, memory and status traffic of one worker with a
-// replica of each, and of three workers.
+// Command idle measures the cost of thousands of idle tablets, just after their load and minutes later. It reports the
+// CPU time, memory and status traffic of one worker with a replica of each tablet, and of three workers.
 package main
 
 import (
@@ -29,7 +28,7 @@ const (
 	mostSettling = 2 * time.Minute
 )
 
-// tabletsPerTable leaves more than one table, as there would be.
+// tabletsPerTable spreads the tablets over several tables, as a real database would.
 const tabletsPerTable = 100
 
 type options struct {
@@ -67,7 +66,7 @@ func mainError(ctx context.Context, args []string) (err error) {
 	return errors.Join(measure(ctx, o, 1), measure(ctx, o, 3))
 }
 
-// measure makes the tablets on n workers, each with n replicas, and looks on.
+// measure creates the tablets on n workers, each with n replicas, and measures the idle cluster.
 func measure(ctx context.Context, o *options, n int) (err error) {
 	cluster, err := skeinproc.StartCluster(ctx, o.skein, filepath.Join(o.scratch, fmt.Sprint(n)), n)
 	if err != nil {
@@ -146,8 +145,7 @@ func fill(ctx context.Context, o *options, address string, replicas int) (err er
 	return nil
 }
 
-// settle waits until the workers use no less processor time in five seconds than in
-// the five before.
+// settle waits until the workers' CPU time per five seconds has stopped falling.
 func settle(ctx context.Context, cluster *skeinproc.Cluster) error {
 	const pause = 5 * time.Second
 	used, last := cluster.ProcessorTime(), time.Duration(1<<62)

@@ -1,6 +1,5 @@
-// Command split measures the split of a large tablet while statements of all
-// kinds run on it: how long it takes, for how long writers wait, and that none
-// fails.
+// Command split measures how long the split of a large tablet takes under a mixed workload, and how long writers wait.
+// It checks that no statement fails.
 package main
 
 import (
@@ -19,7 +18,7 @@ import (
 	"skein/bench/internal/skeinproc"
 )
 
-// Bounds of what is measured.
+// The targets.
 const (
 	mostSplit  = 30 * time.Second
 	mostPause  = 200 * time.Millisecond
@@ -149,7 +148,7 @@ func (l *load) begin(ctx context.Context, address string, body func(n int64) str
 		defer client.Close()
 		for n := int64(0); ctx.Err() == nil; n++ {
 			statement, began := body(n), time.Now()
-			// Statements are not broken off: the last one ends as the others do.
+			// The last statement is not cancelled, and finishes normally.
 			err := run(context.WithoutCancel(ctx), client, statement)
 			l.done.Add(1)
 			l.mu.Lock()

@@ -21,8 +21,8 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 )
 
-// bareServer answers the calls of a prepared point select with bytes that it has
-// ready: what Arrow's library and gRPC take by themselves on this machine.
+// bareServer answers the calls of a prepared point select with precomputed bytes. It measures the baseline cost of
+// arrow-go and gRPC on this machine.
 type bareServer struct {
 	flight.BaseFlightServer
 	prepared []byte
@@ -30,10 +30,10 @@ type bareServer struct {
 	rows     []*flight.FlightData
 }
 
-// readyPart is the part in the row that is ready.
+// readyPart is the l_partkey of the precomputed row.
 const readyPart = 7
 
-// bareArgument has this program be a bare server.
+// bareArgument makes this program run as a bare server.
 const bareArgument = "bare-server"
 
 // startBare runs a bare server in a process of its own.

@@ -1,7 +1,5 @@
-// Command store measures how fast Skein takes rows in, gives them out and finds
-// one of them, how much room they take, and sets that against DuckDB on the
-// same machine. One run prints one table of ratios with the targets they are
-// to meet.
+// Command store measures Skein's ingest, scans, point reads and disk usage against DuckDB on the same machine. It
+// prints one table of ratios with their targets.
 package main
 
 import (

@@ -18,8 +18,8 @@ const (
 	memoryCache     = 256 * mib
 	memoryAllowance = 477 * mib // 500 MB
 	memoryLimit     = 1 << 30
-	// memoryHeap is the limit given to Go's runtime where no other is: the rest of
-	// what is allowed is for what it cannot count (about 70 MiB).
+	// memoryHeap is the default limit of Go's runtime. The rest of the allowance, about 70 MiB, is for memory that the
+	// runtime does not track.
 	memoryHeap = memoryCache + memoryAllowance - 105*mib
 )
 

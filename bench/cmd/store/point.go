@@ -29,8 +29,7 @@ const pointQuery = "SELECT l_partkey, l_quantity, l_shipdate, l_comment FROM lin
 // asker selects the row of a key and returns its part.
 type asker func(context.Context, pointKey) (int64, error)
 
-// pointWay is a way to ask for a row, over a connection of its own; end is called
-// when that is done with.
+// pointWay sets up one method of reading a row, on its own connection. The caller calls end afterwards.
 type pointWay func(ctx context.Context, client *skeinproc.Client) (ask asker, end func() error, err error)
 
 // prepared asks as Flight SQL does it, with three calls.
@@ -51,8 +50,7 @@ func byTicket(_ context.Context, client *skeinproc.Client) (asker, func() error,
 	return ask, func() error { return nil }, nil
 }
 
-// points measures selects of one row by its key, and a server that has the answers
-// ready, which tells what the machine makes of the calls alone.
+// points measures point reads on Skein, and on a bare server as a baseline for the calls alone.
 func (b *bench) points(ctx context.Context, address string) (err error) {
 	var keys, ready []pointKey
 	random := rand.New(rand.NewPCG(1, 2))
@@ -90,8 +88,7 @@ func (b *bench) points(ctx context.Context, address string) (err error) {
 	return nil
 }
 
-// pointFigures are the times that one client waits for each answer, in order, and the
-// answers a second that many clients get together.
+// pointFigures returns the sorted latencies of one client, and the throughput of many clients.
 func pointFigures(ctx context.Context, address string, way pointWay, keys []pointKey) (alone []time.Duration, rate float64, err error) {
 	if _, err := pointClient(ctx, address, way, keys[:pointWarm], 0); err != nil {
 		return nil, 0, err
@@ -133,8 +130,8 @@ func (l *lineitem) key(random *rand.Rand) pointKey {
 	}
 }
 
-// pointClient selects the keys one after the other over a connection of its
-// own, again and again for a while if one is given, and returns each time.
+// pointClient reads the keys in order on its own connection, repeating them for the duration if one is given. It
+// returns each latency.
 func pointClient(ctx context.Context, address string, way pointWay, keys []pointKey, lasting time.Duration) (took []time.Duration, err error) {
 	client, err := skeinproc.Dial(address)
 	if err != nil {

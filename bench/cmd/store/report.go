@@ -15,8 +15,7 @@ type metric struct {
 	Name  string  `json:"name"`
 	Unit  string  `json:"unit"`
 	Skein float64 `json:"skein"`
-	// Other is what Skein is set against, with its name; 0 for targets that
-	// stand by themselves.
+	// Other is the baseline that Skein is compared with, and its name. It is 0 for an absolute target.
 	Other  float64 `json:"other,omitempty"`
 	Versus string  `json:"versus,omitempty"`
 	// Value is what the target bounds: the ratio of Skein to the other, or

@@ -44,8 +44,7 @@ func NewCgroup(bytes int64) (*Cgroup, error) {
 	return nil, ErrNoCgroup
 }
 
-// Start is the package's Start of a process that is in the group when it begins,
-// so that it finds the limit.
+// Start is like the package's Start, but the process begins inside the group, so that it detects the limit.
 func (g *Cgroup) Start(ctx context.Context, binary, data string, flags ...string) (*Process, error) {
 	const enter = `echo $$ > "$0" && exec "$@"`
 	arguments := append([]string{"-c", enter, filepath.Join(g.dir, "cgroup.procs"), binary}, devArguments(data, flags)...)

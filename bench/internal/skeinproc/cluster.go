@@ -27,7 +27,7 @@ type Cluster struct {
 	mu      sync.Mutex  // guards procs between Restart and AnonymousMemory
 	procs   []*exec.Cmd // the workers, then the gateway, then workers that came later
 	workers int         // of those that it began with
-	metrics []string    // where each process tells its metrics
+	metrics []string    // the metrics address of each process
 }
 
 // StartCluster runs n workers with their data below a directory, and a gateway,
@@ -132,7 +132,7 @@ func (c *Cluster) Ready(ctx context.Context, worker int) bool {
 	return exec.CommandContext(ctx, c.binary, "health", "--http", c.metrics[worker-1]).Run() == nil
 }
 
-// await asks the gateway for something that takes all workers until it answers.
+// await retries a query that needs all workers until it succeeds.
 func (c *Cluster) await(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

@@ -28,8 +28,8 @@ func FreePorts(t *testing.T, n int) []string {
 	return nil
 }
 
-// nextPort is where the search for free ports goes on. They lie below those that
-// systems take for outgoing connections, or one would take them before they are used.
+// nextPort is where the search for free ports continues. The ports lie below the ephemeral range, so that no outgoing
+// connection takes one before it is used.
 var nextPort atomic.Int64
 
 func init() { nextPort.Store(int64(os.Getpid()) * 61) }

@@ -97,8 +97,7 @@ func ExpectAnswer(t *testing.T, c *client.Client, statement, want string) {
 	}
 }
 
-// awaitNodes waits until so many workers serve.
-// AwaitNodes waits until a number of workers are reachable.
+// AwaitNodes waits until n workers are reachable.
 func AwaitNodes(t *testing.T, c *client.Client, n int) {
 	t.Helper()
 	Eventually(t, "waiting for the workers", func(ctx context.Context) error {

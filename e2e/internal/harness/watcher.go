@@ -12,7 +12,7 @@ import (
 	"skein/internal/metastore"
 )
 
-// Watcher sees what workers are doing.
+// Watcher polls the status of workers.
 type Watcher struct {
 	t     *testing.T
 	Conns []*flightproto.Conn

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The most orders that the oracle tries for a verdict, and for a guess while it shrinks.
+// The most orders that the oracle tries for a final verdict, and for each candidate while shrinking.
 const (
 	verdictLimit = 300
 	guessLimit   = 6

@@ -112,7 +112,7 @@ func openBlock(r *run, session int) (calls []*call) {
 	return calls
 }
 
-// comeToRest lets the statements run until those that are left wait.
+// comeToRest waits until each statement has ended or is blocked.
 func comeToRest(r *run) error {
 	for seen := len(r.ended) - 1; seen < len(r.ended); {
 		if err := r.settle(stepTimeout); err != nil && !errors.Is(err, errStuck) {

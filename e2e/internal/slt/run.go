@@ -79,8 +79,8 @@ func sorted(rows [][]string) [][]string {
 	return rows
 }
 
-// sameValue compares two texts; those of numbers with a fraction or an exponent
-// by what they mean, as the digits printed are the implementation's.
+// sameValue compares two values. Numbers with a fraction or an exponent are compared numerically, because their printed
+// digits depend on the implementation.
 func sameValue(a, b string) bool {
 	if a == b {
 		return true

@@ -9,16 +9,15 @@ import (
 	"skein/sqlstate"
 )
 
-// Bounds of an IPC message that somebody else sends.
+// Limits of an untrusted IPC message.
 const (
 	maxBatchRows  = 1 << 26
 	maxIPCFields  = 1 << 16
 	maxIPCNesting = 64
 )
 
-// Where things stand in the flatbuffers of Arrow's IPC format (Message.fbs and
-// Schema.fbs of the Arrow specification): the slots of tables, the kinds of
-// messages, the type that has a vector, and the sizes of what vectors hold.
+// The layout of the flatbuffers of Arrow's IPC format (Message.fbs and Schema.fbs): table slots, message kinds, the
+// type that has a vector, and the sizes of vector elements.
 const (
 	slotHeaderType, slotHeader                = 1, 2
 	slotVersion, slotMessageMetadata          = 0, 4
@@ -37,7 +36,7 @@ const (
 	typeBinaryView, typeTextView              = 23, 24
 	version5                                  = 4
 	sizeOffset, sizeInt, sizeLong, sizeStruct = 4, 4, 8, 16
-	sizeByte, sizeShort, sizePair             = 1, 2, 32 // the last of a pair of texts in memory, without their bytes
+	sizeByte, sizeShort, sizePair             = 1, 2, 32 // sizePair is two string headers in memory
 )
 
 // DataCheck checks the messages of one stream, in order.
@@ -47,15 +46,14 @@ type DataCheck struct {
 	dictionaries map[int64]needs
 }
 
-// NewDataCheck checks a stream of whose messages each may have limit bytes of names,
-// metadata and decompressed buffers.
+// NewDataCheck returns a check that allows each message limit bytes of names, metadata and decompressed buffers.
 func NewDataCheck(limit int64) *DataCheck {
 	return &DataCheck{limit: limit, dictionaries: map[int64]needs{}}
 }
 
-// Check checks, before Arrow's library reads a message, what that allocates memory by
-// without looking first: how many fields, rows and buffers there are said to be, and how
-// many bytes it copies or decompresses. Errors are 08P01 and, above the bounds, 54000.
+// Check validates the sizes by which arrow-go allocates memory without checking them: the declared numbers of fields,
+// rows and buffers, and the bytes to copy or decompress. Call it before arrow-go reads the message. Errors are 08P01,
+// or 54000 above a limit.
 func (s *DataCheck) Check(d *flight.FlightData) error {
 	if len(d.GetDataHeader()) == 0 {
 		return nil // only metadata
@@ -103,7 +101,7 @@ type ipcCheck struct {
 	stream    *DataCheck
 	buf, body []byte
 	limit     int64
-	made      int64 // bytes that a reader makes of the message, of limit
+	made      int64 // bytes that a reader would allocate; at most limit
 	fields    int
 }
 
@@ -141,8 +139,8 @@ func (c *ipcCheck) vector(t table, slot, size int) (start, length int, ok bool) 
 	return start, length, length <= (len(c.buf)-start)/size
 }
 
-// copied checks a vector that a reader copies. Offsets may lead to one place many times
-// over, so a small message can have any number of bytes copied.
+// copied checks a vector that a reader copies. Many offsets may point to the same data, so a small message can cause
+// any number of bytes to be copied.
 func (c *ipcCheck) copied(t table, slot, size int) error {
 	_, length, ok := c.vector(t, slot, size)
 	if !ok {
@@ -200,8 +198,7 @@ func (c *ipcCheck) children(t table, slot, depth int) (all needs, err error) {
 	if !ok {
 		return all, c.bad()
 	}
-	// Offsets may lead to one place many times over, so a small message can hold
-	// any number of fields.
+	// Many offsets may point to the same field, so a small message can declare any number of fields.
 	if c.fields += length; c.fields > maxIPCFields {
 		return all, c.tooLarge("fields", int64(c.fields), maxIPCFields)
 	}

@@ -9,11 +9,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 )
 
-// FixedRecord decodes a message with a record batch all of whose columns are
-// numbers or of other types of whole bytes, such as the parameters of a statement
-// are, for a schema that is known. It spares the caller a reader of the whole
-// stream. The record refers to the message's body; the caller releases it. It is
-// nil where the message is not like that, well-formed or not: a reader then knows.
+// FixedRecord decodes a record batch of a known schema whose columns all have a fixed width in whole bytes, as
+// statement parameters often do. It avoids creating a stream reader. The record references the message's body, and the
+// caller releases it. For any other message, well-formed or not, it returns nil, and the caller falls back to a reader.
 func FixedRecord(schema *arrow.Schema, m *flight.FlightData) arrow.RecordBatch {
 	raw, body := m.GetDataHeader(), m.GetDataBody()
 	kind, rows, err := ReadHeader(raw)
@@ -57,7 +55,7 @@ func FixedRecord(schema *arrow.Schema, m *flight.FlightData) arrow.RecordBatch {
 		if width < 8 || width%8 != 0 || length != rows || nulls < 0 || nulls > rows {
 			return nil
 		}
-		var validity *memory.Buffer // which counts for nothing where there are no NULLs
+		var validity *memory.Buffer // ignored if there are no NULLs
 		if nulls > 0 {
 			if validity = bufferOf(buffers[32*i:], body, (rows+7)/8); validity == nil {
 				return nil
@@ -74,7 +72,7 @@ func FixedRecord(schema *arrow.Schema, m *flight.FlightData) arrow.RecordBatch {
 	return array.NewRecordBatch(schema, columns, rows)
 }
 
-// bufferOf is a buffer of at least so many bytes in a body, nil if there is none.
+// bufferOf returns the buffer that entry locates in body, or nil if it is invalid or shorter than least.
 func bufferOf(entry, body []byte, least int64) *memory.Buffer {
 	offset, length := int64(binary.LittleEndian.Uint64(entry)), int64(binary.LittleEndian.Uint64(entry[8:]))
 	if offset < 0 || length < least || offset > int64(len(body)) || length > int64(len(body))-offset {

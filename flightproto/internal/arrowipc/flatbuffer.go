@@ -26,7 +26,7 @@ func tableAt(raw []byte, position int) (t table, ok bool) {
 		return t, false
 	}
 	size := int(binary.LittleEndian.Uint16(raw[vtable:]))
-	// Other readers take a slot that begins within an odd size, so there must be none.
+	// Other readers would accept a slot that begins in the last byte of an odd-sized vtable, so reject such a size.
 	if size < 4 || size%2 != 0 || vtable+size > len(raw) {
 		return t, false
 	}

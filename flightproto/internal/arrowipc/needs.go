@@ -1,15 +1,14 @@
 package arrowipc
 
-// Arrow's reader takes as many entries of a batch's vectors as the types of the schema
-// need, without looking how many there are: behind a vector that is too short, it takes
-// whatever bytes come next for claims of buffers. So their number is checked against the
-// schema that began the stream.
+// Arrow's reader takes as many entries from a batch's vectors as the schema needs, without checking their lengths. Past
+// the end of a short vector it would read arbitrary bytes as buffer descriptions. So the lengths are checked against
+// the stream's schema.
 
 // needs is how many entries a reader takes for some columns.
 type needs struct {
 	nodes, buffers int
-	views          int // numbers of buffers, of types that have any number of them
-	before5        int // buffers more in messages before version 5 of the format
+	views          int // variadic buffer counts, one per view column
+	before5        int // extra buffers before version 5 of the format
 }
 
 func (n *needs) add(more needs) {
@@ -57,8 +56,8 @@ func (c *ipcCheck) column(t table) (needs, error) {
 	return n, nil
 }
 
-// coded returns what a field needs whose values need n: codes only if it has a
-// dictionary, which then comes in batches of its own.
+// coded returns the needs of a field whose values need n. A dictionary-encoded field needs only codes, because its
+// dictionary comes in separate batches.
 func (c *ipcCheck) coded(t table, n needs) needs {
 	encoding, ok := c.inner(t, slotDictionary)
 	if !ok {

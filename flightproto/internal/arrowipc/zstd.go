@@ -2,20 +2,20 @@ package arrowipc
 
 import "encoding/binary"
 
-// Where things stand in the Zstandard format (RFC 8878).
+// Constants of the Zstandard format (RFC 8878).
 const (
-	zstdFrame, zstdSkipped = 0xfd2fb528, 0x184d2a50 // the latter but for four bits
+	zstdFrame, zstdSkipped = 0xfd2fb528, 0x184d2a50 // magic numbers; a skippable frame's low four bits vary
 	zstdSingle, zstdSummed = 1 << 5, 1 << 2
 	zstdRepeated           = 1 // a kind of block
 )
 
-// zstdWindow is the largest memory that a decoder takes for one of the frames in some
-// bytes, because their heads say so. What comes behind damage is not decoded.
+// zstdWindow returns the largest window that the frame headers in b make a decoder allocate. It stops at damaged data,
+// as a decoder does.
 func zstdWindow(b []byte) (most uint64) {
 	for len(b) >= 8 {
 		magic := binary.LittleEndian.Uint32(b)
 		if magic&^15 == zstdSkipped {
-			b = behind(b[8:], int(binary.LittleEndian.Uint32(b[4:])))
+			b = skipBytes(b[8:], int(binary.LittleEndian.Uint32(b[4:])))
 			continue
 		}
 		if magic != zstdFrame {
@@ -29,8 +29,8 @@ func zstdWindow(b []byte) (most uint64) {
 			window += window / 8 * uint64(b[0]&7)
 			b = b[1:]
 		}
-		b = behind(b, [...]int{0, 1, 2, 4}[head&3]) // the number of a dictionary
-		size := [...]int{0, 2, 4, 8}[head>>6]       // of the content's size
+		b = skipBytes(b, [...]int{0, 1, 2, 4}[head&3]) // the number of a dictionary
+		size := [...]int{0, 2, 4, 8}[head>>6]          // of the content's size
 		if single {
 			size = max(size, 1)
 			var content [8]byte
@@ -38,23 +38,23 @@ func zstdWindow(b []byte) (most uint64) {
 			window = binary.LittleEndian.Uint64(content[:])
 		}
 		most = max(most, window)
-		b = behindBlocks(behind(b, size))
+		b = skipBlocks(skipBytes(b, size))
 		if head&zstdSummed != 0 {
-			b = behind(b, 4)
+			b = skipBytes(b, 4)
 		}
 	}
 	return most
 }
 
-// behindBlocks is what follows the blocks of a frame.
-func behindBlocks(b []byte) []byte {
+// skipBlocks returns the bytes after the blocks of a frame.
+func skipBlocks(b []byte) []byte {
 	for len(b) >= 3 {
 		block := int(b[0]) | int(b[1])<<8 | int(b[2])<<16
 		size := block >> 3
 		if block>>1&3 == zstdRepeated {
 			size = 1
 		}
-		b = behind(b[3:], size)
+		b = skipBytes(b[3:], size)
 		if block&1 != 0 { // the last one
 			return b
 		}
@@ -62,8 +62,8 @@ func behindBlocks(b []byte) []byte {
 	return nil
 }
 
-// behind is what follows n bytes, nil if there are fewer.
-func behind(b []byte, n int) []byte {
+// skipBytes returns b without its first n bytes, or nil if it is shorter.
+func skipBytes(b []byte, n int) []byte {
 	if n > len(b) {
 		return nil
 	}

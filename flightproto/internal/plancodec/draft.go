@@ -10,7 +10,8 @@ import (
 	"skein/sqlstate"
 )
 
-// draft is the encoding of a definition that the meta group does not have as the table's present one.
+// draft encodes a table definition that differs from the meta group's current one: an uncommitted or a historical
+// definition.
 type draft struct {
 	catalog.Table
 	// Timestamp is Table.AsOf. Only a scan has it.
@@ -27,7 +28,7 @@ func EncodeDraft(t *catalog.Table) ([]byte, error) {
 	return json.Marshal(d)
 }
 
-// DecodeDraft lays what EncodeDraft has returned for a write over the stored table.
+// DecodeDraft applies the result of EncodeDraft to the stored table's definition, for a write.
 func DecodeDraft(encoded []byte, stored *catalog.Table) (*catalog.Table, error) {
 	d, err := unmarshalDraft(encoded, stored)
 	if err != nil {
@@ -39,7 +40,7 @@ func DecodeDraft(encoded []byte, stored *catalog.Table) (*catalog.Table, error) 
 	return d.over(stored)
 }
 
-// decodeScanned returns the definition that a scan reads by. No change outdates one of the past.
+// decodeScanned returns the table definition for a scan. A schema change never makes a historical definition stale.
 func decodeScanned(p *pb.TabletScan, stored *catalog.Table) (*catalog.Table, error) {
 	d, err := unmarshalDraft(p.GetDraft(), stored)
 	if err != nil {
@@ -73,7 +74,7 @@ func unmarshalDraft(encoded []byte, stored *catalog.Table) (*draft, error) {
 
 func (d *draft) past() bool { return d != nil && d.Timestamp != 0 }
 
-// over lays a draft, which may be nil, over the stored table.
+// over applies a draft, which may be nil, to the stored table's definition.
 func (d *draft) over(stored *catalog.Table) (*catalog.Table, error) {
 	if d == nil {
 		return stored, nil
@@ -85,7 +86,7 @@ func (d *draft) over(stored *catalog.Table) (*catalog.Table, error) {
 	d.Draft, d.AsOf, d.PrimaryKey = true, d.Timestamp, d.SameColumns(stored, stored.PrimaryKey)
 	// The SQL of a computed index fits only the column names of its own definition.
 	computed := slices.DeleteFunc(d.Indexes, func(x catalog.Index) bool { return d.past() || !x.Computed() })
-	// Only stored indexes have pages. The rows of the past may be older than any of them.
+	// Only stored indexes have pages. Historical rows may predate all of those indexes.
 	d.Indexes = slices.DeleteFunc(slices.Clone(stored.Indexes), func(x catalog.Index) bool {
 		return d.past() || x.Computed() || slices.ContainsFunc(x.Columns, func(id int) bool { return d.ColumnByID(id) < 0 })
 	})

@@ -58,8 +58,7 @@ func DecodeType(t *pb.Type) (arrow.DataType, error) {
 	return physical, nil
 }
 
-// EncodeSchema encodes names, types and nullability; metadata stays behind. A
-// nil schema is encoded as nil.
+// EncodeSchema encodes names, types and nullability, but no metadata. A nil schema is encoded as nil.
 func EncodeSchema(s *arrow.Schema) (*pb.Schema, error) {
 	if s == nil {
 		return nil, nil

@@ -16,27 +16,27 @@ import (
 	"skein/sqlstate"
 )
 
-// Reason is what a gateway may do about an error of a worker.
+// Reason classifies a worker's error, so that a gateway can decide whether and how to retry.
 type Reason string
 
 // The reasons.
 const (
 	NoReason      Reason = ""
 	StaleMetadata Reason = "stale_metadata" // plan again with newer metadata
-	TabletMoved   Reason = "tablet_moved"   // its replica is elsewhere: try another one
-	TabletSplit   Reason = "tablet_split"   // others hold its rows now: plan again with newer metadata
-	NotStarted    Reason = "not_started"    // the worker knows nothing of it, it has restarted say: start again
+	TabletMoved   Reason = "tablet_moved"   // the replica has moved: try another one
+	TabletSplit   Reason = "tablet_split"   // the tablet was split or merged: plan again with newer metadata
+	NotStarted    Reason = "not_started"    // the worker does not know the query, as after a restart: start again
 	Reservation   Reason = "reservation"    // the worker is full: wait and retry
 	Cancelled     Reason = "cancelled"      // somebody cancelled the query
-	Unavailable   Reason = "unavailable"    // the peer or its quorum is away
-	UnknownPlan   Reason = "unknown_plan"   // the worker has not kept it: send it along
+	Unavailable   Reason = "unavailable"    // the peer or its quorum is unreachable
+	UnknownPlan   Reason = "unknown_plan"   // the plan is not in the worker's cache: send it again
 )
 
 // ReasonError is an error with a Reason. The sqlstate.Error is in its chain.
 type ReasonError struct {
-	Reason Reason
-	Err    error
-	told   bool // by the peer itself, not made up for a call that failed
+	Reason   Reason
+	Err      error
+	fromPeer bool // the peer sent the error; it was not derived from a failed call
 }
 
 // Error is the text of the error inside.
@@ -59,8 +59,7 @@ func ReasonOf(err error) Reason {
 	return NoReason
 }
 
-// TabletReplaced is the error of work on a tablet that is not of its table any
-// more: it was split or merged, and others hold its rows.
+// TabletReplaced returns the error for work on a tablet that a split or merge has replaced.
 func TabletReplaced(table *catalog.Table, tablet catalog.TabletID) error {
 	return WithReason(TabletSplit, sqlstate.New(sqlstate.SerializationFailure,
 		"tablet %d is not of table %s any more: others hold its rows", tablet, table.QualifiedName()).
@@ -237,20 +236,20 @@ func fromDetail(st *status.Status, detail *pb.ErrorDetail) error {
 	}
 	e := remote(sqlstate.Code(detail.GetSqlstate()), detail.GetMessage(), cause)
 	e.Detail, e.Hint, e.Position = detail.GetDetail(), detail.GetHint(), int(detail.GetPosition())
-	return &ReasonError{Reason: Reason(detail.GetReason()), Err: e, told: true}
+	return &ReasonError{Reason: Reason(detail.GetReason()), Err: e, fromPeer: true}
 }
 
 // IsRefusal reports whether the peer confirmed that it did not apply the request.
 // A canceled call is ambiguous and does not count.
 func IsRefusal(err error) bool {
 	var e *ReasonError
-	return errors.As(err, &e) && e.told && e.Reason != Unavailable && sqlstate.CodeOf(err) != sqlstate.QueryCanceled
+	return errors.As(err, &e) && e.fromPeer && e.Reason != Unavailable && sqlstate.CodeOf(err) != sqlstate.QueryCanceled
 }
 
 // IsLost reports whether an error has the reason Unavailable and was not sent by the peer.
 func IsLost(err error) bool {
 	var e *ReasonError
-	return errors.As(err, &e) && !e.told && e.Reason == Unavailable
+	return errors.As(err, &e) && !e.fromPeer && e.Reason == Unavailable
 }
 
 // remote makes a sqlstate.Error with exactly this message; the cause, if any,

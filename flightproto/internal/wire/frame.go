@@ -166,9 +166,9 @@ func unwrap(data []byte) ([]byte, error) {
 	return body, nil
 }
 
-// EnvelopeIn returns the authorization envelope of a message like m in a frame, nil for
-// none, without decoding anything else: a message of many small parts takes a multiple
-// of its size in memory, which strangers must not get. The envelope aliases data. Errors are those of Decode.
+// EnvelopeIn returns the authorization envelope in a frame that holds a message of m's type, or nil. It decodes nothing
+// else, because a decoded message can take many times its size in memory, which an unauthenticated caller must not be
+// able to cause. The envelope aliases data. It fails like Decode.
 func EnvelopeIn(data []byte, m proto.Message) (envelope []byte, err error) {
 	body, err := unwrap(data)
 	if err != nil {

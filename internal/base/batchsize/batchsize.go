@@ -5,9 +5,8 @@
 package batchsize
 
 var (
-	// HeldRows is how many rows a write gathers before it opens streams to workers. A write
-	// that ends below it is sent in one go, committed in the same step when one tablet takes
-	// it all, and can be repeated on another replica.
+	// HeldRows is how many rows a write buffers before it opens streams to workers. A smaller write is sent in one
+	// request, commits in one phase if it has one tablet, and can be retried on another replica.
 	HeldRows = 32 << 10
 	// InlineDeletes is how many rows to delete may go with a small write in one message, over
 	// all its tablets.

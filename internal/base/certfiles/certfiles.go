@@ -1,10 +1,8 @@
-// Package certfiles serves TLS from PEM files that are read again when they
-// change, so that certificates are renewed without a restart, and tells who a
-// certificate of a cluster belongs to.
+// Package certfiles serves TLS from PEM files, and reloads them when they change, so that certificates can be renewed
+// without a restart. It also identifies the owner of a cluster certificate.
 //
-// Processes open a Source for each set of files: for the traffic between the
-// cluster's nodes, and for a listener that clients connect to. It must never know
-// what is spoken over the connections.
+// A process opens one Source for each set of files: for traffic between nodes, and for each client listener. The
+// package must not depend on the protocol of the connections.
 package certfiles
 
 import (
@@ -37,7 +35,7 @@ type Source struct {
 	mu      sync.Mutex
 	current *loaded
 	checked time.Time
-	tried   stamp // of the files that could not be read, or of current
+	tried   stamp // of the files last read, whether or not they loaded
 }
 
 // loaded is the content of the files at one time.
@@ -99,8 +97,8 @@ func (f Files) load() (*loaded, error) {
 	return l, nil
 }
 
-// get returns what the files hold now. While they cannot be read, as in the middle
-// of being replaced, it is what they held before.
+// get returns the current content of the files. While they are unreadable, as during a replacement, it returns the
+// previous content.
 func (s *Source) get() *loaded {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,7 +121,7 @@ func (s *Source) refresh() {
 	}
 	if err != nil {
 		s.log.Warn("certificates have changed but cannot be read, the former ones stay in use", "error", err)
-		return // and is tried again: a key may be written after its certificate
+		return // retried later: a key may be written after its certificate
 	}
 	s.tried, s.current = found, fresh
 	s.log.Info("certificates were read again", "certificate", s.files.Cert)
@@ -153,8 +151,8 @@ func (s *Source) Server(verify func(*x509.Certificate) error) *tls.Config {
 	}
 }
 
-// Client is the configuration of connections to nodes, which show a certificate of
-// the CA that verify accepts. Who a node is its certificate says, not its address.
+// Client returns the configuration of connections to nodes. A node must present a certificate of the CA that verify
+// accepts. The certificate identifies the node, not its address.
 func (s *Source) Client(verify func(*x509.Certificate) error) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -163,12 +161,12 @@ func (s *Source) Client(verify func(*x509.Certificate) error) *tls.Config {
 			now := s.get()
 			return &now.certificate, nil
 		},
-		InsecureSkipVerify: true, // VerifyConnection does it, with the CA of the moment
+		InsecureSkipVerify: true, // VerifyConnection verifies instead, with the current CA
 		VerifyConnection:   s.verifier(x509.ExtKeyUsageServerAuth, verify),
 	}
 }
 
-// verifier checks the peer's chain with the CA of the moment, then its certificate.
+// verifier checks the peer's chain against the current CA, and then its certificate.
 func (s *Source) verifier(usage x509.ExtKeyUsage, verify func(*x509.Certificate) error) func(tls.ConnectionState) error {
 	return func(state tls.ConnectionState) error {
 		roots := s.get().roots

@@ -2,9 +2,8 @@ package certfiles
 
 import "crypto/tls"
 
-// Public is the configuration of a listener that clients of any make connect to:
-// TLS 1.2 and 1.3, and no certificates of theirs. Protocols are those that the
-// listener speaks, as ALPN names them, the preferred one first.
+// Public returns the configuration of a listener for arbitrary clients: TLS 1.2 and 1.3, without client certificates.
+// protocols are the ALPN names, the preferred one first.
 func (s *Source) Public(protocols ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,

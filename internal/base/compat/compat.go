@@ -77,7 +77,7 @@ type Peers struct {
 	versions map[string]int
 }
 
-// Add records a peer's version, and reports whether that is news. A full set starts over.
+// Add records a peer's version, and reports whether it changed. A full set is cleared first.
 func (p *Peers) Add(name string, version int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,7 +12,7 @@ var levels = [...]struct {
 	below time.Duration
 	// slice is how long a goroutine keeps its place. Longer slices keep the caches warm.
 	slice time.Duration
-	// One in share of the time that the levels above use is owed to this one.
+	// This level is owed 1/share of the time that the levels above use.
 	share time.Duration
 }{
 	{below: 20 * time.Millisecond, slice: 2 * time.Millisecond},
@@ -29,7 +29,7 @@ const (
 	maxDebt = maxCharge
 )
 
-// account is a task's standing in the queue.
+// account is the scheduling state of a task.
 type account struct {
 	level   int
 	settled time.Duration // the part of the task's CPU time that the queue has seen
@@ -80,12 +80,12 @@ func (q *queue) settle(t *Task) time.Duration {
 		t.level, t.pass = at, q.levels[at].clock
 	}
 	own := &q.levels[at]
-	// A blocked task saves up at most a slice. No task pays for time that nobody else wanted.
+	// A blocked task accumulates at most one slice of credit. No task is charged for uncontended time.
 	t.settled, t.pass = used, max(t.pass, own.clock-levels[at].slice)
 	if len(own.waiters) > 0 {
 		t.pass += t.weighted(spent)
 	}
-	if t.background && t.weight < DefaultWeight { // The level's whole share would lift a low weight.
+	if t.background && t.weight < DefaultWeight { // Otherwise a task with a low weight would get the level's whole share.
 		own.owed = max(own.owed-t.weighted(spent), -t.weighted(maxDebt))
 	} else {
 		own.owed = max(own.owed-spent, -maxDebt)

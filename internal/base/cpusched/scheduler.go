@@ -18,8 +18,8 @@ const (
 	// lateRounds times in a row.
 	lateDelay  = 8 * time.Millisecond
 	lateRounds = 3
-	// recently is how long after a query's start other short queries are expected.
-	recently = 250 * time.Millisecond
+	// recentWindow is how long after a query's start other short queries are expected.
+	recentWindow = 250 * time.Millisecond
 )
 
 // Runtime is what a Scheduler needs from Go's runtime. The simulation has its own.
@@ -62,7 +62,7 @@ type processor struct {
 	yielded atomic.Int64         // when it did
 	due     atomic.Int64         // the end of the quantum
 	place   place                // of the goroutine that was last resumed; guarded by Scheduler.mu
-	_       [64]byte             // keeps neighbours out of the cache line
+	_       [64]byte             // padding against false sharing
 }
 
 // New returns a scheduler. The caller must call Run.
@@ -124,7 +124,7 @@ func (s *Scheduler) close() {
 // wait ends a goroutine's quantum, and returns when its next one begins or stop is closed.
 func (s *Scheduler) wait(t *Task, stop <-chan struct{}) {
 	// Where nodes share cores, a short query may be waiting in another process.
-	if started := s.started.Load(); started > t.started && s.runtime.Now()-time.Duration(started) < recently &&
+	if started := s.started.Load(); started > t.started && s.runtime.Now()-time.Duration(started) < recentWindow &&
 		time.Duration(t.used.Load()) >= levels[0].below {
 		s.runtime.YieldThread()
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
-// Cache keeps the values used last, within a number of entries and of bytes. It is safe for
-// concurrent use. All callers that get a value share it.
+// Cache is an LRU cache, bounded in entries and in bytes. It is safe for concurrent use. All callers that get a value
+// share it.
 type Cache[K comparable, V any] struct {
 	maxEntries int
 	maxBytes   int64
@@ -24,8 +24,7 @@ type cached[V any] struct {
 	bytes int64
 }
 
-// CacheStats tells what a Cache holds and has done. Evictions count what had to
-// make room, not what was removed or replaced.
+// CacheStats holds the size and the counters of a Cache. Evictions does not count removed or replaced values.
 type CacheStats struct {
 	Entries, Hits, Misses, Evictions uint64
 	Bytes                            int64
@@ -33,7 +32,7 @@ type CacheStats struct {
 
 // New returns an empty cache of at least one entry.
 func New[K comparable, V any](maxEntries int, maxBytes int64) *Cache[K, V] {
-	// The list itself is unbounded: bounds are kept here, where evictions count.
+	// The list is unbounded: Cache enforces the bounds, so that it can count evictions.
 	list, err := simplelru.NewLRU[K, *cached[V]](math.MaxInt, nil)
 	if err != nil {
 		panic(err) // the size is positive
@@ -55,8 +54,8 @@ func (c *Cache[K, V]) Get(key K) (V, bool) {
 	return e.value, true
 }
 
-// Put stores a value that takes about so many bytes, in place of an older one.
-// What is larger than the cache is not kept.
+// Put stores a value of about the given size, replacing any value of the key. A value larger than the cache is not
+// stored.
 func (c *Cache[K, V]) Put(key K, value V, bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package notice collects the notices of a statement or a load. A notice is one line of
-// text that tells of a guess, and names the option that overrides it.
+// Package notice collects the notices of a statement or a load. A notice is one line of text that reports a guess, and
+// names the option that overrides it.
 package notice
 
 import (

@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// The headroom of a steady heap is scanWeight times the bytes that a collection scans, plus
-	// one in liveShare of the live bytes, and at least minHeadroom.
+	// The headroom of a steady heap is scanWeight times the bytes that a collection scans, plus 1/liveShare of the live
+	// bytes, and at least minHeadroom.
 	scanWeight  = 12
 	liveShare   = 16
 	minHeadroom = 192 << 20
-	// One in peakShare of that headroom remains at the peak. A heap is at its peak for as long as
-	// the cache fills, so the part for the scanned bytes remains whole, up to maxScanAtPeak.
+	// At the peak, 1/peakShare of that headroom remains. A heap is at its peak for as long as the cache fills, so the
+	// part for the scanned bytes is not reduced, up to maxScanAtPeak.
 	peakShare     = 4
 	maxScanAtPeak = 128 << 20
 	// halfLife is how quickly earlier sizes of the heap are forgotten.

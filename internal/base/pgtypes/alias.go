@@ -6,10 +6,9 @@ import (
 	"skein/internal/base/coltype"
 )
 
-// The alias types exist in PostgreSQL's catalog, and in no table. Each is an instance of an ordinary
-// Arrow type, which only its identity tells from the others. It therefore passes through the
-// binder with its values, while plans, operators and workers see the ordinary type.
-// A list of an alias type is the array of that type.
+// The alias types occur in PostgreSQL's catalog, but in no table. Each is a separate instance of an ordinary Arrow
+// type, distinguished only by pointer identity. It therefore passes through the binder with its values, while plans,
+// operators and workers see the ordinary type. A list of an alias type is the array of that type.
 var (
 	OID = integer()
 	XID = integer()

@@ -1,5 +1,4 @@
-// Package raftapi declares what a node uses of the Raft library, so that the simulation can
-// put a model in the library's place.
+// Package raftapi declares the part of dragonboat that a node uses, so that the simulation can replace it with a model.
 package raftapi
 
 import (
@@ -38,13 +37,13 @@ type Host interface {
 	SyncRemoveData(ctx context.Context, group, replica uint64) error
 }
 
-// Registry is what the library tells a node of its groups' members.
+// Registry is dragonboat's view of the members of a node's groups.
 type Registry interface {
 	Add(group, replica uint64, target string)
 	RemoveShard(group uint64)
 }
 
-// Model is a Host that changes the members of groups in the library's place.
+// Model is a Host that changes the membership of groups itself, in place of dragonboat.
 type Model interface {
 	SetRegistry(Registry)
 }
@@ -53,7 +52,7 @@ type Model interface {
 type Machine interface {
 	ReadGenerations() []byte
 	WriteGenerations([]byte) error
-	// Greet returns what the function that the node at an address has given to Listen makes of a request.
+	// Greet passes a request to the function that the node at address registered with Listen, and returns its response.
 	Greet(address string, request []byte) ([]byte, error)
 	Listen(answer func(request []byte) []byte)
 }

@@ -1,11 +1,11 @@
 // Package reserve keeps a node working on a full disk.
 //
-// A Reserve is a file in the data directory that only holds space. A write that finds the disk
-// full takes space from that file and tries again. If the reserve cannot help, the write waits
-// until space returns. The libraries below Skein therefore never see a failed write.
+// A Reserve is a ballast file in the data directory. A write that finds the disk full takes space from that file and
+// retries. If the reserve cannot help, the write waits until there is space. The storage libraries therefore never see
+// a failed write.
 //
-// Space is released only at the moment of a write, and only as much as the write needs. Another
-// program that takes every free byte gets little of it.
+// Space is released only at the moment of a write, and only as much as the write needs, so another program that fills
+// the disk gets little of it.
 package reserve
 
 import (
@@ -145,8 +145,8 @@ func (r *Reserve) Size() int64 {
 // Low reports whether the volume and the reserve together have less than half of the default size.
 func (r *Reserve) Low() bool { return !r.Covers(r.dir, Essential, DefaultBytes/2) }
 
-// Keep fills the reserve as far as there is space. Until Close it refills it whenever space returns.
-// It calls relieve when a write has left the reserve low, to delete what the node can do without.
+// Keep fills the reserve as far as space allows, and refills it until Close. When a write leaves the reserve low, Keep
+// calls relieve, which should delete expendable files.
 func (r *Reserve) Keep(relieve func()) {
 	whole := r.refill()
 	r.keeper.Go(func() {
@@ -177,8 +177,8 @@ func (r *Reserve) Keep(relieve func()) {
 	})
 }
 
-// Reclaim follows the deletion of a file. It takes back what was drawn before another program
-// takes the space. It goes by trial, because a volume with a journal reports the space only later.
+// Reclaim refills the reserve after a file was deleted, before another program takes the space. It tries to allocate
+// instead of asking for the free space, which a journaling file system reports only later.
 func (r *Reserve) Reclaim() {
 	if r == nil || !r.exists.Load() || r.held.Load() >= r.size || r.refill() {
 		return

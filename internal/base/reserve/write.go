@@ -6,18 +6,18 @@ import (
 	"github.com/lni/vfs/hook"
 )
 
-// Priority says how deep a write may draw on the reserve. Its value is the eighths of the
-// reserve that the write must leave.
+// Priority limits how much of the reserve a write may use. Its value is the eighths of the reserve that the write must
+// leave.
 type Priority int64
 
 const (
 	// Essential writes keep the node answering: the Raft log, checkpoints and small commits.
 	Essential Priority = 0
-	// Rows are those that were accepted before the disk filled.
+	// Rows is for rows that were accepted before the disk filled.
 	Rows Priority = 1
-	// Tables are those of Badger, which can wait for long.
+	// Tables is for Badger's SSTables, which can wait a long time.
 	Tables Priority = 2
-	// Cleanup takes space for a moment, and frees more. Another program may get that first.
+	// Cleanup is for writes that briefly take space to free more, which another program may then take.
 	Cleanup Priority = 3
 	// Deferrable writes are the compactions of segments.
 	Deferrable Priority = 5

@@ -1,7 +1,6 @@
-// Package retention holds how much the nodes remember, and for how long.
+// Package retention holds the limits on how many outcomes and responses nodes keep, and on idle leases.
 //
-// The bounds are variables only so that the simulation can shrink them. It does so while no
-// node runs.
+// The bounds are variables only so that the simulation can shrink them. It does so while no node runs.
 package retention
 
 import "time"
@@ -12,9 +11,9 @@ var (
 	TabletOutcomes = 65536
 	// MetaOutcomes is how many outcomes of transactions the meta group remembers.
 	MetaOutcomes = 65536
-	// MetaAnswers is how many requests to the meta group, newest first, can be repeated.
+	// MetaAnswers is how many recent responses the meta group keeps, so that their requests can be retried.
 	MetaAnswers = 1024
 )
 
-// IdleLease is how long after a statement a gateway renews its lease of the metadata ahead of need.
+// IdleLease is how long after its last statement a gateway keeps renewing its metadata lease in the background.
 var IdleLease = 2 * time.Second

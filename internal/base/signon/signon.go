@@ -21,7 +21,7 @@ const Action = "skein.sign_on"
 type Info struct {
 	Issuer   string `json:"issuer,omitempty"`
 	ClientID string `json:"client_id,omitempty"`
-	// ClientSecret is "" for a public client. A gateway tells only that of a client for the device flow.
+	// ClientSecret is "" for a public client. A gateway publishes only the secret of its device-flow client.
 	ClientSecret string `json:"client_secret,omitempty"`
 	// Audience is what a token's claim aud must hold. If it is ClientID, clients send the ID token.
 	// Otherwise they send the access token.

@@ -6,7 +6,7 @@ var (
 	BatchRows = Size{4096, 3}
 	// BatchBytes is the most variable-length bytes in a batch of several rows. It is at most vec.BatchBytes.
 	BatchBytes = Size{1 << 20, 256}
-	// CompactedRows is how many rows of small batches are gathered. A batch of half as many passes as it is.
+	// CompactedRows is the size to which small batches are coalesced. A batch of half that size passes unchanged.
 	CompactedRows = Size{2048, 4}
 	// DictionaryEntries is the most entries of a dictionary that a row store or a grouper keeps as codes.
 	DictionaryEntries = Size{1 << 10, 4}
@@ -46,7 +46,7 @@ var (
 	CellTrialRows = Size{1 << 16, 16}
 	// CellLayoutRows is the fixed cost of laying out the cells, in rows.
 	CellLayoutRows = Size{1 << 8, 0}
-	// CellRestRows is the longest suspension of the cache, in rows.
+	// CellRestRows is the longest suspension of the cache of cells, in rows.
 	CellRestRows = Size{1 << 18, 64}
 	// Cells is the most cells.
 	Cells = Size{1 << 19, 256}
@@ -76,7 +76,7 @@ var (
 	PartitionBlockRows = Size{1 << 18, 8}
 	// PartitionTaskRows is how many rows of small partitions are grouped together.
 	PartitionTaskRows = Size{1 << 14, 2}
-	// GrainRows is the shortest batch that tells whether integer keys come in runs.
+	// GrainRows is the shortest batch from which to judge whether integer keys come in runs.
 	GrainRows = Size{1 << 10, 2}
 	// ListChunkWords is the longest chunk in a group's list of values. It is below 512.
 	ListChunkWords = Size{511, 5}
@@ -204,7 +204,7 @@ var (
 	TopNScoreWords = Size{1 << 23, 16}
 	// TopNPartitions is from how many partitions that filter costs more than the sort, unless it drops many rows.
 	TopNPartitions = Size{1 << 17, 5}
-	// TopNCompactBytes is the least size at which it drops the candidates that have lost.
+	// TopNCompactBytes is the least size at which that filter drops outranked candidates.
 	TopNCompactBytes = Size{1 << 20, 0}
 )
 
@@ -230,9 +230,9 @@ var (
 	MaskedRows = Size{64, 1}
 	// UnshapedDocuments is how many JSON documents are parsed before the shape of one is learned.
 	UnshapedDocuments = Size{32, 0}
-	// ShapeRestDocuments is how many are parsed after too few have matched a shape.
+	// ShapeRestDocuments is how many JSON documents are parsed in full after too few have matched a shape.
 	ShapeRestDocuments = Size{1 << 13, 2}
-	// QuickRegexSearches is at which use a pattern gets a backtracking matcher.
+	// QuickRegexSearches is the number of uses after which a pattern gets a backtracking matcher.
 	QuickRegexSearches = Size{8, 1}
 )
 
@@ -287,6 +287,6 @@ var (
 	StolenRows = Size{1 << 14, 1}
 	// BriefRows is the most estimated rows of a fragment that the gateway treats as brief.
 	BriefRows = Size{1000, 1}
-	// RidingBytes is the largest start request that travels with a ticket. It is well below a ticket's limit.
+	// RidingBytes is the largest start request that is embedded in a ticket. It is well below a ticket's limit.
 	RidingBytes = Size{32 << 10, 0}
 )

@@ -1,7 +1,7 @@
-// Package threshold holds every size at which the planner or an operator takes another path.
+// Package threshold holds every size at which the planner or an operator switches to another algorithm.
 //
-// A threshold may change speed and memory, but never a result. Tests shrink all of them, and so
-// reach those paths with a few rows. A limit that users can meet as an error is no threshold.
+// A threshold may change speed and memory, but never a result. Tests shrink all of them, and so reach every algorithm
+// with a few rows. A limit that causes an error for users does not belong here.
 package threshold
 
 import (

@@ -1,4 +1,3 @@
-// Package compare tells whether two query results are the same: exact values,
-// except for floating point, in any order, except for the columns that the
-// query orders by.
+// Package compare compares query results. Values must match exactly, except for floats. Row order matters only in the
+// columns that the query orders by.
 package compare

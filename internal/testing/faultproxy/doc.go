@@ -1,6 +1,5 @@
-// Package faultproxy stands between processes in tests. A Proxy, between gRPC peers,
-// spoils what passes: it loses, holds up, cuts and repeats chosen messages, or breaks a
-// stream off. Links carry all connections between processes, and lose, slow down or
-// break those from one to another. They know nothing of the messages but their
-// bytes. No program links it.
+// Package faultproxy injects network faults between processes in tests. A Proxy sits between gRPC peers: it drops,
+// delays, truncates or duplicates chosen messages, or resets a stream. Links carry all TCP connections between
+// processes, and partition, slow or break them by direction. Neither interprets the messages. No program links this
+// package.
 package faultproxy

@@ -11,10 +11,9 @@ import (
 	"time"
 )
 
-// Links carry the connections between processes of this machine as a network would
-// that may lose its way: what one process sends another can be held back, in one
-// direction or in both, and slowed down. Every process listens behind fronts that
-// the others know as its addresses. Links are safe for concurrent use.
+// Links is a faulty network between the processes of this machine. Traffic from one process to another can be blocked
+// or slowed, in either direction. Each process is reached through proxy listeners ("fronts"), which the others use as
+// its addresses. Links is safe for concurrent use.
 type Links struct {
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -28,7 +27,7 @@ type Links struct {
 	carried   map[*carrier]struct{}
 }
 
-// direction is from whom to whom bytes go.
+// direction names the sender and the receiver of bytes.
 type direction struct{ from, to string }
 
 type linkState struct {
@@ -36,9 +35,9 @@ type linkState struct {
 	delay time.Duration // of every read of up to linkChunk bytes
 }
 
-// carrier is a connection that is carried.
+// carrier is one proxied connection.
 type carrier struct {
-	direction // of who has opened it
+	direction // from the process that opened it
 	front     net.Conn
 	back      net.Conn // nil until it is dialled
 }
@@ -55,15 +54,14 @@ func NewLinks() *Links {
 	return l
 }
 
-// Know tells which process a name stands for; it replaces what was known.
+// Know maps a name to a process id, replacing any earlier one.
 func (l *Links) Know(name string, pid int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.processes[name] = pid
 }
 
-// Serve carries what comes in at a listener, of which it takes possession, to the
-// named process, which listens at an address.
+// Serve proxies the connections of a listener to the named process at address. It takes ownership of the listener.
 func (l *Links) Serve(front net.Listener, name, address string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,7 +87,7 @@ func (l *Links) Slow(from, to string, delay time.Duration) {
 	l.change(func() { l.states[direction{from, to}] = linkState{delay: delay} })
 }
 
-// Mend lets what one process sends another pass again, what was held back first.
+// Mend restores the traffic from one process to another, starting with the bytes that were held back.
 func (l *Links) Mend(from, to string) {
 	l.change(func() { delete(l.states, direction{from, to}) })
 }
@@ -138,8 +136,7 @@ func (c *carrier) close() {
 	}
 }
 
-// carry passes a connection on once both directions are open, as its handshake
-// needs.
+// carry proxies a connection once both directions are open, as a TCP handshake requires.
 func (l *Links) carry(front net.Conn, name, address string) {
 	from := l.opener(front)
 	c := &carrier{direction: direction{from, name}, front: front}
@@ -210,8 +207,7 @@ func (l *Links) copy(to, from net.Conn, way direction) {
 	}
 }
 
-// pass waits for as long as a direction holds things back. It fails when the
-// links are closed.
+// pass waits while a direction is blocked. It fails when the links are closed.
 func (l *Links) pass(way direction) error {
 	for {
 		l.mu.Lock()

@@ -27,8 +27,8 @@ const (
 	Delay     Kind = "delay"     // by Fault.For
 	Truncate  Kind = "truncate"  // to half of its bytes
 	Duplicate Kind = "duplicate" // directly behind the first
-	Reset     Kind = "reset"     // the call fails in its place
-	Finish    Kind = "finish"    // requests or answers end well in its place, without trailers
+	Reset     Kind = "reset"     // the call fails instead of delivering the message
+	Finish    Kind = "finish"    // the stream ends cleanly instead of delivering the message, without trailers
 )
 
 // Place is where in a call something happens.
@@ -41,7 +41,7 @@ const (
 	End      Place = "end" // of the responses: status and trailers
 )
 
-// Fault is what a proxy does once.
+// Fault describes one fault, which a proxy injects once.
 type Fault struct {
 	Kind    Kind
 	Place   Place
@@ -63,8 +63,8 @@ type Proxy struct {
 	fired int
 }
 
-// New serves on a listener, of which it takes possession, for the backend at an
-// address that options tell how to dial. The caller closes it.
+// New proxies the calls on a listener to the backend at address, which it dials with options. It takes ownership of the
+// listener. The caller closes the Proxy.
 func New(l net.Listener, address string, options ...grpc.DialOption) (*Proxy, error) {
 	const unbounded = 1 << 30
 	backend, err := grpc.NewClient("passthrough:///"+address, append([]grpc.DialOption{
@@ -152,8 +152,8 @@ func (p *Proxy) handle(_ any, front grpc.ServerStream) error {
 	}
 	p.tasks.Go(func() { c.requests(ctx, cancel) })
 	if c.twin != nil && path.Base(method) == "DoAction" {
-		// What an action does twice it has done when it is answered: fragments that are
-		// started once more when their query is over would be left behind.
+		// Answer a duplicated action only after its duplicate has ended. Otherwise the duplicate could start fragments
+		// after their query is over, and leak them.
 		select {
 		case <-c.twin:
 		case <-ctx.Done():
@@ -170,7 +170,7 @@ func (c *call) open(ctx context.Context) (grpc.ClientStream, error) {
 	return c.proxy.backend.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, c.method)
 }
 
-// spoiled is the fault if it is meant for a place and message of the call.
+// spoiled returns the call's fault if it applies to this place and message.
 func (c *call) spoiled(place Place, message int) *Fault {
 	if c.fault == nil || c.fault.Place != place || place != End && c.fault.Message != message {
 		return nil
@@ -213,8 +213,7 @@ func (c *call) request(ctx context.Context, first *frame) error {
 	return c.back.SendMsg(first)
 }
 
-// requests passes the requests after the first on. What comes of them the answer
-// says.
+// requests forwards the requests after the first. The response reports any failure.
 func (c *call) requests(ctx context.Context, cancel context.CancelCauseFunc) {
 	for n := 1; ; n++ {
 		m := &frame{}
@@ -326,13 +325,12 @@ func hold(ctx context.Context, d time.Duration) {
 	}
 }
 
-// frame is a message that nobody looks into.
+// frame is an opaque message.
 type frame struct{ data []byte }
 
 func (f *frame) cut() { f.data = f.data[:len(f.data)/2] }
 
-// bytesCodec leaves messages as they are. It goes by the name of the codec
-// whose messages they are.
+// bytesCodec passes messages through unchanged. It uses the name of the codec that encoded them.
 type bytesCodec struct{}
 
 func (bytesCodec) Name() string { return "proto" }

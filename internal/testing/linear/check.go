@@ -15,10 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Check reports whether every group's operations could have happened one after the
-// other. The error tells of the first group for which they could not, with a
-// drawing of its history in dir. Groups that are not decided within timeout each
-// are an error, too.
+// Check returns an error unless the history of every group is linearizable. The error describes the first group that is
+// not, and a visualization of its history is written to dir. A group that is not decided within timeout is an error
+// too.
 func (r *Recorder) Check(dir string, timeout time.Duration) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -50,8 +49,7 @@ func (r *Recorder) Check(dir string, timeout time.Duration) error {
 	return fmt.Errorf("%w, see %s:\n%s", found, drawing, list(operations))
 }
 
-// groupError says that a group's history is not that of a correct store, or that
-// nobody knows.
+// groupError reports a group whose history is not linearizable, or could not be decided.
 type groupError struct {
 	group  int
 	result porcupine.CheckResult
@@ -64,7 +62,7 @@ func (e *groupError) Error() string {
 	return fmt.Sprintf("the history of group %d is not linearizable", e.group)
 }
 
-// draw makes a page for a browser and returns its path.
+// draw writes an HTML visualization and returns its path.
 func draw(info porcupine.LinearizationInfo, dir string) (path string, err error) {
 	f, err := os.CreateTemp(dir, "skein-history-*.html")
 	if err != nil {

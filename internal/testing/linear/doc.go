@@ -1,3 +1,2 @@
-// Package linear checks what clients of a store have seen against what a store
-// may do, for tests that let a cluster suffer.
+// Package linear checks the histories of clients for linearizability, in tests that inject faults into a cluster.
 package linear

@@ -12,15 +12,14 @@ import (
 // Kind is what an operation does to the keys it names.
 type Kind string
 
-// The kinds. Insert and Upsert change all keys they name or none, at one moment, and
-// Read sees them at one. Append and Delete change those keys that they find at one
-// moment, at a later one: what comes to be in between they leave alone, as they may
-// under snapshot isolation.
+// The kinds. Insert and Upsert atomically change all their keys or none, and Read reads them atomically. Append and
+// Delete find their keys at one moment and change them at a later one. They ignore keys that appear in between, as
+// snapshot isolation allows.
 const (
 	Insert Kind = "insert" // sets keys that have no value, else fails
 	Upsert Kind = "upsert" // sets keys
 	Append Kind = "append" // extends the values of those keys that have one
-	Delete Kind = "delete" // takes away what there is
+	Delete Kind = "delete" // deletes the keys that exist
 	Read   Kind = "read"
 )
 
@@ -39,9 +38,9 @@ type Input struct {
 	Text  string // that is set or appended, unique in the history
 }
 
-// Output is what its client was told.
+// Output is the response that the client received.
 type Output struct {
-	Unknown bool       // whether it has happened, or ever will
+	Unknown bool       // the outcome is ambiguous: it may have happened, or may happen later
 	Exists  bool       // an Insert failed, for a key has a value
 	Changed [Keys]bool // by an Append or Delete
 	Read    Values     // of the keys that were asked for
@@ -63,8 +62,7 @@ func NewRecorder() *Recorder {
 // Now is the moment by the history's clock.
 func (r *Recorder) Now() time.Duration { return time.Since(r.began) }
 
-// Add records an operation of the client of a number, which it began and was
-// answered at these moments. Reads that nobody answered are no part of a history.
+// Add records a client's operation, with the times of its call and its response. It ignores unanswered reads.
 func (r *Recorder) Add(client int, in Input, out Output, began, ended time.Duration) {
 	if out.Unknown {
 		if in.Kind == Read {
@@ -86,8 +84,8 @@ type event struct {
 	out Output
 }
 
-// parts are the operations that happen at one moment each: an Append or Delete that
-// may have found some of its keys only is one for each key.
+// parts splits an operation into atomic events. An Append or Delete that may have found only some of its keys becomes
+// one event per key.
 func parts(in Input, out Output) (list []event) {
 	if in.Kind != Append && in.Kind != Delete || !out.Unknown && (out.Changed == in.On || out.Changed == [Keys]bool{}) {
 		return []event{{in, out}}
@@ -134,8 +132,7 @@ func (r *Recorder) Counts() map[Kind]int {
 	return counts
 }
 
-// model is the store: operations happen one after the other, each at a moment
-// between its call and its answer. A state is the Values of one group.
+// model is the sequential specification of the store. A state is the Values of one group.
 var model = porcupine.Model{
 	Init: func() any { return Values{} },
 	Step: func(state, input, output any) (bool, any) {
@@ -147,8 +144,8 @@ var model = porcupine.Model{
 	DescribeState: func(state any) string { return fmt.Sprintf("%q", state.(Values)) },
 }
 
-// step reports whether an operation may be answered so in a state, and the state
-// after it. What is unknown may be anything.
+// step reports whether an output is legal for an input in a state, and returns the next state. An unknown outcome is
+// always legal.
 func step(now Values, in Input, out Output) (bool, Values) {
 	there := 0
 	for i, on := range in.On {

@@ -38,9 +38,8 @@ func (t Table) Create(options string) string {
 	return fmt.Sprintf("CREATE TABLE %s (%s) PARTITION BY HASH (%s)%s;", t.Name, t.columns, t.key, options)
 }
 
-// Value is a number that a column has in a row, in a text column as digits, and false
-// where it is NULL. Keys lie apart, so that those which a repartition keeps together are
-// few.
+// Value returns the number in a column and row, or false for NULL. A text column holds its digits. Keys are far apart,
+// so that a repartition keeps few of them together.
 func (t Table) Value(column, row int) (number int, ok bool) {
 	different := []int{Rows, 12, 7}[column]
 	return (row*5 + t.seed) % different * 97, column == 0 || (row+t.seed)%11 > 0
@@ -62,15 +61,15 @@ func (t Table) Insert() string {
 	return fmt.Sprintf("INSERT INTO %s VALUES %s", t.Name, strings.Join(rows, ", "))
 }
 
-// Draw draws a query of columns id, k and v, which are integers, and t, a text. It has one
-// answer, in any order. Depth is how many operations lie on top of each other at most.
+// Draw generates a query with the integer columns id, k and v, and the text column t. Its rows are deterministic, but
+// not their order. depth bounds the nesting of operators.
 func Draw(r *rapid.T, depth int) string {
 	if depth == 0 {
 		table := rapid.SampledFrom([]string{
 			"SELECT id, k, v, k::text AS t FROM a", "SELECT id, k, v, v::text AS t FROM b", "SELECT id, k, v, id::text AS t FROM c",
 			"SELECT id, v AS k, v, k AS t FROM d", "SELECT id, v AS k, v, k AS t FROM e",
 		}).Draw(r, "table")
-		// Exchanges of what is joined with few rows, or none, may wait for their keys.
+		// A join with few or no rows makes exchanges wait for dynamic filters.
 		return table + rapid.SampledFrom([]string{"", "", " WHERE id = 97", " WHERE v = 194"}).Draw(r, "rows")
 	}
 	left := Draw(r, depth-1)
@@ -82,7 +81,7 @@ func Draw(r *rapid.T, depth int) string {
 		further := rapid.SampledFrom([]string{"", " AND x.id <> y.id", " AND x.v < y.k"}).Draw(r, "further condition")
 		return fmt.Sprintf("SELECT id, k, v, t FROM (%s) AS x WHERE %sEXISTS (SELECT 1 FROM (%s) AS y WHERE %s = %s%s)", left, not, right(), key("x."), key("y."), further)
 	case 3:
-		// What the order leaves open is which of equal rows come.
+		// The order leaves only the choice among identical rows open.
 		order := rapid.SampledFrom([]string{"", "k, ", "v DESC, ", "t NULLS FIRST, "}).Draw(r, "order")
 		return fmt.Sprintf("SELECT id, k, v, t FROM (%s) AS x ORDER BY %sid, k, v, t LIMIT %d OFFSET %d", left, order, limit(r), rapid.IntRange(0, Rows/2).Draw(r, "offset"))
 	case 4:
@@ -126,8 +125,8 @@ func join(r *rapid.T, left, right string) string {
 		number(r, side()), number(r, side()), number(r, side()), side(), left, kind, right, on)
 }
 
-// limit draws how many rows are left. Those of a top-k are so few that fragments send them
-// unasked, for a test that runs plans without workers asks for no more.
+// limit generates a LIMIT. It is small enough for the first page of a top-k, because a test that runs plans without
+// workers cannot refill.
 func limit(r *rapid.T) int { return rapid.IntRange(1, Rows).Draw(r, "limit") }
 
 // number draws a column with integers.
@@ -135,8 +134,8 @@ func number(r *rapid.T, of string) string {
 	return of + rapid.SampledFrom([]string{"id", "k", "v"}).Draw(r, "column")
 }
 
-// key draws what rows are divided by: mostly integers, or a value of another type. What it
-// returns draws a column of a side, of that type.
+// key chooses the type of a partitioning key, usually an integer. It returns a generator of one side's columns of that
+// type.
 func key(r *rapid.T) func(of string) string {
 	form := rapid.SampledFrom([]string{"%s", "%s", "%s", "t", "%s::text", "decimal", "DATE '2000-01-01' + %s::integer"}).Draw(r, "key")
 	return func(of string) string {

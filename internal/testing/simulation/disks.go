@@ -99,7 +99,7 @@ func (s *simulation) rollBackDisk(w *workerNode) {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		ready := w.node.WaitReady(ctx) == nil
 		cancel()
-		clear(later.greeted) // Those from now on hear of a generation that the snapshot lacks.
+		clear(later.greeted) // Processes greeted from now on see a generation that the snapshot lacks.
 		time.Sleep(s.between(0, 3*time.Second))
 		if later.process.dead { // Another fault was first, and starts the worker again.
 			check(old.disk.Close())

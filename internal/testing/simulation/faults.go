@@ -11,7 +11,7 @@ type stepKind int
 const (
 	noStep     stepKind = iota // a read, a poll or a heartbeat
 	writeStep                  // any step of a write or a definition
-	commitStep                 // a message that decides a transaction, or tells the decision
+	commitStep                 // a message that decides a transaction, or delivers the decision
 )
 
 // faults is the state of fault injection.
@@ -22,7 +22,7 @@ type faults struct {
 	readers   int        // so far; see holdForReader
 	partition *partition // nil for none
 	healed    chan struct{}
-	recovery  crew
+	recovery  taskGroup
 }
 
 func (s *simulation) startFaults() {
@@ -143,7 +143,7 @@ func (s *simulation) isolate(p *process, isolated bool) {
 // recoverLater undoes a fault after a while. A long absence outlasts every timeout of a commit.
 func (s *simulation) recoverLater(undo func()) {
 	absence := s.between(0, pick(s.scheduler, 100*time.Millisecond, 3*time.Second, time.Minute, time.Minute))
-	if absence > time.Second { // Meanwhile, the others forget.
+	if absence > time.Second { // Meanwhile, the other nodes evict old outcomes.
 		s.startClient(0, 100*time.Millisecond, 8, func(t topic) operation { return t.filler })
 	}
 	s.faults.recovery.Go(func() {
@@ -152,6 +152,6 @@ func (s *simulation) recoverLater(undo func()) {
 		case <-s.faults.healed:
 		}
 		undo()
-		s.startReader(s.latency()) // Whoever returns is behind.
+		s.startReader(s.latency()) // The node that returns is stale, so read from it.
 	})
 }

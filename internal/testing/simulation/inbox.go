@@ -18,8 +18,8 @@ import (
 type generation struct {
 	table catalog.TableID
 	ids   []int64 // at its last whole microsecond
-	// blurred says that another metadata version may lie between that read and the end.
-	blurred bool
+	// imprecise says that another metadata version may lie between that read and the end.
+	imprecise bool
 	// unread says that a tablet has committed rows there. No read can tell which.
 	unread bool
 }
@@ -86,7 +86,7 @@ func (c *session) readGenerations() (all []generation, err error) {
 			g, query := generation{table: t.ID}, "SELECT id FROM inbox"
 			if d.Until != math.MaxUint64 {
 				end := hlc.TimeOf(d.Until) // A read includes all of its microsecond.
-				g.blurred, query = d.Until > hlc.TimestampOf(end)+1, query+asOf(end.Add(-time.Microsecond))
+				g.imprecise, query = d.Until > hlc.TimestampOf(end)+1, query+asOf(end.Add(-time.Microsecond))
 				g.unread = c.sim.committedWithin(hlc.TimestampOf(end), d.Until)
 				if hlc.TimestampOf(end) <= d.From {
 					all = append(all, g) // No read can name a time within it.
@@ -133,7 +133,7 @@ func (h *history) checkPost(p post) error {
 		has := slices.Contains(g.ids, p.id)
 		ended, retired := h.retired[g.table]
 		stored = stored || has
-		kept = kept || (has || g.unread || g.blurred && p.defines) && !(retired && ended < p.began)
+		kept = kept || (has || g.unread || g.imprecise && p.defines) && !(retired && ended < p.began)
 	}
 	switch {
 	case stored && p.outcome == aborted:

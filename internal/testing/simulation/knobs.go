@@ -19,8 +19,8 @@ type knobs struct {
 	// The environment. Loss, Repeat and Stall are probabilities per message.
 	Latency, Skew       time.Duration
 	Loss, Repeat, Stall float64
-	Aim                 stepKind // the least kind of step at which faults strike
-	Lasting             bool     // absences outlast the clients
+	Aim                 stepKind // the lowest kind of step at which faults are injected
+	Lasting             bool     // outages last until the clients have finished
 	Readers             int      // that begin in the middle of a commit
 	Faults, Operations  int      // in all, and per client
 }

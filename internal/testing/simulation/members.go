@@ -31,7 +31,7 @@ func (m membership) has(id uint64) bool   { return m.votes(id) || m.nonVoters[id
 // SetRegistry implements raftapi.Model.
 func (h *raftHost) SetRegistry(registry raftapi.Registry) { h.registry = registry }
 
-// learnMembers tells a replica's node where the members are. A replica that hears of its removal stops.
+// learnMembers gives a replica's node the addresses of the members. A removed replica stops.
 func (r *replica) learnMembers() {
 	g, h := r.group, r.host
 	if !slices.Contains(g.running, r) || r.cutOff() && g.removed[r.id] {
@@ -90,7 +90,7 @@ func (h *raftHost) RequestDeleteReplica(group, id, _ uint64, timeout time.Durati
 	})
 }
 
-// changeMembers has the leader run change, which reports whether the library would accept it.
+// changeMembers runs change on the leader. change reports whether dragonboat would accept it.
 func (h *raftHost) changeMembers(group uint64, timeout time.Duration, change func(membership) bool) (*dragonboat.RequestState, error) {
 	r, err := h.replica(group)
 	if err != nil {

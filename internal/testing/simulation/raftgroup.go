@@ -23,11 +23,11 @@ type group struct {
 
 type entry struct {
 	command []byte
-	answers *request   // nil if the proposer hears nothing
+	answers *request   // nil if the proposer gets no response
 	result  *sm.Result // nil until a replica has applied it
 }
 
-// replica is a state machine from its start to its stop.
+// replica is one run of a state machine.
 type replica struct {
 	host    *raftHost
 	group   *group
@@ -63,7 +63,7 @@ func (g *group) electorate() []*replica {
 	return connected
 }
 
-// review follows every change of the group's replicas or their connections.
+// review must be called after every change of the group's replicas or their connections.
 func (g *group) review() {
 	s, electorate := g.sim, g.electorate()
 	if !slices.Contains(electorate, g.leader) {
@@ -111,7 +111,7 @@ func (g *group) remove(r *replica) {
 	g.review()
 }
 
-// learnLeader tells a replica who leads. An isolated one keeps its old belief.
+// learnLeader notifies a replica of the leader. An isolated replica keeps its stale view.
 func (r *replica) learnLeader() {
 	info := raftio.LeaderInfo{ShardID: r.group.id, ReplicaID: r.id, Term: r.group.term}
 	if r.group.leader != nil {
@@ -176,7 +176,7 @@ func (r *replica) answerReads() {
 	}
 }
 
-// catchUp has the replica apply some of the entries that it lacks, and so on until it has all.
+// catchUp applies a replica's missing entries, a few at a time.
 func (r *replica) catchUp() {
 	s, g := r.group.sim, r.group
 	if r.applying || r.applied == uint64(len(g.log)) {

@@ -16,8 +16,7 @@ import (
 	"skein/internal/base/raftapi"
 )
 
-// raftHost takes the place of the Raft library in one process. It lacks the methods that
-// read and cut a group's log: a call of one panics.
+// raftHost replaces dragonboat in one process. It lacks the methods that read and truncate a group's log, which panic.
 type raftHost struct {
 	raftapi.Host
 
@@ -151,7 +150,7 @@ func (h *raftHost) SyncRemoveData(_ context.Context, group, _ uint64) error {
 }
 
 func (h *raftHost) RequestCompaction(_, _ uint64) (*dragonboat.SysOpState, error) {
-	return nil, dragonboat.ErrRejected // the library's answer when there is nothing to reclaim
+	return nil, dragonboat.ErrRejected // dragonboat's result when there is nothing to reclaim
 }
 
 // request is a proposal or a read index that a replica waits for.
@@ -162,7 +161,7 @@ type request struct {
 	index uint64 // that a read waits for
 }
 
-// The library's unexported values of RequestResultCode.
+// dragonboat's unexported values of RequestResultCode.
 const (
 	requestTimeout    dragonboat.RequestResultCode = 0
 	requestCompleted  dragonboat.RequestResultCode = 1
@@ -180,13 +179,13 @@ func (r *replica) newRequest(timeout time.Duration) *request {
 	return q
 }
 
-// timeOutEarly spares the run the seconds for which the node would wait for a lost answer.
+// timeOutEarly fails a request whose response is lost, without waiting for its full timeout.
 func (q *request) timeOutEarly() {
 	s := q.from.group.sim
 	s.after(s.stall(), func() { q.finish(requestTimeout, sm.Result{}) })
 }
 
-// finish answers the request, unless it has an answer. The library has no constructor of results.
+// finish completes the request, unless it is already complete. dragonboat has no constructor for results.
 func (q *request) finish(code dragonboat.RequestResultCode, result sm.Result) {
 	at := slices.Index(q.from.pending, q)
 	if at < 0 {

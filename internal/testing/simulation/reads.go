@@ -25,8 +25,8 @@ func (c *session) newSnapshot(kind string) *snapshot {
 // readStatement reads the tables of a topic with one SELECT.
 func readStatement(c *session, t topic) error { return c.readTables(c.newSnapshot("SELECT"), t, "") }
 
-// readPast notes the time, lets others change the tables of a topic, and reads them as they were.
-func readPast(c *session, t topic) error {
+// readHistorical records the time, lets others change a topic's tables, and then reads them as of that time.
+func readHistorical(c *session, t topic) error {
 	seen := c.newSnapshot("read of the past")
 	seen.began -= 2 * c.sim.knobs.Skew // now() may lag behind the clocks that date commits.
 	now, err := c.query("SELECT (extract(epoch FROM now()) * 1000000)::BIGINT")

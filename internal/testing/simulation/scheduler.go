@@ -78,13 +78,13 @@ func (s *scheduler) tracef(format string, args ...any) {
 	}
 }
 
-// crew is a sync.WaitGroup that may grow while one goroutine waits for it.
-type crew struct {
+// taskGroup is a sync.WaitGroup that may grow while one goroutine waits for it.
+type taskGroup struct {
 	running int
 	idle    chan struct{} // nil while nobody waits
 }
 
-func (c *crew) Go(f func()) {
+func (c *taskGroup) Go(f func()) {
 	c.running++
 	go func() {
 		f()
@@ -94,7 +94,7 @@ func (c *crew) Go(f func()) {
 	}()
 }
 
-func (c *crew) Wait() {
+func (c *taskGroup) Wait() {
 	for c.idle = make(chan struct{}, 1); c.running > 0; {
 		<-c.idle
 	}

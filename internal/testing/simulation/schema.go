@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The sizes of the tables at the start. Small tables make transactions meet.
+// The initial sizes of the tables. Small tables make transactions conflict.
 const (
 	accountCount = 6
 	stockCount   = 6
@@ -42,7 +42,8 @@ type topic struct {
 	operations []operation
 }
 
-// layout chooses the tablets and replicas of a table. A tablet with one replica is away with its worker.
+// layout chooses the tablets and replicas of a table. A tablet with one replica is unavailable while its worker is
+// down.
 func (s *simulation) layout() string {
 	return fmt.Sprintf("WITH (tablets = %d, replicas = %d)", pick(s.scheduler, 1, 2, 2), pick(s.scheduler, 1, 1, 1, 2, 3, 3))
 }
@@ -82,8 +83,8 @@ func createKeys(s *simulation) []string {
 	}
 }
 
-// createTables chooses the topics of the run and creates their tables. Most runs have one topic,
-// because its transactions then meet more often.
+// createTables chooses the topics of the run and creates their tables. Most runs have one topic, because its
+// transactions then conflict more often.
 func (s *simulation) createTables() error {
 	if s.topics = topics; s.chance(0.9) {
 		s.topics = []topic{pick(s.scheduler, bank, bank, bank, shop, shop, keys, keys, inbox, inbox)}

@@ -27,10 +27,10 @@ type simulation struct {
 	workers  []*workerNode
 	gateways []*gatewayNode
 	groups   map[uint64]*group
-	tasks    crew // handlers, listeners and the ends of crashed processes
+	tasks    taskGroup // handlers, listeners and the ends of crashed processes
 
 	topics  []topic
-	clients crew
+	clients taskGroup
 	started int // clients
 	history history
 }

@@ -21,7 +21,7 @@ var (
 	backup     = operation{"backup", 1, backUp}
 	// common are the operations of every topic.
 	common = []operation{
-		selectAll, selectStar, backup, {"read transaction", 1, readTransaction}, {"read past", 1, readPast},
+		selectAll, selectStar, backup, {"read transaction", 1, readTransaction}, {"read past", 1, readHistorical},
 		{"alter", 1, alter}, {"split", 1, split}, {"merge", 1, merge}, {"move", 1, move},
 	}
 
@@ -54,7 +54,7 @@ var (
 // runClients returns when all clients have ended, including those that faults have started.
 func (s *simulation) runClients() {
 	for range clientCount {
-		// A client with a short timeout cancels statements, and goes on while a worker is away.
+		// A client with a short timeout cancels statements, and continues while a worker is unreachable.
 		timeout := pick(s.scheduler, 300*time.Millisecond, 300*time.Millisecond, time.Second, 40*time.Second)
 		s.startClient(0, timeout, s.knobs.Operations, s.chooseOperation)
 	}

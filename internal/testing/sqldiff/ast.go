@@ -5,9 +5,8 @@ import "maps"
 // Type is a class of SQL types as the generator tells them apart.
 type Type int
 
-// The types. Approx is double precision computed inexactly and Elapsed an
-// interval that was computed, Listed an array: they may be selected, but not
-// compared.
+// The types. Approx is an inexactly computed double, Elapsed a computed interval, and Listed an array. These three may
+// be selected, but not compared.
 const (
 	Bool Type = iota
 	Small
@@ -119,7 +118,7 @@ type From struct {
 	Alias string
 	Query *Query
 	Call  *Expr // of a table function
-	// Lateral queries refer to what stands left of them.
+	// Lateral queries may refer to the FROM items on their left.
 	Lateral bool
 
 	Join        string // "JOIN", "LEFT JOIN", ..., "CROSS JOIN"

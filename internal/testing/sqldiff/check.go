@@ -27,11 +27,11 @@ type Preparer interface {
 	QueryPrepared(ctx context.Context, sql string, values []any) (compare.Rows, error)
 }
 
-// Verdict is what a comparison came to.
+// Verdict is the result of a comparison.
 type Verdict string
 
-// The verdicts. Refused is Skein's 0A000, Tolerated an error of one engine that
-// is no difference, Slow a query that one of them did not end in time.
+// The verdicts. Refused is Skein's 0A000. Tolerated is an error of one engine that does not count as a difference. Slow
+// is a timeout of either engine.
 const (
 	Agreed     Verdict = "agreed"
 	BothFailed Verdict = "both failed"
@@ -41,7 +41,7 @@ const (
 	Different  Verdict = "different"
 )
 
-// Outcome is a verdict and what it rests on.
+// Outcome is a verdict with its evidence.
 type Outcome struct {
 	Verdict Verdict
 	Code    string // Skein's SQLSTATE, if it failed
@@ -91,7 +91,7 @@ func duckDataError(text string) bool {
 	return false
 }
 
-// eager reports that a query evaluates all it says for all rows of one table.
+// eager reports whether a query evaluates all its expressions for all rows of one table.
 func (q *Query) eager() bool {
 	s := q.Select
 	if s == nil || s.From == nil || s.From.Table == "" || s.Where != nil || s.Having != nil || len(s.Group) > 0 ||
@@ -174,7 +174,7 @@ func judge(got, want compare.Rows, skeinErr, oracleErr error, ordered []int, eag
 		skeinErr != nil && strings.Contains(skeinErr.Error(), "code = DeadlineExceeded"):
 		o.Verdict = Slow
 	case skeinErr != nil && (o.Code == "" || strings.HasPrefix(o.Code, "XX") || strings.HasPrefix(o.Code, "57")):
-		// Never right, whatever the other side says.
+		// Always a defect, whatever the oracle returns.
 		o.Verdict, o.kind, o.Detail = Different, "skein fails", "Skein: "+skeinErr.Error()
 	case skeinErr != nil && oracleErr != nil:
 		o.Verdict = BothFailed
@@ -196,8 +196,7 @@ func judge(got, want compare.Rows, skeinErr, oracleErr error, ordered []int, eag
 	return o
 }
 
-// same reports that two outcomes are failures of one kind, so that a shrinker
-// does not slip from one to another.
+// same reports whether two outcomes are the same kind of failure, so that shrinking does not drift to another failure.
 func (o Outcome) same(as Outcome) bool {
 	if o.Verdict != Different || o.kind != as.kind || o.Code != as.Code {
 		return false

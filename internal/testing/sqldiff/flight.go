@@ -39,13 +39,13 @@ func Dial(ctx context.Context, address string) (*Session, error) {
 // Close ends the connection.
 func (s *Session) Close() error { return s.client.Close() }
 
-// Exec is that of Engine.
+// Exec implements Engine.
 func (s *Session) Exec(ctx context.Context, sql string) error {
 	_, err := s.client.ExecuteUpdate(ctx, sql)
 	return err
 }
 
-// Query is that of Engine.
+// Query implements Engine.
 func (s *Session) Query(ctx context.Context, sql string) (compare.Rows, error) {
 	info, err := s.client.Execute(ctx, sql)
 	if err != nil {
@@ -54,7 +54,7 @@ func (s *Session) Query(ctx context.Context, sql string) (compare.Rows, error) {
 	return s.fetch(ctx, info)
 }
 
-// QueryPrepared is that of Preparer.
+// QueryPrepared implements Preparer.
 func (s *Session) QueryPrepared(ctx context.Context, sql string, values []any) (rows compare.Rows, err error) {
 	stmt, err := s.client.Prepare(ctx, sql)
 	if err != nil {

@@ -106,8 +106,7 @@ func (g changeGenerator) update(t *Table, sc *scope) Change {
 	})
 }
 
-// changeJoined updates or deletes what a join with another table finds; its id
-// makes each row meet one at most.
+// changeJoined makes an UPDATE or DELETE that joins another table on its id, so that each row has at most one match.
 func (g changeGenerator) changeJoined(t *Table, sc *scope) Change {
 	o := pick(g, g.tables)
 	if !o.Key { // inserts may have repeated an id

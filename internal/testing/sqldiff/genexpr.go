@@ -13,8 +13,7 @@ type scope struct {
 	// unique are columns whose values together differ in every row, nil where
 	// none are known.
 	unique []*Expr
-	// aggregates: inside is what their arguments may refer to, nil where none
-	// may stand.
+	// inside is the scope of aggregate arguments, or nil where aggregates are not allowed.
 	inside *scope
 	// outer may be correlated with, by subqueries.
 	outer *scope
@@ -30,9 +29,8 @@ func (s *scope) of(t Type) []*Expr {
 	return out
 }
 
-// named are the columns of a type that are no expressions and qualified: an
-// expression that is grouped by cannot be referred to from a subquery, and a
-// merged column of USING might be another one there.
+// named returns the plain, qualified columns of a type. A subquery cannot refer to a grouped expression, and a merged
+// column of USING might resolve differently there.
 func (s *scope) named(t Type) []*Expr {
 	var out []*Expr
 	for _, c := range s.of(t) {
@@ -248,8 +246,8 @@ func (g *generator) subquery(outer *scope, types []Type, correlated bool) *Query
 	return &Query{Select: sel, Limit: -1}
 }
 
-// correlate is a comparison, mostly an equality, of a column inside with one
-// outside, sometimes two of them; nil if no types meet.
+// correlate makes one or two comparisons, usually equalities, between inner and outer columns. It returns nil if no
+// types match.
 func (g *generator) correlate(outer, inner *scope) *Expr {
 	if outer == nil {
 		return nil

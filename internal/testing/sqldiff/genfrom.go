@@ -111,7 +111,7 @@ func (g *generator) from(nested int) (*From, *scope) {
 func (g *generator) join(left *From, ls *scope, large bool, nested int) (*From, *scope, bool) {
 	if !large && nested < 2 && g.depth == 0 && g.chance(12) {
 		if f, sc := g.lateral(left, ls); f != nil {
-			return f, sc, true // no more joins, which it could be in the way of
+			return f, sc, true // no more joins, which it could make ambiguous
 		}
 	}
 	if !large && g.nest(10) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// lateral joins a query that refers to what stands left of it, nil if it cannot.
+// lateral joins a LATERAL subquery. It returns nil if it cannot.
 func (g *generator) lateral(left *From, ls *scope) (*From, *scope) {
 	around := &scope{columns: ls.columns}
 	if q := g.nearest(around); q != nil && g.chance(50) {
@@ -17,12 +17,12 @@ func (g *generator) lateral(left *From, ls *scope) (*From, *scope) {
 		g.depth--
 		return nil, nil
 	}
-	own := true // an aggregate of what is around would belong there
+	own := true // an aggregate of outer columns would belong to the outer query
 	for _, c := range ls.columns {
 		own = own && !slices.ContainsFunc(q.Select.Items, func(e *Expr) bool { return strings.Contains(e.SQL(Skein), c.Skein) })
 	}
 	switch n := g.r.IntN(10); {
-	case n < 3 && own: // one row for each row around
+	case n < 3 && own: // one row for each outer row
 		inner := &scope{columns: []*Expr{q.Select.Items[0]}}
 		q.Select.Items = []*Expr{{Type: Big, Skein: "count(*)", Whole: true}, {Type: Int, Skein: "max($1)", Args: q.Select.Items[1:], Whole: true}}
 		if agg := g.aggregate(inner, Big); agg != nil && g.chance(50) {
@@ -63,7 +63,7 @@ func (g *generator) nearest(around *scope) *Query {
 	}
 }
 
-// joinCall joins a table function, or a row of expressions, that reads what stands left of it.
+// joinCall joins a table function, or a row of expressions, that reads the FROM items on its left.
 func (g *generator) joinCall(left *From, ls *scope) (*From, *scope) {
 	right, around := &From{Alias: g.nextAlias()}, &scope{}
 	for _, t := range comparableTypes {

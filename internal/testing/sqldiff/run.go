@@ -29,15 +29,15 @@ type Options struct {
 	// Timeout bounds each statement.
 	Timeout time.Duration
 	Verbose bool // print refused and tolerated queries too
-	// Large is how many of a hundred tables have 5,000 rows.
+	// Large is the percentage of tables with 5,000 rows.
 	Large int
 	// Exposed is how many of a hundred queries return all columns of one nested form.
 	// No filter or aggregate hides a fault of that form, so a short run needs many.
 	Exposed int
 	// Rules is how many of a hundred queries run again without each planner rule that changes their plan.
 	Rules int
-	// Slow is the time from which on a query is reported that took Skein ten
-	// times as long as the oracle: it might be one that a planner should do better.
+	// Slow is the least duration for which a query is reported if Skein took ten times as long as the oracle, which may
+	// reveal a poor plan.
 	Slow time.Duration
 }
 
@@ -93,7 +93,7 @@ func (t timed) Query(ctx context.Context, sql string) (compare.Rows, error) {
 	return rows, err
 }
 
-// QueryPrepared is that of Preparer.
+// QueryPrepared implements Preparer.
 func (t timed) QueryPrepared(ctx context.Context, sql string, values []any) (compare.Rows, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.limit)
 	defer cancel()
@@ -165,7 +165,7 @@ func (r *run) round(ctx context.Context, round uint64, began time.Time) (err err
 		if o.Verdict != Different {
 			continue
 		}
-		if o.lost() { // nothing is left to shrink it with
+		if o.lost() { // the server is gone, so the query cannot be shrunk
 			return fmt.Errorf("the server is gone after query %d, %s: %s", i, o.Detail, q.SQL(Skein))
 		}
 		if err := r.report(ctx, g, q, o, fmt.Sprintf("seed %d, round %d, query %d", r.Seed, round, i)); err != nil {
@@ -292,8 +292,7 @@ func (r *run) report(ctx context.Context, g *generator, q *Query, o Outcome, whe
 	return restore()
 }
 
-// largestShrunk is how many rows a table may have for its rows to be left out
-// one by one; every try stores those that remain.
+// largestShrunk is the largest table whose rows are shrunk one by one. Each attempt reloads the remaining rows.
 const largestShrunk = 100
 
 // shrinkTables leaves rows out of the tables. The returned function puts them

@@ -17,7 +17,7 @@ func shrink(q *Query, budget int, fails func(*Query) bool) *Query {
 		}
 		budget--
 		if fails(c) {
-			q, changed = c, true // what was number at is gone: another is in its place
+			q, changed = c, true // reduction number at was applied, so the next one now has that number
 		} else {
 			at++
 		}
@@ -25,8 +25,7 @@ func shrink(q *Query, budget int, fails func(*Query) bool) *Query {
 	return q
 }
 
-// reducer applies one of all possible reductions of a query: that with the
-// number target, in the order in which it meets them.
+// reducer enumerates the possible reductions of a query, and applies the one numbered target.
 type reducer struct {
 	target, next int
 	done         bool

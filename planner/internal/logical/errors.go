@@ -35,7 +35,7 @@ func (e *EmptyLayoutError) Error() string {
 // Unwrap gives the error its SQLSTATE.
 func (e *EmptyLayoutError) Unwrap() error {
 	return sqlstate.New(sqlstate.CannotConnectNow, "table %q has no tablets yet", e.Table).
-		WithHint("retry once the table's tablets have been placed")
+		WithHint("Retry once the table's tablets have been placed.")
 }
 
 // InvalidPlanError reports an input tree or a computed plan that is not

@@ -16,16 +16,17 @@ import (
 	"skein/sqlstate"
 )
 
-// scratch is a temporary directory that only this user can enter. The process keeps it locked. That
-// tells sweep, and systemd's cleaner of temporary files, that it is in use.
-type scratch struct {
+// tempDir is a temporary directory that only this user can enter. The process keeps it locked, which tells sweep and
+// systemd-tmpfiles that it is in use.
+type tempDir struct {
 	path string
 	lock *os.File
 }
 
-// scratchPrefix names the machine, because locks on directories may not reach others that share them.
-func scratchPrefix() string {
-	host, _ := os.Hostname() // "" serves as well
+// tempDirPrefix includes the host name, because a directory lock may not be visible to other machines that share the
+// file system.
+func tempDirPrefix() string {
+	host, _ := os.Hostname() // an empty name works too
 	return fmt.Sprintf("skein-embedded-%04x-", uint16(crc32.ChecksumIEEE([]byte(host))))
 }
 
@@ -34,11 +35,11 @@ func scratchPrefix() string {
 var socketParent = regexp.MustCompile(`^[A-Za-z0-9/._-]{1,58}$`)
 
 // newSocketDirectory makes the directory of a server's sockets.
-func newSocketDirectory() (*scratch, error) {
+func newSocketDirectory() (*tempDir, error) {
 	var errs []error
 	for _, parent := range []string{os.TempDir(), "/tmp", "/var/tmp", os.Getenv("XDG_RUNTIME_DIR")} {
 		if filepath.IsAbs(parent) && socketParent.MatchString(parent) {
-			s, err := newScratch(parent)
+			s, err := newTempDir(parent)
 			if err == nil {
 				return s, nil
 			}
@@ -49,7 +50,7 @@ func newSocketDirectory() (*scratch, error) {
 		WithHint("Set TMPDIR to a short path that you can write to.")
 }
 
-func newScratch(parent string) (*scratch, error) {
+func newTempDir(parent string) (*tempDir, error) {
 	parent, err := filepath.Abs(parent)
 	if err != nil {
 		return nil, err
@@ -62,11 +63,11 @@ func newScratch(parent string) (*scratch, error) {
 		return nil, fmt.Errorf("other users can replace the contents of %s", parent)
 	}
 	for {
-		path, err := os.MkdirTemp(parent, scratchPrefix())
+		path, err := os.MkdirTemp(parent, tempDirPrefix())
 		if err != nil {
 			return nil, err
 		}
-		s, err := lockScratch(path)
+		s, err := lockTempDir(path)
 		if s != nil {
 			return s, nil
 		}
@@ -77,8 +78,8 @@ func newScratch(parent string) (*scratch, error) {
 	}
 }
 
-// lockScratch returns nil if another process has the lock.
-func lockScratch(path string) (*scratch, error) {
+// lockTempDir returns nil if another process has the lock.
+func lockTempDir(path string) (*tempDir, error) {
 	if err := checkPrivate(path); err != nil {
 		return nil, err
 	}
@@ -86,14 +87,14 @@ func lockScratch(path string) (*scratch, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &scratch{path, f}
+	s := &tempDir{path, f}
 	if locked, err := tryLock(f); !locked || !s.exists() {
 		return nil, errors.Join(err, f.Close())
 	}
 	return s, nil
 }
 
-func (s *scratch) exists() bool {
+func (s *tempDir) exists() bool {
 	held, err := s.lock.Stat()
 	if err != nil {
 		return false
@@ -103,14 +104,14 @@ func (s *scratch) exists() bool {
 }
 
 // restore makes the directory again if it was deleted. It fails if something else has taken its name.
-func (s *scratch) restore() error {
+func (s *tempDir) restore() error {
 	if s.exists() {
 		return nil
 	}
 	if err := os.MkdirAll(s.path, 0o700); err != nil {
 		return err
 	}
-	again, err := lockScratch(s.path)
+	again, err := lockTempDir(s.path)
 	if again == nil {
 		return errors.Join(fmt.Errorf("%s was deleted, and cannot be made again", s.path), err)
 	}
@@ -118,7 +119,7 @@ func (s *scratch) restore() error {
 	return again.lock.Close()
 }
 
-func (s *scratch) remove() (err error) {
+func (s *tempDir) remove() (err error) {
 	if s.exists() {
 		err = os.RemoveAll(s.path)
 	}
@@ -155,14 +156,14 @@ func sweep(parent string, stop <-chan struct{}) {
 		return
 	}
 	defer dir.Close()
-	for prefix := scratchPrefix(); err == nil; {
+	for prefix := tempDirPrefix(); err == nil; {
 		var names []string
 		names, err = dir.Readdirnames(1024)
 		for _, name := range names {
 			if !strings.HasPrefix(name, prefix) {
 				continue
 			}
-			if s, _ := lockScratch(filepath.Join(parent, name)); s != nil {
+			if s, _ := lockTempDir(filepath.Join(parent, name)); s != nil {
 				_ = s.remove()
 			}
 		}
@@ -190,7 +191,7 @@ func startCleaner(paths []string) (*cleaner, error) {
 	return &cleaner{cmd, alive}, cmd.Start()
 }
 
-// dismiss ends the cleaner, which then deletes nothing.
+// dismiss stops the cleaner without deleting anything.
 func (c *cleaner) dismiss() {
 	_, _ = io.WriteString(c.alive, "\n") // It may have been killed.
 	_ = c.cmd.Wait()

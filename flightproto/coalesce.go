@@ -11,20 +11,17 @@ import (
 )
 
 const (
-	// smallRows is up to where batches are gathered, largeRows where what was
-	// gathered is sent.
+	// Batches of up to smallRows rows are coalesced, and flushed at largeRows.
 	smallRows  = columnar.BatchRows / 4
 	largeRows  = 4 * columnar.BatchRows
 	smallBytes = 64 << 10
 	largeBytes = 1 << 20
 )
 
-// gathered joins small batches, as selective filters make them, into messages
-// that are worth sending. For a client it joins all batches of a large result.
-// What waits is never more than what was sent before it:
-// the first rows of a result go at once, and a consumer that stops early has
-// at most twice the work done for it.
-type gathered struct {
+// coalescer joins small batches, such as those of selective filters, into larger messages. For a client it joins all
+// batches of a large result. It never buffers more rows than it has already sent, so the first rows go out at once, and
+// a consumer that stops early causes at most twice the necessary work.
+type coalescer struct {
 	forClient bool
 	columns   *flatColumns
 	rows      int
@@ -34,13 +31,13 @@ type gathered struct {
 	text      []int // by column: the bytes of its strings in that batch
 }
 
-// joinsAll reports whether batches of any number of rows are gathered.
-func (g *gathered) joinsAll() bool {
+// joinsAll reports whether batches of any size are coalesced.
+func (g *coalescer) joinsAll() bool {
 	return g.forClient && g.sent >= threshold.JoinedAfterRows.Int()
 }
 
-// takes reports whether a batch is to be gathered.
-func (g *gathered) takes(b *columnar.Batch, schema *arrow.Schema) bool {
+// takes reports whether a batch should be buffered.
+func (g *coalescer) takes(b *columnar.Batch, schema *arrow.Schema) bool {
 	most := smallBytes
 	if g.joinsAll() {
 		most = threshold.ResultMessageBytes.Int() / 2
@@ -73,12 +70,12 @@ func (g *gathered) takes(b *columnar.Batch, schema *arrow.Schema) bool {
 }
 
 // full reports whether the approved batch must begin another message.
-func (g *gathered) full() bool {
+func (g *coalescer) full() bool {
 	return g.joinsAll() && g.bytes+g.next > threshold.ResultMessageBytes.Int()
 }
 
 // add copies the approved batch.
-func (g *gathered) add(b *columnar.Batch, schema *arrow.Schema) {
+func (g *coalescer) add(b *columnar.Batch, schema *arrow.Schema) {
 	if g.rows == 0 {
 		if g.columns == nil {
 			g.columns = idleColumns.Get().(*flatColumns)
@@ -95,13 +92,13 @@ func (g *gathered) add(b *columnar.Batch, schema *arrow.Schema) {
 	g.bytes += g.next
 }
 
-// enough reports whether what was gathered should be sent.
-func (g *gathered) enough() bool {
+// enough reports whether the buffer should be flushed.
+func (g *coalescer) enough() bool {
 	return g.rows >= g.sent || !g.joinsAll() && (g.rows >= largeRows || g.bytes >= largeBytes)
 }
 
-// take returns what was gathered as one batch, nil for nothing. It is valid until the next add.
-func (g *gathered) take() *columnar.Batch {
+// take returns the buffered rows as one batch, or nil. The batch is valid until the next add.
+func (g *coalescer) take() *columnar.Batch {
 	if g.rows == 0 {
 		return nil
 	}
