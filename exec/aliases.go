@@ -36,29 +36,28 @@ type TableReader = operator.TableReader
 // ExchangeReader opens the consuming end of an exchange. See [operator.ExchangeReader].
 type ExchangeReader = operator.ExchangeReader
 
-// Env is what a fragment runs with. See [operator.Env].
+// Env holds the resources and settings of a running fragment. See [operator.Env].
 type Env = operator.Env
 
 // MaxKeyWords is the most words in a KeySet that is sent without Env.LargeKeyFilters.
 const MaxKeyWords = operator.MaxKeyWords
 
-// KeySet is which values of one column of an exchange its consumer looks for: rows with
-// others are dropped by a join. See [operator.KeySet].
+// KeySet is a dynamic filter on one column of an exchange: the values that the consumer's join can match. See
+// [operator.KeySet].
 type KeySet = operator.KeySet
 
-// NoKeys says of an exchange with that schema that no row is looked for.
+// NoKeys returns dynamic filters that reject every row of an exchange with the given schema.
 func NoKeys(schema *arrow.Schema) []KeySet { return operator.NoKeys(schema) }
 
-// KeyAwaiter is an exchange whose producer does not begin before its consumers have said
-// which keys they look for, or a while has passed. See [operator.KeyAwaiter].
+// KeyAwaiter is an exchange whose producer waits, up to a timeout, for its consumers' dynamic filters. See
+// [operator.KeyAwaiter].
 type KeyAwaiter = operator.KeyAwaiter
 
-// KeyUnion is what all consumers of a fragment look for together. See
-// [operator.KeyUnion].
+// KeyUnion is the union of the dynamic filters of a fragment's consumers. See [operator.KeyUnion].
 type KeyUnion = operator.KeyUnion
 
-// NewKeyUnion is for the rows of a fragment with that schema. Close gives its memory
-// back, when the fragment is closed.
+// NewKeyUnion returns an empty union for a fragment with the given output schema. Close it after the fragment, to
+// release its memory.
 func NewKeyUnion(schema *arrow.Schema, budget *Budget) *KeyUnion {
 	return operator.NewKeyUnion(schema, budget)
 }
@@ -66,12 +65,11 @@ func NewKeyUnion(schema *arrow.Schema, budget *Budget) *KeyUnion {
 // Profile measures the operators of one Build when Env has one. See [operator.Profile].
 type Profile = operator.Profile
 
-// NewProfile measures one Build. Without timing it only counts, which costs
-// next to nothing; with it every operator keeps its thread while it works.
+// NewProfile returns a profile for one Build. Without timing it only counts, which is nearly free. With timing, each
+// operator is locked to its OS thread during Next.
 func NewProfile(timing bool) *Profile { return operator.NewProfile(timing) }
 
-// ScanReporter is a scan's operator that can tell how much of the tablet was looked at.
-// See [operator.ScanReporter].
+// ScanReporter is a scan operator that reports how much of the tablet it read. See [operator.ScanReporter].
 type ScanReporter = operator.ScanReporter
 
 // Guard runs f and converts a panic or memory fault to an internal error (XX000). The
@@ -88,8 +86,7 @@ func NewBudget(name string, limit int64, parent *Budget) *Budget {
 	return mem.NewBudget(name, limit, parent)
 }
 
-// Account remembers what one operator reserved so that it can give all of it back at
-// once. See [mem.Account].
+// Account tracks one operator's reservations, so that they can be released together. See [mem.Account].
 type Account = mem.Account
 
 // VariableBytes bounds the size of the variable-length values in the selected rows
@@ -168,9 +165,8 @@ func CheckZone(name string) (string, error) { return casts.CheckZone(name) }
 // ZoneOfOffset names the zone whose clocks are always some seconds ahead of UTC.
 func ZoneOfOffset(seconds int64) string { return casts.ZoneOfOffset(seconds) }
 
-// Binder returns what replaces the parameters of expressions by values, given by
-// ordinal, and folds what has become constant. A value of another type than the
-// parameter's is cast to it.
+// Binder returns a function that replaces parameters by values, given by ordinal, and folds the resulting constants.
+// Each value is cast to its parameter's type.
 func Binder(values []*planner.Literal) planner.Binder { return eval.Binder(values) }
 
 // Evaluator computes one expression over batches. See [eval.Evaluator].
@@ -201,19 +197,16 @@ func ConstVector(l *planner.Literal, n int) (*columnar.Vector, error) { return e
 // literal owns its memory. It fails for list and struct values.
 func LiteralAt(v *columnar.Vector, row int) (*planner.Literal, error) { return eval.LiteralAt(v, row) }
 
-// Cursor is the consuming end of an exchange whose producer sends its rows, which are
-// sorted, in portions. See [sorting.Cursor].
+// Cursor is the consuming end of an exchange whose producer sends sorted rows in pages. See [sorting.Cursor].
 type Cursor = sorting.Cursor
 
-// RefillError reports a producer that broke the rules of a top-k. See
-// [sorting.RefillError].
+// RefillError reports a producer that violated the top-k protocol. See [sorting.RefillError].
 type RefillError = sorting.RefillError
 
 // Portions is the producing end of a distributed top-k. See [sorting.Portions].
 type Portions = sorting.Portions
 
-// NewPortions takes the rows of input, which top has put in order. The caller
-// closes both, the Portions first.
+// NewPortions pages the rows of input, which top has sorted. The caller closes the Portions, and then input.
 func NewPortions(input Operator, top *planner.TopK, budget *Budget) (*Portions, error) {
 	return sorting.NewPortions(input, top, budget)
 }
@@ -222,15 +215,13 @@ func NewPortions(input Operator, top *planner.TopK, budget *Budget) (*Portions, 
 // the producing end of a repartition or broadcast exchange. See [exchange.Fanout].
 type Fanout = exchange.Fanout
 
-// Partitioning says how rows are divided: by a hash of the key columns, so that equal
-// keys, from whatever producer, go to the partition of the same number. See
-// [exchange.Partitioning].
+// Partitioning describes how rows are partitioned. By default a hash of the key columns decides, so all producers send
+// equal keys to the same partition. See [exchange.Partitioning].
 type Partitioning = exchange.Partitioning
 
-// NewPartitioner splits input into one output per partition. queue is how many
-// batches may wait for each consumer before others have to wait for it. ctx governs
-// the goroutine that runs input. Waiting and partly filled batches are charged to
-// env's budget; what outgrows the queues is spilled as env says.
+// NewPartitioner splits input into one output per partition. Backpressure begins when a consumer has queue unread
+// batches. ctx governs the goroutines that run input. Queued and partly filled batches are charged to env's budget, and
+// batches that overflow a queue go to env's spill space.
 func NewPartitioner(ctx context.Context, input Operator, by Partitioning, queue int, env *Env) (*Fanout, error) {
 	return exchange.NewPartitioner(ctx, input, by, queue, env)
 }
@@ -245,9 +236,8 @@ func NewTee(ctx context.Context, input Operator, consumers, queue int, env *Env)
 // their own pace: it is the producing end of a shared exchange. See [exchange.Spool].
 type Spool = exchange.Spool
 
-// NewSpool reads input, of which it takes possession, for consumers outputs.
-// The input runs under ctx, whichever consumer asks for its rows; waiting rows
-// are charged to env's budget and spilled as env says.
+// NewSpool takes ownership of input, and delivers its rows to consumers outputs. The input runs under ctx, whichever
+// consumer pulls it. Buffered rows are charged to env's budget, and may spill.
 func NewSpool(ctx context.Context, input Operator, consumers int, env *Env) (*Spool, error) {
 	return exchange.NewSpool(ctx, input, consumers, env)
 }

@@ -14,7 +14,7 @@ import (
 	"skein/planner"
 )
 
-// neighbour returns the operator at a distance from the one being made, or nil.
+// neighbour returns the operator at an offset from the current one in the program, or nil.
 func (b *builder) neighbour(distance int) planner.Operator {
 	if at := b.at + distance; at >= 0 && at < len(b.ops) {
 		return b.ops[at]
@@ -118,7 +118,7 @@ func (b *builder) canShard(keys []int) bool {
 	return len(keys) > 0 && len(b.top().parts) > 1 && b.parallelism > 1
 }
 
-// grain is that of the exchange right below the current operator, if it repartitions by the same key.
+// grain returns the grain of the exchange directly below the current operator, if it repartitions by the same key.
 func (b *builder) grain(keys []int) uint {
 	source, received := b.neighbour(-1).(*planner.ExchangeSource)
 	reader, described := b.env.Exchanges.(operator.ExchangeDescriber)
@@ -137,7 +137,7 @@ func (b *builder) shard(keys, outputs []int, env *operator.Env, wrap func(operat
 	if err := execerr.CheckOrdinals("key", keys, s.parts[0].Schema()); err != nil {
 		return err
 	}
-	_, final := b.neighbour(0).(*planner.FinalAggregate) // Its work for one key is small, so that long runs do not cause skew.
+	_, final := b.neighbour(0).(*planner.FinalAggregate) // A final aggregate does little work per key, so long runs do not cause skew.
 	parts, err := operator.NewShards(s.parts, b.parallelism, operator.Sharding{Keys: keys, Grain: b.grain(keys), FindGrain: final, Outputs: outputs, New: func(in operator.Operator) (operator.Sink, error) {
 		op, err := wrap(in)
 		if err != nil {

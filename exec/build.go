@@ -21,13 +21,12 @@ import (
 	"skein/sqlstate"
 )
 
-// Build makes the operator tree of a fragment from its postfix program. The
-// caller must close the result, also when Next has failed; when Build itself
-// fails nothing is left open. Trailing ExchangeSinks are the caller's business:
-// the result is the stream that they send.
+// Build makes the operator tree of a fragment from its postfix program. The caller must close the result, even after
+// Next has failed. If Build fails, nothing is left open. The caller implements trailing ExchangeSinks: the result is
+// the stream that they send.
 //
-// A panic anywhere in the tree comes out of Next as an internal error. The
-// context of the first Next governs all goroutines of the tree.
+// Next returns a panic anywhere in the tree as an internal error. The context of the first Next governs all goroutines
+// of the tree.
 func Build(ctx context.Context, ops []planner.Operator, env *operator.Env) (operator.Operator, error) {
 	return buildOver(ctx, ops, env, nil)
 }
@@ -54,16 +53,16 @@ func buildOver(ctx context.Context, ops []planner.Operator, env *operator.Env, s
 	return operator.NewRoot(root, env.Keys, b.scans), nil
 }
 
-// stream is an entry of the stack: parts that share the rows.
+// stream is an entry of the builder's stack: the parallel parts of one operator's output.
 type stream struct {
 	parts []operator.Operator
 	// group is set while the parts are exchange sources and nothing else, so
 	// that a MergeSort may merge them; input is their Input.
 	group bool
 	input int
-	// sources are the parts of a group without the meters on them.
+	// sources are the parts of a group without their profiling wrappers.
 	sources []operator.Operator
-	// keys is what the sources of a group tell their producers, nil if those await no keys.
+	// keys sends a group's dynamic filters to its producers. It is nil if they expect none.
 	keys *operator.Announcement
 	// received is an exchange of the input whose sources are still the parts, below
 	// filters and projections at most. It is nil if the parts must stay as they are.
@@ -75,7 +74,7 @@ type builder struct {
 	parallelism int
 	stack       []*stream
 	profile     *operator.Profile // nil: nothing is measured
-	whole       *operator.Env     // env is one operator's view of it while that is measured
+	whole       *operator.Env     // the fragment's; while profiling, env is the current operator's view of it
 	ops         []planner.Operator
 	at          int // the operator being made
 	scans       mem.ScanLease
@@ -136,9 +135,9 @@ func (b *builder) split() {
 	}
 }
 
-// sortEnv is the environment of a sort of the top stream. Sorts of tablets take
-// turns, so that a query over many tablets does not decode all at once. Other sorts
-// cannot: their input may wait for a sort that has no turn.
+// sortEnv returns the environment for a sort of the top stream. A semaphore limits concurrent sorts of tablets, so that
+// a query does not decode all its tablets at once. Other sorts are exempt, because their input may depend on a sort
+// that waits for the semaphore.
 func (b *builder) sortEnv() *operator.Env {
 	if !b.scanOnly {
 		return b.env
@@ -151,8 +150,8 @@ func isSink(op planner.Operator) bool {
 	return ok
 }
 
-// metered makes an operator and, where operators are measured, puts meters on
-// its parts. Those of a sink go on what it sends.
+// metered builds an operator and, when profiling, wraps its parts in meters. For a sink, it meters the stream that is
+// sent.
 func (b *builder) metered(ctx context.Context, i int, op planner.Operator) error {
 	b.at = i
 	if b.profile == nil || isSink(op) {
@@ -163,7 +162,7 @@ func (b *builder) metered(ctx context.Context, i int, op planner.Operator) error
 	if err := b.step(ctx, op); err != nil {
 		return err
 	}
-	if _, ok := op.(*planner.ExchangeSource); ok { // the others of its group have theirs
+	if _, ok := op.(*planner.ExchangeSource); ok { // the group's earlier sources already have meters
 		parts := b.top().parts
 		parts[len(parts)-1] = operator.Meter(b.profile, i, parts[len(parts)-1])
 		return nil
@@ -207,7 +206,7 @@ func (b *builder) step(ctx context.Context, op planner.Operator) error {
 	if len(b.stack) == 0 {
 		return execerr.Malformed("%T has no input", op)
 	}
-	b.dealFor(op)
+	b.shuffleFor(op)
 	return b.unary(op)
 }
 
@@ -282,9 +281,8 @@ func (b *builder) single(wrap func(operator.Operator) (operator.Operator, error)
 	return b.each(wrap)
 }
 
-// sorted sorts the rows of all parts. Without a limit the ties of a part keep
-// their order; with one they rank by further columns, so that the winners
-// do not depend on which part reads what when.
+// sorted sorts the rows of all parts. Without a limit, ties within a part keep their order. With a limit, further
+// columns break ties, so that the result does not depend on thread timing.
 func (b *builder) sorted(keys []planner.SortKey, limit int64) error {
 	if limit >= 0 {
 		return b.limited(sorting.WithTieBreakers(keys, b.top().parts[0].Schema()), len(keys), limit)
@@ -297,8 +295,7 @@ func (b *builder) sorted(keys []planner.SortKey, limit int64) error {
 	return err
 }
 
-// limited keeps the first rows in the order of keys, by the first few of which
-// most rows are told apart.
+// limited adds a top-k. keys[:few] are expected to decide most comparisons.
 func (b *builder) limited(keys []planner.SortKey, few int, limit int64) error {
 	bound := new(atomic.Pointer[[]byte])
 	if err := b.each(func(in operator.Operator) (operator.Operator, error) {
@@ -322,7 +319,7 @@ func (b *builder) topK(op *planner.TopK) error {
 		return execerr.Malformed("a refilled top-k does not follow exchanges")
 	}
 	if len(s.parts) == 1 && op.First >= op.K {
-		s.group = false // it is sorted and no longer than that
+		s.group = false // already sorted and within the limit
 		return nil
 	}
 	refilled, err := sorting.NewRefill(s.parts, s.sources, keys, op, b.env)
@@ -372,7 +369,7 @@ func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 		return err
 	}
 	if source, ok := parts[0].(interface{ Exact() bool }); ok && source.Exact() && b.profile == nil {
-		return nil // it was found by its key: comparing again takes longer than that
+		return nil // the row was found by its key, so the filter would only cost time
 	}
 	if source, ok := parts[0].(operator.FilterOnlyScan); ok && op.Filter != nil && b.dropsStoredColumns(op) {
 		if err := source.OnlyFilters(op); err != nil {
@@ -432,9 +429,9 @@ func (b *builder) join(op *planner.HashJoin) error {
 	n := len(b.stack)
 	left, right := b.stack[n-2], b.stack[n-1]
 	if op.Build == planner.BuildLeft {
-		b.deal(right)
+		b.localShuffle(right)
 	} else {
-		b.deal(left)
+		b.localShuffle(left)
 	}
 	parts, err := join.New(op, left.parts, right.parts, b.columnsRead(op.Schema), b.env)
 	if err != nil {

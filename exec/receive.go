@@ -39,14 +39,14 @@ func (b *builder) exchange(ctx context.Context, op *planner.ExchangeSource) erro
 	return checkTypes(source.Schema(), vec.PhysicalSchema(op.Schema))
 }
 
-// dealFor gives the top stream the parts that suit a unary operator.
-func (b *builder) dealFor(op planner.Operator) {
+// shuffleFor adds a local shuffle to the top stream if the unary operator op benefits from it.
+func (b *builder) shuffleFor(op planner.Operator) {
 	s := b.top()
 	var perPart, sharded bool // the operator has a state in each part, or shards that all parts fill
 	switch op := op.(type) {
 	case *planner.FilterOp, *planner.ProjectOp:
 		if len(s.parts) < b.parallelism {
-			b.deal(s)
+			b.localShuffle(s)
 		}
 		return
 	case *planner.PartialAggregate, *planner.UnnestOp:
@@ -63,15 +63,14 @@ func (b *builder) dealFor(op planner.Operator) {
 		sharded = len(op.PartitionBy) > 0
 	}
 	if perPart || sharded && len(s.parts) < b.parallelism {
-		b.deal(s)
+		b.localShuffle(s)
 	}
 	s.received = nil
 }
 
-// deal is the local shuffle. It replaces the sources of a stream by one part per core.
-// A single source may be sorted, unless it is a repartition. Rows for a table
-// keep their order too.
-func (b *builder) deal(s *stream) {
+// localShuffle replaces the sources of a stream by one part per core. It skips streams whose order may matter: a single
+// source that is not a repartition, and the input of a write.
+func (b *builder) localShuffle(s *stream) {
 	x := s.received
 	s.received = nil
 	if x == nil || x.ToWriter || len(s.parts) == b.parallelism || len(s.parts) == 1 && x.Kind != planner.HashRepartitionExchange {

@@ -17,12 +17,11 @@ import (
 	"skein/sqlstate"
 )
 
-// maxRounds bounds how often a recursion goes on.
+// maxRounds bounds the iterations of a recursive query.
 const maxRounds = 1 << 20
 
-// recursiveOp emits the rows of its seed and then, round after round until one
-// has none, those of the step over the rows of the round before. Rows are
-// emitted as they come, so that a limit above ends a recursion that has no end.
+// recursiveOp runs a recursive query. It emits the seed's rows, and then runs the step on the previous round's rows
+// until a round is empty. Rows are streamed, so a limit above can stop an infinite recursion.
 type recursiveOp struct {
 	op     *planner.RecursiveOp
 	env    *operator.Env
@@ -125,7 +124,7 @@ func (r *recursiveOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	return nil, nil
 }
 
-// fresh is the rows of a batch that there have not been yet, with Distinct. It may be nil.
+// fresh removes the rows that were already emitted, if the recursion is Distinct. It may return nil.
 func (r *recursiveOp) fresh(b *columnar.Batch) (*columnar.Batch, error) {
 	if r.seen == nil {
 		return b, nil
@@ -164,7 +163,7 @@ func (r *recursiveOp) nextRound(ctx context.Context) error {
 			WithHint("Make its recursive term stop, or put a LIMIT on the query around it.")
 	}
 	env := *r.env
-	env.Keys = nil // a row that no consumer looks for may lead to one in the next round
+	env.Keys = nil // a row that the consumers' filters reject may still produce a wanted row in a later round
 	var err error
 	r.step, err = buildOver(ctx, r.op.Step, &env, r.stored)
 	if err != nil {

@@ -19,9 +19,8 @@ import (
 	"skein/planner"
 )
 
-// aggregateOp groups its input by hash. As a partial aggregate it emits states,
-// and when memory runs out it emits what it has and starts afresh; as a final
-// one it combines states to results. Groups come out in no particular order.
+// aggregateOp is a hash aggregate. A partial aggregate emits states, and flushes its groups when memory runs out. A
+// final aggregate combines states into results. Groups are emitted in no particular order.
 type aggregateOp struct {
 	input  operator.Operator
 	schema *arrow.Schema
@@ -35,20 +34,20 @@ type aggregateOp struct {
 	// its state with another call
 	calls []aggOutput
 
-	spill     *aggSpill       // of a final aggregate that may put states on disk
-	rest      *aggRest        // of a complete aggregate that may put rows on disk
+	spill     *stateSpill     // set if a final aggregate may spill states
+	rowSpill  *rowSpill       // set if a complete aggregate may spill rows
 	bypass    *bypass         // of a partial aggregate that may stop grouping
-	clustered bool            // emitting before memory runs out
-	reused    bool            // for one partition after another
-	held      *columnar.Batch // batch that found no room before a flush
+	clustered bool            // the input is clustered by group, so groups are flushed early
+	reused    bool            // the operator processes several partitions in sequence
+	held      *columnar.Batch // a batch that did not fit; added after the flush
 	done      bool            // the input has ended
-	emits     bool            // emitting groups from at on
+	emits     bool            // groups are being emitted, starting with group at
 	at        int
 	closed    bool
 	out       columnar.Batch
 }
 
-// aggOutput is where a call's values come from and go to.
+// aggOutput maps a call's state to its output columns.
 type aggOutput struct {
 	state aggregate.Accumulator
 	first int // output column
@@ -106,7 +105,7 @@ func NewFinal(input operator.Operator, op *planner.FinalAggregate, env *operator
 	}
 	a.final = true
 	if operator.CanSpill(env) && len(op.GroupBy) > 0 && depth < spill.MaxDepth {
-		a.spill = &aggSpill{op: op, env: env, depth: depth}
+		a.spill = &stateSpill{op: op, env: env, depth: depth}
 	}
 	col := len(op.GroupBy)
 	for i, call := range op.Calls {
@@ -125,8 +124,8 @@ func NewFinal(input operator.Operator, op *planner.FinalAggregate, env *operator
 	return a, a.check("final", len(op.GroupBy)+len(op.Calls))
 }
 
-// aggAccount opens the account of an aggregate's groups. Those that have been
-// partitioned often enough overflow to mapped files.
+// aggAccount opens the account for an aggregate's groups. At the maximum spill depth, the account overflows to mapped
+// files.
 func aggAccount(env *operator.Env, depth int) *mem.Account {
 	if depth >= spill.MaxDepth {
 		return operator.OverflowAccount(env, "aggregation")
@@ -187,7 +186,7 @@ func (a *aggregateOp) Close() error {
 	if e := a.spill.close(); err == nil {
 		err = e
 	}
-	if e := a.rest.close(); err == nil {
+	if e := a.rowSpill.close(); err == nil {
 		err = e
 	}
 	return err
@@ -203,16 +202,16 @@ func (a *aggregateOp) Next(ctx context.Context) (*columnar.Batch, error) {
 				return b, err
 			}
 			a.emits = false
-			a.startAfresh() // also at the end: the operators above may need the memory
+			a.resetGroups() // also at the end: the operators above may need the memory
 		}
-		if a.done && a.rest.started() {
-			return a.rest.next(ctx)
+		if a.done && a.rowSpill.started() {
+			return a.rowSpill.next(ctx)
 		}
 		if a.done {
 			return nil, nil
 		}
 		if a.bypass != nil && a.bypass.active {
-			return a.passOn(ctx)
+			return a.passThrough(ctx)
 		}
 		if err := a.consume(ctx); err != nil {
 			return nil, err
@@ -237,8 +236,8 @@ func (a *aggregateOp) consume(ctx context.Context) error {
 			if a.spill.started() {
 				return a.spill.set.Finish()
 			}
-			if a.rest.started() {
-				return a.rest.set.Finish()
+			if a.rowSpill.started() {
+				return a.rowSpill.set.Finish()
 			}
 			return a.reserveOne()
 		}
@@ -271,10 +270,10 @@ func (a *aggregateOp) Restart() bool {
 	return true
 }
 
-func (a *aggregateOp) spilled() bool { return a.spill.started() || a.rest.started() }
+func (a *aggregateOp) spilled() bool { return a.spill.started() || a.rowSpill.started() }
 
-// add folds a batch. It returns true when a partial aggregate is to emit its
-// groups; the batch is then held if it found no room.
+// add aggregates a batch. It returns true if a partial aggregate must flush its groups. A batch that did not fit is
+// left in a.held.
 func (a *aggregateOp) add(ctx context.Context, b *columnar.Batch, hashes []uint32) (full bool, err error) {
 	if b.Rows() == 0 {
 		return false, nil
@@ -283,10 +282,10 @@ func (a *aggregateOp) add(ctx context.Context, b *columnar.Batch, hashes []uint3
 		if a.spill.started() {
 			return false, a.spill.feed.Add(b)
 		}
-		if a.rest.started() {
+		if a.rowSpill.started() {
 			return false, a.foldKnown(b)
 		}
-		ids, err := a.place(b, hashes)
+		ids, err := a.assignGroups(b, hashes)
 		if err == nil {
 			return a.fold(b, ids)
 		}
@@ -297,8 +296,8 @@ func (a *aggregateOp) add(ctx context.Context, b *columnar.Batch, hashes []uint3
 		case !a.final && a.len() > 0:
 			a.held = b
 			return true, nil
-		case a.rest != nil:
-			err = a.rest.start(a)
+		case a.rowSpill != nil:
+			err = a.rowSpill.start(a)
 		case a.spill != nil:
 			err = a.spill.start(ctx, a)
 		}
@@ -317,8 +316,8 @@ func (a *aggregateOp) fold(b *columnar.Batch, ids []int32) (full bool, err error
 			return false, err
 		}
 	}
-	// A partial aggregate whose input is clustered by group lets go of the groups
-	// before they outgrow the cache: they are complete, or nearly so.
+	// If the input is clustered by group, a partial aggregate flushes before its table outgrows the CPU cache, because
+	// those groups are complete or nearly so.
 	if !a.final && a.len() >= threshold.FlushGroups.Int() && allRecent(ids, a.len()) {
 		a.clustered = a.bypass == nil || !a.bypass.observeClustered(len(ids), len(a.groups.NewRows()))
 		return true, nil
@@ -337,8 +336,8 @@ func allRecent(ids []int32, groups int) bool {
 	return old*16 <= len(ids)
 }
 
-// place finds the rows' groups and makes room for new ones.
-func (a *aggregateOp) place(b *columnar.Batch, hashes []uint32) ([]int32, error) {
+// assignGroups returns the group of each row, and reserves memory for new groups.
+func (a *aggregateOp) assignGroups(b *columnar.Batch, hashes []uint32) ([]int32, error) {
 	if a.groups == nil {
 		return nil, a.reserveOne()
 	}
@@ -346,15 +345,15 @@ func (a *aggregateOp) place(b *columnar.Batch, hashes []uint32) ([]int32, error)
 		return a.groups.AssignHashed(b, hashes, a.reserveStates)
 	}
 	var ids []int32
-	err := mem.Overcommit(a.acct, func() (err error) { // there is nothing yet to emit or to put aside
+	err := mem.Overcommit(a.acct, func() (err error) { // there is nothing to flush or spill yet
 		ids, err = a.groups.AssignHashed(b, hashes, a.reserveStates)
 		return err
 	})
 	return ids, err
 }
 
-// reserveOne makes the group of a global aggregate, which exists without rows, and
-// whatever others hold.
+// reserveOne creates the single group of a global aggregate, even if the budget is exhausted. The group exists without
+// input rows.
 func (a *aggregateOp) reserveOne() error {
 	if a.groups != nil {
 		return nil
@@ -378,8 +377,8 @@ func (a *aggregateOp) len() int {
 	return a.groups.Len()
 }
 
-// startAfresh forgets the groups that have been emitted.
-func (a *aggregateOp) startAfresh() {
+// resetGroups discards the groups after they have been emitted.
+func (a *aggregateOp) resetGroups() {
 	keep := a.clustered && !a.done || a.reused && !a.spilled()
 	if a.groups != nil && keep {
 		a.groups.Clear()
@@ -396,7 +395,7 @@ func (a *aggregateOp) startAfresh() {
 	}
 }
 
-// BatchEnd is the end of the batch of groups that begins with lo.
+// batchEnd returns the end of the output batch that begins with group lo.
 func (a *aggregateOp) batchEnd(lo int) (hi int, err error) {
 	hi = a.len()
 	if a.groups != nil {

@@ -44,11 +44,10 @@ func AllowBypass(partial operator.Operator, sent bool) {
 	a.bypass.direct = direct
 }
 
-// observe counts rows, of which fresh began a group. It reports whether to stop grouping.
-// That is at threshold.BypassGroups groups if half of the recent rows began a group. Each
-// doubling of the groups halves that share.
+// observe counts rows, of which fresh created a group, and reports whether to stop grouping. At threshold.BypassGroups
+// groups, it stops if half of the recent rows created a group. Each doubling of the groups halves that share.
 func (p *bypass) observe(rows, fresh, groups int) bool {
-	if p.sent { // A large table that is still growing may save most rows yet.
+	if p.sent { // A large table that is still growing may yet reduce the rows substantially.
 		return false
 	}
 	if p.rows, p.fresh = p.rows+rows, p.fresh+fresh; p.rows >= threshold.BypassSampleRows.Int() {
@@ -71,8 +70,8 @@ func (p *bypass) observeClustered(rows, fresh int) bool {
 	return p.active
 }
 
-// passOn emits the next batch with one group per row.
-func (a *aggregateOp) passOn(ctx context.Context) (*columnar.Batch, error) {
+// passThrough emits the next batch with one group per row.
+func (a *aggregateOp) passThrough(ctx context.Context) (*columnar.Batch, error) {
 	b, err := a.input.Next(ctx)
 	for err == nil && b != nil && b.Rows() == 0 {
 		b, err = a.input.Next(ctx)

@@ -144,7 +144,7 @@ func (s *collectState) Update(b *columnar.Batch, ids []int32) error {
 	if err := s.store.Append(s.picked, sel, n); err != nil {
 		return err
 	}
-	return s.weigh(n)
+	return s.addSizes(n)
 }
 
 // arrange lists the rows of each group in their order.
@@ -166,7 +166,7 @@ func (s *collectState) arrange() error {
 	if s.rows, err = mem.Grow[int32](s.acct, nil, s.store.Len()); err != nil {
 		return err
 	}
-	// starts is one ahead while filling moves each start to its end.
+	// starts is offset by one, because filling advances each start to its group's end.
 	s.starts, s.rows = s.starts[:s.groups+2], s.rows[:s.store.Len()]
 	if clear(s.starts); len(s.gids) == 0 {
 		for g := range s.starts[1:] {
@@ -219,9 +219,9 @@ func (s *collectState) resultBytes(rows []int32) int {
 	return len(rows)*s.store.Cols[0].Width() + rowstore.StoredBytes(s.store.Cols[:1+len(s.call.Args)], rows)
 }
 
-// weigh adds the rows that were stored last to the sizes of their groups. A group that
-// is too large then fails before the rest of the input is read.
-func (s *collectState) weigh(rows int) error {
+// addSizes adds the most recently stored rows to the sizes of their groups, so that an oversized group fails before the
+// rest of the input is read.
+func (s *collectState) addSizes(rows int) error {
 	if !s.fn.Concatenates || s.store.Held() < mem.MaxText {
 		return nil
 	}

@@ -18,9 +18,9 @@ func NewComplete(input operator.Operator, op *planner.CompleteAggregate, env *op
 	}
 	a.final = true
 	if operator.CanSpill(env) && len(op.GroupBy) > 0 && depth < spill.MaxDepth {
-		a.rest = &aggRest{op: op, env: env, depth: depth}
+		a.rowSpill = &rowSpill{op: op, env: env, depth: depth}
 	}
-	// What groups keep of their rows overflows, as a group may have any number.
+	// One group may have any number of rows, so the collected rows can overflow to mapped files.
 	a.kept = operator.OverflowAccount(env, "aggregation")
 	if len(op.GroupBy)+len(op.Calls) != a.schema.NumFields() {
 		return nil, a.check("complete", len(op.GroupBy)+len(op.Calls))
@@ -41,7 +41,7 @@ func NewComplete(input operator.Operator, op *planner.CompleteAggregate, env *op
 // completeState is NewAccumulator, except for the calls that need only a list of words for each group.
 func (a *aggregateOp) completeState(call planner.AggCall, out arrow.DataType, quantiles map[int]*quantileSet) (aggregate.Accumulator, error) {
 	schema := a.input.Schema()
-	state, err := NewAccumulator(call, schema, out, a.acct, a.kept) // It checks the call.
+	state, err := NewAccumulator(call, schema, out, a.acct, a.kept) // NewAccumulator also validates the call.
 	switch {
 	case err != nil:
 		return nil, err

@@ -23,7 +23,7 @@ type distinctCount struct {
 	col     int
 	numbers *hashing.Grouper // numbers the values that are wider than a word; else nil
 	lists   valueLists
-	limit   int // words at which the lists lose their duplicates
+	limit   int // number of words that triggers the next compaction
 	present aggregate.NonNull
 	words   []int64
 	unique  deduplicator
@@ -99,7 +99,7 @@ func (s *distinctCount) EmitResult(lo, hi int, out *columnar.Vector) error {
 }
 
 const (
-	// comparedWords is the longest list whose words are compared with each other.
+	// comparedWords is the longest list that is deduplicated by pairwise comparison.
 	comparedWords = 8
 	// bitmapSpan is the range per word up to which a list gets a bitmap.
 	bitmapSpan = 256
@@ -212,8 +212,8 @@ func startOffsets(counts []int32) {
 	}
 }
 
-// byHash overwrites words. In each round, one word wins each slot of a table. The words that
-// differ from the winner of their slot go on to the next round.
+// byHash deduplicates words in rounds, and overwrites them. Each round keeps one word per slot of a hash table. Words
+// that differ from their slot's word go to the next round.
 func (d *deduplicator) byHash(words []int64, f func([]int64) error) error {
 	if len(words) > comparedWords {
 		slots := 2 << bits.Len(uint(len(words)))
@@ -222,7 +222,7 @@ func (d *deduplicator) byHash(words []int64, f func([]int64) error) error {
 		}
 	}
 	for rest := d.rest; len(words) > comparedWords; {
-		won, left := contend(d.out, rest, words, d.table[:2<<bits.Len(uint(len(words)))])
+		won, left := dedupRound(d.out, rest, words, d.table[:2<<bits.Len(uint(len(words)))])
 		if err := f(d.out[:won]); err != nil {
 			return err
 		}
@@ -238,8 +238,8 @@ func (d *deduplicator) byHash(words []int64, f func([]int64) error) error {
 	return f(words[:n])
 }
 
-// contend is a round of byHash. It needs no empty table, and has no branch that depends on a word.
-func contend(winners, rest, words []int64, table []int32) (won, left int) {
+// dedupRound is one round of byHash. The table need not be cleared, and no branch depends on a word.
+func dedupRound(winners, rest, words []int64, table []int32) (won, left int) {
 	factor, shift := rand.Uint64()|1, (64-bits.TrailingZeros(uint(len(table))))&63
 	for i, word := range words {
 		table[uint64(word)*factor>>shift] = int32(i)

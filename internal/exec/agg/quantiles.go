@@ -30,7 +30,7 @@ type quantileSet struct {
 	present aggregate.NonNull
 	words   []int64
 	ranker  ranker
-	// large has the decimals that do not fit. Their words are the least or the greatest of all.
+	// large holds the decimals that do not fit a word. In the lists, the minimum or maximum word stands for them.
 	large  []largeDecimal
 	sorted bool
 	picked *rowstore.Column // the values of the last two ranks

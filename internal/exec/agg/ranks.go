@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// maxBucketBits is the most bits of the words that one counting pass tells apart.
+	// maxBucketBits is the radix width of one counting pass.
 	maxBucketBits = 11
-	// maxLoads is how many buckets of a list are copied one by one, before all are.
+	// maxLoads is how many buckets of a list are copied individually before the whole list is copied.
 	maxLoads = 6
 	// A bucket with more than one in frequentShare words is likely to have only one value.
 	frequentShare = 16
@@ -57,8 +57,8 @@ func (b *buckets) find(rank int) (bucket, lo, hi int) {
 	return bucket, lo, int(b.ends[bucket])
 }
 
-// ranker finds the words of some ranks in a list, by radix selection. Of a long list it copies
-// only the buckets that have those ranks.
+// ranker finds the words at given ranks of a list by radix selection. For a long list, it copies only the buckets that
+// contain those ranks.
 type ranker struct {
 	lists *valueLists
 	group int
@@ -82,7 +82,7 @@ type ranker struct {
 type rankLevel struct {
 	buckets
 	lo, hi int
-	equal  bool // all its words are
+	equal  bool // all words in the range are equal
 }
 
 // start turns to the list of a group.

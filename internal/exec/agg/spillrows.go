@@ -11,10 +11,10 @@ import (
 	"skein/planner"
 )
 
-// aggRest is what a complete aggregate does when memory has no room for more
-// groups. Those it has go on in memory; rows of others go to disk as they are,
-// partitioned by group, and every partition is aggregated for itself afterwards.
-type aggRest struct {
+// rowSpill is the spill state of a complete aggregate that has no memory for more groups. Existing groups stay in
+// memory. Rows of other groups are partitioned to disk by group key, and each partition is aggregated separately
+// afterwards.
+type rowSpill struct {
 	op     *planner.CompleteAggregate
 	env    *operator.Env
 	depth  int
@@ -27,10 +27,10 @@ type aggRest struct {
 	sub    operator.Operator
 }
 
-func (r *aggRest) started() bool { return r != nil && r.set != nil }
+func (r *rowSpill) started() bool { return r != nil && r.set != nil }
 
-// start fixes the groups of a.
-func (r *aggRest) start(a *aggregateOp) error {
+// start freezes the set of groups in a.
+func (r *rowSpill) start(a *aggregateOp) error {
 	var err error
 	if r.set, err = spill.NewPartitions(operator.SpillSpace(r.env), "aggregation", a.input.Schema(), r.op.GroupBy, r.depth); err != nil {
 		return err
@@ -39,9 +39,9 @@ func (r *aggRest) start(a *aggregateOp) error {
 	return nil
 }
 
-// foldKnown folds the rows whose groups are in memory and puts the others aside.
+// foldKnown aggregates the rows whose groups are in memory, and spills the other rows.
 func (a *aggregateOp) foldKnown(b *columnar.Batch) error {
-	r := a.rest
+	r := a.rowSpill
 	ids := a.groups.Find(b)
 	r.sel, r.ids, r.absent = r.sel[:0], r.ids[:0], r.absent[:0]
 	for i, id := range ids {
@@ -70,7 +70,7 @@ func (a *aggregateOp) foldKnown(b *columnar.Batch) error {
 }
 
 // next emits the next batch of the partitions.
-func (r *aggRest) next(ctx context.Context) (*columnar.Batch, error) {
+func (r *rowSpill) next(ctx context.Context) (*columnar.Batch, error) {
 	for {
 		if r.sub != nil {
 			b, err := r.sub.Next(ctx)
@@ -96,7 +96,7 @@ func (r *aggRest) next(ctx context.Context) (*columnar.Batch, error) {
 	}
 }
 
-func (r *aggRest) close() error {
+func (r *rowSpill) close() error {
 	if r == nil {
 		return nil
 	}

@@ -11,10 +11,9 @@ import (
 	"skein/planner"
 )
 
-// aggSpill is what a final aggregate does when its groups do not fit in memory:
-// their states, and all that come after, go to disk partitioned by group, and
-// every partition is aggregated for itself.
-type aggSpill struct {
+// stateSpill is the spill state of a final aggregate whose groups do not fit in memory. Their states and all further
+// input are partitioned to disk by group key, and each partition is aggregated separately.
+type stateSpill struct {
 	op     *planner.FinalAggregate
 	env    *operator.Env
 	depth  int
@@ -25,10 +24,10 @@ type aggSpill struct {
 	sub    operator.Operator
 }
 
-func (s *aggSpill) started() bool { return s != nil && s.set != nil }
+func (s *stateSpill) started() bool { return s != nil && s.set != nil }
 
 // start moves the groups of a to disk.
-func (s *aggSpill) start(ctx context.Context, a *aggregateOp) error {
+func (s *stateSpill) start(ctx context.Context, a *aggregateOp) error {
 	schema := a.input.Schema()
 	var err error
 	if s.set, err = spill.NewPartitions(operator.SpillSpace(s.env), "aggregation", schema, s.op.GroupBy, s.depth); err != nil {
@@ -53,12 +52,12 @@ func (s *aggSpill) start(ctx context.Context, a *aggregateOp) error {
 			return err
 		}
 	}
-	a.startAfresh()
+	a.resetGroups()
 	return nil
 }
 
 // next emits the next batch of the partitions.
-func (s *aggSpill) next(ctx context.Context) (*columnar.Batch, error) {
+func (s *stateSpill) next(ctx context.Context) (*columnar.Batch, error) {
 	for {
 		if s.sub != nil {
 			b, err := s.sub.Next(ctx)
@@ -84,7 +83,7 @@ func (s *aggSpill) next(ctx context.Context) (*columnar.Batch, error) {
 	}
 }
 
-func (s *aggSpill) close() error {
+func (s *stateSpill) close() error {
 	if s == nil {
 		return nil
 	}

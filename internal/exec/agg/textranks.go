@@ -11,11 +11,11 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// wordBytes is how many bytes of a string a word has. Its last byte is the length of the rest, up to 1 more.
+// wordBytes is the number of string bytes in a word. The last byte holds the remaining length, capped at wordBytes+1.
 const wordBytes = 7
 
-// textSelector is an aggregate.Selector for strings. It selects a word of their first bytes, and
-// goes on to the next bytes with the rows that have that word.
+// textSelector is an aggregate.Selector for strings. It selects by a word of leading bytes, and recurses on the next
+// bytes among the rows that tie.
 type textSelector struct {
 	acct       *mem.Account
 	col        *rowstore.Column
@@ -26,7 +26,7 @@ type textSelector struct {
 	rows      []int32 // of tied
 }
 
-// textLevel has the words of some rows, from the first bytes on in which they differ.
+// textLevel holds one word per row, starting at the first byte in which the rows differ.
 type textLevel struct {
 	rows   []int32
 	skip   int

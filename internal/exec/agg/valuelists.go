@@ -28,7 +28,7 @@ type valueLists struct {
 	room  int        // in all slabs
 }
 
-// listTail is the last chunk of a list. The word before a chunk tells where the previous one is.
+// listTail is the last chunk of a list. The word before each chunk links to the previous chunk.
 type listTail struct {
 	at, end    uint32 // its unused words in the slab
 	slab, size uint16 // size is 0 for an empty list
@@ -45,7 +45,6 @@ func (l *valueLists) free() {
 	*l = valueLists{acct: l.acct}
 }
 
-// len returns the number of a group's words.
 func (l *valueLists) len(group int) int {
 	t := &l.tails[group]
 	return int(t.earlier + uint32(t.size) - (t.end - t.at))

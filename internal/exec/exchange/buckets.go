@@ -6,8 +6,8 @@ import (
 	"skein/internal/exec/execerr"
 )
 
-// bucketDivider finds the partitions of rows that follow those of a table: by the
-// buckets that the table's hash partitioning would put them in.
+// bucketDivider routes rows for a bucket shuffle: each goes to the owner of the bucket that a table's hash partitioning
+// assigns to it.
 type bucketDivider struct {
 	router  *catalog.BucketRouter
 	keys    []int

@@ -19,15 +19,15 @@ import (
 	"skein/planner"
 )
 
-// Fanout delivers one operator's rows to several consumers through bounded
-// queues: it is the producing end of a repartition or broadcast exchange.
+// Fanout delivers one operator's rows to several consumers through bounded queues. It is the producing end of a
+// repartition or broadcast exchange.
 //
-// Each part of the input routes its own rows in a goroutine, from the first Next of any
-// output on. A full queue stops it, so the slowest consumer sets the pace, unless another one
-// has nothing to read: then what comes for one that does not read on is put
-// aside, in memory and then on disk. Closing an output drops what is addressed to it and lets the others go on; when all are
-// closed the input is stopped and closed. An error of the input reaches every
-// output that is still open.
+// Each part of the input routes its rows in its own goroutine, starting at the first Next of any output. A full queue
+// applies backpressure, so the slowest consumer sets the pace. If that starves another consumer, batches for the
+// stalled one overflow to a log, in memory and then on disk.
+//
+// A closed output's rows are dropped. Closing all outputs stops and closes the input. Every open output receives an
+// error of the input.
 type Fanout struct {
 	input   operator.Operator
 	schema  *arrow.Schema
@@ -38,50 +38,49 @@ type Fanout struct {
 	start   sync.Once
 	wg      sync.WaitGroup
 
-	targets [][]*fanoutOutput // by outbox of a router: whom it sends to
-	// router returns what puts the batches of one part into its outboxes.
+	targets [][]*fanoutOutput // by outbox: the outputs that receive its rows
+	// router returns the function that routes one part's batches to its outboxes.
 	router func(s *sender, boxes []outbox, part int) func(*columnar.Batch) error
 	serial bool // one goroutine routes the union of the parts
 	spare  spareBuffers
 
-	env     *operator.Env // what is put aside is charged to its budget and spilled as it says
+	env     *operator.Env // provides the budget and spill space of the overflow logs
 	limit   int           // of each queue
-	timeout time.Duration // with a consumer that does not read while another waits
+	timeout time.Duration // how long a stalled consumer may starve another
 
 	mu       sync.Mutex
 	senders  []*sender
 	open     int
 	running  bool
 	finished bool  // the input is closed
-	over     bool  // nothing more comes
+	over     bool  // no more batches will be sent
 	err      error // of the input; set before over
 }
 
-// Partitioning says how rows are divided: by a hash of the key columns, so that
-// equal keys, from whatever producer, go to the partition of the same number.
+// Partitioning describes how rows are partitioned. By default a hash of the key columns decides, so all producers send
+// equal keys to the same partition.
 type Partitioning struct {
 	Keys       []int
 	Partitions int
-	// Grain is how many low bits of the only key, an integer, do not count. Rows
-	// that come in the order of their keys then go on in runs, and consumers meet
-	// keys that lie close together.
+	// Grain is how many low bits of a single integer key the hash ignores. Rows in key order are then routed in runs,
+	// and each consumer gets keys with better locality.
 	Grain uint
-	// Owners, if there are any, are the partitions of the buckets of a table: rows go
-	// where those of the table with the same keys are.
+	// Owners, if set, maps each bucket of a table to a partition, so that rows are colocated with the table's rows of
+	// the same key.
 	Owners []int32
-	// RunRows, if above 0, sends runs of so many rows to the partitions in turn.
+	// RunRows, if above 0, sends runs of that many rows to the partitions round-robin.
 	RunRows int
 	// KeyLows, without Owners and RunRows, are the lowest encoded keys of the partitions.
 	KeyLows [][]byte
-	// KeyOwners, if there are any, are the partition of each of KeyLows, which may then be more.
+	// KeyOwners, if set, maps each of KeyLows to a partition. Ranges may then outnumber partitions.
 	KeyOwners []int32
 	// Independent says that no consumer waits for another. A slow one then stops the input,
 	// and no rows are spilled for it.
 	Independent bool
-	// SpreadNulls lets rows with a NULL among their keys go anywhere: evenly.
+	// SpreadNulls distributes rows with a NULL key round-robin.
 	SpreadNulls bool
-	// Spread are values of the only key whose rows go to any partition, in turns, and
-	// Copied those whose rows go to every one.
+	// Spread and Copied list skewed values of a single key. Rows with a Spread value are distributed round-robin, and
+	// rows with a Copied value are broadcast.
 	Spread, Copied []*planner.Literal
 }
 
@@ -110,10 +109,9 @@ func (p Partitioning) check(schema *arrow.Schema) error {
 	return p.checkOwners()
 }
 
-// NewPartitioner splits input into one output per partition. queue is how many
-// batches may wait for each consumer before others have to wait for it. ctx governs
-// the goroutine that runs input. Waiting and partly filled batches are charged to
-// env's budget; what outgrows the queues is spilled as env says.
+// NewPartitioner splits input into one output per partition. Backpressure begins when a consumer has queue unread
+// batches. ctx governs the goroutines that run input. Queued and partly filled batches are charged to env's budget, and
+// batches that overflow a queue go to env's spill space.
 func NewPartitioner(ctx context.Context, input operator.Operator, by Partitioning, queue int, env *operator.Env) (*Fanout, error) {
 	if err := by.check(input.Schema()); err != nil {
 		return nil, err
@@ -166,7 +164,7 @@ func newFanout(ctx context.Context, input operator.Operator, name string, n, que
 	mem.Register(env.Budget, mem.Queues, n)
 	for range n {
 		f.outputs = append(f.outputs, &fanoutOutput{
-			fanout: f, wake: make(chan struct{}, 1), stalledAt: -1, aside: make(chan struct{}, 1),
+			fanout: f, wake: make(chan struct{}, 1), stalledAt: -1, logLock: make(chan struct{}, 1),
 		})
 	}
 	return f, nil
@@ -198,8 +196,8 @@ func (f *Fanout) Close() error {
 	return first
 }
 
-// outboxesPerPart is how many outboxes there are at least for each part, so that parts seldom
-// wait for each other. Beyond that the parts share them, which bounds their memory.
+// outboxesPerPart is the minimum number of outboxes per part, which keeps lock contention low. Beyond that, parts share
+// outboxes to bound their memory.
 const outboxesPerPart = 2
 
 const routing = "sending rows to an exchange"

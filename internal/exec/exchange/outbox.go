@@ -40,8 +40,8 @@ func (x *outbox) wanted() (read, packed bool) {
 type sender struct {
 	*Fanout
 	ctx     context.Context
-	changed chan struct{}   // a token when an output has changed
-	full    []*fanoutOutput // send's own
+	changed chan struct{}   // signalled when an output's state changes
+	full    []*fanoutOutput // scratch of send
 }
 
 // put lets fill append to an outbox, and sends the message once it is large enough.
@@ -50,7 +50,7 @@ func (s *sender) put(x *outbox, fill func(*rowstore.Store) error) error {
 	if err != nil || full.store == nil {
 		return err
 	}
-	return s.handOver(full, x.to)
+	return s.sendBuffer(full, x.to)
 }
 
 // putRows is put for the rows of a batch that are at sel.
@@ -74,7 +74,7 @@ func (f *Fanout) gather(x *outbox, fill func(*rowstore.Store) error) (full buffe
 		}
 	}
 	if x.store.Len() == 0 {
-		// A consumer on this worker would only have to unpack them.
+		// Rows are not packed for a consumer on this worker, which would only unpack them.
 		x.store.Pack(packed)
 	}
 	if err := fill(x.store); err != nil {
@@ -82,7 +82,7 @@ func (f *Fanout) gather(x *outbox, fill func(*rowstore.Store) error) (full buffe
 	}
 	rows := threshold.RoutedRows.Int()
 	least := rows
-	if len(x.to) == len(f.outputs) { // Rows that are not divided may meet a limit, so the first ones leave early.
+	if len(x.to) == len(f.outputs) { // Unpartitioned rows may feed a LIMIT, so the first ones are sent early.
 		least = min(rows, max(x.sent, rows/4))
 	}
 	if x.store.Len() < least && x.store.Size() < f.messageBytes() {
@@ -120,11 +120,11 @@ func (s *sender) flush(x *outbox) error {
 	}
 	last := x.buffer
 	x.buffer = buffer{}
-	return s.handOver(last, x.to)
+	return s.sendBuffer(last, x.to)
 }
 
-// handOver sends the rows of a buffer with their memory.
-func (s *sender) handOver(full buffer, to []*fanoutOutput) error {
+// sendBuffer sends the rows of a buffer, and transfers ownership of its memory.
+func (s *sender) sendBuffer(full buffer, to []*fanoutOutput) error {
 	b := &ownedBatch{batch: full.store.PackedBatch(), buffer: full}
 	if full.acct.Held() <= s.queueBytes() { // A store that grew for large rows is not reused.
 		b.spare = &s.spare
@@ -132,15 +132,14 @@ func (s *sender) handOver(full buffer, to []*fanoutOutput) error {
 	return s.send(b, to)
 }
 
-// ownedBatch is a batch whose memory nobody reuses before all of refs outputs
-// have released it.
+// ownedBatch is a reference-counted batch. Its memory is reused once all outputs have released it.
 type ownedBatch struct {
 	batch  columnar.PackedBatch
-	buffer               // that the batch is a view of, and
-	spare  *spareBuffers // where that goes for reuse; nil to leave it to the collector
+	buffer               // backs the batch
+	spare  *spareBuffers // the pool to which the buffer returns; nil leaves it to the garbage collector
 	mu     sync.Mutex
 	refs   int
-	bytes  int64 // that the buffer held when the batch was sent
+	bytes  int64 // size of the buffer when the batch was sent
 }
 
 func (b *ownedBatch) release() {

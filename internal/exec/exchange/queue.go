@@ -16,25 +16,24 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// spillAfter is how long a consumer may leave its full queue alone while another
-// waits for rows of the same input, until what comes for it is put aside. One that
-// has read nothing yet gets unreadTimeout times that: a join loads its stored side
-// first, and what it probes with is not worth copying meanwhile.
+// spillAfter is how long a consumer may leave its queue full while another is starved, before its batches overflow to a
+// log. For a consumer that has read nothing yet, the timeout is unreadTimeout times longer: it may be a join that is
+// loading its build side, and copying its probe input would be wasted.
 const (
 	spillAfter    = 20 * time.Millisecond
 	unreadTimeout = 10
 )
 
-// minMessageBytes is the least that a repartition gathers for one consumer.
+// minMessageBytes is the smallest target size of a repartition's messages.
 const minMessageBytes = 32 << 10
 
-// queueBytes is how much may wait for one consumer. The other half of its share is
-// for the batches that are being filled and read.
+// queueBytes returns the size limit of one consumer's queue. The other half of the consumer's share is for batches that
+// are being filled or read.
 func (f *Fanout) queueBytes() int64 {
 	return max(2*minMessageBytes, min(mem.QueueShare(f.env.Budget)/2, 16*vec.BatchBytes))
 }
 
-// messageBytes is how much a repartition gathers for one consumer.
+// messageBytes returns the target size of a repartition's messages.
 func (f *Fanout) messageBytes() int {
 	return int(max(minMessageBytes, min(f.queueBytes()/4, vec.BatchBytes)))
 }
@@ -60,11 +59,9 @@ func (s *sender) send(b *ownedBatch, outputs []*fanoutOutput) error {
 	return nil
 }
 
-// await delivers a batch to an output whose queue is full. While all outputs have
-// something to read it waits, so that the slowest consumer sets the pace. When
-// another one has nothing it may be that they wait for each other, for instance
-// to merge the outputs of several producers: if this consumer does not read
-// on soon, the batch goes to its log.
+// await delivers a batch to an output whose queue is full. It blocks as long as no other output is starved. A starved
+// output may mean a deadlock, as between consumers that merge several producers. The batch then goes to o's overflow
+// log, unless o resumes reading within the timeout.
 func (s *sender) await(o *fanoutOutput, b *ownedBatch) error {
 	f := s.Fanout
 	var timer *time.Timer
@@ -78,7 +75,7 @@ func (s *sender) await(o *fanoutOutput, b *ownedBatch) error {
 		}
 		switch {
 		case starving && stalled:
-			return o.putAside(b)
+			return o.appendToLog(b)
 		case starving && timer == nil:
 			seen = taken
 			timer = time.NewTimer(timeout)
@@ -99,8 +96,8 @@ func (s *sender) await(o *fanoutOutput, b *ownedBatch) error {
 	return nil
 }
 
-// starving reports whether an output other than o has nothing to read, how many
-// batches o has taken, and whether it is known not to take more.
+// starving reports whether an output other than o has nothing to read, how many batches o has taken, and whether o is
+// marked as stalled.
 func (f *Fanout) starving(o *fanoutOutput) (starving bool, taken int, stalled bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -110,7 +107,7 @@ func (f *Fanout) starving(o *fanoutOutput) (starving bool, taken int, stalled bo
 	return starving, o.taken, o.stalledAt == o.taken
 }
 
-// stall notes that an output has taken nothing since it had taken seen batches.
+// stall marks an output as stalled if it has still taken only seen batches.
 func (f *Fanout) stall(o *fanoutOutput, seen int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -131,19 +128,18 @@ func (f *Fanout) wakeSenders() {
 	}
 }
 
-// fanoutOutput is one consuming end: a queue, and a log for what comes when the
-// queue is full and may not hold the others up. While the log has batches that
-// were not read, all that comes goes there.
+// fanoutOutput is one consuming end: a bounded queue, and an overflow log for when a full queue must not block the
+// other consumers. While the log has unread batches, all new ones are appended to it, which preserves their order.
 type fanoutOutput struct {
 	fanout *Fanout
-	wake   chan struct{} // a token when there may be something new
-	closed bool          // of the consumer alone, like the next three
+	wake   chan struct{} // signalled when there may be a batch to read
+	closed bool          // only the consumer uses this field and the next three
 	last   *ownedBatch
 	at     int               // rows of last that were read
 	rows   columnar.Unpacker // of last
 	cursor spill.LogCursor
 	packs  atomic.Bool // the consumer takes packed rows
-	left   atomic.Bool // it is not interested any more; set under the fanout's mutex
+	left   atomic.Bool // the consumer needs no more rows; set under the fanout's mutex
 
 	// Guarded by the fanout's mutex.
 	queue     []*ownedBatch
@@ -151,17 +147,16 @@ type fanoutOutput struct {
 	logged    int   // entries of the log that were not read
 	waiting   bool  // the consumer has nothing to read
 	taken     int   // batches, in all
-	stalledAt int   // of taken, when the producer gave up waiting
+	stalledAt int   // the value of taken when the producer's wait timed out
 
-	// aside guards the log while both sides use it. It is taken alone.
-	aside chan struct{}
-	log   *spill.Log // nil until it is needed
-	read  int        // entries of the log that were read
-	toLog columnar.Unpacker
+	// logLock guards the log against concurrent use by producer and consumer.
+	logLock chan struct{}
+	log     *spill.Log // nil until it is needed
+	read    int        // entries of the log that were read
+	toLog   columnar.Unpacker
 }
 
-// offer puts a batch into the queue, or drops it where nobody wants it. It
-// reports whether that is done.
+// offer enqueues a batch, or drops it if the output is closed. It returns false if the batch must wait.
 func (o *fanoutOutput) offer(b *ownedBatch) bool {
 	f := o.fanout
 	f.mu.Lock()
@@ -188,11 +183,11 @@ func (o *fanoutOutput) notify() {
 	}
 }
 
-// putAside adds a batch to the log.
-func (o *fanoutOutput) putAside(b *ownedBatch) error {
+// appendToLog adds a batch to the overflow log.
+func (o *fanoutOutput) appendToLog(b *ownedBatch) error {
 	f := o.fanout
-	o.aside <- struct{}{}
-	defer func() { <-o.aside }()
+	o.logLock <- struct{}{}
+	defer func() { <-o.logLock }()
 	if o.left.Load() {
 		b.release()
 		return nil
@@ -214,8 +209,8 @@ func (o *fanoutOutput) putAside(b *ownedBatch) error {
 
 func (o *fanoutOutput) Schema() *arrow.Schema { return o.fanout.schema }
 
-// Next returns as many rows as operators like to work on of what was sent, so that they
-// find in the processor's cache what was unpacked for them. What was put aside comes whole.
+// Next unpacks a message one batch at a time, so that the rows are still in the CPU cache when the consumer reads them.
+// A batch from the overflow log is returned whole.
 func (o *fanoutOutput) Next(ctx context.Context) (*columnar.Batch, error) {
 	if o.last == nil || o.at == o.last.batch.Len {
 		b, err := o.receive(ctx)
@@ -248,8 +243,8 @@ func (o *fanoutOutput) NextPacked(ctx context.Context) (*columnar.PackedBatch, e
 	return &batch, nil
 }
 
-// receive takes what was sent next into last, or returns it if it was put aside. At the
-// end there is neither.
+// receive moves the next queued message to o.last, or returns the next batch of the overflow log. At the end of the
+// input it does neither.
 func (o *fanoutOutput) receive(ctx context.Context) (*columnar.Batch, error) {
 	if o.closed {
 		return nil, nil
@@ -265,7 +260,7 @@ func (o *fanoutOutput) receive(ctx context.Context) (*columnar.Batch, error) {
 			o.last, o.at = b, 0
 			return nil, nil
 		case logged:
-			return o.fromLog()
+			return o.readLog()
 		case over:
 			return nil, err
 		}
@@ -277,8 +272,8 @@ func (o *fanoutOutput) receive(ctx context.Context) (*columnar.Batch, error) {
 	}
 }
 
-// take is the next batch of the queue, or says that there is one in the log, or
-// that the input is over. Otherwise the consumer waits from now on.
+// take dequeues a batch, or reports that the log has one or that the input has ended. Otherwise it marks the consumer
+// as waiting.
 func (o *fanoutOutput) take() (b *ownedBatch, logged, over bool, err error) {
 	f := o.fanout
 	f.mu.Lock()
@@ -303,18 +298,16 @@ func (o *fanoutOutput) take() (b *ownedBatch, logged, over bool, err error) {
 	return b, logged, false, nil
 }
 
-// fromLog reads the next batch of the log.
-func (o *fanoutOutput) fromLog() (*columnar.Batch, error) {
-	o.aside <- struct{}{}
+func (o *fanoutOutput) readLog() (*columnar.Batch, error) {
+	o.logLock <- struct{}{}
 	e := o.log.Entry(o.read)
 	o.cursor.Log = o.log
 	o.read++
-	<-o.aside
+	<-o.logLock
 	return o.cursor.Load(e)
 }
 
-// drop gives back the batch that the consumer had last. A log that was read to
-// its end gives its disk space back, too.
+// drop releases the consumer's previous batch, and the disk space of a fully read log.
 func (o *fanoutOutput) drop() error {
 	if o.last != nil {
 		o.last.release()
@@ -324,8 +317,8 @@ func (o *fanoutOutput) drop() error {
 		return nil
 	}
 	o.cursor.Release()
-	o.aside <- struct{}{}
-	defer func() { <-o.aside }()
+	o.logLock <- struct{}{}
+	defer func() { <-o.logLock }()
 	if o.read == 0 {
 		return nil
 	}
@@ -355,7 +348,7 @@ func (o *fanoutOutput) Close() error {
 	o.queue, o.logged = nil, 0
 	f.wakeSenders()
 	f.mu.Unlock()
-	if e := o.forget(); err == nil {
+	if e := o.dropLog(); err == nil {
 		err = e
 	}
 	if !last {
@@ -370,10 +363,10 @@ func (o *fanoutOutput) Close() error {
 	return err
 }
 
-// forget gives up the log of an output that has left.
-func (o *fanoutOutput) forget() error {
-	o.aside <- struct{}{}
-	defer func() { <-o.aside }()
+// dropLog releases the overflow log of a closed output.
+func (o *fanoutOutput) dropLog() error {
+	o.logLock <- struct{}{}
+	defer func() { <-o.logLock }()
 	if o.log == nil {
 		return nil
 	}

@@ -17,7 +17,7 @@ type hashRouter struct {
 	first  int      // partition that it fills first, so that parts do not queue for the same outbox
 	hasher hashing.PartitionHasher
 	grain  uint    // see Partitioning
-	place  modulus // of hashes: their partition
+	place  modulus // maps a hash to its partition
 	parts  []int32 // by row of the batch: its partition
 	ends   []int32 // by partition: where its rows end in sel
 	sel    []int32 // rows of the batch, by partition; there may be more elements
@@ -30,7 +30,7 @@ type hashRouter struct {
 	frequent *frequentKeys // nil: there are none
 
 	spread bool  // see Partitioning.SpreadNulls
-	next   int32 // partition for the next row that may go anywhere
+	next   int32 // the next partition in round-robin order
 }
 
 func newHashRouter(s *sender, boxes []outbox, by Partitioning, frequent *frequentKeys, part int) *hashRouter {
@@ -44,16 +44,15 @@ func newHashRouter(s *sender, boxes []outbox, by Partitioning, frequent *frequen
 	return r
 }
 
-// modulus is a divisor whose remainders take no division. A hash modulo the number
-// of partitions is a row's partition, which all nodes of a query must agree on.
+// modulus computes remainders without a division instruction. A row's partition is its hash modulo the number of
+// partitions, and all nodes of a query must agree on it.
 type modulus struct{ by, inverse uint64 }
 
 func newModulus(by int) modulus {
 	return modulus{by: uint64(by), inverse: math.MaxUint64 / uint64(by)}
 }
 
-// of is x modulo the divisor: the quotient that the inverse gives is right or one
-// too small.
+// of returns x modulo the divisor. The quotient from the inverse is exact or one too small.
 func (m modulus) of(x uint64) uint64 {
 	q, _ := bits.Mul64(x, m.inverse)
 	r := x - q*m.by
@@ -82,7 +81,7 @@ func (r *hashRouter) add(b *columnar.Batch) error {
 	return r.addDivided(b, r.sortRows(b))
 }
 
-// addHashed is add where nothing but the hash of its keys says where a row goes.
+// addHashed is add for rows that are routed by the hash of their keys alone.
 func (r *hashRouter) addHashed(b *columnar.Batch) error {
 	if r.grain > 0 && r.findRuns(b) {
 		if r.long(b) {
@@ -94,8 +93,7 @@ func (r *hashRouter) addHashed(b *columnar.Batch) error {
 	return r.addDivided(b, r.sortRows(b))
 }
 
-// spreadNulls changes parts for rows with a NULL among their keys: each goes to the
-// partition after that of the one before.
+// spreadNulls reassigns the rows with a NULL key to partitions round-robin.
 func (r *hashRouter) spreadNulls(b *columnar.Batch) {
 	for _, k := range r.hasher.Keys {
 		v := b.Cols[k]
@@ -106,13 +104,13 @@ func (r *hashRouter) spreadNulls(b *columnar.Batch) {
 			if !v.IsNull(vec.RowAt(b.Sel, i)) {
 				continue
 			}
-			r.parts[i] = r.anywhere()
+			r.parts[i] = r.nextRoundRobin()
 		}
 	}
 }
 
-// anywhere is the partition after that of the last row that might go anywhere.
-func (r *hashRouter) anywhere() int32 {
+// nextRoundRobin returns the partition for the next row that may go to any partition.
+func (r *hashRouter) nextRoundRobin() int32 {
 	p := r.next
 	if r.next++; int(r.next) == len(r.ends) {
 		r.next = 0
@@ -120,8 +118,8 @@ func (r *hashRouter) anywhere() int32 {
 	return p
 }
 
-// addDivided gathers the rows that are sorted into sel by partition; those of each
-// end at ends.
+// addDivided copies the rows in r.sel, which are sorted by partition, to their outboxes. ends has the end of each
+// partition's rows.
 func (r *hashRouter) addDivided(b *columnar.Batch, ends []int32) error {
 	for i := range ends {
 		p, from := (r.first+i)%len(ends), int32(0)
@@ -151,7 +149,7 @@ func (r *hashRouter) placeRows(hashes []uint64) {
 // each end.
 func (r *hashRouter) sortRows(b *columnar.Batch) []int32 {
 	r.sel = vec.Resize(r.sel, len(r.parts)+1)
-	// Counters in memory make every row wait for the one before.
+	// Counters in memory would create a data dependency between consecutive rows.
 	if len(r.ends) <= threshold.FewPartitions.Int() {
 		r.pickRows()
 	} else {
@@ -180,7 +178,7 @@ func (r *hashRouter) pickRows() {
 	}
 }
 
-// countRows is pickRows in two rounds, however many partitions there are.
+// countRows is pickRows as a counting sort, which takes two passes for any number of partitions.
 func (r *hashRouter) countRows() {
 	ends, sel := r.ends, r.sel
 	clear(ends)
@@ -194,7 +192,7 @@ func (r *hashRouter) countRows() {
 	}
 }
 
-// toStarts turns how many there are of each into where those of each begin.
+// toStarts replaces counts by their exclusive prefix sums.
 func toStarts(counts []int32) {
 	start := int32(0)
 	for p, n := range counts {

@@ -10,11 +10,10 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// Rows that lie in the order of their keys come in runs whose keys differ in none of
-// the bits that an exchange's grain lets count. A run is hashed once, and a long one
-// is copied in one piece.
+// Rows in key order form runs whose keys differ only in the low bits that the exchange's grain ignores. A run is hashed
+// once, and a long run is copied in bulk.
 
-// keyRun is rows of a batch, one after the other, that go to one partition.
+// keyRun is a range of consecutive rows of a batch that go to one partition.
 type keyRun struct {
 	part       int32
 	start, end int32
@@ -43,7 +42,7 @@ func (r *hashRouter) findRuns(b *columnar.Batch) bool {
 	return true
 }
 
-// listRuns appends the runs of keys, of which so many of the lowest bits do not count.
+// listRuns appends the runs of keys that are equal but for their low grain bits.
 func listRuns[T int32 | int64 | uint64](runs []keyRun, keys []T, grain uint, place modulus) []keyRun {
 	for i := 0; i < len(keys); {
 		start, word := int32(i), uint64(keys[i])>>(grain&63)
@@ -70,8 +69,8 @@ func inRuns(words []uint64) bool {
 	return 2*changes < len(words)
 }
 
-// long reports whether the runs of a batch are so long that copying each in one piece
-// is faster. A store compares the dictionary of texts with the last one each time.
+// long reports whether a batch's runs are long enough for bulk copies to be faster. Each copy of dictionary-encoded
+// text costs a comparison of dictionaries.
 func (r *hashRouter) long(b *columnar.Batch) bool {
 	each := threshold.LongRunRows.Int()
 	for _, v := range b.Cols {
@@ -103,8 +102,7 @@ func (r *hashRouter) addRuns(b *columnar.Batch) error {
 	return nil
 }
 
-// copyRuns appends the chosen runs: one column after the other, for memory is read fastest
-// from front to back.
+// copyRuns appends the chosen runs column by column, so that memory is read sequentially.
 func (r *hashRouter) copyRuns(store *rowstore.Store, b *columnar.Batch) error {
 	for i, v := range b.Cols {
 		for _, run := range r.chosen {

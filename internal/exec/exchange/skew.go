@@ -21,7 +21,7 @@ type frequentKeys struct {
 // hashSet is a few hashes.
 type hashSet struct {
 	hashes []uint64
-	lowest uint64 // has a bit for the lowest six bits of each
+	lowest uint64 // a 64-bit filter, indexed by the low six bits of a hash
 }
 
 func newFrequentKeys(by Partitioning) (*frequentKeys, error) {
@@ -61,15 +61,14 @@ func (s *hashSet) find(hashes []uint64, at []int32) []int32 {
 	return at
 }
 
-// placeFrequent finds the partition of each row, which for keys that are spread is any.
-// Rows whose keys are copied get that of their hash, and are gathered for all others at
-// once.
+// placeFrequent assigns a partition to each row, round-robin for Spread keys. A row with a Copied key gets the
+// partition of its hash, and is also copied to all other outboxes here.
 func (r *hashRouter) placeFrequent(b *columnar.Batch) error {
 	hashes, k := r.hasher.Hash(b), r.frequent
 	r.placeRows(hashes)
 	k.rows = k.spread.find(hashes, k.rows[:0])
 	for _, i := range k.rows {
-		r.parts[i] = r.anywhere()
+		r.parts[i] = r.nextRoundRobin()
 	}
 	k.rows = k.copied.find(hashes, k.rows[:0])
 	for p := range r.boxes {

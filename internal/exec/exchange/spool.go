@@ -12,19 +12,17 @@ import (
 	"skein/internal/exec/spill"
 )
 
-// Spool delivers all rows of one operator to each of several consumers, which
-// read at their own pace: it is the producing end of a shared exchange.
+// Spool delivers all rows of one operator to each of several consumers, which read at their own pace. It is the
+// producing end of a shared exchange.
 //
-// No goroutine runs the input. A consumer that has read all there is pulls the
-// next batch, for the others too, so none ever waits for another to read: that
-// matters where one is read to its end before the other, as the two sides of a
-// join are. Batches are kept, in memory and then on disk, until the slowest
-// consumer has read them.
+// The input has no goroutine. A consumer that has read all buffered batches pulls the next one, so no consumer waits
+// for another to read. That matters if one is drained before the other starts, as with the two sides of a join. Batches
+// are kept, in memory and then on disk, until the slowest consumer has read them.
 type Spool struct {
 	input   operator.Operator
 	ctx     context.Context
 	log     *spill.Log
-	turn    chan struct{} // holds a token while nobody uses what is below
+	lock    chan struct{} // guards the fields below; holds a token while unlocked
 	outputs []*spoolOutput
 	base    int // entries of the log that all open outputs have passed
 	open    int
@@ -32,9 +30,8 @@ type Spool struct {
 	err     error // of the input
 }
 
-// NewSpool reads input, of which it takes possession, for consumers outputs.
-// The input runs under ctx, whichever consumer asks for its rows; waiting rows
-// are charged to env's budget and spilled as env says.
+// NewSpool takes ownership of input, and delivers its rows to consumers outputs. The input runs under ctx, whichever
+// consumer pulls it. Buffered rows are charged to env's budget, and may spill.
 func NewSpool(ctx context.Context, input operator.Operator, consumers int, env *operator.Env) (*Spool, error) {
 	if consumers < 1 {
 		return nil, execerr.Malformed("a shared exchange to %d consumers", consumers)
@@ -44,10 +41,10 @@ func NewSpool(ctx context.Context, input operator.Operator, consumers int, env *
 		return nil, err
 	}
 	s := &Spool{
-		input: compact, ctx: ctx, open: consumers, turn: make(chan struct{}, 1),
+		input: compact, ctx: ctx, open: consumers, lock: make(chan struct{}, 1),
 		log: spill.NewLog("a shared subquery", input.Schema(), env.Shared()),
 	}
-	s.turn <- struct{}{}
+	s.lock <- struct{}{}
 	for range consumers {
 		s.outputs = append(s.outputs, &spoolOutput{spool: s, cursor: spill.LogCursor{Log: s.log}})
 	}
@@ -64,8 +61,7 @@ func (s *Spool) Outputs() []operator.Operator {
 	return out
 }
 
-// Close closes all outputs, of which none may be in a call of Next, and with
-// the last of them the input.
+// Close closes all outputs and the input. No output may be in a call of Next.
 func (s *Spool) Close() error {
 	var first error
 	for _, o := range s.outputs {
@@ -76,7 +72,6 @@ func (s *Spool) Close() error {
 	return first
 }
 
-// spoolOutput is one consuming end.
 type spoolOutput struct {
 	cursor spill.LogCursor
 	spool  *Spool
@@ -92,12 +87,12 @@ func (o *spoolOutput) Next(ctx context.Context) (*columnar.Batch, error) {
 	}
 	s := o.spool
 	select {
-	case <-s.turn:
+	case <-s.lock:
 	case <-ctx.Done():
 		return nil, execerr.Canceled(ctx)
 	}
-	defer func() { s.turn <- struct{}{} }()
-	s.forget()
+	defer func() { s.lock <- struct{}{} }()
+	s.releaseRead()
 	for o.next >= s.log.Len() {
 		if s.err != nil || s.done {
 			return nil, s.err
@@ -125,9 +120,8 @@ func (s *Spool) pull() error {
 	})
 }
 
-// forget gives up what all open outputs have read, but for the batches that
-// they may still look at.
-func (s *Spool) forget() {
+// releaseRead frees the batches that all open outputs have read, except those that may still be in use.
+func (s *Spool) releaseRead() {
 	slowest := s.log.Len()
 	for _, o := range s.outputs {
 		if !o.closed {
@@ -141,15 +135,15 @@ func (s *Spool) forget() {
 
 func (o *spoolOutput) Close() error {
 	s := o.spool
-	<-s.turn
-	defer func() { s.turn <- struct{}{} }()
+	<-s.lock
+	defer func() { s.lock <- struct{}{} }()
 	if o.closed {
 		return nil
 	}
 	o.closed = true
 	o.cursor.Release()
 	if s.open--; s.open > 0 {
-		s.forget()
+		s.releaseRead()
 		return nil
 	}
 	return errors.Join(execerr.Guard("closing a shared subquery", s.input.Close), s.log.Reset())

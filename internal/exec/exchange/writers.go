@@ -10,7 +10,7 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// divider sends rows where a table keeps them.
+// divider routes rows by a table's layout instead of the partition hash.
 type divider interface {
 	// divide appends the partition of every selected row of a batch.
 	divide(b *columnar.Batch, parts []int32) []int32
@@ -32,7 +32,7 @@ func newDivider(by Partitioning) divider {
 // runBytes ends a run of wide rows early.
 const runBytes = 64 << 20
 
-// runDivider sends runs of consecutive rows to the partitions in turn.
+// runDivider sends runs of consecutive rows to the partitions round-robin.
 type runDivider struct {
 	partitions, current int32
 	length              int

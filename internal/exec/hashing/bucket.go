@@ -11,14 +11,14 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// The hash tables probe linearly, from the start of the cache line that a hash selects. That
-// line is the key's bucket. A batch first searches the buckets of all its rows without a
-// branch. Only the rows that this leaves open run a probe loop.
+// The hash tables probe linearly from the start of the cache line that a hash selects, which is the key's bucket. A
+// batch first searches the buckets of all its rows without branching. Only the rows that remain unresolved, called open
+// rows, run a probe loop.
 
 func asWords[T any](slots []T) []uint64 { return vec.BytesAs[uint64](columnar.Bytes(slots)) }
 
-// resume returns the slot, before masking, at which an open row probes on. outcome is the
-// negative result of the search in its bucket. -1 starts the bucket again.
+// resume returns the slot, before masking, at which an open row continues to probe. outcome is the negative result of
+// its bucket search, where -1 restarts the bucket.
 func resume(hash uint64, outcome int32, bucket uint64) uint64 {
 	return hash&^(bucket-1) + uint64(^outcome)
 }
@@ -29,8 +29,7 @@ func foundRows(buf, ids []int32) []int32 {
 	return buf[:simd.SelectRange(buf, ids, nil, 0, math.MaxInt32)]
 }
 
-// openRows lists the positions of the negative ids in buf. It loads the slots at which they
-// probe on.
+// openRows lists the positions of the negative ids in buf, and prefetches the slots that they probe next.
 func openRows(buf, ids []int32, slots, hashes []uint64, bucket uint64) []int32 {
 	buf = vec.Resize(buf, len(ids))
 	buf = buf[:simd.SelectRange(buf, ids, nil, math.MinInt32, -1)]

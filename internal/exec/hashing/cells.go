@@ -13,9 +13,9 @@ import (
 // cellsPerRow bounds the cells by the rows that have been grouped.
 const cellsPerRow = 8
 
-// cellCache is a shortcut for keys whose columns each have few values. Every combination of
-// their codes is a cell of an array, which remembers the group. Only the first row of a cell
-// is hashed and looked up. Several cells may have the same group.
+// cellCache is a direct-mapped cache of group ids, for keys whose columns each have few values. Each combination of
+// column codes indexes one cell of an array. Only the first row of a cell is hashed and looked up. Several cells may
+// have the same group.
 type cellCache struct {
 	acct    *mem.Account
 	domains []domain // by key column
@@ -38,15 +38,15 @@ func (c *cellCache) load(cols []*columnar.Vector, sel, ids []int32) bool {
 	if c.seen += n; n == 0 || c.seen < max(c.resumeAt, threshold.CellWarmUpRows.Int()) {
 		return false
 	}
-	if trial := threshold.CellTrialRows.Int(); c.tried >= trial || 2*c.wasted > trial { // With that much waste, the trial is lost already.
+	if trial := threshold.CellTrialRows.Int(); c.tried >= trial || 2*c.wasted > trial { // This much wasted work fails the trial early.
 		pays := 2*c.wasted <= c.tried
 		if c.tried, c.wasted = 0, 0; !pays {
-			return c.rest()
+			return c.suspend()
 		}
 	}
 	if len(c.groups) == 0 || !c.encode(cols, sel, n) {
 		if !c.layOut(cols, sel, n, true) && !c.layOut(cols, sel, n, false) || !c.encode(cols, sel, n) {
-			return c.rest()
+			return c.suspend()
 		}
 		c.wasted += n/4 + len(c.groups)/32 + threshold.CellLayoutRows.Int()
 	}
@@ -89,12 +89,12 @@ func (c *cellCache) lookUp(ids []int32) bool {
 	return all >= 0
 }
 
-// forget must be called when group ids lose their meaning.
-func (c *cellCache) forget() { c.groups = mem.Free(c.acct, c.groups) }
+// invalidate must be called when group ids are reassigned.
+func (c *cellCache) invalidate() { c.groups = mem.Free(c.acct, c.groups) }
 
-// rest suspends the cache for a while. It returns false.
-func (c *cellCache) rest() bool {
-	c.forget()
+// suspend disables the cache for a number of rows. It returns false.
+func (c *cellCache) suspend() bool {
+	c.invalidate()
 	c.resumeAt = c.seen + min(c.seen, threshold.CellRestRows.Int())
 	return false
 }
@@ -137,9 +137,9 @@ func (c *cellCache) layOut(cols []*columnar.Vector, sel []int32, n int, keep boo
 		clear(c.groups)
 		return true
 	}
-	c.forget()
+	c.invalidate()
 	groups, err := mem.Grow[int32](c.acct, nil, size)
-	if err == nil { // the hash table reports what is wrong, if it suffers too
+	if err == nil { // if memory is short, the hash table will report the error
 		c.groups = groups[:size]
 	}
 	return err == nil

@@ -78,7 +78,7 @@ func (t *columnTable) lookUp(cols []*columnar.Vector, rows []int32, given []uint
 		known := len(t.fresh)
 		t.probe(open, rows, ids, tagMask, insert)
 		if added := t.fresh[known:]; len(added) > 0 {
-			// A second append may have to give up a dictionary, which no reservation covers.
+			// A second append may have to decode a dictionary, which no reservation covers.
 			if err := mem.Overcommit(t.acct, func() error { return t.keys.Append(cols, added, len(added)) }); err != nil {
 				return execerr.Internalf("storing the keys of new groups: %v", err)
 			}

@@ -13,8 +13,8 @@ import (
 	"skein/planner"
 )
 
-// denseRowFactor is how much each row adds to the range of an array. Groups have to be found for
-// every row, so that for many rows an array is worth more memory than its keys alone would justify.
+// denseRowFactor is how much each input row adds to the allowed key range of an array. Every row needs a lookup, so
+// many rows justify a larger array than the number of keys alone would.
 const denseRowFactor = 64
 
 // jumpFactor is the range for each key beyond which runs of neighbouring keys get pages instead of a larger array.
@@ -33,10 +33,8 @@ type DenseTable struct {
 // Reserve does nothing, because the array covers all keys.
 func (t *DenseTable) Reserve(*KeyEncoder) error { return nil }
 
-// Len implements Table.
 func (t *DenseTable) Len() int { return t.count }
 
-// Reset implements Table.
 func (t *DenseTable) Reset() {
 	t.ids = mem.Free(t.acct, t.ids)
 	t.count, t.nullID = 0, -1
@@ -47,7 +45,6 @@ func (t *DenseTable) clear() {
 	t.count, t.nullID = 0, -1
 }
 
-// Upsert implements Table.
 func (t *DenseTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
 	for i, key := range k.words[:k.n] {
 		if k.nulls != nil && k.nulls[i] {
@@ -84,7 +81,6 @@ func (t *DenseTable) entries(yield func(uint64, int32) bool) {
 	}
 }
 
-// Find implements Table.
 func (t *DenseTable) Find(k *KeyEncoder, ids []int32) {
 	if k.nulls == nil {
 		for i, key := range k.words[:k.n] {
@@ -107,13 +103,12 @@ func (t *DenseTable) Find(k *KeyEncoder, ids []int32) {
 	}
 }
 
-// groupTable is a Table for integers of wordShape that arrive little by
-// little: an array as long as they lie close together, pages as long as they come in runs,
-// and then a hash table.
+// groupTable is an adaptive Table for integer keys of wordShape. It is an array while the keys are dense, a paged array
+// while they arrive in runs, and then a hash table.
 type groupTable struct {
 	DenseTable
 	based       bool  // there is a range
-	first, last int64 // the keys so far, and those that room was made for
+	first, last int64 // the range of the stored and reserved keys
 	rows        int   // that were looked up so far
 	growing     bool  // the last batch had many new keys
 	pages       *pagedIDs
@@ -145,7 +140,7 @@ func (t *groupTable) Reset() {
 	}
 }
 
-// clear forgets the range, too: the next keys may be others.
+// clear also resets the key range, because the next keys may lie elsewhere.
 func (t *groupTable) clear() {
 	if t.hash != nil {
 		t.hash.clear()
@@ -208,10 +203,8 @@ func (t *groupTable) Reserve(k *KeyEncoder) error {
 	return nil
 }
 
-// cover makes the array reach over span keys from low on. What it grows by is
-// room on both sides, so that it is never more than twice as long as the range of
-// keys, in whatever order they come, and a range that grows on one side is
-// moved seldom.
+// cover extends the array to span keys from low on. Spare capacity is split between both ends. The array thus stays
+// within twice the key range for any key order, and a range that grows in one direction is seldom moved.
 func (t *groupTable) cover(low uint64, span int) error {
 	if t.based && low-t.low <= uint64(len(t.ids)) && low-t.low+uint64(span) <= uint64(len(t.ids)) {
 		return nil
@@ -223,7 +216,7 @@ func (t *groupTable) cover(low uint64, span int) error {
 	size, base := max(span, 64), low
 	if t.based {
 		size = 2 * span
-		base -= uint64(span / 2) // below the least key of all it wraps around, as the indexes do
+		base -= uint64(span / 2) // may wrap around below the minimum key, as the indexes do
 	}
 	ids, err := mem.Grow[int32](t.acct, nil, size)
 	if err != nil {

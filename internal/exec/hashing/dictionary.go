@@ -7,7 +7,7 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// dictionaryCopy remembers a dictionary by its content, since operators reuse their memory.
+// dictionaryCopy identifies a dictionary by its content, because operators reuse their memory.
 type dictionaryCopy struct{ offsets, data []byte }
 
 // worthComparing reports whether comparing a dictionary costs little for a batch of n rows.

@@ -74,7 +74,7 @@ func (d *domain) fit(v *columnar.Vector, sel []int32, n int, keep bool, s *codeS
 		if before != listDomain {
 			d.list = d.list.emptied()
 		}
-		// A batch of mostly new values promises more of them.
+		// If a batch has mostly new values, later batches probably will too.
 		if d.list.number(s, min(maxListed/2, len(d.list.values)+64+n*3/4)) {
 			d.kind, d.size = listDomain, int32(len(d.list.values)*3/2+4)
 		}
@@ -200,7 +200,7 @@ func (s *codeScratch) load(v *columnar.Vector, sel []int32, n int) bool {
 	return true
 }
 
-// hideNulls replaces the words of NULLs, which may be anything, by one that occurs anyway.
+// hideNulls replaces the unspecified words of NULLs by a word that occurs in the batch.
 func hideNulls(words []uint64, valid []byte, rows []int32) {
 	filler := uint64(0)
 	for i, row := range rows {

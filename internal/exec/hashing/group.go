@@ -34,7 +34,7 @@ type Grouper struct {
 	found            []int32 // the groups of the cells' probes, or of the runs
 	runs             runFinder
 	hashed           int      // rows that were looked up
-	settled          bool     // the shape of the keys
+	tableChosen      bool     // chooseTable has run
 	given            []uint32 // the hashes of AssignHashed
 }
 
@@ -65,7 +65,6 @@ func (g *Grouper) KeyColumns() []int { return g.cols }
 // Keys returns the key values, one row per group id.
 func (g *Grouper) Keys() *rowstore.Store { return g.keys }
 
-// Len returns the number of groups.
 func (g *Grouper) Len() int { return g.keys.Len() }
 
 // NewRows returns the first row of each group that the last Assign added, in ascending order.
@@ -78,10 +77,10 @@ func (g *Grouper) Reset() {
 		g.columns.slots = mem.Free(g.acct, g.columns.slots)
 	}
 	g.hashed = 0
-	g.cells.forget()
+	g.cells.invalidate()
 	g.table.Reset()
 	g.keys.Free()
-	g.coder.forgetStrings()
+	g.coder.resetInterners()
 }
 
 // Clear removes all groups and keeps their memory.
@@ -90,16 +89,14 @@ func (g *Grouper) Clear() {
 		clear(g.columns.slots)
 	}
 	g.hashed = 0
-	g.cells.forget()
+	g.cells.invalidate()
 	g.table.clear()
 	g.keys.Reset()
-	g.coder.forgetMany()
+	g.coder.resetLargeInterners()
 }
 
-// Assign returns the group id of every selected row, valid until the next call.
-// Before any group is added, reserve is called with the number that there may be
-// afterwards; when it or a reservation of the grouper itself fails, no group
-// was added.
+// Assign returns the group id of every selected row, valid until the next call. Before it adds groups, it calls reserve
+// with an upper bound on the new group count. If that or the Grouper's own reservation fails, no group is added.
 func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]int32, error) {
 	g.pick(b)
 	n := b.Rows()
@@ -120,7 +117,7 @@ func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]i
 		return g.ids, nil
 	}
 	if err := g.upsert(b, g.cells.probes, g.found, reserve); err != nil {
-		g.cells.rest()
+		g.cells.suspend()
 		return nil, err
 	}
 	g.cells.resolve(g.found, g.ids)
@@ -159,10 +156,10 @@ func (g *Grouper) pick(b *columnar.Batch) {
 	}
 }
 
-// settle chooses the table for wide keys by the first batch. Several keys whose strings
-// have small dictionaries are interned, if they can then be packed.
-func (g *Grouper) settle() {
-	if g.settled = true; len(g.given) > 0 {
+// chooseTable picks the table for wide keys from the first batch. Strings with small dictionaries are interned if that
+// lets a multi-column key be packed.
+func (g *Grouper) chooseTable() {
+	if g.tableChosen = true; len(g.given) > 0 {
 		g.columns = &columnTable{acct: g.acct, keys: g.keys}
 	}
 	if g.columns != nil || g.coder.shape != bytesShape {
@@ -192,13 +189,13 @@ func (g *Grouper) dropPackedKeys() {
 	if t := (&columnTable{acct: g.acct, keys: g.keys}); t.indexStored() == nil {
 		g.columns = t
 		g.table.Reset()
-		g.coder.forgetStrings()
+		g.coder.resetInterners()
 	}
 }
 
 func (g *Grouper) upsert(b *columnar.Batch, sel, ids []int32, reserve func(int) error) error {
-	if !g.settled && b.Len > 0 {
-		g.settle()
+	if !g.tableChosen && b.Len > 0 {
+		g.chooseTable()
 	}
 	g.dropPackedKeys()
 	g.hashed += len(ids)

@@ -31,7 +31,6 @@ type Seed struct {
 	bytes maphash.Seed
 }
 
-// NewSeed returns a random seed.
 func NewSeed() Seed {
 	seed := maphash.MakeSeed()
 	return Seed{word: maphash.Comparable(seed, uint64(1)) | 1, bytes: seed}

@@ -80,7 +80,7 @@ func (t *interner) number(v *columnar.Vector, sel []int32, n int, add bool) erro
 	return nil
 }
 
-// load makes remap that of a dictionary.
+// load points remap at a new dictionary.
 func (t *interner) load(dict *columnar.Vector) {
 	if t.dict.equals(dict) {
 		return
@@ -110,12 +110,12 @@ const internedWidth = 4
 // newInternedCoder returns a coder of wideShape for columns of which some are
 // strings, or nil when they do not fit.
 func newInternedCoder(cols []int, types []arrow.DataType, seed Seed, acct *mem.Account) *KeyEncoder {
-	k := &KeyEncoder{shape: wideShape, cols: cols, types: types, seed: seed, terns: make([]*interner, len(cols))}
+	k := &KeyEncoder{shape: wideShape, cols: cols, types: types, seed: seed, interners: make([]*interner, len(cols))}
 	widths := make([]int, len(types))
 	total := 0
 	for i, t := range types {
 		if widths[i] = columnar.Width(t); widths[i] == 0 {
-			k.terns[i], widths[i] = newInterner(t, seed, acct), internedWidth
+			k.interners[i], widths[i] = newInterner(t, seed, acct), internedWidth
 		}
 		total += widths[i]
 	}
@@ -128,7 +128,7 @@ func newInternedCoder(cols []int, types []arrow.DataType, seed Seed, acct *mem.A
 
 // intern numbers the strings of the rows that are to be encoded next.
 func (k *KeyEncoder) intern(cols []*columnar.Vector, sel []int32, n int, add bool) error {
-	for c, t := range k.terns {
+	for c, t := range k.interners {
 		if t == nil {
 			continue
 		}
@@ -139,19 +139,19 @@ func (k *KeyEncoder) intern(cols []*columnar.Vector, sel []int32, n int, add boo
 	return nil
 }
 
-// forgetMany forgets what was interned of columns with many strings; those of
-// few are likely to come again. No key may be in use.
-func (k *KeyEncoder) forgetMany() {
-	for _, t := range k.terns {
+// resetLargeInterners clears the interned strings of high-cardinality columns. Other columns keep theirs, which are
+// likely to recur. No key may be in use.
+func (k *KeyEncoder) resetLargeInterners() {
+	for _, t := range k.interners {
 		if t != nil && t.table.Len() > threshold.PoolEntries.Int() {
 			t.reset()
 		}
 	}
 }
 
-// forgetStrings forgets what was interned.
-func (k *KeyEncoder) forgetStrings() {
-	for _, t := range k.terns {
+// resetInterners clears all interned strings.
+func (k *KeyEncoder) resetInterners() {
+	for _, t := range k.interners {
 		if t != nil {
 			t.reset()
 		}

@@ -25,8 +25,8 @@ const (
 	bytesShape                 // anything else
 )
 
-// wideKey is a packed key of fixed-width columns. The lower half of rest has one
-// bit per column, which is set when it is null; the upper one is columns again.
+// wideKey is a packed key of fixed-width columns. The lower half of rest is a null bitmap, and the upper half holds
+// further columns.
 type wideKey struct {
 	lo, hi uint64
 	rest   uint64
@@ -40,13 +40,13 @@ const maxWide = 20
 // KeyEncoder converts key columns to hash table keys. Each goroutine needs its own
 // encoder. All encoders of one table must have the same seed.
 type KeyEncoder struct {
-	shape keyShape
-	cols  []int
-	types []arrow.DataType
-	seed  Seed
-	slots []wideSlot  // of wideShape, by column
-	terns []*interner // of wideShape, by column: of strings, else nil
-	// unhashed spares the hashes of words, for tables that have no use for them.
+	shape     keyShape
+	cols      []int
+	types     []arrow.DataType
+	seed      Seed
+	slots     []wideSlot  // of wideShape, by column
+	interners []*interner // of wideShape, by column: of strings, else nil
+	// unhashed skips hashing single-word keys, for tables that index by value.
 	unhashed bool
 	noNulls  bool // in the selected rows
 
@@ -111,7 +111,6 @@ func (k *KeyEncoder) NewTable(acct *mem.Account) Table { return newKeyTable(k.sh
 // AssumeNoNulls promises that no selected row will have a NULL key.
 func (k *KeyEncoder) AssumeNoNulls() { k.noNulls = true }
 
-// Len returns the number of encoded rows.
 func (k *KeyEncoder) Len() int { return k.n }
 
 // Hashes returns the hash of each encoded row.
@@ -205,9 +204,9 @@ func (k *KeyEncoder) encodeWide(cols []*columnar.Vector, sel []int32) {
 	for c, slot := range k.slots {
 		v := cols[k.cols[c]]
 		switch {
-		case k.terns != nil && k.terns[c] != nil:
+		case k.interners != nil && k.interners[c] != nil:
 			k.words = vec.Resize(k.words, k.n)
-			for i, code := range k.terns[c].codes {
+			for i, code := range k.interners[c].codes {
 				k.words[i] = uint64(uint32(code))
 			}
 			k.pack(slot)
@@ -224,15 +223,15 @@ func (k *KeyEncoder) encodeWide(cols []*columnar.Vector, sel []int32) {
 		mask := int32(kernel.RowMask(v))
 		for i, row := range vec.Rows(sel, k.n) {
 			if bitmap.At(v.Valid, row&mask) == 0 {
-				k.wide[i].forget(slot, columnar.Width(v.Type) == 16)
+				k.wide[i].clearColumn(slot, columnar.Width(v.Type) == 16)
 				k.wide[i].rest |= 1 << c
 			}
 		}
 	}
 }
 
-// forget clears a column of the key, whose value is null.
-func (w *wideKey) forget(slot wideSlot, whole bool) {
+// clearColumn zeroes a column of the key whose value is NULL.
+func (w *wideKey) clearColumn(slot wideSlot, whole bool) {
 	switch {
 	case whole:
 		w.lo, w.hi = 0, 0

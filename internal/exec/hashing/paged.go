@@ -13,7 +13,7 @@ import (
 const (
 	pageBits = 10
 	pageKeys = 1 << pageBits
-	// leastRun is the mean number of rows between changes of the page, below which a hash table is faster.
+	// leastRun is the mean number of consecutive rows per page below which a hash table is faster.
 	leastRun = 16
 )
 

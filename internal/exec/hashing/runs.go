@@ -12,20 +12,20 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// maxRunPause is the most batches for which a runFinder rests.
+// maxRunPause is the longest backoff of a runFinder, in batches.
 const maxRunPause = 32
 
 // runFinder is a shortcut for rows that have the keys of the row before them. Only the first
 // row of each run is looked up.
 type runFinder struct {
-	starts       []byte  // by position: 1 if a run may start there
-	heads        []int32 // the rows at those positions
-	rest, length int     // of the pause, in batches
+	starts        []byte  // by position: 1 if a run may start there
+	heads         []int32 // the rows at those positions
+	pause, length int     // the remaining and the total length of the backoff, in batches
 }
 
 // find fills heads for some rows. It reports false if that would save too little.
 func (f *runFinder) find(keys []*columnar.Vector, rows []int32) bool {
-	if f.rest--; f.rest >= 0 || len(rows) < threshold.KeyRunRows.Int() {
+	if f.pause--; f.pause >= 0 || len(rows) < threshold.KeyRunRows.Int() {
 		return false
 	}
 	f.starts, f.heads = vec.Resize(f.starts, len(rows)), vec.Resize(f.heads, len(rows))
@@ -33,7 +33,7 @@ func (f *runFinder) find(keys []*columnar.Vector, rows []int32) bool {
 	f.starts[0] = 1
 	for _, v := range keys {
 		if !markChanges(f.starts[1:], v, rows) || 2*bytes.Count(f.starts, []byte{1}) > len(rows)+1 {
-			f.rest, f.length = f.length, min(2*f.length+1, maxRunPause)
+			f.pause, f.length = f.length, min(2*f.length+1, maxRunPause)
 			return false
 		}
 	}

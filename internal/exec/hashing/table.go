@@ -27,9 +27,9 @@ type Table interface {
 	Find(k *KeyEncoder, ids []int32)
 	// Len is the number of keys.
 	Len() int
-	// Reset forgets the keys and frees the memory.
+	// Reset removes all keys and frees the memory.
 	Reset()
-	// clear forgets the keys and keeps the memory.
+	// clear removes all keys and keeps the memory.
 	clear()
 }
 
@@ -168,9 +168,8 @@ func (t *wordTable) Find(k *KeyEncoder, ids []int32) {
 	}
 }
 
-// tagSlot is a slot of the tables that keep their keys aside: the lower half
-// of the hash and 1 + id. That half spares most comparisons with other keys, and tells
-// the slot's place when the table grows.
+// tagSlot is a slot of a table that stores its keys separately: the lower half of the hash, and 1 + id. The hash bits
+// avoid most key comparisons, and locate the slot when the table grows.
 type tagSlot uint64
 
 func makeTag(hash uint64, id int) tagSlot {
@@ -227,7 +226,7 @@ func (t *wideTable) Reserve(k *KeyEncoder) error {
 	return err
 }
 
-// search is that of wordTable.
+// search is like wordTable.search.
 func (t *wideTable) search(k *KeyEncoder, ids []int32) []int32 {
 	simd.ProbeTags(ids, asWords(t.slots), k.hashes)
 	k.open = foundRows(k.open, ids)
@@ -330,7 +329,7 @@ func (t *bytesTable) add(key []byte) int32 {
 	return int32(len(t.ends) - 1)
 }
 
-// search is that of wordTable.
+// search is like wordTable.search.
 func (t *bytesTable) search(k *KeyEncoder, ids []int32) []int32 {
 	simd.ProbeTags(ids, asWords(t.slots), k.hashes)
 	reopenNulls(ids, k.nulls)
@@ -344,7 +343,7 @@ func (t *bytesTable) search(k *KeyEncoder, ids []int32) []int32 {
 	return k.open
 }
 
-// slotOf is that of wideTable.
+// slotOf is like wideTable.slotOf.
 func (t *bytesTable) slotOf(key []byte, hash uint64, outcome int32) *tagSlot {
 	for at, mask := resume(hash, outcome, simd.TagBucket), uint64(len(t.slots)-1); ; at++ {
 		if s := &t.slots[at&mask]; *s == 0 || s.matches(hash) && bytes.Equal(t.key(s.id()), key) {

@@ -19,16 +19,16 @@ import (
 	"skein/sqlstate"
 )
 
-// buildSide is the build side of a join, shared by its probing parts. Rows
-// with a null in a strict key match nothing: they are left out unless they are
-// emitted or counted all the same. Without keys every row is a candidate.
+// buildSide is the build side of a join, shared by its probing parts. A strict key is one in which NULL matches
+// nothing. Rows with a NULL strict key are stored only if the join emits or counts them. Without keys, every row is a
+// candidate.
 type buildSide struct {
 	spec  *joinSpec
 	input inputParts
 	acct  *mem.Account
 	env   *operator.Env
 	depth int
-	parts int // that probe
+	parts int // number of probing parts
 	seed  hashing.Seed
 
 	mu      sync.Mutex
@@ -38,7 +38,7 @@ type buildSide struct {
 	err     error
 	// probed is closed when all probe inputs have ended, or when a part is closed before that.
 	probed    chan struct{}
-	abandoned bool         // it was the latter
+	abandoned bool         // a part was closed before its probe input ended
 	taken     atomic.Int64 // rows that the parts have taken for the final pass
 
 	inputClosed bool
@@ -55,23 +55,23 @@ type buildSide struct {
 	nulls  []int32 // stored rows with a null in a strict key
 	// ranges, if not nil, finds the candidates of a probe row in place of rows. It has an index for
 	// each range of the join.
-	ranges   []*rangeindex.Index
-	contest  *contest   // of a nearest join that stores the left rows
-	patterns nullGroups // of a mark join with joinSpec.nullable
+	ranges         []*rangeindex.Index
+	nearestMatches *nearestMatches // of a nearest join that stores the left rows
+	patterns       nullGroups      // of a mark join with joinSpec.nullable
 
-	hits  bitset // rows that have a match, where the join is to know
+	hits  bitset // build rows that have a match, if the join tracks them
 	maybe bitset // of a mark join: rows for which a comparison was NULL
-	// ownHits has a set for each part, if no part reads hits before the final pass. A join without
-	// pairs notes the ids of keys there.
+	// ownHits has a private set for each part, if no part reads hits before the final pass. A join that emits no pairs
+	// records key ids there instead of rows.
 	ownHits []bitset
-	// passed is up to where all rows are hits, by place in rows; nil if nobody asks.
+	// passed has, by position in rows, the end of the run of matched rows that starts there. It is nil if unused.
 	passed []int32
-	// What a mark join with the left side here has seen of the right side.
+	// For a mark join that builds on the left: whether the right side had any row, and any NULL key.
 	probedRows, probedNull atomic.Bool
 
 	filters []*operator.DynamicFilter // by key; nil where there is none
 	bounds  []boundFilter
-	pushed  []pushedFilter // those of joins above
+	pushed  []pushedFilter // filters pushed down by joins above
 
 	spill *joinSpill // set when the side did not fit in memory
 }
@@ -157,7 +157,7 @@ func (s *buildSide) load(ctx context.Context) error {
 		s.widest = s.store.MaxRowBytes()
 		s.makeFilters()
 		if s.keys != nil && s.keys.ComparesColumns() {
-			return s.closeInput() // a column with a dictionary serves one goroutine's comparisons
+			return s.closeInput() // comparisons on a dictionary column are not safe for concurrent use
 		}
 		if err := s.store.EncodeDictionaries(); err != nil && !mem.IsOutOfMemory(err) {
 			return err // without memory the strings stay as they are
@@ -166,7 +166,7 @@ func (s *buildSide) load(ctx context.Context) error {
 	return s.closeInput()
 }
 
-// makeSets makes the sets of rows that the join is to remember.
+// makeSets allocates the bitsets in which the join tracks matches.
 func (s *buildSide) makeSets() error {
 	if !s.spec.markBuild {
 		return nil
@@ -224,7 +224,7 @@ func (s *buildSide) loadKeyed(ctx context.Context) error {
 		return err
 	}
 	if rowstore.BatchEnd(s.store.Cols, 0, s.store.Len()) == s.store.Len() {
-		// Smaller partitions would not help against others who hold everything.
+		// Repartitioning would not help if other operators hold the whole budget.
 		err = mem.Overcommit(s.acct, func() error { return s.finish(ctx) })
 	} else {
 		err = s.finish(ctx)
@@ -235,7 +235,7 @@ func (s *buildSide) loadKeyed(ctx context.Context) error {
 	return err
 }
 
-// finish makes what the probing parts need besides the rows.
+// finish builds the structures that the probing parts need besides the rows.
 func (s *buildSide) finish(ctx context.Context) error {
 	if err := s.index(ctx); err != nil {
 		return err
@@ -257,8 +257,7 @@ type keyLoader struct {
 	sel  []int32
 }
 
-// add stores a batch. When it fails for want of memory nothing of the batch is
-// in the store.
+// add stores a batch. If it runs out of memory, none of the batch is stored.
 func (l *keyLoader) add(b *columnar.Batch) error {
 	s := l.side
 	rows := vec.SelectNonNull(b.Cols, s.spec.strictBuild, b.Sel, b.Len, &l.sel)
@@ -317,7 +316,7 @@ func (s *buildSide) hitKey(id int32) {
 	}
 	for _, row := range s.rows[s.starts[id]:s.starts[id+1]] {
 		if s.hits.add(row) {
-			break // whoever added the first row of a key adds all of them
+			break // the part that marked a key's first row marks all its rows
 		}
 	}
 }
@@ -343,11 +342,11 @@ func (s *buildSide) abandon() {
 	}
 }
 
-// free drops all that describes the stored rows, and releases the memory of the side.
+// free drops the indexes and bitsets, and releases the build side's memory.
 func (s *buildSide) free() {
 	s.table, s.ranges, s.starts, s.rows, s.nulls, s.hits, s.maybe, s.passed = nil, nil, nil, nil, nil, nil, nil, nil
-	s.contest.close()
-	s.keys, s.ownHits, s.patterns.groups, s.contest = nil, nil, nil, nil
+	s.nearestMatches.close()
+	s.keys, s.ownHits, s.patterns.groups, s.nearestMatches = nil, nil, nil, nil
 	s.acct.Close()
 }
 

@@ -9,7 +9,7 @@ import (
 	"skein/planner"
 )
 
-// makeFilters makes the runtime filters of a loaded build side known.
+// makeFilters publishes the runtime filters of a loaded build side.
 func (s *buildSide) makeFilters() {
 	for _, b := range s.bounds {
 		b.publish(s.store)
@@ -97,10 +97,10 @@ func (j *joinOp) PushFilter(col int, f *operator.DynamicFilter) bool {
 		col -= first
 	}
 	switch {
-	case !left && (!s.pairs || s.nearest != nil): // the mark, or rows in whose place others would match
+	case !left && (!s.pairs || s.nearest != nil): // the mark column, or a nearest join, where dropping a row would make another one match
 		return false
 	case left == s.buildLeft:
-		// Rows that lose their partner must not come out with NULLs.
+		// Filtering out a row's match would make the join emit it padded with NULLs.
 		if s.keepProbe || s.single {
 			return false
 		}

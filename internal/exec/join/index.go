@@ -14,9 +14,8 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// index makes the index of the keys and, unless they are unique, the lists of their rows. Integers
-// and many distinct keys get a keyindex.Index, and other keys a hashing.Table. When it fails for
-// want of memory the store is as it was.
+// index builds the key index and, unless keys are unique, the list of rows for each key. Integers and high-cardinality
+// keys get a keyindex.Index, and other keys a hashing.Table. If it runs out of memory, the store is unchanged.
 func (s *buildSide) index(ctx context.Context) error {
 	if s.store.Len() == 0 {
 		return nil
@@ -44,13 +43,14 @@ func (s *buildSide) index(ctx context.Context) error {
 	return s.list(ctx, s.keys.KeyOf, s.keys.IDs)
 }
 
-// A table is sized for all rows at once if this share of the first rows have keys of their own.
+// A table is presized for all rows if this share of the first rows have distinct keys.
 const sizingShare = 0.75
 
-// errManyKeys stops a build by one core in favour of one by all.
+// errManyKeys aborts a serial build in favour of a parallel one.
 var errManyKeys = errors.New("most rows have keys of their own")
 
-// fillTable is index with a hashing.Table. With stop it gives up where it would size the table for all rows.
+// fillTable is index with a hashing.Table. With stop, it returns errManyKeys instead of presizing the table for all
+// rows.
 func (s *buildSide) fillTable(ctx context.Context, stop bool) error {
 	coder, err := hashing.NewKeyEncoder(s.spec.buildKeys, s.spec.keyTypes, s.seed)
 	if err != nil {
@@ -114,7 +114,8 @@ func (s *buildSide) list(ctx context.Context, keyOf []int32, ids int) (err error
 	if s.rows, err = mem.Uncleared[int32](s.acct, len(keyOf)); err != nil {
 		return err
 	}
-	// Position 1+id has the count of an id, then its next place. So the last core leaves the starts.
+	// Position 1+id holds the count of an id, and later its write offset. The last core's offsets thus end up as the
+	// starts.
 	places := make([][]int32, cores)
 	for i := range places {
 		if places[i], err = mem.Grow[int32](s.acct, nil, ids+1); err != nil {

@@ -20,7 +20,6 @@ type inputParts []operator.Operator
 
 func (p inputParts) Schema() *arrow.Schema { return p[0].Schema() }
 
-// closeInput closes the input unless it is closed.
 func (s *buildSide) closeInput() error {
 	if s.inputClosed {
 		return nil
@@ -69,8 +68,8 @@ func (s *buildSide) consume(ctx context.Context, add func(*columnar.Batch) error
 	return err
 }
 
-// storeSizer lets the store grow in a few large steps, to the size that the progress of the input
-// promises. A store that only doubles allocates and copies several times its rows.
+// storeSizer grows the store in a few large steps, to a size extrapolated from the input's progress. Plain doubling
+// would allocate and copy the rows several times.
 type storeSizer struct {
 	began   float64 // the progress at the first batch
 	planned int     // rows that there is room for
@@ -83,7 +82,7 @@ const (
 	sizingBudgetShare = 16
 )
 
-// makeRoom precedes the storing of so many rows from a part of the input.
+// makeRoom is called before rows more rows from a part of the input are stored.
 func (z *storeSizer) makeRoom(s *buildSide, part operator.Operator, rows int) {
 	stored := s.store.Len()
 	if stored == 0 {

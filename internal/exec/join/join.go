@@ -35,17 +35,17 @@ type joinSpec struct {
 	usedProbe   []bool
 	// By column: whether no operator above reads it. Nil if all are read.
 	unreadBuild, unreadProbe []bool
-	// nullable accepts the pairs for which a mark join's comparison is NULL,
-	// among those with a null in a strict key; nil when flags are enough.
+	// nullable selects, among pairs with a NULL in a strict key, those for which a mark join's comparison is NULL. It
+	// is nil if flags suffice.
 	nullable planner.Expr
 
 	pairs     bool // matching pairs are emitted
-	keepProbe bool // so are probe rows without a match
-	keepBuild bool // and build rows without one
-	markProbe bool // matches are remembered by probe row
-	markBuild bool // matches are remembered by build row
+	keepProbe bool // unmatched probe rows are emitted
+	keepBuild bool // unmatched build rows are emitted
+	markProbe bool // matches are tracked per probe row
+	markBuild bool // matches are tracked per build row
 	single    bool
-	dropProbe bool // probe rows without a match leave no trace
+	dropProbe bool // unmatched probe rows do not affect the result
 }
 
 // New returns one join operator per part of the probe side. The first operator to run
@@ -106,9 +106,8 @@ func (s *joinSpec) parts(left, right []operator.Operator, env *operator.Env, dep
 // onlyPresence reports whether the join only asks whether the build side has a key.
 func (s *joinSpec) onlyPresence() bool { return !s.pairs && !s.markBuild && s.residual == nil }
 
-// account opens the account of the build side. Where its rows cannot be
-// partitioned any further they overflow to mapped files: without keys, when a
-// mark join has to know of all of them, and when they are mostly of one key.
+// account opens the account of the build side. It overflows to mapped files if the rows cannot be partitioned further:
+// without keys, if a mark join needs all of them together, or if most share one key.
 func (s *joinSpec) account(env *operator.Env, depth int) *mem.Account {
 	switch {
 	case len(s.buildKeys) == 0:
@@ -159,7 +158,7 @@ func newJoinSpec(op *planner.HashJoin, left, right *arrow.Schema) (*joinSpec, er
 	return s, nil
 }
 
-// setKind derives what is emitted and remembered from the kind of join.
+// setKind derives from the join's kind which rows are emitted and tracked.
 func (s *joinSpec) setKind() error {
 	keepLeft, keepRight := false, false
 	byLeft := false // the left rows are the output, chosen or marked by their matches
@@ -231,8 +230,7 @@ func (s *joinSpec) checkSchema(left *arrow.Schema) error {
 	return nil
 }
 
-// joinKeyType maps types whose values are compared alike to one of them:
-// decimals of one scale that are stored in the same width.
+// joinKeyType maps key types that compare alike to one type, such as decimals with the same scale and storage width.
 func joinKeyType(dt arrow.DataType) arrow.DataType {
 	switch t := dt.(type) {
 	case *arrow.Decimal64Type:
@@ -253,8 +251,7 @@ func ReadColumns(e planner.Expr, used []bool) {
 	})
 }
 
-// nullComparison is true for the pairs that a mark join looks at and in which
-// no strict key is known to differ.
+// nullComparison returns a predicate for the candidate pairs of a mark join in which no strict key is known to differ.
 func nullComparison(op *planner.HashJoin, left, right *arrow.Schema) planner.Expr {
 	call := func(f string, args ...planner.Expr) planner.Expr {
 		return &planner.Call{Func: f, Args: args, DataType: catalog.Boolean, Null: true}

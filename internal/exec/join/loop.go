@@ -12,8 +12,8 @@ import (
 	"skein/planner"
 )
 
-// This file is joins without keys, where every pair is a candidate, and what a
-// join emits of single probe rows rather than of pairs.
+// This file implements nested-loop joins, in which every pair is a candidate, and the output of probe rows without a
+// partner.
 
 // matchProbeBlock pairs the whole probe batch with the next build row.
 func (j *joinOp) matchProbeBlock(ctx context.Context) (*columnar.Batch, error) {
@@ -21,7 +21,7 @@ func (j *joinOp) matchProbeBlock(ctx context.Context) (*columnar.Batch, error) {
 	row := int32(j.cur.skip)
 	j.cur.skip++
 	if j.cur.skip >= j.build.store.Len() {
-		j.phase = joinRest
+		j.phase = joinProbeRows
 	}
 	if !j.spec.pairs && j.spec.markBuild && j.build.hits.has(row) {
 		return nil, nil
@@ -51,12 +51,12 @@ func (j *joinOp) matchProbeBlock(ctx context.Context) (*columnar.Batch, error) {
 	for _, i := range chosen {
 		j.pairs.add(i, row)
 	}
-	if err := j.note(); err != nil {
+	if err := j.markMatches(); err != nil {
 		return nil, err
 	}
 	if !j.spec.pairs {
 		if !j.cur.dropMatched() {
-			j.phase = joinRest
+			j.phase = joinProbeRows
 		}
 		return nil, nil
 	}
@@ -90,7 +90,7 @@ func (j *joinOp) matchBuildBlocks(ctx context.Context) (*columnar.Batch, error) 
 		if !j.spec.pairs && j.spec.markProbe && len(j.chosen) > 0 {
 			hi = j.build.store.Len() // the row has a match, so the other blocks do not matter
 		}
-		if j.advance(hi); j.phase == joinRest || j.pairs.len() >= j.batchRows/2 {
+		if j.advance(hi); j.phase == joinProbeRows || j.pairs.len() >= j.batchRows/2 {
 			break
 		}
 	}
@@ -114,13 +114,12 @@ func (j *joinOp) advance(next int) {
 		return
 	}
 	if j.cur.nextRow(); j.cur.at >= j.cur.count {
-		j.phase = joinRest
+		j.phase = joinProbeRows
 	}
 }
 
-// restOf emits the rows of a probe batch that are chosen by whether they have a
-// match.
-func (j *joinOp) restOf(ctx context.Context, b *columnar.Batch) (*columnar.Batch, error) {
+// emitProbeRows emits the rows of a probe batch that a semi, anti, outer or mark join selects by whether they matched.
+func (j *joinOp) emitProbeRows(ctx context.Context, b *columnar.Batch) (*columnar.Batch, error) {
 	if j.nullable != nil {
 		if err := j.compareNulls(ctx, b); err != nil {
 			return nil, err

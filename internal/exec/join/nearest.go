@@ -21,12 +21,12 @@ import (
 	"skein/planner"
 )
 
-// This file is nearest joins, which pair a left row only with the first of its matches in an order.
-// The build side has a range index on the one inequality.
+// This file implements nearest joins, which pair a left row only with the first of its matches in an order. The build
+// side has a range index on the one inequality.
 //
-// With the right rows stored, a left row takes the nearest of them. With the left rows stored, each right
-// row competes for the nearest left row that accepts it. The final pass then hands the winners on to the
-// left rows beyond. The right input is then neither stored nor sorted.
+// If the right side is the build side, each left row looks up its nearest row. If the left side is, each right row is
+// recorded at the nearest left row that accepts it, where only the best one (the winner) is kept. The final pass
+// propagates winners to the more distant left rows. The right input is then neither stored nor sorted.
 
 // setNearest checks the order of a nearest join, which may be nil.
 func (s *joinSpec) setNearest(order []planner.SortKey, right *arrow.Schema) error {
@@ -48,8 +48,8 @@ func (s *joinSpec) setNearest(order []planner.SortKey, right *arrow.Schema) erro
 	return nil
 }
 
-// orderCoder gives right rows words that compare as the rows do in the order of the join. The first key
-// of a match is not NULL, and has one word. Each further key has one for NULL, and one for its value.
+// orderCoder encodes right rows as words that compare in the join's order. The first key is never NULL in a match, and
+// takes one word. Each further key takes a NULL flag and a value.
 type orderCoder struct {
 	keys   []planner.SortKey
 	column []uint64
@@ -76,7 +76,7 @@ func (c *orderCoder) encode(dst []uint64, cols []*columnar.Vector, sel []int32) 
 	}
 }
 
-// indexNearest completes the index of a nearest join, once the keys have theirs.
+// indexNearest completes the index of a nearest join, after the equality keys are indexed.
 func (s *buildSide) indexNearest(ctx context.Context) error {
 	n := s.store.Len()
 	if s.spec.nearest == nil || n == 0 {
@@ -154,16 +154,16 @@ func (j *joinOp) matchNearest(ctx context.Context) (*columnar.Batch, error) {
 	part.order.keys = j.spec.nearest
 	part.words = vec.Resize(part.words, n*part.order.width())
 	part.order.encode(part.words, j.cur.batch.Cols, j.pairs.probe)
-	return nil, j.build.contest.enter(ctx, j.cur.batch, j.pairs.probe, j.pairs.build, part.words)
+	return nil, j.build.nearestMatches.enter(ctx, j.cur.batch, j.pairs.probe, j.pairs.build, part.words)
 }
 
-// contest has, for each position of the index over the left rows, the first right row that is nearest to it.
-type contest struct {
+// nearestMatches holds the best right row so far for each position of the index over the left rows.
+type nearestMatches struct {
 	mu    sync.Mutex
 	acct  *mem.Account    // of rows, which overflow to mapped files
-	rows  *rowstore.Store // a row of NULLs, the winners, and some that have lost since
+	rows  *rowstore.Store // a row of NULLs, the winners, and some superseded winners
 	width int
-	err   error // ends the contest, because winners may be missing from rows
+	err   error // is final, because winners may be missing from rows
 	// By position: the winner in rows or 0, and its words.
 	winners []int32
 	words   []uint64
@@ -175,8 +175,8 @@ type contest struct {
 
 func (s *buildSide) startContest(width int) (err error) {
 	positions, left := len(s.ranges[0].Rows()), s.store.Len()
-	c := &contest{width: width, acct: operator.OverflowAccount(s.env, "nearest join")}
-	s.contest = c
+	c := &nearestMatches{width: width, acct: operator.OverflowAccount(s.env, "nearest join")}
+	s.nearestMatches = c
 	if c.winners, err = mem.Grow[int32](s.acct, nil, positions); err != nil {
 		return err
 	}
@@ -202,22 +202,22 @@ func (s *buildSide) startContest(width int) (err error) {
 }
 
 // close releases the rows. It accepts a nil receiver.
-func (c *contest) close() {
+func (c *nearestMatches) close() {
 	if c != nil {
 		c.acct.Close()
 	}
 }
 
-// store appends to c.rows. Without room to overflow, the first batch still gets its memory.
-func (c *contest) store(cols []*columnar.Vector, sel []int32, n int) error {
+// store appends to c.rows. The first batch may overcommit if the account cannot overflow.
+func (c *nearestMatches) store(cols []*columnar.Vector, sel []int32, n int) error {
 	if c.rows.Len() > 1 {
 		return c.rows.Append(cols, sel, n)
 	}
 	return mem.Overcommit(c.acct, func() error { return c.rows.Append(cols, sel, n) })
 }
 
-// enter lets some rows of a batch compete for their places. words has the words of each of them.
-func (c *contest) enter(ctx context.Context, b *columnar.Batch, rows, places []int32, words []uint64) error {
+// enter records each given row of a batch at its position if it beats the winner there. words has the rows' order keys.
+func (c *nearestMatches) enter(ctx context.Context, b *columnar.Batch, rows, places []int32, words []uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err == nil {
@@ -226,7 +226,7 @@ func (c *contest) enter(ctx context.Context, b *columnar.Batch, rows, places []i
 	return c.err
 }
 
-func (c *contest) compete(ctx context.Context, b *columnar.Batch, rows, places []int32, words []uint64) error {
+func (c *nearestMatches) compete(ctx context.Context, b *columnar.Batch, rows, places []int32, words []uint64) error {
 	width := c.width
 	for i, at := range places {
 		own, best := words[i*width:][:width], c.words[int(at)*width:][:width]
@@ -255,7 +255,7 @@ func (c *contest) compete(ctx context.Context, b *columnar.Batch, rows, places [
 }
 
 // dropLosers copies the winners to a new store.
-func (c *contest) dropLosers(ctx context.Context) error {
+func (c *nearestMatches) dropLosers(ctx context.Context) error {
 	old, pending := c.rows, []int32{0}
 	defer old.Free()
 	c.rows = old.CloneEmpty()
@@ -283,9 +283,9 @@ func (c *contest) dropLosers(ctx context.Context) error {
 	return nil
 }
 
-// tailNearest emits the left rows of j.rest with their matches. It returns nil if an inner join has none of them.
-func (j *joinOp) tailNearest() *columnar.Batch {
-	side, c := j.build, j.build.contest
+// finalPassNearest emits the left rows of j.rest with their matches. It returns nil if an inner join has none of them.
+func (j *joinOp) finalPassNearest() *columnar.Batch {
+	side, c := j.build, j.build.nearestMatches
 	c.spread.Do(func() { side.ranges[0].Spread(c.winners, c.partners) })
 	left, right := j.rest[:0], j.chosen[:0]
 	for _, row := range j.rest {
@@ -297,7 +297,7 @@ func (j *joinOp) tailNearest() *columnar.Batch {
 		return nil
 	}
 	if n := len(rowstore.BatchRows(c.rows.Cols, right)); n < len(right) {
-		j.tailAt, left, right = left[n], left[:n], right[:n]
+		j.finalAt, left, right = left[n], left[:n], right[:n]
 	}
 	if j.nearest.winners == nil {
 		j.nearest.winners = vec.ForSchema(j.probe.Schema())

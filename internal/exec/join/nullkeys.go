@@ -28,7 +28,7 @@ type nullPattern uint64
 
 func patternOfKey(i int) nullPattern { return 1 << min(i, 63) }
 
-// nullGroups is the build side by pattern. The first part that needs a piece makes it.
+// nullGroups groups the build rows by NULL pattern. Groups and indexes are built lazily.
 type nullGroups struct {
 	mu      sync.Mutex // also guards the account of the build side
 	groups  []*nullGroup
@@ -46,8 +46,8 @@ type nullGroup struct {
 type nullIndex struct {
 	rows   []int32
 	hashes []uint64 // ascending, by position; nil if every row is a candidate
-	// passed is, at the first position of each hash, up to where its rows have their marks. It is
-	// nil unless the build side is the marked one.
+	// passed has, at the first position of each hash, the end of the prefix of rows that are already marked. It is nil
+	// unless the build side is the marked one.
 	passed []int32
 }
 
@@ -213,7 +213,7 @@ func (j *joinOp) compareNulls(ctx context.Context, b *columnar.Batch) error {
 		for j.rest = j.rest[:0]; len(rows) > 0 && rows[0].pattern == pattern; rows = rows[1:] {
 			j.rest = append(j.rest, rows[0].row)
 		}
-		for _, g := range slices.Backward(groups) { // rows with many NULLs decide most
+		for _, g := range slices.Backward(groups) { // groups with many NULLs decide the most rows, so they come first
 			if j.rest = slices.DeleteFunc(j.rest, j.decided); len(j.rest) == 0 || pattern|g.pattern == 0 {
 				break
 			}

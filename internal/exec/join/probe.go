@@ -22,9 +22,8 @@ import (
 	"skein/sqlstate"
 )
 
-// joinOp is one probing part of a join: it looks its input's rows up in the
-// shared build side and emits what the kind of join asks for, at most about
-// BatchRows rows at a time.
+// joinOp is one probing part of a join. It looks up its input's rows in the shared build side, and emits the result in
+// batches of about BatchRows rows.
 type joinOp struct {
 	spec     *joinSpec
 	build    *buildSide
@@ -55,31 +54,31 @@ type joinOp struct {
 	chosen []int32 // scratch: rows that a condition accepted
 	rest   []int32 // scratch: rows that are emitted without a partner
 
-	number  int    // among the parts
-	ended   bool   // its probe input
+	number  int    // index among the parts
+	ended   bool   // the probe input has ended
 	ownHits bitset // see buildSide.ownHits
 
-	tailAt, tailEnd int32             // the build rows that the part has taken for the final pass
-	partition       int               // spilled partition being joined
-	sub             operator.Operator // its join
+	finalAt, finalEnd int32             // the build rows that the part has taken for the final pass
+	partition         int               // spilled partition being joined
+	sub               operator.Operator // its join
 }
 
 // joinPhase is what a joinOp does next.
 type joinPhase uint8
 
 const (
-	joinStart   joinPhase = iota
-	joinFetch             // take a probe batch
-	joinMatch             // pair its rows
-	joinRest              // emit its rows that are chosen by their matches
-	joinWait              // for the probe inputs of the other parts to end
-	joinTail              // emit build rows that are chosen by their matches
-	joinDivert            // write the probe input to the spilled partitions
-	joinSpilled           // join the spilled partitions
+	joinStart      joinPhase = iota
+	joinFetch                // take a probe batch
+	joinMatch                // pair its rows
+	joinProbeRows            // emit the probe rows that are selected by whether they matched
+	joinWait                 // for the probe inputs of the other parts to end
+	joinFinalPass            // emit the build rows that are selected by whether they matched
+	joinSpillProbe           // write the probe input to the spilled partitions
+	joinSpilled              // join the spilled partitions
 	joinDone
 )
 
-// prepare compiles what the part needs for itself.
+// prepare compiles the part's own expressions.
 func (j *joinOp) prepare() error {
 	j.batchRows = threshold.BatchRows.Int()
 	var err error
@@ -119,7 +118,6 @@ func (j *joinOp) prepare() error {
 
 func (j *joinOp) Schema() *arrow.Schema { return j.spec.schema }
 
-// Progress implements operator.Progressor.
 func (j *joinOp) Progress() float64 {
 	if j.ended {
 		return 0
@@ -169,15 +167,15 @@ func (j *joinOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			err = j.fetch(ctx)
 		case joinMatch:
 			out, err = j.match(ctx)
-		case joinRest:
-			out, err = j.restOf(ctx, j.cur.batch)
+		case joinProbeRows:
+			out, err = j.emitProbeRows(ctx, j.cur.batch)
 			j.cur.batch, j.phase = nil, joinFetch
 		case joinWait:
 			err = j.awaitTail(ctx)
-		case joinTail:
-			out, err = j.tail(), nil
-		case joinDivert:
-			err = j.divert(ctx)
+		case joinFinalPass:
+			out, err = j.finalPass(), nil
+		case joinSpillProbe:
+			err = j.spillProbe(ctx)
 		case joinSpilled:
 			out, err = j.joinPartitions(ctx)
 		}
@@ -203,10 +201,9 @@ func (j *joinOp) start(ctx context.Context) error {
 	}
 	switch {
 	case j.build.spill != nil:
-		j.phase = joinDivert
+		j.phase = joinSpillProbe
 	case j.build.store.Len() == 0 && !j.spec.markProbe:
-		// Nothing can come of any probe row. Whoever sends them need not wait for what
-		// this part looks for.
+		// No probe row can produce output, so the producers need not wait for this part's dynamic filters.
 		j.phase = joinDone
 		return j.probe.Close()
 	case j.build.ranges != nil:
@@ -239,7 +236,7 @@ func (j *joinOp) fetch(ctx context.Context) error {
 			j.build.probedNull.Store(true)
 		}
 	}
-	j.phase = joinRest
+	j.phase = joinProbeRows
 	if j.cur.count == 0 || j.build.store.Len() == 0 {
 		return nil
 	}
@@ -249,7 +246,7 @@ func (j *joinOp) fetch(ctx context.Context) error {
 		j.lookUp()
 	}
 	if j.search, j.nextSearch = nil, 0; j.searches != nil && j.coder != nil && !j.cur.dropUnknownKeys() {
-		j.phase = joinRest
+		j.phase = joinProbeRows
 	}
 	return nil
 }
@@ -278,12 +275,12 @@ func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
 		j.matchChains()
 	}
 	if j.cur.at >= j.cur.count {
-		j.phase = joinRest // the batch itself stays valid until probe.Next
+		j.phase = joinProbeRows // the batch itself stays valid until probe.Next
 	}
-	return j.settle(ctx, j.residual)
+	return j.filterAndEmit(ctx, j.residual)
 }
 
-// matchKeys notes which rows have a match where nothing else is asked for.
+// matchKeys marks the rows that have a match, for joins that need no pairs.
 func (j *joinOp) matchKeys() {
 	ids := j.cur.ids[:j.cur.count]
 	switch j.cur.at = j.cur.count; {
@@ -360,8 +357,8 @@ func (j *joinOp) matchChains() {
 	j.pairs.probe, j.pairs.build, p.at = probe[:n], build[:n], at
 }
 
-// settle drops the pairs that a condition refuses and emits the others. The condition may be nil.
-func (j *joinOp) settle(ctx context.Context, condition *eval.Evaluator) (*columnar.Batch, error) {
+// filterAndEmit emits the collected pairs that satisfy condition, which may be nil.
+func (j *joinOp) filterAndEmit(ctx context.Context, condition *eval.Evaluator) (*columnar.Batch, error) {
 	if j.pairs.len() == 0 {
 		return nil, nil
 	}
@@ -373,7 +370,7 @@ func (j *joinOp) settle(ctx context.Context, condition *eval.Evaluator) (*column
 	return j.finish()
 }
 
-// pairsFrom returns the collected pairs from one on, as many as make a batch.
+// pairsFrom returns up to one batch of the collected pairs, starting at from.
 func (j *joinOp) pairsFrom(from int) (probe, build []int32) {
 	probe, build = j.pairs.probe[from:], j.pairs.build[from:]
 	repeats := j.coder == nil || j.build.starts != nil || j.nullable != nil
@@ -412,20 +409,20 @@ func (j *joinOp) filterPairs(ctx context.Context, condition *eval.Evaluator) err
 	return nil
 }
 
-// finish notes the collected pairs, which match, and emits them.
+// finish marks the collected pairs as matches, and emits them.
 func (j *joinOp) finish() (*columnar.Batch, error) {
 	if j.pairs.len() == 0 {
 		return nil, nil
 	}
-	if err := j.note(); err != nil || !j.spec.pairs {
+	if err := j.markMatches(); err != nil || !j.spec.pairs {
 		return nil, err
 	}
 	j.pairs.unsent = j.pairs.len()
 	return j.assemble(), nil
 }
 
-// note remembers which rows have a match.
-func (j *joinOp) note() error {
+// markMatches records which rows have a match.
+func (j *joinOp) markMatches() error {
 	if j.spec.markProbe && !j.spec.single {
 		matched := j.cur.matched
 		for _, row := range j.pairs.probe {

@@ -7,12 +7,11 @@ import (
 	"skein/internal/base/threshold"
 )
 
-// This file is joins that only ask whether a row has a match (EXISTS, IN) where a
-// further condition decides among the candidates with its key. Keys may have very
-// many, so a row that has its answer is not paired again.
+// This file implements semi, anti and mark joins (EXISTS, IN) with a residual condition. A key may have very many
+// candidates, so a row is not tested again after its first match.
 
-// matchAny pairs the probe rows that have no match yet with their next candidates:
-// in each round with as many as they have been paired with before.
+// matchAny pairs the unmatched probe rows with their next candidates. Each round doubles the number of candidates
+// tried.
 func (j *joinOp) matchAny(ctx context.Context) error {
 	starts := j.build.starts
 	until := j.cur.skip + min(max(j.cur.skip, threshold.FirstCandidates.Int()), j.batchRows)
@@ -28,17 +27,16 @@ func (j *joinOp) matchAny(ctx context.Context) error {
 		}
 		j.pairs.addAll(j.cur.row(), candidates)
 	}
-	if _, err := j.settle(ctx, j.residual); err != nil {
+	if _, err := j.filterAndEmit(ctx, j.residual); err != nil {
 		return err
 	}
 	if j.cur.at == j.cur.count && !j.cur.nextRound(starts, until) {
-		j.phase = joinRest
+		j.phase = joinProbeRows
 	}
 	return nil
 }
 
-// matchOpen pairs probe rows with those of their candidates that have no match yet,
-// where these are what the join asks about.
+// matchOpen pairs probe rows with their unmatched candidates, for joins that return build rows.
 func (j *joinOp) matchOpen() {
 	side := j.build
 	for ; j.cur.at < j.cur.count; j.cur.nextRow() {
@@ -57,8 +55,8 @@ func (j *joinOp) matchOpen() {
 	}
 }
 
-// open is the first place in rows, from at on and before end, of a row without a
-// match. What lies between has one for good, and is passed at once the next time.
+// open returns the first position in rows[at:end] of an unmatched row. Matches are permanent, so the next call skips
+// the same rows in one step.
 func (s *buildSide) open(at, end int32) int32 {
 	from := at
 	for at < end && s.hits.has(s.rows[at]) {

@@ -111,13 +111,10 @@ type pairList struct {
 	unsent       int // pairs at the end that did not fit the last output batch
 }
 
-// len returns the number of pairs.
 func (l *pairList) len() int { return len(l.probe) }
 
-// truncate keeps the first n pairs.
 func (l *pairList) truncate(n int) { l.probe, l.build = l.probe[:n], l.build[:n] }
 
-// add appends one pair.
 func (l *pairList) add(probe, build int32) {
 	l.probe = append(l.probe, probe)
 	l.build = append(l.build, build)

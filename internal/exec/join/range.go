@@ -12,8 +12,8 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// This file is range joins: an index of the build side answers the inequalities of the residual
-// condition, so a probe row is paired only with the rows that satisfy them.
+// This file implements range joins. An index of the build side answers the inequalities of the residual condition, so a
+// probe row is paired only with the rows that satisfy them.
 
 // rowsPerCancelCheck is small because a search with more than two bounds may visit the whole
 // index and find nothing.
@@ -99,7 +99,7 @@ func (j *joinOp) startSearch(ctx context.Context) error {
 // endSearch moves on to the next range, or past the last one.
 func (j *joinOp) endSearch() {
 	if j.search = nil; j.nextSearch == len(j.searches) {
-		j.phase = joinRest
+		j.phase = joinProbeRows
 	}
 }
 
@@ -137,7 +137,7 @@ func (j *joinOp) matchRange(ctx context.Context) (*columnar.Batch, error) {
 	if j.cur.at == j.cur.count {
 		j.endSearch()
 	}
-	return j.settle(ctx, condition)
+	return j.filterAndEmit(ctx, condition)
 }
 
 // matchAnyInRange is matchAny for the rows that the search finds.
@@ -155,7 +155,7 @@ func (j *joinOp) matchAnyInRange(ctx context.Context, condition *eval.Evaluator)
 			return err
 		}
 	}
-	if _, err := j.settle(ctx, condition); err != nil || j.cur.at < j.cur.count {
+	if _, err := j.filterAndEmit(ctx, condition); err != nil || j.cur.at < j.cur.count {
 		return err
 	}
 	j.cur.skip += take

@@ -8,10 +8,9 @@ import (
 	"skein/internal/exec/spill"
 )
 
-// joinSpill is a join whose build side did not fit in memory: both inputs are
-// partitioned by key on disk and joined partition by partition, each with the
-// same kind of join as the whole. Rows with null keys are in some partition and
-// match nothing there either.
+// joinSpill is the state of a Grace hash join, used if the build side does not fit in memory. Both inputs are
+// partitioned to disk by key, and each partition is joined with the same kind of join. Rows with NULL keys land in some
+// partition, and match nothing there.
 type joinSpill struct {
 	build *spill.Partitions
 	feed  *spill.Writer // of the build input
@@ -63,9 +62,8 @@ func (p *joinSpill) close() error {
 	return err
 }
 
-// divert writes the part's probe rows to the partitions. The last part goes on
-// to join them.
-func (j *joinOp) divert(ctx context.Context) error {
+// spillProbe writes the part's probe rows to the partitions. The last part to finish joins them.
+func (j *joinOp) spillProbe(ctx context.Context) error {
 	set, err := j.build.startProbe(j)
 	if err != nil {
 		return err

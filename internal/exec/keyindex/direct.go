@@ -8,7 +8,7 @@ import (
 	"skein/internal/exec/mem"
 )
 
-// directTable is addressed by code. It takes the first of these forms that it has.
+// directTable is indexed directly by key code. A lookup uses the first of these representations that is set.
 type directTable struct {
 	span  uint64
 	whole bool        // the id of a code is the code
@@ -139,7 +139,7 @@ func (b *builder) markCodes(ctx context.Context) (keyed int, ascending bool, err
 	type share struct {
 		present     []uint64
 		first, next uint64 // the first code, and 1 + the last
-		descents    uint64 // has its top bit set after one
+		descents    uint64 // its top bit is set once a code does not ascend
 	}
 	shares := make([]share, max(1, min(len(b.readers), b.rows/words)))
 	for i := range shares {

@@ -23,7 +23,7 @@ type Keys struct {
 	Cols []*rowstore.Column
 	// NullSafe says by column whether NULL equals NULL. Otherwise a row with a NULL has no key.
 	NullSafe []bool
-	// OnlyPresence says that no lookup asks which rows have a key. Ids then only have a sign.
+	// OnlyPresence says that lookups only test whether a key exists. Only the sign of an id is then meaningful.
 	OnlyPresence bool
 	Seed         hashing.Seed
 }
@@ -63,11 +63,11 @@ func (k *Keys) Comparable() bool {
 	})
 }
 
-// errCollision stops a build in which the hash table has taken two keys for one.
+// errCollision aborts a build in which two different keys have the same tag.
 var errCollision = errors.New("two keys have one tag")
 
-// Build indexes one or more rows on at most so many cores. In rare cases, such as a collision of
-// hashes, it returns nil and holds no memory.
+// Build indexes one or more rows, using up to cores goroutines. In rare cases, such as a hash collision, it returns nil
+// and holds no memory.
 func Build(ctx context.Context, keys Keys, cores int, acct *mem.Account) (*Index, error) {
 	x := &Index{keys: keys}
 	b := &builder{index: x, rows: keys.Cols[0].Len(), acct: acct}
@@ -123,7 +123,6 @@ type Finder struct {
 	differs                    []bool
 }
 
-// NewFinder returns a Finder for the index.
 func (x *Index) NewFinder() (f *Finder, err error) {
 	f = &Finder{index: x}
 	if !x.packed {
@@ -164,7 +163,7 @@ func (f *Finder) Find(keys []*columnar.Vector, sel, ids []int32) {
 	}
 }
 
-// encode sets the codes of n rows. For a hash table they become tags, and get their homes.
+// encode sets the codes of n rows. For a hash table, it turns them into tags and home buckets.
 func (f *Finder) encode(keys []*columnar.Vector, sel []int32, n int) {
 	x := f.index
 	if f.codes = vec.Resize(f.codes, n); x.packed {
@@ -182,7 +181,6 @@ func (f *Finder) encode(keys []*columnar.Vector, sel []int32, n int) {
 	}
 }
 
-// builder makes an Index.
 type builder struct {
 	index   *Index
 	rows    int

@@ -20,7 +20,7 @@ type Budget struct {
 	parent *Budget
 	used   atomic.Int64
 	peak   atomic.Int64
-	ended  func() error // why nothing more is to be had, nil while there is
+	ended  func() error // returns the query's cancellation error, or nil
 	spill  spillQuota
 	grown  atomic.Pointer[func()] // see OnGrowth
 	sharing
@@ -33,16 +33,15 @@ func NewBudget(name string, limit int64, parent *Budget) *Budget {
 	return &Budget{name: name, limit: limit, parent: parent}
 }
 
-// Until makes the budget refuse whatever is asked for after ctx has ended, with the
-// error of a cancelled query. So operators stop where they grow, and what moves a
-// lot of memory asks in between (Interrupted). It is called before the budget is used.
+// Until makes the budget refuse all reservations after ctx has ended, with the error of a cancelled query. Operators
+// thus stop when they next grow, and long copies poll Interrupted. Call it before the budget is used.
 func (b *Budget) Until(ctx context.Context) *Budget {
 	b.ended = func() error { return execerr.Canceled(ctx) }
 	return b
 }
 
-// over is the error of a budget that has ended, or of which an ancestor has.
-func (b *Budget) over() error {
+// canceled returns the cancellation error of the budget or of an ancestor, or nil.
+func (b *Budget) canceled() error {
 	for at := b; at != nil; at = at.parent {
 		if at.ended == nil {
 			continue
@@ -54,14 +53,13 @@ func (b *Budget) over() error {
 	return nil
 }
 
-// Reserve takes bytes out of the budget and of its ancestors, or out of none:
-// it then returns a sqlstate.OutOfMemory error that names the operator and the
-// budget that ran out.
+// Reserve reserves bytes in the budget and all its ancestors. If one has no room, nothing is reserved, and the
+// sqlstate.OutOfMemory error names the operator and that budget.
 func (b *Budget) Reserve(operator string, bytes int64) error {
 	if bytes <= 0 {
 		return nil
 	}
-	if err := b.over(); err != nil {
+	if err := b.canceled(); err != nil {
 		return err
 	}
 	for at := b; at != nil; at = at.parent {
@@ -73,7 +71,7 @@ func (b *Budget) Reserve(operator string, bytes int64) error {
 		}
 		return at.exhausted(operator, bytes)
 	}
-	for at := b; at != nil; at = at.parent { // what was undone is no peak
+	for at := b; at != nil; at = at.parent { // only after success, so that a refused reservation does not raise the peak
 		at.grewTo(at.used.Load())
 	}
 	return nil
@@ -104,23 +102,22 @@ func (b *Budget) grewTo(used int64) {
 	}
 }
 
-// charge counts bytes against the budget and its ancestors whether or not they
-// have room: for working memory that is small and bounded, and without which an
-// operator could not go on to put rows aside.
+// charge counts bytes against the budget and its ancestors even if they are full. It is for small, bounded working
+// memory that an operator needs in order to spill.
 func (b *Budget) charge(bytes int64) {
 	for at := b; at != nil; at = at.parent {
 		at.grewTo(at.used.Add(bytes))
 	}
 }
 
-// grantShare is the part of a budget, up to maxGrant bytes, that an account
-// which makes room by spilling may hold even when others have taken everything.
+// A spilling account may hold 1/grantShare of a budget, up to maxGrant bytes, even if other operators have exhausted
+// the budget.
 const (
 	grantShare = 64
 	maxGrant   = 1 << 20
 )
 
-// grant is how much an operator that spills holds in any case.
+// grant returns the guaranteed minimum of a spilling operator.
 func (b *Budget) grant() int64 {
 	grant := int64(maxGrant)
 	for at := b; at != nil; at = at.parent {
@@ -147,7 +144,7 @@ func (b *Budget) setting() string {
 	return "the node's memory_limit (or node_memory, if set)"
 }
 
-// Release gives back bytes that Reserve took.
+// Release undoes a reservation.
 func (b *Budget) Release(bytes int64) {
 	if bytes <= 0 {
 		return
@@ -185,15 +182,15 @@ func NewWorkingAccount(b *Budget, operator string) *Account {
 	return &Account{budget: b, operator: operator, granted: math.MaxInt64}
 }
 
-// Account remembers what one operator reserved so that it can give all of it
-// back at once. It is used by one goroutine at a time.
+// Account tracks one operator's reservations, so that they can be released together. It is used by one goroutine at a
+// time.
 type Account struct {
 	budget   *Budget
 	operator string
 	held     int64
 	granted  int64     // bytes that are never refused
-	ceiling  int64     // most that it holds beyond what is granted; 0 leaves that to the budget
-	overflow *overflow // memory to go on with when the budget is exhausted, or nil
+	ceiling  int64     // cap on reservations that exceed granted; 0 for none but the budget's
+	overflow *overflow // the fallback when the budget is exhausted, or nil
 }
 
 // Reserve takes bytes more; see Budget.Reserve.
@@ -228,7 +225,7 @@ func Overcommit(a *Account, f func() error) error {
 
 // Interrupted returns an error if the account's query was canceled. Long work on memory
 // calls it every few MiB.
-func Interrupted(a *Account) error { return a.budget.over() }
+func Interrupted(a *Account) error { return a.budget.canceled() }
 
 // Charge adds bytes to the account even if the budget has no room. The next reservation
 // then fails.
@@ -239,7 +236,7 @@ func Charge(a *Account, bytes int64) {
 	}
 }
 
-// Release gives back bytes, at most those held.
+// Release releases up to bytes of the account's reservations.
 func (a *Account) Release(bytes int64) {
 	bytes = min(bytes, a.held)
 	if bytes <= 0 {
@@ -259,8 +256,8 @@ func Split(a *Account, bytes int64) *Account {
 // Held is how many bytes the account holds.
 func (a *Account) Held() int64 { return a.held }
 
-// Close gives everything back. The account may be used again afterwards.
-// Memory that overflowed to files is unmapped: nothing may point to it.
+// Close releases all reservations. The account may be used again afterwards. Memory that overflowed to files is
+// unmapped, so nothing may still point to it.
 func (a *Account) Close() {
 	a.Release(a.held)
 	a.overflow.close()

@@ -6,12 +6,10 @@ import (
 	"unsafe"
 )
 
-// overflow lets an account outgrow its budget: slices that find no room lie in
-// files mapped into memory, which the operating system writes out and reads back
-// as it needs the pages. It is for what has to be reached in any order and
-// cannot be partitioned: one window partition, the rows of one join key, the
-// stored side of a join without keys. The bytes count against the fragment's
-// spill budget. Like its account it is used by one goroutine at a time.
+// overflow lets an account exceed its budget. Slices that do not fit are placed in memory-mapped files, which the
+// operating system pages in and out. It serves data that needs random access and cannot be partitioned: one window
+// partition, the rows of one join key, or the build side of a join without keys. The bytes count against the fragment's
+// spill limit. It is used by one goroutine at a time.
 type overflow struct {
 	space    *SpillSpace
 	operator string
@@ -35,9 +33,8 @@ func NewOverflowAccount(b *Budget, operator string, space *SpillSpace) *Account 
 // CanOverflow reports whether the account can use mapped files.
 func CanOverflow(a *Account) bool { return a.overflow != nil }
 
-// takes reports whether a slice of so many bytes and elements of the type may go on
-// after a reservation failed with err. What the garbage collector follows has to be on
-// its heap, so it is not mapped.
+// takes reports whether a slice of size bytes with elements of type t may overflow after a reservation failed with err.
+// Elements with pointers must stay on the Go heap, so they are not mapped.
 func (o *overflow) takes(err error, size int64, t reflect.Type) bool {
 	return o != nil && IsOutOfMemory(err) && (size < minRegion || !hasPointers(t))
 }
@@ -88,8 +85,7 @@ func (o *overflow) close() {
 	clear(o.regions)
 }
 
-// growMapped moves s to a region for capacity elements and gives back where it
-// was.
+// growMapped moves s to a mapped region for capacity elements, and releases its old memory.
 func growMapped[T any](acct *Account, s []T, capacity int) ([]T, error) {
 	var zero T
 	size := int(unsafe.Sizeof(zero))
@@ -112,8 +108,8 @@ func growMapped[T any](acct *Account, s []T, capacity int) ([]T, error) {
 	return grown, nil
 }
 
-// mapFile maps a new file of at least size bytes. The space on disk is taken
-// before any byte is used: a full disk is an error here and not a fault later.
+// mapFile maps a new file of at least size bytes. It preallocates the disk space, so that a full disk is an error here
+// instead of a memory fault later.
 func (s *SpillSpace) mapFile(operator string, size int) ([]byte, error) {
 	page := os.Getpagesize()
 	size = (size + page - 1) / page * page
@@ -139,7 +135,7 @@ func (s *SpillSpace) mapBytes(operator string, size int) (region []byte, err err
 	}()
 	zeros := make([]byte, min(size, 1<<20))
 	for at := 0; at < size; at += len(zeros) {
-		if err := s.budget.over(); err != nil {
+		if err := s.budget.canceled(); err != nil {
 			return nil, err
 		}
 		if _, err := file.Write(zeros[:min(len(zeros), size-at)]); err != nil {

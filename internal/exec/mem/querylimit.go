@@ -39,13 +39,13 @@ func (q *spillQuota) exceeded(operator string) error {
 	return sqlstate.New(sqlstate.DiskFull, "%s has more rows than fit in memory and in %s%s", operator, querySpillBudget, formatBytes(q.limit))
 }
 
-// ExceedsQuerySpill reports whether an error, which may come from another node, is that of LimitSpill with a size.
+// ExceedsQuerySpill reports whether err, possibly from another node, says that a query exceeded the given LimitSpill.
 func ExceedsQuerySpill(err *sqlstate.Error, limit int64) bool {
 	return err.Code == sqlstate.DiskFull && strings.Contains(err.Message, querySpillBudget+formatBytes(limit))
 }
 
-// ExceedsQueryMemory reports whether an error, which may come from another node, is that of a query's
-// budget of a size.
+// ExceedsQueryMemory reports whether err, possibly from another node, says that a query exceeded the given memory
+// limit.
 func ExceedsQueryMemory(err *sqlstate.Error, limit int64) bool {
 	return err.Code == sqlstate.OutOfMemory && strings.Contains(err.Message, "the query budget of "+formatBytes(limit))
 }

@@ -12,21 +12,20 @@ import (
 // Consumer is a kind of memory user. Users of one kind get equal shares of a budget.
 type Consumer int
 
-// The kinds of consumers.
 const (
 	Spillers Consumer = iota // sorts, and joins and aggregates that have spilled
 	Queues                   // outputs of repartitions and broadcasts
 	consumerKinds
 )
 
-// A spiller may always hold one in guaranteedPart of its share. Queues together,
-// and scans together, get one in bufferPart of a budget.
+// A spiller may always hold 1/guaranteedPart of its share. All queues together get 1/bufferPart of a budget, and so do
+// all scans.
 const (
 	guaranteedPart = 4
 	bufferPart     = 4
 )
 
-// sharing is the state by which the users of a budget adapt to each other.
+// sharing is the state from which fair shares of a budget are computed.
 type sharing struct {
 	consumers [consumerKinds]atomic.Int64
 	scanBytes atomic.Int64 // of the root: estimated for the open scans

@@ -19,8 +19,7 @@ type SpillSpace struct {
 	used    *atomic.Int64
 	quota   *spillQuota // of the query, or nil
 	budget  *Budget     // of the buffers
-	// total and written count the bytes that were ever written, by all and by one
-	// operator; nil when nobody asks.
+	// total and written count the bytes ever written, by all operators and by one. Either may be nil.
 	total, written *atomic.Int64
 }
 

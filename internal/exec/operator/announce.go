@@ -15,28 +15,25 @@ import (
 	"skein/internal/exec/mem"
 )
 
-// KeyAwaiter is an exchange whose producer does not begin before its consumers
-// have said which keys they look for, or a while has passed.
+// KeyAwaiter is an exchange whose producer waits, up to a timeout, for its consumers' dynamic filters before it starts.
 type KeyAwaiter interface {
 	Operator
-	// Announce is called once, before the first Next, if there is one. Columns without a
-	// set may have any value. The sets are valid during the call, and failing to pass
-	// them on harms nobody.
+	// Announce sends the dynamic filters. It is called once, before any Next. Columns without a set are unfiltered. The
+	// sets are valid during the call, and a failure to deliver them does not affect the result.
 	Announce(ctx context.Context, keys []KeySet)
 }
 
-// Announcement is what one input of a fragment looks for. It is encoded once for all
-// sources of the input. All joins above have loaded their build sides by the time they read
-// from a source, so their filters are known then, or never will be.
+// Announcement holds the dynamic filters of one input of a fragment, encoded once for all sources of the input. Joins
+// above load their build sides before they read a source, so by then each filter is either published or never will be.
 type Announcement struct {
 	large     bool // see Env.LargeKeyFilters
 	consumers int  // of the producers
 	acct      *mem.Account
-	wants     []soughtColumn
+	wants     []filteredColumn
 
-	encode sync.Once
-	sets   []KeySet
-	untold atomic.Int32 // sources that may still need the sets
+	encode  sync.Once
+	sets    []KeySet
+	pending atomic.Int32 // sources that may still need the sets
 
 	open    atomic.Int32 // sources
 	closing sync.WaitGroup
@@ -44,13 +41,13 @@ type Announcement struct {
 	err     error // of closing a source
 }
 
-// soughtColumn is a runtime filter that could be followed to an exchange.
-type soughtColumn struct {
+// filteredColumn is a runtime filter that was pushed down to an exchange.
+type filteredColumn struct {
 	col    int
 	filter *DynamicFilter
 }
 
-// NewAnnouncement returns an announcement without sources, for one of so many consumers.
+// NewAnnouncement returns an announcement without sources. consumers is the number of consumers of each producer.
 func NewAnnouncement(env *Env, consumers int) *Announcement {
 	return &Announcement{large: env.LargeKeyFilters, consumers: consumers, acct: env.Budget.Account("join keys")}
 }
@@ -58,13 +55,13 @@ func NewAnnouncement(env *Env, consumers int) *Announcement {
 // Source returns an operator that reads an exchange. Before its first read it sends the
 // producer the dynamic filters that were pushed down to the sources.
 func (a *Announcement) Source(input KeyAwaiter) Operator {
-	a.untold.Add(1)
+	a.pending.Add(1)
 	a.open.Add(1)
 	return &announceOp{input: input, all: a}
 }
 
 func (a *Announcement) want(col int, f *DynamicFilter) {
-	if w := (soughtColumn{col, f}); !slices.Contains(a.wants, w) {
+	if w := (filteredColumn{col, f}); !slices.Contains(a.wants, w) {
 		a.wants = append(a.wants, w)
 	}
 }
@@ -72,11 +69,11 @@ func (a *Announcement) want(col int, f *DynamicFilter) {
 // keys returns at most one set per column: that of the fewest keys. The smallest sets come
 // first, in case the message cannot take all.
 func (a *Announcement) keys() []KeySet {
-	wants := slices.DeleteFunc(slices.Clone(a.wants), func(w soughtColumn) bool {
+	wants := slices.DeleteFunc(slices.Clone(a.wants), func(w filteredColumn) bool {
 		s := w.filter.ready.Load()
 		return s == nil || s.whole
 	})
-	slices.SortStableFunc(wants, func(x, y soughtColumn) int {
+	slices.SortStableFunc(wants, func(x, y filteredColumn) int {
 		return cmp.Compare(x.filter.ready.Load().count, y.filter.ready.Load().count)
 	})
 	var out []KeySet
@@ -86,7 +83,7 @@ func (a *Announcement) keys() []KeySet {
 			continue
 		}
 		s := w.filter.ready.Load()
-		k, ok := s.told(w.col), len(s.words) <= min(room, MaxKeyWords)
+		k, ok := s.toKeySet(w.col), len(s.words) <= min(room, MaxKeyWords)
 		if a.large {
 			if k, ok = s.compacted(w.col, min(room, threshold.SentKeyWords.Int()), a.consumers, a.acct); ok && k.bytes() >= threshold.OfferedKeyBytes.Int() {
 				k.Digest = k.digest()
@@ -99,9 +96,9 @@ func (a *Announcement) keys() []KeySet {
 	return out
 }
 
-// told notes that one more source has no use for the sets.
-func (a *Announcement) told() {
-	if a.untold.Add(-1) == 0 {
+// sourceDone records that one more source has finished with the sets.
+func (a *Announcement) sourceDone() {
+	if a.pending.Add(-1) == 0 {
 		a.sets = nil
 		a.acct.Close()
 	}
@@ -126,7 +123,7 @@ func (o *announceOp) Next(ctx context.Context) (*columnar.Batch, error) {
 
 func (o *announceOp) announce(ctx context.Context) {
 	a := o.all
-	defer a.told()
+	defer a.sourceDone()
 	a.encode.Do(func() { a.sets = a.keys() })
 	o.input.Announce(ctx, a.sets)
 }
@@ -142,7 +139,7 @@ func (o *announceOp) Close() (err error) {
 	if o.asked {
 		err = o.input.Close()
 	} else {
-		a.told()
+		a.sourceDone()
 		a.closing.Go(func() {
 			err := execerr.Guard("closing an exchange", o.input.Close)
 			a.mu.Lock()
@@ -157,7 +154,7 @@ func (o *announceOp) Close() (err error) {
 	return cmp.Or(err, a.err)
 }
 
-// ReceivedBytes is what came over the network, for the meter above.
+// ReceivedBytes returns the bytes received over the network, for profiling.
 func (o *announceOp) ReceivedBytes() int64 {
 	if r, ok := o.input.(interface{ ReceivedBytes() int64 }); ok {
 		return r.ReceivedBytes()

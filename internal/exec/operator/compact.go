@@ -13,10 +13,9 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// compactOp gathers small batches, as selective filters and joins leave them,
-// into ones of about BatchRows rows, in the same order. Batches that are large
-// already are passed on. An error of the input comes after the rows before it,
-// so a consumer that stops among those rows never sees it.
+// compactOp coalesces small batches, such as the output of selective filters and joins, into batches of about BatchRows
+// rows, in the same order. Large batches pass through. An error of the input is returned after the rows before it, so a
+// consumer that stops among those rows never sees it.
 type compactOp struct {
 	input  Operator
 	acct   *mem.Account
@@ -70,7 +69,7 @@ func (c *compactOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	}
 	rows, maxBytes := threshold.CompactedRows.Int(), threshold.BatchBytes.Int()
 	most := c.most
-	c.most = max(most, 2*most) // which overflows at last
+	c.most = max(most, 2*most) // max guards against integer overflow
 	for bytes, batches := 0, 0; !c.done && c.store.Len() < rows && (batches < most || c.store.Len() == 0); batches++ {
 		b, err := c.input.Next(ctx)
 		if b == nil || err != nil {

@@ -86,7 +86,7 @@ type keySet struct {
 	// bounds are the least and the greatest key, if they are known.
 	bounds *[2]int64
 	count  uint64 // about how many keys were added
-	// keys are those of a Bloom filter, if they are known. They lie in the join's build side.
+	// keys are the keys of a Bloom filter, if known. They share the memory of the join's build side.
 	keys *columnar.Vector
 	// directory has those keys by range, or is nil.
 	directory *keyDirectory
@@ -94,8 +94,8 @@ type keySet struct {
 	hashed bool
 	// whole says that the set has all keys within bounds, and no words.
 	whole bool
-	// sought has the key encodings of those keys, if they are few and short.
-	sought [][]byte
+	// encodedKeys has the key encodings of a hashed set, if its keys are few and short.
+	encodedKeys [][]byte
 }
 
 // The bits per key that an exact set may have.
@@ -164,7 +164,7 @@ func newHashedSet(col *rowstore.Column, acct *mem.Account) *keySet {
 	}
 	s.hashed = true
 	size := col.RangeBytes(0, col.Len())
-	few := col.Len() <= threshold.SoughtKeys.Int() && size <= soughtBytes && acct.Reserve(int64(2*size+64*col.Len())) == nil
+	few := col.Len() <= threshold.SoughtKeys.Int() && size <= maxEncodedKeyBytes && acct.Reserve(int64(2*size+64*col.Len())) == nil
 	var scratch filterScratch
 	v := &columnar.Vector{Type: col.Type()}
 	for lo, hi := 0, 0; lo < col.Len(); lo = hi {
@@ -174,19 +174,19 @@ func newHashedSet(col *rowstore.Column, acct *mem.Account) *keySet {
 			s.add(hash)
 		}
 		for row := 0; few && row < v.Len; row++ {
-			s.sought = append(s.sought, catalog.AppendKey(nil, []*columnar.Vector{v}, row))
+			s.encodedKeys = append(s.encodedKeys, catalog.AppendKey(nil, []*columnar.Vector{v}, row))
 		}
 	}
 	return s
 }
 
-// soughtBytes bounds the keys that a scan compares with its zone maps.
-const soughtBytes = 64 << 10
+// maxEncodedKeyBytes bounds the keys that a scan compares with its zone maps.
+const maxEncodedKeyBytes = 64 << 10
 
-// sought returns the key encodings of all keys that the filter accepts, or nil.
-func (f *DynamicFilter) sought() [][]byte {
+// encodedKeys returns the key encodings of all keys that the filter accepts, or nil.
+func (f *DynamicFilter) encodedKeys() [][]byte {
 	if s := f.ready.Load(); s != nil {
-		return s.sought
+		return s.encodedKeys
 	}
 	return nil
 }

@@ -13,8 +13,8 @@ import (
 	"skein/internal/exec/kernel"
 )
 
-// earlyFilterOp applies the filters of a joinFilterOp before the scan's own condition, if that is
-// faster than after it. Now and then it times both orders on alternate batches.
+// earlyFilterOp applies the filters of a joinFilterOp before the scan's own predicate, if that order is faster.
+// Periodically it times both orders on alternate batches.
 type earlyFilterOp struct {
 	input Operator
 	owner *joinFilterOp

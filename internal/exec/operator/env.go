@@ -8,26 +8,25 @@ import (
 	"skein/planner"
 )
 
-// Env is what a fragment runs with.
+// Env holds the resources and settings of a running fragment.
 type Env struct {
 	Tables      TableReader
 	Exchanges   ExchangeReader
 	Parallelism int         // goroutines for one pipeline, at least 1
 	Budget      *mem.Budget // accounts the memory of hash tables and sorts
-	// SpillDir is where operators that run out of Budget put rows aside, empty
-	// to let them fail instead; MaxSpill bounds the bytes that one Build may have
-	// there at once, 0 for four fifths of the free disk space. The files are gone when the tree is closed,
-	// and do not outlive the process.
+	// SpillDir is where operators spill when they exceed Budget. If it is empty, they fail instead. MaxSpill bounds the
+	// bytes that one Build may have there at once; 0 means four fifths of the free disk space. The files are removed
+	// when the tree is closed, and do not outlive the process.
 	SpillDir string
 	MaxSpill uint64
-	// Spilled, if not nil, counts the bytes that operators put aside.
+	// Spilled, if not nil, counts the bytes that operators spill.
 	Spilled *atomic.Int64
 	// Profile, if not nil, measures the operators. It serves one Build.
 	Profile *Profile
-	// Keys, if not nil, is called before anything is read, and tells which rows the
-	// consumers look for; nil for all. It is closed by the caller, after the tree.
+	// Keys, if not nil, is called before the first read, and returns the consumers' dynamic filters or nil. The caller
+	// closes the result after the tree.
 	Keys func(context.Context) *KeyUnion
-	// LargeKeyFilters says that producers take the lists, digests and large sets of KeySet.
+	// LargeKeyFilters says that producers accept the lists, digests and large sets of KeySet.
 	LargeKeyFilters bool
 	// Write, if not nil, returns the operator that stages its input in a tablet.
 	Write func(Operator, *planner.TabletWrite) Operator

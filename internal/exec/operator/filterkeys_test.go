@@ -88,8 +88,8 @@ func TestFilterOfTexts(t *testing.T) {
 	out := make([]int32, 1000)
 	out = out[:f.ready.Load().choose(out, texts(1000, 1), nil, 1000, &filterScratch{})]
 	others := slices.DeleteFunc(slices.Clone(out), func(row int32) bool { return row%100 == 0 })
-	if len(out)-len(others) != 10 || len(others) > 20 || len(f.sought()) != 10 {
-		t.Errorf("rows %v pass, and %d keys are sought", out, len(f.sought()))
+	if len(out)-len(others) != 10 || len(others) > 20 || len(f.encodedKeys()) != 10 {
+		t.Errorf("rows %v pass, and %d keys are sought", out, len(f.encodedKeys()))
 	}
 }
 

@@ -66,7 +66,7 @@ func PushFilter(op Operator, col int, f *DynamicFilter) Operator {
 		op.input = PushFilter(op.input, col, f)
 		return op
 	case *announceOp:
-		// The producer may drop rows first; what still comes is filtered here.
+		// The producer may filter rows too, but those that arrive are filtered here.
 		if planner.HasKeySets(op.Schema().Field(col).Type) {
 			op.all.want(col, f)
 		}
@@ -80,12 +80,12 @@ func PushFilter(op Operator, col int, f *DynamicFilter) Operator {
 	if scan, column := scanBelow[SkippingScan](op, col); scan != nil && planner.HasKeySets(op.Schema().Field(col).Type) {
 		scan.SkipUnless(column, f.mayHold)
 	} else if scan != nil {
-		scan.SkipUnlessAmong(column, f.sought)
+		scan.SkipUnlessAmong(column, f.encodedKeys)
 	}
 	return &joinFilterOp{input: op, filters: []appliedFilter{{col: col, filter: f}}}
 }
 
-// descends reports whether a filter can go below an operator's top.
+// descends reports whether a filter can be pushed below op.
 func descends(op Operator) bool {
 	switch op := op.(type) {
 	case *meterOp:
@@ -98,8 +98,8 @@ func descends(op Operator) bool {
 	return false
 }
 
-// joinFilterOp drops rows that joins further up would drop. It applies the most selective
-// filter first, and gives up those that drop few rows.
+// joinFilterOp applies the runtime filters of joins above. It applies the most selective filter first, and disables
+// those that drop few rows.
 type joinFilterOp struct {
 	input   Operator
 	filters []appliedFilter
@@ -112,7 +112,7 @@ type joinFilterOp struct {
 	out     columnar.Batch
 }
 
-// appliedFilter is a filter on one column, with its recent record.
+// appliedFilter is a filter on one column, with its recent selectivity.
 type appliedFilter struct {
 	col          int
 	filter       *DynamicFilter
@@ -127,7 +127,7 @@ const filterPassable = 0.8
 func (o *joinFilterOp) Schema() *arrow.Schema { return o.input.Schema() }
 func (o *joinFilterOp) Close() error          { return o.input.Close() }
 
-// begin completes the tree below, to which no more filters are pushed.
+// begin finalizes the tree below. No filters are pushed down afterwards.
 func (o *joinFilterOp) begin() {
 	if !o.late.begun {
 		o.early = insertEarlyFilter(o)

@@ -36,7 +36,7 @@ func newKeyDirectory(keys *columnar.Vector, low, high int64, acct *mem.Account) 
 
 func (d *keyDirectory) bucket(key int64) int { return int((uint64(key) - uint64(d.low)) >> d.shift) }
 
-// narrow reports whether a range is so small a part of that of the keys that the rows seem clustered.
+// narrow reports whether [low, high] is so small a part of the key range that the rows seem clustered.
 func (d *keyDirectory) narrow(low, high int64) bool {
 	return uint64(high)-uint64(low) <= (uint64(d.high)-uint64(d.low))/4 || d.source.Len <= threshold.SoughtKeys.Int()
 }

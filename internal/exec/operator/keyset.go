@@ -26,8 +26,7 @@ const (
 	smallKeyWords = 512
 )
 
-// KeySet is which values of one column of an exchange its consumer looks for: rows
-// with others are dropped by a join. It may contain more.
+// KeySet is a dynamic filter on one column of an exchange: a superset of the values that the consumer's join can match.
 type KeySet struct {
 	Column int
 	// Exact sets are a bitmap of the values from Low on, which is a multiple of 64;
@@ -43,8 +42,7 @@ type KeySet struct {
 	Digest []byte
 }
 
-// Check reports what keeps a set that came from elsewhere from being used with the
-// rows of a schema.
+// Check validates a set received from another node against a schema.
 func (k *KeySet) Check(schema *arrow.Schema) error {
 	_, err := k.piece(schema)
 	return err
@@ -104,7 +102,7 @@ func (k *KeySet) digest() []byte {
 	return h.Sum(nil)
 }
 
-// NoKeys says of an exchange with that schema that no row is looked for.
+// NoKeys returns dynamic filters that reject every row of an exchange with the given schema.
 func NoKeys(schema *arrow.Schema) []KeySet {
 	var none []KeySet
 	for c, f := range vec.PhysicalSchema(schema).Fields() {
@@ -115,28 +113,27 @@ func NoKeys(schema *arrow.Schema) []KeySet {
 	return none
 }
 
-// told is the set as it is, for a column of an exchange.
-func (s *keySet) told(column int) KeySet {
+// toKeySet returns the set, uncompacted, as the KeySet of a column.
+func (s *keySet) toKeySet(column int) KeySet {
 	return KeySet{Column: column, Exact: s.span > 0, Low: int64(s.low), Words: s.words}
 }
 
-// compacted is the set in at most most words: a dense bitmap as it is, other keys as a
-// list, and as a Bloom filter if the list is too long. Producers can size the union of
-// lists for all their keys, whereas a union of Bloom filters fills up. consumers is how
-// many sets the union takes. It returns false if acct has no memory.
+// compacted encodes the set within a limit of most words: a dense bitmap unchanged, other keys as a list, or as a Bloom
+// filter if the list is too long. Lists are preferred because a producer can size their union, whereas a union of Bloom
+// filters saturates. consumers is the number of sets in the union. It returns false if acct has no memory.
 func (s *keySet) compacted(column, most, consumers int, acct *mem.Account) (KeySet, bool) {
 	if bloom := s.bloomForAll(most, consumers, acct); bloom != nil {
-		return bloom.told(column), true
+		return bloom.toKeySet(column), true
 	}
 	words := len(s.words)
 	if s.span > 0 && words <= most && (words <= smallKeyWords || s.members() >= 2*uint64(words)) {
-		return s.told(column), true
+		return s.toKeySet(column), true
 	}
 	if low, list := s.list(8*most, acct); list != nil {
 		return KeySet{Column: column, Exact: true, Low: low, List: list}, true
 	}
 	if s.span == 0 && words <= most {
-		return s.told(column), true
+		return s.toKeySet(column), true
 	}
 	size := uint64(1) << (bits.Len(uint(most)) - 1)
 	if s.span > 0 {
@@ -147,11 +144,11 @@ func (s *keySet) compacted(column, most, consumers int, acct *mem.Account) (KeyS
 		return KeySet{}, false
 	}
 	bloom.include(s)
-	return bloom.told(column), true
+	return bloom.toKeySet(column), true
 }
 
-// bloomForAll returns a Bloom filter with room for the keys of all consumers, if that is
-// smaller than the list of this one's. So it is for a few consumers, and keys such as hashes.
+// bloomForAll returns a Bloom filter sized for the keys of all consumers, if that is smaller than this set's list. That
+// is the case for few consumers and sparse keys, such as hashes.
 func (s *keySet) bloomForAll(most, consumers int, acct *mem.Account) *keySet {
 	if s.keys == nil {
 		return nil
@@ -180,7 +177,7 @@ func (s *keySet) bloomForAll(most, consumers int, acct *mem.Account) *keySet {
 	return bloom
 }
 
-// members counts those of an exact set.
+// members returns the cardinality of an exact set.
 func (s *keySet) members() uint64 {
 	n := 0
 	for _, w := range s.words {

@@ -57,7 +57,7 @@ func TestKeySetsNeverChange(t *testing.T) {
 			KeySet{Words: []uint64{0x6010901080200401, 0x03640014a0800001, 0x0200000086040008, 0x1800801200082000}},
 		},
 	} {
-		if got := setOf(t, tc.keys).told(0); !reflect.DeepEqual(got, tc.want) {
+		if got := setOf(t, tc.keys).toKeySet(0); !reflect.DeepEqual(got, tc.want) {
 			t.Errorf("%s: sent as %#v", name, got)
 		}
 		if n := countIn(tc.want, tc.keys); n != len(tc.keys) {
@@ -85,7 +85,7 @@ func TestUnionsLoseNoKey(t *testing.T) {
 				keys[i] = from + int64(i%200)*step // it may wrap
 				all = append(all, uint64(keys[i]))
 			}
-			set := setOf(r, keys).told(1)
+			set := setOf(r, keys).toKeySet(1)
 			if most := rapid.SampledFrom([]int{0, 1, 3, 40, allKeyWords}).Draw(r, "words"); most > 0 {
 				if set, _ = setOf(r, keys).compacted(1, most, 2, &mem.Account{}); set.bytes() > 8*most {
 					r.Fatalf("%d bytes are sent", set.bytes())
@@ -200,7 +200,7 @@ func TestListsNeverChange(t *testing.T) {
 
 // Of the consumers that offer one set, the first is asked for it. Until it comes, no row may be dropped.
 func TestEqualSetsAreSentOnce(t *testing.T) {
-	whole := setOf(t, []int64{5, 7}).told(0)
+	whole := setOf(t, []int64{5, 7}).toKeySet(0)
 	whole.Digest = whole.digest()
 	offer := []KeySet{{Digest: whole.Digest}}
 	for _, delivered := range []bool{false, true} {
@@ -230,7 +230,7 @@ func TestUnionsGiveWay(t *testing.T) {
 	budget := mem.NewBudget("query", 1<<10, nil)
 	union := NewKeyUnion(vectest.Schema(catalog.BigInt), budget)
 	for _, keys := range [][]int64{{1}, {1, 100_000}, {2}} {
-		if err := union.Add([]KeySet{setOf(t, keys).told(0)}); err != nil {
+		if err := union.Add([]KeySet{setOf(t, keys).toKeySet(0)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -250,9 +250,9 @@ func TestUnionsStayExact(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	add(setOf(t, nil).told(0))
-	add(setOf(t, []int64{1 << 40, 1<<40 + 7}).told(0))
-	add(setOf(t, []int64{1<<40 - 1000}).told(0))
+	add(setOf(t, nil).toKeySet(0))
+	add(setOf(t, []int64{1 << 40, 1<<40 + 7}).toKeySet(0))
+	add(setOf(t, []int64{1<<40 - 1000}).toKeySet(0))
 	var got []int64
 	set := union.columns[0].unite(union.acct)
 	for i := int64(1<<40 - 2000); i < 1<<40+2000; i++ {
@@ -264,7 +264,7 @@ func TestUnionsStayExact(t *testing.T) {
 		t.Errorf("the union has %v", got)
 	}
 	add()
-	add(setOf(t, []int64{1}).told(0))
+	add(setOf(t, []int64{1}).toKeySet(0))
 	if union.columns[0].unite(union.acct) != nil {
 		t.Error("a filter is left where any value is wanted")
 	}

@@ -17,8 +17,8 @@ const (
 	unionBloomWords = 1 << 22
 )
 
-// KeyUnion is what all consumers of a fragment look for together. It keeps their sets, and
-// unites them once, when the fragment begins. It is used by one goroutine at a time.
+// KeyUnion is the union of the dynamic filters of a fragment's consumers. It collects their sets, and merges them once,
+// when the fragment starts. It is used by one goroutine at a time.
 type KeyUnion struct {
 	schema  *arrow.Schema
 	acct    *mem.Account
@@ -26,7 +26,7 @@ type KeyUnion struct {
 	columns []columnKeys
 }
 
-// columnKeys is what the consumers look for in one column.
+// columnKeys holds the consumers' sets for one column.
 type columnKeys struct {
 	any     bool // some consumer may want any value
 	pieces  []keyPiece
@@ -44,17 +44,17 @@ type keyPiece struct {
 
 func (p *keyPiece) isBloom() bool { return p.set != nil && p.set.span == 0 }
 
-// NewKeyUnion is for the rows of a fragment with that schema. Close gives its memory
-// back, when the fragment is closed.
+// NewKeyUnion returns an empty union for a fragment with the given output schema. Close it after the fragment, to
+// release its memory.
 func NewKeyUnion(schema *arrow.Schema, budget *mem.Budget) *KeyUnion {
 	return &KeyUnion{schema: vec.PhysicalSchema(schema), acct: budget.Account("join keys"), columns: make([]columnKeys, schema.NumFields())}
 }
 
-// Close gives the memory back.
+// Close releases the union's memory.
 func (u *KeyUnion) Close() { u.acct.Close() }
 
-// Add adds what one more consumer looks for, and keeps no reference to it. After an
-// error nothing has changed. A column has no filter while a set that was offered for it is missing.
+// Add copies the sets of one more consumer into the union. After an error nothing has changed. A column has no filter
+// while a set that was offered for it is missing.
 func (u *KeyUnion) Add(keys []KeySet) error {
 	sets, pieces := make([]*KeySet, len(u.columns)), make([]keyPiece, len(u.columns))
 	for i := range keys {
@@ -179,7 +179,8 @@ func (c *columnKeys) unite(acct *mem.Account) *keySet {
 	return all
 }
 
-// roomFor is an empty set that can take all pieces. It is exact if they are, and lie close enough together.
+// roomFor returns an empty set large enough for all pieces. It is exact if all pieces are exact and their range is
+// dense enough.
 func roomFor(pieces []keyPiece, acct *mem.Account) *keySet {
 	low, high := int64(math.MaxInt64), int64(math.MinInt64)
 	var all, count, widest, bloom uint64

@@ -2,11 +2,10 @@ package operator
 
 import "skein/planner"
 
-// LateScan is a part of a scan that can put off unpacking its columns until filters have
-// chosen the rows.
+// LateScan is a part of a scan with late materialization: it decodes columns only for the rows that pass the filters.
 type LateScan interface {
-	// FillLate is called before the first Next. Afterwards a column of a batch is well formed,
-	// but has only the values that the returned function was asked for.
+	// FillLate is called before the first Next. Afterwards the columns of a batch are well formed, but hold only the
+	// values that were requested through the returned function.
 	FillLate() Fill
 }
 
@@ -69,7 +68,7 @@ func fillLate(op Operator) Fill {
 	return nil
 }
 
-// columnsOf lists the columns, of so many, that an expression reads.
+// columnsOf lists the columns that an expression reads, given the number of input columns.
 func columnsOf(e planner.Expr, columns int) (list []int) {
 	read := make([]bool, columns)
 	planner.MarkColumns(e, read)

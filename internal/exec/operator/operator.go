@@ -9,13 +9,11 @@ import (
 	"skein/planner"
 )
 
-// Operator is a pull-based stream of batches.
+// Operator is a pull-based stream of batches. It is used by one goroutine at a time.
 //
-// Next returns nil, nil at the end and after an error must not be called
-// again. The batch belongs to the operator and is valid until its next Next or
-// Close. A call of Next honours ctx. Operators are used by one goroutine at a
-// time. Close releases everything, inputs included, may be called at any
-// time between Next calls, and once is enough.
+// Next honours ctx, returns nil, nil at the end, and must not be called again after an error. The batch belongs to the
+// operator, and is valid until the next call of Next or Close. Close releases all resources, including the inputs. It
+// may be called at any time between calls of Next.
 type Operator interface {
 	// Schema is the output with physical types (catalog.PhysicalType).
 	Schema() *arrow.Schema
@@ -33,8 +31,8 @@ type TableReader interface {
 	OpenScan(ctx context.Context, scan *planner.TabletScan, parallelism int) ([]Operator, error)
 }
 
-// ExchangeDescriber is an ExchangeReader that knows its exchanges. Only the fragments of such
-// a reader deal their inputs to Env.Parallelism parts. Others have one part per source.
+// ExchangeDescriber is an ExchangeReader that can describe its exchanges. Only with such a reader does a fragment
+// shuffle its inputs to Env.Parallelism parts. Otherwise it has one part per source.
 type ExchangeDescriber interface {
 	DescribeExchange(source *planner.ExchangeSource) *planner.Exchange
 }

@@ -24,11 +24,11 @@ type ParallelInputs struct {
 	wg     sync.WaitGroup
 }
 
-// lane is what a goroutine of a ParallelInputs and the consumer exchange.
+// lane holds the channels between one input's goroutine and the consumer.
 type lane struct {
 	ready  chan delivery
 	resume chan struct{}
-	lent   bool // the caller of Next holds a batch
+	held   bool // the caller of Next holds a batch
 }
 
 // delivery is one result of an input's Next.
@@ -53,15 +53,15 @@ func (c *ParallelInputs) Next(ctx context.Context, i int) (*columnar.Batch, erro
 	l := c.lanes[i]
 	c.Release(i)
 	d, err := c.receive(ctx, l.ready)
-	l.lent = d.batch != nil
+	l.held = d.batch != nil
 	return d.batch, err
 }
 
 // Release invalidates the last batch of input i, which then advances. Next must have been called.
 func (c *ParallelInputs) Release(i int) {
-	if l := c.lanes[i]; l.lent {
-		l.lent = false
-		c.giveBack(i)
+	if l := c.lanes[i]; l.held {
+		l.held = false
+		c.resumeInput(i)
 	}
 }
 
@@ -149,8 +149,8 @@ func (c *ParallelInputs) failure(ctx context.Context) error {
 	return cause
 }
 
-// giveBack ends the loan of input i's last batch.
-func (c *ParallelInputs) giveBack(i int) { c.lanes[i].resume <- struct{}{} }
+// resumeInput releases the last batch of input i, so that its goroutine advances.
+func (c *ParallelInputs) resumeInput(i int) { c.lanes[i].resume <- struct{}{} }
 
 // nextBuffered reads an input that hasBuffered. The caller holds the input's last batch, so
 // the input's goroutine is waiting.
@@ -205,12 +205,12 @@ func (u *unionOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		u.in.start(ctx, true)
 		u.ready = u.in.lanes[0].ready
 	}
-	if u.lent >= 0 {
-		if hasBuffered(u.in.inputs[u.lent]) {
-			return u.in.nextBuffered(u.lent)
+	if u.held >= 0 {
+		if hasBuffered(u.in.inputs[u.held]) {
+			return u.in.nextBuffered(u.held)
 		}
-		u.in.giveBack(u.lent)
-		u.lent = -1
+		u.in.resumeInput(u.held)
+		u.held = -1
 	}
 	for u.open > 0 {
 		d, err := u.in.receive(ctx, u.ready)
@@ -221,7 +221,7 @@ func (u *unionOp) Next(ctx context.Context) (*columnar.Batch, error) {
 			u.open--
 			continue
 		}
-		u.lent = d.input
+		u.held = d.input
 		return d.batch, nil
 	}
 	return nil, nil

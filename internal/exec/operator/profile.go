@@ -32,8 +32,8 @@ type operatorProfile struct {
 	spilled atomic.Int64
 }
 
-// NewProfile measures one Build. Without timing it only counts, which costs
-// next to nothing; with it every operator keeps its thread while it works.
+// NewProfile returns a profile for one Build. Without timing it only counts, which is nearly free. With timing, each
+// operator is locked to its OS thread during Next.
 func NewProfile(timing bool) *Profile {
 	return &Profile{timing: timing}
 }
@@ -145,14 +145,12 @@ func (o *operatorProfile) stats() planner.OperatorStats {
 	return s
 }
 
-// ScanReporter is a scan's operator that can tell how much of the tablet was
-// looked at. Rows are counted by the profile.
+// ScanReporter is a scan operator that reports how much of the tablet it read. The profile counts the rows itself.
 type ScanReporter interface {
 	ScanStats() planner.ScanStats
 }
 
-// meterOp counts what an operator puts out and how long it takes. It is used by
-// one goroutine at a time, as every operator, and read when that is closed.
+// meterOp measures an operator's output and time. Its counters are read after the operator is closed.
 type meterOp struct {
 	input   Operator
 	source  Operator // the input as it was, without runtime filters
@@ -182,12 +180,11 @@ func (m *meterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	return b, err
 }
 
-// threadTime is what the meters below the one that runs on a thread measured.
-// It belongs to that meter's goroutine.
+// threadTime sums the time of the meters nested in the one that runs on a thread. That meter's goroutine owns it.
 type threadTime struct{ time, cpu time.Duration }
 
-// timed runs Next bound to its thread, whose clock then is the goroutine's. The
-// meters below run on the same thread, or in goroutines whose time is theirs.
+// timed runs Next locked to its OS thread, so that the thread's CPU clock measures the goroutine. Nested meters run on
+// the same thread, or measure their own goroutines.
 func (m *meterOp) timed(ctx context.Context) (*columnar.Batch, error) {
 	if !threadClock {
 		began := time.Now()

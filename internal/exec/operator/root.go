@@ -10,8 +10,7 @@ import (
 	"skein/internal/exec/mem"
 )
 
-// rootOp is the top of a fragment: it turns panics into errors, and waits for what
-// consumers look for.
+// rootOp is the top of a fragment. It converts panics to errors, and waits for the consumers' dynamic filters.
 type rootOp struct {
 	input  Operator
 	keys   func(context.Context) *KeyUnion // nil once it was called

@@ -32,8 +32,8 @@ type GroupSink interface {
 	Restart() bool
 }
 
-// Sharding describes a blocking operator that treats the rows of each key on their own,
-// as an aggregate or a window does.
+// Sharding describes a blocking operator that processes each key's rows independently, such as an aggregate or a
+// window.
 type Sharding struct {
 	// Keys are the input columns by whose hash the rows are divided.
 	Keys []int
@@ -256,7 +256,7 @@ func (s *shardSet) load(ctx context.Context) error {
 		rows += l.kept.rows
 	}
 	if !s.pushing.Load() {
-		// A power of two divides the partitions evenly. Few groups may cost much each, so all parts get some.
+		// A power of two divides the partitions evenly. Even a few groups may be expensive, so every part gets a task.
 		least := min(rows/threshold.BatchRows.Int(), len(s.shards))
 		s.tasks = min(1<<bits.Len(uint(max(rows/threshold.PartitionTaskRows.Int()/2, least-1, 0))), partitions)
 		return nil

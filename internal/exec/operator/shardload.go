@@ -70,8 +70,8 @@ func (l *shardLoader) load(ctx context.Context) error {
 	}
 }
 
-// keep stores a batch by partition, if there is memory for it. It lets all inputs push their
-// rows from now on if there is none, or if tables would be much smaller than the rows.
+// keep stores a batch by partition, if it fits in memory. It switches all inputs to pushing their rows if it does not,
+// or if hash tables would be much smaller than the rows.
 func (l *shardLoader) keep(b *columnar.Batch) (bool, error) {
 	s, hashes := l.set, l.hash(b)
 	err := l.kept.add(b, hashes)

@@ -13,8 +13,8 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// shuffle deals the batches of its inputs to parts, as they arrive. Each input runs in a
-// goroutine, and waits while a part has its batch.
+// shuffle distributes the batches of its inputs to parts as they arrive. Each input runs in a goroutine, and waits
+// while a part holds its batch.
 type shuffle struct {
 	in    *ParallelInputs
 	start sync.Once
@@ -28,7 +28,7 @@ type shufflePart struct {
 	set    *shuffle
 	schema *arrow.Schema
 	first  bool
-	lent   int // input whose batch the consumer holds, -1 for none
+	held   int // input whose batch the consumer holds, -1 for none
 	closed bool
 
 	acct *mem.Account
@@ -47,7 +47,7 @@ func NewShuffle(inputs []Operator, n int, env *Env) []Operator {
 	set.users.Store(int32(n))
 	parts := make([]Operator, n)
 	for i := range parts {
-		parts[i] = &shufflePart{set: set, schema: inputs[0].Schema(), first: i == 0, lent: -1, acct: mem.NewWorkingAccount(env.Budget, "local shuffle")}
+		parts[i] = &shufflePart{set: set, schema: inputs[0].Schema(), first: i == 0, held: -1, acct: mem.NewWorkingAccount(env.Budget, "local shuffle")}
 		if env.Profile != nil { // The wait for the inputs is not the consumer's own time.
 			parts[i] = &meterOp{input: parts[i], source: parts[i], profile: env.Profile}
 		}
@@ -60,10 +60,10 @@ func (p *shufflePart) Schema() *arrow.Schema { return p.schema }
 func (p *shufflePart) Next(ctx context.Context) (*columnar.Batch, error) {
 	s := p.set
 	s.start.Do(func() { s.in.start(ctx, true) })
-	if p.lent >= 0 && hasBuffered(s.in.inputs[p.lent]) {
-		return s.in.nextBuffered(p.lent)
+	if p.held >= 0 && hasBuffered(s.in.inputs[p.held]) {
+		return s.in.nextBuffered(p.held)
 	}
-	p.giveBack()
+	p.resumeInput()
 	arrivals := s.in.lanes[0].ready
 	for {
 		d, err := s.in.receive(ctx, arrivals)
@@ -71,7 +71,7 @@ func (p *shufflePart) Next(ctx context.Context) (*columnar.Batch, error) {
 			return nil, err
 		}
 		if d.batch != nil {
-			if p.lent = d.input; int(s.live.Load()) < s.parts {
+			if p.held = d.input; int(s.live.Load()) < s.parts {
 				return p.detach(d.batch)
 			}
 			return d.batch, nil
@@ -89,7 +89,7 @@ func (p *shufflePart) Next(ctx context.Context) (*columnar.Batch, error) {
 
 // detach copies a batch, so that its input can go on and feed a part that would be idle.
 func (p *shufflePart) detach(b *columnar.Batch) (_ *columnar.Batch, err error) {
-	defer p.giveBack()
+	defer p.resumeInput()
 	if p.copy == nil {
 		if p.copy, err = rowstore.New(p.schema, p.acct); err != nil {
 			return nil, err
@@ -105,10 +105,10 @@ func (p *shufflePart) detach(b *columnar.Batch) (_ *columnar.Batch, err error) {
 	return &p.out, nil
 }
 
-func (p *shufflePart) giveBack() {
-	if p.lent >= 0 {
-		p.set.in.giveBack(p.lent)
-		p.lent = -1
+func (p *shufflePart) resumeInput() {
+	if p.held >= 0 {
+		p.set.in.resumeInput(p.held)
+		p.held = -1
 	}
 }
 
@@ -117,7 +117,7 @@ func (p *shufflePart) Close() error {
 		return nil
 	}
 	p.closed = true
-	p.giveBack()
+	p.resumeInput()
 	p.copy, p.out = nil, columnar.Batch{}
 	p.acct.Close()
 	if p.set.users.Add(-1) > 0 {

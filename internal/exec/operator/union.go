@@ -6,7 +6,7 @@ type unionOp struct {
 	in     *ParallelInputs
 	ready  chan delivery
 	open   int // inputs that have not ended
-	lent   int // input whose batch the consumer holds, -1 for none
+	held   int // input whose batch the consumer holds, -1 for none
 	closed bool
 }
 
@@ -16,5 +16,5 @@ func NewUnion(inputs []Operator) Operator {
 	if len(inputs) == 1 {
 		return inputs[0]
 	}
-	return &unionOp{in: NewParallelInputs(inputs), lent: -1, open: len(inputs)}
+	return &unionOp{in: NewParallelInputs(inputs), held: -1, open: len(inputs)}
 }

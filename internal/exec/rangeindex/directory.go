@@ -2,9 +2,9 @@ package rangeindex
 
 import "skein/internal/exec/mem"
 
-// directory spares a binary search most of its steps, each of which may miss the cache. It divides
-// the words of a group into buckets of equal width, as many as the group has positions. Evenly
-// spread words leave about one position to search, and skewed ones at worst the whole group.
+// directory shortens binary searches, in which each step may miss the cache. It divides the words of a group into as
+// many equal-width buckets as the group has positions. Uniform words leave about one position to search, and skewed
+// ones at worst the whole group.
 type directory struct {
 	groups []buckets
 	starts []int32 // by bucket: its first position; then the end

@@ -36,8 +36,8 @@ type Index struct {
 	sorted    []uint64  // by position: the word of the first bound
 	directory directory // of sorted
 	tree      tree
-	// reach is, by position, the least word of the tree's first dimension from the start of the
-	// group up to there. It is nil if no bound has a dimension.
+	// reach has, by position, the running minimum of the tree's first dimension within the group. It is nil if no bound
+	// has a dimension.
 	reach []uint64
 	done  func(row int32) bool
 	exact bool // no operand failed

@@ -22,7 +22,7 @@ func (s *Search) Nearest(dst []int32) []int32 {
 // Rows returns the stored row at each position. The caller must not change them.
 func (x *Index) Rows() []int32 { return x.rows }
 
-// BreakTies moves to the end of each run of equal values the row that no other comes before.
+// BreakTies moves the row that sorts first to the end of each run of equal values.
 func (x *Index) BreakTies(before func(a, b int32) bool, acct *mem.Account) error {
 	group := 0
 	return mem.InChunks(acct, x.rows, func(from int, piece []int32) {

@@ -33,7 +33,7 @@ type Search struct {
 	states []state
 }
 
-// span is the positions of an index that a probe row has still to look at.
+// span is the range of index positions that a probe row has yet to visit.
 type span struct{ at, end int32 }
 
 // NewSearch returns a search for probe rows of a schema, in indexes that have these bounds.

@@ -11,8 +11,8 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// This file serves rows that are kept in a series of small stores, which never have to grow.
-// The stores must not pack.
+// This file supports rows that are kept in a series of small, preallocated stores, called blocks. The stores must not
+// pack integers.
 
 // FitsBlocks reports whether the functions in this file handle a physical type.
 func FitsBlocks(dt arrow.DataType) bool {
@@ -125,7 +125,7 @@ func (c *Column) appendRange(from *Column, lo, hi int) (err error) {
 	if c.constant != nil {
 		_, err = c.appendConstant(&notConstant, n)
 	} else if c.dict != nil && from.dict == nil {
-		err = c.spellOut()
+		err = c.decodeDictionary()
 	} else if c.dict == nil && from.dict != nil && c.n == 0 && !c.plain {
 		c.dict = newDictColumn(c.typ)
 	}

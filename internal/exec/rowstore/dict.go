@@ -13,9 +13,8 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// dictColumn is a column of strings that came with dictionaries and is stored as
-// codes into a dictionary of its own, so that copying a row moves four bytes and
-// the operators above work on codes, too.
+// dictColumn stores dictionary-encoded strings as codes into its own dictionary. Copying a row then moves four bytes,
+// and the operators above can work on codes too.
 type dictColumn struct {
 	codes []int32 // by row; of nulls unspecified
 	*dictionary
@@ -92,11 +91,11 @@ func (c *Column) prepareText(v *columnar.Vector, n int) error {
 	if c.takes(v, n) {
 		return nil
 	}
-	return c.spellOut()
+	return c.decodeDictionary()
 }
 
-// spellOut replaces codes by bytes.
-func (c *Column) spellOut() error {
+// decodeDictionary replaces codes by the bytes of their values.
+func (c *Column) decodeDictionary() error {
 	size := 0
 	for i := range c.n {
 		if !c.IsNull(i) {
@@ -165,7 +164,7 @@ func (s *Store) EncodeDictionaries() error {
 	return nil
 }
 
-// code is the code of a value, which is new unless it is known.
+// code returns the code of a value, and adds the value to the dictionary if necessary.
 func (d *dictColumn) code(value []byte, acct *mem.Account) int32 {
 	if code, ok := d.known[string(value)]; ok {
 		return code
@@ -183,7 +182,7 @@ func (d *dictColumn) code(value []byte, acct *mem.Account) int32 {
 	return code
 }
 
-// load makes remap that of a dictionary.
+// load points remap at a new dictionary.
 func (d *dictColumn) load(dict *columnar.Vector) {
 	if slices.Equal(d.offsets, dict.Offsets[:dict.Len+1]) && bytes.Equal(d.data, dict.Data) {
 		return

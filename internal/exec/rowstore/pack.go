@@ -8,10 +8,9 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// Rows that wait to be sent are kept as they travel: integers in as few bytes as their
-// differences take. They are packed as they are copied, when the processor has them at
-// hand, and each column goes on as the rows before left it: most messages of an
-// exchange have keys and amounts of the same size.
+// Rows that wait to be sent are kept in their wire format, with frame-of-reference encoding of integers. They are
+// packed while they are copied and still in the CPU cache. Each column starts with the packing of its previous rows,
+// because most messages of an exchange have values of similar size.
 
 // Pack sets whether an empty store packs integers. A packing store can be read only
 // through PackedBatch.
@@ -40,7 +39,7 @@ func (s *Store) PackedBatch() columnar.PackedBatch {
 
 // appendPacked is appendFixed for a column that packs.
 func (c *Column) appendPacked(v *columnar.Vector, sel []int32, n int) error {
-	if v.Const { // whose only value stands for all
+	if v.Const { // a constant has one value for all rows
 		c.tmp = vec.Resize(c.tmp, n)
 		clear(c.tmp)
 		sel = c.tmp
@@ -75,8 +74,8 @@ func appendPackedAs[T int32 | int64](c *Column, v *columnar.Vector, values []T, 
 	return c.appendFixed(v, sel, n)
 }
 
-// choosePacking finds the packing for integers in a range, no narrower than the last one,
-// or keeps them as they are. There is as much room below as above, for rows to come.
+// choosePacking picks a packing for integers in [low, high] that is no narrower than the last one, or none. It centres
+// the range, which leaves room for later rows on both sides.
 func (c *Column) choosePacking(low, high int64) {
 	size := columnar.Width(c.typ)
 	c.packed.Width = max(c.packed.Width, columnar.PackedWidth(low, high))

@@ -79,7 +79,7 @@ func gatherBitRuns(out, bits []byte, runs []Run) []byte {
 	return out
 }
 
-// Extrapolate makes room for as many rows in all, if they are like those that the store has.
+// Extrapolate reserves memory for a total of rows rows, assuming that they resemble the stored ones.
 func (s *Store) Extrapolate(rows int) error {
 	var err error
 	for _, c := range s.Cols {

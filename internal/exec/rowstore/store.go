@@ -34,7 +34,6 @@ func New(schema *arrow.Schema, acct *mem.Account) (*Store, error) {
 	return s, nil
 }
 
-// Len returns the number of rows.
 func (s *Store) Len() int { return s.n }
 
 // Append copies the selected rows of cols; a nil sel stands for rows 0..n-1.
@@ -282,7 +281,6 @@ func (c *Column) Free() {
 	}
 }
 
-// Len returns the number of values.
 func (c *Column) Len() int { return c.n }
 
 // Type returns the physical type of the values.

@@ -23,8 +23,8 @@ type span struct {
 	starts []int32 // once divided: the first row of each bucket, then hi
 }
 
-// intake decides whether the rows of all inputs of a sort are kept in blocks.
-type intake struct {
+// blockBuffering is the shared state that decides whether all inputs of a sort fit in blocks.
+type blockBuffering struct {
 	reading    atomic.Int32 // inputs that have not ended
 	work       atomic.Int64 // bytes that sorting the kept rows takes if they all fall into one bucket
 	overflowed atomic.Bool
@@ -32,24 +32,24 @@ type intake struct {
 	decided    chan struct{} // closed when all inputs have ended, or at an overflow
 }
 
-func (in *intake) decide() { in.once.Do(func() { close(in.decided) }) }
+func (in *blockBuffering) decide() { in.once.Do(func() { close(in.decided) }) }
 
-// keeperOp keeps the rows of its input in blocks, and emits none. If memory runs short for any keeper
-// of the intake, all emit their rows after all, for a sort that can spill. Next waits for that
-// decision, so all keepers must be read at the same time.
+// keeperOp buffers the rows of one input of a sort in blocks, and normally emits none. If any keeper of the sort runs
+// out of memory, all replay their rows to an external sort. Next blocks until that is decided, so all keepers must be
+// read concurrently.
 type keeperOp struct {
-	input  operator.Operator
-	intake *intake
-	acct   *mem.Account
-	blocks []*rowstore.Store
-	room   int    // rows that the last block is meant for
-	size   int    // bytes of its widest column
-	widest int    // the same for all blocks
-	pieces []span // one for each batch
+	input          operator.Operator
+	blockBuffering *blockBuffering
+	acct           *mem.Account
+	blocks         []*rowstore.Store
+	room           int    // rows that the last block is meant for
+	size           int    // bytes of its widest column
+	widest         int    // the same for all blocks
+	pieces         []span // one for each batch
 
 	filled  bool
 	ended   bool
-	refused *columnar.Batch // follows the blocks
+	refused *columnar.Batch // the batch that did not fit; replayed after the blocks
 	at      int             // the next row of the first block to emit
 	out     columnar.Batch
 }
@@ -64,7 +64,6 @@ func (k *keeperOp) free() {
 	k.acct.Close()
 }
 
-// PushFilter implements operator.FilterPusher.
 func (k *keeperOp) PushFilter(col int, f *operator.DynamicFilter) bool {
 	k.input = operator.PushFilter(k.input, col, f)
 	return true
@@ -77,15 +76,15 @@ func (k *keeperOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		}
 		k.filled = true
 	}
-	if !k.intake.overflowed.Load() {
+	if !k.blockBuffering.overflowed.Load() {
 		return nil, nil
 	}
 	return k.replay(ctx)
 }
 
-// fill keeps batches until the intake has decided.
+// fill buffers batches until all inputs have ended or one has run out of memory.
 func (k *keeperOp) fill(ctx context.Context) error {
-	in := k.intake
+	in := k.blockBuffering
 	for !in.overflowed.Load() {
 		b, err := k.input.Next(ctx)
 		if err != nil {
@@ -121,7 +120,7 @@ func (k *keeperOp) keep(b *columnar.Batch) (bool, error) {
 	if n == 0 {
 		return true, nil
 	}
-	if k.intake.work.Load() > min(mem.Headroom(mem.BudgetOf(k.acct)), maxKeptWork) {
+	if k.blockBuffering.work.Load() > min(mem.Headroom(mem.BudgetOf(k.acct)), maxKeptWork) {
 		return false, nil
 	}
 	if most := columnBytes(); last.Len() > 0 && (last.Len()+n > k.room || k.size > most) {
@@ -147,7 +146,7 @@ func (k *keeperOp) keep(b *columnar.Batch) (bool, error) {
 		}
 	}
 	k.size, k.widest = k.size+widest, k.widest+widest
-	k.intake.work.Add(int64(2*size + n*sortRowBytes))
+	k.blockBuffering.work.Add(int64(2*size + n*sortRowBytes))
 	return true, nil
 }
 

@@ -31,12 +31,12 @@ const (
 // The rows stay in the blocks of their keepers. Each span of a block is reordered by bucket, so a
 // bucket has one range of rows in each span.
 type bucketSet struct {
-	schema  *arrow.Schema
-	keys    []planner.SortKey
-	grouped int // how many of the first keys need only bring equal values together
-	env     *operator.Env
-	intake  intake
-	keepers []*keeperOp
+	schema         *arrow.Schema
+	keys           []planner.SortKey
+	grouped        int // how many of the first keys need only bring equal values together
+	env            *operator.Env
+	blockBuffering blockBuffering
+	keepers        []*keeperOp
 
 	once    sync.Once
 	err     error
@@ -63,12 +63,12 @@ func newBucketSet(inputs []operator.Operator, keys []planner.SortKey, grouped, u
 			return nil, inputs, nil
 		}
 	}
-	s := &bucketSet{schema: schema, keys: keys, grouped: grouped, env: env, intake: intake{decided: make(chan struct{})}}
-	s.intake.reading.Store(int32(len(inputs)))
+	s := &bucketSet{schema: schema, keys: keys, grouped: grouped, env: env, blockBuffering: blockBuffering{decided: make(chan struct{})}}
+	s.blockBuffering.reading.Store(int32(len(inputs)))
 	s.users.Store(int32(users))
 	kept := make([]operator.Operator, len(inputs))
 	for i, input := range inputs {
-		k := &keeperOp{input: input, intake: &s.intake, acct: env.Budget.Account("sort")}
+		k := &keeperOp{input: input, blockBuffering: &s.blockBuffering, acct: env.Budget.Account("sort")}
 		first, err := newStore(schema, keys, k.acct)
 		if err != nil {
 			return nil, nil, err
@@ -130,7 +130,7 @@ func (s *bucketSet) makeBuckets(ctx context.Context) error {
 			break
 		}
 	}
-	// Each span has a list of the buckets, which must not outweigh its rows.
+	// Each span stores an offset per bucket, and those must not take more memory than its rows.
 	n := max((rows+each-1)/each, min(widest/columnBytes(), rows/len(s.spans)/16))
 	n = min(max(n, 2*s.env.Parallelism), maxBuckets)
 	var ranges *splitters
@@ -152,7 +152,7 @@ func (s *bucketSet) makeBuckets(ctx context.Context) error {
 	return nil
 }
 
-// joinSpans returns the spans with those joined that follow each other in a block.
+// joinSpans merges the spans that are adjacent in a block.
 func joinSpans(spans []span) (joined []span) {
 	for _, s := range spans {
 		if last := len(joined) - 1; last >= 0 && joined[last].block == s.block && joined[last].hi == s.lo {
@@ -164,9 +164,9 @@ func joinSpans(spans []span) (joined []span) {
 	return joined
 }
 
-// followKey orders the batches by a column, and reports whether it then seems to rise through all
-// rows. That undoes the interleaving of parts that have shared sorted rows. It reads only the
-// ends of each batch, so the order is merely a guess at the cheapest one.
+// followKey orders the batches by a column, and reports whether the column then seems to ascend through all rows. That
+// undoes the interleaving of sorted rows by parallel parts. It reads only the ends of each batch, so the order is a
+// heuristic.
 func followKey(pieces []span, column int) (spans []span, rising bool) {
 	dt := pieces[0].block.Cols[column].Type()
 	if !vec.ExactPrefixes(dt) {

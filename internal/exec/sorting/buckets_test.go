@@ -79,7 +79,7 @@ func forBucketCases(t *testing.T, run func(t *testing.T, c *bucketCase, env *ope
 	try := func(seed uint64, c *bucketCase, limit int64) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			env := (&operator.Env{Budget: mem.NewBudget("query", limit, nil), Parallelism: 1 + c.g.IntN(3), SpillDir: t.TempDir()}).Shared()
-			if set := run(t, c, env); set != nil && set.intake.overflowed.Load() {
+			if set := run(t, c, env); set != nil && set.blockBuffering.overflowed.Load() {
 				overflows++
 			} else if set != nil && len(set.buckets) > 1 {
 				divided++

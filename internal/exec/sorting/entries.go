@@ -29,7 +29,7 @@ const (
 // indexed by row, or nil when the words hold the whole key. Millions of entries
 // take seconds, so it stops in between when ctx ends, and leaves any order.
 func sortEntries(ctx context.Context, entries, scratch []sortEntry, keys *Keys) error {
-	s := entrySorter{keys: keys, pace: paceOf(ctx)}
+	s := entrySorter{keys: keys, cancelChecker: paceOf(ctx)}
 	if keys == nil {
 		s.words(entries, scratch)
 		return execerr.Canceled(ctx)
@@ -67,22 +67,22 @@ func runEnd(entries []sortEntry, lo int) int {
 type entrySorter struct {
 	keys   *Keys
 	counts []int32 // a stack of the buckets of unfinished passes
-	pace
+	cancelChecker
 }
 
-// pace spreads cancel checks over the work of a sort.
-type pace struct {
+// cancelChecker spreads cancellation checks over the work of a sort.
+type cancelChecker struct {
 	check   func() error // is the cancel check and yield point, or nil
 	work    int          // entries that were handled since the last check
 	stopped bool
 }
 
-func paceOf(ctx context.Context) pace {
-	return pace{check: func() error { return execerr.Canceled(ctx) }}
+func paceOf(ctx context.Context) cancelChecker {
+	return cancelChecker{check: func() error { return execerr.Canceled(ctx) }}
 }
 
 // proceed counts work on n entries, and reports whether the sort goes on.
-func (s *pace) proceed(n int) bool {
+func (s *cancelChecker) proceed(n int) bool {
 	if s.work += n; s.work >= radixStep && s.check != nil {
 		s.work, s.stopped = 0, s.check() != nil
 	}
@@ -113,7 +113,7 @@ func (s *entrySorter) ties(entries, scratch []sortEntry, depth int) {
 		if deep {
 			slices.SortFunc(run, func(a, b sortEntry) int {
 				if !s.proceed(1) {
-					return 0 // all are equal: that is soon sorted
+					return 0 // all keys are equal, which sorts quickly
 				}
 				c := bytes.Compare(s.keys.Key(int(a.row))[depth*8:], s.keys.Key(int(b.row))[depth*8:])
 				return cmp.Or(c, cmp.Compare(a.row, b.row))

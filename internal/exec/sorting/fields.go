@@ -119,11 +119,11 @@ func (f *fields) advance() {
 
 // load writes the word of each row. The first call for a field measures it. Later calls must
 // be for some of the same rows.
-func (f *fields) load(words []uint64, rows []int32, pace *pace) {
+func (f *fields) load(words []uint64, rows []int32, cancelChecker *cancelChecker) {
 	if !f.measured {
 		f.longer = false
 	}
-	for lo := 0; lo < len(rows) && pace.proceed(min(len(rows), radixStep)); lo += radixStep {
+	for lo := 0; lo < len(rows) && cancelChecker.proceed(min(len(rows), radixStep)); lo += radixStep {
 		hi := min(lo+radixStep, len(rows))
 		f.loadPart(words[lo:hi], rows[lo:hi])
 	}

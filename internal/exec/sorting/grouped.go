@@ -13,7 +13,8 @@ import (
 	"skein/planner"
 )
 
-// groupedOp is one part of a sort that only brings groups together. The parts take the buckets as they go.
+// groupedOp is one part of a sort that need only make groups contiguous. Each part claims the next bucket when it needs
+// rows.
 type groupedOp struct {
 	set     *bucketSet
 	shards  operator.Operator // load the keepers, and sort the rows after an overflow
@@ -53,7 +54,6 @@ func NewGrouped(inputs []operator.Operator, n int, keys []planner.SortKey, by op
 
 func (g *groupedOp) Schema() *arrow.Schema { return g.set.schema }
 
-// PushFilter implements operator.FilterPusher.
 func (g *groupedOp) PushFilter(col int, f *operator.DynamicFilter) bool {
 	return g.shards.(operator.FilterPusher).PushFilter(col, f)
 }
@@ -71,7 +71,7 @@ func (g *groupedOp) Close() error {
 
 func (g *groupedOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 	if !g.divided {
-		if b, err := g.shards.Next(ctx); err != nil || g.set.intake.overflowed.Load() {
+		if b, err := g.shards.Next(ctx); err != nil || g.set.blockBuffering.overflowed.Load() {
 			return b, err
 		}
 		if err := g.set.divide(ctx); err != nil {
@@ -82,7 +82,7 @@ func (g *groupedOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 	for g.reader == nil || !g.reader.emit(&g.out) {
 		i := int(g.taken.Add(1)) - 1
 		if i >= len(g.set.buckets) {
-			g.reader.close() // whoever has read the rows may need the memory to go on
+			g.reader.close() // the consumer may need this memory to continue
 			return nil, nil
 		}
 		if g.reader == nil {

@@ -26,7 +26,7 @@ type mergeOp struct {
 	heads  []*mergeHead
 	merger *merge.Merger // nil before the first Next
 	coder  *KeyEncoder
-	store  *rowstore.Store // rows of the output batch, by the turn they were copied in
+	store  *rowstore.Store // rows of the output batch, in the order in which they were copied
 	turns  []int32         // input of each output row that is not copied yet
 	perm   []int32         // row in store of each copied output row
 	plain  bool            // perm is 0, 1, 2, ...
@@ -148,7 +148,7 @@ func (m *mergeOp) collect(ctx context.Context, want int) error {
 			m.merger.Advance(h.keys.word(h.at, 0))
 			continue
 		}
-		// The batch is about to be given back: copy what was taken from it.
+		// The input's batch is about to be released, so copy the rows that were chosen from it.
 		if err := m.copyPending(); err != nil {
 			return err
 		}

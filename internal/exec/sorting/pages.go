@@ -20,14 +20,13 @@ type Portions struct {
 	coder *KeyEncoder
 	acct  *mem.Account
 	keys  Keys
-	batch *columnar.Batch // being handed out, nil before the first
-	at    int             // rows of it that are
+	batch *columnar.Batch // the batch being sent; nil before the first
+	at    int             // rows of batch that were sent
 	sel   []int32
 	left  int64 // rows that the top-k may still have
 }
 
-// NewPortions takes the rows of input, which top has put in order. The caller
-// closes both, the Portions first.
+// NewPortions pages the rows of input, which top has sorted. The caller closes the Portions, and then input.
 func NewPortions(input operator.Operator, top *planner.TopK, budget *mem.Budget) (*Portions, error) {
 	coder, err := NewKeyEncoder(input.Schema(), TopKOrder(top, input.Schema()))
 	if err != nil {
@@ -36,12 +35,11 @@ func NewPortions(input operator.Operator, top *planner.TopK, budget *mem.Budget)
 	return &Portions{input: input, coder: coder, acct: mem.NewWorkingAccount(budget, "top-k"), left: top.K}, nil
 }
 
-// Close gives the memory back.
+// Close releases the memory.
 func (p *Portions) Close() { p.acct.Close() }
 
-// Send emits the next rows, up to a number of them, and reports whether there
-// may be more. The last piece comes with the bound: no row behind it has a lower
-// key. Batches and bounds are valid during the call.
+// Send emits a page of up to rows rows, and reports whether there may be more. The last batch carries the bound: no
+// unsent row has a lower key. Batches and bounds are valid during the call.
 func (p *Portions) Send(ctx context.Context, rows int64, emit func(b *columnar.Batch, bound []byte) error) (more bool, err error) {
 	rows = max(rows, 1)
 	for rows > 0 && p.left > 0 {
@@ -83,7 +81,7 @@ func (p *Portions) piece(n int) *columnar.Batch {
 	return &columnar.Batch{Len: p.batch.Len, Cols: p.batch.Cols, Sel: p.sel}
 }
 
-// bound is the key of the next row or, where that is not at hand, the last one.
+// bound returns the key of the next row or, if that row is not loaded, of the last row sent.
 func (p *Portions) bound() ([]byte, error) {
 	row := int32(vec.RowAt(p.batch.Sel, min(p.at, p.batch.Rows()-1)))
 	p.keys.Reset()

@@ -36,7 +36,7 @@ func NewParallelSort(inputs []operator.Operator, keys []planner.SortKey, env *op
 		return nil, err
 	}
 	if set != nil {
-		env = operator.WithLoadSlots(env, nil) // the keepers share one turn
+		env = operator.WithLoadSlots(env, nil) // the keepers share one load slot
 	}
 	sorts := make([]operator.Operator, len(inputs))
 	for i, input := range inputs {
@@ -74,7 +74,7 @@ func (p *parallelSortOp) closeLanes() (err error) {
 }
 
 func (p *parallelSortOp) Next(ctx context.Context) (b *columnar.Batch, err error) {
-	overflowed := &p.set.intake.overflowed
+	overflowed := &p.set.blockBuffering.overflowed
 	if !p.loaded {
 		p.loaded = true
 		err = operator.LoadInTurn(ctx, p.set.env, func(ctx context.Context) (err error) {
@@ -100,7 +100,7 @@ func (p *parallelSortOp) Next(ctx context.Context) (b *columnar.Batch, err error
 		}
 	}
 	if p.begun == len(p.set.buckets) {
-		return nil, p.closeLanes() // whoever has read the rows may need the memory to go on
+		return nil, p.closeLanes() // the consumer may need this memory to continue
 	}
 	lane := p.begun % len(p.lanes)
 	p.current, p.begun = p.lanes[lane], p.begun+1

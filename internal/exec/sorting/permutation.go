@@ -72,7 +72,7 @@ func (s *rowSorter) sort(ctx context.Context, store *rowstore.Store, groups []in
 	if err := resize(s.acct, &s.words, n); err != nil {
 		return err
 	}
-	s.radix.pace = paceOf(ctx)
+	s.radix.cancelChecker = paceOf(ctx)
 	for len(keys) > 0 && s.presorted(store, keys[len(keys)-1]) {
 		keys = keys[:len(keys)-1]
 	}
@@ -153,7 +153,7 @@ func (s *rowSorter) round() (positionBits int) {
 		}
 	}
 	for free > positionBits && f.kind < encodedField && !s.radix.stopped {
-		f.load(words, s.rows, &s.radix.pace)
+		f.load(words, s.rows, &s.radix.cancelChecker)
 		width := min(f.top-f.zeros, free-positionBits)
 		f.top, free = f.top-width, free-width
 		if width > 0 {
@@ -249,7 +249,7 @@ func (s *rowSorter) sortEncoded(ctx context.Context, store *rowstore.Store) erro
 	for i, run := range s.runs {
 		work.entries[i] = sortEntry{word: uint64(run), row: int32(i)}
 	}
-	sorter := entrySorter{keys: &keys, pace: paceOf(ctx)}
+	sorter := entrySorter{keys: &keys, cancelChecker: paceOf(ctx)}
 	sorter.ties(work.entries, work.scratch, 0)
 	for i, place := range s.places {
 		s.order[place] = s.rows[work.entries[i].row]

@@ -10,13 +10,13 @@ import (
 const (
 	digitBits = 12 // the most that one pass sorts by
 	maxDigits = 4  // of one series of passes
-	// sharedPrefixes is the share of the words that may be left to agree with another in all sorted digits.
+	// sharedPrefixes is the share of words that may still tie with another after the radix passes.
 	sharedPrefixes = 0.25
 )
 
 // wordSorter sorts distinct words, each of which is a key above a position.
 type wordSorter struct {
-	pace
+	cancelChecker
 	low    int // the lowest bit of the keys
 	counts [maxDigits][]uint32
 }

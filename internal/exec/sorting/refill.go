@@ -21,19 +21,17 @@ import (
 	"skein/sqlstate"
 )
 
-// Cursor is the consuming end of an exchange whose producer sends its rows,
-// which are sorted, in portions.
+// Cursor is the consuming end of an exchange whose producer sends sorted rows in pages.
 type Cursor interface {
 	operator.Operator
-	// Unseen is what the newest batch says of the rows behind it. Nil: they come,
-	// or the end does. Else the producer waits for a refill, and no row's sort key
-	// is below the bound.
+	// Unseen returns the bound that came with the latest batch. If it is nil, more rows or the end follow without a
+	// request. Otherwise the producer awaits a refill, and no unsent row sorts before the bound.
 	Unseen() ([]byte, error)
-	// Refill asks a waiting producer for its next rows, at most so many.
+	// Refill asks a waiting producer for up to rows more rows.
 	Refill(ctx context.Context, rows int) error
 }
 
-// RefillError reports a producer that broke the rules of a top-k.
+// RefillError reports a producer that violated the top-k protocol.
 type RefillError struct {
 	Input  int // its place among the inputs of the top-k
 	Reason string
@@ -76,8 +74,8 @@ type refillLane struct {
 	part   operator.Operator
 	source operator.Operator // part without its meter
 	rows   int               // received
-	asked  int               // of the portion on its way
-	bound  []byte            // of the last portion; nil at the end
+	asked  int               // rows requested for the page in flight
+	bound  []byte            // of the last page; nil at the end
 }
 
 // NewRefill returns the coordinator's operator of a distributed top-k. It reads rows
@@ -127,7 +125,7 @@ func (r *refillOp) closeLanes() error {
 
 func (r *refillOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	if !r.done {
-		if err := r.settle(ctx); err != nil {
+		if err := r.fetchTopK(ctx); err != nil {
 			return nil, err
 		}
 		r.done = true
@@ -142,8 +140,8 @@ func (r *refillOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	return &r.out, nil
 }
 
-// settle receives rows until the first k are certain, and lets the producers go.
-func (r *refillOp) settle(ctx context.Context) error {
+// fetchTopK receives rows until the first k are certain, and then closes the producers.
+func (r *refillOp) fetchTopK(ctx context.Context) error {
 	defer func() { r.acct.Release(r.charged - refBytes*int64(len(r.ranked))) }()
 	first := make([]merge.Page[int32], len(r.lanes))
 	var err error
@@ -171,7 +169,7 @@ func (r *refillOp) fetch(ctx context.Context, refills []merge.Refill) ([]merge.P
 	for _, refill := range refills {
 		l := r.lanes[refill.Shard]
 		l.asked = min(refill.Limit, max(r.first, l.rows))
-		cursor := l.source.(Cursor) // or it would have no bound
+		cursor := l.source.(Cursor) // only a Cursor has a bound
 		group.Go(func() error { return cursor.Refill(groupCtx, l.asked) })
 	}
 	if err := group.Wait(); err != nil {
@@ -229,7 +227,7 @@ func (r *refillOp) key(ref int32) []byte {
 	return r.keys.Key(int(ref))
 }
 
-// receive reads one portion of an input.
+// receive reads one page of an input.
 func (r *refillOp) receive(ctx context.Context, i int) error {
 	l := r.lanes[i]
 	before := l.bound

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// sortedShare is how many times fewer rows than it was given a Selector sorts.
+	// A Selector sorts about 1/sortedShare of its rows.
 	sortedShare = 16
-	// selectionBits is the most bits of the keys that one counting pass tells apart.
+	// selectionBits is the radix width of one counting pass.
 	selectionBits = 12
-	// maxSelections is how many ranks are cheaper to select than to sort all rows for.
+	// maxSelections is the number of ranks up to which selection is cheaper than a full sort.
 	maxSelections = 6
 )
 
@@ -43,7 +43,6 @@ func NewSelector(col *rowstore.Column, key planner.SortKey, acct *mem.Account) *
 	return &Selector{values: columnar.Vector{Type: col.Type(), Data: col.Fixed()}, key: key, space: sortSpace{acct: acct}}
 }
 
-// Free releases the memory.
 func (s *Selector) Free() {
 	s.space.free()
 	s.words = mem.Free(s.space.acct, s.words)

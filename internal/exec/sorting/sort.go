@@ -30,7 +30,7 @@ type sortOp struct {
 	order  []int32
 	runs   []*spill.File
 	merge  operator.Operator // of the runs
-	work   int64             // of acct: set aside for ordering the stored rows
+	work   int64             // bytes of acct that are reserved for sorting the stored rows
 	block  int               // bytes of the largest block in a run
 	shares bool              // the budget counts the sort as a spiller
 	sorted bool
@@ -81,7 +81,7 @@ func (s *sortOp) Close() error {
 	return err
 }
 
-// free gives the rows back, in memory and on disk.
+// free releases the rows in memory and on disk.
 func (s *sortOp) free() error {
 	s.store, s.order, s.at = nil, nil, 0
 	s.acct.Close()
@@ -105,7 +105,7 @@ func (s *sortOp) free() error {
 func (s *sortOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	b, err := s.next(ctx)
 	if b == nil && err == nil {
-		err = s.free() // whoever has read the rows may need the memory to go on
+		err = s.free() // the consumer may need this memory to continue
 	}
 	return b, err
 }
@@ -170,8 +170,8 @@ func (s *sortOp) register() {
 	}
 }
 
-// Add stores a batch, after making room on disk if need be. One batch is kept in any
-// case, or a sort could not go on while another one has all memory.
+// Add stores a batch, and first spills a run if necessary. One batch is always accepted, so that a sort makes progress
+// while another operator holds the whole budget.
 func (s *sortOp) Add(ctx context.Context, b *columnar.Batch) error {
 	if s.register(); s.shares {
 		mem.LimitToShare(s.acct)

@@ -16,17 +16,17 @@ import (
 	"skein/planner"
 )
 
-// splitters divide rows into buckets by ranges of their keys. They are immutable.
+// splitters divide rows into buckets by key range, as in a sample sort. They are immutable.
 //
-// Each row gets a word, with a few bits for each of its first keys. A row that sorts later has no
-// lower word. A sample sets the bits of each key, and the words at which the buckets begin.
+// Each row maps to an order-preserving word, with a few bits for each leading key. A sample determines the bits per key
+// and the bucket boundaries.
 type splitters struct {
 	digits []digit
 	words  []uint64 // the first word of each bucket but the first, then padding above all words
 	// A table of equal ranges of words narrows the search.
 	shift int
 	cells [splitterCells + 1]uint16 // the first bucket of each range
-	step  int                       // a power of two, of which twice exceeds the buckets that begin in any range
+	step  int                       // first step of the binary search: a power of two above half the buckets that begin in any range
 }
 
 const splitterCells = 1 << 12

@@ -19,25 +19,23 @@ import (
 	"skein/planner"
 )
 
-// topKOp keeps the first k rows of its input in key order and emits them
-// sorted. Rows with equal keys rank in the order of their arrival. It keeps at
-// most about twice k rows: candidates that beat the worst of the best k rows
-// known so far gather until they are many enough to be pruned.
+// topKOp emits the first k rows of its input in key order. Ties keep their order of arrival. It buffers the rows that
+// beat the k-th best row so far, and prunes them when they reach about 2k.
 type topKOp struct {
 	input     operator.Operator
 	k         int
 	coder     *KeyEncoder // of all keys
-	first     *KeyEncoder // of those that most rows are told apart by; nil when these are all
+	first     *KeyEncoder // of the leading keys that decide most comparisons; nil if those are all keys
 	acct      *mem.Account
 	store     *rowstore.Store         // candidates, in order of arrival
 	stored    *KeyEncoder             // of all keys, for Permutation
 	scratch   Keys                    // of the current batch
 	threshold []byte                  // key that a new row must be below, nil while unknown
-	bar       []byte                  // the same row's first keys, which a new row must not be above
+	cutoff    []byte                  // the leading keys of the threshold row, which a new row must not exceed
 	prefixes  []uint64                // of the first key in the current batch
 	limit     uint64                  // prefix of the threshold's first key
 	bound     *atomic.Pointer[[]byte] // that key, for the scan below; may be nil
-	passed    []int32                 // rows of the batch that are not
+	passed    []int32                 // rows of the batch that are not ruled out
 	sel       []int32
 	pos       []int32
 	done      bool
@@ -234,24 +232,24 @@ func (t *topKOp) passPrefixes(b *columnar.Batch, key planner.SortKey) (_ []int32
 	return t.passed, decided
 }
 
-// pass returns the rows of sel whose first keys are not above the bar. sel may be t.passed.
+// pass returns the rows of sel whose leading keys do not exceed the cutoff. sel may be t.passed.
 func (t *topKOp) pass(b *columnar.Batch, sel []int32) ([]int32, error) {
 	t.scratch.Reset()
 	if err := t.first.Encode(&t.scratch, b.Cols, sel, b.Len, t.acct); err != nil {
 		return nil, err
 	}
 	t.passed = t.passed[:0]
-	limit := keyWord(t.bar, 0)
+	limit := keyWord(t.cutoff, 0)
 	for i := range t.scratch.ends {
-		if w := t.scratch.word(i, 0); w < limit || w == limit && bytes.Compare(t.scratch.Key(i), t.bar) <= 0 {
+		if w := t.scratch.word(i, 0); w < limit || w == limit && bytes.Compare(t.scratch.Key(i), t.cutoff) <= 0 {
 			t.passed = append(t.passed, int32(vec.RowAt(sel, i)))
 		}
 	}
 	return t.passed, nil
 }
 
-// setBar raises the threshold to a candidate that ranks k-th or later.
-func (t *topKOp) setBar(row int32) error {
+// setCutoff takes the threshold from a candidate that ranks k-th or later.
+func (t *topKOp) setCutoff(row int32) error {
 	t.store.Gather([]int32{row}, t.out.Cols)
 	t.scratch.Reset()
 	if err := t.coder.Encode(&t.scratch, t.out.Cols, nil, 1, t.acct); err != nil {
@@ -275,7 +273,7 @@ func (t *topKOp) setBar(row int32) error {
 	if err := t.first.Encode(&t.scratch, t.out.Cols, nil, 1, t.acct); err != nil {
 		return err
 	}
-	t.bar = append(t.bar[:0], t.scratch.Key(0)...)
+	t.cutoff = append(t.cutoff[:0], t.scratch.Key(0)...)
 	return nil
 }
 
@@ -305,9 +303,7 @@ func (t *topKOp) best(ctx context.Context, keys *Keys, positions []int32) ([]int
 	return positions, err
 }
 
-// prune sorts the candidates and keeps the best k. That the kept rows are then
-// in key order does not disturb ties: among equal keys it is still the order
-// of arrival.
+// prune sorts the candidates and keeps the best k. The sort is stable, so ties stay in order of arrival.
 func (t *topKOp) prune(ctx context.Context) error {
 	rows, err := Permutation(ctx, t.store, t.stored, t.acct)
 	if err != nil {
@@ -317,7 +313,7 @@ func (t *topKOp) prune(ctx context.Context) error {
 	if err := t.replace(rows[:min(len(rows), t.k)]); err != nil || len(rows) < t.k {
 		return err
 	}
-	return t.setBar(int32(t.k - 1))
+	return t.setCutoff(int32(t.k - 1))
 }
 
 // pruneBySample drops candidates without a sort. From a sample, it picks a row that somewhat more
@@ -352,22 +348,22 @@ func (t *topKOp) pruneBySample(ctx context.Context) error {
 	for at < len(sample)-1 && words[sample[at]] == last {
 		at++
 	}
-	bar, kept := sample[at], 0
+	cutoff, kept := sample[at], 0
 	for i, word := range words {
 		rows[kept] = int32(i)
-		kept += kernel.BoolToInt(word < words[bar])
+		kept += kernel.BoolToInt(word < words[cutoff])
 	}
 	if kept < t.k || kept > t.k+t.k/2 {
 		words, rows = mem.Free(t.acct, words), mem.Free(t.acct, rows)
 		return t.prune(ctx)
 	}
-	if err := t.setBar(bar); err != nil {
+	if err := t.setCutoff(cutoff); err != nil {
 		return err
 	}
 	return t.replace(rows[:kept])
 }
 
-// replace makes the candidates the given ones of the present ones.
+// replace keeps only the given candidates.
 func (t *topKOp) replace(rows []int32) error {
 	old := t.store
 	store, err := rowstore.New(t.input.Schema(), t.acct)

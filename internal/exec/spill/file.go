@@ -36,7 +36,7 @@ type File struct {
 	writer   *ipc.Writer
 	rows     int64
 	size     int64
-	failed   error        // of the disk or the limit, which the IPC writer would hide
+	failed   error        // a disk or quota error, which the IPC writer would hide
 	acct     *mem.Account // of the buffer
 }
 

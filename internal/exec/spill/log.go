@@ -19,8 +19,8 @@ import (
 	"skein/internal/exec/rowstore"
 )
 
-// A log that can spill keeps no more than one in rowLogShare bytes of any budget in memory,
-// so that the operators which read it have room, too.
+// A log that can spill keeps at most 1/rowLogShare of any budget in memory, to leave room for the operators that read
+// it.
 const rowLogShare = 4
 
 // Log is a list of batches that can be read repeatedly. It keeps batches in memory up to
@@ -35,7 +35,7 @@ type Log struct {
 	offset   int64 // end of file
 	entries  []LogEntry
 	memory   int64 // held by entries
-	most     int64 // that they may hold before more go to disk
+	most     int64 // memory limit, beyond which entries spill
 	rows     int64
 }
 
@@ -183,7 +183,6 @@ func (c *LogCursor) Release() {
 	}
 }
 
-// logReader reads the rows that a log has. Closing it leaves them there.
 type logReader struct {
 	LogCursor
 	next int

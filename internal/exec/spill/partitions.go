@@ -11,7 +11,6 @@ import (
 	"skein/internal/exec/rowstore"
 )
 
-// Limits of partitioning.
 const (
 	Fanout   = 16 // number of partitions
 	MaxDepth = 4  // most times that rows are partitioned
@@ -58,6 +57,6 @@ type Writer struct {
 	sels   [Fanout][]int32
 }
 
-// skewFactor is how much of a set one partition must have for another round of
-// partitioning to be pointless: its rows are mostly of one key.
+// skewFactor is the share of all rows in one partition at which repartitioning is pointless, because most have the same
+// key.
 const skewFactor = 0.9

@@ -132,7 +132,7 @@ func (c *windowCall) wholePartitions(p *partition, result *rowstore.Column) erro
 	return result.Append(&c.value, groups, len(groups))
 }
 
-// cumulates reports whether the call is a running total that its accumulator can carry on.
+// cumulates reports whether the call is a running total that its accumulator can compute incrementally.
 func (c *windowCall) cumulates() bool {
 	_, ok := c.state.(aggregate.Cumulative)
 	f := &c.frame.frame
@@ -224,8 +224,8 @@ func (c *windowCall) combineRows(ctx context.Context, p *partition, combine func
 	return nil
 }
 
-// running folds the rows by which a frame is larger than that of the row
-// before, and starts over where it is not.
+// running aggregates only the rows that a frame adds to the previous row's frame. It starts over if the frame is not an
+// extension of that one.
 func (c *windowCall) running(ctx context.Context, p *partition, result *rowstore.Column) error {
 	defer c.state.Free()
 	var last, spans []aggregate.Span

@@ -15,8 +15,8 @@ import (
 	"skein/planner"
 )
 
-// keyWatch finds the rows whose key differs from that of the row before.
-type keyWatch struct {
+// keyChangeDetector finds the rows whose key differs from that of the previous row.
+type keyChangeDetector struct {
 	coder *sorting.KeyEncoder
 	keys  sorting.Keys
 	last  []byte
@@ -27,7 +27,7 @@ type keyWatch struct {
 	ends  [2]int32
 }
 
-func newKeyWatch(schema *arrow.Schema, keys []planner.SortKey, acct *mem.Account) (*keyWatch, error) {
+func newKeyWatch(schema *arrow.Schema, keys []planner.SortKey, acct *mem.Account) (*keyChangeDetector, error) {
 	coder, err := sorting.NewKeyEncoder(schema, keys)
 	if err != nil {
 		return nil, err
@@ -36,11 +36,11 @@ func newKeyWatch(schema *arrow.Schema, keys []planner.SortKey, acct *mem.Account
 		dt := schema.Field(k.Column).Type
 		return vec.HasEncodedKey(dt) || dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO
 	})
-	return &keyWatch{coder: coder, acct: acct, plain: !encoded}, nil
+	return &keyChangeDetector{coder: coder, acct: acct, plain: !encoded}, nil
 }
 
 // mark raises the bounds of the rows that begin a new key to mark.
-func (k *keyWatch) mark(b *columnar.Batch, bounds []rowBound, mark rowBound) error {
+func (k *keyChangeDetector) mark(b *columnar.Batch, bounds []rowBound, mark rowBound) error {
 	sel, plain := b.Sel, k.plain && b.Sel == nil && b.Len > 2
 	if plain {
 		k.ends[1] = int32(b.Len - 1)
@@ -72,7 +72,7 @@ func (k *keyWatch) mark(b *columnar.Batch, bounds []rowBound, mark rowBound) err
 }
 
 // markColumn is mark for one key, and for all rows but the first.
-func (k *keyWatch) markColumn(v *columnar.Vector, bounds []rowBound, mark rowBound) {
+func (k *keyChangeDetector) markColumn(v *columnar.Vector, bounds []rowBound, mark rowBound) {
 	switch width := columnar.Width(v.Type); {
 	case v.Const:
 	case width == 0:

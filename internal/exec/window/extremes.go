@@ -59,8 +59,7 @@ func (k *extremeKeys) better(queue []int32, row int) int {
 	return n
 }
 
-// extremes keeps, while the frame moves on, the rows that are or may become its
-// smallest or greatest: each is better than all that come after it.
+// extremes computes a moving min or max with a monotonic queue, in which each row is better than all later ones.
 func (c *windowCall) extremes(ctx context.Context, p *partition, result *rowstore.Column) error {
 	var keys extremeKeys
 	defer func() { keys.keys.Free(c.acct); mem.Free(c.acct, keys.words) }()

@@ -103,9 +103,8 @@ func rowOffset(b planner.FrameBound, offset int64) int {
 	return int(min(offset, far))
 }
 
-// of returns rows [s, e) of the partition, the frame of row but for exclusion.
-// Both ends never move back as the row moves on. It moves p to the row's partition.
-// The caller asks for all rows in order.
+// of returns the frame [s, e) of row, before exclusion, and moves p to the row's partition. Neither end ever moves
+// backwards. The caller must ask for all rows in order.
 func (r *framer) of(p *partition, row int) (s, e int, err error) {
 	if p.seek(row); r.byRows {
 		s = min(max(row+r.from, p.lo), p.hi)
@@ -117,8 +116,8 @@ func (r *framer) of(p *partition, row int) (s, e int, err error) {
 	if e, err = r.bound(p, row, r.frame.End, r.end, true); err != nil {
 		return 0, 0, err
 	}
-	// A later time less a month, or a day across a clock change, can be an earlier time. As in
-	// PostgreSQL, the bound then waits.
+	// A later time minus a month, or minus a day across a clock change, can give an earlier time. As in PostgreSQL, the
+	// bound then stays where it is.
 	if row > p.lo {
 		s, e = max(s, r.last.Start), max(e, r.last.End)
 	}
@@ -126,8 +125,7 @@ func (r *framer) of(p *partition, row int) (s, e int, err error) {
 	return s, max(s, e), nil
 }
 
-// bound is the place of a bound: of its first row for a start, and after its
-// last one for an end.
+// bound returns the position of a frame bound: its first row for a start, and one past its last row for an end.
 func (r *framer) bound(p *partition, row int, b planner.FrameBound, offset int64, end bool) (int, error) {
 	switch b.Kind {
 	case planner.UnboundedPreceding:
@@ -157,7 +155,7 @@ func (r *framer) bound(p *partition, row int, b planner.FrameBound, offset int64
 	return int(p.peers[min(max(g, 0), groups)]), nil
 }
 
-// clamp makes a row number one of the partition's.
+// clamp limits a row number to the partition.
 func (p *partition) clamp(row int64, end bool) int {
 	if end {
 		row++
@@ -379,8 +377,8 @@ func (k rangeKey) plus(hi int64, lo uint64, sign int64) rangeKey {
 	return rangeKey{hi: sum, lo: sumLo}
 }
 
-// rangeBound finds the rows whose key differs from row's by at most an offset.
-// Rows with a NULL key have each other for frame.
+// rangeBound finds the rows whose key differs from row's by at most an offset. The frame of a row with a NULL key is
+// all such rows.
 func (r *framer) rangeBound(p *partition, row int, b planner.FrameBound, end bool) (int, error) {
 	k, err := r.load(p)
 	if err != nil {
@@ -406,7 +404,7 @@ func (r *framer) rangeBound(p *partition, row int, b planner.FrameBound, end boo
 			limit.f = math.Inf(-1)
 		}
 	}
-	if r.typ.ID() != arrow.DECIMAL128 && limit.hi == sign*infiniteKey && k.keys[row-p.lo].hi == -limit.hi { // and every time
+	if r.typ.ID() != arrow.DECIMAL128 && limit.hi == sign*infiniteKey && k.keys[row-p.lo].hi == -limit.hi { // likewise for times
 		if limit.hi = infiniteKey; end == r.descending {
 			limit.hi = -infiniteKey
 		}

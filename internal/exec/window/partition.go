@@ -31,7 +31,7 @@ func (p *partition) advance(row int) {
 	p.peers, p.group, p.keys.keys = p.peers[:0], p.group[:0], p.keys.keys[:0]
 }
 
-// free gives back what was made on demand.
+// free releases the lazily built arrays.
 func (p *partition) free() {
 	p.group, p.peers, p.keys.keys = mem.Free(p.w.acct, p.group), mem.Free(p.w.acct, p.peers), mem.Free(p.w.acct, p.keys.keys)
 }
@@ -65,7 +65,7 @@ func (p *partition) groups() error {
 	return nil
 }
 
-// peersOf are the first peer of a row and the one after the last.
+// peersOf returns the half-open range of a row's peers.
 func (p *partition) peersOf(row int) (int, int, error) {
 	if err := p.groups(); err != nil {
 		return 0, 0, err

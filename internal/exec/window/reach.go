@@ -5,10 +5,10 @@ import (
 	"skein/planner"
 )
 
-// reach says which rows around a row the functions of a window read.
+// reach describes how far a window's functions look behind and ahead of the current row.
 type reach struct {
-	// bounded means that these are at most so many rows before and after it. What a function
-	// needs of earlier rows, it carries from batch to batch.
+	// bounded means that they read a fixed number of rows before and after it. State from earlier rows is carried from
+	// batch to batch.
 	bounded       bool
 	before, after int
 	// cut is the least boundary at which the rows may be divided into batches.

@@ -18,13 +18,12 @@ import (
 	"skein/planner"
 )
 
-// topNOp drops rows that cannot be among the first n of their window partition, before the
-// sort. It keeps the scores of each partition's n best rows so far, and stores the rows that
-// reach the last of them. At the end it emits those that still do, in order of arrival.
+// topNOp runs before a window's sort, and drops rows that cannot be among the first n of their partition. It tracks
+// each partition's n best scores, and stores the rows that score at least the n-th. At the end it emits those that
+// still qualify, in order of arrival.
 //
-// When memory runs out it emits early and starts afresh. It passes all further rows on if that
-// has removed few. With very many small partitions, sorting all rows costs less than its table.
-// It then passes rows on for as long as the query has plenty of memory.
+// When memory runs out it flushes and restarts, and passes all further rows through if it has removed few. With very
+// many small partitions, sorting all rows is cheaper, so it passes rows through while the query has plenty of memory.
 type topNOp struct {
 	input  operator.Operator
 	scorer scorer
@@ -39,21 +38,20 @@ type topNOp struct {
 	// lets the sort see that they are in order.
 	cuts []int
 
-	seen    int   // rows read since the last start
-	compact int64 // size of the store at which it is next compacted
-	at      int   // the next candidate to emit; -1 while rows are read
-	emitted int
-	held    *columnar.Batch // found no room, and follows the candidates
-	ended   bool
-	passes  bool
-	rests   bool // passes rows on while memory is plentiful
+	seen      int   // rows read since the last start
+	compact   int64 // size of the store at which it is next compacted
+	at        int   // the next candidate to emit; -1 while rows are read
+	emitted   int
+	held      *columnar.Batch // found no room, and follows the candidates
+	ended     bool
+	passes    bool
+	bypassing bool // rows pass through while memory is plentiful
 
 	places, sel, zeros []int32
 	view, out          columnar.Batch
 }
 
-// NewTopN returns an operator for the input of a window, of which only the rows with a value of
-// rank up to n are needed.
+// NewTopN returns a prefilter for the input of a window, of which only the rows with rank up to n are needed.
 func NewTopN(input operator.Operator, op *planner.WindowOp, rank planner.WindowFunc, n int64, budget *mem.Budget) (operator.Operator, error) {
 	in, columns := input.Schema(), slices.Clone(op.PartitionBy)
 	var keys []planner.SortKey
@@ -117,17 +115,17 @@ func (t *topNOp) Next(ctx context.Context) (*columnar.Batch, error) {
 				return &t.out, nil
 			}
 		case t.at >= 0:
-			t.startAfresh()
+			t.restart()
 		case t.held != nil:
 			b := t.held
 			t.held = nil
 			return b, nil
 		case t.ended:
 			return nil, nil
-		case t.passes || t.rests && t.hasRoom():
+		case t.passes || t.bypassing && t.hasRoom():
 			return t.input.Next(ctx)
 		default:
-			t.rests = false
+			t.bypassing = false
 			if err := t.read(ctx); err != nil {
 				return nil, err
 			}
@@ -141,13 +139,13 @@ func (t *topNOp) hasRoom() bool {
 	return mem.Headroom(budget) > mem.Limit(budget)/8*7
 }
 
-func (t *topNOp) startAfresh() {
+func (t *topNOp) restart() {
 	if t.groups != nil {
 		t.groups.Reset()
 	}
 	t.store.Free()
 	t.best, t.ids = mem.Free(t.acct, t.best), mem.Free(t.acct, t.ids)
-	t.passes = !t.rests && 2*t.emitted >= t.seen
+	t.passes = !t.bypassing && 2*t.emitted >= t.seen
 	t.at, t.seen, t.emitted, t.compact, t.cuts = -1, 0, 0, 0, nil
 }
 
@@ -170,9 +168,9 @@ func (t *topNOp) read(ctx context.Context) error {
 		return err
 	}
 	t.seen += b.Rows()
-	t.rests = t.groups != nil && t.groups.Len() >= threshold.TopNPartitions.Int() && 3*min(t.groups.Len()*t.n, t.store.Len()) >= 2*t.seen && t.hasRoom()
+	t.bypassing = t.groups != nil && t.groups.Len() >= threshold.TopNPartitions.Int() && 3*min(t.groups.Len()*t.n, t.store.Len()) >= 2*t.seen && t.hasRoom()
 	// Rows that tie are all candidates, so only a share of the budget is spent on them.
-	if t.rests || len(t.best) > threshold.TopNScoreWords.Int() || t.acct.Held() > mem.Limit(mem.BudgetOf(t.acct))/8 {
+	if t.bypassing || len(t.best) > threshold.TopNScoreWords.Int() || t.acct.Held() > mem.Limit(mem.BudgetOf(t.acct))/8 {
 		t.at = 0
 	} else if t.store.Len() > 2*len(t.best)/t.scorer.width && t.store.Held() > max(t.compact, int64(threshold.TopNCompactBytes.Int())) {
 		return t.dropLosers()

@@ -21,13 +21,12 @@ import (
 	"skein/planner"
 )
 
-// windowOp computes window functions. Its input is sorted by partition and
-// order keys; it gathers whole partitions, as many as make a good batch, and
-// emits them in that order. A partition that does not fit in memory overflows
-// to mapped files, column by column.
+// windowOp computes window functions over input that is sorted by partition and order keys. It buffers about a batch of
+// whole partitions, and emits them in order. A partition that does not fit in memory overflows to mapped files, column
+// by column.
 //
-// If all functions have a reach, it needs no whole partitions. It then computes a batch at
-// a time, and keeps only the rows that the next batch can reach.
+// If all functions have a bounded reach, it streams instead: it computes a batch at a time, and keeps only the rows
+// that the next batch can read.
 type windowOp struct {
 	input  operator.Operator // sorted
 	op     *planner.WindowOp
@@ -37,8 +36,8 @@ type windowOp struct {
 
 	store    *rowstore.Store
 	bounds   []rowBound // by stored row
-	parts    *keyWatch
-	peers    *keyWatch
+	parts    *keyChangeDetector
+	peers    *keyChangeDetector
 	ended    bool
 	closed   bool
 	spare    *rowstore.Store // empty; takes the place of store
@@ -215,7 +214,7 @@ func (w *windowOp) emit() *columnar.Batch {
 	return &w.out
 }
 
-// dropReady forgets the rows that have been emitted and that no later row can reach.
+// dropReady discards the emitted rows that no later row can read.
 func (w *windowOp) dropReady() error {
 	if w.ready == 0 {
 		return nil

@@ -13,11 +13,11 @@ import (
 	"skein/planner"
 )
 
-// This file is the final pass of a join, which emits the build rows that are chosen by whether they
-// have a match. It begins when the probe inputs of all parts have ended.
+// This file implements the final pass of a join, which emits the build rows that are selected by whether they matched.
+// It begins when the probe inputs of all parts have ended.
 
-// endProbe follows the end of the part's probe input. The last part makes the final pass. If that
-// is long, the others wait to share it.
+// endProbe is called when the part's probe input ends. The last part runs the final pass. If that pass is long, the
+// other parts wait and share it.
 func (j *joinOp) endProbe() {
 	j.shareHits()
 	j.ended = true
@@ -25,7 +25,7 @@ func (j *joinOp) endProbe() {
 	case !j.spec.markBuild:
 		j.phase = joinDone
 	case last:
-		j.phase = joinTail
+		j.phase = joinFinalPass
 	case j.build.store.Len() >= threshold.ParallelBuildRows.Int():
 		j.phase = joinWait
 	default:
@@ -48,24 +48,24 @@ func (j *joinOp) shareHits() {
 
 func (j *joinOp) awaitTail(ctx context.Context) error {
 	err := j.build.waitFor(ctx, j.build.probed)
-	if j.phase = joinTail; err != nil || j.build.abandoned {
+	if j.phase = joinFinalPass; err != nil || j.build.abandoned {
 		j.phase = joinDone
 	}
 	return err
 }
 
-// tail emits the next rows of the final pass.
-func (j *joinOp) tail() *columnar.Batch {
+// finalPass emits the next rows of the final pass.
+func (j *joinOp) finalPass() *columnar.Batch {
 	side := j.build
-	if !j.chooseTail() {
+	if !j.chooseFinalRows() {
 		j.phase = joinDone
 		return nil
 	}
 	if n := len(rowstore.BatchRows(side.store.Cols, j.rest)); n < len(j.rest) {
-		j.tailAt, j.rest = j.rest[n], j.rest[:n]
+		j.finalAt, j.rest = j.rest[n], j.rest[:n]
 	}
 	if j.spec.nearest != nil {
-		return j.tailNearest()
+		return j.finalPassNearest()
 	}
 	build := j.out.gatherBuild(side.store, j.rest)
 	switch {
@@ -74,39 +74,39 @@ func (j *joinOp) tail() *columnar.Batch {
 	case j.spec.kind != planner.MarkJoin:
 		return j.out.emit(nil, build, len(j.rest), nil)
 	}
-	return j.tailMarks()
+	return j.finalPassMarks()
 }
 
-// tailBatches is how many batches of build rows a part takes at a time.
-const tailBatches = 8
+// finalPassBatches is how many batches of build rows a part takes at a time.
+const finalPassBatches = 8
 
-// chooseTail puts the next rows of the final pass into j.rest, and reports whether there are any.
-func (j *joinOp) chooseTail() bool {
+// chooseFinalRows puts the next rows of the final pass into j.rest, and reports whether there are any.
+func (j *joinOp) chooseFinalRows() bool {
 	side, n := j.build, 0
 	all, want := j.spec.kind == planner.MarkJoin, uint32(kernel.BoolToInt(j.spec.kind == planner.SemiJoin))
 	rest := vec.Resize(j.rest, j.batchRows)
 	for n == 0 {
-		if j.tailAt == j.tailEnd {
-			share, rows := int64(tailBatches*j.batchRows), int64(side.store.Len())
+		if j.finalAt == j.finalEnd {
+			share, rows := int64(finalPassBatches*j.batchRows), int64(side.store.Len())
 			end := side.taken.Add(share)
 			if end-share >= rows {
 				return false
 			}
-			j.tailAt, j.tailEnd = int32(end-share), int32(min(end, rows))
+			j.finalAt, j.finalEnd = int32(end-share), int32(min(end, rows))
 		}
-		row, hits := j.tailAt, side.hits
-		for ; row < j.tailEnd && n < len(rest); row++ {
+		row, hits := j.finalAt, side.hits
+		for ; row < j.finalEnd && n < len(rest); row++ {
 			rest[n] = row
 			n += kernel.BoolToInt(hits[row>>5]>>(row&31)&1 == want) | kernel.BoolToInt(all)
 		}
-		j.tailAt = row
+		j.finalAt = row
 	}
 	j.rest = rest[:n]
 	return true
 }
 
-// tailMarks adds the marks to the build rows of the final pass.
-func (j *joinOp) tailMarks() *columnar.Batch {
+// finalPassMarks adds the marks to the build rows of the final pass.
+func (j *joinOp) finalPassMarks() *columnar.Batch {
 	side := j.build
 	v := j.out.resetMark(len(j.rest))
 	simple := j.nullable == nil && len(j.spec.strictBuild) > 0 && side.probedRows.Load()
