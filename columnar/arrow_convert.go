@@ -469,7 +469,7 @@ func CheckTime(v *Vector) error {
 	}
 	for i, x := range Values[int64](v) {
 		if (x < 0 || x > maxTime) && !v.IsNull(i) {
-			return sqlstate.New(sqlstate.DatetimeOverflow, "row %d holds %d us, which is no time of day", i, x)
+			return sqlstate.New(sqlstate.DatetimeOverflow, "row %d holds %d us, which is not a valid time of day", i, x)
 		}
 	}
 	return nil

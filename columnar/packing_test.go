@@ -9,8 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 )
 
-// Integers that fit a packing come back, at both ends of their type, too; those that do
-// not are noticed.
+// Integers that fit a packing round-trip, also at the limits of their type. Pack reports those that do not fit.
 func TestPack(t *testing.T) {
 	testPack(t, int64(math.MinInt64), int64(math.MaxInt64), []int{1, 2, 4})
 	testPack(t, int32(math.MinInt32), int32(math.MaxInt32), []int{1, 2})
@@ -47,8 +46,8 @@ func testPack[T int32 | int64](t *testing.T, lowest, highest T, widths []int) {
 	}
 }
 
-// Rows of a packed batch come in slices, and columns that one batch has packed and the
-// next one has not do not share memory with either.
+// A packed batch is read in slices. A column that is packed in one batch and not in the next shares no memory between
+// them.
 func TestUnpacker(t *testing.T) {
 	const rows = 1000
 	random := rand.New(rand.NewPCG(3, 4))

@@ -185,7 +185,7 @@ func (a *Authority) verify(subject, pull string, envelope []byte) (*Claims, erro
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the authorization of user %q is for %s, not for %s", c.User, c.Subject, subject)
 	}
 	if c.Pull != pull {
-		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the authorization of user %q for %s is not for this: it is good for the exchange %q, where %q is needed",
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the authorization of user %q for %s is valid for the exchange %q, not for %q",
 			c.User, c.Subject, c.Pull, pull).WithHint("Fetch each endpoint with its own ticket.")
 	}
 	return c, nil
@@ -215,7 +215,7 @@ func (a *Authority) Open(envelope []byte) (*Claims, error) {
 		return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request's authorization cannot be read: %w", err)
 	}
 	if len(m.ProtoReflect().GetUnknown()) > 0 {
-		return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request's authorization claims what this release does not know")
+		return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request's authorization has claims that this release does not support")
 	}
 	c := &Claims{User: m.GetUser(), Roles: m.GetRoles(), Subject: m.GetSubject(), Expires: time.UnixMilli(m.GetExpiresUnixMillis()), Pull: m.GetPull()}
 	if c.Coverage = decodeCoverage(m.GetCoverage()); len(m.GetNeeds()) > 0 {
@@ -243,7 +243,7 @@ func (a *Authority) secret(id uint64) ([]byte, error) {
 			continue
 		}
 		if !k.ValidAt(a.now().Add(-skew)) {
-			return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the authorization is signed with key %d, which was replaced and has run out", id).
+			return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the authorization is signed with key %d, which was replaced and has expired", id).
 				WithHint("Run the statement again.")
 		}
 		return k.Secret, nil

@@ -178,8 +178,7 @@ func BenchmarkAuthority(b *testing.B) {
 	})
 }
 
-// A key that was replaced checks what was signed with it until it runs out, a
-// little later for clocks that are behind.
+// A replaced key verifies its signatures until it expires, plus the allowed clock skew.
 func TestReplacedKeysRunOut(t *testing.T) {
 	now := time.Now()
 	keys := []catalog.SigningKey{

@@ -231,7 +231,7 @@ func (c *Conn) markUnavailable(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil || wire.IsRefusal(err) || wire.ReasonOf(err) == wire.Unavailable {
 		return err
 	}
-	return wire.WithReason(wire.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s gave no answer that can be read: %w", c.address, err))
+	return wire.WithReason(wire.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s sent no readable response: %w", c.address, err))
 }
 
 func (c *Conn) exchange(ctx context.Context, action string, body []byte, response proto.Message) error {

@@ -447,7 +447,7 @@ func testActions(t *testing.T, serve serving) {
 	if _, err := conn.Meta(ctx, "create_table", nil, nil); sqlstate.CodeOf(err) != sqlstate.DuplicateTable || flightproto.ReasonOf(err) != flightproto.NoReason {
 		t.Errorf("meta: %v", err)
 	}
-	// What was asked for may have been done, which an error of any other kind would deny.
+	// The outcome is ambiguous, and any other kind of error would claim that the request was not applied.
 	for _, command := range []string{"silent", "twice", "garbage", "reset"} {
 		if _, err := conn.Meta(ctx, command, nil, nil); sqlstate.CodeOf(err) != sqlstate.ConnectionFailure || flightproto.ReasonOf(err) != flightproto.Unavailable {
 			t.Errorf("%s: %v", command, err)
@@ -492,8 +492,7 @@ func TestPool(t *testing.T) {
 	}
 }
 
-// A stream that ends before it has brought anything, though it looks well, is a broken
-// connection to whoever reads it, and may be asked for again.
+// A stream that ends cleanly before its first message counts as a broken connection, and may be retried.
 func TestEmptyStreamsAreBroken(t *testing.T) { overBoth(t, testEmptyStreamsAreBroken) }
 
 func testEmptyStreamsAreBroken(t *testing.T, serve serving) {

@@ -51,7 +51,7 @@ func ExchangeStream(x *planner.Exchange, sent []byte) (*StreamSchema, error) {
 		same = arrow.TypeEqual(schema.Field(i).Type, coltype.StorageType(x.Schema.Field(i).Type))
 	}
 	if !same {
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the stream of exchange %d is to be of %s, its rows are of %s", x.ID, schema, x.Schema)
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the stream of exchange %d is declared as %s, but its rows are %s", x.ID, schema, x.Schema)
 	}
 	return NewStreamSchema(schema), nil
 }

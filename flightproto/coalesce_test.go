@@ -18,8 +18,7 @@ import (
 	"skein/internal/exec/vectest"
 )
 
-// Whatever the sizes of the batches, the same rows come in the same order, in
-// few messages, and the first ones at once.
+// For any batch sizes, the same rows arrive in order, in few messages, and the first rows without delay.
 func TestSmallBatchesAreGathered(t *testing.T) {
 	schema := arrow.NewSchema([]arrow.Field{{Name: "a", Type: arrow.PrimitiveTypes.Int64}, {Name: "b", Type: arrow.BinaryTypes.String}}, nil)
 	rapid.Check(t, func(t *rapid.T) {

@@ -11,8 +11,7 @@ import (
 	"skein/columnar"
 )
 
-// Texts come as they were sent, whatever dictionaries they have from batch to
-// batch, and keep theirs where it is worth sending, even if their owner uses the
+// Text round-trips under changing dictionaries, and stays encoded where that pays, even if the producer reuses its
 // memory for the next batch.
 func TestDictionariesAreSent(t *testing.T) {
 	schema := arrow.NewSchema([]arrow.Field{
@@ -128,7 +127,7 @@ func anyText(t *rapid.T, dt arrow.DataType, n int) *columnar.Vector {
 			}
 			columnar.ClearBit(v.Valid, i)
 			if v.Codes != nil {
-				v.Codes[i] = 99 // of NULLs nothing is promised
+				v.Codes[i] = 99 // the code of a NULL is unspecified
 			}
 		}
 	}

@@ -21,9 +21,8 @@ import (
 	"skein/planner"
 )
 
-// fuzzMessage feeds arbitrary bytes to Decode, as they are and as the body of a good
-// frame, for a spoilt one hardly ever gets past its checksum. Messages that are accepted
-// go to check, if there is one.
+// fuzzMessage feeds arbitrary bytes to Decode, both raw and as the body of a valid frame, because random frames rarely
+// pass the checksum. Accepted messages go to check, if it is not nil.
 func fuzzMessage(f *testing.F, limit int, check func(*testing.T, proto.Message), samples ...proto.Message) {
 	kind := samples[0].ProtoReflect()
 	for _, m := range samples {
@@ -257,9 +256,8 @@ func FuzzParameters(f *testing.F) {
 	})
 }
 
-// FuzzEnvelope feeds arbitrary envelopes and tickets, which clients may hold: as they
-// are, only what was signed is good, and for its own exchange. Claims under a right
-// signature may be refused, but are read without harm.
+// FuzzEnvelope feeds arbitrary envelopes and tickets, which clients may hold. Only a signed one is accepted, and only
+// for its own exchange. Arbitrary claims under a valid signature must decode safely.
 func FuzzEnvelope(f *testing.F) {
 	now := time.Unix(1_800_000_000, 0)
 	a := authorityAt(now, "", 1)

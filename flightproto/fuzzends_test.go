@@ -17,8 +17,7 @@ import (
 	"skein/sqlstate"
 )
 
-// FuzzStatus feeds arbitrary statuses, as a worker's or of any server, to what restores
-// the error behind one: that has a SQLSTATE, and is the same once it was passed on.
+// FuzzStatus feeds arbitrary statuses to FromStatus. The error must have a SQLSTATE, and survive another round trip.
 func FuzzStatus(f *testing.F) {
 	for _, err := range []error{
 		WithReason(StaleMetadata, sqlstate.New(sqlstate.SerializationFailure, "changed").WithHint("Again.")),
@@ -37,7 +36,7 @@ func FuzzStatus(f *testing.F) {
 		}
 		got := FromStatus(grpcstatus.ErrorProto(sent))
 		if got == nil {
-			return // it says that all is well
+			return // the status is OK
 		}
 		code := sqlstate.CodeOf(got)
 		if len(code) != 5 {
@@ -49,8 +48,7 @@ func FuzzStatus(f *testing.F) {
 	})
 }
 
-// FuzzFrequentValues feeds arbitrary texts as frequent values: those that are taken say
-// the same when they are written again.
+// FuzzFrequentValues feeds arbitrary text as frequent values. Accepted input must round-trip.
 func FuzzFrequentValues(f *testing.F) {
 	text, err := FrequentValues{{Key: []byte("often"), Rows: 1 << 40}, {Rows: 1}}.MarshalText()
 	if err != nil {
@@ -73,8 +71,8 @@ func FuzzFrequentValues(f *testing.F) {
 	})
 }
 
-// FuzzTrailers feeds arbitrary trailers to the reader of a stream, whose end is only
-// what its sender says of the same messages.
+// FuzzTrailers feeds arbitrary trailers to a stream's reader. Only the sender's tally of the same messages may end the
+// stream.
 func FuzzTrailers(f *testing.F) {
 	came := tally{messages: 3, bytes: 500, headers: 0xabcd}
 	f.Add(came.trailer()[endTrailer][0], ClockTrailer(7)[clockTrailer][0])
@@ -90,8 +88,8 @@ func FuzzTrailers(f *testing.F) {
 	})
 }
 
-// FuzzUploadEnd ends a write with arbitrary bytes, as they are and as the body of a good
-// frame: it is over only with what its sender says of the same messages.
+// FuzzUploadEnd ends an upload with arbitrary bytes, both raw and as the body of a valid frame. Only the sender's tally
+// of the same messages may complete it.
 func FuzzUploadEnd(f *testing.F) {
 	rows := &flight.FlightData{DataHeader: []byte("header"), DataBody: []byte("body")}
 	var came tally
@@ -129,8 +127,8 @@ func framedAs(t testing.TB, body []byte) []byte {
 	return raw
 }
 
-// FuzzPullEnd feeds arbitrary ends to a pull that had no rows: one without a failure is
-// over only if it says so of the same query and schema.
+// FuzzPullEnd feeds arbitrary end markers to an empty pull. It succeeds only if the marker names the same query and
+// schema.
 func FuzzPullEnd(f *testing.F) {
 	schema := NewStreamSchema(forwardSchema)
 	for _, failure := range []error{nil, WithReason(TabletMoved, sqlstate.New(sqlstate.ConnectionFailure, "moved"))} {
@@ -148,7 +146,7 @@ func FuzzPullEnd(f *testing.F) {
 		}
 		f.Add(body)
 	}
-	f.Add([]byte("\x0a\x01q\x3a\x02\x08\x00")) // a failure whose code says that all is well
+	f.Add([]byte("\x0a\x01q\x3a\x02\x08\x00")) // a failure with the code OK
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		for _, end := range [][]byte{raw, framedAs(t, raw)} {
 			message, err := proto.Marshal(&flight.FlightData{AppMetadata: end})

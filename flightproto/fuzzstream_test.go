@@ -16,7 +16,7 @@ import (
 	"skein/planner"
 )
 
-// mostAllocated is what reading a small message may take, whatever it says.
+// mostAllocated bounds the memory for reading a small message, whatever sizes it declares.
 const mostAllocated = 64 << 20
 
 // FuzzExchangeStream feeds arbitrary schemas to a worker that is to send rows in them:
@@ -58,9 +58,8 @@ func packedStream(t testing.TB, schema *arrow.Schema) []*flight.FlightData {
 	return to.sent
 }
 
-// FuzzBatchReader feeds arbitrary messages to the reader of streams that may be packed,
-// at their beginning, behind the schema and behind the dictionary. It may refuse them or
-// make something of them, in little memory.
+// FuzzBatchReader feeds arbitrary messages to the reader of packed streams: first, after the schema, and after the
+// dictionary. It may reject or decode them, but must use little memory.
 func FuzzBatchReader(f *testing.F) {
 	schema := arrow.NewSchema([]arrow.Field{{Name: "a", Type: arrow.PrimitiveTypes.Int64}, {Name: "b", Type: arrow.BinaryTypes.String}}, nil)
 	sound := packedStream(f, schema)

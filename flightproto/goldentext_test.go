@@ -15,8 +15,8 @@ import (
 	"skein/flightproto"
 )
 
-// TestTextsGolden has the texts by which nodes understand each other beside messages. A
-// reason under another name, say, would end what other releases try again.
+// TestTextsGolden pins the strings of the protocol. For example, renaming a reason would stop other releases from
+// retrying.
 func TestTextsGolden(t *testing.T) {
 	var out strings.Builder
 	list := func(kind string, texts ...string) {

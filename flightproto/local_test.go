@@ -20,7 +20,7 @@ import (
 	"skein/sqlstate"
 )
 
-// calls counts what a Local tells of its calls.
+// calls counts the events that a Local reports to its stats handler.
 type calls struct {
 	mu             sync.Mutex
 	begun          []string
@@ -69,7 +69,7 @@ func serveLocal(t *testing.T, p flight.FlightServer) *flightproto.Conn {
 
 type contextKey struct{}
 
-// What is the caller's stays there, but for its deadline, and calls are told.
+// The handler gets the caller's deadline but none of its context values, and calls are reported.
 func TestLocalCallsAreLikeThoseOfANetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		told := &calls{}

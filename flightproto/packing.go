@@ -102,7 +102,7 @@ func integersOf[T int32 | int64](buffer []byte) ([]T, bool) {
 }
 
 func damagedPacking() error {
-	return sqlstate.New(sqlstate.ProtocolViolation, "a message of rows between workers is not packed as it should be")
+	return sqlstate.New(sqlstate.ProtocolViolation, "a packed message of rows between workers is malformed")
 }
 
 // errLong says that a record is too long for one message.

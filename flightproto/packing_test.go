@@ -25,8 +25,7 @@ func unpackAll(packed []byte, size uint64) ([]byte, error) {
 	return u.body, err
 }
 
-// Whatever a buffer holds comes back, and what is cut or changed does not come as
-// something longer than it says.
+// Any buffer round-trips, and a truncated or damaged one never unpacks to more than its declared size.
 func TestPackingRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		packed := packer{tries: true}
@@ -280,7 +279,7 @@ func testPackedColumns(t *testing.T, batch *columnar.PackedBatch, packs bool, sa
 	return in.ReceivedBytes()
 }
 
-// What a message says about its rows is told with the last of them.
+// A message's metadata is returned with its last rows.
 func TestMetadataComesWithTheLastRows(t *testing.T) {
 	schema := arrow.NewSchema([]arrow.Field{{Name: "a", Type: arrow.PrimitiveTypes.Int64}}, nil)
 	to := &messageStream{}

@@ -23,8 +23,8 @@ type pulled struct {
 
 func (p *pulled) DoExchange(s flight.FlightService_DoExchangeServer) error { return p.exchange(s) }
 
-// A session that its worker has ended for being idle is replaced by another one,
-// once; a new one that ends without an answer is an error.
+// A pull is retried once on a new session if the worker has closed the idle one. A new session that ends without a
+// response is an error.
 func TestPullsOutliveTheirSession(t *testing.T) { overBoth(t, testPullsOutliveTheirSession) }
 
 func testPullsOutliveTheirSession(t *testing.T, serve serving) {
@@ -73,8 +73,7 @@ func testPullsOutliveTheirSession(t *testing.T, serve serving) {
 	}
 }
 
-// prompt runs a test that counts on sessions not being idle for long, again if it took
-// so long that they may have been.
+// prompt runs a test that needs its sessions not to time out, and repeats it if it ran so slowly that they may have.
 func prompt(t *testing.T, test func() error) {
 	t.Helper()
 	for {

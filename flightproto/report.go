@@ -138,7 +138,7 @@ func (c *Conn) Progress(ctx context.Context, queryID string, authorization []byt
 		return ScanProgress{}, err
 	}
 	if p.GetBlocksDone() > p.GetBlocks() {
-		return ScanProgress{}, wire.Malformed("%d of %d blocks are said to be read", p.GetBlocksDone(), p.GetBlocks())
+		return ScanProgress{}, wire.Malformed("progress reports %d of %d blocks read", p.GetBlocksDone(), p.GetBlocks())
 	}
 	return ScanProgress{Scans: p.GetScans(), Blocks: p.GetBlocks(), Done: p.GetBlocksDone(), Fragments: uint64(p.GetFragments())}, nil
 }

@@ -21,7 +21,7 @@ func ReadSchema(sent []byte) (*arrow.Schema, error) {
 	}
 	size := binary.LittleEndian.Uint32(sent[4:])
 	if uint64(size) > uint64(len(sent)-prefix) {
-		return nil, wire.Malformed("a schema is said to have %d bytes, there are %d", size, len(sent)-prefix)
+		return nil, wire.Malformed("a schema declares %d bytes, but has %d", size, len(sent)-prefix)
 	}
 	return schemaOf(sent[prefix : prefix+size])
 }

@@ -70,7 +70,7 @@ func (u *upload) Recv() (*flight.FlightData, error) {
 	case err != nil:
 		return nil, err
 	case u.over:
-		return nil, wire.Malformed("a write goes on behind its end")
+		return nil, wire.Malformed("a write continues after its end marker")
 	case len(m.GetDataHeader()) > 0:
 		u.came.addData(m)
 		if err := u.runs.add(m.GetAppMetadata()); err != nil {

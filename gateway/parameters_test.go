@@ -46,7 +46,7 @@ func TestParametersAreChecked(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := put.Recv(); err == nil || !strings.Contains(err.Error(), "no Arrow IPC message") {
+	if _, err := put.Recv(); err == nil || !strings.Contains(err.Error(), "not a valid Arrow IPC message") {
 		t.Errorf("a damaged message of parameters: %v", err)
 	}
 }

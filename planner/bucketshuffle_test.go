@@ -12,9 +12,8 @@ import (
 	"skein/planner/internal/plantest"
 )
 
-// followers lists which tables' rows follow the tablets of which, with the kind of
-// the join, once per plan.
-func followers(p *Plan) []string {
+// bucketShuffles lists the bucket shuffles of a plan: the table that moves, the table that stays, and the kind of join.
+func bucketShuffles(p *Plan) []string {
 	var out []string
 	for _, x := range p.Exchanges {
 		if x.Buckets == 0 {
@@ -58,7 +57,7 @@ func TestRowsFollowTablets(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		root Node
-		want []string // followers
+		want []string // the result of bucketShuffles
 		meet JoinStrategy
 	}{
 		{"a side that would be copied", as(InnerJoin, "big", "mid", "b1", "m2"), []string{"mid after big, inner"}, Repartition},
@@ -76,15 +75,15 @@ func TestRowsFollowTablets(t *testing.T) {
 		{"one tablet", as(LeftJoin, "single", "big", "u1", "b2"), nil, Repartition},
 	} {
 		plan := mustDistribute(t, w, c.root)
-		if got := followers(plan); !slices.Equal(got, c.want) || strategies(plan)[0] != c.meet {
+		if got := bucketShuffles(plan); !slices.Equal(got, c.want) || strategies(plan)[0] != c.meet {
 			t.Errorf("%s: %q by %s, expected %q by %s\n%s", c.name, got, strategies(plan)[0], c.want, c.meet, Explain(plan))
 		}
 	}
 }
 
-// TestFollowersStayWithTheirKeys joins and groups by the keys by which rows have
-// followed others: nothing moves again but groups to the gateway.
-func TestFollowersStayWithTheirKeys(t *testing.T) {
+// TestBucketShuffleKeepsPartitioning joins and groups by the keys of an earlier bucket shuffle. Only the final groups
+// move again, to the gateway.
+func TestBucketShuffleKeepsPartitioning(t *testing.T) {
 	w := colocationWorld(t)
 	w.Stats[w.Tables["x"].ID] = TableStats{Rows: 500, Bytes: 8 * plantest.MiB}
 	followed := plantest.Join(w.Scan("o"), w.Scan("x"), "ok", "xv")
@@ -139,18 +138,18 @@ func TestBucketOwners(t *testing.T) {
 	}
 }
 
-// TestFollowingKeepsResults compares joins of every kind whose rows follow tablets,
-// some of them left out for a condition, with the same ones of whole tables.
-func TestFollowingKeepsResults(t *testing.T) {
+// TestBucketShuffleKeepsResults compares bucket shuffles of every join kind, some with pruned tablets, with the same
+// joins of whole tables.
+func TestBucketShuffleKeepsResults(t *testing.T) {
 	for _, kind := range []JoinKind{InnerJoin, LeftJoin, RightJoin, FullJoin, SemiJoin, AntiJoin, MarkJoin, SingleJoin} {
 		t.Run(string(kind), func(t *testing.T) {
-			found := map[bool]int{} // whether tablets were left out
+			found := map[bool]int{} // by whether tablets were pruned
 			for round := 0; round == 0 || round < 20 && (found[false] == 0 || found[true] == 0); round++ {
 				rapid.Check(t, func(rt *rapid.T) {
 					w, db := randomWorld(rt, t)
-					root := followingJoinOf(rt, w, kind)
+					root := bucketShuffleOf(rt, w, kind)
 					plan := mustDistributeWith(t, w, root, Options{})
-					if len(followers(plan)) > 0 {
+					if len(bucketShuffles(plan)) > 0 {
 						found[strings.Contains(Explain(plan), "part 1/2 by tablet")]++
 					}
 					if got, want := canonical(evalPlan(t, plan, db)), canonical(evalNode(root, db)); got != want {
@@ -165,9 +164,8 @@ func TestFollowingKeepsResults(t *testing.T) {
 	}
 }
 
-// followingJoinOf joins two of the tables of randomWorld by the partition column of
-// one, of which a condition may leave tablets out.
-func followingJoinOf(t *rapid.T, w *plantest.Catalog, kind JoinKind) Node {
+// bucketShuffleOf joins two tables of randomWorld on the partition column of one, whose tablets a condition may prune.
+func bucketShuffleOf(t *rapid.T, w *plantest.Catalog, kind JoinKind) Node {
 	scan := w.Scan("a")
 	if rapid.Bool().Draw(t, "some tablets") {
 		list := &InList{Arg: plantest.Col(scan, "a1")}

@@ -13,7 +13,7 @@ import (
 	"skein/planner/internal/plantest"
 )
 
-// perPart are the lines of each part, in groups that lie elsewhere than the parts.
+// perPart groups the lines by part, and is partitioned differently from the parts.
 func perPart(w *plantest.Catalog) Node {
 	l := w.Scan("lineitem")
 	return &Aggregate{Input: l, GroupBy: plantest.Ordinals(l, "l_partkey"), Calls: []AggCall{plantest.CountStar()}}
@@ -32,8 +32,7 @@ func busySuppliers(w *plantest.Catalog) Node {
 	return logical.SelectColumns(plantest.Where(lines, plantest.Call("=", plantest.Col(lines, "count"), plantest.Lit(1))), []int{0})
 }
 
-// TestProducersAwaitTheKeysOfSmallSides says which joins have the producers of their
-// large side wait.
+// TestProducersAwaitTheKeysOfSmallSides checks which joins make their probe side wait for a dynamic filter.
 func TestProducersAwaitTheKeysOfSmallSides(t *testing.T) {
 	w := plantest.TPCH(t, 3)
 	lines := w.Tables["lineitem"]

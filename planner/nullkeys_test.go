@@ -8,8 +8,8 @@ import (
 	"skein/planner/internal/plantest"
 )
 
-// TestRowsWithoutAKeyDoNotMeet repartitions two tables of which half of the rows have
-// no key: a join that drops them has them stay behind, another one sends them anywhere.
+// TestRowsWithoutAKeyDoNotMeet repartitions two tables with NULL keys in half of their rows. The producers drop those
+// rows if the join would, and otherwise spread them.
 func TestRowsWithoutAKeyDoNotMeet(t *testing.T) {
 	half := []ColumnStats{{Distinct: 1000}, {Distinct: 1000, Nulls: 500}}
 	side := func(name string, tablets ...catalog.TabletID) plantest.Table {

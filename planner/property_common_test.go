@@ -36,8 +36,7 @@ func (g *generator) id() CommonID {
 	return g.nextID - 1
 }
 
-// commonScan sometimes reads some columns of a common table, as far as there
-// is one and the leaves last.
+// commonScan sometimes reads some columns of a common table, if there is one and the budget of leaves allows.
 func (g *generator) commonScan() Node {
 	if len(g.commons) == 0 || g.leaves < commonLeaves || g.pick(3, "common") == 0 {
 		return nil

@@ -93,7 +93,7 @@ func (g *generator) node(depth int) Node {
 	return n
 }
 
-// again is sometimes a subtree that there is already, as far as the leaves last.
+// again sometimes reuses an earlier subtree, if the budget of leaves allows.
 func (g *generator) again() Node {
 	if len(g.made) == 0 || g.pick(8, "again") > 0 {
 		return nil

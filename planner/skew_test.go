@@ -8,8 +8,8 @@ import (
 	"skein/planner/internal/plantest"
 )
 
-// TestFrequentKeysAreSpread joins tables of which half of the rows share a key, which
-// few rows of the other side have, or as many.
+// TestFrequentKeysAreSpread joins a table in which half of the rows share a key, with one in which that key is rare or
+// as frequent.
 func TestFrequentKeysAreSpread(t *testing.T) {
 	const rows = 1_000_000
 	side := func(name, hash string, first catalog.TabletID, frequent int64, size uint64) plantest.Table {

@@ -8,8 +8,7 @@ import (
 	"skein/planner/internal/plantest"
 )
 
-// TestTopKCarriesIdentity checks which trees rank ties by tablet and row id, and
-// how much their tablets send at first.
+// TestTopKCarriesIdentity checks which trees break ties by tablet and row id, and the size of the first page.
 func TestTopKCarriesIdentity(t *testing.T) {
 	w := plantest.NewCatalog(t, plantest.ThreeTablets(90_000, 900_000))
 	in := w.Scan("t")

@@ -221,7 +221,7 @@ func TestEveryRequestIsAuthorized(t *testing.T) {
 			"forged":       {sign(t, authority(2), r.subject, time.Hour), "not signed by this cluster"},
 			"expired":      {sign(t, authority(1), r.subject, -time.Hour), "expired"},
 			"another's":    {sign(t, authority(1), "another", time.Hour), "is for another"},
-			"a client's":   {clients, "is not for this"},
+			"a client's":   {clients, "is valid for the exchange"},
 			"an oversized": {make([]byte, flightproto.MaxAuthorizationBytes+1), fmt.Sprintf("the limit is %d", flightproto.MaxAuthorizationBytes)},
 		} {
 			if err := r.ask(t, n.server, conn, test.envelope); err == nil || !strings.Contains(err.Error(), test.says) {

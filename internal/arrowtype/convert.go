@@ -16,7 +16,7 @@ import (
 
 // ErrManyValues says that an array has more distinct values than a dictionary's index type can address. Converting each
 // half may succeed.
-var ErrManyValues = errors.New("the values exceed the indexes of the dictionary")
+var ErrManyValues = errors.New("there are too many distinct values for the dictionary's index type")
 
 // Convert returns values of a SQL type in a type that Ingested has returned. It fails if a value
 // would change. The result may share memory with the input, and needs no Release.

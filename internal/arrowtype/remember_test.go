@@ -23,16 +23,16 @@ func fromJSON(t *testing.T, dt arrow.DataType, text string) arrow.Array {
 func TestIngestedTypesComeBack(t *testing.T) {
 	p := arrow.PrimitiveTypes
 	for _, c := range []struct {
-		dt                        arrow.DataType
-		stored, want, invalidType string // Want is empty if it is written as stored.
+		dt                  arrow.DataType
+		stored, want, unfit string // Want is empty if it is written as stored.
 	}{
-		{dt: p.Uint8, stored: "[0, null, 255]", invalidType: "[256]"},
-		{dt: p.Uint64, stored: `["0", null, "7"]`, want: "[0, null, 7]", invalidType: `["-1"]`},
+		{dt: p.Uint8, stored: "[0, null, 255]", unfit: "[256]"},
+		{dt: p.Uint64, stored: `["0", null, "7"]`, want: "[0, null, 7]", unfit: `["-1"]`},
 		{dt: arrow.BinaryTypes.LargeString, stored: `["a", null, "bc"]`},
 		{dt: &arrow.TimestampType{Unit: arrow.Nanosecond, TimeZone: "Asia/Tokyo"}, stored: "[1, null, 2]"},
-		{dt: arrow.FixedWidthTypes.Duration_s, stored: `[null, {"days": 1, "nanoseconds": 2000000000}]`, want: "[null, 86402]", invalidType: `[{"months": 1}]`},
-		{dt: arrow.FixedSizeListOf(2, p.Int8), stored: "[[0, 1], null, [2, null]]", invalidType: "[[1]]"},
-		{dt: arrow.MapOf(p.Int64, p.Uint16), stored: `[[], null, [{"key": 1, "value": 2}]]`, invalidType: `[[{"key": null, "value": 2}]]`},
+		{dt: arrow.FixedWidthTypes.Duration_s, stored: `[null, {"days": 1, "nanoseconds": 2000000000}]`, want: "[null, 86402]", unfit: `[{"months": 1}]`},
+		{dt: arrow.FixedSizeListOf(2, p.Int8), stored: "[[0, 1], null, [2, null]]", unfit: "[[1]]"},
+		{dt: arrow.MapOf(p.Int64, p.Uint16), stored: `[[], null, [{"key": 1, "value": 2}]]`, unfit: `[[{"key": null, "value": 2}]]`},
 		{dt: &arrow.DictionaryType{IndexType: p.Int8, ValueType: arrow.BinaryTypes.String}, stored: `["x", "a", null, "b", "a"]`},
 	} {
 		sql, err := SQL(c.dt)
@@ -57,9 +57,9 @@ func TestIngestedTypesComeBack(t *testing.T) {
 				t.Errorf("%s: value %d is %s, want %s", c.dt, i, got.ValueStr(i), want.ValueStr(i+1))
 			}
 		}
-		if c.invalidType != "" {
-			if got, err := Convert(fromJSON(t, stored.DataType(), c.invalidType), f.Type); err == nil {
-				t.Errorf("%s becomes %s", c.invalidType, got)
+		if c.unfit != "" {
+			if got, err := Convert(fromJSON(t, stored.DataType(), c.unfit), f.Type); err == nil {
+				t.Errorf("%s becomes %s", c.unfit, got)
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// counting answers each call with a cookie that is one above the one it was sent.
+// counting answers each call with the cookie that it received, plus one.
 type counting struct {
 	flight.BaseFlightServer
 }
@@ -28,7 +28,7 @@ func (*counting) DoAction(_ *flight.Action, stream flight.FlightService_DoAction
 	return stream.Send(&flight.Result{Body: []byte(strconv.Itoa(count))})
 }
 
-// Whoever has an answer has its cookie as well, however soon the stream ends.
+// A client that has a response also has its cookie, however soon the stream ends.
 func TestCookiesOfStreams(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

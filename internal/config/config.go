@@ -416,7 +416,7 @@ func (w *Worker) validate() error {
 	seen := map[uint64]bool{}
 	for _, m := range w.Members {
 		if m.ID == 0 || seen[m.ID] {
-			return fmt.Errorf("members lists id %d, which is zero or not the only one", m.ID)
+			return fmt.Errorf("members lists id %d, which is zero or a duplicate", m.ID)
 		}
 		seen[m.ID] = true
 		if err := checkAddress(fmt.Sprintf("members: raft of %d", m.ID), m.Raft); err != nil {

@@ -98,7 +98,7 @@ func TestWorkerErrors(t *testing.T) {
 		{"TLS in the clear", workerYAML, []string{"--node-tls-ca", "a", "--node-tls-cert", "b", "--node-tls-key", "c", "--node-plaintext"}, nil, "contradicts"},
 		{"address", workerYAML, []string{"--raft", "nowhere"}, nil, `"nowhere" is not host:port`},
 		{"not a member", workerYAML, []string{"--node-id", "9"}, nil, "node_id 9 is not among the members"},
-		{"duplicate member", workerYAML, []string{"--members", "1=a:1/b:1,1=c:1/d:1"}, nil, "not the only one"},
+		{"duplicate member", workerYAML, []string{"--members", "1=a:1/b:1,1=c:1/d:1"}, nil, "a duplicate"},
 		{"member form", workerYAML, nil, []string{"SKEIN_MEMBERS=1=a:1"}, "id=raft-address/flight-address"},
 		{"member id", workerYAML, nil, []string{"SKEIN_MEMBERS=x=a:1/b:1"}, "not a number"},
 		{"member without port", workerYAML, nil, []string{"SKEIN_MEMBERS=1=a/b:1"}, `"a" is not host:port`},

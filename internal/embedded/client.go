@@ -47,7 +47,7 @@ func Open(ctx context.Context, binary, data string) (*Lease, error) {
 			return nil, context.Cause(ctx)
 		}
 		if time.Since(began) > leaseTimeout {
-			return nil, sqlstate.New(sqlstate.CannotConnectNow, "the server of %s takes no connection: %w", data, err)
+			return nil, sqlstate.New(sqlstate.CannotConnectNow, "the server of %s does not accept connections: %w", data, err)
 		}
 	}
 }

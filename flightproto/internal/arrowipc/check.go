@@ -106,7 +106,7 @@ type ipcCheck struct {
 }
 
 func (c *ipcCheck) bad() error {
-	return sqlstate.New(sqlstate.ProtocolViolation, "a message of the stream is no Arrow IPC message, or is damaged")
+	return sqlstate.New(sqlstate.ProtocolViolation, "a message of the stream is not a valid Arrow IPC message")
 }
 
 func (c *ipcCheck) tooLarge(what string, n, limit int64) error {

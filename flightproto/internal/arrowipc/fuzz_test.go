@@ -27,9 +27,8 @@ func readRecord(sent ...*flight.FlightData) arrow.RecordBatch {
 	return record
 }
 
-// FuzzCheckData feeds arbitrary messages to DataCheck, first in a stream or behind a
-// schema. Those that it takes may still be wrong, but Arrow's reader finds out in little
-// memory.
+// FuzzCheckData feeds arbitrary messages to DataCheck, before and after a schema. An accepted message may still be
+// invalid, but Arrow's reader must detect that with little memory.
 func FuzzCheckData(f *testing.F) {
 	schema := wiretest.ManyTypes(f)[0]
 	for _, options := range [][]ipc.Option{nil, {ipc.WithLZ4()}, {ipc.WithZstd()}} {
@@ -53,8 +52,8 @@ func FuzzCheckData(f *testing.F) {
 	})
 }
 
-// FuzzFixedRecord feeds arbitrary messages to the short way of decoding parameters: what
-// it makes of one is what Arrow's reader makes, if that takes it.
+// FuzzFixedRecord feeds arbitrary messages to FixedRecord. Its result must equal that of Arrow's reader, if that
+// accepts the message.
 func FuzzFixedRecord(f *testing.F) {
 	record := parameters(f, memory.DefaultAllocator)
 	sent := written(f, record)

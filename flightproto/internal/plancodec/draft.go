@@ -35,7 +35,7 @@ func DecodeDraft(encoded []byte, stored *catalog.Table) (*catalog.Table, error) 
 		return nil, err
 	}
 	if d.past() {
-		return nil, wire.Malformed("a write to the past of table %s", stored.QualifiedName())
+		return nil, wire.Malformed("cannot write to a historical version of table %s", stored.QualifiedName())
 	}
 	return d.over(stored)
 }

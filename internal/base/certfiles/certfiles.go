@@ -35,7 +35,7 @@ type Source struct {
 	mu      sync.Mutex
 	current *loaded
 	checked time.Time
-	tried   stamp // of the files last read, whether or not they loaded
+	tried   stamp // of the files that current was loaded from
 }
 
 // loaded is the content of the files at one time.

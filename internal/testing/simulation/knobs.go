@@ -20,7 +20,7 @@ type knobs struct {
 	Latency, Skew       time.Duration
 	Loss, Repeat, Stall float64
 	Aim                 stepKind // the lowest kind of step at which faults are injected
-	Lasting             bool     // outages last until the clients have finished
+	Lasting             bool     // outages continue after the clients have finished
 	Readers             int      // that begin in the middle of a commit
 	Faults, Operations  int      // in all, and per client
 }

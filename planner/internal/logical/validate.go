@@ -271,7 +271,7 @@ func (n *Join) validate(v validator) ([]arrow.Field, error) {
 		}
 	}
 	if n.Nearest != nil {
-		return nil, Invalidf("a join has been given an order of matches before it is distributed")
+		return nil, Invalidf("a join has Nearest set before the plan is distributed")
 	}
 	fields := JoinFields(n.Kind, left, right)
 	if n.Residual == nil {

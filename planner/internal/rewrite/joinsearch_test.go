@@ -148,8 +148,7 @@ func searchOf(t *rapid.T, w *plantest.Catalog, root logical.Node) *joinSearch {
 	return s
 }
 
-// TestJoinSearchFindsBushyTrees: two chains that each leave few rows are joined
-// at last, which no order of single tables does as cheaply.
+// TestJoinSearchFindsBushyTrees has two selective chains, which are cheapest to join with each other last.
 func TestJoinSearchFindsBushyTrees(t *testing.T) {
 	w := graphWorld(t, []uint64{10, 100_000, 100_000, 10}, func(i, j int) uint64 {
 		if i+j == 3 { // between the large ones
@@ -174,8 +173,7 @@ func TestJoinSearchFindsBushyTrees(t *testing.T) {
 	}
 }
 
-// BenchmarkJoinSearch plans joins of as many tables as are searched, all
-// connected with all, in a chain, and around one, and of one table more.
+// BenchmarkJoinSearch plans cliques, chains and stars of the most tables that the search handles, and of one more.
 func BenchmarkJoinSearch(b *testing.B) {
 	for _, n := range []int{threshold.SearchedJoinInputs.Int(), threshold.SearchedJoinInputs.Int() + 1} {
 		rows := make([]uint64, n)

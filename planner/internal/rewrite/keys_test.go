@@ -36,7 +36,7 @@ func TestConstantKeysAreDropped(t *testing.T) {
 		return plantest.Where(scan, plantest.Call("=", plantest.Col(scan, column), plantest.Lit(value)))
 	}
 	expectLines(t, w, countBy(equals("sales", "item", 7), "item", "amount"), "Aggregate [count(*)] by amount\n")
-	expectLines(t, w, countBy(equals("sales", "id", 7), "id", "amount"), "Aggregate [count(*)] by id, amount\n") // it places the rows
+	expectLines(t, w, countBy(equals("sales", "id", 7), "id", "amount"), "Aggregate [count(*)] by id, amount\n") // it is the partition column
 	expectLines(t, w, plantest.Join(equals("sales", "item", 7), equals("items", "kind", 7), "id", "code", "item", "kind"), "Join inner on id = code\n")
 }
 
@@ -74,7 +74,7 @@ func TestEagerAggregationBelowLeftJoins(t *testing.T) {
 	joined := plantest.Join(w.Scan("items"), w.Scan("sales"), "code", "item")
 	joined.Kind = logical.LeftJoin
 	byKind := countBy(joined, "kind")
-	expectLines(t, w, byKind, "no __state") // count(*) counts the rows that are filled in
+	expectLines(t, w, byKind, "no __state") // count(*) counts NULL-extended rows
 	byKind.Calls = []logical.AggCall{plantest.Sum(joined, "amount")}
 	expectLines(t, w, byKind, "Aggregate [sum.state1(amount)] by item\n")
 }
