@@ -40,4 +40,4 @@ done
 for port in 21361 21362 21363 21316; do ready $port; done
 write_and_kill
 
-tar --sparse --owner=0 --group=0 --numeric-owner -cf - dev worker? | gzip -9n >"$out"
+tar --sparse --owner=0 --group=0 --numeric-owner --exclude RESERVE -cf - dev worker? | gzip -9n >"$out"
