@@ -46,7 +46,7 @@ type Manager struct {
 func New(cfg Config) *Manager {
 	m := &Manager{
 		cluster: cfg.Cluster, txns: cfg.Transactions, idle: cfg.Store.Idle, audit: cmp.Or(cfg.AuditLogger, cfg.Logger),
-		cleaner: newCleaner(cfg.Cluster, cfg.Logger), plainScope: plainScope(),
+		cleaner: newCleaner(cfg.Cluster, cfg.Logger), plainScope: plainScope(&cfg.Store.Defaults),
 	}
 	ended := cfg.Store.Ended
 	cfg.Store.Ended = func(s *session.Session) {

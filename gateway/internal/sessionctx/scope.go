@@ -53,7 +53,9 @@ type Scope struct {
 }
 
 // plainScope returns the scope of an anonymous client without a session.
-func plainScope() *Scope { return &Scope{path: []string{catalog.DefaultSchema}} }
+func plainScope(defaults *session.Settings) *Scope {
+	return &Scope{path: []string{catalog.DefaultSchema}, Rules: defaults.Rules}
+}
 
 // of sets the user and the role. Both are part of the key, because a statement can refer to them, as with current_user.
 func (c *Scope) of(user, role string) *Scope {
@@ -133,7 +135,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 		if user == "" && role == privilege.System && preview == nil {
 			return m.plainScope
 		}
-		return plainScope().of(user, role).with(preview, changes)
+		return plainScope(defaults).of(user, role).with(preview, changes)
 	}
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules, Mirror: settings.Mirror()}
 	out.NumericRules, out.NoDivisionNotice = numerics, !settings.DivisionNotice
